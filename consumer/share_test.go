@@ -157,6 +157,36 @@ func TestRecordsOfAShareGroup(t *testing.T) {
 	})
 }
 
+// TestWhatOneMemberCannotReadAnotherGets: a batch above a member's limit is not counted as done.
+func TestWhatOneMemberCannotReadAnotherGets(t *testing.T) {
+	share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+		p, err := producer.New(cl, producer.Compression(producer.Gzip))
+		require.NoError(t, err)
+		_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Value: make([]byte, 100_000)})
+		require.NoError(t, err)
+
+		reasons := make(chan string, 10)
+		small := sharer(t, cl, func(c *consumer.Config) { c.MaxDecompressed = 10_000 }, consumer.OnEvent(func(e consumer.Event) { reasons <- e.Reason }))
+		for r, err := range small.Records(t.Context()) {
+			require.NoError(t, err)
+			require.Zero(t, r.Offset)
+			require.Contains(t, <-reasons, "the batch at offset 1 cannot be read, and is given back")
+			break
+		}
+		require.NoError(t, small.Close())
+
+		seen := 0
+		for d, err := range sharer(t, cl).Deliveries(t.Context()) {
+			require.NoError(t, err)
+			d.Accept()
+			if seen++; seen == 2 {
+				require.Len(t, d.Value, 100_000)
+				break
+			}
+		}
+	})
+}
+
 // TestLateAnswerIsTold: the lock has ended, and somebody else has the record.
 func TestLateAnswerIsTold(t *testing.T) {
 	share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
