@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"strings"
 	"sync"
 	"syscall"
@@ -36,7 +37,7 @@ func takeOrders(ctx context.Context, w job) error {
 	if err != nil {
 		return err
 	}
-	cl, err := client.New(client.Seeds(w.Addr))
+	cl, err := client.New(client.Seeds(w.Addr), client.Dialer(dialLossy))
 	if err != nil {
 		return err
 	}
@@ -56,6 +57,26 @@ func takeOrders(ctx context.Context, w job) error {
 	return j.Close()
 }
 
+// lossyConn loses one answer of the broker in a hundred, and the connection with it.
+type lossyConn struct{ net.Conn }
+
+func dialLossy(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	return lossyConn{conn}, nil
+}
+
+func (c lossyConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if rand.IntN(100) == 0 {
+		c.Close()
+		return 0, syscall.ECONNRESET
+	}
+	return n, err
+}
+
 func takeOrder(ctx context.Context, j *journal.Journal, w job) {
 	key := fmt.Sprint("account-", rand.IntN(journalKeys))
 	_ = j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error { // whoever asks sees an error, and the test compares
@@ -70,31 +91,33 @@ func takeOrder(ctx context.Context, j *journal.Journal, w job) {
 }
 
 // Two processes share a journal. They are killed, they stand still for longer than their lease, and the database ends their connections.
-// Afterwards each change of an account is in the topic, once and in order.
+// Answers of Kafka get lost. Afterwards each change of an account is in the topic, once and in order.
 func TestJournalSurvivesItsProcesses(t *testing.T) {
 	t.Parallel()
-	onBothBrokers(t, func(t *testing.T, addr string) {
-		dsn := startPostgres(t)
-		db, err := sql.Open("pgx", dsn)
-		require.NoError(t, err)
-		defer db.Close()
-		_, err = db.Exec(journal.PostgresSchema + `CREATE TABLE accounts (key TEXT PRIMARY KEY, version INT NOT NULL)`)
-		require.NoError(t, err)
-		cl := newClient(t, addr)
-		topic := fmt.Sprintf("journal-%08x", rand.Uint32())
-		createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: 3})
+	onBothBrokers(t, journalSurvives)
+}
 
-		w := job{Kind: "journal", Addr: addr, Out: topic, Name: topic, State: dsn}
-		started := time.Now()
-		trouble := disturb(t, db, w)
-		t.Logf("%s in %s", trouble, time.Since(started).Round(time.Second))
+func journalSurvives(t *testing.T, addr string) {
+	dsn := startPostgres(t)
+	db, err := sql.Open("pgx", dsn)
+	require.NoError(t, err)
+	defer db.Close()
+	_, err = db.Exec(journal.PostgresSchema + `CREATE TABLE accounts (key TEXT PRIMARY KEY, version INT NOT NULL)`)
+	require.NoError(t, err)
+	cl := newClient(t, addr)
+	topic := fmt.Sprintf("journal-%08x", rand.Uint32())
+	createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: 3})
 
-		j, err := journal.Open(t.Context(), cl, journal.Postgres(db), w.Name, journal.Lease(journalLease)) // sends what the dead have left
-		require.NoError(t, err)
-		eventually(t, "the journal is empty", func() bool { return count(t, db, `SELECT count(*) FROM ottla_journal`) == 0 })
-		require.NoError(t, j.Close())
-		compareAccounts(t, db, cl, topic)
-	})
+	w := job{Kind: "journal", Addr: addr, Out: topic, Name: topic, State: dsn}
+	started := time.Now()
+	trouble := disturb(t, db, w)
+	t.Logf("%s in %s", trouble, time.Since(started).Round(time.Second))
+
+	j, err := journal.Open(t.Context(), cl, journal.Postgres(db), w.Name, journal.Lease(journalLease)) // sends what the dead have left
+	require.NoError(t, err)
+	eventually(t, "the journal is empty", func() bool { return count(t, db, `SELECT count(*) FROM ottla_journal`) == 0 })
+	require.NoError(t, j.Close())
+	compareAccounts(t, db, cl, topic)
 }
 
 // disturb runs two processes until there are enough orders, and does to them what happens to processes.

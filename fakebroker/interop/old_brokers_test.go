@@ -46,6 +46,9 @@ func TestOldBrokers(t *testing.T) {
 			} {
 				t.Run(part.name, func(t *testing.T) { part.test(t, cl, broker.addr) })
 			}
+			if since(version, "3.9") {
+				t.Run("journal", func(t *testing.T) { journalSurvives(t, broker.addr) })
+			}
 			if t.Failed() {
 				t.Logf("Apache Kafka %s said: %s", version, broker.log)
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -42,9 +43,12 @@ func (s *shop) connect() {
 	s.cl = cl
 }
 
-func (s *shop) open() *Journal {
+func (s *shop) open(opts ...Option) *Journal {
 	cfg := Config{Lease: lease, closeTimeout: time.Minute}
-	j, err := open(s.t.Context(), view{s.w.db, &process{w: s.w}}, sessions{cl: s.cl, mark: "m"}, "orders", cfg, slog.New(slog.DiscardHandler), false)
+	for _, o := range opts {
+		o(&cfg)
+	}
+	j, err := open(s.t.Context(), view{s.w.db, &process{w: s.w}}, sessions{cl: s.cl, mark: "m", opts: []txn.Option{cfg.session()}}, "orders", cfg, slog.New(slog.DiscardHandler), false)
 	require.NoError(s.t, err)
 	return j
 }

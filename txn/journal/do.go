@@ -6,46 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
-
-	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Tx is a transaction of the database that carries records. Do commits it or rolls it back.
-type Tx struct {
-	*sql.Tx
-	t       transaction
-	name    string // of the journal
-	keys    []int64
-	records []byte
-}
-
-// Submit makes a record part of the transaction. It is sent to Kafka when the database has committed. Once Submit has returned, you may
-// reuse the byte slices of the record.
-func (tx *Tx) Submit(r producer.Record) error {
-	if r.Topic == "" {
-		return errors.New("journal: the record has no topic")
-	}
-	if r.Timestamp.IsZero() { // it may be sent much later
-		r.Timestamp = time.Now()
-	}
-	if key := keyOf(tx.name, &r); !slices.Contains(tx.keys, key) {
-		tx.keys = append(tx.keys, key)
-	}
-	tx.records = appendRecord(tx.records, r)
-	return nil
-}
-
-var errDoEnds = errors.New("journal: Do ends the transaction: return nil to commit it, or an error to roll it back")
-
-// Commit fails: Do commits when the function returns nil.
-func (tx *Tx) Commit() error { return errDoEnds }
-
-// Rollback fails: Do rolls back when the function returns an error.
-func (tx *Tx) Rollback() error { return errDoEnds }
-
-// Do runs f in a transaction of the database. It commits the changes of f in the database and the records of f in Kafka, both or
-// neither.
+// Do commits the changes of f in the database and the records of f in Kafka, both or neither; ErrPending means both, with Kafka to follow.
 //
 //	nil                                         both are committed
 //	errors.Is(err, journal.ErrPending)          the database has committed, and Kafka follows; do not repeat the call
@@ -74,14 +39,34 @@ func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 		return err
 	}
 	defer t.Rollback() // after Commit it does nothing
-	tx := &Tx{Tx: t.sqlTx(), t: t, name: j.name}
+	tx := &Tx{Tx: t.sqlTx(), t: t, j: j}
 	if err := f(ctx, tx); err != nil {
 		return err
 	}
-	if len(tx.records) == 0 {
-		return t.Commit()
+	if tx.refused != nil { // f has ignored it
+		return tx.refused
 	}
+	if len(tx.records) == 0 {
+		return commitAlone(t)
+	}
+	slices.Sort(tx.keys)
+	tx.keys = slices.Compact(tx.keys)
 	return j.commit(ctx, tx, o)
+}
+
+// commitAlone commits a transaction without records. It has no row to look up, so only a refusal by the database proves a rollback.
+func commitAlone(t transaction) error {
+	err := t.Commit()
+	if err == nil || errors.Is(err, sql.ErrTxDone) {
+		return err
+	}
+	var answer interface{ SQLState() string }
+	if errors.As(err, &answer) {
+		if state := answer.SQLState(); strings.HasPrefix(state, "23") || state == "40001" || state == "40P01" { // a constraint, a conflict, a deadlock
+			return err
+		}
+	}
+	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 }
 
 // commit inserts the row as late as possible, so that whoever has changed the same data before has a lower number.

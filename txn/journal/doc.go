@@ -1,4 +1,4 @@
-// Package journal commits a transaction of your database and its Kafka records together: both, or neither.
+// Package journal commits a transaction of your database and its Kafka records together: both (nil or [ErrPending]), or neither.
 //
 //	db.Exec(journal.PostgresSchema) // once; or journal.SQLiteSchema
 //	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders")
@@ -27,7 +27,8 @@
 //     process commits after it. That takes at most Lease, too.
 //   - Readers need isolation.level=read_committed.
 //   - With NoWait, Do returns when the database has committed. It then works while Kafka is away. The rows wait in the database.
-//   - A record that Kafka refuses for ever, for example because its topic does not exist, holds up those behind it. A warning says so.
+//   - A record that Kafka refuses for ever, for example because its topic does not exist, holds up those behind it. A warning and
+//     Health name its row. Remove the cause, or give the row up: DELETE FROM ottla_journal WHERE n = 17.
 //   - With ACLs a process needs Write on the transactional ids and Read on the groups with the prefix "journal-NAME-", and Read, beside
 //     Write, on its topics.
 //
@@ -75,7 +76,7 @@ package journal
 
 // For maintainers. The files, in the order in which to read them:
 //
-//	do.go                     Do: a transaction from its begin to Kafka's answer
+//	do.go tx.go               Do: a transaction from its begin to Kafka's answer
 //	queue.go                  which rows may go next; pure
 //	sender.go                 sends the rows of one member, and finds out after an error what is missing
 //	journal.go                Open and Close

@@ -2,9 +2,13 @@ package journal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client"
 )
 
 // Health is what waits in the database, and who sends it. Its String is for people.
@@ -14,7 +18,8 @@ type Health struct {
 	Oldest  time.Duration // how long the first of them has been waiting
 	Trouble error         // why this process cannot send now; nil if it can
 	Members []Member
-	// What this process has sent since Open: so many calls of Do, in so many transactions of Kafka.
+	// What this process has sent since Open: so many calls of Do, in so many transactions of Kafka. The client pushes both to a cluster
+	// that subscribes to ottla.journal. The records themselves count in client.Metrics.
 	Sent, Transactions int64
 }
 
@@ -77,4 +82,38 @@ func (h Health) String() string {
 		}
 	}
 	return b.String()
+}
+
+// registerMetrics adds the counters of Health to the metrics that the client pushes to the cluster.
+func (j *Journal) registerMetrics(cl *client.Client) (unregister func()) {
+	var all []func()
+	for name, n := range map[string]*atomic.Int64{"ottla.journal.sent": &j.sentRows, "ottla.journal.transactions": &j.sentBatches} {
+		remove, err := cl.RegisterMetric(client.PushedMetric{Name: name, Labels: map[string]string{"name": j.name}, Sum: true,
+			Read: func() float64 { return float64(n.Load()) }})
+		if err == nil { // of several journals with one name and one client, the first is pushed
+			all = append(all, remove)
+		}
+	}
+	return func() {
+		for _, remove := range all {
+			remove()
+		}
+	}
+}
+
+// failed tells whether err is one. No caller sees the errors of background work, so they are logged, one each minute.
+func (j *Journal) failed(work string, err error) bool {
+	if err == nil || j.life.Err() != nil || errors.Is(err, context.Canceled) {
+		return err != nil
+	}
+	j.mu.Lock()
+	due := time.Since(j.warned) >= time.Minute
+	if due {
+		j.warned = time.Now()
+	}
+	j.mu.Unlock()
+	if due {
+		j.log.Warn("kafka journal: the database fails, and the journal retries", "name", j.name, "work", work, "error", err)
+	}
+	return true
 }

@@ -8,11 +8,11 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 )
 
@@ -24,6 +24,8 @@ type Journal struct {
 	cfg   Config
 	log   *slog.Logger
 	hasty bool // for tests: see queue
+
+	maxRecord int // in bytes
 
 	life  context.Context // ends with Close
 	end   context.CancelCauseFunc
@@ -38,6 +40,7 @@ type Journal struct {
 	changed chan struct{}   // closed when own changes
 	adopts  map[int]*sender // by number; nil while one is being taken
 	closed  bool
+	warned  time.Time // of the database
 
 	over     chan struct{} // closed with closeErr
 	closeErr error
@@ -70,19 +73,23 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	if first != cluster.ID {
 		return nil, fmt.Errorf("journal %q belongs to the Kafka cluster %s, and this client is connected to %s: take another name for it", name, first, cluster.ID)
 	}
-	k := sessions{cl: cl, mark: mark, opts: []txn.Option{txn.Producer(producer.Linger(0))}}
+	k := sessions{cl: cl, mark: mark, opts: []txn.Option{cfg.session()}}
 	j, err := open(ctx, db.store, k, name, cfg, cl.Logger(), false)
 	if err != nil {
 		return nil, err
 	}
 	j.mu.Lock() // a client that closes at this moment waits for detach
 	defer j.mu.Unlock()
-	j.detach = seam.Attach(cl, seam.Member, j.Shutdown) // it closes before the sessions that it uses
+	unregister := j.registerMetrics(cl)
+	detach := seam.Attach(cl, seam.Member, j.Shutdown) // it closes before the sessions that it uses
+	j.detach = func() { unregister(); detach() }
 	return j, nil
 }
 
 func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
 	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, changed: make(chan struct{}), beat: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
+	p := cfg.producer()
+	j.maxRecord = int(min(int64(p.MaxRequestSize), p.BufferMemory))
 	j.life, j.end = context.WithCancelCause(context.Background())
 	s, err := j.join(ctx)
 	if err != nil {

@@ -62,7 +62,7 @@ func (j *Journal) keep() {
 			if s.life.Err() != nil {
 				continue
 			}
-			if ok, err := j.db.renew(j.life, s.member, j.cfg.valid()); err == nil && !ok {
+			if ok, err := j.db.renew(j.life, s.member, j.cfg.valid()); !j.failed("renew the lease", err) && !ok {
 				s.stop(errLost)
 			}
 		}
@@ -73,7 +73,7 @@ func (j *Journal) keep() {
 			continue
 		}
 		j.log.Info("kafka journal: this process did not renew its lease in time, and joins again", "name", j.name, "member", lost.number, "lease", j.cfg.Lease)
-		if _, err := j.join(j.life); err != nil && sleep(j.life, maxPause) == nil {
+		if _, err := j.join(j.life); j.failed("join again", err) && sleep(j.life, maxPause) == nil {
 			poke(j.beat)
 		}
 	}
@@ -97,9 +97,12 @@ func (j *Journal) adopt() {
 	defer t.Stop()
 	for before := map[member]bool{}; ; {
 		all, err := j.db.members(j.life, j.name)
+		if j.failed("look for dead processes", err) {
+			all = nil
+		}
 		late := map[member]bool{}
 		for _, o := range all {
-			if err != nil || o.released || !o.expired || o.member == j.current().member {
+			if o.released || !o.expired || o.member == j.current().member {
 				continue
 			}
 			if late[o.member] = true; !before[o.member] { // when the database was away, all are late for a moment
@@ -134,7 +137,7 @@ func (j *Journal) finish(o standing) {
 	m := o.member
 	m.generation++
 	top, ok, err := j.db.take(j.life, m, holder(), j.cfg.valid())
-	if err != nil || !ok {
+	if j.failed("take over from a dead process", err) || !ok {
 		return
 	}
 	if first, err := j.db.first(j.life, j.name, m.number); err == nil && first == 0 {

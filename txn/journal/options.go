@@ -4,12 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 )
 
 // Config is the configuration of a journal.
 type Config struct {
 	// Lease is how long it may take until others send what a process has left that does not come back (10 s).
 	Lease time.Duration
+	// Producer are options for the producer that sends the records, such as compression and the size limit.
+	Producer []producer.Option
 
 	closeTimeout time.Duration // the client's
 }
@@ -19,6 +24,22 @@ type Option func(*Config)
 
 // Lease sets how long it may take until others send what a process has left that does not come back (10 s).
 func Lease(d time.Duration) Option { return func(c *Config) { c.Lease = d } }
+
+// Producer sets options of the producer that sends the records. Give all processes of a name the same ones: they send each other's records.
+func Producer(opts ...producer.Option) Option {
+	return func(c *Config) { c.Producer = append(c.Producer, opts...) }
+}
+
+// session is the option for the transactional sessions. Rows are gathered already, so they need not linger.
+func (c Config) session() txn.Option {
+	return txn.Producer(append([]producer.Option{producer.Linger(0)}, c.Producer...)...)
+}
+
+func (c Config) producer() producer.Config {
+	all := txn.DefaultConfig()
+	c.session()(&all)
+	return all.Producer
+}
 
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config { return Config{Lease: 10 * time.Second} }
@@ -43,7 +64,8 @@ func (c Config) validate(name string) error {
 	if c.Lease < minLease {
 		errs = append(errs, fmt.Errorf("Lease is %s, and must be at least %s", c.Lease, minLease))
 	}
-	return errors.Join(errs...)
+	p := c.producer()
+	return errors.Join(append(errs, p.Validate())...)
 }
 
 // DoOption changes one call of Do.

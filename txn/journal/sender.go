@@ -16,6 +16,7 @@ type sender struct {
 	member
 	j       *Journal
 	adopted bool // ends when everything is sent
+	most    int  // rows in the next transaction, 0 for any number; only run uses it
 
 	life context.Context // ends with the journal, or when the member is lost
 	stop context.CancelCauseFunc
@@ -95,18 +96,37 @@ func (s *sender) send() error {
 		if err != nil {
 			return err
 		}
-		records, err := unpack(rows)
-		if err != nil {
+		if err := s.sendRows(l, rows); err != nil {
 			return err
 		}
-		last := rows[len(rows)-1].n
-		if err := l.send(s.life, records, last); err != nil {
-			return err
-		}
-		s.j.sentRows.Add(int64(len(rows)))
-		s.j.sentBatches.Add(1)
-		s.arrived(last)
 	}
+}
+
+// sendRows sends the first of the rows in one transaction. After a failure that is a single row, and then twice as many each time. So a
+// row that Kafka refuses does not hold up those before it, and the error can name it.
+func (s *sender) sendRows(l link, rows []row) error {
+	if s.most > 0 {
+		rows = rows[:min(len(rows), s.most)]
+	}
+	last := rows[len(rows)-1].n
+	records, err := unpack(rows)
+	if err == nil {
+		err = l.send(s.life, records, last)
+	}
+	if err != nil {
+		s.most = 1
+		if len(rows) == 1 {
+			return fmt.Errorf("row n = %d: %w", last, err)
+		}
+		return err
+	}
+	if s.most *= 2; s.most > maxPage {
+		s.most = 0
+	}
+	s.j.sentRows.Add(int64(len(rows)))
+	s.j.sentBatches.Add(1)
+	s.arrived(last)
+	return nil
 }
 
 // maxBatch bounds the records of a Kafka transaction, in bytes; maxPage bounds the rows that are read back at a time.
@@ -119,7 +139,9 @@ const (
 func (s *sender) next(l link) ([]row, error) {
 	for {
 		s.mu.Lock()
-		s.trouble = nil
+		if s.q.idle() {
+			s.trouble = nil
+		}
 		from, upTo, missing := s.q.missing()
 		rows := s.q.next(maxBatch)
 		drained := s.adopted && s.q.idle()
@@ -212,6 +234,9 @@ func (s *sender) countFree(rows []row, left map[int]int64) (int, error) {
 // arrived notes that everything up to n is in Kafka.
 func (s *sender) arrived(n int64) {
 	s.mu.Lock()
+	if n > s.q.sent {
+		s.trouble = nil
+	}
 	s.q.arrived(n)
 	s.mu.Unlock()
 	poke(s.dust)
@@ -228,7 +253,7 @@ func (s *sender) sweep() {
 		s.mu.Lock()
 		n := s.q.sent
 		s.mu.Unlock()
-		if err := s.j.db.clear(s.life, s.member, n); err != nil && sleep(s.life, maxPause) == nil {
+		if err := s.j.db.clear(s.life, s.member, n); s.j.failed("delete sent rows", err) && sleep(s.life, maxPause) == nil {
 			poke(s.dust)
 		}
 	}
