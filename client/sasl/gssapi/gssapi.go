@@ -77,8 +77,12 @@ func New(c Config) (sasl.Mechanism, error) {
 // loadKeyTab reads a keytab and looks for the principal, because the realm's servers would only say that something is wrong.
 func loadKeyTab(file, name, realm string) (keys *keytab.Keytab, err error) {
 	defer recovered(&err, file)
-	if keys, err = keytab.Load(file); err != nil {
+	b, err := os.ReadFile(file)
+	if err != nil {
 		return nil, fmt.Errorf("the keytab %s cannot be read: %w", file, err)
+	}
+	if keys = keytab.New(); keys.Unmarshal(b) != nil { // the error of gokrb5 quotes the file, with its keys
+		return nil, fmt.Errorf("the keytab %s is damaged", file)
 	}
 	var has []string
 	for _, e := range keys.Entries {

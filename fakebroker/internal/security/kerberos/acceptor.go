@@ -68,8 +68,12 @@ func readKeys(file string) (keys *keytab.Keytab, err error) {
 			keys, err = nil, fmt.Errorf("the key tab %s is damaged", file)
 		}
 	}()
-	if keys, err = keytab.Load(file); err != nil {
+	b, err := os.ReadFile(file)
+	if err != nil {
 		return nil, fmt.Errorf("the key tab %s cannot be read: %w", file, err)
+	}
+	if keys = keytab.New(); keys.Unmarshal(b) != nil { // the error of gokrb5 quotes the file, with its keys
+		return nil, fmt.Errorf("the key tab %s is damaged", file)
 	}
 	return keys, nil
 }

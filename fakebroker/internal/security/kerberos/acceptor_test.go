@@ -232,3 +232,12 @@ func FuzzRequest(f *testing.F) {
 		}
 	})
 }
+
+func TestADamagedKeyTabIsNotPrinted(t *testing.T) {
+	s := newService(t, "kafka/localhost")
+	whole, err := os.ReadFile(s.file)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(s.file, whole[:len(whole)-1], 0o600))
+	_, err = readKeys(s.file)
+	require.EqualError(t, err, "the key tab "+s.file+" is damaged")
+}
