@@ -55,13 +55,3 @@ func throttleOf(k wire.Key, version int16, body []byte) time.Duration {
 	}
 	return time.Duration(binary.BigEndian.Uint32(body)) * time.Millisecond
 }
-
-// throttled mutes the link and tells.
-func (l *link) throttled(now time.Time, k wire.Key, d time.Duration) {
-	l.mute(now, d)
-	l.c.traffic.throttledNanos.Add(int64(d))
-	e := ThrottleEvent{Broker: l.id(), Purpose: l.label, Key: k, Duration: d}
-	for _, o := range l.c.cfg.Observers {
-		o.Throttled(e)
-	}
-}

@@ -54,6 +54,7 @@
 //	client.go lifetime.go roles.go            New, Close, the table of links
 //	link*.go                                  one broker and purpose: queue, connecting, cleaning up
 //	conn.go conn_write.go answer.go           one connection: reading and writing
+//	throttle.go                               waits that quotas ask for
 //	dial.go login.go hint*.go                 TCP, TLS, versions, login; what failures mean
 //	probe.go                                  what a port speaks, when the client's protocol failed
 //	diagnose.go                               one connection, step by step

@@ -47,6 +47,9 @@ type Metrics struct {
 	Throttled       time.Duration // asked for by brokers, in all
 	Blocked         time.Duration // spent by submitters waiting for buffer memory
 
+	// ThrottledBy is Throttled for each quota, such as "producer_byte_rate". See ThrottleEvent.Quota.
+	ThrottledBy map[string]time.Duration
+
 	Connections   int64          // up now
 	BufferedBytes int64          // held by producers, not yet acknowledged
 	BudgetUsed    int64          // of Config.MemoryBudget
@@ -73,7 +76,8 @@ type traffic struct {
 	requests, requestErrors, requestRetries atomic.Int64
 	bytesOut, bytesIn                       atomic.Int64
 	dials, dialErrors, connections          atomic.Int64
-	metadataUpdates, throttledNanos         atomic.Int64
+	metadataUpdates                         atomic.Int64
+	throttles                               throttles
 }
 
 // Metrics takes a snapshot. Counters are read one by one, so sums may differ by what happens meanwhile.
@@ -90,10 +94,11 @@ func (c *Client) Metrics() Metrics {
 		Requests: own.requests.Load(), RequestErrors: own.requestErrors.Load(), RequestRetries: own.requestRetries.Load(),
 		BytesOut: own.bytesOut.Load(), BytesIn: own.bytesIn.Load(),
 		Dials: own.dials.Load(), DialErrors: own.dialErrors.Load(), MetadataUpdates: own.metadataUpdates.Load(),
-		Throttled: time.Duration(own.throttledNanos.Load()), Blocked: time.Duration(m.BlockedNanos.Load()),
+		Blocked:     time.Duration(m.BlockedNanos.Load()),
 		Connections: own.connections.Load(), BufferedBytes: m.Buffered.Load(),
 		BudgetUsed: used, BudgetLimit: limit,
 	}
+	out.Throttled, out.ThrottledBy = own.throttles.snapshot()
 	out.Rebalances = out.RebalanceTime.Count
 	for _, l := range m.Lags() {
 		out.Lag = append(out.Lag, PartitionLag(l))

@@ -63,6 +63,9 @@ type ThrottleEvent struct {
 	Purpose  string
 	Key      wire.Key
 	Duration time.Duration
+	// Quota is the quota for this kind of request, such as "producer_byte_rate". Brokers do not name it, so the cause may also be
+	// request_percentage, which limits all requests.
+	Quota string
 }
 
 // MetadataEvent is a new topology. Events may come out of order: the topology with the higher Version is newer.

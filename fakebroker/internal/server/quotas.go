@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -23,6 +24,7 @@ import (
 type consumption struct {
 	mu     sync.Mutex
 	meters quota.Meters
+	waits  map[string]time.Duration // asked of clients, by the name of the quota
 }
 
 // followQuotas takes over the quotas of an image. What clients have used up stays.
@@ -40,11 +42,26 @@ func (b *base) followQuotas(img *image.Image) {
 	q := b.quotas.Load()
 	if q == nil {
 		q = &consumption{meters: quota.Meters{Windows: windows(b.Config(), "quota"), Mutations: windows(b.Config(), "controller.quota")}}
+		q.waits = map[string]time.Duration{}
 	}
 	q.mu.Lock()
 	q.meters.Limits = limits
 	q.mu.Unlock()
 	b.quotas.Store(q)
+}
+
+// reportQuotas says which quotas have slowed clients down.
+func (b *Broker) reportQuotas(p *prometheus.Page) {
+	q := b.quotas.Load()
+	if q == nil {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, name := range []string{quota.ProducerByteRate, quota.ConsumerByteRate, quota.RequestTime, quota.MutationRate} {
+		p.Counter("kafka_server_quota_throttle_seconds_total", "Time for which clients over a quota were asked to wait.", q.waits[name].Seconds(),
+			"quota", name, "broker", b.nodeName())
+	}
 }
 
 func windows(c *config.Layers, prefix string) quota.Windows {
@@ -65,6 +82,9 @@ func (r *Request) consume(key string, amount float64) time.Duration {
 	user, id := r.consumer()
 	r.quotas.mu.Lock()
 	wait := r.quotas.meters.Consume(key, user, id, amount, time.Now())
+	if wait > 0 {
+		r.quotas.waits[key] += wait
+	}
 	r.quotas.mu.Unlock()
 	r.silence = max(r.silence, wait)
 	return wait
@@ -144,6 +164,7 @@ func handleMutation(b *base, r *Request) {
 	may := func(partitions int) bool {
 		r.quotas.mu.Lock()
 		wait, refused := r.quotas.meters.Mutate(user, id, partitions, r.Version >= strictSince[r.Key], time.Now())
+		r.quotas.waits[quota.MutationRate] += wait
 		r.quotas.mu.Unlock()
 		r.silence = max(r.silence, wait)
 		return !refused

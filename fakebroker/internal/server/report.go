@@ -21,6 +21,7 @@ import (
 // partition from its leader, and a group from its coordinator. All else has the label broker.
 func (b *Broker) Report(ctx context.Context, p *prometheus.Page) {
 	b.reportRequests(p)
+	b.reportQuotas(p)
 	b.reportReplicas(p)
 	b.reportQuorum(p)
 	b.reportGroups(ctx, p)

@@ -1,0 +1,68 @@
+package client
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// throttleWarningInterval is the shortest time between two warnings about one quota.
+const throttleWarningInterval = 10 * time.Minute
+
+// quotaOf names the quota that limits a kind of request. The answer of a broker does not name it, and request_percentage limits all kinds.
+func quotaOf(k wire.Key) string {
+	switch k {
+	case wire.KeyProduce:
+		return "producer_byte_rate"
+	case wire.KeyFetch, wire.KeyShareFetch:
+		return "consumer_byte_rate"
+	case wire.KeyCreateTopics, wire.KeyCreatePartitions, wire.KeyDeleteTopics:
+		return "controller_mutation_rate"
+	}
+	return "request_percentage"
+}
+
+// throttles sums up how long brokers have asked the client to wait, by quota.
+type throttles struct {
+	mu     sync.Mutex
+	sums   map[string]time.Duration
+	warned map[string]time.Time
+}
+
+// add counts a wait, and tells whether a warning is due.
+func (t *throttles) add(now time.Time, quota string, d time.Duration) (warn bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.sums == nil {
+		t.sums, t.warned = map[string]time.Duration{}, map[string]time.Time{}
+	}
+	t.sums[quota] += d
+	if warn = now.Sub(t.warned[quota]) >= throttleWarningInterval; warn {
+		t.warned[quota] = now
+	}
+	return warn
+}
+
+func (t *throttles) snapshot() (total time.Duration, byQuota map[string]time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, d := range t.sums {
+		total += d
+	}
+	return total, maps.Clone(t.sums)
+}
+
+// throttled mutes the link, and tells the log and the observers.
+func (l *link) throttled(now time.Time, k wire.Key, d time.Duration) {
+	l.mute(now, d)
+	e := ThrottleEvent{Broker: l.id(), Purpose: l.label, Key: k, Quota: quotaOf(k), Duration: d}
+	if l.c.traffic.throttles.add(now, e.Quota, d) {
+		l.c.log.Warn("kafka: a broker slows this client down, because it is over a quota", "broker", e.Broker, "request", k, "likely_quota", e.Quota,
+			"wait", d, "client.id", l.c.cfg.ClientID, "hint", "'ottla quotas list' shows the limits")
+	}
+	for _, o := range l.c.cfg.Observers {
+		o.Throttled(e)
+	}
+}

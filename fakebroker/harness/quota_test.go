@@ -1,0 +1,66 @@
+package harness_test
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+var quotaRate = flag.Int("quota-rate", 100_000, "producer_byte_rate of TestAQuotaHoldsWithinFivePercent")
+
+// TestAQuotaHoldsWithinFivePercent: a producer that could write much more, over minutes. What it may write at once at the start does not
+// count, and after that it writes by fits and starts, as with Apache Kafka.
+func TestAQuotaHoldsWithinFivePercent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limit := *quotaRate
+		var log bytes.Buffer // the handler has a lock
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "app", ProducerByteRate: float64(limit)}))
+		cl, err := client.New(client.Cluster(k), client.ClientID("app"), client.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+		require.NoError(t, err)
+		p, err := producer.New(cl, func(c *producer.Config) { c.BatchSize, c.BufferMemory = limit*8/100, 2*int64(limit) })
+		require.NoError(t, err)
+		value := make([]byte, 1000)
+		var written atomic.Int64
+		ctx, cancel := context.WithCancel(t.Context())
+		over := make(chan struct{})
+		go func() { // ends with ctx
+			defer close(over)
+			for p.Submit(ctx, producer.Record{Topic: "orders", Value: value}, func(_ producer.Ack, err error) {
+				if err == nil {
+					written.Add(int64(len(value)))
+				}
+			}) == nil {
+			}
+		}()
+		time.Sleep(30 * time.Second)
+		before := written.Load()
+		const span = 300
+		time.Sleep(span * time.Second)
+		rate := float64(written.Load()-before) / span
+		t.Logf("%.0f bytes a second, allowed are %d", rate, limit)
+		require.InEpsilon(t, limit, rate, 0.05)
+		cancel()
+		<-over
+		require.NoError(t, p.Close())
+		require.Zero(t, cl.Metrics().SendErrors)
+		require.Greater(t, cl.Metrics().ThrottledBy["producer_byte_rate"], span/2*time.Second)
+		require.NoError(t, cl.Close())
+		require.Equal(t, 1, strings.Count(log.String(), "likely_quota=producer_byte_rate wait="), "%s", &log)
+		var page strings.Builder
+		require.NoError(t, k.WriteMetrics(t.Context(), &page))
+		require.Regexp(t, `kafka_server_quota_throttle_seconds_total{quota="producer_byte_rate",broker="1"} [1-9]`, page.String())
+		require.NoError(t, k.Close())
+	})
+}
