@@ -199,7 +199,7 @@ func TestIdentities(t *testing.T) {
 		t.Run(b.name, func(t *testing.T) {
 			t.Parallel()
 			identify(t, b.at, r, idp, clients)
-			everyWay(t, b.at, ways, tools)
+			everyWay(t, b.at, ways, tools, r)
 		})
 	}
 }

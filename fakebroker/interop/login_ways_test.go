@@ -76,7 +76,7 @@ func (s *sharedTools) run(class string, args ...string) (result, error) {
 }
 
 // everyWay comes to one broker in every way, with each client.
-func everyWay(t *testing.T, at listeners, ways []loginWay, tools *sharedTools) {
+func everyWay(t *testing.T, at listeners, ways []loginWay, tools *sharedTools, r realm) {
 	require.NoError(t, admin.New(newClient(t, at["PLAINTEXT"])).SetPassword(t.Context(), "anna", "anna-scram"))
 	for _, w := range ways {
 		if strings.HasPrefix(w.name, "SCRAM") {
@@ -92,6 +92,9 @@ func everyWay(t *testing.T, at listeners, ways []loginWay, tools *sharedTools) {
 			token, err := whoAmI(t, newClient(t, at[w.listener], client.Properties(w.java), client.Logger(nil)))
 			require.NoError(t, err)
 			require.Equal(t, w.user, token.PrincipalName)
+
+			t.Run("franz-go", func(t *testing.T) { franzLogsIn(t, at[w.listener], w, r) })
+			t.Run("sarama", func(t *testing.T) { saramaLogsIn(t, at[w.listener], w, r) })
 
 			conf, text := filepath.Join(dir, fmt.Sprint(i, ".properties")), ""
 			for _, name := range slices.Sorted(maps.Keys(w.java)) {
