@@ -16,7 +16,7 @@ import (
 //
 //	CVE-2022-34917                   memory before the login              TestMemoryUnderAttack, TestFramesBeforeAuthenticationAreSmall
 //	CVE-2024-56128                   SCRAM nonce that is not compared     internal/scram: TestTheWholeNonceIsCompared
-//	CVE-2021-38153                   time tells which users exist         TestOnlyAuthenticationBeforeAuthentication
+//	CVE-2021-38153                   time tells which users exist         TestOnlyAuthenticationBeforeAuthentication, TestUnknownUsersLookLikeKnownOnes
 //	CVE-2017-12610                   login of one user as another         TestOnlyAuthenticationBeforeAuthentication, internal/scram: TestLoginsEndAsAtApacheKafka
 //	CVE-2018-1288                    a client that says it is a replica   TestAClientIsNoReplica
 //	CVE-2018-17196                   transactional records without an id  TestTransactionalRecordsNeedTheirID

@@ -137,7 +137,7 @@
 //
 // Snapshot, Fork and what builds on them, such as harness.EveryCrash, take a single broker. These limits hold unless you configure others:
 // max.connections 10,000, max.connections.per.ip 1,000 (not for this machine), queued.max.request.bytes 128 MiB. The broker accepts
-// num.network.threads and socket.listen.backlog.size and ignores them.
+// num.network.threads and socket.listen.backlog.size and ignores them. DIFFERENCES.md lists where it does not do what Apache Kafka does.
 //
 // # More packages
 //

@@ -65,7 +65,6 @@ var pauses = map[string]map[int]time.Duration{
 	"request between handshake and token": {2: 1200 * time.Millisecond},
 	"request after the end of the token, listener without connections.max.reauth.ms": {3: 3500 * time.Millisecond},
 	"create, describe, renew, expire":                                                {6: 500 * time.Millisecond},
-	"token expired within the allowed skew, request 2 s later":                       {2: 2 * time.Second},
 }
 
 func stories(t testing.TB) (all []story) {
@@ -163,6 +162,7 @@ func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 				continue
 			}
 			told++
+			s.stricter()
 			(&telling{t: t, k: k, story: s, keys: keys, passwords: passwords, tokens: tokens}).tell()
 		}
 		t.Logf("%d stories", told)

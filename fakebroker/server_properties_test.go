@@ -93,6 +93,11 @@ func TestWrongListenersAreErrorsAtTheStart(t *testing.T) {
 		more map[string]string
 		says string
 	}{
+		{sasl, map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER", "listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class": "com.example.Validator"},
+			"oauthbearer.sasl.server.callback.handler.class=com.example.Validator: this broker runs no Java classes"},
+		{nil, map[string]string{"principal.builder.class": "com.example.Names"}, "principal.builder.class=com.example.Names"},
+		{sasl, map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url": "file:///missing",
+			"sasl.oauthbearer.expected.audience": "kafka", "sasl.oauthbearer.expected.issuer": "idp"}, "sasl.oauthbearer.jwks.endpoint.url: "},
 		{tls, nil, "listener SSL: listener.name.ssl.ssl.keystore.location is not set"},
 		{tls, map[string]string{"ssl.keystore.location": "missing"}, "ssl.keystore.location: open missing"},
 		{tls, map[string]string{"ssl.keystore.location": stores + "alice.p12"}, "the file is PKCS12 with a password: set listener.name.ssl.ssl.keystore.password"},

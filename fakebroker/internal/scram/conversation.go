@@ -2,6 +2,7 @@ package scram
 
 import (
 	"crypto/hmac"
+	"encoding/base32"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -28,9 +29,13 @@ type Conversation struct {
 	FindToken func(id string) *Credential
 	// Nonce is the broker's part of the nonce: random, and for this login alone.
 	Nonce string
+	// Seed makes the salts of unknown users; see Mechanism.Salt. They fail at the second step like known ones, so names cannot be guessed.
+	Seed string
 
 	user       string
 	credential *Credential
+	unknown    bool   // the credential is made up
+	header     string // of the first message; the last one repeats it
 	nonce      string // both parts
 	said       string // client-first without its header, and the answer
 }
@@ -68,21 +73,37 @@ func (c *Conversation) first(message string) (string, error) {
 	if id := fields[1]; id != "" && id != "a="+attributes[0][2:] {
 		return "", ErrAuthorizationID
 	}
-	find := c.Find
-	if slices.Contains(attributes[2:], "tokenauth=true") {
-		find = c.FindToken
+	if err := c.lookUp(user, slices.Contains(attributes[2:], "tokenauth=true")); err != nil {
+		return "", err
 	}
-	if find == nil {
-		return "", fmt.Errorf("%w: there are no delegation tokens", ErrCredentials)
-	}
-	credential := find(user)
-	if credential == nil {
-		return "", fmt.Errorf("%w: user %q has none for %s", ErrCredentials, user, c.Mechanism)
-	}
-	c.user, c.credential, c.nonce = user, credential, attributes[1][2:]+c.Nonce
-	answer := fmt.Sprintf("r=%s,s=%s,i=%d", c.nonce, base64.StdEncoding.EncodeToString(credential.Salt), credential.Iterations)
+	c.user, c.header, c.nonce = user, strings.TrimSuffix(message, bare), attributes[1][2:]+c.Nonce
+	answer := fmt.Sprintf("r=%s,s=%s,i=%d", c.nonce, base64.StdEncoding.EncodeToString(c.credential.Salt), c.credential.Iterations)
 	c.said = bare + "," + answer
 	return answer, nil
+}
+
+// lookUp sets the credential. Ids of tokens are random, so an unknown one may fail at once.
+func (c *Conversation) lookUp(name string, token bool) error {
+	if token {
+		if c.FindToken != nil {
+			c.credential = c.FindToken(name)
+		}
+		if c.credential == nil {
+			return fmt.Errorf("%w: there is no delegation token %q", ErrCredentials, name)
+		}
+		return nil
+	}
+	salt := c.Mechanism.Salt(c.Seed, name) // for known users, too: both take the same time
+	madeUp := &Credential{Salt: salt, Iterations: LeastIterations, StoredKey: c.Mechanism.sum(salt)}
+	if c.credential = c.Find(name); c.credential == nil {
+		c.credential, c.unknown = madeUp, true
+	}
+	return nil
+}
+
+// Salt is a salt for a user who has no stored one. It is the same at each login, and looks random to a client that does not know the seed.
+func (m Mechanism) Salt(seed, user string) []byte {
+	return base32.StdEncoding.AppendEncode(nil, m.mac([]byte(seed), user))[:26] // as those of package admin
 }
 
 // unescaped reads a name in which ',' is =2C and '=' is =3D.
@@ -95,8 +116,11 @@ func (c *Conversation) final(message string) (string, error) {
 	without, proof, ok := cutLast(message, ",p=")
 	attributes := strings.Split(without, ",")
 	given, err := base64.StdEncoding.DecodeString(proof)
-	if !ok || err != nil || len(attributes) < 2 || !strings.HasPrefix(attributes[0], "c=") || attributes[1] != "r="+c.nonce {
+	if !ok || err != nil || len(attributes) < 2 || attributes[1] != "r="+c.nonce {
 		return "", fmt.Errorf("%w: the last message is not the answer to ours", ErrCredentials)
+	}
+	if attributes[0] != "c="+base64.StdEncoding.EncodeToString([]byte(c.header)) {
+		return "", fmt.Errorf("%w: c= does not repeat the header of the first message", ErrCredentials)
 	}
 	m, said := c.Mechanism, c.said+","+without
 	signature := m.mac(c.credential.StoredKey, said)
@@ -106,7 +130,11 @@ func (c *Conversation) final(message string) (string, error) {
 	for i := range signature { // what remains is the client's key, if the password was right
 		signature[i] ^= given[i]
 	}
-	if !hmac.Equal(m.sum(signature), c.credential.StoredKey) {
+	right := hmac.Equal(m.sum(signature), c.credential.StoredKey)
+	if c.unknown {
+		return "", fmt.Errorf("%w: user %q has none for %s", ErrCredentials, c.user, c.Mechanism)
+	}
+	if !right {
 		return "", fmt.Errorf("%w: wrong password of user %q", ErrCredentials, c.user)
 	}
 	return "v=" + base64.StdEncoding.EncodeToString(m.mac(c.credential.ServerKey, said)), nil

@@ -67,6 +67,15 @@ func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 			c := l.conversation(t)
 			for i, s := range l.Steps {
 				answer, user, err := c.Step(s.Token)
+				if c.unknown { // Apache Kafka refuses at once
+					require.NoError(t, err)
+					_, _, err = c.Step("c=biws,r=" + c.nonce + ",p=" + base64.StdEncoding.EncodeToString(c.credential.StoredKey))
+					require.ErrorContains(t, err, "has none for")
+				}
+				if i == 1 && l.Case == "c= does not repeat the header" { // Apache Kafka does not look at it
+					require.ErrorContains(t, err, l.Case)
+					return
+				}
 				if s.Error != "" {
 					require.Error(t, err)
 					require.Equal(t, strings.Contains(s.Error, "authorization id"), errors.Is(err, ErrAuthorizationID), err)

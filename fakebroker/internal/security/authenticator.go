@@ -28,6 +28,11 @@ type Accounts struct {
 	Scram func(m scram.Mechanism, user string) *scram.Credential
 	// Token returns a delegation token of the cluster by its id, or nil.
 	Token func(id string) *Token
+	// Seed makes the salts that are not stored. All brokers of a cluster have the same, and a client cannot learn it before it has logged in.
+	Seed func() string
+
+	mu      sync.Mutex
+	derived map[scram.Mechanism]map[string]*scram.Credential // of Users
 }
 
 // A Token is a delegation token: whoever has its password is its owner.
@@ -68,6 +73,8 @@ func (all *Authenticators) Close() {
 type Authenticator struct {
 	// Mechanisms are offered to clients; none without SASL.
 	Mechanisms []string
+	// UnsignedTokens says that OAUTHBEARER has no keys to check tokens with: anybody can log in under any name.
+	UnsignedTokens bool
 
 	mechanisms   map[string]mechanism
 	certificates CertificateRules
@@ -84,6 +91,9 @@ func (all *Authenticators) Add(listener string, c *config.Layers, sasl bool, now
 	scope := c.Listener(listener)
 	a := &Authenticator{mechanisms: make(map[string]mechanism)}
 	all.listeners[listener] = a
+	if err := checkClasses(scope); err != nil {
+		return err
+	}
 	rules, err := ParseCertificateRules(scope.String("ssl.principal.mapping.rules"))
 	if err != nil {
 		key, _ := scope.Key("ssl.principal.mapping.rules")
@@ -112,6 +122,9 @@ func (all *Authenticators) Add(listener string, c *config.Layers, sasl bool, now
 			errs = append(errs, fmt.Errorf("listener %s, %s: %w", listener, name, err))
 			continue
 		}
+		if _, keys := own.Key("sasl.oauthbearer.jwks.endpoint.url"); name == OAuthBearer && !keys {
+			a.UnsignedTokens = true
+		}
 		a.mechanisms[name] = mechanism{begin, time.Duration(max(own.Int("connections.max.reauth.ms"), 0)) * time.Millisecond}
 	}
 	return errors.Join(errs...)
@@ -119,6 +132,9 @@ func (all *Authenticators) Add(listener string, c *config.Layers, sasl bool, now
 
 // mechanism reads the configs of one mechanism at a listener, and returns what begins a login.
 func (all *Authenticators) mechanism(name string, c config.Scope, now time.Time) (func() Login, error) {
+	if err := checkClasses(c); err != nil {
+		return nil, err
+	}
 	options, err := jaasOptions(c)
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@
 //	listeners, listener.security.protocol.map, ...      endpoints.go     Endpoints
 //	ssl.keystore.*, ssl.client.auth, ...                tls.go           what they mean; tls_files.go has Keys, which follow files and configs
 //	sasl.enabled.mechanisms, *.sasl.jaas.config, ...    authenticator.go Authenticator: one for each listener
+//	*.class                                             classes.go       which Java classes are understood
 //
 //	the client's first words    ──Begin──>  Login       login.go         what all mechanisms have in common
 //	  PLAIN                                             login_plain.go

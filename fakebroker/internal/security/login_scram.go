@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"time"
@@ -16,21 +17,30 @@ type scramLogin struct {
 }
 
 func (a *Accounts) scram(m scram.Mechanism) *scramLogin {
-	l := &scramLogin{Conversation: scram.Conversation{Mechanism: m, Nonce: rand.Text()}, accounts: a}
+	l := &scramLogin{Conversation: scram.Conversation{Mechanism: m, Nonce: rand.Text(), Seed: a.Seed()}, accounts: a}
 	l.Find = func(user string) *scram.Credential { return a.credential(m, user) }
 	return l
 }
 
 // credential finds what is kept of a user's password: in the cluster, else of the users that the broker was started with.
 func (a *Accounts) credential(m scram.Mechanism, user string) *scram.Credential {
-	if c := a.Scram(m, user); c != nil {
-		return c
+	return cmp.Or(a.Scram(m, user), a.derive(m)[user])
+}
+
+// derive returns the credentials of Users. The first login makes all of them, so the time of a login does not tell who exists.
+func (a *Accounts) derive(m scram.Mechanism) map[string]*scram.Credential {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.derived == nil {
+		a.derived = map[scram.Mechanism]map[string]*scram.Credential{}
 	}
-	password, known := a.Users[user]
-	if !known {
-		return nil
+	if a.derived[m] == nil {
+		a.derived[m] = map[string]*scram.Credential{}
+		for name, password := range a.Users {
+			a.derived[m][name] = m.FromPassword(password, m.Salt(a.Seed(), name), scram.LeastIterations)
+		}
 	}
-	return m.FromPassword(password, []byte(rand.Text()), scram.LeastIterations)
+	return a.derived[m]
 }
 
 // Step implements Login.
@@ -42,7 +52,7 @@ func (l *scramLogin) Step(token []byte, now time.Time) ([]byte, *Identity, error
 		if l.token = l.accounts.Token(id); l.token == nil || !now.Before(l.token.Ends) {
 			return nil
 		}
-		return l.Mechanism.FromPassword(l.token.Password, []byte(rand.Text()), scram.LeastIterations)
+		return l.Mechanism.FromPassword(l.token.Password, l.Mechanism.Salt(l.Seed, id), scram.LeastIterations)
 	}
 	text, name, err := l.Conversation.Step(string(token))
 	switch {

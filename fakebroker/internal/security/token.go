@@ -81,7 +81,7 @@ func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 	if err != nil || !hasEnd {
 		return nil, cmp.Or(err, errors.New("the token has no exp"))
 	}
-	if !now.Add(-r.Skew).Before(ends) {
+	if !now.Before(ends) { // without the skew: the session ends with the token, and its first request would close the connection
 		return nil, fmt.Errorf("the token ended %s ago", now.Sub(ends).Round(time.Second))
 	}
 	issued, hasIssued, err := t.time("iat")

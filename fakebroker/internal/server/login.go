@@ -3,6 +3,8 @@ package server
 import (
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,16 +25,36 @@ func (b *base) openDoors(listeners []Listener, now time.Time) error {
 			return b.Image().Scram(image.ScramKey{User: user, Mechanism: m})
 		},
 		Token: b.token,
+		Seed:  b.clusterID,
 	}, b.log)
 	var errs []error
 	for i := range listeners {
 		l := &listeners[i]
 		errs = append(errs, b.doors.Add(l.Name, b.Config(), l.SASL, now))
+		b.warnOfWeakLogins(l)
 		if l.Keys != nil {
 			b.keys = append(b.keys, l.Keys)
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// warnOfWeakLogins warns of logins that are only safe on this machine, at a listener that other machines can reach.
+func (b *base) warnOfWeakLogins(l *Listener) {
+	if !l.SASL || l.Listener == nil {
+		return
+	}
+	addr, tcp := l.Listener.Addr().(*net.TCPAddr)
+	if !tcp || addr.IP.IsLoopback() {
+		return
+	}
+	a := b.doors.Of(l.Name)
+	if l.TLS == nil && slices.Contains(a.Mechanisms, security.Plain) {
+		b.log.Warn("PLAIN without TLS sends passwords unencrypted: use SASL_SSL, or remove PLAIN from sasl.enabled.mechanisms", "listener", l.Name, "address", addr)
+	}
+	if a.UnsignedTokens {
+		b.log.Warn("OAUTHBEARER accepts tokens without a signature, so anybody can log in: set sasl.oauthbearer.jwks.endpoint.url", "listener", l.Name, "address", addr)
+	}
 }
 
 // followKeys has the listeners follow the configs of their certificates.
