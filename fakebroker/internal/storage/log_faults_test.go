@@ -171,3 +171,26 @@ func checkConcurrent(t *testing.T, d *FetchData, err error) bool {
 	}
 	return err == nil
 }
+
+// A follower may be killed, or lose its disk, at any step of a truncation.
+func TestALogClosesAfterATruncationThatFailed(t *testing.T) {
+	for _, truncate := range []func(*Log, int64, time.Time) error{(*Log).TruncateTo, (*Log).TruncateFullyAndStartAt} {
+		for good, done := 0, false; !done; good++ {
+			fs, cfg := vfs.NewFault(vfs.NewMem()), DefaultLogConfig()
+			cfg.SegmentBytes = 100
+			l := openTest(t, fs, cfg)
+			for range 4 {
+				appendOK(t, l, batchOf("a"))
+			}
+			left := good
+			fs.Set(func(vfs.Op) error {
+				if left--; left < 0 {
+					return vfs.ErrKilled
+				}
+				return nil
+			})
+			done = truncate(l, 1, t0) == nil
+			require.NotPanics(t, func() { _ = l.Close(t0) }, "after %d steps", good)
+		}
+	}
+}

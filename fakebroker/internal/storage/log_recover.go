@@ -187,6 +187,7 @@ func (l *Log) dropFrom(i int, cut int64) error {
 	if err := l.removeSegments(l.segments[i:]); err != nil {
 		return err
 	}
+	release(l.segments[i:])
 	l.segments = l.segments[:i:i]
 	return nil
 }

@@ -134,6 +134,7 @@ func (l *Log) truncate(offset int64, now time.Time) error {
 		return err
 	}
 	l.publish(segments, offset, last.size.Load())
+	release(dropped)
 	l.mu.Lock()
 	if l.epochs.truncateEnd(offset) {
 		l.epochsFile.outdate()
@@ -197,6 +198,7 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 	l.producers.lastSnap = offset
 	l.noteUnstable()
 	l.mu.Unlock()
+	release(old)
 	return nil
 }
 
@@ -219,16 +221,22 @@ func (l *Log) removeSegments(dropped []*segment) error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// removeSegment deletes the files of a segment at once. Its log stays open for
-// answers that are being sent.
+// removeSegment deletes the files of a segment at once. Its log stays open until release,
+// and for answers that are being sent.
 func (l *Log) removeSegment(s *segment) error {
 	for _, kind := range segmentSuffixes {
 		if err := l.fs.Remove(segmentFile(l.dir, s.base, kind)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 			return err
 		}
 	}
-	s.log.release()
 	return nil
+}
+
+// release lets go of removed segments when the log has them no longer. If a truncation fails before, Close does that.
+func release(removed []*segment) {
+	for _, s := range removed {
+		s.log.release()
+	}
 }
 
 // snapshots lists the offsets of the producer snapshots, rising.
