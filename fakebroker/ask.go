@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
@@ -109,6 +110,19 @@ func (k *Cluster) newest() *image.Image {
 	return newest
 }
 
+// agree waits until all brokers know what one of them knows now. Until then a fork would send clients to the ports of its original.
+func (k *Cluster) agree(ctx context.Context) error {
+	if !k.settings.several() {
+		return nil
+	}
+	want := offsetOf(k.newest())
+	return k.await(ctx, func() bool {
+		all := true
+		k.each(nil, func(s *server.Broker) { all = all && offsetOf(s.Image()) >= want })
+		return all
+	})
+}
+
 // any runs f at a broker.
 func (k *Cluster) any(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
 	if err := begun(ctx); err != nil {
@@ -176,20 +190,14 @@ func (k *Cluster) atLeader(ctx context.Context, leader func() *broker, f func(ct
 			return err
 		case moved, errors.Is(err, ErrStopped):
 		case errors.Is(err, errcode.NotCoordinator), errors.Is(err, errcode.NotLeaderOrFollower):
-			// It has heard of the change later, or earlier, than others. What comes next is news.
-			if err := k.await(ctx, changed()); err != nil {
+			// It has heard of the change later, or earlier, than others; or its disk is full. No news may follow.
+			if err := sleep(ctx, 10*time.Millisecond); err != nil {
 				return err
 			}
 		default:
 			return err
 		}
 	}
-}
-
-// changed is a check that is true after the next change.
-func changed() func() bool {
-	looks := 0
-	return func() bool { looks++; return looks > 1 }
 }
 
 // atPartition runs f at the leader of a partition.

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
@@ -33,11 +35,16 @@ type broker struct {
 	fs     vfs.FS
 	dirs   []string // log dirs
 
+	skew     atomic.Int64                  // of its clock, in ns
+	metadata atomic.Pointer[driver.Driver] // of a node that starts or runs
+	outage   chan struct{}                 // one slot: held by the Outage that has ended or paused the broker
+
 	life    chan struct{} // one slot: what starts and stops the broker runs one at a time. Its holder uses the fields below.
 	process *vfs.Process  // the broker's access to fs
 	muzzle  *atomic.Bool  // silences the broker's log
 	ending  *ending       // of the last node, until it has ended
 	copied  bool          // the data is another cluster's, and no broker has run on it here
+	resumes bool          // and it was copied from a running broker among others
 	closed  bool          // for good
 	asleep  chan struct{} // closed to end a Pause; nil without one
 
@@ -57,17 +64,13 @@ type ending struct {
 
 func newBroker(k *Cluster, id int32) (*broker, error) {
 	s := k.settings
-	b := &broker{k: k, id: id, place: network.Place{Mesh: k.mesh, Node: id}, life: make(chan struct{}, 1), fs: vfs.NewMem(), dirs: s.dirs()}
+	b := &broker{k: k, id: id, place: network.Place{Mesh: k.mesh, Node: id}, life: make(chan struct{}, 1), outage: make(chan struct{}, 1),
+		fs: vfs.NewMem(), dirs: s.dirs()}
 	if s.PowerCuts {
 		b.fs = vfs.NewCrash()
 	}
 	if s.Dir != "" {
-		b.fs = vfs.OSFS{}
-		if s.several() {
-			for i, dir := range b.dirs {
-				b.dirs[i] = brokerDir(dir, id)
-			}
-		}
+		b.fs, b.dirs = vfs.OSFS{}, b.dirsIn(b.dirs)
 	}
 	if s.lab.Disk != nil {
 		b.fs = nil
@@ -76,7 +79,7 @@ func newBroker(k *Cluster, id int32) (*broker, error) {
 		return nil, err
 	}
 	if s.from != nil {
-		if err := b.begin(s.from); err != nil {
+		if err := b.begin(s.from.brokers[len(k.brokers)]); err != nil {
 			return nil, err
 		}
 	}
@@ -164,7 +167,23 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	if s.several() {
 		log = log.With("broker", b.id)
 	}
-	n, err := node.Open(ctx, node.Options{Levels: levels, Peers: open.peers, Options: server.Options{
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	halt := func(why error) {
+		if b.halt(process, why); open.peers != nil {
+			giveUp(why) // a start would wait for metadata that never comes
+		}
+	}
+	var watch door.Watchers
+	if s.lab.Watch != nil {
+		watch = s.lab.Watch(b.id)
+	}
+	committed := func(img *image.Image, delta *image.Delta) {
+		if b.k.journal.metadata(img, delta); watch.Metadata != nil {
+			watch.Metadata(img)
+		}
+	}
+	n, err := node.Open(ctx, node.Options{Levels: levels, Peers: open.peers, Joined: b.metadata.Store, Committed: committed, QuorumObserver: watch.Quorum, Options: server.Options{
 		Config:          layers,
 		FS:              b.k.disk.attach(b.id, process),
 		Dirs:            b.dirs,
@@ -178,15 +197,22 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		NewUUID:         newUUID,
 		Random:          random,
 		Copied:          b.copied,
-		Halt:            func(why error) { b.halt(process, why) },
+		Halt:            halt,
+		Resumes:         b.resumes,
+		Duplicate:       b.endSession,
+		Skew:            func() time.Duration { return time.Duration(b.skew.Load()) },
+		ReplicaMistakes: s.lab.ReplicaMistakes,
+		ReplicaObserver: watch.Replicas,
 		Bugs:            s.lab.Bugs,
 		Audit:           &server.Audit{Asked: b.k.asked.add, Lenient: s.AuditACLs},
 		FailedAuthDelay: time.Duration(layers.Int("connection.failed.authentication.delay.ms")) * time.Millisecond,
 	}})
 	if err != nil {
+		b.metadata.Store(nil)
 		return b.named(s.located(err))
 	}
-	b.copied = false
+	b.copied, b.resumes = false, false
+	b.k.journal.add(Event{Kind: BrokerStarted, Broker: b.id})
 	b.mu.Lock()
 	b.node = n
 	b.up, b.down = context.WithCancelCause(context.Background())

@@ -93,7 +93,7 @@ func (s *Settings) replication() map[string]string {
 // firstID is the id of the first broker: that of the copied data, or node.id, or 1.
 func (s *Settings) firstID() (int32, error) {
 	if s.from != nil {
-		return s.from.of.NodeID, nil
+		return s.from.brokers[0].of.NodeID, nil
 	}
 	text, set := s.Properties["node.id"]
 	if !set {
@@ -140,7 +140,7 @@ func (b *broker) peers() *node.Peers {
 	if !s.several() {
 		return b.labPeers()
 	}
-	p := &node.Peers{Dial: b.place.Dial, Private: true, NewLeader: b.k.news.tell}
+	p := &node.Peers{Dial: b.place.Dial, Private: true, NewLeader: b.newController}
 	if int(b.id) <= s.controllers() {
 		host := memoryHost(b.id)
 		p.Listener = &server.Listener{Name: "CONTROLLER", Host: host, Port: controllerPort, Peers: true,
@@ -174,17 +174,28 @@ func (s *Settings) validateBrokers() (errs []error) {
 			errs = append(errs, fmt.Errorf("listener %q: this name belongs to the connections between brokers", l.Name))
 		}
 	}
-	if s.from != nil {
-		errs = append(errs, errors.New("From and Fork work with a single broker only, so far"))
-	}
 	return errs
 }
 
 // brokerDir is where a broker of several has a log dir.
 func brokerDir(dir string, id int32) string { return filepath.Join(dir, fmt.Sprintf("broker-%d", id)) }
 
+// dirsIn returns the log dirs of the broker in the folders of a cluster.
+func (b *broker) dirsIn(folders []string) (dirs []string) {
+	if !b.k.settings.several() {
+		return folders
+	}
+	for _, dir := range folders {
+		dirs = append(dirs, brokerDir(dir, b.id))
+	}
+	return dirs
+}
+
 // layout checks that the data folder belongs to a cluster of this size, and returns the cluster id: that of the data, or a new one.
 func (s *Settings) layout() (clusterID string, err error) {
+	if s.from != nil {
+		return s.from.brokers[0].of.ClusterID, nil
+	}
 	clusterID = s.ClusterID
 	if s.Dir != "" {
 		dir := s.path(s.Dir)

@@ -33,3 +33,16 @@ func BenchmarkBrokers(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkForkOfThree is the time until a copy of three brokers answers, and has closed again.
+func BenchmarkForkOfThree(b *testing.B) {
+	k := fakebroker.Start(b, fakebroker.Brokers(3), fakebroker.Topic("orders", 6))
+	var ready time.Duration
+	for b.Loop() {
+		began := time.Now()
+		fork := k.Fork(b)
+		ready += time.Since(began)
+		require.NoError(b, fork.Close())
+	}
+	b.ReportMetric(float64(ready.Microseconds())/1000/float64(b.N), "ms/ready")
+}

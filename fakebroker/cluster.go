@@ -32,6 +32,7 @@ type Cluster struct {
 	disk      disk
 	asked     questions // of the authorizer
 	news      news
+	journal   journal
 }
 
 // TB is the part of testing.TB that Start and CheckLeaks need.
@@ -70,9 +71,10 @@ func New(opts ...Option) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
-	if err := errors.Join(k.createACLs(context.Background()), k.createQuotas(context.Background()), k.createTopics(context.Background(), k.settings.Topics, true)); err != nil {
+	if err := errors.Join(k.agree(context.Background()), k.createACLs(context.Background()), k.createQuotas(context.Background()), k.createTopics(context.Background(), k.settings.Topics, true)); err != nil {
 		return nil, errors.Join(fmt.Errorf("fakebroker: %w", err), k.Shutdown(context.Background()))
 	}
+	k.journal.begin()
 	return k, nil
 }
 
@@ -81,6 +83,9 @@ func newCluster(s *Settings) (*Cluster, error) {
 	if err := s.adopt(); err != nil {
 		return nil, err
 	}
+	if s.from != nil && s.Brokers == 0 {
+		s.Brokers = len(s.from.brokers)
+	}
 	if err := s.validate(); err != nil {
 		return nil, err
 	}
@@ -88,8 +93,8 @@ func newCluster(s *Settings) (*Cluster, error) {
 		s.Logger = slog.New(slog.DiscardHandler)
 	}
 	if s.from != nil {
-		if s.MoreDirs = s.from.more; s.Dir != "" {
-			s.MoreDirs = beside(s.Dir, len(s.from.more))
+		if s.MoreDirs = s.from.brokers[0].more; s.Dir != "" {
+			s.MoreDirs = beside(s.Dir, len(s.MoreDirs))
 		}
 	}
 	k := &Cluster{settings: s, mesh: new(network.Mesh)}

@@ -82,9 +82,13 @@ var withContext = map[string]func(ctx context.Context, k *fakebroker.Cluster) er
 		_, err := k.AwaitLeader(ctx, "orders", 0)
 		return err
 	},
-	"AwaitISR":     func(ctx context.Context, k *fakebroker.Cluster) error { return k.AwaitISR(ctx, "orders", 0) },
-	"MoveLeader":   func(ctx context.Context, k *fakebroker.Cluster) error { return k.MoveLeader(ctx, "orders", 0, 1) },
-	"Reassign":     func(ctx context.Context, k *fakebroker.Cluster) error { return k.Reassign(ctx, "orders", 0, 1) },
+	"AwaitISR":   func(ctx context.Context, k *fakebroker.Cluster) error { return k.AwaitISR(ctx, "orders", 0) },
+	"MoveLeader": func(ctx context.Context, k *fakebroker.Cluster) error { return k.MoveLeader(ctx, "orders", 0, 1) },
+	"Reassign":   func(ctx context.Context, k *fakebroker.Cluster) error { return k.Reassign(ctx, "orders", 0, 1) },
+	"Health":     func(ctx context.Context, k *fakebroker.Cluster) error { _, err := k.Health(ctx); return err },
+	"Play": func(ctx context.Context, k *fakebroker.Cluster) error {
+		return k.Play(ctx, fakebroker.Schedule{{Broker: 1, Is: fakebroker.Killed}})()
+	},
 	"Restart":      func(ctx context.Context, k *fakebroker.Cluster) error { return k.Restart(ctx) },
 	"WriteMetrics": func(ctx context.Context, k *fakebroker.Cluster) error { return k.WriteMetrics(ctx, io.Discard) },
 }

@@ -42,6 +42,7 @@ var diskOps = []string{"any call", "write", "read", "sync"}
 //
 // A full disk refuses records, and clients try again. After any other error the broker does not use the disk until it restarts. With
 // one disk the broker stops; see AwaitStopped. With AddLogDir the partitions on other disks continue. Apache Kafka does the same.
+// Among several brokers, one with a full disk also stops when it cannot note an election of the controller.
 type DiskFault struct {
 	Op DiskOp
 	// Broker is the broker whose disk it is. 0: the disks of all brokers.

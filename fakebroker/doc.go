@@ -56,7 +56,17 @@
 //	k.Restart(ctx, 2)                                                       // ctx, and the brokers; without them it is about all
 //
 // [Cluster.Pause] freezes a broker, and [Cluster.PowerOff] loses what it has not synced to disk. [Cluster.MoveLeader] and [Cluster.Reassign] move
-// partitions.
+// partitions. [Cluster.SkewClock] makes a clock wrong.
+//
+// A [Schedule] is a list of such outages. [RandomSchedule] draws one, [Cluster.Play] carries it out, and [Schedule.Shrink] finds the
+// outages that make a test fail. It prints as code:
+//
+//	wait := k.Play(ctx, fakebroker.RandomSchedule(seed, 3, time.Minute))
+//	runShop(t, k)                                                           // your test
+//	require.NoError(t, wait())                                              // all brokers run again
+//
+// [Cluster.Events] lists elections and changes of the replicas in sync. [Cluster.Health] counts them. Forks, harness.EveryCrash,
+// harness.RandomFaults and ottla test work with several brokers, too. "go run ./examples/failover" shows a failover, second by second.
 //
 // [Cluster.Leader], [Cluster.InSync] and [Cluster.Controller] say how it is now. [Cluster.AwaitLeader], [Cluster.AwaitISR] and
 // [Cluster.AwaitController] wait for it. Run such tests inside testing/synctest: brokers miss a dead one after 9 s, as with Apache Kafka, and
@@ -135,7 +145,7 @@
 //
 // # Limits
 //
-// Snapshot, Fork and what builds on them, such as harness.EveryCrash, take a single broker. These limits hold unless you configure others:
+// These limits hold unless you configure others:
 // max.connections 10,000, max.connections.per.ip 1,000 (not for this machine), queued.max.request.bytes 128 MiB. The broker accepts
 // num.network.threads and socket.listen.backlog.size and ignores them. DIFFERENCES.md lists where it does not do what Apache Kafka does.
 //
@@ -150,8 +160,10 @@
 //	broker.go stop.go kill.go pause.go power.go   one broker; how brokers start and end
 //	brokers.go             several brokers: who is a controller, how they find each other, and their folders
 //	ask.go leaders.go      which broker a method asks; leaders, controllers and replicas
-//	disk.go net.go         faults of disks and of the network
-//	fork.go snapshot.go snapshot_file.go   copies of a cluster
+//	disk.go net.go clock.go   faults of disks, of the network and of clocks
+//	schedule.go play.go    outages as values, and how they are carried out
+//	events.go health.go    what has changed, and the cluster in numbers
+//	fork.go snapshot.go snapshot_copy.go snapshot_file.go   copies of a cluster
 //	config.go listeners.go Settings, options and listeners; print.go shows them
 //	server_properties.go   the same by Apache Kafka's properties
 //	topics.go storage.go await.go await_committed.go inspect.go leak.go

@@ -3,6 +3,7 @@ package fakebroker_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -53,4 +54,80 @@ func ExampleCluster_Net() {
 	// k.Net().OneWay(fakebroker.Clients, 2)
 	// k.Net().Delay(20*time.Millisecond)
 	// k.Net().Split(2, 3, fakebroker.Clients)
+}
+
+// Broker 3 is away for a moment. Inside testing/synctest, minutes take no time.
+func ExampleCluster_Play() {
+	k, err := fakebroker.New(fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer k.Close()
+	wait := k.Play(context.Background(), fakebroker.Schedule{{For: 10 * time.Millisecond, Broker: 3, Is: fakebroker.Killed}})
+	// ... what does your code do meanwhile? ...
+	fmt.Println(wait())
+	// Output: <nil>
+}
+
+// A seed draws outages. If the test fails with them, Shrink finds those that are necessary, and they print as code.
+func ExampleRandomSchedule() {
+	fails := func(s fakebroker.Schedule) bool { // your test: start a cluster, Play the schedule, check the result
+		return slices.ContainsFunc(s, func(o fakebroker.Outage) bool { return o.Is == fakebroker.Paused && o.For > 9*time.Second })
+	}
+	for seed := range uint64(100) {
+		if s := fakebroker.RandomSchedule(seed, 3, time.Minute); fails(s) {
+			fmt.Println(s.Shrink(fails))
+			break
+		}
+	}
+	// Output:
+	// fakebroker.Schedule{
+	// 	{At: 13894*time.Millisecond, For: 11*time.Second, Broker: 3, Is: fakebroker.Paused},
+	// }
+}
+
+func ExampleCluster_Events() {
+	k, err := fakebroker.New(fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer k.Close()
+	fmt.Println(k.Stop(context.Background(), 3))
+	fmt.Println(k.Events()[0])
+	// Output:
+	// <nil>
+	// broker 3 has ended
+}
+
+func ExampleCluster_Health() {
+	k, err := fakebroker.New(fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer k.Close()
+	ctx := context.Background()
+	fmt.Println(k.Stop(ctx, 3), k.AwaitISR(ctx, "orders", 0, 1, 2))
+	h, err := k.Health(ctx)
+	fmt.Println(len(h.Brokers), "brokers,", h.UnderReplicated, "of", h.Partitions, "partitions under-replicated", err)
+	// Output:
+	// <nil> <nil>
+	// 2 brokers, 1 of 1 partitions under-replicated <nil>
+}
+
+// For a broker whose clock is a month ahead, a new record is older than retention.ms.
+func ExampleCluster_SkewClock() {
+	k, err := fakebroker.New(fakebroker.Topic("orders", 1))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer k.Close()
+	fmt.Println(send(k, "orders", 0, "book"), k.SkewClock(30*24*time.Hour), k.ApplyRetention(context.Background(), "orders"))
+	fmt.Println(k.Records("orders", 0, 0))
+	// Output:
+	// <nil> <nil> <nil>
+	// [] <nil>
 }

@@ -1,6 +1,7 @@
 package fakebroker_test
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -139,4 +140,70 @@ func TestAPowerCut(t *testing.T) {
 	})
 	k := fakebroker.Start(t)
 	require.ErrorContains(t, k.PowerOff(t.Context()), "PowerOff needs the option PowerCuts")
+}
+
+func TestTheMinorityRefusesWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
+		require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, 1))
+		cut := k.Net().Split(1) // the leader, and the active controller
+		require.ErrorIs(t, toLeader(t, k, "orders", 0, "minority"), errcode.RequestTimedOut)
+		require.NoError(t, k.AwaitISR(t.Context(), "orders", 0, 2, 3))
+		synctest.Wait()
+		require.NoError(t, toLeader(t, k, "orders", 0, "majority"))
+		cut.Heal()
+		require.NoError(t, k.AwaitISR(t.Context(), "orders", 0))
+		require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, 1))
+		synctest.Wait()
+		require.Equal(t, []string{"majority"}, texts(t, k, "orders", 0))
+	})
+}
+
+func TestHealthAndEventsTellOfAFailover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 3))
+		health := func() fakebroker.Health {
+			h, err := k.Health(t.Context())
+			require.NoError(t, err)
+			return h
+		}
+		k.Net().Delay(time.Millisecond)
+		require.NoError(t, k.Kill(t.Context(), 1))
+		require.Zero(t, health().Controller)
+		require.Equal(t, 1, health().Offline)
+
+		time.Sleep(20 * time.Second)
+		h := health()
+		require.Equal(t, fakebroker.Health{Controller: k.Controller(), Partitions: 3, UnderReplicated: 3, ControllerElections: 1, LeaderElections: 1,
+			ISRShrinks: 3, Voters: h.Voters, Brokers: h.Brokers}, h)
+		require.Positive(t, h.Voters[0].Lag)
+		require.Zero(t, h.Voters[0].LastFetch)
+		require.Zero(t, h.Voters[1].Lag)
+		require.WithinDuration(t, time.Now(), h.Voters[1].LastFetch, time.Second)
+		active := h.Brokers[h.Controller-2]
+		require.GreaterOrEqual(t, active.CommitTime/time.Duration(active.Commits), 2*time.Millisecond, "there and back")
+		require.Positive(t, active.MetadataRecords)
+		require.Contains(t, fmt.Sprint(k.Events()), fmt.Sprintf("[broker 1 has ended broker %d is the active controller broker 1 is fenced orders-0: broker 1 is out of sync", h.Controller))
+
+		require.NoError(t, k.Restart(t.Context(), 1))
+		time.Sleep(5 * time.Second)
+		require.Zero(t, health().UnderReplicated)
+		require.Equal(t, "3", metricsOf(t, k)["kafka_server_replicamanager_isrexpands_total"])
+	})
+}
+
+func TestHealthShowsBusyHandlers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Config("num.io.threads", "1"))
+		k.InjectDisk(fakebroker.DiskFault{Dir: "/kafka-logs/orders-0", Op: fakebroker.DiskWrite, Delay: 500 * time.Millisecond, Times: 1})
+		for range 3 {
+			connect(t, k).send(12, produceRequest("orders", 0, 1, batch(t, "x")))
+		}
+		synctest.Wait()
+		require.Equal(t, "2", metricsOf(t, k)[`kafka_network_requestchannel_requestqueuesize{broker="1"}`])
+		time.Sleep(2 * time.Second)
+		h, err := k.Health(t.Context())
+		require.NoError(t, err)
+		require.InDelta(t, 0.75, h.Brokers[0].HandlerIdle, 0.01)
+	})
 }

@@ -18,6 +18,9 @@ import (
 // stopped. Its clients stay with it: a consumer group has no members in the fork and continues from its committed offsets. An open
 // transaction stays open until its timeout, or until a producer with the same transactional id starts.
 //
+// A fork of several brokers has the same leaders and the same replicas in sync. All its brokers run, also those that are stopped in
+// the first cluster. It elects its own controller.
+//
 // The fork has the settings of the first cluster, and opts change them. Fault rules are not copied. The fork has listeners like
 // those of the first cluster, on free ports; if opts add listeners, it has only those. See From for options that cannot change.
 // If the first cluster has a Dir, the fork gets a copy of the folder beside it, until the test ends. Dir chooses another place.
@@ -34,8 +37,8 @@ func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 	if copied.scrap {
 		tb.Cleanup(func() { _ = copied.remove() }) // after the fork has closed
 	}
-	if s.from = copied; copied.folder != "" {
-		s.Dir = copied.folder
+	if s.from = copied; copied.folders != nil {
+		s.Dir = copied.folders[0]
 	}
 	return Start(tb, func(start *Settings) { *start = *s })
 }
@@ -46,6 +49,10 @@ func (k *Cluster) inherit(s *Settings) {
 	s.Properties, s.Users = maps.Clone(s.Properties), maps.Clone(s.Users)
 	s.Features, s.Topics, s.ClusterID, s.Dir, s.MoreDirs = make(map[string]int16), nil, "", "", nil
 	s.Listeners, s.lab.Disk = nil, nil
+	s.BrokerProperties = maps.Clone(s.BrokerProperties)
+	for id, own := range s.BrokerProperties {
+		s.BrokerProperties[id] = maps.Clone(own)
+	}
 	s.SuperUsers, s.Quotas = slices.Clone(s.SuperUsers), nil
 	if s.ACLs != nil {
 		s.ACLs = acl.Rules{} // the data has them, as far as nobody has deleted any

@@ -38,7 +38,7 @@ func (k *Cluster) Requests(key wire.Key, brokers ...int32) (n int64) {
 }
 
 // Metrics returns an entry for each kind of request that the named brokers, or all, have answered since they started. A broker that is
-// stopped has none.
+// stopped has none. Health has the numbers of elections, replicas, controllers and queues.
 func (k *Cluster) Metrics(brokers ...int32) (all []APIMetrics) {
 	k.each(brokers, func(b *server.Broker) {
 		for _, m := range b.Metrics().All() {

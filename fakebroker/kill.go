@@ -35,6 +35,9 @@ func (k *Cluster) kill(ctx context.Context, all []*broker, why error) error {
 			b.process.Kill(n.Cut)
 			k.disk.kill(b.id)
 			n.Metadata().EndsWithAll() // it cannot say goodbye
+			if k.settings.several() {
+				n.Broker().Abandon()
+			}
 		}
 	}
 	if err := k.stop(ctx, all, why); slices.ContainsFunc(all, func(b *broker) bool { return b.ending != nil }) {

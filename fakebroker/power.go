@@ -12,6 +12,8 @@ func PowerCuts() Option {
 	return func(s *Settings) { s.PowerCuts = true }
 }
 
+var errNoPowerCuts = errors.New("fakebroker: PowerOff needs the option PowerCuts where the cluster starts, and data in memory: without Dir")
+
 // PowerOff ends the named brokers, or all, as a power cut does: what was written and not synced to disk is lost. Restart starts the brokers
 // again. It needs the option PowerCuts, and data in memory.
 //
@@ -21,7 +23,7 @@ func (k *Cluster) PowerOff(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error {
 		for _, b := range all {
 			if disk, ok := b.fs.(*vfs.MemFS); !ok || !disk.Crashes() {
-				return errors.New("fakebroker: PowerOff needs the option PowerCuts where the cluster starts, and data in memory: without Dir, and no copy")
+				return errNoPowerCuts
 			}
 		}
 		err := k.kill(ctx, all, ErrStopped)

@@ -18,13 +18,16 @@ import (
 )
 
 // Save writes the Snapshot to a file, such as testdata/seeded.tar.gz. LoadSnapshot reads it. The file is an archive of a data
-// folder in Apache Kafka's format.
+// folder in Apache Kafka's format. With several brokers it has such a folder for each: broker-1, broker-2 and so on.
 //
 // Old data is old when it is loaded: after five minutes the broker deletes records and offsets as retention.ms and
 // offsets.retention.minutes say.
 func (s *Snapshot) Save(file string) error {
-	if len(s.more) > 0 {
-		return fmt.Errorf("fakebroker: save a snapshot in %s: the cluster has %d log dirs, and a file has room for one", file, len(s.more)+1)
+	if len(s.brokers) == 0 {
+		return fmt.Errorf("fakebroker: save a snapshot in %s: it is empty: use Cluster.Snapshot", file)
+	}
+	if more := s.brokers[0].more; len(more) > 0 {
+		return fmt.Errorf("fakebroker: save a snapshot in %s: the cluster has %d log dirs, and a file has room for one", file, len(more)+1)
 	}
 	tmp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".tmp-")
 	if err != nil {
@@ -44,18 +47,37 @@ func (s *Snapshot) Save(file string) error {
 func (s *Snapshot) write(w io.Writer) error {
 	z := gzip.NewWriter(w)
 	archive := tar.NewWriter(z)
-	err := vfs.Walk(s.disk, memoryDir, func(name string, i vfs.Info) error {
-		content, err := vfs.ReadFile(s.disk, filepath.Join(memoryDir, name))
+	var err error
+	for i, d := range s.brokers {
+		folder := ""
+		if len(s.brokers) > 1 {
+			folder = brokerDir("", int32(i+1))
+		}
+		err = errors.Join(err, d.write(archive, folder))
+	}
+	return errors.Join(err, archive.Close(), z.Close())
+}
+
+// runningFile is in the folder of a broker that ran among others. It exists only in archives.
+const runningFile = ".running"
+
+func (d *brokerData) write(archive *tar.Writer, folder string) error {
+	if d.running {
+		if err := archive.WriteHeader(&tar.Header{Name: path.Join(folder, runningFile), Mode: 0o644}); err != nil {
+			return err
+		}
+	}
+	return vfs.Walk(d.disk, memoryDir, func(name string, i vfs.Info) error {
+		content, err := vfs.ReadFile(d.disk, filepath.Join(memoryDir, name))
 		if err != nil {
 			return err
 		}
-		if err := archive.WriteHeader(&tar.Header{Name: name, Size: int64(len(content)), Mode: 0o644, ModTime: i.ModTime}); err != nil {
+		if err := archive.WriteHeader(&tar.Header{Name: path.Join(folder, name), Size: int64(len(content)), Mode: 0o644, ModTime: i.ModTime}); err != nil {
 			return err
 		}
 		_, err = archive.Write(content)
 		return err
 	})
-	return errors.Join(err, archive.Close(), z.Close())
 }
 
 // LoadSnapshot reads a file that Save has written. It also reads a .tar.gz of the data folder of an Apache Kafka node.
@@ -78,7 +100,7 @@ func readSnapshot(r io.Reader, most int64) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{disk: vfs.NewMem()}
+	files := vfs.NewMem()
 	archive := tar.NewReader(z)
 	content := &io.LimitedReader{R: archive, N: most}
 	for {
@@ -87,7 +109,7 @@ func readSnapshot(r io.Reader, most int64) (*Snapshot, error) {
 			break
 		}
 		if err == nil && h.Typeflag != tar.TypeDir {
-			err = s.add(h, content)
+			err = unpack(files, h, content)
 		}
 		if err != nil {
 			return nil, err
@@ -96,13 +118,38 @@ func readSnapshot(r io.Reader, most int64) (*Snapshot, error) {
 	if _, err := io.Copy(io.Discard, z); err != nil { // the checksum is at the end
 		return nil, err
 	}
-	s.of, err = storage.ReadMetaProperties(s.disk, memoryDir)
-	return s, err
+	return snapshotOf(files)
 }
 
-func (s *Snapshot) add(h *tar.Header, r io.Reader) error {
+// snapshotOf gives each broker its files of an archive.
+func snapshotOf(files *vfs.MemFS) (*Snapshot, error) {
+	of, missing := storage.ReadMetaProperties(files, memoryDir)
+	if missing == nil {
+		return &Snapshot{brokers: []*brokerData{{of: of, disk: files}}}, nil
+	}
+	s := new(Snapshot)
+	for id := int32(1); ; id++ {
+		dir := brokerDir(memoryDir, id)
+		if _, err := files.Stat(dir); err != nil {
+			break
+		}
+		d := &brokerData{disk: vfs.NewMem(), running: files.Remove(filepath.Join(dir, runningFile)) == nil}
+		var err error
+		d.of, err = storage.ReadMetaProperties(files, dir)
+		if err = errors.Join(err, vfs.CopyTree(d.disk, memoryDir, files, dir)); err != nil {
+			return nil, err
+		}
+		s.brokers = append(s.brokers, d)
+	}
+	if len(s.brokers) < 2 {
+		return nil, missing
+	}
+	return s, nil
+}
+
+func unpack(files vfs.FS, h *tar.Header, r io.Reader) error {
 	name := path.Clean(h.Name)
-	if h.Typeflag != tar.TypeReg || !filepath.IsLocal(name) || strings.Count(name, "/") > 1 {
+	if h.Typeflag != tar.TypeReg || !filepath.IsLocal(name) || strings.Count(name, "/") > 2 {
 		return fmt.Errorf("%q is no file of a data folder", h.Name)
 	}
 	content, err := io.ReadAll(r)
@@ -113,8 +160,8 @@ func (s *Snapshot) add(h *tar.Header, r io.Reader) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	name = filepath.Join(memoryDir, name)
-	if err := s.disk.MkdirAll(filepath.Dir(name)); err != nil {
+	if err := files.MkdirAll(filepath.Dir(name)); err != nil {
 		return err
 	}
-	return vfs.WriteFile(s.disk, name, content)
+	return vfs.WriteFile(files, name, content)
 }

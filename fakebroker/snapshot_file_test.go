@@ -58,17 +58,17 @@ func TestADamagedSnapshotIsAnError(t *testing.T) {
 		if read, err := LoadSnapshot(file); err != nil {
 			require.ErrorContains(t, err, refused)
 		} else {
-			require.Equal(t, tree(t, s.disk), tree(t, read.disk), "a few bits mean nothing")
+			require.Equal(t, tree(t, s.brokers[0].disk), tree(t, read.brokers[0].disk), "a few bits mean nothing")
 		}
 	}
 }
 
 // Whatever is in the file, it is read or refused; what is read can be written and read again.
 func FuzzReadSnapshot(f *testing.F) {
-	s := &Snapshot{disk: vfs.NewMem()} // a broker in the background would confuse the fuzzer
+	s := &Snapshot{brokers: []*brokerData{{disk: vfs.NewMem()}}} // a broker in the background would confuse the fuzzer
 	for name, content := range map[string]string{"meta.properties": "version=1\nnode.id=1\ncluster.id=x\n", "orders-0/log": "records"} {
-		require.NoError(f, s.disk.MkdirAll(filepath.Join(memoryDir, "orders-0")))
-		require.NoError(f, vfs.WriteFile(s.disk, filepath.Join(memoryDir, name), []byte(content)))
+		require.NoError(f, s.brokers[0].disk.MkdirAll(filepath.Join(memoryDir, "orders-0")))
+		require.NoError(f, vfs.WriteFile(s.brokers[0].disk, filepath.Join(memoryDir, name), []byte(content)))
 	}
 	var file bytes.Buffer
 	require.NoError(f, s.write(&file))
@@ -90,7 +90,7 @@ func FuzzReadSnapshot(f *testing.F) {
 		require.NoError(t, s.write(&out))
 		again, err := readSnapshot(&out, 1<<20)
 		require.NoError(t, err)
-		require.Equal(t, tree(t, s.disk), tree(t, again.disk))
+		require.Equal(t, tree(t, s.brokers[0].disk), tree(t, again.brokers[0].disk))
 	})
 }
 

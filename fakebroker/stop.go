@@ -146,22 +146,21 @@ func (b *broker) end(why error) *node.Node {
 	n := b.node
 	if b.node = nil; n != nil {
 		b.down(why)
+		b.metadata.Store(nil)
+		b.k.journal.add(Event{Kind: BrokerEnded, Broker: b.id})
 	}
 	return n
 }
 
-// endSessions tells the active controller that the last processes of these brokers have ended. Else it would wait for their heartbeats before
-// it lets a new process take such an id.
-func (k *Cluster) endSessions(all []*broker) {
-	c := k.runningBroker(k.Controller())
-	if c == nil {
+// endSession tells the active controller that the last process of the broker has ended. Else it would wait for its heartbeats before
+// it lets a new process take the id.
+func (b *broker) endSession() {
+	if !b.k.settings.several() {
 		return
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, b := range all {
-		if c.node != nil {
-			c.node.Metadata().EndSession(b.id)
+	for _, c := range b.k.brokers {
+		if d := c.metadata.Load(); d != nil {
+			d.EndSession(b.id)
 		}
 	}
 }
@@ -182,6 +181,11 @@ func (k *Cluster) start(ctx context.Context, all []*broker) error {
 	if most := k.settings.controllers(); !k.quorate(all) {
 		return fmt.Errorf("too few controllers would run: at least %d of the brokers 1 to %d have to start, or run already: start them with one call of Restart", most/2+1, most)
 	}
+	return k.launch(ctx, all)
+}
+
+// launch is start, also if the brokers have to wait for other controllers.
+func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 	open := make([]*bindings, len(all))
 	for i, b := range all { // all listeners are there before anybody looks for one
 		var err error
@@ -192,8 +196,8 @@ func (k *Cluster) start(ctx context.Context, all []*broker) error {
 			return err
 		}
 	}
-	if k.settings.several() {
-		k.endSessions(all)
+	for _, b := range all {
+		b.endSession()
 	}
 	if len(all) == 1 {
 		return all[0].start(ctx, open[0])

@@ -27,6 +27,8 @@
 //	These faults are enough:
 //		k.Inject(fault.On(wire.KeyProduce).Nth(2).LoseResponse())
 //
+// Both take a cluster with fakebroker.Brokers(3), too. Then other brokers take over from the one that fails.
+//
 // CheckExactlyOnce checks topics at the end of a test of your own, in which anything may have failed:
 //
 //	func TestInvoices(t *testing.T) {
@@ -43,7 +45,7 @@
 //
 //	exactly_once.go exactly_once_read.go exactly_once_compare.go   CheckExactlyOnce
 //	every_crash.go every_crash_point.go every_crash_run.go         EveryCrash: which crashes, what they are, one run
-//	random_faults.go                                               RandomFaults
+//	random_faults.go random_faults_kinds.go                        RandomFaults
 //	copies.go                                                      copies of a cluster in virtual time, for both
 //	recorder.go recorder_txn.go                                    Recorder and Tx
 //
@@ -52,6 +54,9 @@
 //
 //	go test ./fakebroker/harness -run TestTrials -seeds 500             exactly once under faults: a history, a comparison and an
 //	                                                                    audit of the logs find nothing
+//	go test ./fakebroker/harness -run TestClusterTrials -seeds 1000 -v  the same with three to five brokers and their outages; the
+//	                                                                    ledgers of quorum and replicas see each step
+//	go test ./fakebroker/harness -run TimesToRecovery -v                how long clients wait in a failover; -real-time -parallel 8
 //	go test ./fakebroker/harness -run TestMutants -v                    the bank of mistakes, and which seed finds each
 //	go test ./fakebroker/harness -run TestMutants -v -seeds 500         all of them, from seed 0 on
 //	go test ./examples/pipeline -run TestEveryCrash -points 10000 -v    what users get: EveryCrash with 10,000 crashes
@@ -69,6 +74,7 @@
 //	                  those that take dozens; with -race one in twelve)
 //	-mutant TEXT      TestMutants tries the mistakes that have TEXT in their names; with OTTLA_SEED, TestTrials makes the one that
 //	                  is called TEXT or alone has it in its name. TEXT that no name has is an error, which lists them
+//	-log              with OTTLA_SEED, a trial prints the logs of brokers and clients
 //	-level N          transaction.version 1 or 2 in all trials (default: drawn by the seed)
 //	-points N         TestEveryCrashPoint and TestEveryCrashOfEachSetup go through about N points of each kind in each set-up
 //	                  (default 2); 0: all, about a minute
@@ -80,6 +86,7 @@
 // One seed is named in one way. `ottla test` also lets it decide the schedule, so that it does the same each time:
 //
 //	ottla test --seeds 500 ./fakebroker/harness -run 'TestTrials|TestChurn'    many seeds, each in a schedule of its own
+//	ottla test --seeds 20000 ./fakebroker/harness -run TestClusterTrials       the long run of clusters: about a CPU hour
 //	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v               one again, and everything that happens in it
 //	ottla test --seeds 500 ./fakebroker/harness -run TestTrials -- -mutant "marker twice"    which seed finds that mistake?
 //	OTTLA_SEED=17 go test ./fakebroker/harness -run TestTrials -v              the same faults, in the runtime's order

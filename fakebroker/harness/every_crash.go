@@ -18,7 +18,8 @@ import (
 //   - the worker is killed before or after the broker applies a request, and its successor continues;
 //   - the answer to a request is lost;
 //   - a request arrives late, after the worker has connected again and continued;
-//   - the broker is killed before or after it applies a request, and starts again.
+//   - the broker is killed before or after it applies a request, and starts again. With several brokers, others take over its
+//     partitions, groups and transactions.
 //
 // This happens at each request that the pipeline sends. The documentation of the package has an example.
 //

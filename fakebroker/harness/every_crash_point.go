@@ -53,17 +53,17 @@ var crashKinds = []crashKind{
 		return at.LateAfter(4)
 	}},
 	{name: "broker_killed_before", text: "the broker was killed before it applied %s, and started again", rule: func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
-		return at.OnArrival(func(fault.Point) { crash(k) })
+		return at.OnArrival(func(p fault.Point) { crash(k, p.Broker) })
 	}},
 	{name: "broker_killed_after", text: "the broker was killed after it had applied %s, and started again", rule: func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
-		return at.OnAnswer(func(fault.Point) { crash(k) })
+		return at.OnAnswer(func(p fault.Point) { crash(k, p.Broker) })
 	}},
 }
 
-// crash kills the broker and starts it again. An error means that the run is over, and the cluster closed.
-func crash(k *fakebroker.Cluster) {
-	if k.Kill(context.Background()) == nil {
-		_ = k.Restart(context.Background())
+// crash kills a broker and starts it again. If there are others, they take over. An error means that the run is over, and the cluster closed.
+func crash(k *fakebroker.Cluster, broker int32) {
+	if k.Kill(context.Background(), broker) == nil {
+		_ = k.Restart(context.Background(), broker)
 	}
 }
 

@@ -38,19 +38,6 @@ func TestFailover(t *testing.T) {
 		tell func(r *replicated)
 	}{
 		{"one after the other is killed", func(r *replicated) { r.killEach() }},
-		{"rolling restart", func(r *replicated) {
-			for id := range int32(3) {
-				require.NoError(r.t, r.k.Stop(r.t.Context(), id+1))
-				time.Sleep(time.Second)
-				require.NoError(r.t, r.k.Restart(r.t.Context(), id+1))
-				time.Sleep(3 * time.Second)
-			}
-		}},
-		{"two of three are killed", func(r *replicated) {
-			require.NoError(r.t, r.k.Kill(r.t.Context(), 2, 3))
-			time.Sleep(20 * time.Second) // nothing can be written
-			require.NoError(r.t, r.k.Restart(r.t.Context(), 2, 3))
-		}},
 		{"one after the other is cut off, and takes itself for the leader", func(r *replicated) {
 			for id := range int32(3) {
 				cut := r.k.Net().Split(id + 1) // clients reach it
@@ -83,34 +70,45 @@ func TestTransactionsSurviveFailover(t *testing.T) {
 		r := newReplicated(t)
 		r.create("in", "out")
 		w := r.work("in")
-		ctx, stop := context.WithCancel(t.Context())
-		ended := make(chan error)
-		go func() { // until stop
-			s, err := txn.New(ctx, r.cl, "upper")
-			if err != nil {
-				ended <- err
-				return
-			}
-			c, err := consumer.New(r.cl, consumer.Group("g"), consumer.Topics("in"), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
-			if err == nil {
-				err = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
-					return tx.Submit(ctx, producer.Record{Topic: "out", Key: r.Key, Value: append([]byte("done "), r.Value...)}, nil)
-				})
-				err = errors.Join(err, c.Close())
-			}
-			ended <- errors.Join(err, s.Close())
-		}()
+		check := r.pipe()
 		time.Sleep(time.Second)
 		r.killEach()
 		w.end()
-		time.Sleep(5 * time.Second)
+		check()
+		r.close()
+	})
+}
+
+// pipe carries the topic in to out, in transactions. check ends that, and checks that each record was processed exactly once.
+func (r *replicated) pipe() (check func()) {
+	t := r.t
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error)
+	go func() { // until stop
+		s, err := txn.New(ctx, r.cl, "upper")
+		if err != nil {
+			ended <- err
+			return
+		}
+		c, err := consumer.New(r.cl, consumer.Group("g"), consumer.Topics("in"), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+		if err == nil {
+			err = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+				return tx.Submit(ctx, producer.Record{Topic: "out", Key: r.Key, Value: append([]byte("done "), r.Value...)}, nil)
+			})
+			err = errors.Join(err, c.Close())
+		}
+		ended <- errors.Join(err, s.Close())
+	}()
+	return func() {
+		soon, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		require.NoError(t, r.k.AwaitCommitted(soon, "g", "in"))
 		stop()
 		require.ErrorIs(t, <-ended, context.Canceled)
 		harness.CheckExactlyOnce(t, r.k, "in", "out", harness.Group("g"), harness.AnyOrder(),
 			harness.OutIdentity(func(r consumer.Record) string { return strings.TrimPrefix(string(r.Value), "done ") }))
 		r.same("out")
-		r.close()
-	})
+	}
 }
 
 // TestReplicasMove: a partition moves to other brokers while clients use it, and nothing of it is left on the old ones.

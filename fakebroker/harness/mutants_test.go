@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 )
 
 var (
@@ -60,6 +61,9 @@ type mutant struct {
 	name  string
 	bugs  bug.Set
 	style style
+	// several: the trial has several brokers, and replicas are their mistakes.
+	several  bool
+	replicas machine.Mistakes
 	// near is a seed that has found it: where the short run begins. The schedule is the runtime's, so the next run may need
 	// another. rare mistakes need too many seeds for it.
 	near uint64
@@ -69,6 +73,17 @@ type mutant struct {
 // broken is a broker with one mistake.
 func broken(b bug.Bug, near uint64) mutant {
 	return mutant{name: b.String(), bugs: bug.Of(b), near: near, rare: near == rarely}
+}
+
+// brokenCluster is several brokers with one mistake.
+func brokenCluster(b bug.Bug) mutant {
+	return mutant{name: "cluster: " + b.String(), bugs: bug.Of(b), several: true, rare: true}
+}
+
+// brokenReplicas is the same with a mistake of replicas. Package sim/replication has all of those; here they show that the real
+// brokers are watched as closely.
+func brokenReplicas(m machine.Mistake) mutant {
+	return mutant{name: "cluster: " + m.String(), replicas: machine.Mistakes(0).With(m), several: true, rare: true}
 }
 
 // rarely stands for a seed where it takes dozens of them.
@@ -131,6 +146,17 @@ var bank = []mutant{
 	{name: "a reader leaves nothing out", style: style{filter: filter{ignoresList: true}}},
 	{name: "a reader leaves aborted producers out at once, until any marker", style: style{filter: filter{atOnce: true}}},
 	{name: "a reader hands out markers", style: style{filter: filter{handsMarkers: true}}},
+
+	brokenCluster(bug.LeaderOutOfSync),
+	brokenCluster(bug.OldISRAccepted),
+	brokenCluster(bug.RestartUnnoticed),
+	brokenCluster(bug.LeaderlessForgotten),
+	brokenCluster(bug.CoordinatorCommitsAlone),
+	brokenReplicas(machine.CommitsAlone),
+	brokenReplicas(machine.CommitsBelowMinimum),
+	brokenReplicas(machine.AcknowledgesAtOnce),
+	brokenReplicas(machine.IgnoresDivergence),
+	brokenReplicas(machine.CutsAtWatermark),
 }
 
 // Every mistake that the broker can make is in the bank, once: one that nobody looks for proves nothing.
@@ -201,8 +227,8 @@ func TestMutantsAreFound(t *testing.T) {
 				first = 0
 			}
 			for i := range n {
-				tr := runTrial(t, first+i, m.style, m.bugs)
-				if len(tr.findings) == 0 || *trialSeeds > 0 && len(runTrial(t, first+i, right, 0).findings) > 0 {
+				tr := runTrial(t, first+i, m)
+				if len(tr.findings) == 0 || *trialSeeds > 0 && len(runTrial(t, first+i, mutant{several: m.several}).findings) > 0 {
 					continue
 				}
 				fmt.Fprintf(&table, "%-64s seed %3d after %3d  %s\n", m.name, tr.seed, i+1, tr.summary())
@@ -231,7 +257,7 @@ func TestTrials(t *testing.T) {
 			m, err = theOne(*onlyMutant)
 			require.NoError(t, err)
 		}
-		tr := runTrial(t, seed, m.style, m.bugs)
+		tr := runTrial(t, seed, m)
 		tr.print()
 		require.Empty(t, tr.findings)
 		return
@@ -246,7 +272,7 @@ func TestTrials(t *testing.T) {
 	began := time.Now()
 	for seed := range n {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			tr := runTrial(t, seed, right, 0)
+			tr := runTrial(t, seed, mutant{})
 			if len(tr.findings) > 0 {
 				t.Errorf("replay: ottla test --seed %d ./fakebroker/harness -run TestTrials -v\ntransaction.version %d\n%s", seed, tr.level, strings.Join(tr.findings, "\n"))
 			}
@@ -261,6 +287,7 @@ func (tr *trial) print() {
 	for _, line := range tr.story {
 		fmt.Fprintln(os.Stderr, line)
 	}
+	tr.logged.Load().print()
 	if testing.Verbose() {
 		for _, o := range tr.log.Ops() {
 			fmt.Fprintln(os.Stderr, o)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,7 +17,8 @@ import (
 )
 
 // RandomFaults runs a test n times, with other faults each time. Each run has up to eight of them: lost requests and answers,
-// delays, late requests, crashes of the broker, and a disk that is slow or full for a moment. If the test returns an error,
+// delays, late requests, crashes of the broker, and a disk that is slow or full for a moment. With several brokers, one may also
+// be killed, stopped, paused or cut off for 20 s, so that the others take over. If the test returns an error,
 // RandomFaults finds out which of the faults are necessary, and prints them as code that you can copy into a test.
 //
 //	func TestCheckout(t *testing.T) {
@@ -42,7 +42,10 @@ import (
 // others start.
 func RandomFaults(t *testing.T, k *fakebroker.Cluster, n int, test func(ctx context.Context, k *fakebroker.Cluster) error) {
 	t.Helper()
-	f := &faultTest{copies: copiesOf(t, k), test: test}
+	f := &faultTest{copies: copiesOf(t, k), test: test, kinds: slices.Concat(faultKinds, faultsOfOne)}
+	if len(k.Addrs()) > 1 {
+		f.kinds = slices.Concat(faultKinds, faultsOfSeveral)
+	}
 	if err := f.try(t, nil); err != nil {
 		t.Fatalf("the test fails without any fault: %v", err)
 	}
@@ -67,6 +70,7 @@ func RandomFaults(t *testing.T, k *fakebroker.Cluster, n int, test func(ctx cont
 type faultTest struct {
 	copies
 	test  func(ctx context.Context, k *fakebroker.Cluster) error
+	kinds []faultKind
 	steps []step // the requests of a run without faults
 }
 
@@ -76,8 +80,10 @@ const patience = 10 * time.Minute
 // try runs the test with faults. Without any, it takes notes of the requests.
 func (f *faultTest) try(t *testing.T, faults []plannedFault) (err error) {
 	f.run(t, f.first, func(ctx context.Context, k *fakebroker.Cluster) {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel() // ends the outages
 		for _, p := range faults {
-			k.Inject(p.do(k, fault.On(p.key).Nth(p.nth)))
+			k.Inject(p.do(ctx, k, fault.On(p.key).Nth(p.nth)))
 		}
 		if faults == nil {
 			var mu sync.Mutex
@@ -89,8 +95,6 @@ func (f *faultTest) try(t *testing.T, faults []plannedFault) (err error) {
 				f.steps = append(f.steps, step{key: p.Key, nth: count[p.Key]})
 			}))
 		}
-		ctx, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
 		err = f.test(ctx, k)
 	})
 	return err
@@ -102,42 +106,13 @@ type plannedFault struct {
 	*faultKind
 }
 
-// faultKind is something that can happen to a request, and its code.
-type faultKind struct {
-	code string
-	do   func(k *fakebroker.Cluster, at fault.Rule) fault.Rule
-}
-
-var faultKinds = []faultKind{
-	{"DropConnection()", func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule { return at.DropConnection() }},
-	{"LoseResponse()", func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule { return at.LoseResponse() }},
-	{"Delay(time.Second)", func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule { return at.Delay(time.Second) }},
-	{"Delay(time.Minute)", func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule { return at.Delay(time.Minute) }},
-	{"Late(time.Second)", func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule { return at.Late(time.Second) }},
-	{"OnArrival(func(fault.Point) { k.Kill(ctx); k.Restart(ctx) })", func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
-		return at.OnArrival(func(fault.Point) { crash(k) })
-	}},
-	{"OnAnswer(func(fault.Point) { k.Kill(ctx); k.Restart(ctx) })", func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
-		return at.OnAnswer(func(fault.Point) { crash(k) })
-	}},
-	atDisk("Delay: 10 * time.Second, Times: 1", fakebroker.DiskFault{Delay: 10 * time.Second, Times: 1}),
-	atDisk("Op: fakebroker.DiskWrite, Err: syscall.ENOSPC, Times: 2", fakebroker.DiskFault{Op: fakebroker.DiskWrite, Err: syscall.ENOSPC, Times: 2}),
-}
-
-// atDisk is a fault of the disk that begins with a request; fields are those of f as code.
-func atDisk(fields string, f fakebroker.DiskFault) faultKind {
-	return faultKind{"OnArrival(func(fault.Point) { k.InjectDisk(fakebroker.DiskFault{" + fields + "}) })", func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
-		return at.OnArrival(func(fault.Point) { k.InjectDisk(f) })
-	}}
-}
-
 // draw returns one to eight faults.
 func (f *faultTest) draw(r *rand.Rand) (faults []plannedFault) {
 	at := r.Perm(len(f.steps))
 	at = at[:min(1+r.IntN(8), len(at))]
 	slices.Sort(at)
 	for _, i := range at {
-		faults = append(faults, plannedFault{f.steps[i], &faultKinds[r.IntN(len(faultKinds))]})
+		faults = append(faults, plannedFault{f.steps[i], &f.kinds[r.IntN(len(f.kinds))]})
 	}
 	return faults
 }

@@ -1,6 +1,7 @@
 package harness_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -8,6 +9,7 @@ import (
 	"os/exec"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -67,4 +69,9 @@ func TestRandomFaultsPrintsTheFaultsThatAreEnough(t *testing.T) {
 	out := run("^TestACarelessProducer$")
 	require.Regexp(t, failure, out)
 	require.Regexp(t, failure, run(failure.FindStringSubmatch(out)[3]))
+}
+
+func TestAProducerSurvivesRandomFaultsOfThreeBrokers(t *testing.T) {
+	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
+	harness.RandomFaults(t, k, int(cmp.Or(*trialSeeds, 6)), ordering(producer.DeliveryTimeout(5*time.Minute)))
 }

@@ -29,12 +29,13 @@ type replicated struct {
 	k     *fakebroker.Cluster
 	disks *sync.Map // each a vfs.FS
 	cl    *client.Client
+	every time.Duration // the pause of a workload after each record
 }
 
 const replicatedPartitions = 6
 
 func newReplicated(t testing.TB, opts ...fakebroker.Option) *replicated {
-	r := &replicated{t: t, disks: new(sync.Map)}
+	r := &replicated{t: t, disks: new(sync.Map), every: 30 * time.Millisecond}
 	for _, name := range []string{"default.replication.factor", "offsets.topic.replication.factor", "transaction.state.log.replication.factor",
 		"offsets.topic.num.partitions", "transaction.state.log.num.partitions"} {
 		opts = append(opts, fakebroker.Config(name, "3"))
@@ -138,6 +139,8 @@ type workload struct {
 	sent    []string // acknowledged, in order
 	written bool     // no more come
 	read    map[string]bool
+
+	slowestSend, slowestRead time.Duration // from the call of Send on
 }
 
 func (r *replicated) work(topic string) *workload {
@@ -150,12 +153,14 @@ func (r *replicated) work(topic string) *workload {
 	require.NoError(r.t, err)
 	w.done.Go(func() { // until end
 		for i := 0; ctx.Err() == nil; i++ {
+			began := time.Now()
 			_, err := p.Send(context.Background(), producer.Record{Topic: topic, Value: fmt.Append(nil, i)}.To(int32(i%replicatedPartitions)))
 			assert.NoError(r.t, err)
 			w.mu.Lock()
+			w.slowestSend = max(w.slowestSend, time.Since(began))
 			w.sent = append(w.sent, fmt.Sprint(i))
 			w.mu.Unlock()
-			time.Sleep(30 * time.Millisecond)
+			time.Sleep(r.every)
 		}
 		assert.NoError(r.t, p.Close())
 		w.mu.Lock()
@@ -175,6 +180,9 @@ func (r *replicated) work(topic string) *workload {
 			}
 			w.mu.Lock()
 			for _, r := range records {
+				if !w.read[string(r.Value)] {
+					w.slowestRead = max(w.slowestRead, time.Since(r.Timestamp))
+				}
 				w.read[string(r.Value)] = true
 			}
 			w.mu.Unlock()

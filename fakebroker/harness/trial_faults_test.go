@@ -114,7 +114,7 @@ func any1(r *rand.Rand) fault.Rule {
 func late1(r *rand.Rand) fault.Rule { return any1(r).Except(wire.KeyTxnOffsetCommit) }
 
 // misfortunes has things go wrong for some time.
-func (tr *trial) misfortunes() {
+func (tr *trial) misfortunes(all []misfortune) {
 	r := tr.random("misfortunes")
 	var drawn []misfortune
 	for _, m := range all {

@@ -108,6 +108,9 @@ func (tr *trial) kill(name string) {
 	tr.mu.Lock()
 	l := tr.lives[name]
 	tr.mu.Unlock()
+	if l == nil {
+		return // this trial has no such role
+	}
 	tr.tell("kill %s", l.id)
 	tr.log.Process(l.id).Crashed()
 	l.cutOff(true)
@@ -147,7 +150,7 @@ func (l *life) DialContext(ctx context.Context, network, addr string) (net.Conn,
 
 // client makes the process's client; the second result closes it.
 func (l *life) client() (*client.Client, func(), error) {
-	cl, err := client.New(client.Cluster(l), client.ClientID(l.name), client.RequestTimeout(5*time.Second))
+	cl, err := client.New(client.Cluster(l), client.ClientID(l.name), client.RequestTimeout(5*time.Second), client.Logger(l.tr.logger()))
 	if err != nil {
 		return nil, nil, err
 	}

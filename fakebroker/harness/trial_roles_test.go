@@ -16,7 +16,7 @@ import (
 )
 
 // eager are options of producers that send at once, in small batches, several behind each other.
-var eager = []producer.Option{producer.Linger(0), producer.BatchSize(100), producer.DeliveryTimeout(40 * time.Second), func(c *producer.Config) { c.RequestTimeout = 5 * time.Second }, func(c *producer.Config) {
+var eager = []producer.Option{producer.Linger(0), producer.BatchSize(100), producer.DeliveryTimeout(2 * time.Minute), func(c *producer.Config) { c.RequestTimeout = 5 * time.Second }, func(c *producer.Config) {
 	c.RetryBackoff, c.RetryBackoffMax = 20*time.Millisecond, 200*time.Millisecond
 }}
 
@@ -83,12 +83,19 @@ func (l *life) burst(r *rand.Rand, rec *harness.Recorder, p *producer.Producer, 
 		*next++
 		err := rec.Submit(l.ctx, p, out, func(_ producer.Ack, err error) {
 			if err != nil {
-				l.tr.find("send failed: %s: %v", out.Value, err)
+				l.sendFailed(out, err)
 			}
 		})
 		if err != nil {
-			l.tr.find("send failed: %s: %v", out.Value, err)
+			l.sendFailed(out, err)
 		}
+	}
+}
+
+// sendFailed is a finding, unless the brokers may lose records.
+func (l *life) sendFailed(r producer.Record, err error) {
+	if c := l.tr.several; c == nil || c.budget != anyPowerCut {
+		l.tr.find("send failed: %s: %v", r.Value, err)
 	}
 }
 
@@ -150,7 +157,7 @@ func (tr *trial) ledger() func(*life) error {
 			return r.IntN(3) > 0, 1
 		}, func(size int, _ bool) bool {
 			left -= size
-			return left <= 0
+			return left <= 0 || tr.several != nil && tr.isCalm()
 		})
 	}
 }

@@ -3,11 +3,12 @@ package harness_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,15 +44,17 @@ const (
 type trial struct {
 	seed    uint64
 	bugs    bug.Set
-	style   style // how the pipeline is written
-	level   int16 // transaction.version
-	classic bool  // the group's protocol
+	style   style    // how the pipeline is written
+	level   int16    // transaction.version
+	classic bool     // the group's protocol
+	several *several // nil with a single broker
 
 	k       *fakebroker.Cluster
 	cl      *client.Client // of the test itself: no fault strikes it
 	log     *history.Log
 	load    context.Context // ends when everything is done
 	running sync.WaitGroup
+	logged  atomic.Pointer[note]
 
 	mu       sync.Mutex
 	findings []string
@@ -87,9 +90,12 @@ func (tr *trial) find(format string, args ...any) {
 }
 
 // runTrial runs a trial and returns it with its findings.
-func runTrial(t *testing.T, seed uint64, s style, bugs bug.Set) *trial {
+func runTrial(t *testing.T, seed uint64, m mutant) *trial {
 	t.Helper()
-	tr := &trial{seed: seed, bugs: bugs, style: s, log: history.New(), lives: map[string]*life{}}
+	tr := &trial{seed: seed, bugs: m.bugs, style: m.style, log: history.New(), lives: map[string]*life{}}
+	if m.several {
+		tr.several = drawCluster(tr, m.replicas)
+	}
 	r := tr.random("setup")
 	tr.level, tr.classic = int16(1+r.IntN(2)), r.IntN(2) == 0
 	if *trialLevel > 0 {
@@ -100,9 +106,14 @@ func runTrial(t *testing.T, seed uint64, s style, bugs bug.Set) *trial {
 }
 
 func (tr *trial) run(t *testing.T, r *rand.Rand) {
+	defer time.AfterFunc(10*time.Minute, func() { // brokers keep the clock going, so synctest sees no deadlock
+		tr.print()
+		debug.SetTraceback("all")
+		panic("the trial does not end")
+	}).Stop()
 	small := map[string]string{"segment.ms": fmt.Sprint([]int{3000, 10000, 604800000}[r.IntN(3)]), "index.interval.bytes": "64"}
 	var err error
-	tr.k, err = fakebroker.New(fakebroker.Logger(slog.New(slog.DiscardHandler)), func(s *fakebroker.Settings) { door.Of(s).Bugs = tr.bugs },
+	tr.k, err = fakebroker.New(fakebroker.Logger(tr.logger()), func(s *fakebroker.Settings) { door.Of(s).Bugs = tr.bugs },
 		fakebroker.Feature("transaction.version", tr.level),
 		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "in", Partitions: 2, Configs: small}),
 		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "out", Partitions: 2, Configs: small}),
@@ -112,19 +123,23 @@ func (tr *trial) run(t *testing.T, r *rand.Rand) {
 		fakebroker.Config("group.min.session.timeout.ms", "1000"),
 		fakebroker.Config("group.consumer.min.session.timeout.ms", "1000"), fakebroker.Config("group.consumer.session.timeout.ms", fmt.Sprint(trialSession.Milliseconds())),
 		fakebroker.Config("group.consumer.min.heartbeat.interval.ms", "100"), fakebroker.Config("group.consumer.heartbeat.interval.ms", "1000"),
-		fakebroker.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"))
+		fakebroker.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"), tr.several.settings)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = tr.k.Shutdown(context.Background()) }()
-	if tr.cl, err = client.New(client.Cluster(tr.k), client.ClientID("test")); err != nil {
+	if tr.cl, err = client.New(client.Cluster(tr.k), client.ClientID("test"), client.Logger(tr.logger())); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = tr.cl.Shutdown(context.Background()) }()
 	load, stop := context.WithCancel(context.Background())
 	tr.load = load
 	tr.start()
-	tr.misfortunes()
+	if tr.several != nil {
+		tr.several.run(stop)
+		return
+	}
+	tr.misfortunes(all)
 	tr.heal()
 	tr.awaitDone()
 	stop()
@@ -140,6 +155,9 @@ func (tr *trial) start() {
 		tr.keep(id, tr.worker(id))
 	}
 	tr.keep("tail", tr.reader(0))
+	if tr.several != nil {
+		return // more readers would cost much, and find mistakes that a single broker has, too
+	}
 	tr.keep("raw", tr.rawReader())
 	tr.keep("late", tr.reader(time.Duration(2+tr.random("late").IntN(15))*time.Second))
 }
@@ -171,10 +189,13 @@ func (tr *trial) isCalm() bool {
 }
 
 // awaitDone waits until the writers have written, the group has committed everything, and no transaction is open.
-func (tr *trial) awaitDone() {
+func (tr *trial) awaitDone() { tr.await(tr.undone) }
+
+// await waits until nothing is missing.
+func (tr *trial) await(missing func() string) {
 	why := ""
 	for end := time.Now().Add(trialLimit); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
-		if why = tr.undone(); why == "" {
+		if why = missing(); why == "" {
 			tr.tell("done")
 			return
 		}

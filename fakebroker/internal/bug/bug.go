@@ -98,6 +98,20 @@ const (
 	PendingLostOnLoad
 )
 
+// Mistakes that show only with several brokers.
+const (
+	// LeaderOutOfSync elects any replica that runs.
+	LeaderOutOfSync Bug = iota + 56
+	// OldISRAccepted changes in-sync replicas for a leader that has missed a change.
+	OldISRAccepted
+	// RestartUnnoticed leaves a broker eligible as a leader that may have lost records.
+	RestartUnnoticed
+	// LeaderlessForgotten elects nobody when a broker comes back.
+	LeaderlessForgotten
+	// CoordinatorCommitsAlone answers before the followers have the records of a coordinator.
+	CoordinatorCommitsAlone
+)
+
 var names = map[Bug]string{
 	StableOffsetTooFar: "stable offset too far", StableOffsetIgnored: "stable offset ignored",
 	AbortedListEmpty: "aborted list empty", AbortedListCutShort: "aborted list cut short",
@@ -119,6 +133,9 @@ var names = map[Bug]string{
 	OffsetsAppliedOnAbort: "offsets applied on abort", OffsetsDroppedOnCommit: "offsets dropped on commit",
 	OffsetsVisibleEarly: "offsets visible early", StableNotRequired: "stable not required",
 	GenerationUnchecked: "generation unchecked", FirstOffsetWins: "first offset wins", PendingLostOnLoad: "pending lost on load",
+
+	LeaderOutOfSync: "leader out of sync", OldISRAccepted: "old ISR accepted", RestartUnnoticed: "restart unnoticed",
+	LeaderlessForgotten: "leaderless forgotten", CoordinatorCommitsAlone: "coordinator commits alone",
 }
 
 // String says the mistake in words.

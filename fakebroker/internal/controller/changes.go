@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
@@ -17,6 +18,7 @@ type changes struct {
 	version image.MetadataVersion
 	now     time.Time // of a task
 	records []image.Record
+	bugs    bug.Set
 
 	// The topic that was looked at last, and its configs.
 	topic      *image.Topic
@@ -25,7 +27,7 @@ type changes struct {
 }
 
 func (c *Controller) changes(i *image.Image) *changes {
-	return &changes{image: i, layers: c.layers(i), elr: i.Feature(image.ELRFeature) > 0, version: i.MetadataVersion()}
+	return &changes{image: i, layers: c.layers(i), elr: i.Feature(image.ELRFeature) > 0, version: i.MetadataVersion(), bugs: c.opts.Bugs}
 }
 
 // of begins a change of a partition; nothing is wanted yet.
@@ -34,7 +36,7 @@ func (s *changes) of(t *image.Topic, p *image.Partition) *partitionChange {
 		overrides := s.image.Configs(config.Resource{Type: config.TopicResource, Name: t.Name})
 		s.topic = t
 		s.minISR = min(int(s.layers.TopicValue(minISR, overrides).Int), len(t.Partitions[0].Replicas))
-		s.uncleanToo = s.layers.TopicValue("unclean.leader.election.enable", overrides).Bool
+		s.uncleanToo = s.layers.TopicValue("unclean.leader.election.enable", overrides).Bool || s.bugs.Has(bug.LeaderOutOfSync)
 	}
 	return &partitionChange{image: s.image, topic: t, old: p, replicas: p.Replicas, adding: p.AddingReplicas, removing: p.RemovingReplicas,
 		isr: p.ISR, recovery: p.LeaderRecoveryState, moved: noBroker, unclean: noBroker, uncleanToo: s.uncleanToo, minISR: s.minISR, elr: s.elr, version: s.version,

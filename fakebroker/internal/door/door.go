@@ -4,7 +4,11 @@ package door
 
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -12,6 +16,10 @@ import (
 type Lab struct {
 	// Bugs are mistakes that the broker makes on purpose.
 	Bugs bug.Set
+	// ReplicaMistakes are mistakes that its replicas make on purpose.
+	ReplicaMistakes machine.Mistakes
+	// Watch returns who looks on at a broker that starts.
+	Watch func(broker int32) Watchers
 	// Disk returns the file system for each start of the broker. before is the one of the last start, nil at the first.
 	Disk func(before vfs.FS) vfs.FS
 	// Mesh is the network between several nodes of one cluster, each of which is a fakebroker.Cluster with a node.id of its own. Nil: a
@@ -19,6 +27,13 @@ type Lab struct {
 	Mesh *network.Mesh
 	// Voters are those of the nodes that are controllers, too: controller.quorum.voters.
 	Voters string
+}
+
+// Watchers look on at one process of a broker. Each may be nil.
+type Watchers struct {
+	Quorum   raft.Observer
+	Replicas replica.Observer
+	Metadata func(*image.Image)
 }
 
 // Of returns the Lab of a *fakebroker.Settings. Package fakebroker sets it.

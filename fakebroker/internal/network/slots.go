@@ -96,3 +96,6 @@ func (s *slots) release(mine slot) {
 		s.free <- mine.index
 	}
 }
+
+// Queued returns how many requests wait for a handler.
+func (f *Front) Queued() int { return len(f.slots.queue) }

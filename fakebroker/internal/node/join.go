@@ -29,7 +29,7 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	d := driver.Options{
 		FS: o.FS, Dir: o.Dirs[0], NodeID: o.NodeID, ClusterID: m.ClusterID(), DirectoryID: m.Dirs()[0].ID,
 		Config: o.Config, Controller: n.endpoint(), Levels: o.Levels, Logger: loggers.Named(o.Logger, loggers.Controller), NewUUID: o.NewUUID,
-		Rand: func(n int) int { return int(o.Random(int64(n))) }, OnFailure: o.Halt,
+		Rand: func(n int) int { return int(o.Random(int64(n))) }, OnFailure: o.Halt, Committed: o.Committed, Bugs: o.Bugs,
 	}
 	if o.Peers != nil {
 		if err := n.joinOthers(&d); err != nil {
@@ -39,6 +39,9 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	var err error
 	if n.metadata, err = driver.Open(d); err != nil {
 		return server.Membership{}, errors.Join(fmt.Errorf("open metadata log: %w", err), n.leave())
+	}
+	if o.Joined != nil {
+		o.Joined(n.metadata)
 	}
 	way := channel.ControllerOptions{NodeID: o.NodeID, Local: n.metadata}
 	if o.Peers != nil {
@@ -83,7 +86,7 @@ func (n *Node) joinOthers(d *driver.Options) error {
 		return errors.New("a node among others needs controller.quorum.voters or controller.quorum.bootstrap.servers")
 	}
 	d.StaticQuorum = len(all) > 0
-	d.Quorum = &driver.Quorum{Transport: server.Replicas{Channel: n.replicas}, Voters: all, Bootstrap: seeds, NewLeader: func() {
+	d.Quorum = &driver.Quorum{Transport: server.Replicas{Channel: n.replicas}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver, NewLeader: func() {
 		if way := n.way.Load(); way != nil {
 			way.Changed()
 		}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"net"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
@@ -16,6 +18,12 @@ type Options struct {
 	Levels []image.FeatureRange
 	// Peers is the way to the other nodes; nil if there are none.
 	Peers *Peers
+	// Joined gets the node's copy of the metadata, long before Open returns. Nil: nobody.
+	Joined func(*driver.Driver)
+	// Committed gets each image of the metadata. It must not wait. Nil: nobody.
+	Committed func(*image.Image, *image.Delta)
+	// QuorumObserver is told every step in the quorum, for tests. Nil: nobody.
+	QuorumObserver raft.Observer
 }
 
 // Peers is how a node and the others reach each other. Who they are stands in the server properties.

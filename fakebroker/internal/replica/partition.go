@@ -21,6 +21,23 @@ type Options struct {
 	// Alter sends a proposed ISR to the controller, again and again until there is an answer. That goes to Partition.Altered. It
 	// must not block.
 	Alter func(p *Partition, a *machine.Alteration)
+	// Observer is for tests. Nil: nobody.
+	Observer Observer
+}
+
+// Observer sees what happens to the replicas of a broker. Tests hand it on to package ledger.
+type Observer interface {
+	// Wrote is called for a new Partition, and after each change of its log. It may read the log. copied is what a follower has appended.
+	Wrote(p *Partition, copied []byte)
+	// Decided is called with the lock of the partition, before anybody hears of the effects.
+	Decided(p *Partition, m *machine.Partition, e machine.Effects)
+}
+
+// showLog tells the Observer that the log has changed. No lock is held.
+func (p *Partition) showLog(copied []byte) {
+	if p.o.Observer != nil {
+		p.o.Observer.Wrote(p, copied)
+	}
 }
 
 // Partition is this broker's replica of a partition: its log and what is decided about it. All methods may be called from any
@@ -42,7 +59,9 @@ type Partition struct {
 
 // NewPartition makes a replica that does nothing until Become.
 func NewPartition(o *Options, key machine.Key, topic string, log *storage.Log, minInSync int) *Partition {
-	return &Partition{Key: key, Topic: topic, Log: log, o: o, m: machine.NewPartition(&o.Machine, log, minInSync)}
+	p := &Partition{Key: key, Topic: topic, Log: log, o: o, m: machine.NewPartition(&o.Machine, log, minInSync)}
+	p.showLog(nil)
+	return p
 }
 
 // Shared reports whether other brokers have replicas, too.
@@ -63,6 +82,9 @@ func (p *Partition) lock() {
 
 // done carries out effects and gives mu back.
 func (p *Partition) done(e machine.Effects) {
+	if p.o.Observer != nil {
+		p.o.Observer.Decided(p, p.m, e)
+	}
 	if e.Watermark != 0 {
 		p.Log.SetHighWatermark(e.Watermark)
 	}
@@ -145,6 +167,7 @@ func (p *Partition) Append(now time.Time, acksAll bool, write func(epoch int32) 
 	p.writers++
 	p.mu.Unlock()
 	a.AppendInfo, err = write(a.Epoch)
+	p.showLog(nil)
 	var e machine.Effects
 	p.mu.Lock()
 	p.wrote()
@@ -244,8 +267,8 @@ func (p *Partition) Registration() machine.Registration {
 func (p *Partition) follow(now time.Time, w *machine.Write) {
 	p.lock()
 	if p.m.Role() != machine.Follower || p.m.Registration().LeaderEpoch != w.LeaderEpoch {
-		if p.failed {
-			w.Err = errcode.KafkaStorageError // until the fetcher is told to leave, it tries again only after a pause
+		if w.Err = errcode.FencedLeaderEpoch; p.failed { // until the fetcher is told of the change, it tries again only after a pause
+			w.Err = errcode.KafkaStorageError
 		}
 		p.mu.Unlock()
 		return
@@ -269,8 +292,10 @@ func (p *Partition) change(now time.Time, w *machine.Write) (err error) {
 	case machine.CutAll:
 		err = p.Log.TruncateFullyAndStartAt(w.Offset, now)
 	}
+	p.showLog(nil)
 	if err == nil && len(w.Records) > 0 {
 		_, err = p.Log.AppendAsFollower(w.Records, now)
+		p.showLog(w.Records)
 	}
 	if err == nil && w.LogStart >= 0 {
 		err = p.Log.RaiseLogStart(w.LogStart)

@@ -63,7 +63,7 @@ type Common struct {
 }
 
 func (b *base) init(r role, a *apis, o Common) {
-	b.role, b.apis, b.metrics, b.stop = r, a, &Metrics{}, make(chan struct{})
+	b.role, b.apis, b.metrics, b.stop = r, a, &Metrics{since: time.Now()}, make(chan struct{})
 	b.nodeID, b.log, b.faults, b.users, b.failedAuthDelay = o.NodeID, loggers.Named(loggers.New(o.Logger), loggers.Requests), o.Faults, o.Users, o.FailedAuthDelay
 	b.config.Store(o.Config)
 	b.image.Store(image.Empty())

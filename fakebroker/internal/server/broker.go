@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
@@ -51,6 +52,16 @@ type Options struct {
 	Brokers *channel.Channel
 	// Bugs are the mistakes to be made on purpose; see package bug.
 	Bugs bug.Set
+	// ReplicaMistakes are those of replicas, and ReplicaObserver looks for them.
+	ReplicaMistakes machine.Mistakes
+	ReplicaObserver replica.Observer
+	// Skew is how far the time of day is ahead on this broker. It counts for timestamps, and not for waiting. Nil: not at all.
+	Skew func() time.Duration
+	// Resumes says that FS has all that the broker of the last registration had, and that this one continues in its place: it
+	// keeps its epoch, its leaderships and its place among the replicas in sync.
+	Resumes bool
+	// Duplicate is called when the controller still waits for the last process of this broker. Nil: nobody.
+	Duplicate func()
 }
 
 // A Membership is a broker's place in its cluster.
@@ -73,15 +84,16 @@ type Membership struct {
 //	                             └────────────── ApplyImage <── image ─────────┘
 type Broker struct {
 	base
-	opts     Options
-	member   Membership
-	driver   *driver.Driver // of member
-	left     sync.Once
-	leftWith error // of Leave
-	pulse    pulse // not if it is alone
-	front    *network.Front
-	storage  *storage.Manager
-	epoch    atomic.Int64 // broker epoch of this registration; 0 until the first image is applied, when coordinators may be at work already
+	opts      Options
+	member    Membership
+	driver    *driver.Driver // of member
+	left      sync.Once
+	leftWith  error // of Leave
+	firstRead int64 // how far the metadata was read at the start
+	pulse     pulse // not if it is alone
+	front     *network.Front
+	storage   *storage.Manager
+	epoch     atomic.Int64 // broker epoch of this registration; 0 until the first image is applied, when coordinators may be at work already
 
 	ordinary     atomic.Pointer[ordinaryTopic]
 	table        *partitionTable
@@ -99,6 +111,14 @@ type Broker struct {
 	upkeep       []chan struct{} // for each log dir, one slot: look at its deadline again
 	unmade       unmade
 	telemetry    telemetryReceiver
+}
+
+// timeOfDay returns what the clock of this broker shows at a time.
+func (b *Broker) timeOfDay(now time.Time) time.Time {
+	if b.opts.Skew == nil {
+		return now
+	}
+	return now.Add(b.opts.Skew())
 }
 
 // Storage returns the broker's logs.

@@ -45,7 +45,7 @@ func (b *Broker) Compact(ctx context.Context, topic string) error {
 // ApplyRetention deletes the segments of a topic that retention.ms, retention.bytes and the log start offsets let go.
 func (b *Broker) ApplyRetention(ctx context.Context, topic string) error {
 	return b.eachLog(ctx, topic, func(l *storage.Log) error {
-		_, err := l.DeleteOldSegments(time.Now())
+		_, err := l.DeleteOldSegments(b.timeOfDay(time.Now()))
 		return err
 	})
 }

@@ -15,6 +15,9 @@ import (
 type Metrics struct {
 	apis [wire.Keys]apiMetrics
 
+	since             time.Time
+	handling, sending atomic.Int64 // in ns; with the requests of other brokers
+
 	waiters atomic.Int64
 	mu      sync.Mutex
 	changed chan struct{} // closed when a request was counted while somebody waits; nil before anybody did

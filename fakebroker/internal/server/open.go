@@ -117,6 +117,7 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.catchUp(ctx); err != nil {
 		return fmt.Errorf("read the metadata of the cluster: %w", err)
 	}
+	b.firstRead = d.Read()
 	img := d.Image()
 	b.guard.follow(img)
 	b.followQuotas(img)
@@ -179,6 +180,7 @@ func (b *Broker) storageOptions() storage.ManagerOptions {
 		Jitter:                 b.opts.Random,
 		Logger:                 loggers.Named(b.log, loggers.Logs),
 		Bugs:                   b.opts.Bugs,
+		TimeOfDay:              b.timeOfDay,
 		Copied:                 b.opts.Copied,
 		ProducerIDExpirationMs: c.Int("producer.id.expiration.ms"),
 		RetentionCheckMs:       c.Int("log.retention.check.interval.ms"),

@@ -165,9 +165,9 @@ func (b *Broker) producePartition(r *Request, acks int16, now time.Time, t *topi
 	}
 	a, err := p.replica.Append(now, acks == -1, func(epoch int32) (storage.AppendInfo, error) {
 		if v == nil {
-			return p.log.AppendAsLeader(pd.Records, epoch, storage.FromClient, now)
+			return p.log.AppendAsLeader(pd.Records, epoch, storage.FromClient, b.timeOfDay(now))
 		}
-		return p.log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, now)
+		return p.log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, b.timeOfDay(now))
 	})
 	if a.Epoch < 0 { // it is not for this broker to write
 		return nil, a, storage.CodeOf(err)

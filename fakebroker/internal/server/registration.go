@@ -61,8 +61,11 @@ func (b *Broker) register(ctx context.Context) (epoch int64, err error) {
 			break
 		}
 		// The controller still waits for the broker that this node was before, until broker.session.timeout.ms have passed.
-		if code := errcode.Code(answer.ErrorCode); code != errcode.DuplicateBrokerRegistration {
+		if code := errcode.Code(answer.ErrorCode); code != errcode.DuplicateBrokerRegistration && !b.passes(code) {
 			return 0, fmt.Errorf("registration of broker %d: %w", b.opts.NodeID, code)
+		}
+		if b.opts.Duplicate != nil {
+			b.opts.Duplicate()
 		}
 		if err := pause(ctx); err != nil {
 			return 0, err
@@ -80,10 +83,11 @@ func (b *Broker) register(ctx context.Context) (epoch int64, err error) {
 			return 0, err
 		}
 		answer := resp.(*message.BrokerHeartbeatResponse)
-		if err := errcode.Code(answer.ErrorCode).Err(); err != nil {
-			return 0, fmt.Errorf("heartbeat of broker %d: %w", b.opts.NodeID, err)
+		code := errcode.Code(answer.ErrorCode)
+		if code != errcode.None && !b.passes(code) {
+			return 0, fmt.Errorf("heartbeat of broker %d: %w", b.opts.NodeID, code)
 		}
-		if !answer.IsFenced {
+		if code == errcode.None && !answer.IsFenced {
 			break
 		}
 		if err := pause(ctx); err != nil { // the metadata has not come as far as the registration
@@ -94,6 +98,11 @@ func (b *Broker) register(ctx context.Context) (epoch int64, err error) {
 		me := b.driver.Image().Broker(b.opts.NodeID)
 		return me != nil && me.Epoch == epoch && !me.Fenced
 	})
+}
+
+// passes reports whether a start waits for the end of a refusal: another node is the active controller, and its disk is full.
+func (b *Broker) passes(code errcode.Code) bool {
+	return code == errcode.KafkaStorageError && b.driver.Quorum().Leader().LeaderID != b.opts.NodeID
 }
 
 // pauseForNews is pause, but ends when more of the metadata is known than had been read before.
@@ -118,6 +127,9 @@ func pause(ctx context.Context) error {
 func (b *Broker) registration() *message.BrokerRegistrationRequest {
 	req := message.NewBrokerRegistrationRequest()
 	req.BrokerId, req.ClusterId, req.IncarnationId = b.opts.NodeID, b.clusterID(), b.opts.NewUUID()
+	if last := b.driver.Image().Broker(b.opts.NodeID); last != nil && b.opts.Resumes {
+		req.IncarnationId = last.IncarnationID
+	}
 	req.Rack, req.LogDirs, req.PreviousBrokerEpoch = b.opts.Rack, b.onlineDirs(), b.storage.PreviousBrokerEpoch()
 	for i := range b.opts.Listeners {
 		l := &b.opts.Listeners[i]

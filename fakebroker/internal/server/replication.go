@@ -67,8 +67,8 @@ func newReplication(b *Broker) *replication {
 	r := &replication{b: b, fetchers: make(map[int32]*replica.Fetcher), moving: make(map[int32][]*replica.Partition)}
 	r.epoch.Store(machine.AnyEpoch)
 	c := b.Config()
-	r.options = replica.Options{Logger: b.log, Changed: b.changed, Machine: machine.Options{
-		ID: b.opts.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker,
+	r.options = replica.Options{Logger: b.log, Changed: b.changed, Observer: b.opts.ReplicaObserver, Machine: machine.Options{
+		ID: b.opts.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker, Mistakes: b.opts.ReplicaMistakes,
 		LagTimeMax:   b.millis("replica.lag.time.max.ms"),
 		FetchWaitMax: b.millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
 		FetchMaxBytes: int32(c.Int("replica.fetch.max.bytes")), FetchResponseMaxBytes: int32(c.Int("replica.fetch.response.max.bytes")),

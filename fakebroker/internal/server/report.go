@@ -24,6 +24,7 @@ func (b *Broker) Report(ctx context.Context, p *prometheus.Page) {
 	b.reportQuotas(p)
 	b.reportReplicas(p)
 	b.reportQuorum(p)
+	b.reportLoad(ctx, p)
 	b.reportGroups(ctx, p)
 	b.reportClients(p, time.Now())
 }

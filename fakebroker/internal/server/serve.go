@@ -92,6 +92,8 @@ func (b *base) Sent(x *network.Exchange) {
 	if !ok {
 		return
 	}
+	b.metrics.handling.Add(int64(x.Timing.Local))
+	b.metrics.sending.Add(int64(x.Timing.Send))
 	if !r.session.peer {
 		b.metrics.record(r.Key, &x.Timing)
 	}

@@ -275,8 +275,10 @@ func (s *markerSender) report(o *markerOrder) bool {
 	select {
 	case code := <-done:
 		switch code {
-		case errcode.None, errcode.NotCoordinator, errcode.CoordinatorLoadInProgress:
+		case errcode.None, errcode.CoordinatorLoadInProgress:
 			return true
+		case errcode.NotCoordinator: // which is also the answer when its disk is full
+			return !s.awaited(o)
 		}
 		s.b.log.Warn("the end of a transaction was not noted; it will be", "id", o.ID, "code", code.Name())
 		return false
@@ -284,4 +286,13 @@ func (s *markerSender) report(o *markerOrder) bool {
 	case <-s.stop:
 	}
 	return true
+}
+
+// awaited reports whether the coordinator still waits for the report about an order.
+func (s *markerSender) awaited(o *markerOrder) bool {
+	question := o.Written()
+	question.OnlyAsks = true
+	done := make(chan errcode.Code, 1)
+	s.t.runtime.Submit(o.partition, coordinator.Request{Body: question}, func(_ any, code errcode.Code) { done <- code })
+	return <-done != errcode.NotCoordinator // the runtime answers also when it closes
 }

@@ -52,6 +52,7 @@ func newTransactions(b *Broker) *transactions {
 			SendMarkers:      func(m transaction.Markers) { t.markers.send(partition, m) },
 			AskProducerID:    func(_ string, need transaction.NeedsProducerID) { t.giveProducerID(partition, need) },
 			Changed:          t.changed,
+			TimeOfDay:        b.timeOfDay,
 			Bugs:             b.opts.Bugs,
 		})
 	})

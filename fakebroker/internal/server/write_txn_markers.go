@@ -65,7 +65,7 @@ func (b *Broker) writeMarker(topic string, index int32, m *message.WritableTxnMa
 	}
 	a, err := p.replica.Append(now, true, func(epoch int32) (storage.AppendInfo, error) {
 		return p.log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
-			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, now)
+			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, b.timeOfDay(now))
 	})
 	if err != nil {
 		b.log.Debug("marker refused", "topic", topic, "partition", index, "producer", m.ProducerId, "err", err)

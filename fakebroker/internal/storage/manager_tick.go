@@ -99,13 +99,17 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 	retention, expire := s.retention.due(ms), s.producers.due(ms)
 	flush, removal := s.flush.due(ms), s.removal.due(ms)
 	if retention || expire || flush || removal {
+		shown := now
+		if m.opts.TimeOfDay != nil {
+			shown = m.opts.TimeOfDay(now)
+		}
 		for _, l := range m.logsIn(d) {
 			if !retention && !expire && !l.restless() {
 				continue
 			}
 			// A disk error has ended the log, and its dir, already; a log that
 			// was closed or deleted meanwhile is none of our business.
-			_ = l.tick(now, retention, expire, flush)
+			_ = l.tick(shown, retention, expire, flush)
 		}
 	}
 	if removal {

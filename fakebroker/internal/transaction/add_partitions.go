@@ -45,7 +45,7 @@ func (m *Machine) addPartitions(now time.Time, ticket coordinator.Ticket, r AddP
 	}
 	next := *t
 	next.state, next.partitions = Ongoing, union(t.partitions, r.Partitions)
-	next.updated, next.version = now.UnixMilli(), r.Version
+	next.updated, next.version = m.stamp(now), r.Version
 	if t.state != Ongoing {
 		next.start = next.updated
 	}

@@ -58,7 +58,7 @@ func (m *Machine) endSameEpoch(now time.Time, ticket coordinator.Ticket, t *txn,
 		out.Refuse(ticket, code)
 		return
 	}
-	next := t.decided(now, r.Commit, 0)
+	next := t.decided(m.stamp(now), r.Commit, 0)
 	m.write(t, next, out)
 	m.sendMarkers(next, out)
 	out.Reply(ticket, Producer{next.producerID, next.epoch})
@@ -105,7 +105,7 @@ func (m *Machine) endBumping(now time.Time, ticket coordinator.Ticket, t *txn, r
 		out.Reply(ticket, NeedsProducerID{With: func(id int64) any { r.NewProducerID = id; return r }})
 		return
 	}
-	next := t.decided(now, r.Commit, r.Version)
+	next := t.decided(m.stamp(now), r.Commit, r.Version)
 	if t.exhausted() {
 		next.nextID = r.NewProducerID
 	}
@@ -115,9 +115,9 @@ func (m *Machine) endBumping(now time.Time, ticket coordinator.Ticket, t *txn, r
 }
 
 // decided is t with its outcome fixed, for a client of a transaction.version.
-func (t *txn) decided(now time.Time, commit bool, version int16) txn {
+func (t *txn) decided(stamp int64, commit bool, version int16) txn {
 	next := *t
-	next.state, next.updated, next.version, next.nextID = PrepareAbort, now.UnixMilli(), version, noProducerID
+	next.state, next.updated, next.version, next.nextID = PrepareAbort, stamp, version, noProducerID
 	if commit {
 		next.state = PrepareCommit
 	}
@@ -154,12 +154,12 @@ func (m *Machine) fence(now time.Time, t *txn, newProducerID int64, count func(*
 	}
 	var next txn
 	if bumping {
-		next = t.decided(now, false, 2)
+		next = t.decided(m.stamp(now), false, 2)
 		if t.exhausted() {
 			next.nextID = newProducerID
 		}
 	} else {
-		next = t.decided(now, false, 0)
+		next = t.decided(m.stamp(now), false, 0)
 		next.epoch, next.lastEpoch = min(t.epoch, math.MaxInt16-1)+1, noProducerEpoch
 	}
 	if m.o.Bugs.Has(bug.TimeoutWithoutBump) {

@@ -44,7 +44,7 @@ func needForTimeOut(r TimeOut) NeedsProducerID {
 // findTimedOut notes the transactions that have been open for longer than their timeout.
 func (m *Machine) findTimedOut(now time.Time) {
 	for _, id := range m.sorted() {
-		if t := m.txns[id]; t.state == Ongoing && t.timeoutMs != noTimeout && t.deadline() < now.UnixMilli() {
+		if t := m.txns[id]; t.state == Ongoing && t.timeoutMs != noTimeout && t.deadline() < m.stamp(now) {
 			m.due = append(m.due, id)
 		}
 	}
@@ -55,7 +55,7 @@ func (m *Machine) abortNext(now time.Time, out *coordinator.Result) {
 	id := m.due[0]
 	m.due = m.due[1:]
 	t := m.txns[id]
-	if t == nil || t.state != Ongoing || t.deadline() >= now.UnixMilli() {
+	if t == nil || t.state != Ongoing || t.deadline() >= m.stamp(now) {
 		return
 	}
 	if !m.fence(now, t, noProducerID, func(c *counts) { c.timedOut++ }, out) {
@@ -66,7 +66,7 @@ func (m *Machine) abortNext(now time.Time, out *coordinator.Result) {
 
 // expire forgets the ids that have been idle for transactional.id.expiration.ms.
 func (m *Machine) expire(now time.Time, out *coordinator.Result) {
-	before := now.Add(-m.set.expiration).UnixMilli()
+	before := m.stamp(now.Add(-m.set.expiration))
 	for _, id := range m.sorted() {
 		if t := m.txns[id]; t.state.idle() && t.updated <= before {
 			out.Tombstone(&logrecord.TransactionLogKey{TransactionalId: id})

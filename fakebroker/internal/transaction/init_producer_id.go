@@ -102,7 +102,7 @@ func (t *txn) accepts(p Producer) bool {
 // bump gives t to the producer that asks. There is no transaction open.
 func (m *Machine) bump(now time.Time, ticket coordinator.Ticket, t *txn, r InitProducerID, out *coordinator.Result) {
 	next := *t
-	next.state, next.partitions, next.start, next.updated, next.timeoutMs = Empty, nil, noTime, now.UnixMilli(), r.TimeoutMs
+	next.state, next.partitions, next.start, next.updated, next.timeoutMs = Empty, nil, noTime, m.stamp(now), r.TimeoutMs
 	known := r.Expected != NoProducer
 	switch {
 	case t.exhausted() && (!known || r.Expected.Epoch == t.epoch):

@@ -49,7 +49,7 @@ func (f *Filter) passes(t *txn, nowMs int64) bool {
 func (m *Machine) list(now time.Time, ticket coordinator.Ticket, f Filter, out *coordinator.Result) {
 	found := []message.ListTransactionsResponseTransactionState{}
 	for _, id := range m.sorted() {
-		if t := m.txns[id]; f.passes(t, now.UnixMilli()) {
+		if t := m.txns[id]; f.passes(t, m.stamp(now)) {
 			found = append(found, message.ListTransactionsResponseTransactionState{TransactionalId: id, ProducerId: t.producerID, TransactionState: t.state.String()})
 		}
 	}

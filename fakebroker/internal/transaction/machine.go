@@ -31,6 +31,8 @@ type Options struct {
 	// Changed, when it is set, is called with each transactional id that has changed, after its record was replayed. Tests
 	// wait with it.
 	Changed func(id string)
+	// TimeOfDay returns what the clock shows at a time. The log has such times, and transactions time out by them. Nil: the same.
+	TimeOfDay func(time.Time) time.Time
 	// Bugs are mistakes to make on purpose.
 	Bugs bug.Set
 }
@@ -102,8 +104,8 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Result) {
 	m.loaded = true
 	m.schedule(now)
 	for _, id := range m.sorted() {
-		if t := *m.txns[id]; t.state == Ongoing && t.start > now.UnixMilli() {
-			t.start = now.UnixMilli()
+		if t := *m.txns[id]; t.state == Ongoing && t.start > m.stamp(now) {
+			t.start = m.stamp(now)
 			m.put(&t)
 		}
 		if t := m.txns[id]; t.state.preparing() && !m.o.Bugs.Has(bug.PrepareForgottenOnLoad) {
@@ -154,6 +156,14 @@ func (m *Machine) Tick(now time.Time, out *coordinator.Result) {
 		m.expire(now, out)
 		m.nextExpiryCheck = now.Add(m.set.expiryCheck)
 	}
+}
+
+// stamp returns a time as the log has it.
+func (m *Machine) stamp(now time.Time) int64 {
+	if m.o.TimeOfDay != nil {
+		now = m.o.TimeOfDay(now)
+	}
+	return now.UnixMilli()
 }
 
 // put replaces what is known of an id.

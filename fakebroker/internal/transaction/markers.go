@@ -26,6 +26,8 @@ type MarkersWritten struct {
 	Producer    Producer
 	Incarnation int64 // of the machine that gave the order
 	Commit      bool
+	// OnlyAsks changes nothing. The answer says whether the report is awaited.
+	OnlyAsks bool
 }
 
 // Written is the report that an order is carried out.
@@ -49,8 +51,12 @@ func (m *Machine) markersWritten(now time.Time, ticket coordinator.Ticket, r Mar
 		out.Refuse(ticket, errcode.NotCoordinator)
 		return
 	}
+	if r.OnlyAsks {
+		out.Reply(ticket, nil)
+		return
+	}
 	next := *t
-	next.updated, next.partitions = now.UnixMilli(), nil
+	next.updated, next.partitions = m.stamp(now), nil
 	after := t.afterwards()
 	next.producerID, next.epoch, next.nextID = after.ID, after.Epoch, noProducerID
 	if t.state == PrepareCommit {

@@ -26,7 +26,7 @@ func (m *Machine) mistakenEnd(now time.Time, ticket coordinator.Ticket, r *EndTx
 		return true
 	}
 	if m.o.Bugs.Has(bug.PrepareNotPersisted) && t.state == Ongoing && t.producerID == r.Producer.ID && t.epoch == r.Producer.Epoch {
-		next := t.decided(now, r.Commit, r.Version)
+		next := t.decided(m.stamp(now), r.Commit, r.Version)
 		next.start = t.start
 		m.put(&next)
 		m.sendMarkers(next, out)

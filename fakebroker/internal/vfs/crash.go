@@ -24,13 +24,20 @@ func (m *MemFS) Crash(rnd *rand.Rand) *MemFS {
 	if !m.Crashes() {
 		panic("vfs: Crash of a MemFS that was not made by NewCrash")
 	}
+	return m.after(&crash{rnd: rnd})
+}
+
+// Durable returns a copy for use with Crash, in which all that is there now has been synced.
+func (m *MemFS) Durable() *MemFS { return m.after(&crash{whole: true}) }
+
+func (m *MemFS) after(c *crash) *MemFS {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	after := NewCrash()
 	if m.root == nil {
 		return after
 	}
-	c := &crash{rnd: rnd, cuts: &after.cuts, inodes: make(map[*inode]*inode)}
+	c.cuts, c.inodes = &after.cuts, make(map[*inode]*inode)
 	after.root = c.folder(m.root)
 	return after
 }
@@ -41,6 +48,7 @@ func (m *MemFS) Crashes() bool { return m.layers }
 // crash copies a tree; a file with two names stays one file.
 type crash struct {
 	rnd    *rand.Rand
+	whole  bool  // nothing is lost
 	cuts   *cuts // of the result
 	inodes map[*inode]*inode
 }
@@ -60,6 +68,9 @@ func (c *crash) folder(d *folder) *folder {
 	}
 	for _, ch := range d.journal[:c.draw(len(d.journal)+1)] {
 		ch.on(entries)
+	}
+	if c.whole {
+		entries = d.entries
 	}
 	out := &folder{layers: true, cuts: c.cuts, entries: make(map[string]any), durable: make(map[string]any)}
 	for _, name := range sortedNames(entries) { // the order decides about the random draws
@@ -84,6 +95,8 @@ func (c *crash) inode(n *inode) *inode {
 	out := &inode{layers: true, state: state{modTime: n.modTime}, cuts: c.cuts}
 	c.inodes[n] = out
 	switch {
+	case c.whole:
+		out.copyFrom(n.blocks, n.size)
 	case sameStart(n.durable, n.blocks):
 		c.tail(out, n)
 	case c.draw(2) == 0:

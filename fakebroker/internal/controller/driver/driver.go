@@ -56,6 +56,8 @@ type Driver struct {
 
 	withAll atomic.Bool
 
+	commits, commitTime atomic.Int64 // see Load
+
 	inbox  inbox
 	stop   chan struct{} // closed by Close
 	done   chan struct{} // closed when the goroutine has ended

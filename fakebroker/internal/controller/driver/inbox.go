@@ -3,6 +3,7 @@ package driver
 import (
 	"errors"
 	"sync"
+	"time"
 )
 
 // ErrBusy is what Submit answers when too many requests wait. Nothing was changed.
@@ -64,4 +65,11 @@ func (b *inbox) close() []func() {
 	q := b.queue
 	b.queue = nil
 	return q
+}
+
+// Load returns how many requests wait, how many batches this node has committed as the active controller, and how long that took.
+func (d *Driver) Load() (waiting int, commits int64, took time.Duration) {
+	d.inbox.mu.Lock()
+	defer d.inbox.mu.Unlock()
+	return len(d.inbox.queue), d.commits.Load(), time.Duration(d.commitTime.Load())
 }

@@ -23,13 +23,13 @@ type lead struct {
 
 // proposal waits for the high watermark to pass its last record.
 type proposal struct {
-	end       int64
-	delta     *image.Delta // nil if there is nothing to publish
-	img       *image.Image
-	size      int64
-	timestamp int64
-	response  message.Response
-	done      func(message.Response, error) // nil for the driver's own
+	end      int64
+	delta    *image.Delta // nil if there is nothing to publish
+	img      *image.Image
+	size     int64
+	at       time.Time // when it was appended
+	response message.Response
+	done     func(message.Response, error) // nil for the driver's own
 }
 
 // take makes this node the active controller of an epoch. It has read all that was committed before. After an error it is not.
@@ -204,7 +204,7 @@ func (d *Driver) append(now time.Time, base int64, r controller.Result, p propos
 		if to == len(values) {
 			next = p
 		}
-		next.end, next.timestamp = last, now.UnixMilli()
+		next.end, next.at = last, now
 		next.delta, next.img = l.loader.Take()
 		for _, v := range values[from:to] {
 			next.size += int64(len(v))
@@ -258,7 +258,9 @@ func (d *Driver) release() {
 		p := l.queue[n]
 		if p.size > 0 {
 			d.written += p.size
-			d.lastTimestamp = p.timestamp
+			d.lastTimestamp = p.at.UnixMilli()
+			d.commits.Add(1)
+			d.commitTime.Add(int64(time.Since(p.at)))
 		}
 		d.tell(p.delta, p.img)
 		if p.done != nil {

@@ -42,10 +42,13 @@ func Open(o Options) (*Driver, error) {
 		stop:   make(chan struct{}),
 		done:   make(chan struct{}),
 		machine: controller.New(controller.Options{NodeID: o.NodeID, ClusterID: o.ClusterID, Config: o.Config,
-			NewUUID: o.NewUUID, Rand: o.Rand}),
+			NewUUID: o.NewUUID, Rand: o.Rand, Bugs: o.Bugs}),
 		incarnation: o.NewUUID(),
 	}
 	d.newest.Store(empty)
+	if o.Committed != nil {
+		d.publish = append(d.publish, o.Committed)
+	}
 	if err := d.open(time.Now()); err != nil {
 		if d.quorum != nil {
 			err = errors.Join(err, d.quorum.Close(time.Now()))

@@ -27,7 +27,12 @@ func TestMain(m *testing.M) {
 
 // The trials of fakebroker/harness print all that happens in half a minute with a broker, five kinds of clients, faults and crashes. A seed
 // prints the same each time, and each seed something else.
-func TestSameSeedSameRun(t *testing.T) {
+func TestSameSeedSameRun(t *testing.T) { twice(t, "TestTrials") }
+
+// The same with three to five brokers and their outages.
+func TestSameSeedSameRunOfACluster(t *testing.T) { twice(t, "TestClusterTrials") }
+
+func twice(t *testing.T, test string) {
 	if *replays == 0 {
 		t.Skip("-replay 20 runs it")
 	}
@@ -36,7 +41,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	cache = filepath.Join(cache, "ottla", "test")
 	tools, err := Prepare(t.Context(), ".", cache)
 	require.NoError(t, err)
-	packages, err := tools.Build(t.Context(), []string{"-run=^TestTrials$", "github.com/ottla-kafka/ottla/fakebroker/harness"}, cache, os.Stderr)
+	packages, err := tools.Build(t.Context(), []string{"-run=^" + test + "$", "github.com/ottla-kafka/ottla/fakebroker/harness"}, cache, os.Stderr)
 	require.NoError(t, err)
 	require.Len(t, packages, 1)
 	tests, err := packages[0].Tests(t.Context())

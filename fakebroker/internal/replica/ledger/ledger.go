@@ -120,6 +120,20 @@ func (l *Ledger) Appended(k machine.Key, broker int32, batches []byte) {
 	}
 }
 
+// End returns where the log of a broker ends, as far as the ledger was told.
+func (l *Ledger) End(k machine.Key, broker int32) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.partition(k).replica(broker).end()
+}
+
+// Name gives a partition the name that reports have.
+func (l *Ledger) Name(k machine.Key, name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.partition(k).name = name
+}
+
 // Cut takes a truncation.
 func (l *Ledger) Cut(k machine.Key, broker int32, offset int64) {
 	l.mu.Lock()

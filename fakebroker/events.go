@@ -1,0 +1,176 @@
+package fakebroker
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+)
+
+// EventKind says what an Event is about.
+type EventKind uint8
+
+// Kinds of events.
+const (
+	BrokerStarted     EventKind = iota + 1 // it answers clients
+	BrokerEnded                            // it was stopped or killed
+	BrokerFenced                           // the controller has taken it out of the cluster
+	BrokerUnfenced                         // it takes part again
+	ControllerElected                      // it is the active controller
+	LeaderElected                          // a partition has another leader
+	LeaderLost                             // a partition has no leader
+	ISRShrank                              // a replica is not in sync any more
+	ISRExpanded                            // a replica is in sync again
+)
+
+// Event is a change in the cluster. See Cluster.Events.
+type Event struct {
+	At        time.Time
+	Kind      EventKind
+	Broker    int32
+	Topic     string // empty unless the event is about a partition
+	Partition int32
+}
+
+var eventTexts = map[EventKind]string{
+	BrokerStarted: "has started", BrokerEnded: "has ended", BrokerFenced: "is fenced", BrokerUnfenced: "takes part again",
+	ControllerElected: "is the active controller", LeaderElected: "is the leader", LeaderLost: "was the leader, and now there is none",
+	ISRShrank: "is out of sync", ISRExpanded: "is in sync",
+}
+
+// String returns the event in words, without its time: "orders-0: broker 2 is the leader".
+func (e Event) String() string {
+	text := fmt.Sprintf("broker %d %s", e.Broker, eventTexts[e.Kind])
+	if e.Topic == "" {
+		return text
+	}
+	return fmt.Sprintf("%s-%d: %s", e.Topic, e.Partition, text)
+}
+
+// Events returns what has changed since the cluster started, oldest first: brokers that end and come back, elections, and replicas
+// that fall behind and catch up. The cluster keeps the last 10,000 events. Print them when a test of a failover fails.
+func (k *Cluster) Events() []Event {
+	j := &k.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.Clone(j.events[max(0, len(j.events)-keptEvents):])
+}
+
+const keptEvents = 10_000
+
+// journal holds the events of a cluster. Each broker tells it of each change, and the first one counts.
+type journal struct {
+	mu     sync.Mutex
+	begun  bool // the start of the cluster is no event
+	events []Event
+	counts [ISRExpanded + 1]int64
+	image  *image.Image // the newest
+	epoch  int32        // of the newest active controller
+}
+
+func (j *journal) begin() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.begun = true
+}
+
+func (j *journal) add(e Event) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.note(e)
+}
+
+// note is add. mu is held.
+func (j *journal) note(e Event) {
+	if !j.begun {
+		return
+	}
+	if len(j.events) == 2*keptEvents {
+		j.events = slices.Delete(j.events, 0, keptEvents)
+	}
+	e.At = time.Now()
+	j.events = append(j.events, e)
+	j.counts[e.Kind]++
+}
+
+// newController is called when the broker hears of another active controller.
+func (b *broker) newController() {
+	defer b.k.news.tell()
+	d, j := b.metadata.Load(), &b.k.journal
+	if d == nil {
+		return
+	}
+	l := d.Quorum().Leader()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if l.LeaderID >= 0 && l.Epoch > j.epoch {
+		j.epoch = l.Epoch
+		j.note(Event{Kind: ControllerElected, Broker: l.LeaderID})
+	}
+}
+
+// metadata notes what is new in an image.
+func (j *journal) metadata(img *image.Image, delta *image.Delta) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	old := j.image
+	if old != nil && offsetOf(img) <= offsetOf(old) {
+		return
+	}
+	if j.image = img; old == nil || !j.begun {
+		return
+	}
+	if offsetOf(delta.Base()) != offsetOf(old) {
+		delta = image.Between(old, img)
+	}
+	for _, id := range delta.Brokers() {
+		switch was, is := takesPart(old, id), takesPart(img, id); {
+		case was && !is:
+			j.note(Event{Kind: BrokerFenced, Broker: id})
+		case is && !was:
+			j.note(Event{Kind: BrokerUnfenced, Broker: id})
+		}
+	}
+	for _, t := range delta.Topics() {
+		for _, i := range t.Partitions() {
+			if was, is := t.Old.Partition(i), t.New.Partition(i); was != nil && is != nil {
+				j.partition(t.Name(), was, is)
+			}
+		}
+	}
+}
+
+func (j *journal) partition(topic string, was, is *image.Partition) {
+	note := func(kind EventKind, broker int32) {
+		j.note(Event{Kind: kind, Broker: broker, Topic: topic, Partition: is.ID})
+	}
+	for _, id := range was.ISR {
+		if !slices.Contains(is.ISR, id) {
+			note(ISRShrank, id)
+		}
+	}
+	for _, id := range is.ISR {
+		if !slices.Contains(was.ISR, id) {
+			note(ISRExpanded, id)
+		}
+	}
+	switch is.Leader {
+	case was.Leader:
+	case image.NoLeader:
+		note(LeaderLost, was.Leader)
+	default:
+		note(LeaderElected, is.Leader)
+	}
+}
+
+func offsetOf(img *image.Image) int64 {
+	offset, _ := img.Offset()
+	return offset
+}
+
+func takesPart(img *image.Image, id int32) bool {
+	b := img.Broker(id)
+	return b != nil && !b.Fenced
+}

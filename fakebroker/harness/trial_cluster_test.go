@@ -1,0 +1,196 @@
+package harness_test
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
+)
+
+// A budget says how much a trial may lose. Brokers acknowledge records before they sync them, so promises depend on it.
+type budget int
+
+const (
+	processes   budget = iota // A: processes end anywhere, and their disks keep everything
+	onePowerCut               // B: one broker loses what it has not synced; the others end only in good order
+	anyPowerCut               // C: all do. Records get lost; the metadata does not, and the replicas become equal again
+)
+
+func (b budget) String() string { return "budget " + "ABC"[b:b+1] }
+
+// several is what a trial has more with several brokers: outages of brokers, and an observer inside them.
+type several struct {
+	tr       *trial
+	brokers  int
+	budget   budget
+	mistakes machine.Mistakes
+	schedule fakebroker.Schedule
+	*observer
+}
+
+func drawCluster(tr *trial, mistakes machine.Mistakes) *several {
+	r := tr.random("cluster")
+	c := &several{tr: tr, mistakes: mistakes, brokers: []int{3, 3, 3, 4, 5}[r.IntN(5)], budget: budget(tr.seed % 4 % 3)}
+	c.observer = newObserver(tr, c.budget == anyPowerCut)
+	kinds := []fakebroker.Trouble{fakebroker.Killed}
+	for kind := fakebroker.Killed; kind <= fakebroker.WrongClock; kind++ {
+		// A broker that stops on a full disk does not end in good order.
+		if r.IntN(2) == 0 && kind != fakebroker.PoweredOff && (kind != fakebroker.FullDisk || c.budget != onePowerCut) {
+			kinds = append(kinds, kind)
+		}
+	}
+	c.schedule = fakebroker.RandomSchedule(tr.seed, c.brokers, 16*time.Second, kinds...)
+	victim := 1 + r.Int32N(3)
+	for i := range c.schedule {
+		o := &c.schedule[i]
+		if c.budget != processes && (o.Is == fakebroker.Killed || o.Is == fakebroker.BrokenDisk) {
+			if o.Is = fakebroker.PoweredOff; c.budget == onePowerCut {
+				o.Broker = victim
+			}
+		}
+	}
+	return c
+}
+
+// settings is an Option. Times are short, so that more happens in a trial.
+func (c *several) settings(s *fakebroker.Settings) {
+	if c == nil {
+		return
+	}
+	s.Brokers, s.PowerCuts = c.brokers, c.budget != processes
+	door.Of(s).Watch, door.Of(s).ReplicaMistakes = c.watch, c.mistakes
+	maps.Copy(s.Properties, map[string]string{"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "1000",
+		"replica.lag.time.max.ms": []string{"2000", "30000"}[c.tr.random("lag").IntN(2)], "replica.fetch.wait.max.ms": "1000",
+		"leader.imbalance.check.interval.seconds": "11", "metadata.log.max.record.bytes.between.snapshots": "4000"})
+}
+
+// run is the trial from the start of the clients on. stop ends them.
+func (c *several) run(stop func()) {
+	tr := c.tr
+	tr.tell("%s, %d brokers\n%s", c.budget, c.brokers, c.schedule)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	defer cancel()
+	// Without any delay, nothing would be on its way when an outage begins.
+	tr.k.Net().Delay([]time.Duration{0, time.Millisecond, 10 * time.Millisecond}[tr.random("delay").IntN(3)])
+	wait := tr.k.Play(ctx, c.schedule)
+	tr.misfortunes(c.misfortunes())
+	if err := wait(); err != nil {
+		tr.find("outages do not end: %v", err)
+	}
+	tr.k.Net().Heal()
+	tr.heal()
+	if c.budget != anyPowerCut {
+		tr.awaitDone()
+	}
+	stop()
+	tr.running.Wait()
+	tr.await(c.unhealthy)
+	if c.budget != anyPowerCut {
+		tr.judge()
+		c.sameAfterReload()
+	}
+	c.reach(c.budget.String())
+	for _, o := range c.schedule {
+		c.reach(o.Is.String())
+	}
+	_ = tr.k.Kill(context.Background()) // nobody needs the data
+}
+
+// misfortunes are those of clients and requests, and an operator who moves partitions.
+func (c *several) misfortunes() []misfortune {
+	move := misfortune{"move a partition", func(tr *trial, r *rand.Rand) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		topic, p, to := trialTopics[r.IntN(len(trialTopics))], r.Int32N(2), r.Perm(c.brokers)
+		if tr.k.Reassign(ctx, topic, p, int32(to[0]+1), int32(to[1]+1), int32(to[2]+1)) == nil { // else it takes longer, or never happens
+			_ = tr.k.MoveLeader(ctx, topic, p, int32(to[0]+1))
+		}
+	}}
+	return append(slices.DeleteFunc(slices.Clone(all), func(m misfortune) bool {
+		return strings.HasPrefix(m.name, "crash") || strings.HasPrefix(m.name, "restart") // the schedule ends brokers
+	}), move, move, move)
+}
+
+var trialTopics = []string{"in", "out", "ledger", "__consumer_offsets", "__transaction_state"}
+
+// unhealthy says what the cluster lacks after the outages.
+func (c *several) unhealthy() string {
+	h, err := c.tr.k.Health(context.Background())
+	if err != nil || h.Controller == 0 || h.Offline+h.UnderReplicated > 0 || len(h.Brokers) < c.brokers {
+		return fmt.Sprintf("%d brokers run, controller %d, %d partitions are offline and %d under-replicated: %v", len(h.Brokers), h.Controller, h.Offline, h.UnderReplicated, err)
+	}
+	return c.unequal()
+}
+
+// sameAfterReload checks that the offsets of the group are what its log says.
+func (c *several) sameAfterReload() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	offsets := func() string {
+		g, err := c.tr.k.AwaitGroup(ctx, "g", func(*fakebroker.Group) bool { return true })
+		if err != nil {
+			c.tr.find("G6: %v", err)
+			return ""
+		}
+		return fmt.Sprint(g.Offsets)
+	}
+	before := offsets()
+	err := c.tr.k.ReloadCoordinator(ctx, "g")
+	if after := offsets(); err != nil || after != before {
+		c.tr.find("G6: the coordinator has %s, its log %s: %v", before, after, err)
+	}
+}
+
+// TestClusterTrials is TestTrials with three to five brokers that have outages.
+//
+//	go test ./fakebroker/harness -run TestClusterTrials -seeds 1000 -v      and how often each situation was reached
+//	ottla test --seeds 20000 ./fakebroker/harness -run TestClusterTrials    each in a schedule of its own
+//	ottla test --seed 17 ./fakebroker/harness -run TestClusterTrials -v -- -log
+func TestClusterTrials(t *testing.T) {
+	if seed, ok := oneSeed(t); ok {
+		tr := runTrial(t, seed, mutant{several: true})
+		tr.print()
+		require.Empty(t, tr.findings)
+		return
+	}
+	reached := map[string]int{}
+	n := cmp.Or(*trialSeeds, 3)
+	for seed := range n {
+		tr := runTrial(t, seed, mutant{several: true})
+		if len(tr.findings) > 0 {
+			t.Errorf("replay: ottla test --seed %d ./fakebroker/harness -run TestClusterTrials -v\n%s", seed, strings.Join(tr.story, "\n"))
+		}
+		for point := range tr.several.reached {
+			reached[point]++
+		}
+	}
+	points := slices.Clone(reachPoints)
+	for kind := fakebroker.Killed; kind <= fakebroker.WrongClock; kind++ {
+		points = append(points, kind.String())
+	}
+	if n < 200 {
+		points = points[:2]
+	}
+	for _, point := range points {
+		t.Logf("%5d of %d seeds: %s", reached[point], n, point)
+		assert.NotZero(t, reached[point], "no seed has reached this: %s", point)
+	}
+}
+
+// reachPoints are situations without which the trials prove little. A few seeds reach the first two.
+var reachPoints = []string{"another leader", "a replica is in sync again", "another controller", "no leader", "an eligible replica leads",
+	"the last known leader leads", "too few replicas in sync", "a replica has moved", "a log is truncated", "a log has lost records",
+	"the metadata log is truncated", "another leader of __consumer_offsets", "another leader of __transaction_state",
+	"a leader inherits an open transaction", "an old leader appends", "budget A", "budget B", "budget C"}

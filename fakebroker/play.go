@@ -1,0 +1,182 @@
+package fakebroker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// Play carries out a schedule while the test continues. It returns when the outages with At 0 have begun. wait returns when all
+// are over and their brokers run again:
+//
+//	wait := k.Play(ctx, fakebroker.Schedule{{At: time.Second, For: time.Minute, Broker: 1, Is: fakebroker.Killed}})
+//	runShop(t, k)
+//	require.NoError(t, wait())
+//
+// Outages may overlap. One that ends or pauses a broker begins only when the broker is back from the last such one. If ctx ends,
+// so do the outages, but no broker is restarted. If the schedule does not fit the cluster, nothing happens, and wait says why.
+func (k *Cluster) Play(ctx context.Context, s Schedule) (wait func() error) {
+	err := begun(ctx)
+	for _, o := range s {
+		err = errors.Join(err, about("outage", o.String(), k.fits(o)))
+	}
+	if err != nil {
+		return func() error { return err }
+	}
+	var first, all sync.WaitGroup
+	errs := make([]error, len(s))
+	for i, o := range s {
+		began := func() {}
+		if o.At == 0 {
+			first.Add(1)
+			began = sync.OnceFunc(first.Done)
+		}
+		all.Go(func() { // ends with the outage, or with ctx
+			defer began()
+			errs[i] = about("outage", o.String(), k.brokers[o.Broker-k.brokers[0].id].suffer(ctx, o, began))
+		})
+	}
+	first.Wait()
+	return func() error { all.Wait(); return errors.Join(errs...) }
+}
+
+// fits returns why an outage cannot happen in this cluster.
+func (k *Cluster) fits(o Outage) error {
+	ids := []int32{o.Broker}
+	switch {
+	case o.Is < Killed || o.Is > WrongClock:
+		return errors.New("set Is to a kind of trouble, such as fakebroker.Killed")
+	case o.At < 0 || o.For < 0:
+		return errors.New("the times At and For cannot be negative")
+	case (o.Is == SlowNetwork || o.Is == SlowDisk) && o.By <= 0:
+		return errors.New("set By to the delay")
+	case o.Is == PoweredOff && (!k.settings.PowerCuts || k.settings.Dir != ""):
+		return errNoPowerCuts
+	case o.Is == Unheard && o.Other != Clients:
+		ids = append(ids, o.Other)
+	}
+	_, err := k.named(ids)
+	return err
+}
+
+// suffer takes the broker through an outage.
+func (b *broker) suffer(ctx context.Context, o Outage, began func()) error {
+	if err := sleep(ctx, o.At); err != nil {
+		return err
+	}
+	if o.Is.ends() || o.Is == Paused {
+		return b.alone(ctx, func() error { return b.endure(ctx, o, began) })
+	}
+	return b.endure(ctx, o, began)
+}
+
+// ends reports whether the broker has to start again afterwards.
+func (t Trouble) ends() bool {
+	return t == Killed || t == Stopped || t == PoweredOff || t == BrokenDisk
+}
+
+// endure is an outage from its beginning to its end.
+func (b *broker) endure(ctx context.Context, o Outage, began func()) error {
+	heal, err := b.strike(ctx, o)
+	if err != nil {
+		return err
+	}
+	began()
+	err = sleep(ctx, o.For)
+	heal()
+	switch {
+	case err != nil:
+		return err
+	case o.Is.ends():
+		return b.revive(ctx)
+	case o.Is == FullDisk: // a controller stops by itself if it cannot write its vote
+		return b.alone(ctx, func() error {
+			if _, err := b.running(); errors.Is(err, syscall.ENOSPC) {
+				return b.revive(ctx)
+			}
+			return nil
+		})
+	}
+	return nil
+}
+
+// alone calls f when no other outage has ended or paused the broker.
+func (b *broker) alone(ctx context.Context, f func() error) error {
+	select {
+	case b.outage <- struct{}{}:
+		defer func() { <-b.outage }()
+		return f()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// strike begins an outage.
+func (b *broker) strike(ctx context.Context, o Outage) (heal func(), err error) {
+	k, heal := b.k, func() {}
+	disk := func(delay time.Duration, err error) func() {
+		return k.InjectDisk(DiskFault{Broker: b.id, Op: DiskWrite, Delay: delay, Err: err}).Heal
+	}
+	switch o.Is {
+	case Killed:
+		err = k.Kill(ctx, b.id)
+	case Stopped:
+		_ = k.Stop(ctx, b.id) // other outages may keep it from stopping in good order
+	case PoweredOff:
+		err = k.PowerOff(ctx, b.id)
+	case Paused:
+		heal, err = func() { _ = k.Resume(context.WithoutCancel(ctx), b.id) }, k.Pause(ctx, b.id)
+	case SplitOff:
+		heal = k.net.Split(b.id).Heal
+	case Unreachable:
+		brokers, clients := k.net.Split(b.id), k.net.Drop(b.id, Clients)
+		heal = func() { brokers.Heal(); clients.Heal() }
+	case Unheard:
+		heal = k.net.OneWay(b.id, o.Other).Heal
+	case SlowNetwork:
+		heal = k.net.Delay(o.By, b.id).Heal
+	case SlowDisk:
+		heal = disk(o.By, nil)
+	case FullDisk:
+		heal = disk(0, syscall.ENOSPC)
+	case BrokenDisk:
+		heal = disk(0, syscall.EIO)
+	case WrongClock:
+		b.skew.Add(int64(o.By))
+		heal = func() { b.skew.Add(-int64(o.By)) }
+	}
+	return heal, err
+}
+
+// revive restarts the broker as a supervisor does: each second, while a bad disk or missing controllers prevent it.
+func (b *broker) revive(ctx context.Context) error {
+	for {
+		passes := !b.k.disk.healthy()
+		err := b.k.exclusive(ctx, []int32{b.id}, func(all []*broker) error {
+			if b.closed {
+				return fmt.Errorf("%w: the cluster is closed", ErrStopped)
+			}
+			if err := b.k.kill(ctx, all, ErrStopped); err != nil {
+				return err
+			}
+			return b.k.launch(ctx, all)
+		})
+		passes = passes || errors.Is(err, syscall.ENOSPC) || errors.Is(err, errcode.KafkaStorageError) || errors.Is(err, errcode.RequestTimedOut)
+		if err == nil || !passes || sleep(ctx, time.Second) != nil {
+			return err
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}

@@ -1,0 +1,121 @@
+package fakebroker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+)
+
+// copy returns the data for a single cluster. That of a cluster with a Dir is copied to dir, or to a new folder beside it.
+func (k *Cluster) copy(ctx context.Context, dir string) (*Snapshot, error) {
+	s := new(Snapshot)
+	return s, k.exclusive(ctx, nil, func(all []*broker) (err error) {
+		if all[0].closed {
+			return errors.New("fakebroker: the cluster is closed and has no data: use Snapshot or Fork before Close")
+		}
+		for _, b := range all {
+			_, stopped := b.running()
+			s.brokers = append(s.brokers, &brokerData{single: true, more: b.dirs[1:], running: stopped == nil && len(all) > 1})
+		}
+		switch disk := all[0].fs.(type) {
+		case *vfs.MemFS:
+			err = k.copyMemory(s)
+		case vfs.OSFS:
+			err = k.copyFolders(s, dir)
+		default:
+			err = fmt.Errorf("it is on a %T", disk)
+		}
+		if err == nil {
+			return nil
+		}
+		if s.scrap {
+			err = errors.Join(err, s.remove())
+		}
+		return fmt.Errorf("fakebroker: the data cannot be copied: %w", err)
+	})
+}
+
+// atOneMoment calls f while none of the brokers writes to its disk. Else a follower's copy could have records that its leader's lacks.
+func atOneMoment(all []*broker, f func()) {
+	switch {
+	case len(all) == 0:
+		f()
+	case all[0].asleep != nil:
+		atOneMoment(all[1:], f)
+	default:
+		all[0].process.Pause(func() { atOneMoment(all[1:], f) })
+	}
+}
+
+func (k *Cluster) copyMemory(s *Snapshot) (err error) {
+	for _, b := range k.brokers {
+		if running, err := b.running(); err == nil && b.asleep == nil && k.disk.healthy() {
+			running.Settle() // the copy starts quickly; else it starts as after a crash
+		}
+	}
+	atOneMoment(k.brokers[1:], func() { // a clone is of one moment by itself, so one broker need not wait
+		for i, b := range k.brokers {
+			s.brokers[i].disk = b.fs.(*vfs.MemFS).Clone()
+		}
+	})
+	for _, d := range s.brokers {
+		if d.of, err = storage.ReadMetaProperties(d.disk, memoryDir); err != nil {
+			break
+		}
+	}
+	return err
+}
+
+func (k *Cluster) copyFolders(s *Snapshot, dir string) (err error) {
+	own := k.settings.dirs()
+	if s.scrap = dir == ""; s.scrap {
+		if dir, err = os.MkdirTemp(filepath.Dir(own[0]), filepath.Base(own[0])+"-fork-"); err != nil {
+			dir, err = os.MkdirTemp("", "ottla-fork-") // perhaps on another disk: all is copied then
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, folder := range append([]string{dir}, beside(dir, len(own)-1)...) {
+		if err := vacant(folder); err != nil {
+			return err
+		}
+		s.folders = append(s.folders, folder)
+	}
+	var from, to []string
+	for _, b := range k.brokers {
+		from, to = append(from, b.dirs...), append(to, b.dirsIn(s.folders)...)
+	}
+	err = copyDirs(from, to, func(f func()) { atOneMoment(k.brokers, f) })
+	for i := 0; i < len(s.brokers) && err == nil; i++ {
+		s.brokers[i].of, err = storage.ReadMetaProperties(vfs.OSFS{}, to[i*len(own)])
+	}
+	return err
+}
+
+// copyDirs copies all log dirs as they are at one moment.
+func copyDirs(from, to []string, pause func(func())) (err error) {
+	if len(from) == 1 {
+		return storage.CopyDir(from[0], to[0], pause)
+	}
+	first := storage.CopyDir(from[0], to[0], func(copyFirst func()) {
+		err = copyDirs(from[1:], to[1:], func(copyRest func()) {
+			pause(func() { copyFirst(); copyRest() })
+		})
+	})
+	return errors.Join(first, err)
+}
+
+// vacant returns an error if a folder has files.
+func vacant(dir string) error {
+	files, err := os.ReadDir(dir)
+	if errors.Is(err, os.ErrNotExist) || err == nil && len(files) == 0 {
+		return nil
+	}
+	return errors.Join(fmt.Errorf("the folder %s is not empty: a copy of a cluster needs a new one", dir), err)
+}
