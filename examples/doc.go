@@ -17,12 +17,13 @@
 //	intests     a test with a broker inside, and a suite whose tests share their data
 //	secure      a broker with TLS, logins and ACLs, and which ACLs the application needs
 //	synctest    tests in virtual time: a minute without a broker takes no time
-//	replay      a mistake that shows once in hundreds of runs: seeds find it and repeat it
+//	replay      mistakes that show once in many runs, one of them in a failover: seeds find them and repeat them
 //
 // Programs that show what the library can take. They start a broker themselves:
 //
 //	quickstart  files through Kafka and back, compared
-//	eos         a pipeline that is exactly once while workers are killed and the broker crashes
+//	eos         a pipeline that is exactly once while workers are killed and a broker crashes
+//	failover    the leader of three brokers is killed: what happens when, and how long a producer waits
 //	javaconfig  the configuration files of a Java service, used as they are
 //	orders      an HTTP service whose orders are in a database and in Kafka, or in neither, while it is killed. It is a module of its own,
 //	            because of its database: go run -C examples/orders .

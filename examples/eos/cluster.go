@@ -20,31 +20,32 @@ const (
 
 // cluster is the brokers, and the topics of this run: the input, and the output of each stage.
 type cluster struct {
-	seeds  []string
-	broker *fakebroker.Cluster // nil on a real cluster
-	cl     *client.Client
-	run    string
-	topics [stages + 1]string
-	made   []string // the topics that there are, to be removed again
+	seeds   []string
+	broker  *fakebroker.Cluster // nil on a real cluster
+	cl      *client.Client
+	crashes int
+	run     string
+	topics  [stages + 1]string
+	made    []string // the topics that there are, to be removed again
 }
 
 // hello is how long a cluster may take to answer for the first time.
 const hello = 4 * time.Second
 
 // start finds or starts brokers and makes the topics.
-func start(ctx context.Context, bootstrap string, unsafe bool) (k *cluster, err error) {
+func start(ctx context.Context, o options) (k *cluster, err error) {
 	k = &cluster{run: fmt.Sprintf("eos-%d", time.Now().UnixNano())}
-	if bootstrap != "" {
-		k.seeds = strings.Split(bootstrap, ",")
+	if o.bootstrap != "" {
+		k.seeds = strings.Split(o.bootstrap, ",")
 	} else {
-		k.broker, err = fakebroker.New(fakebroker.Listen("127.0.0.1:0"), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		k.broker, err = fakebroker.New(fakebroker.Brokers(o.brokers), fakebroker.Listen("127.0.0.1:0"), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
 		if err != nil {
 			return nil, err
 		}
 		k.seeds = k.broker.Addrs()
 	}
 	if k.cl, err = client.New(client.Seeds(k.seeds...), client.ClientID("eos")); err == nil {
-		err = k.make(ctx, unsafe)
+		err = k.make(ctx, o.unsafe)
 	}
 	if err != nil {
 		k.close()
@@ -107,14 +108,19 @@ func (k *cluster) suits(ctx context.Context) error {
 	return nil
 }
 
-// crash ends the broker as kill -9 does and starts it on what it had written.
+// crash ends a broker as kill -9 does and starts it on what it had written.
 func (k *cluster) crash(ctx context.Context) (string, error) {
 	begin := time.Now()
-	if err := k.broker.Kill(ctx); err != nil {
+	k.crashes++
+	id, who := int32(1+k.crashes%len(k.seeds)), "the broker"
+	if len(k.seeds) > 1 {
+		who = fmt.Sprintf("the broker %d of %d", id, len(k.seeds))
+	}
+	if err := k.broker.Kill(ctx, id); err != nil {
 		return "", err
 	}
-	err := k.broker.Restart(ctx)
-	return fmt.Sprintf("crashed the broker, back after %d ms", time.Since(begin).Milliseconds()), err
+	err := k.broker.Restart(ctx, id)
+	return fmt.Sprintf("crashed %s, back after %d ms", who, time.Since(begin).Milliseconds()), err
 }
 
 // group is the consumer group of a stage.

@@ -2,6 +2,7 @@
 // kills workers (kill -9, in the middle of transactions) and crashes the broker. Then it compares what came out with what went in.
 //
 //	go run ./examples/eos                            10,000 lines of Go, through an embedded broker
+//	go run ./examples/eos -brokers 3                 through three of them, which are killed in turn
 //	go run ./examples/eos -unsafe                    the same without transactions: duplicates appear
 //	go run ./examples/eos -bootstrap localhost:9092  on a real cluster of brokers from 2.5 on, which are left alone
 //	go run ./examples/eos -n 50000 FILE...           lines of files and folders of yours
@@ -23,6 +24,7 @@ import (
 // options is what the command line says.
 type options struct {
 	bootstrap string
+	brokers   int
 	unsafe    bool
 	n         int
 	over      time.Duration
@@ -36,6 +38,7 @@ func main() {
 	}
 	var o options
 	flag.StringVar(&o.bootstrap, "bootstrap", "", "HOST:PORT,... of a Kafka cluster; without it a broker is started in this process, and crashed")
+	flag.IntVar(&o.brokers, "brokers", 1, "how many brokers are started in this process; from 3 on the others take over from one that crashes")
 	flag.BoolVar(&o.unsafe, "unsafe", false, "commit offsets after writing, without transactions: at least once")
 	flag.IntVar(&o.n, "n", 10_000, "how many lines")
 	flag.DurationVar(&o.over, "over", 3*time.Second, "how long the lines take to come in, at least; workers are killed meanwhile")
@@ -60,7 +63,7 @@ func run(ctx context.Context, out, log io.Writer, o options) error {
 	if err != nil {
 		return err
 	}
-	k, err := start(ctx, o.bootstrap, o.unsafe)
+	k, err := start(ctx, o)
 	if err != nil {
 		return err
 	}

@@ -50,6 +50,12 @@ func TestEveryLineComesOutOnce(t *testing.T) {
 	require.Equal(t, [4]int{2000, 2000, 0, 0}, [4]int(n[:4]))
 }
 
+func TestEveryLineComesOutOnceOfThreeBrokers(t *testing.T) {
+	n, err := verdictOf(t, options{brokers: 3, n: 1000, over: time.Second, seed: 1})
+	require.NoError(t, err)
+	require.Equal(t, [4]int{1000, 1000, 0, 0}, [4]int(n[:4]))
+}
+
 // Without transactions nothing is lost either. How many duplicates there are is a matter of chance; the exit code says whether.
 func TestUnsafeIsAtLeastOnce(t *testing.T) {
 	n, err := verdictOf(t, options{n: 1000, over: 500 * time.Millisecond, seed: 1, unsafe: true})

@@ -1,8 +1,12 @@
 // Package replay shows how to find a mistake that shows once in hundreds of runs, and how to repeat it. Nobody notices the one in this shop:
 // the race detector is content, and its test passes again and again. Seeds find it:
 //
-//	ottla test --seeds 1000 ./examples/replay    runs until one fails, and prints its seed, such as 75
-//	ottla test --seed 75 ./examples/replay -v    repeats it, ten times out of ten
+//	ottla test --seeds 1000 ./examples/replay -run Lamp    runs until one fails, and prints its seed, such as 75
+//	ottla test --seed 75 ./examples/replay -run Lamp -v    repeats it, ten times out of ten
+//
+// The till has a mistake that shows only when one of three brokers dies at the wrong moment. A seed repeats the whole failover:
+//
+//	ottla test --seeds 1000 ./examples/replay -run Receipt
 //
 // A seed belongs to the code: after a change, look for another one.
 package replay

@@ -49,6 +49,14 @@ func TestExcerptShowsWhatMatters(t *testing.T) {
 
 // The mistake of the example shows once in hundreds of runs. Seeds find it, and the printed command repeats it each time.
 func TestSeedsFindAndRepeatTheMistakeOfTheExample(t *testing.T) {
+	findAndRepeat(t, "TestNoLampIsSoldTwice", "lamps at the end of the day")
+}
+
+func TestSeedsFindAndRepeatAMistakeInAFailover(t *testing.T) {
+	findAndRepeat(t, "TestNoReceiptIsLost", "acknowledged and are gone")
+}
+
+func findAndRepeat(t *testing.T, test, complaint string) {
 	if !*replay {
 		t.Skip("-replay runs it")
 	}
@@ -57,15 +65,15 @@ func TestSeedsFindAndRepeatTheMistakeOfTheExample(t *testing.T) {
 		var stdout, stderr bytes.Buffer
 		code := run(t.Context(), append([]string{"test", "../../../examples/replay"}, args...), streams{strings.NewReader(""), &stdout, &stderr})
 		require.Equal(t, exitFailed, code, "%s\n%s", &stdout, &stderr)
-		require.Contains(t, stdout.String(), "lamps at the end of the day")
+		require.Contains(t, stdout.String(), complaint)
 		return stdout.String()
 	}
-	found := failing("--seeds", "3000")
-	require.Contains(t, found, "--- FAIL: TestNoLampIsSoldTwice with seed ")
+	found := failing("--seeds", "3000", "-run", test)
+	require.Contains(t, found, "--- FAIL: "+test+" with seed ")
 	require.Contains(t, found, "The seed repeats it.")
 	seed := regexp.MustCompile(`ottla test --seed (\d+) `).FindStringSubmatch(found)
 	require.NotNil(t, seed, found)
 	for range 3 {
-		failing("--seed", seed[1], "-run", "TestNoLampIsSoldTwice", "-v")
+		failing("--seed", seed[1], "-run", test, "-v")
 	}
 }
