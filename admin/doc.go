@@ -54,6 +54,7 @@
 // # For maintainers
 //
 //	admin.go errors.go          Admin, one request, errors of rows
+//	permissions.go              which ACL a refused call needs
 //	rounds.go leaders.go brokers.go
 //	                            retry the remaining rows; ask the leaders of partitions; ask all brokers
 //	topics.go ensure_topics.go describe_topics.go partitions.go records.go offsets.go where.go configs.go alter_configs.go

@@ -19,12 +19,12 @@ type Error struct {
 	Message string // the broker's message; may be empty
 }
 
-// Error returns the operation, its object, the name of the code, and the broker's message.
+// Error returns the operation, its object, the name of the code, and the broker's message. For a missing ACL it names the permission.
 func (e *Error) Error() string {
 	if e.Message == "" {
-		return fmt.Sprintf("%s %s: %v", e.Op, e.What, e.Code)
+		return fmt.Sprintf("%s %s: %v", e.Op, e.What, e.Code) + e.permissionHint()
 	}
-	return fmt.Sprintf("%s %s: %s: %s", e.Op, e.What, e.Code.Name(), e.Message)
+	return fmt.Sprintf("%s %s: %s: %s", e.Op, e.What, e.Code.Name(), e.Message) + e.permissionHint()
 }
 
 // Unwrap returns the code.

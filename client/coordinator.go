@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"maps"
 	"sync"
+
+	"github.com/ottla-kafka/ottla/client/internal/door"
 
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -154,7 +155,11 @@ func (c *Client) found(kind CoordinatorKind, key string, id int32, host string, 
 		if text != nil && *text != "" {
 			err = fmt.Errorf("%w: %s", code, *text)
 		}
-		errs[key] = &OpError{Op: "FindCoordinator", Partition: -1, Attempts: 1, Err: fmt.Errorf("%s coordinator of %q: %w", kind, key, err)}
+		failed := &OpError{Op: "FindCoordinator", Partition: -1, Attempts: 1, Err: fmt.Errorf("%s coordinator of %q: %w", kind, key, err)}
+		if code == errcode.GroupAuthorizationFailed {
+			failed.Hint = "the principal needs Read on the group to consume, or Describe to look at it"
+		}
+		errs[key] = failed
 		return
 	}
 	nodes[key] = Node{ID: id, Host: host, Port: port}

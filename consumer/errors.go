@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 var (
@@ -147,6 +148,8 @@ func (c *Consumer) partitionError(f *fetch.Failed) error {
 		} else {
 			e.Hint += "to skip them, Seek to a later offset or time"
 		}
+	case errors.Is(f.Err, errcode.TopicAuthorizationFailed):
+		e.Hint = "still retrying; the principal needs Read on the topic"
 	case f.Halted:
 		e.Hint = "the partition is halted until Seek"
 	case errors.Is(f.Err, ErrNoLeader):
