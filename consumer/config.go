@@ -69,6 +69,10 @@ type Config struct {
 	FailFast bool
 	// Interceptors see each record before the program does, in this order.
 	Interceptors []Interceptor
+	// Middleware surrounds handlers; see Use.
+	Middleware []Middleware
+	// OnCommit are functions that get each commit. They must not block.
+	OnCommit []func(CommitEvent)
 	// OnEvent gets all events. It must not block or close the consumer.
 	OnEvent func(Event)
 

@@ -61,7 +61,7 @@
 //
 // NewTyped decodes keys and values, for example from JSON. Assign chooses partitions by hand; with Group it keeps their offsets in
 // the group. Seek, Pause and Lag steer and watch a consumer. OnEvent gets everything that happens. Properties takes the settings of
-// a Java consumer.
+// a Java consumer. Use surrounds handlers with middleware; the module client/otelkafka adds traces that way.
 package consumer
 
 // For maintainers. A newcomer reads package machine first: it decides everything and does nothing. Package internal/fetch does what
@@ -69,7 +69,7 @@ package consumer
 //
 //	config.go, options.go, group_options.go, properties.go, validate.go, lint.go    configuration
 //	consumer.go, records.go, batches.go, poll.go, hold.go, until_end.go             plain loops, and records in progress
-//	run.go, serve.go, engine.go, dead_letter.go                                     handlers
+//	run.go, serve.go, engine.go, dead_letter.go, middleware.go                      handlers
 //	group.go, group_listener.go, group_begin.go, origins.go, claim.go, commit.go, stall.go    membership: how claims begin and end
 //	standalone.go, standalone_offsets.go                                            what replaces it when partitions are assigned
 //	topics.go, missing.go                                                           whole topics without a group, topics that do not exist

@@ -62,7 +62,7 @@ func newGroup(c *Consumer) *group {
 	g.soon, g.hurry = context.WithCancel(g.ctx)
 	if !c.cfg.joins() {
 		g.alone = &standalone{g: g, next: map[TopicPartition]*claim{}}
-		g.member = g.alone
+		g.member = g.c.observed(g.alone)
 		g.work.Go(g.lookAfter) // ends with g.ctx
 	}
 	return g
@@ -88,7 +88,7 @@ func (g *group) join() error {
 	if err != nil {
 		return fmt.Errorf("consumer: %w", err)
 	}
-	g.member = m
+	g.member = g.c.observed(m)
 	g.work.Go(g.lookAfter) // ends with g.ctx
 	g.c.warnIfMissing(g.c.cfg.Topics)
 	return nil

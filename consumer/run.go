@@ -139,6 +139,7 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 	if handle == nil {
 		return errors.New("consumer: Run: the handler is nil")
 	}
+	handle = c.Wrap(handle)
 	if c.queue != nil {
 		return c.runShared(ctx, &o, handle)
 	}

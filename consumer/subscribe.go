@@ -41,6 +41,9 @@ func (c *Consumer) subscriber() (*groupmember.Member, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o, ok := m.(*observed); ok {
+		m = o.membership
+	}
 	member, ok := m.(*groupmember.Member)
 	if !ok {
 		return nil, fmt.Errorf("%w: the partitions of this one are assigned", ErrNoGroup)

@@ -30,6 +30,12 @@ func (c *Config) Validate() error {
 		v.check(!seen[a.TopicPartition], "Assigned", a.String(), "is assigned twice")
 		seen[a.TopicPartition] = true
 	}
+	for i, f := range c.Middleware {
+		v.check(f != nil, "Config.Middleware", strconv.Itoa(i), "is a nil function")
+	}
+	for i, f := range c.OnCommit {
+		v.check(f != nil, "Config.OnCommit", strconv.Itoa(i), "is a nil function")
+	}
 	for i, f := range c.Interceptors {
 		v.check(f != nil, "interceptor.classes", strconv.Itoa(i), "is a nil interceptor")
 	}

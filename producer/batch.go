@@ -31,8 +31,9 @@ type batch struct {
 	opened time.Time
 	// packed is the sealed batch when it is not the builder's: compressed, split or rebuilt.
 	packed  []byte
-	waiters []*waiter // those in Send
-	flushes []*flush  // to be told when the verdict has been handed out
+	waiters []*waiter  // those in Send
+	watched []*watched // one for each entry, if there are interceptors
+	flushes []*flush   // to be told when the verdict has been handed out
 
 	// holds counts what keeps the batch from being recycled: its buffer and its entries.
 	holds atomic.Int32
@@ -138,6 +139,8 @@ func (p *Producer) let(b *batch) {
 	}
 	clear(b.entries)
 	clear(b.waiters)
+	clear(b.watched)
+	b.watched = b.watched[:0]
 	b.entries, b.waiters, b.flushes, b.async = b.entries[:0], b.waiters[:0], nil, 0
 	b.over, b.judged, b.late = conclusion{}, false, false
 	b.part = nil

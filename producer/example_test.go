@@ -221,12 +221,14 @@ func ExamplePartitioner() {
 
 type stamp struct{}
 
-func (stamp) OnSend(_ context.Context, r *producer.Record) error {
+func (stamp) OnSend(ctx context.Context, r *producer.Record) (context.Context, error) {
 	r.Headers = append(r.Headers, producer.Header{Key: "sent-by", Value: []byte("example")})
-	return nil
+	return ctx, nil
 }
 
-func (stamp) OnEnd(a producer.Ack, err error) { fmt.Println("ended", a.Topic, a.Offset, err) }
+func (stamp) OnEnd(_ context.Context, r *producer.Record, a producer.Ack, err error) {
+	fmt.Println("ended", r.Topic, a.Offset, err)
+}
 
 func ExampleIntercept() {
 	cl, stop := connect()

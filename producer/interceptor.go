@@ -1,14 +1,65 @@
 package producer
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"slices"
+)
 
-// Interceptor sees every record before it is sent, and its result. It may add headers, for example for tracing. Intercept adds
-// one to a producer. Its methods are called from several goroutines at once.
+// Interceptor sees every record before it is sent, and its result. It may add headers. Intercept adds one to a producer. Its methods
+// are called from several goroutines at once. The module client/otelkafka has one for OpenTelemetry.
 type Interceptor interface {
-	// OnSend runs in Send, Submit and TrySubmit, before the partition is chosen. It may change the record. If it returns an
-	// error, the record is not sent, and the caller gets the error. OnSend does not run if ctx has ended before the call.
-	OnSend(ctx context.Context, r *Record) error
-	// OnEnd runs before the callback of the record. A nil error means that the record was acknowledged. Otherwise ack has only
-	// the topic and the partition, which is -1 if none was chosen yet. OnEnd must not block.
-	OnEnd(ack Ack, err error)
+	// OnSend runs in Send, Submit and TrySubmit, before the partition is chosen. It may change the record. It returns ctx, or a
+	// context with more values, such as a span. The next interceptor gets that context.
+	//
+	// If it returns an error, the record is not sent, and the caller gets the error. OnSend does not run if ctx has ended before the
+	// call.
+	OnSend(ctx context.Context, r *Record) (context.Context, error)
+	// OnEnd runs once for each OnSend, with the context that OnSend has returned. It runs before the callback of the record and must
+	// not block. A nil error means that the record was acknowledged. Otherwise ack has only the topic and the partition, which is -1
+	// if none was chosen yet.
+	//
+	// The caller of Submit may be reusing the bytes and the headers of r by now. If your program does that, read them in OnSend.
+	OnEnd(ctx context.Context, r *Record, ack Ack, err error)
+}
+
+// watched is a record that interceptors have seen. A producer without interceptors makes none.
+type watched struct {
+	record   Record
+	contexts []context.Context // one for each interceptor whose OnSend has run
+	room     [1]context.Context
+}
+
+// intercepted lets the interceptors see the record, and then puts it into the buffer.
+func (p *Producer) intercepted(ctx context.Context, r Record, done func(Ack, error), w *waiter, wait bool, txn uint64) (*watched, error) {
+	x := &watched{record: r}
+	x.record.Headers = slices.Clip(r.Headers) // an append must not write to the caller's array
+	x.contexts = x.room[:0]
+	values := ctx
+	for _, in := range p.cfg.Interceptors {
+		next, err := in.OnSend(values, &x.record)
+		if next != nil {
+			values = next
+		}
+		if x.contexts = append(x.contexts, values); err != nil {
+			return nil, p.refused(x, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
+		}
+	}
+	if _, err := p.enqueue(ctx, &x.record, done, w, x, wait, txn); err != nil {
+		return nil, p.refused(x, err)
+	}
+	return x, nil
+}
+
+// refused tells the interceptors of a record that is in no batch.
+func (p *Producer) refused(x *watched, err error) error {
+	part, _ := x.record.Partition()
+	p.tellInterceptors(x, Ack{Topic: x.record.Topic, Partition: part, Offset: -1, Timestamp: x.record.Timestamp}, err)
+	return err
+}
+
+func (p *Producer) tellInterceptors(x *watched, ack Ack, err error) {
+	for i, ctx := range x.contexts {
+		p.cfg.Interceptors[i].OnEnd(ctx, &x.record, ack, err)
+	}
 }

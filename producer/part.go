@@ -63,7 +63,7 @@ type added struct {
 
 // add appends a record to the open batch: the whole hot path. size is bound(r). chunk is memory that was waited for
 // after an earlier call returned need, or nil; it is used or put back. txn is the number of the record's transaction.
-func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, chunk []byte, txn uint64) (res added) {
+func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *watched, chunk []byte, txn uint64) (res added) {
 	p := pt.p
 	pt.mu.Lock()
 	if pt.closed || p.gate.Load() != txn { // under the lock: whoever takes it after the gate was closed sees all records
@@ -117,6 +117,9 @@ func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, chunk
 		b = nil
 	}
 	b.entries = append(b.entries, entry{done, ts})
+	if x != nil {
+		b.watched = append(b.watched, x)
+	}
 	if w != nil {
 		w.batch, w.at = b, len(b.entries)-1
 		b.waiters = append(b.waiters, w)

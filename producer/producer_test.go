@@ -393,18 +393,18 @@ type spy struct {
 	veto bool
 }
 
-func (s *spy) OnSend(_ context.Context, r *producer.Record) error {
+func (s *spy) OnSend(ctx context.Context, r *producer.Record) (context.Context, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.veto {
-		return errors.New("not today")
+		return ctx, errors.New("not today")
 	}
 	s.sent++
 	r.Headers = append(r.Headers, producer.Header{Key: "trace", Value: []byte("id")})
-	return nil
+	return ctx, nil
 }
 
-func (s *spy) OnEnd(_ producer.Ack, err error) {
+func (s *spy) OnEnd(_ context.Context, _ *producer.Record, _ producer.Ack, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ends = append(s.ends, err)

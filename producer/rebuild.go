@@ -24,7 +24,15 @@ func (l *loop) divide(b *batch) machine.Event {
 				x.waiters = append(x.waiters, w)
 			}
 		}
-		x.async = len(x.entries) - len(x.waiters)
+		if len(b.watched) > 0 {
+			x.watched = append(x.watched, b.watched[r[0]:r[1]]...)
+		}
+		x.async = -len(x.waiters)
+		for _, entry := range x.entries {
+			if entry.done != nil { // the loss of the others is for the log
+				x.async++
+			}
+		}
 		e.Batches = append(e.Batches, &x.m)
 	}
 	last := e.Batches[1].Owner.(*batch)
@@ -118,6 +126,9 @@ func (l *loop) takeBack(w *waiter) machine.Outcome {
 // strike takes w's record out of a batch. The part's lock is held.
 func (l *loop) strike(b *batch, w *waiter) {
 	at := w.at
+	if len(b.watched) > 0 {
+		b.watched = slices.Delete(b.watched, at, at+1)
+	}
 	if len(b.entries) == 1 {
 		clear(b.entries)
 		b.entries, b.waiters = b.entries[:0], b.waiters[:0]

@@ -30,9 +30,10 @@ func (p *Producer) submit(ctx context.Context, r Record, done func(Ack, error), 
 		return err
 	}
 	if len(p.cfg.Interceptors) > 0 {
-		return p.intercepted(ctx, r, done, nil, true, txn)
+		_, err := p.intercepted(ctx, r, done, nil, true, txn)
+		return err
 	}
-	_, err := p.enqueue(ctx, &r, done, nil, true, txn)
+	_, err := p.enqueue(ctx, &r, done, nil, nil, true, txn)
 	return err
 }
 
@@ -40,9 +41,10 @@ func (p *Producer) submit(ctx context.Context, r Record, done func(Ack, error), 
 // the producer; Warm prevents the latter.
 func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 	if len(p.cfg.Interceptors) > 0 {
-		return p.intercepted(context.Background(), r, done, nil, false, 0)
+		_, err := p.intercepted(context.Background(), r, done, nil, false, 0)
+		return err
 	}
-	_, err := p.enqueue(context.Background(), &r, done, nil, false, 0)
+	_, err := p.enqueue(context.Background(), &r, done, nil, nil, false, 0)
 	return err
 }
 
@@ -59,10 +61,11 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 		return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 	}
 	w := p.newWaiter()
+	var x *watched
 	if len(p.cfg.Interceptors) > 0 {
-		err = p.intercepted(ctx, r, w.call, w, true, txn)
+		x, err = p.intercepted(ctx, r, w.call, w, true, txn)
 	} else {
-		_, err = p.enqueue(ctx, &r, w.call, w, true, txn)
+		_, err = p.enqueue(ctx, &r, w.call, w, nil, true, txn)
 	}
 	if err != nil {
 		p.waiters.Put(w)
@@ -75,6 +78,9 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 		<-w.done // at once: the runner does not block, and answers in any case
 		if w.withdrawn {
 			err = failed(w.outcome, fmt.Errorf("send to %s: ctx ended: %w", r.Topic, context.Cause(ctx)))
+			if x != nil && w.outcome == machine.NotWritten { // otherwise its batch tells the interceptors
+				err = p.refused(x, err)
+			}
 			return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err // the waiter stays with its batch
 		}
 	}
@@ -156,7 +162,7 @@ func (w *waiter) told(a Ack, err error) {
 }
 
 // enqueue finds the record's partition and adds it there, waiting for memory if it may.
-func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error), w *waiter, wait bool, txn uint64) (*part, error) {
+func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error), w *waiter, x *watched, wait bool, txn uint64) (*part, error) {
 	t, err := p.topic(ctx, r.Topic, wait)
 	if err != nil {
 		return nil, err
@@ -174,7 +180,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error)
 			p.mem.Put(chunk)
 			return nil, err
 		}
-		res := pt.add(r, size, done, w, chunk, txn)
+		res := pt.add(r, size, done, w, x, chunk, txn)
 		chunk = nil
 		if res.fresh || res.wake {
 			p.loop.tell(pt, res.wake && w == nil, res.opened, res.fresh)
@@ -236,29 +242,4 @@ func (p *Producer) tooLarge(r *Record) error {
 		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds buffer.memory %d", ErrRecordTooLarge, size, p.cfg.BufferMemory))
 	}
 	return nil
-}
-
-// intercepted lets the interceptors see the record first. They may change it, so it lives on the heap here.
-func (p *Producer) intercepted(ctx context.Context, r Record, done func(Ack, error), w *waiter, wait bool, txn uint64) error {
-	for _, in := range p.cfg.Interceptors {
-		if err := in.OnSend(ctx, &r); err != nil {
-			return p.refused(&r, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
-		}
-	}
-	if _, err := p.enqueue(ctx, &r, done, w, wait, txn); err != nil {
-		return p.refused(&r, err)
-	}
-	return nil
-}
-
-// refused tells the interceptors of a record that never got into a batch.
-func (p *Producer) refused(r *Record, err error) error {
-	part, ok := r.Partition()
-	if !ok {
-		part = -1
-	}
-	for _, in := range p.cfg.Interceptors {
-		in.OnEnd(Ack{Topic: r.Topic, Partition: part, Offset: -1, Timestamp: r.Timestamp}, err)
-	}
-	return err
 }

@@ -194,7 +194,7 @@ func (p *Producer) tell(b *batch) {
 	ack := Ack{Topic: b.part.topic.name, Partition: b.part.index, Offset: -1}
 	for i := range b.entries {
 		e := &b.entries[i]
-		if e.done == nil && len(p.cfg.Interceptors) == 0 {
+		if e.done == nil && len(b.watched) == 0 {
 			continue
 		}
 		if c.base >= 0 {
@@ -209,8 +209,8 @@ func (p *Producer) tell(b *batch) {
 		if one, ok := c.refused[int32(i)]; ok {
 			err = one
 		}
-		for _, in := range p.cfg.Interceptors {
-			in.OnEnd(ack, err)
+		if len(b.watched) > 0 {
+			p.tellInterceptors(b.watched[i], ack, err)
 		}
 		if e.done != nil {
 			e.done(ack, err)

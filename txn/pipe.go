@@ -51,9 +51,23 @@ func (s *Session) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ct
 	if handle == nil {
 		return s.fail("Pipe", Abortable, errors.New("the handler is nil"))
 	}
+	handle = wrapped(c, handle)
 	p := &pipe{s: s, c: c, op: "Pipe"}
 	p.read = func(t *round) (int, error) { return t.records(handle) }
 	return p.run(ctx, opts)
+}
+
+// wrapped returns handle inside the middleware of the consumer.
+func wrapped(c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Record) error) func(context.Context, *Tx, consumer.Record) error {
+	if c == nil || len(c.Config().Middleware) == 0 {
+		return handle
+	}
+	var current *Tx // Pipe handles one record at a time
+	outer := c.Wrap(func(ctx context.Context, r consumer.Record) error { return handle(ctx, current, r) })
+	return func(ctx context.Context, tx *Tx, r consumer.Record) error {
+		current = tx
+		return outer(ctx, r)
+	}
 }
 
 // PipeBatches is Pipe for handlers that process many records at once, for example with one query to a database. handle gets the

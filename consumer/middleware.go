@@ -1,0 +1,75 @@
+package consumer
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// Handler processes one record, as the function of Run does.
+type Handler = func(ctx context.Context, r Record) error
+
+// Middleware surrounds a handler, for example with a span or a time limit. The module client/otelkafka has one for OpenTelemetry.
+type Middleware func(next Handler) Handler
+
+// Use adds middleware. It surrounds each call of the handlers of Run and txn.Session.Pipe, so each retry, too. The first one is the
+// outermost. For loops and Serve, see Consumer.Wrap.
+func Use(list ...Middleware) Option {
+	return func(c *Config) { c.Middleware = append(c.Middleware, list...) }
+}
+
+// Wrap returns handle inside the middleware of the consumer. Call the result for each record of a loop or of Serve. Run does that by
+// itself.
+func (c *Consumer) Wrap(handle Handler) Handler {
+	for _, m := range slices.Backward(c.cfg.Middleware) {
+		handle = m(handle)
+	}
+	return handle
+}
+
+// CommitEvent is the end of a commit, with all its retries.
+type CommitEvent struct {
+	Offsets map[TopicPartition]Offset // do not change or keep it
+	Began   time.Time
+	Err     error // nil if the group has all offsets
+}
+
+// OnCommit adds a function that gets each commit of the consumer, also the automatic ones. It must not block or call the consumer.
+// It does not get offsets that a transaction commits.
+func OnCommit(f func(CommitEvent)) Option {
+	return func(c *Config) { c.OnCommit = append(c.OnCommit, f) }
+}
+
+// observed is a membership whose commits go to Config.OnCommit.
+type observed struct {
+	membership
+	onCommit []func(CommitEvent)
+}
+
+func (c *Consumer) observed(m membership) membership {
+	if len(c.cfg.OnCommit) == 0 {
+		return m
+	}
+	return &observed{m, c.cfg.OnCommit}
+}
+
+func (o *observed) Commit(ctx context.Context, offsets map[TopicPartition]Offset) error {
+	began := time.Now()
+	err := o.membership.Commit(ctx, offsets)
+	o.tell(CommitEvent{offsets, began, err})
+	return err
+}
+
+func (o *observed) CommitAsync(offsets map[TopicPartition]Offset, done func(error)) {
+	began := time.Now()
+	o.membership.CommitAsync(offsets, func(err error) {
+		o.tell(CommitEvent{offsets, began, err})
+		done(err)
+	})
+}
+
+func (o *observed) tell(e CommitEvent) {
+	for _, f := range o.onCommit {
+		aside(func() { f(e) })
+	}
+}
