@@ -225,7 +225,7 @@ func TestSettingsAreChecked(t *testing.T) {
 		{[]string{"no/slash"}, []fakebroker.Option{fakebroker.Topic("no/slash", 1)}},
 		{[]string{"256.0.0.1"}, []fakebroker.Option{fakebroker.Listen("256.0.0.1:1")}},
 		{[]string{"missing port"}, []fakebroker.Option{fakebroker.Listen("localhost")}},
-		{[]string{"set Advertised"}, []fakebroker.Option{fakebroker.Listen("0.0.0.0:0")}},
+		{[]string{"set Advertised"}, []fakebroker.Option{fakebroker.AddListener(fakebroker.Listener{Addr: "127.0.0.1:0", Advertised: "0.0.0.0:0"})}},
 		{[]string{`"x:99999" is not HOST:PORT`}, []fakebroker.Option{listener(fakebroker.Listener{Advertised: "x:99999"})}},
 		{[]string{`"x" is not HOST:PORT`}, []fakebroker.Option{listener(fakebroker.Listener{Advertised: "x"})}},
 		{[]string{`listener "a" is given twice`}, []fakebroker.Option{listener(fakebroker.Listener{Name: "A"}), listener(fakebroker.Listener{Name: "a"})}},

@@ -81,7 +81,8 @@ type Listener struct {
 	Name string
 	// Addr is the host:port to listen on. Port 0 takes a free port. Empty: the listener is in memory.
 	Addr string
-	// Advertised is the host:port that clients connect to. Empty: Addr. Port 0: that of Addr.
+	// Advertised is the host:port that clients connect to. Empty: Addr. Port 0: that of Addr. If it has no host, and Addr is
+	// on all addresses of the machine (0.0.0.0), each client is told the host that it connected to.
 	Advertised string
 	// TLS is for this listener. Nil: Settings.TLS.
 	TLS *tls.Config

@@ -1,14 +1,17 @@
 package fakebroker
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
@@ -78,7 +81,22 @@ func plan(s *Settings, b *broker) []*bound {
 	if s.several() {
 		all = append(all, &bound{name: peerName, peers: true, addr: fmt.Sprintf("%s:%d", memoryHost(b.id), peerPort), place: b.place})
 	}
+	if s.lab.Inside {
+		all = append(all, &bound{name: insideName, peers: true, addr: fmt.Sprintf("%s:%d", memoryHost(b.id), insidePort), place: b.place})
+	}
 	return all
+}
+
+// insideName and insidePort are those of the listener of door.Lab.Inside.
+const insideName, insidePort = "OTTLA_INSIDE", memoryPort - 3
+
+func init() {
+	door.InsideAddrs = func(cluster any) (all []string) {
+		for _, b := range cluster.(*Cluster).brokers {
+			all = append(all, b.addr(func(l *bound) bool { return l.name == insideName }))
+		}
+		return all
+	}
 }
 
 // portOf returns the address for a broker, where addr is that of the first one. Port 0 stays: any free port.
@@ -118,12 +136,29 @@ func (l *bound) bind() (server.Listener, error) {
 		return out, fmt.Errorf("listener %s: advertised address %q is not HOST:PORT with a port up to 65535", l.name, l.advertised)
 	}
 	l.host, l.port = host, int32(n)
+	if l.spec.Advertised == "" || host == "" {
+		out.Anywhere = l.ownHost(port)
+	}
 	if ip := net.ParseIP(l.host); ip != nil && ip.IsUnspecified() {
 		_ = out.Listener.Close()
-		return out, fmt.Errorf("listener %s: clients cannot connect to %s: listen on another address, or set Advertised", l.name, l.host)
+		return out, fmt.Errorf("listener %s: clients cannot connect to %s: set Advertised to an address of this machine, or leave it empty", l.name, l.host)
 	}
 	out.Host, out.Port = l.host, l.port
 	return out, nil
+}
+
+// ownHost chooses the host of a listener that has no advertised one, and reports whether it listens on all addresses. Then other nodes
+// know it by the name of the machine, and programs here by loopback.
+func (l *bound) ownHost(port string) (anywhere bool) {
+	host, _, _ := net.SplitHostPort(l.addr)
+	l.host = host
+	if anywhere = net.ParseIP(host).IsUnspecified(); anywhere {
+		name, _ := os.Hostname()
+		host = "127.0.0.1"
+		l.host = cmp.Or(name, host)
+	}
+	l.advertised = net.JoinHostPort(host, port)
+	return anywhere
 }
 
 // Addrs returns the address of each broker, at its first listener, for client.Seeds.

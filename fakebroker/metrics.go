@@ -19,12 +19,16 @@ func (k *Cluster) WriteMetrics(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	var page prometheus.Page
-	k.each(nil, func(b *server.Broker) { b.Report(ctx, &page) })
 	h := k.journal.health()
 	page.Gauge("kafka_controller_kafkacontroller_newactivecontrollerscount", "Elections of an active controller.", float64(h.ControllerElections))
 	page.Counter("kafka_controller_controllerstats_leaderelections_total", "Elections of another leader of a partition.", float64(h.LeaderElections))
 	page.Counter("kafka_server_replicamanager_isrshrinks_total", "Replicas that have fallen out of sync.", float64(h.ISRShrinks))
 	page.Counter("kafka_server_replicamanager_isrexpands_total", "Replicas that have come in sync.", float64(h.ISRExpansions))
+	var all []*server.Broker
+	k.each(nil, func(b *server.Broker) { all = append(all, b) })
+	for _, b := range all {
+		b.Report(ctx, &page, all)
+	}
 	_, err := page.WriteTo(w)
 	return err
 }

@@ -74,11 +74,36 @@ func TestMetricsForPrometheus(t *testing.T) {
 		} {
 			require.Equal(t, value, all[name], name)
 		}
+		const traffic, orders = "kafka_server_brokertopicmetrics_", `_total{topic="orders",broker="1"}`
+		size := all[`kafka_log_log_size{topic="orders",partition="1",broker="1"}`]
+		for name, value := range map[string]string{"messagesin": "3", "bytesin": size, "bytesout": size, "failedproducerequests": "0"} {
+			require.Equal(t, value, all[traffic+name+orders], name)
+		}
+		require.Equal(t, "500", all[`kafka_network_requestmetrics_totaltimems{request="Fetch",broker="1",quantile="0.99"}`], "fetch.max.wait.ms")
 		sent := `kafka_client_producer_record_send_total{client_id="the \"shop\"",client_instance_id="` + c.InstanceID().String() + `",group_id="billing"}`
 		require.Equal(t, "3", all[sent], sent)
 
 		require.NoError(t, k.Stop(t.Context()))
 		require.ErrorIs(t, k.WriteMetrics(t.Context(), new(bytes.Buffer)), fakebroker.ErrStopped)
+	})
+}
+
+func TestLagOfPartitionsThatTheCoordinatorDoesNotHave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Brokers(2), fakebroker.TopicWith(fakebroker.TopicSpec{Name: "orders", Partitions: 2, Replicas: 1}))
+		c, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer c.Close()
+		p, err := producer.New(c)
+		require.NoError(t, err)
+		r, err := consumer.New(c, consumer.Group("billing"), consumer.Assign("orders", 0, 1))
+		require.NoError(t, err)
+		for i := range int32(2) {
+			_, err = p.Send(t.Context(), producer.Record{Topic: "orders"}.To(i))
+			require.NoError(t, err)
+			require.NoError(t, r.CommitOffsets(t.Context(), map[consumer.TopicPartition]consumer.Offset{{Topic: "orders", Partition: i}: consumer.OffsetAt(0)}))
+		}
+		require.Equal(t, "2", metricsOf(t, k)[`kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"}`])
 	})
 }
 

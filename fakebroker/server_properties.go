@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net"
-	"os"
 	"slices"
 	"strings"
 
@@ -84,11 +82,6 @@ func (s *Settings) adoptListeners() error {
 	var errs []error
 	for _, e := range endpoints {
 		l := Listener{Name: e.Name, Addr: e.Addr, Advertised: e.Advertised, protocol: e.Protocol, byProperties: true}
-		if host, port, _ := net.SplitHostPort(e.Addr); host == "" && e.Advertised == "" { // it listens everywhere, and has one name
-			name, err := os.Hostname()
-			errs = append(errs, err)
-			l.Advertised = net.JoinHostPort(name, port)
-		}
 		own := layers.Listener(e.Name)
 		_, stored := own.Key("ssl.keystore.location")
 		_, inline := own.Key("ssl.keystore.key")

@@ -1,4 +1,4 @@
-// Package door leads to settings of fakebroker that only the tests of this project use. So users do not read about them in
+// Package door leads to settings of fakebroker that only the tests and the command of this project use. So users do not read about them in
 // fakebroker.Settings.
 package door
 
@@ -20,6 +20,9 @@ type Lab struct {
 	ReplicaMistakes machine.Mistakes
 	// Watch returns who looks on at a broker that starts.
 	Watch func(broker int32) Watchers
+	// Inside adds a listener in memory to each broker, for the registry and the console of 'ottla dev'. Its clients need no login and
+	// may do everything.
+	Inside bool
 	// Disk returns the file system for each start of the broker. before is the one of the last start, nil at the first.
 	Disk func(before vfs.FS) vfs.FS
 	// Mesh is the network between several nodes of one cluster, each of which is a fakebroker.Cluster with a node.id of its own. Nil: a
@@ -38,3 +41,6 @@ type Watchers struct {
 
 // Of returns the Lab of a *fakebroker.Settings. Package fakebroker sets it.
 var Of func(settings any) *Lab
+
+// InsideAddrs returns the addresses of Lab.Inside of a *fakebroker.Cluster. Package fakebroker sets it.
+var InsideAddrs func(cluster any) []string

@@ -75,6 +75,9 @@ func (c *Conn) TLS() *tls.ConnectionState {
 	return &state
 }
 
+// Local returns the address that the peer has connected to.
+func (c *Conn) Local() net.Addr { return c.nc.LocalAddr() }
+
 // serve is the connection's goroutine; it ends when the peer or the Front closes, or the peer misbehaves.
 func (c *Conn) serve() {
 	defer c.front.forget(c)

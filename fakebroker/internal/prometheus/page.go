@@ -11,6 +11,9 @@ import (
 	"strings"
 )
 
+// ContentType is that of a page in HTTP.
+const ContentType = "text/plain; version=0.0.4; charset=utf-8"
+
 // Page collects numbers and writes them by name.
 type Page struct{ families map[string]*family }
 
@@ -42,16 +45,48 @@ func (p *Page) Summary(name, help string, count int64, sum float64, labels ...st
 	p.add(name, "_count", "summary", help, float64(count), labels)
 }
 
+// Quantiles adds the usual quantiles of sorted values to a Summary. They are written as the JMX exporter writes them.
+func (p *Page) Quantiles(name string, sorted []float64, labels ...string) {
+	if len(sorted) == 0 {
+		return
+	}
+	for _, percent := range []int{50, 95, 99} {
+		p.add(name, "", "summary", "", sorted[len(sorted)*percent/100], append(slices.Clip(labels), "quantile", "0."+strconv.Itoa(percent)))
+	}
+}
+
 func (p *Page) add(name, suffix, kind, help string, v float64, labels []string) {
 	f := p.families[name]
 	if f == nil {
 		if p.families == nil {
 			p.families = make(map[string]*family)
 		}
-		f = &family{kind: kind, help: help}
+		f = &family{kind: declared(name, kind), help: help}
 		p.families[name] = f
 	}
 	f.samples = append(f.samples, sample{name + suffix, text(labels), v})
+}
+
+// declared returns the type that the page gives a name. Some names that dashboards use, such as kafka_consumergroup_lag_sum, have a
+// suffix that Prometheus keeps for another type. They are untyped, which makes no difference to queries.
+func declared(name, kind string) string {
+	suffix := name[strings.LastIndexByte(name, '_')+1:]
+	if kind == "counter" && suffix != "total" || kind == "gauge" && slices.Contains([]string{"total", "sum", "count", "bucket"}, suffix) {
+		return "untyped"
+	}
+	return kind
+}
+
+// InSeconds converts a number whose name has the word ms or ns. Prometheus wants base units.
+func InSeconds(name string, v float64) (string, float64) {
+	words := strings.Split(name, "_")
+	for i, word := range words {
+		if perSecond := map[string]float64{"ms": 1e3, "ns": 1e9}[word]; perSecond != 0 {
+			words[i] = "seconds"
+			return strings.Join(words, "_"), v / perSecond
+		}
+	}
+	return name, v
 }
 
 var escaped = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
@@ -65,7 +100,7 @@ func text(labels []string) string {
 		b.WriteString(map[bool]string{true: "{", false: ","}[i == 0])
 		b.WriteString(Name(labels[i]))
 		b.WriteString(`="`)
-		b.WriteString(escaped.Replace(labels[i+1]))
+		b.WriteString(escaped.Replace(strings.ToValidUTF8(labels[i+1], "\uFFFD")))
 		b.WriteString(`"`)
 	}
 	b.WriteString("}")

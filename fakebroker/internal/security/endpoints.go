@@ -36,9 +36,9 @@ func Endpoints(c *config.Layers) ([]Endpoint, error) {
 	var errs []error
 	secured, err := protocolMap(c)
 	errs = append(errs, err)
-	bound, err := parseEndpoints("listeners", c.List("listeners"))
+	bound, err := ParseEndpoints("listeners", c.List("listeners"))
 	errs = append(errs, err)
-	advertised, err := parseEndpoints("advertised.listeners", c.List("advertised.listeners"))
+	advertised, err := ParseEndpoints("advertised.listeners", c.List("advertised.listeners"))
 	errs = append(errs, err)
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -109,8 +109,8 @@ func protocolMap(c *config.Layers) (map[string]image.SecurityProtocol, error) {
 	return all, errors.Join(errs...)
 }
 
-// parseEndpoints reads a list of NAME://HOST:PORT. Names and, unless it is 0, ports may occur once.
-func parseEndpoints(key string, list []string) (all []Endpoint, err error) {
+// ParseEndpoints reads a list of NAME://HOST:PORT. Names and, unless it is 0, ports may occur once.
+func ParseEndpoints(key string, list []string) (all []Endpoint, err error) {
 	var errs []error
 	names, ports := make(map[string]bool), make(map[string]string)
 	for _, text := range list {

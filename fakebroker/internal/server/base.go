@@ -35,6 +35,7 @@ type base struct {
 	arrivals        arrivals                    // of connections
 	doors           *security.Authenticators    // how clients of each listener say who they are
 	peers           []string                    // listeners for other nodes
+	anywhere        map[string]string           // hosts of the listeners that are Anywhere, by name
 	keys            []*security.Keys            // of the listeners that have some
 	users           map[string]string
 	failedAuthDelay time.Duration
@@ -90,11 +91,16 @@ func (b *base) listen(ctx context.Context, all []Listener) (*network.Front, erro
 	}
 	b.arrivals.meters.Windows = windows(b.Config(), "quota")
 	front := network.NewFront(c, b)
-	for i := range all {
-		l := &all[i]
+	b.anywhere = make(map[string]string)
+	for _, l := range all { // before any connection reads them
 		if l.Peers {
 			b.peers = append(b.peers, l.Name)
 		}
+		if l.Anywhere {
+			b.anywhere[l.Name] = l.Host
+		}
+	}
+	for _, l := range all {
 		front.Serve(network.Listener{Name: l.Name, Listener: l.Listener, TLS: l.TLS, Auth: l.SASL})
 	}
 	return front, nil

@@ -147,13 +147,3 @@ func (b *Broker) leads(t *topic, index, epoch int32) (*partition, errcode.Code) 
 	}
 	return p, code
 }
-
-// AdvertisedAddr is where clients that came through a listener find this broker.
-func (b *Broker) AdvertisedAddr(listener string) (host string, port int32) {
-	for i := range b.opts.Listeners {
-		if l := &b.opts.Listeners[i]; l.Name == listener {
-			return l.Host, l.Port
-		}
-	}
-	return "", -1
-}

@@ -47,7 +47,7 @@ func (b *Broker) fillCluster(r *Request, req *message.DescribeClusterRequest, re
 		if resp.ControllerId < 0 && !broker.Fenced {
 			resp.ControllerId = broker.ID
 		}
-		resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: broker.ID, Host: e.Host, Port: int32(e.Port),
+		resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: broker.ID, Host: r.told(e.Host), Port: int32(e.Port),
 			Rack: broker.Rack, IsFenced: broker.Fenced})
 	}
 }

@@ -93,6 +93,7 @@
 //   - internal_topics.go streams_topics.go   topics that the broker needs itself; those of streams applications
 //   - inject.go request_names.go late.go     fault rules: what strikes, by which names, and what comes after its connection
 //   - telemetry.go                           metrics that clients push; package telemetry decides about them
-//   - report.go load.go                      all metrics, as a page for Prometheus
+//   - reached.go                             which host a client is told
+//   - report.go traffic.go load.go           all metrics, as a page for Prometheus
 //   - hanging.go await.go metrics.go         faults, waits and counts, for the public face
 package server

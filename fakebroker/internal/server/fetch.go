@@ -213,7 +213,7 @@ func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 		fp.result = failedFetch(code)
 		f.urgent = true
 		if f.request.Version >= 16 && (code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch) {
-			fp.result.leader, fp.result.epoch, _ = b.currentLeader(f.request.Listener, t, fp.index)
+			fp.result.leader, fp.result.epoch, _ = b.currentLeader(f.request, t, fp.index)
 		}
 	}
 }
@@ -396,6 +396,7 @@ func (f *fetch) answer() {
 		f.answerLater()
 		return
 	}
+	f.count()
 	a := &fetchAnswer{request: f.request, ctx: f.ctx}
 	f.ctx.settle(f.request.Received)
 	if f.replica < 0 && f.request.Version >= 16 && f.urgent {
@@ -428,7 +429,7 @@ func (f *fetch) leaderHints() []message.FetchResponseNodeEndpoint {
 		}
 		seen[fp.result.leader] = true
 		t, _ := f.broker.fetchTopic(f.request.Version, fp)
-		if id, _, node := f.broker.currentLeader(f.request.Listener, t, fp.index); node != nil {
+		if id, _, node := f.broker.currentLeader(f.request, t, fp.index); node != nil {
 			hints = append(hints, message.FetchResponseNodeEndpoint{NodeId: id, Host: node.host, Port: node.port, Rack: node.rack})
 		}
 	}

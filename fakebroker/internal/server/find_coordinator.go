@@ -87,7 +87,7 @@ func (b *Broker) findCoordinator(r *Request, kind int8, key string) message.Coor
 		return noCoordinator(errcode.CoordinatorNotAvailable, "")
 	}
 	none := ""
-	return message.Coordinator{NodeId: p.Leader, Host: e.Host, Port: int32(e.Port), ErrorMessage: &none}
+	return message.Coordinator{NodeId: p.Leader, Host: r.told(e.Host), Port: int32(e.Port), ErrorMessage: &none}
 }
 
 // coordinatorTopic is the topic whose partitions' leaders coordinate keys of a kind; empty when there is no such coordinator.

@@ -15,8 +15,8 @@ type endpoint struct {
 }
 
 // currentLeader looks in the image who leads a partition; node is nil when that broker cannot be reached through the
-// listener.
-func (b *Broker) currentLeader(listener string, t *topic, index int32) (leader, epoch int32, node *endpoint) {
+// listener of the request.
+func (b *Broker) currentLeader(r *Request, t *topic, index int32) (leader, epoch int32, node *endpoint) {
 	if t == nil {
 		return image.NoLeader, -1, nil
 	}
@@ -30,8 +30,8 @@ func (b *Broker) currentLeader(listener string, t *topic, index int32) (leader, 
 	}
 	broker := img.Broker(p.Leader)
 	for i := range broker.Endpoints {
-		if e := &broker.Endpoints[i]; e.Listener == listener {
-			return p.Leader, p.LeaderEpoch, &endpoint{host: e.Host, port: int32(e.Port), rack: broker.Rack}
+		if e := &broker.Endpoints[i]; e.Listener == r.Listener {
+			return p.Leader, p.LeaderEpoch, &endpoint{host: r.told(e.Host), port: int32(e.Port), rack: broker.Rack}
 		}
 	}
 	return p.Leader, p.LeaderEpoch, nil

@@ -29,6 +29,9 @@ func handleMetadata(b *Broker, r *Request) {
 	view := metadataView{image: img, listener: r.Listener, version: r.Version}
 	resp := message.NewMetadataResponse()
 	resp.Brokers, resp.ControllerId = view.brokers()
+	for i := range resp.Brokers {
+		resp.Brokers[i].Host = r.told(resp.Brokers[i].Host)
+	}
 	cluster := b.clusterID()
 	resp.ClusterId = &cluster
 	resp.ClusterAuthorizedOperations = operations(req.IncludeClusterAuthorizedOperations && r.Version >= 8 && r.Version <= 10, clusterOperations)

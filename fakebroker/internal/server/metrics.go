@@ -27,6 +27,7 @@ type Metrics struct {
 type apiMetrics struct {
 	requests, requestBytes, responseBytes                  atomic.Int64
 	queue, local, remote, throttle, responseQueue, sending atomic.Int64
+	recent                                                 recentTimes
 	slowest                                                atomic.Int64
 }
 
@@ -50,7 +51,7 @@ func (m *Metrics) record(k wire.Key, t *network.Timing) {
 		return
 	}
 	a := &m.apis[k]
-	a.requests.Add(1)
+	n := a.requests.Add(1)
 	a.requestBytes.Add(int64(t.RequestBytes))
 	a.responseBytes.Add(int64(t.ResponseBytes))
 	for _, part := range [...]struct {
@@ -62,6 +63,7 @@ func (m *Metrics) record(k wire.Key, t *network.Timing) {
 		}
 	}
 	total := int64(t.Queue + t.Local + t.Remote + t.Throttle + t.Response + t.Send)
+	a.recent.add(n-1, total)
 	for old := a.slowest.Load(); total > old && !a.slowest.CompareAndSwap(old, total); old = a.slowest.Load() {
 	}
 	if m.waiters.Load() > 0 {

@@ -32,6 +32,8 @@ type Listener struct {
 	TLS      *tls.Config    // nil = plain
 	Keys     *security.Keys // of TLS, if it follows configs that are altered; nil otherwise
 	SASL     bool           // authentication comes first
+	// Anywhere says that it listens on all addresses of the machine. Each client is told the host that it connected to, not Host.
+	Anywhere bool
 	// Peers says that only other nodes of this cluster can connect. They may do everything, and what tests do to clients, or count of
 	// them, is not about them.
 	Peers bool

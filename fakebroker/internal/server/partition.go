@@ -42,10 +42,11 @@ type topic struct {
 	id         wire.UUID
 	partitions []*partition // by index; fixed once published
 	config     *atomic.Pointer[topicConfig]
+	traffic    *traffic
 }
 
 func newTopic(name string, id wire.UUID, cfg *topicConfig) *topic {
-	t := &topic{name: name, id: id, config: new(atomic.Pointer[topicConfig])}
+	t := &topic{name: name, id: id, traffic: new(traffic), config: new(atomic.Pointer[topicConfig])}
 	t.config.Store(cfg)
 	return t
 }
@@ -53,7 +54,7 @@ func newTopic(name string, id wire.UUID, cfg *topicConfig) *topic {
 // grown returns a copy with room for n partitions: readers of the old one are not disturbed. Partitions keep pointing
 // at the topic they were made with, whose name, id and config are the same.
 func (t *topic) grown(n int) *topic {
-	g := &topic{name: t.name, id: t.id, config: t.config, partitions: make([]*partition, n)}
+	g := &topic{name: t.name, id: t.id, config: t.config, traffic: t.traffic, partitions: make([]*partition, n)}
 	copy(g.partitions, t.partitions)
 	return g
 }

@@ -75,6 +75,9 @@ func (b *Broker) produce(r *Request, req *message.ProduceRequest, v *verifying) 
 			}
 			if pr.ErrorCode = int16(code); code != errcode.None {
 				failed = code
+				if t != nil {
+					t.traffic.refused.Add(1)
+				}
 				b.hintLeader(r, resp, t, pd.Index, pr)
 			}
 		}
@@ -176,6 +179,8 @@ func (b *Broker) producePartition(r *Request, acks int16, now time.Time, t *topi
 	if err != nil {
 		return nil, a, b.refuseBatch(t, pr, err)
 	}
+	t.traffic.recordsIn.Add(a.LastOffset - a.FirstOffset + 1)
+	t.traffic.bytesIn.Add(int64(len(pd.Records)))
 	pr.BaseOffset, pr.LogAppendTimeMs = a.FirstOffset, a.LogAppendTime
 	return p, a, errcode.None
 }
@@ -278,7 +283,7 @@ func (b *Broker) hintLeader(r *Request, resp *message.ProduceResponse, t *topic,
 	if r.Version < 10 || errcode.Code(pr.ErrorCode) != errcode.NotLeaderOrFollower {
 		return
 	}
-	leader, epoch, node := b.currentLeader(r.Listener, t, index)
+	leader, epoch, node := b.currentLeader(r, t, index)
 	pr.CurrentLeader.LeaderId, pr.CurrentLeader.LeaderEpoch = leader, epoch
 	if node == nil {
 		return

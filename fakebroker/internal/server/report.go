@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,14 +19,16 @@ import (
 // metrics as the JMX exporter writes them, and of kafka_exporter for topics and groups.
 //
 // Brokers of one cluster may share a page. What concerns the cluster comes from the active controller alone, what concerns a
-// partition from its leader, and a group from its coordinator. All else has the label broker.
-func (b *Broker) Report(ctx context.Context, p *prometheus.Page) {
+// partition from its leader, and a group from its coordinator. All else has the label broker. The lag of a group needs the leaders
+// of its partitions: all are the brokers of this process.
+func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) {
 	b.reportRequests(p)
 	b.reportQuotas(p)
+	b.reportTraffic(p)
 	b.reportReplicas(p)
 	b.reportQuorum(p)
 	b.reportLoad(ctx, p)
-	b.reportGroups(ctx, p)
+	b.reportGroups(ctx, p, all)
 	b.reportClients(p, time.Now())
 }
 
@@ -50,11 +53,14 @@ func (b *Broker) reportRequests(p *prometheus.Page) {
 			p.Summary(name+phase.name, phase.help, m.Requests, milliseconds(phase.took), labels...)
 			total += phase.took
 		}
-		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer.", m.Requests, milliseconds(total), labels...)
+		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer. Quantiles are of the last 256.", m.Requests, milliseconds(total), labels...)
+		p.Quantiles(name+"totaltimems", b.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
 		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.", milliseconds(m.Slowest), labels...)
 		p.Summary(name+"requestbytes", "Size of requests.", m.Requests, float64(m.RequestBytes), labels...)
 		p.Summary(name+"responsebytes", "Size of answers.", m.Requests, float64(m.ResponseBytes), labels...)
 	}
+	first := &b.opts.Listeners[0]
+	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.nodeName(), "address", net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
 	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()), "broker", b.nodeName())
 }
 
@@ -155,8 +161,8 @@ func reportCluster(img *image.Image, p *prometheus.Page) {
 	p.Gauge(name+"offlinepartitionscount", "Partitions without a leader.", float64(offline))
 }
 
-// reportGroups has the groups that this broker coordinates. Their lag is known where it leads the partition.
-func (b *Broker) reportGroups(ctx context.Context, p *prometheus.Page) {
+// reportGroups has the groups that this broker coordinates. Their lag is known if one of all has a replica.
+func (b *Broker) reportGroups(ctx context.Context, p *prometheus.Page, all []*Broker) {
 	ids, err := b.Groups(ctx)
 	if err != nil {
 		return
@@ -171,8 +177,8 @@ func (b *Broker) reportGroups(ctx context.Context, p *prometheus.Page) {
 		for _, o := range g.Offsets {
 			labels := []string{"consumergroup", id, "topic", o.Topic, "partition", strconv.Itoa(int(o.Partition))}
 			p.Gauge("kafka_consumergroup_current_offset", "Committed offset.", float64(o.Offset), labels...)
-			if log, ok := b.Log(o.Topic, o.Partition); ok {
-				lag := max(log.HighWatermark()-o.Offset, 0)
+			if end := highWatermark(all, o.Topic, o.Partition); end >= 0 {
+				lag := max(end-o.Offset, 0)
 				sums[o.Topic] += lag
 				p.Gauge("kafka_consumergroup_lag", "Records that the group has not committed.", float64(lag), labels...)
 			}
@@ -186,6 +192,17 @@ func (b *Broker) reportGroups(ctx context.Context, p *prometheus.Page) {
 			p.Gauge("kafka_consumergroup_lag_sum", "Records of a topic that the group has not committed.", float64(sums[t]), "consumergroup", id, "topic", t)
 		}
 	}
+}
+
+// highWatermark is the highest one that the brokers know of a partition, or -1 if none has a replica.
+func highWatermark(all []*Broker, topic string, partition int32) int64 {
+	end := int64(-1)
+	for _, b := range all {
+		if log, ok := b.Log(topic, partition); ok {
+			end = max(end, log.HighWatermark())
+		}
+	}
+	return end
 }
 
 // reportClients has what clients have pushed, until they have been silent for a while. The prefix keeps them apart from the broker's
@@ -202,11 +219,11 @@ func (b *Broker) reportClients(p *prometheus.Page, now time.Time) {
 					labels = append(labels, key, n.Labels[key])
 				}
 			}
-			name := "kafka_client_" + prometheus.Name(strings.TrimPrefix(n.Name, "org.apache.kafka."))
+			name, value := prometheus.InSeconds("kafka_client_"+prometheus.Name(strings.TrimPrefix(n.Name, "org.apache.kafka.")), n.Value)
 			if n.Kind == telemetry.Gauge {
-				p.Gauge(name, "Pushed by clients.", n.Value, labels...)
+				p.Gauge(name, "Pushed by clients.", value, labels...)
 			} else {
-				p.Counter(name, "Pushed by clients.", n.Value, labels...)
+				p.Counter(name, "Pushed by clients.", value, labels...)
 			}
 		}
 	}

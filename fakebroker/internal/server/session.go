@@ -34,6 +34,7 @@ type session struct {
 	peer      bool  // it is another node
 	era       int64 // see base.expired
 	principal string
+	reached   wayIn // never changes
 	refused   error // why nothing is answered: the client's certificate has no principal
 	login
 	address           string          // of the client, as ACLs name hosts
@@ -60,7 +61,7 @@ func (b *base) sessionOf(c *network.Conn) *session {
 	if s, ok := c.State.(*session); ok {
 		return s
 	}
-	s := &session{peer: slices.Contains(b.peers, c.Listener)}
+	s := &session{peer: slices.Contains(b.peers, c.Listener), reached: b.reachedBy(c)}
 	if c.Auth {
 		s.auth = awaitHandshake
 	} else {

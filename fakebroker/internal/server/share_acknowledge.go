@@ -57,7 +57,7 @@ func handleShareAcknowledge(b *Broker, r *Request) {
 				p.ErrorMessage = new(code.Text())
 			}
 			if code == errcode.NotLeaderOrFollower {
-				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = b.currentLeader(r.Listener, b.table.identified(t.TopicId), p.PartitionIndex)
+				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = b.currentLeader(r, b.table.identified(t.TopicId), p.PartitionIndex)
 			}
 			done()
 		})
@@ -68,7 +68,7 @@ func handleShareAcknowledge(b *Broker, r *Request) {
 				if p.ErrorCode != int16(errcode.NotLeaderOrFollower) {
 					continue
 				}
-				if id, _, node := b.currentLeader(r.Listener, b.table.identified(resp.Responses[i].TopicId), p.PartitionIndex); node != nil {
+				if id, _, node := b.currentLeader(r, b.table.identified(resp.Responses[i].TopicId), p.PartitionIndex); node != nil {
 					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id, Host: node.host, Port: node.port, Rack: node.rack})
 				}
 			}

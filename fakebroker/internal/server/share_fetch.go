@@ -228,7 +228,7 @@ func (f *shareFetch) acquire() {
 			out.ErrorCode, out.ErrorMessage = int16(code), new(code.Text())
 			if code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch {
 				f.lost = true
-				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.b.currentLeader(f.r.Listener, f.b.table.identified(part.id), part.index)
+				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.b.currentLeader(f.r, f.b.table.identified(part.id), part.index)
 			}
 		}
 	}
@@ -429,7 +429,7 @@ func (f *shareFetch) answer() {
 		size += len(p.Records)
 		resp.Responses[at].Partitions = append(resp.Responses[at].Partitions, *p)
 		if p.CurrentLeader.LeaderId > 0 || p.ErrorCode == int16(errcode.NotLeaderOrFollower) {
-			if id, _, node := f.b.currentLeader(f.r.Listener, f.b.table.identified(key.id), key.index); node != nil {
+			if id, _, node := f.b.currentLeader(f.r, f.b.table.identified(key.id), key.index); node != nil {
 				resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareFetchResponseNodeEndpoint{NodeId: id, Host: node.host, Port: node.port, Rack: node.rack})
 			}
 		}
