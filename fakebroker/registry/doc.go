@@ -6,7 +6,7 @@
 //		run(k.Addrs(), reg.URL)                                             // your program: schema.registry.url
 //	}
 //
-// Outside of tests, New makes an http.Handler. The command 'ottla registry serve' serves one.
+// Outside of tests, New makes an http.Handler. The commands 'ottla dev' and 'ottla registry serve' serve one.
 //
 // # What it stores
 //
@@ -29,6 +29,7 @@
 //   - Metadata and rules of data contracts are stored and returned. The registry executes no rules, and warns once.
 //   - JSON Schema: what is accepted never refuses an old value. So a property may not become required, also with a default, and a
 //     format may not be added. Otherwise the rules are Confluent's.
+//   - Protobuf: a field of bytes may not become a string, because readers refuse strings that are no UTF-8.
 //   - Avro: names and defaults have to be valid, as clients want them.
 //   - There are no associations, so serialisers name subjects by topics. There are no tags to change, and no logins.
 //
@@ -40,6 +41,7 @@
 //	register.go contract.go          a schema arrives; what it inherits from the version before it
 //	compatibility.go                 may it?
 //	delete.go settings.go            deleting; levels, modes, contexts
+//	metrics.go                       figures for Prometheus, at /metrics
 //	parse.go                         schemas with those that they refer to
 //	internal/catalog                 the state, and the records that make it
 //	internal/topic                   the log: reading, and writing beside other registries

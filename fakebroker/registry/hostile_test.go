@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -31,10 +32,22 @@ func TestHostileSchemas(t *testing.T) {
 		{"AVRO", deep(`{"type":"array","items":`, `"int"`, `}`), "nested more than 500 levels deep"},
 		{"JSON", deep(`{"items":`, `{}`, `}`), "nested more than 500 levels deep"},
 		{"PROTOBUF", `syntax = "proto3";` + deep(`message M {`, ``, `}`), "nested more than 100 levels deep"},
+		{"PROTOBUF", `syntax = "proto3";` + deep(`message M { /* } */`, ``, `}`), "nested more than 100 levels deep"},
 		{"AVRO", `["null"` + strings.Repeat(`,"null"`, 100_000) + `]`, "more than 100000 values"},
 		{"JSON", `{"$ref":"#/definitions/a","definitions":{"a":{"$ref":"#/definitions/b"},"b":{"$ref":"#/definitions/a"}}}`, "in a circle"},
+		{"PROTOBUF", `syntax = "proto3";` + strings.Repeat(`message M {}`, 200_000), "42209"},
+		{"PROTOBUF", `syntax = "proto3";` + strings.Repeat(`message M{}`, 80_000), "more than 60000 words"},
+		{"PROTOBUF", `syntax = "proto3";` + strings.Repeat(`message M{}`, 14_000), "already defined"},
+		{"PROTOBUF", strings.Repeat("IgAiACIA", 100_000), "more than 256 KiB"}, // empty messages
+		{"JSON", `{"allOf":[` + strings.Repeat(`{"maximum":1e999999},`, 100) + `{}]}`, "exponent"},
 	} {
-		status, answer := call(r, "POST", "/subjects/s/versions", body(t, c.kind, c.schema))
+		var before, after runtime.MemStats
+		request, began := body(t, c.kind, c.schema), time.Now()
+		runtime.ReadMemStats(&before)
+		status, answer := call(r, "POST", "/subjects/s/versions", request)
+		runtime.ReadMemStats(&after)
+		t.Logf("%s, %s: %v, %d MB", c.kind, c.problem, time.Since(began), (after.TotalAlloc-before.TotalAlloc)>>20)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(64<<20))
 		require.Equal(t, http.StatusUnprocessableEntity, status)
 		require.Contains(t, answer, c.problem)
 	}
@@ -46,7 +59,7 @@ func TestHostileSchemas(t *testing.T) {
 func TestTooLarge(t *testing.T) {
 	r := registry.Start(t, fakebroker.Start(t))
 	var before, after runtime.MemStats
-	large := strings.Repeat("x", 10<<20)
+	large := strings.Repeat("x", 20<<20)
 	runtime.ReadMemStats(&before)
 	res, err := http.Post(r.URL+"/subjects/s/versions", "application/json", io.MultiReader(strings.NewReader(`{"schema":"`), strings.NewReader(large)))
 	require.NoError(t, err)
@@ -55,7 +68,7 @@ func TestTooLarge(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(64<<20))
 
-	status, answer := call(r, "POST", "/subjects/s/versions", body(t, "AVRO", `{"type":"record","name":"R","fields":[],"doc":"`+strings.Repeat("x", 2<<20)+`"}`))
+	status, answer := call(r, "POST", "/subjects/s/versions", body(t, "AVRO", `{"type":"record","name":"R","fields":[],"doc":"`+strings.Repeat("x", 3<<19)+`"}`))
 	require.Equal(t, http.StatusUnprocessableEntity, status)
 	require.Contains(t, answer, `"error_code":42209`)
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 )
 
 const (
@@ -61,14 +63,18 @@ func (r *Registry) mux() http.Handler {
 	} {
 		m.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
 			out, err := answer(&query{Request: q, w: w})
-			write(w, out, err)
+			r.write(w, out, err)
 			if q.ContentLength != 0 {
 				io.Copy(io.Discard, io.LimitReader(q.Body, maxRest))
 			}
 		})
 	}
+	m.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", prometheus.ContentType)
+		r.WriteMetrics(w) // fails only if the client has gone
+	})
 	m.HandleFunc("/", func(w http.ResponseWriter, q *http.Request) {
-		write(w, nil, fail(notFound, "HTTP 404 Not Found: the registry has no %s %s", q.Method, q.URL.Path))
+		r.write(w, nil, fail(notFound, "HTTP 404 Not Found: the registry has no %s %s", q.Method, q.URL.Path))
 	})
 	return http.NewCrossOriginProtection().Handler(m)
 }
@@ -81,12 +87,12 @@ func noAssociations(q *query) (any, error) {
 // ServeHTTP implements http.Handler: Confluent's REST API.
 func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	if err := r.log.Err(); err != nil {
-		write(w, nil, fail(storeFailed, "%v", err))
+		r.write(w, nil, fail(storeFailed, "%v", err))
 		return
 	}
 	mime, _, _ := strings.Cut(q.Header.Get("Content-Type"), ";")
 	if (q.Method == http.MethodPost || q.Method == http.MethodPut) && !slices.Contains(taken, strings.ToLower(strings.TrimSpace(mime))) {
-		write(w, nil, fail(unsupportedMedia, "HTTP 415 Unsupported Media Type: send Content-Type: %s", mediaType))
+		r.write(w, nil, fail(unsupportedMedia, "HTTP 415 Unsupported Media Type: send Content-Type: %s", mediaType))
 		return
 	}
 	r.routes.ServeHTTP(w, q)
@@ -98,7 +104,7 @@ type text string
 // nothing is an answer without a body.
 type nothing struct{}
 
-func write(w http.ResponseWriter, out any, err error) {
+func (r *Registry) write(w http.ResponseWriter, out any, err error) {
 	status := http.StatusOK
 	if err != nil {
 		own := (*Error)(nil)
@@ -107,10 +113,14 @@ func write(w http.ResponseWriter, out any, err error) {
 		}
 		out, status = own, own.status()
 	}
+	if _, empty := out.(nothing); empty {
+		status = http.StatusNoContent
+	}
+	r.answers[status].Add(1)
 	w.Header().Set("Content-Type", mediaType)
 	switch out := out.(type) {
 	case nothing:
-		w.WriteHeader(http.StatusNoContent)
+		w.WriteHeader(status)
 		return
 	case text:
 		io.WriteString(w, string(out))

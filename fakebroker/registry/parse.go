@@ -32,8 +32,9 @@ var formats = map[string]format{
 	},
 }
 
-// Limits of the schemas that one schema refers to, directly or not.
+// Limits of a schema, and of those that it refers to, directly or not.
 const (
+	maxText        = 2 << 20
 	maxImports     = 1000
 	maxImportsText = 4 << 20
 )

@@ -107,6 +107,9 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 
 // canonical reads the schema of an entry, writes it in the way that is stored, and gives it its GUID.
 func (r *Registry) canonical(e *catalog.Entry, normalize, strict bool) (schema.Schema, error) {
+	if len(e.Schema) > maxText {
+		return nil, fail(tooLarge, "The schema has %d bytes, and the registry reads at most %d: split it, and use references", len(e.Schema), maxText)
+	}
 	parsed, err := r.parse(e, strict)
 	if err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ type Registry struct {
 	log     *topic.Log
 	parsed  parsedSchemas
 	routes  http.Handler
+	answers answers
 	rules   sync.Once // the warning about rules
 }
 

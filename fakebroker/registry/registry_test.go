@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -74,4 +75,15 @@ func TestConversations(t *testing.T) {
 			require.Equal(t, string(text), out.String())
 		})
 	}
+}
+
+func TestTheLogSaysOnceThatRulesAreNotExecuted(t *testing.T) {
+	var log strings.Builder
+	r := registry.Start(t, fakebroker.Start(t), registry.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+	for _, subject := range []string{"a", "b"} {
+		status, answer := call(r, "POST", "/subjects/"+subject+"/versions",
+			`{"schema":"\"int\"","ruleSet":{"domainRules":[{"name":"r","kind":"CONDITION","mode":"WRITE","type":"CEL","expr":"true"}]}}`)
+		require.Equal(t, http.StatusOK, status, answer)
+	}
+	require.Equal(t, 1, strings.Count(log.String(), "does not execute them"))
 }

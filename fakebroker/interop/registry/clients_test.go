@@ -21,11 +21,17 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
+// languages are those of Confluent's clients. The program for JavaScript has the client of kafkajs, too.
+var languages = []string{"python", "javascript", "golang"}
+
 // peer runs one of the programs in peers.
 func peer(t *testing.T, stdin string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command(os.Getenv("OTTLA_PYTHON"), append([]string{"peers/schemas.py"}, args[1:]...)...)
-	if args[0] == "javascript" {
+	switch args[0] {
+	case "golang":
+		cmd = exec.Command("go", append([]string{"run", "-C", "peers/confluent", "."}, args[1:]...)...)
+	case "javascript":
 		cmd = exec.Command("node", append([]string{"peers/schemas.mjs"}, args[1:]...)...)
 	}
 	var errs strings.Builder
@@ -37,12 +43,13 @@ func peer(t *testing.T, stdin string, args ...string) string {
 
 func TestEveryCallOfConfluentsClients(t *testing.T) {
 	r := registry.Start(t, fakebroker.Start(t))
-	for _, language := range []string{"python", "javascript"} {
+	for _, language := range languages {
 		t.Log(peer(t, "", language, r.URL, "calls"))
 	}
 }
 
 const (
+	idHeader   = "__value_schema_id"
 	orderAvro  = `{"type":"record","name":"Order","fields":[{"name":"id","type":"string"},{"name":"cents","type":"long"}]}`
 	orderJSON  = `{"title":"Order","type":"object","properties":{"id":{"type":"string"},"cents":{"type":"integer"}},"additionalProperties":false}`
 	orderProto = `syntax = "proto3"; package shop; message Order { string id = 1; int64 cents = 2; }`
@@ -60,8 +67,7 @@ func goWrites(t *testing.T, cl *sr.Client) (out []record) {
 	schema := avro.MustParse(orderAvro)
 	inAvro, err := schema.Encode(map[string]any{"id": "from go", "cents": int64(1999)})
 	require.NoError(t, err)
-	inProto := append([]byte{1<<3 | 2, 7}, "from go"...)
-	inProto = binary.AppendUvarint(append(inProto, 2<<3), 1999)
+	inProto := inProtobuf("from go")
 	for _, c := range []struct {
 		kind  string
 		as    sr.SchemaType
@@ -75,6 +81,11 @@ func goWrites(t *testing.T, cl *sr.Client) (out []record) {
 		head, err := new(sr.ConfluentHeader).AppendEncode(nil, s.ID, c.index)
 		require.NoError(t, err)
 		out = append(out, record{topic, append(head, c.value...), map[string][]byte{}})
+		s, err = cl.LookupSchema(t.Context(), s.Subject, s.Schema)
+		require.NoError(t, err)
+		head, err = new(sr.ConfluentHeader).AppendEncodeGUID(nil, s.GUID, c.index)
+		require.NoError(t, err)
+		out = append(out, record{"go-" + c.kind + "-header", c.value, map[string][]byte{idHeader: head}})
 	}
 	return out
 }
@@ -86,14 +97,14 @@ func TestClientsReadEachOthersRecords(t *testing.T) {
 	franz, err := sr.NewClient(sr.URLs(r.URL))
 	require.NoError(t, err)
 	all := goWrites(t, franz)
-	for _, language := range []string{"python", "javascript"} {
+	for _, language := range languages {
 		for line := range strings.Lines(peer(t, "", language, r.URL, "write", language)) {
 			var one record
 			require.NoError(t, json.Unmarshal([]byte(line), &one))
 			all = append(all, one)
 		}
 	}
-	require.Len(t, all, 3+6+6)
+	require.Len(t, all, 4*6+2, "three formats in two ways from four clients; see schemas.mjs for kafkajs")
 
 	cl, err := client.New(client.Cluster(k))
 	require.NoError(t, err)
@@ -126,24 +137,43 @@ func TestClientsReadEachOthersRecords(t *testing.T) {
 		goReads(t, franz, one, writer)
 	}
 	require.Len(t, want, len(all))
-	for _, language := range []string{"python", "javascript"} {
+	for _, language := range languages {
 		require.Equal(t, want, strings.Split(strings.TrimSpace(peer(t, read.String(), language, r.URL, "read")), "\n"), language)
 	}
 }
 
-// goReads decodes a record in Avro, with the schema that it names.
+// goReads decodes a record with the schema that it names.
 func goReads(t *testing.T, cl *sr.Client, one record, writer string) {
-	if !strings.HasSuffix(one.Topic, "-avro-payload") {
-		return
+	var header sr.ConfluentHeader
+	id, guid, rest, err := header.DecodeIDOrGUID(slices.Concat(one.Headers[idHeader], one.Value))
+	require.NoError(t, err)
+	var s sr.SubjectSchema
+	if guid != "" {
+		s, err = cl.SchemaByGUID(t.Context(), guid)
+	} else {
+		s.Schema, err = cl.SchemaByID(t.Context(), id)
 	}
-	id, rest, err := new(sr.ConfluentHeader).DecodeID(one.Value)
 	require.NoError(t, err)
-	s, err := cl.SchemaByID(t.Context(), id)
-	require.NoError(t, err)
-	var order map[string]any
-	_, err = avro.MustParse(s.Schema).Decode(rest, &order)
-	require.NoError(t, err)
-	require.Equal(t, map[string]any{"id": "from " + writer, "cents": int64(1999)}, order)
+	require.Contains(t, one.Topic, "-"+strings.ToLower(s.Type.String())+"-")
+	switch s.Type {
+	case sr.TypeAvro:
+		var order map[string]any
+		_, err = avro.MustParse(s.Schema.Schema).Decode(rest, &order)
+		require.NoError(t, err)
+		require.Equal(t, map[string]any{"id": "from " + writer, "cents": int64(1999)}, order)
+	case sr.TypeJSON:
+		require.JSONEq(t, `{"id":"from `+writer+`","cents":1999}`, string(rest))
+	case sr.TypeProtobuf:
+		index, rest, err := header.DecodeIndex(rest, 1)
+		require.NoError(t, err)
+		require.Equal(t, []int{0}, index)
+		require.Contains(t, s.Schema.Schema, "int64 cents = 2;")
+		require.Equal(t, inProtobuf("from "+writer), rest)
+	}
+}
+
+func inProtobuf(id string) []byte {
+	return binary.AppendUvarint(slices.Concat([]byte{1<<3 | 2, byte(len(id))}, []byte(id), []byte{2 << 3}), 1999)
 }
 
 func TestEveryCallOfFranzGo(t *testing.T) {
@@ -233,4 +263,24 @@ func TestEveryCallOfFranzGo(t *testing.T) {
 	names, err = cl.Subjects(sr.WithParams(ctx, sr.ShowDeleted))
 	ok(err)
 	require.True(t, slices.Contains(names, "s"))
+
+	const blue = ":.blue:s"
+	ok(cl.SetMode(ctx, sr.ModeImport, blue)[0].Err)
+	_, err = cl.RegisterSchema(ctx, blue, wrong, 70, 7)
+	ok(err)
+	s, err = cl.SchemaByVersion(ctx, blue, 7)
+	ok(err)
+	ids, err := cl.SchemaIDsByGUID(ctx, s.GUID)
+	ok(err)
+	require.Equal(t, []sr.ContextID{{Context: ".blue", ID: 70}}, ids)
+	names, err = cl.Contexts(ctx)
+	ok(err)
+	require.Equal(t, []string{".", ".blue"}, names)
+	refused(42211, cl.DeleteContext(ctx, ".blue"))
+	ok(cl.SetMode(ctx, sr.ModeImport, "moved")[0].Err)
+	_, err = cl.CreateSchemaWithIDAndVersion(ctx, "moved", wrong, 80, 8)
+	ok(err)
+	places, err := cl.SchemaVersionsByID(ctx, 80)
+	ok(err)
+	require.Equal(t, []sr.SubjectVersion{{Subject: "moved", Version: 8}}, places)
 }

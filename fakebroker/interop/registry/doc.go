@@ -1,4 +1,4 @@
-// Package registry holds the judges of the schema registry: Confluent's clients for Python and JavaScript, the clients of kafkajs and
+// Package registry holds the judges of the schema registry: Confluent's clients for Python, JavaScript and Go, the clients of kafkajs and
 // franz-go, and Apache Avro for Java. They need no Apache Kafka, so they are apart from the other tests.
 //
 //	clients_test.go  every call that the clients have; records that one writes and the others read, through a topic

@@ -97,6 +97,13 @@ async function write() {
         headers: Object.fromEntries(Object.entries(headers).map(([k, v]) => [k, Buffer.from(v).toString("base64")])) }));
     }
   }
+  // The client of kafkajs knows no ids in headers. It leaves out the indexes of Protobuf messages, so only it can read those: see calls.
+  const other = new kafkajs.SchemaRegistry({ host: url });
+  for (const [kind, schema] of Object.entries({ avro, json })) {
+    const topic = `kafkajs-${kind}-payload`;
+    const { id } = await other.register({ type: kind.toUpperCase(), schema }, { subject: `${topic}-value` });
+    console.log(JSON.stringify({ topic, value: (await other.encode(id, { id: "from kafkajs", cents: 1999 })).toString("base64"), headers: {} }));
+  }
 }
 
 async function read() {
@@ -109,6 +116,11 @@ async function read() {
     const r = JSON.parse(line);
     const headers = Object.fromEntries(Object.entries(r.headers).map(([k, v]) => [k, Buffer.from(v, "base64")]));
     const value = await kinds[r.topic.split("-")[1]].deserialize(r.topic, Buffer.from(r.value, "base64"), headers);
+    if (/-(avro|json)-payload$/.test(r.topic)) {
+      // Its own validator does not know the draft of JSON Schema that the client for Go writes.
+      const other = new kafkajs.SchemaRegistry({ host: url }, { JSON: { ajvInstance: new (require("ajv/dist/2020"))() } });
+      assert.deepEqual({ ...(await other.decode(Buffer.from(r.value, "base64"))) }, { ...value });
+    }
     console.log(r.topic, value.id, String(value.cents));
   }
 }

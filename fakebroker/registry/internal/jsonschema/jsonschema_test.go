@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -151,4 +152,33 @@ func TestCompatibleSchemasTakeOldValues(t *testing.T) {
 	}
 	t.Logf("%d of %d changed schemas are compatible; %d values", accepted, *pairs, valid)
 	require.Greater(t, accepted, *pairs/20)
+}
+
+// The stored text of a schema is a schema with the same text. A schema that is accepted after another one takes its values.
+func FuzzParse(f *testing.F) {
+	for seed := range uint64(8) {
+		a := author{rand.New(rand.NewPCG(seed, 8))}
+		one := a.schema(1)
+		f.Add(one, a.changed(one), a.value(0))
+	}
+	f.Add(`{"$schema":"https://json-schema.org/draft/2020-12/schema","$ref":"#/$defs/a","$defs":{"a":{"multipleOf":0.5}}}`, `{"maximum":1e3,"format":"date"}`, `1.5`)
+	f.Fuzz(func(t *testing.T, one, two, value string) {
+		old, err := Parse(one, nil)
+		if err != nil {
+			return
+		}
+		again, err := Parse(old.Canonical(), nil)
+		require.NoError(t, err)
+		require.Equal(t, old.Canonical(), again.Canonical())
+		_, err = Parse(old.Normal(), nil)
+		require.NoError(t, err)
+		new, err := Parse(two, nil)
+		if err != nil || len(new.CanRead(old)) > 0 {
+			return
+		}
+		var plain any // its numbers are those of float64
+		if json.Unmarshal([]byte(value), &plain) == nil && old.root.Validate(plain) == nil {
+			require.NoError(t, new.root.Validate(plain))
+		}
+	})
 }

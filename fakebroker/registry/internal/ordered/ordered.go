@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -15,6 +16,7 @@ import (
 const (
 	maxDepth  = 500
 	maxValues = 100_000
+	maxDigits = 400 // of a number, and its exponent; validators compute with exact numbers
 )
 
 // Kind is the kind of a JSON value.
@@ -117,6 +119,10 @@ func (p *parser) value(t json.Token, depth int) (*Value, error) {
 		v.Kind, v.Text = Bool, fmt.Sprint(t)
 	case json.Number:
 		v.Kind, v.Text = Number, t.String()
+		_, exponent, _ := strings.Cut(strings.ToLower(v.Text), "e")
+		if n, _ := strconv.Atoi(exponent); len(v.Text) > maxDigits || n > maxDigits || n < -maxDigits {
+			return nil, fmt.Errorf("a number with more than %d digits, or with an exponent beyond that", maxDigits)
+		}
 	case string:
 		v.Kind, v.Text = String, t
 	case json.Delim:

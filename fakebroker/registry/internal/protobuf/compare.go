@@ -173,6 +173,8 @@ func (c *comparison) field(f, old protoreflect.FieldDescriptor) {
 		return
 	case f.Cardinality() == protoreflect.Required && old.Cardinality() != protoreflect.Required:
 		c.add("FIELD_BECAME_REQUIRED", name, fmt.Sprintf("the field '%s' (%d) is required in {reader} and not in {writer}", name, f.Number()), "leave it optional", "make it required")
+	case f.Kind() == protoreflect.StringKind && old.Kind() == protoreflect.BytesKind:
+		c.add("FIELD_SCALAR_KIND_CHANGED", name, fmt.Sprintf("the field '%s' (%d) is string in {reader}, and its bytes in {writer} may be no UTF-8", name, f.Number()), "keep bytes, or use a new number", "keep string, or use a new number")
 	case f.IsList() != old.IsList() && f.Message() == nil && group(f) != "string or bytes":
 		c.add("FIELD_NUMERIC_LABEL_CHANGED", name, fmt.Sprintf("the field '%s' (%d) is repeated in one of {reader} and {writer} only", name, f.Number()), "keep the label, or use a new number", "keep the label, or use a new number")
 	}

@@ -23,7 +23,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
@@ -37,17 +36,15 @@ type Schema struct {
 // self is the name of the file itself, which nobody imports.
 const self = "default"
 
-// maxDepth is how deep brackets may be nested.
-const maxDepth = 100
-
 // Parse reads a schema: text, or a FileDescriptorProto in base64. imports are the files that it imports.
 func Parse(text string, imports []schema.Import) (*Schema, error) {
 	files := &resolver{imports: imports, main: text}
+	if err := withinLimits(text); err != nil {
+		return nil, err
+	}
 	if d, ok := serialized(text); ok {
 		d.Name = proto.String(self)
 		files.descriptor = d
-	} else if err := depth(text); err != nil {
-		return nil, err
 	}
 	c := protocompile.Compiler{Resolver: files, MaxParallelism: 1, Reporter: reporter.NewReporter(func(err reporter.ErrorWithPos) error { return err }, nil)}
 	linked, err := c.Compile(context.Background(), self)
@@ -89,14 +86,14 @@ func dependencies(f linker.File, seen []linker.File) []linker.File {
 	return seen
 }
 
-// serialized reads a descriptor in base64. Text has characters that base64 has not.
+// serialized reads a descriptor in base64.
 func serialized(text string) (*descriptorpb.FileDescriptorProto, bool) {
-	if text == "" || strings.ContainsAny(text, " ;\n\"") {
+	if !mayBeBase64(text) {
 		return nil, false
 	}
 	b, err := base64.StdEncoding.DecodeString(text)
 	d := &descriptorpb.FileDescriptorProto{}
-	if err != nil || proto.Unmarshal(b, d) != nil {
+	if err != nil || (proto.UnmarshalOptions{RecursionLimit: maxDepth}).Unmarshal(b, d) != nil {
 		return nil, false
 	}
 	nameFields(d.GetExtension(), d.GetMessageType())
@@ -113,34 +110,6 @@ func nameFields(fields []*descriptorpb.FieldDescriptorProto, messages []*descrip
 	for _, m := range messages {
 		nameFields(slices.Concat(m.GetField(), m.GetExtension()), m.GetNestedType())
 	}
-}
-
-// depth refuses what would need too much stack.
-func depth(text string) error {
-	level, quote := 0, byte(0)
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case quote != 0:
-			if c == '\\' {
-				i++
-			} else if c == quote || c == '\n' {
-				quote = 0
-			}
-		case c == '"' || c == '\'':
-			quote = c
-		case strings.HasPrefix(text[i:], "//"):
-			for i < len(text) && text[i] != '\n' {
-				i++
-			}
-		case c == '{' || c == '[' || c == '<' || c == '(':
-			if level++; level > maxDepth {
-				return ordered.At(text, i, fmt.Sprintf("nested more than %d levels deep", maxDepth))
-			}
-		case c == '}' || c == ']' || c == '>' || c == ')':
-			level--
-		}
-	}
-	return nil
 }
 
 // explain gives an error of the compiler the form that errors of other schemas have.

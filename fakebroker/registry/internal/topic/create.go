@@ -14,31 +14,30 @@ import (
 // replicas is how many copies of the topic there are if there are as many brokers.
 const replicas = 3
 
-// ensure makes the topic. One that is there must keep what is written to it, in one order.
-func ensure(ctx context.Context, cl *client.Client, name string) error {
+// ensure makes the topic, and reports whether it is new.
+func ensure(ctx context.Context, cl *client.Client, name string) (made bool, err error) {
 	adm := admin.New(cl)
-	found, err := adm.DescribeTopics(ctx, name)
-	if errors.Is(err, errcode.UnknownTopicOrPartition) {
-		cluster, err := adm.DescribeCluster(ctx)
-		if err != nil {
-			return fmt.Errorf("make the topic %s: %w", name, err)
-		}
+	if err := check(ctx, adm, name); !errors.Is(err, errcode.UnknownTopicOrPartition) {
+		return false, err
+	}
+	cluster, err := adm.DescribeCluster(ctx)
+	if err == nil {
 		_, err = adm.CreateTopics(ctx, admin.NewTopic{Name: name, Partitions: 1, Replicas: min(replicas, len(cluster.Brokers)),
 			Configs: map[string]string{"cleanup.policy": "compact"}})
-		if err != nil && !errors.Is(err, errcode.TopicAlreadyExists) { // another registry may have been faster
-			return fmt.Errorf("make the topic %s: %w", name, err)
-		}
-		if err == nil {
-			return adm.AwaitTopic(ctx, name)
-		}
-		if err := adm.AwaitTopic(ctx, name); err != nil {
-			return err
-		}
-		found, err = adm.DescribeTopics(ctx, name)
-		if err != nil {
-			return err
-		}
-	} else if err != nil {
+	}
+	if made = err == nil; !made && !errors.Is(err, errcode.TopicAlreadyExists) { // another registry may have been faster
+		return false, fmt.Errorf("make the topic %s: %w", name, err)
+	}
+	if err := adm.AwaitTopic(ctx, name); made || err != nil {
+		return made, err
+	}
+	return false, check(ctx, adm, name)
+}
+
+// check returns an error unless the topic keeps what is written to it, in one order.
+func check(ctx context.Context, adm *admin.Admin, name string) error {
+	found, err := adm.DescribeTopics(ctx, name)
+	if err != nil {
 		return err
 	}
 	if n := len(found[0].Partitions); n != 1 {

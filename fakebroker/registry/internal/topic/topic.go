@@ -55,7 +55,8 @@ type Log struct {
 // Open makes the topic if it is missing, reads it, and goes on reading until Close. apply gets each record in order, from one
 // goroutine.
 func Open(ctx context.Context, cl *client.Client, name string, apply func(r catalog.Record, time int64) error, logger *slog.Logger) (*Log, error) {
-	if err := ensure(ctx, cl, name); err != nil {
+	made, err := ensure(ctx, cl, name)
+	if err != nil {
 		return nil, err
 	}
 	reader, err := consumer.New(cl, consumer.Assign(name, 0), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted), consumer.LowLatency())
@@ -71,6 +72,9 @@ func Open(ctx context.Context, cl *client.Client, name string, apply func(r cata
 	l := &Log{writer: writer, name: name, apply: apply, logger: logger, reader: reader, stop: stop, done: make(chan struct{}), turn: make(chan struct{}, 1), changed: make(chan struct{})}
 	l.turn <- struct{}{}
 	go l.read(reading) // Close stops it
+	if made {          // nothing to read yet; the first write takes the transactional id
+		return l, nil
+	}
 	if err := l.Sync(ctx); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}

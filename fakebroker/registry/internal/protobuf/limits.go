@@ -1,0 +1,43 @@
+package protobuf
+
+import (
+	"fmt"
+	"strings"
+	"text/scanner"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
+)
+
+// Limits of one file. The compiler needs some hundred bytes for each word. A field has five or six.
+const (
+	maxDepth  = 100 // of brackets
+	maxWords  = 60_000
+	maxBase64 = 256 << 10
+)
+
+// mayBeBase64 reports whether a schema lacks the characters that every text has.
+func mayBeBase64(text string) bool { return text != "" && !strings.ContainsAny(text, " ;\n\"") }
+
+// withinLimits refuses what would take the compiler too much time or memory.
+func withinLimits(text string) error {
+	if mayBeBase64(text) && len(text) > maxBase64 {
+		return fmt.Errorf("a descriptor of more than %d KiB in base64: split the file, and use references", maxBase64>>10)
+	}
+	var s scanner.Scanner // Go's comments and strings are those of Protobuf
+	s.Init(strings.NewReader(text))
+	s.Mode = scanner.ScanIdents | scanner.ScanFloats | scanner.ScanChars | scanner.ScanStrings | scanner.ScanComments
+	s.Error = func(*scanner.Scanner, string) {} // the compiler reports them
+	for level, words := 0, 0; words <= maxWords; words++ {
+		switch s.Scan() {
+		case scanner.EOF:
+			return nil
+		case '{', '[', '<', '(':
+			if level++; level > maxDepth {
+				return ordered.At(text, s.Offset, fmt.Sprintf("nested more than %d levels deep", maxDepth))
+			}
+		case '}', ']', '>', ')':
+			level = max(level-1, 0)
+		}
+	}
+	return ordered.At(text, s.Offset, fmt.Sprintf("more than %d words and signs: split the file, and use references", maxWords))
+}

@@ -1,0 +1,45 @@
+package registry
+
+import (
+	"cmp"
+	"io"
+	"strconv"
+	"sync/atomic"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
+)
+
+// answers counts the answers by their HTTP status.
+type answers [600]atomic.Int64
+
+// WriteMetrics writes the figures of the registry as text for Prometheus: subjects, versions by format, and requests by the status of
+// their answer. Status 409 counts schemas that were refused as incompatible. GET /metrics has the same text.
+func (r *Registry) WriteMetrics(w io.Writer) error {
+	subjects, deleted, versions := 0, 0, map[string]int{}
+	for _, name := range r.catalog.Subjects(":*:") {
+		alive := 0
+		for _, e := range r.catalog.Versions(name) {
+			if e.Deleted {
+				deleted++
+			} else {
+				alive = 1
+				versions[cmp.Or(e.Type, "AVRO")]++
+			}
+		}
+		subjects += alive
+	}
+	const name = "kafka_schema_registry_"
+	var p prometheus.Page
+	p.Gauge(name+"subjects", "Subjects that are not deleted, in all contexts.", float64(subjects))
+	p.Gauge(name+"deleted_versions", "Versions that are deleted, but not permanently.", float64(deleted))
+	for _, format := range []string{"AVRO", "JSON", "PROTOBUF"} {
+		p.Gauge(name+"versions", "Versions that are not deleted.", float64(versions[format]), "schema_type", format)
+	}
+	for status := range r.answers {
+		if n := r.answers[status].Load(); n > 0 || status == 200 || status == 409 {
+			p.Counter(name+"requests_total", "Requests, by the HTTP status of the answer.", float64(n), "code", strconv.Itoa(status))
+		}
+	}
+	_, err := p.WriteTo(w)
+	return err
+}
