@@ -10,7 +10,8 @@ import (
 // Metrics has the numbers of a client and of everything on it. The fields up to Blocked count since the client was made. Those
 // from Connections on are the present values. Latencies cover the whole life of the client.
 //
-// This package depends on no metrics library. Read Metrics when yours collects its values. These are OpenTelemetry's names:
+// This package depends on no metrics library. The modules client/promkafka and client/otelkafka are adapters for Prometheus and
+// OpenTelemetry. With another library, read Metrics when it collects its values. These are OpenTelemetry's names:
 //
 //	messaging.client.sent.messages       SentRecords + SendErrors, the latter with error.type
 //	messaging.client.consumed.messages   FetchedRecords
@@ -67,7 +68,7 @@ type PartitionLag struct {
 // LatencyStats sums up durations. Quantiles are exact to about 10 %.
 type LatencyStats struct {
 	Count         int64
-	Mean          time.Duration
+	Sum, Mean     time.Duration
 	P50, P99, Max time.Duration
 }
 

@@ -11,6 +11,7 @@
 //	setup       create and change topics at the start of a service
 //	secured     TLS and a login
 //	msk         the IAM login of Amazon MSK
+//	avro        records in Avro, with a schema registry. A module of its own: go run -C examples/avro .
 //
 // Tests to start from:
 //
@@ -25,6 +26,7 @@
 //	eos         a pipeline that is exactly once while workers are killed and a broker crashes
 //	failover    the leader of three brokers is killed: what happens when, and how long a producer waits
 //	javaconfig  the configuration files of a Java service, used as they are
+//	otel        one trace from an HTTP request through Kafka to the handler. A module of its own: go run -C examples/otel .
 //	orders      an HTTP service whose orders are in a database and in Kafka, or in neither, while it is killed. It is a module of its own,
 //	            because of its database: go run -C examples/orders .
 package examples

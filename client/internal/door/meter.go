@@ -121,7 +121,7 @@ func (m *Meter) Lags() (all []Lag) {
 // LatencyStats sums up a Latency. It is client.LatencyStats.
 type LatencyStats struct {
 	Count         int64
-	Mean          time.Duration
+	Sum, Mean     time.Duration
 	P50, P99, Max time.Duration
 }
 
@@ -189,7 +189,8 @@ func (l *Latency) Stats() LatencyStats {
 	if s.Count == 0 {
 		return s
 	}
-	s.Mean = time.Duration(l.sum.Load() / s.Count)
+	s.Sum = time.Duration(l.sum.Load())
+	s.Mean = s.Sum / time.Duration(s.Count)
 	s.P50, s.P99 = min(l.quantile(0.50), s.Max), min(l.quantile(0.99), s.Max)
 	return s
 }

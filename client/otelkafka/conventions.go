@@ -1,0 +1,133 @@
+package otelkafka
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/metric"
+	semconv "go.opentelemetry.io/otel/semconv/v1.45.0" // no other file names a version
+	"go.opentelemetry.io/otel/semconv/v1.45.0/messagingconv"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+const scope = "github.com/ottla-kafka/ottla/client/otelkafka"
+
+// operation is something that a client does with records.
+type operation struct {
+	name  string
+	class attribute.KeyValue
+	kind  trace.SpanKind
+}
+
+var (
+	send    = operation{"send", semconv.MessagingOperationTypeSend, trace.SpanKindProducer}
+	poll    = operation{"poll", semconv.MessagingOperationTypeReceive, trace.SpanKindClient}
+	process = operation{"process", semconv.MessagingOperationTypeProcess, trace.SpanKindConsumer}
+	commit  = operation{"commit", semconv.MessagingOperationTypeSettle, trace.SpanKindClient}
+)
+
+// on returns the attributes that spans and metrics share. group may be empty.
+func (o operation) on(topic, group string) []attribute.KeyValue {
+	all := []attribute.KeyValue{semconv.MessagingSystemNameKafka, semconv.MessagingOperationName(o.name), o.class, semconv.MessagingDestinationName(topic)}
+	if group != "" {
+		all = append(all, semconv.MessagingConsumerGroupName(group))
+	}
+	return all
+}
+
+// instruments are the tracer and the meters of a producer or a consumer.
+type instruments struct {
+	Config
+	cl                    *client.Client
+	clientID              string
+	tracer                trace.Tracer
+	sent, consumed        metric.Int64Counter
+	operations, processes metric.Float64Histogram
+}
+
+func newInstruments(cl *client.Client, opts []Option) *instruments {
+	cfg := newConfig(opts)
+	meter := cfg.MeterProvider.Meter(scope, metric.WithSchemaURL(semconv.SchemaURL))
+	seconds := metric.WithExplicitBucketBoundaries(0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10)
+	sent, errSent := messagingconv.NewClientSentMessages(meter)
+	consumed, errConsumed := messagingconv.NewClientConsumedMessages(meter)
+	operations, errOperations := messagingconv.NewClientOperationDuration(meter, seconds)
+	processes, errProcesses := messagingconv.NewProcessDuration(meter, seconds)
+	if err := errors.Join(errSent, errConsumed, errOperations, errProcesses); err != nil {
+		otel.Handle(err) // such an instrument does nothing
+	}
+	return &instruments{cfg, cl, cl.Config().ClientID, cfg.TracerProvider.Tracer(scope, trace.WithSchemaURL(semconv.SchemaURL)),
+		sent.Inst(), consumed.Inst(), operations.Inst(), processes.Inst()}
+}
+
+// step is an operation that has begun.
+type step struct {
+	span   trace.Span
+	began  time.Time
+	shared []attribute.KeyValue
+}
+
+func (in *instruments) begin(ctx context.Context, o operation, topic, group string, at time.Time, links ...trace.Link) (context.Context, *step) {
+	s := &step{began: at, shared: o.on(topic, group)}
+	ctx, s.span = in.tracer.Start(ctx, o.name+" "+topic, trace.WithSpanKind(o.kind), trace.WithTimestamp(at), trace.WithAttributes(s.shared...), trace.WithLinks(links...))
+	return ctx, s
+}
+
+// end ends the span and records the duration. It returns the attributes for other metrics of the step.
+func (in *instruments) end(ctx context.Context, s *step, duration metric.Float64Histogram, err error) metric.MeasurementOption {
+	if err != nil {
+		kind := errorType(err)
+		s.shared = append(slices.Clip(s.shared), kind)
+		s.span.SetAttributes(kind)
+		s.span.SetStatus(codes.Error, err.Error())
+	}
+	if s.span.IsRecording() {
+		s.span.SetAttributes(semconv.MessagingClientID(in.clientID))
+		if top := in.cl.Topology(); top != nil && top.ClusterID != "" {
+			s.span.SetAttributes(semconv.KafkaClusterID(top.ClusterID))
+		}
+	}
+	s.span.End()
+	attributes := metric.WithAttributes(s.shared...)
+	duration.Record(ctx, time.Since(s.began).Seconds(), attributes)
+	return attributes
+}
+
+// content says in the span what kind of record it is about.
+func (in *instruments) content(s *step, key, value []byte) {
+	if in.Keys && key != nil && s.span.IsRecording() && utf8.Valid(key) {
+		s.span.SetAttributes(semconv.KafkaMessageKey(string(key)))
+	}
+	if value == nil {
+		s.span.SetAttributes(semconv.KafkaMessageTombstone(true))
+	}
+}
+
+// place returns where a record is, as far as that is known.
+func place(partition int32, offset int64) (all []attribute.KeyValue) {
+	if partition >= 0 {
+		all = append(all, semconv.MessagingDestinationPartitionID(strconv.Itoa(int(partition))))
+	}
+	if offset >= 0 {
+		all = append(all, semconv.KafkaOffsetKey.Int64(offset))
+	}
+	return all
+}
+
+// errorType is Kafka's name of an error, or else the name of its type.
+func errorType(err error) attribute.KeyValue {
+	if code, ok := errors.AsType[errcode.Code](err); ok {
+		return semconv.ErrorTypeKey.String(code.Name())
+	}
+	return semconv.ErrorType(err)
+}

@@ -1,0 +1,32 @@
+// Package otelkafka adds the traces and metrics of OpenTelemetry to producers and consumers.
+//
+//	p, err := producer.New(cl, otelkafka.Producer(cl))
+//	c, err := consumer.New(cl, otelkafka.Consumer(cl), consumer.Group("billing"), consumer.Topics("orders"))
+//
+// It uses the global providers unless options name others. It is a module of its own, so only programs that import it depend on
+// OpenTelemetry. A whole program is in examples/otel.
+//
+// # Traces
+//
+// The context travels in the headers of each record. Names follow the semantic conventions v1.45.
+//
+//	POST /orders               your span, in the ctx of Send or Submit
+//	└ send orders              until the broker has acknowledged the record
+//	  └ process orders         one call of the handler, whose ctx has this span; it links to send
+//	    └ commit orders        links to send of each record that it commits, up to 128 for a partition
+//
+// One commit covers many records, so its parent is the last of them. If the ctx of Run has a span, that one is the parent of process.
+// NewTraces keeps the links and leaves out the parents.
+//
+// Run and txn.Session.Pipe make the spans for process. In a loop or in Serve, call your handler through Consumer.Wrap. Transactions and
+// share groups have no spans for commit. For the records of a transaction, pass txn.Producer(otelkafka.Producer(cl)) to txn.New.
+//
+// # Metrics
+//
+//	messaging.client.sent.messages       records, also those that failed
+//	messaging.client.consumed.messages   records that the program has got
+//	messaging.client.operation.duration  of send and commit
+//	messaging.process.duration           of handlers
+//
+// They name the topic, the group, and error.type, which is Kafka's name of an error. They do not name the partition.
+package otelkafka

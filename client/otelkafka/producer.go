@@ -1,0 +1,60 @@
+package otelkafka
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// Producer is the option that traces and measures a producer on cl. Each record gets a span, and its context in the headers.
+//
+// The parent is the span in the ctx of Send or Submit. Without one, a forwarded record stays in the trace that its headers name.
+func Producer(cl *client.Client, opts ...Option) producer.Option {
+	in := newInstruments(cl, opts)
+	return producer.Intercept(&sending{in, in.Propagator.Fields()})
+}
+
+// sending is the interceptor. It is also the key of its step in a context.
+type sending struct {
+	*instruments
+	fields []string // the headers that the propagator writes
+}
+
+func (p *sending) OnSend(ctx context.Context, r *producer.Record) (context.Context, error) {
+	if !trace.SpanContextFromContext(ctx).IsValid() {
+		ctx = p.Propagator.Extract(ctx, (*carrier)(&r.Headers))
+	}
+	ctx, s := p.begin(ctx, send, r.Topic, "", time.Now())
+	p.content(s, r.Key, r.Value)
+	// The headers may be those of a record that was read: copy them, without the context that they came with.
+	r.Headers = slices.DeleteFunc(slices.Clone(r.Headers), func(h producer.Header) bool { return slices.Contains(p.fields, h.Key) })
+	p.Propagator.Inject(ctx, (*carrier)(&r.Headers))
+	return context.WithValue(ctx, p, s), nil
+}
+
+func (p *sending) OnEnd(ctx context.Context, _ *producer.Record, ack producer.Ack, err error) {
+	s := ctx.Value(p).(*step)
+	s.span.SetAttributes(place(ack.Partition, ack.Offset)...)
+	p.sent.Add(ctx, 1, p.end(ctx, s, p.operations, err))
+}
+
+// carrier lets a propagator read and write headers.
+type carrier producer.Headers
+
+func (c *carrier) Get(key string) string { return string(producer.Headers(*c).Get(key)) }
+
+func (c *carrier) Set(key, value string) {
+	*c = append(*c, producer.Header{Key: key, Value: []byte(value)})
+}
+
+func (c *carrier) Keys() (all []string) {
+	for _, h := range *c {
+		all = append(all, h.Key)
+	}
+	return all
+}
