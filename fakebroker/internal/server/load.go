@@ -83,7 +83,7 @@ func (b *Broker) reportLoad(ctx context.Context, p *prometheus.Page) {
 		labels := append([]string{"voter", strconv.Itoa(int(v.ID))}, own...)
 		p.Gauge(raft+"voter_lag", "Metadata records that a controller lacks.", float64(v.Lag), labels...)
 		if !v.LastFetch.IsZero() {
-			p.Gauge(raft+"voter_last_fetch_ms_ago", "Time since a controller has fetched.", milliseconds(time.Since(v.LastFetch)), labels...)
+			p.Gauge(raft+"voter_last_fetch_seconds_ago", "Time since a controller has fetched.", time.Since(v.LastFetch).Seconds(), labels...)
 		}
 	}
 }
