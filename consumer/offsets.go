@@ -194,10 +194,12 @@ func (c *Consumer) askLeaders(ctx context.Context, names []string, asks map[Topi
 		mu    sync.Mutex
 		group sync.WaitGroup
 	)
-	for broker, list := range places {
+	for _, list := range places {
 		group.Go(func() { // ends with the request, which ctx bounds
 			// Not on the consumer's own connection: there it would wait behind a fetch that the broker holds back.
-			resp, reqErr := c.cl.Request(ctx, client.Broker(broker), offsets.ListRequest(c.cfg.Isolation == ReadCommitted, list...))
+			// Retries follow the first partition, because the broker may be gone for good. The next round finds the others.
+			to := client.LeaderOf(list[0].Topic, list[0].Partition)
+			resp, reqErr := c.cl.Request(ctx, to, offsets.ListRequest(c.cfg.Isolation == ReadCommitted, list...))
 			mu.Lock()
 			defer mu.Unlock()
 			if reqErr != nil {
