@@ -48,6 +48,7 @@
 //	internal/schema                  what the kinds of schemas have in common
 //	internal/avro internal/jsonschema internal/protobuf   one package for each kind
 //	internal/ordered                 JSON with its order
+//	seam                             a client of any registry, for the command line and the console
 //
 // A request that changes something proposes records (proposal, removal). Only Catalog.Apply changes the state, when the records come back
 // from the topic.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // registryCheckCmd asks about files.
@@ -22,26 +22,19 @@ type registryCheckCmd struct {
 
 var schemaTypes = map[string]string{".avsc": "AVRO", ".json": "JSON", ".proto": "PROTOBUF"}
 
-// reference is a schema that another one needs.
-type reference struct {
-	Name    string `json:"name"`
-	Subject string `json:"subject"`
-	Version int    `json:"version"`
-}
-
 // Run prints a line for each file. It fails if the registry would refuse one.
 func (c *registryCheckCmd) Run(ctx context.Context, io streams) error {
 	if c.Subject != "" && len(c.File) > 1 {
 		return &exitError{exitUsage, errors.New("--subject is for one file")}
 	}
-	references := []reference{}
+	var references []seam.Reference
 	for name, to := range c.Reference {
 		i := strings.LastIndexByte(to, ':')
 		version, err := strconv.Atoi(to[i+1:])
 		if i < 1 || err != nil {
 			return &exitError{exitUsage, fmt.Errorf("--reference %s=%s: expected NAME=SUBJECT:VERSION", name, to)}
 		}
-		references = append(references, reference{name, to[:i], version})
+		references = append(references, seam.Reference{Name: name, Subject: to[:i], Version: version})
 	}
 	refused := 0
 	for _, file := range c.File {
@@ -57,7 +50,11 @@ func (c *registryCheckCmd) Run(ctx context.Context, io streams) error {
 		if subject == "" {
 			subject = strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
 		}
-		problems, err := c.ask(ctx, subject, map[string]any{"schemaType": kind, "schema": string(text), "references": references})
+		var problems []string
+		err = c.ask(func(r *seam.Client) (err error) {
+			problems, err = r.Check(ctx, subject, seam.Version{Type: kind, Schema: string(text), References: references})
+			return err
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
@@ -72,20 +69,4 @@ func (c *registryCheckCmd) Run(ctx context.Context, io streams) error {
 		return fmt.Errorf("the registry would refuse %d of %d schemas", refused, len(c.File))
 	}
 	return nil
-}
-
-// ask returns why a schema would be refused.
-func (c *registryCheckCmd) ask(ctx context.Context, subject string, schema any) ([]string, error) {
-	var verdict struct {
-		Compatible bool     `json:"is_compatible"`
-		Messages   []string `json:"messages"`
-	}
-	err := c.call(ctx, "POST", []string{"compatibility", "subjects", subject, "versions"}, "?verbose=true", schema, &verdict)
-	if refusal := (*registry.Error)(nil); errors.As(err, &refusal) && refusal.Code == 42201 {
-		return []string{refusal.Message}, nil
-	}
-	if err == nil && !verdict.Compatible && len(verdict.Messages) == 0 {
-		verdict.Messages = []string{"incompatible with a version of the subject"}
-	}
-	return verdict.Messages, err
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // registrySubjectsCmd prints a row for each subject.
@@ -13,13 +15,13 @@ type registrySubjectsCmd struct {
 
 // Run lists subjects by name.
 func (c *registrySubjectsCmd) Run(ctx context.Context, io streams) error {
-	var all []subjectVersion
-	if err := c.call(ctx, "GET", []string{"schemas"}, "?latestOnly=true", nil, &all); err != nil {
+	var all []seam.Version
+	if err := c.ask(func(r *seam.Client) (err error) { all, err = r.Subjects(ctx); return err }); err != nil {
 		return err
 	}
 	t := newTable("subject", "version", "id", "type")
 	for _, v := range all {
-		t.add(v.Subject, v.Version, v.ID, v.kind())
+		t.add(v.Subject, v.Version, v.ID, v.Kind())
 	}
 	return t.print(io.out, c.Output)
 }
@@ -34,15 +36,15 @@ type registrySchemaCmd struct {
 
 // Run prints the schema, as it can be written to a file.
 func (c *registrySchemaCmd) Run(ctx context.Context, io streams) error {
-	var v subjectVersion
-	if err := c.call(ctx, "GET", []string{"subjects", c.Subject, "versions", c.Version}, "", nil, &v); err != nil {
+	var v seam.Version
+	if err := c.ask(func(r *seam.Client) (err error) { v, err = r.Version(ctx, c.Subject, c.Version); return err }); err != nil {
 		return err
 	}
 	if c.Output == "json" {
-		v.Type = v.kind()
+		v.Type = v.Kind()
 		_, err := fmt.Fprintf(io.out, "%s\n", jsonOf(v))
 		return err
 	}
-	_, err := fmt.Fprintln(io.out, v.readable())
+	_, err := fmt.Fprintln(io.out, v.Readable())
 	return err
 }

@@ -14,10 +14,17 @@ import (
 
 // startRegistry runs 'ottla registry serve' in this process, for the commands of a test.
 func startRegistry(t *testing.T) (url string) {
+	url = startSite(t, "registry", "serve")
+	t.Setenv("SCHEMA_REGISTRY_URL", url)
+	return url
+}
+
+// startSite runs a command that serves HTTP, and returns the address that it prints.
+func startSite(t *testing.T, args ...string) (url string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	out, in := io.Pipe()
-	ended := make(chan int)
-	go func() { ended <- run(ctx, []string{"registry", "serve", "--port", "0"}, streams{nil, in, io.Discard}) }()
+	ended := make(chan int, 1)
+	go func() { ended <- run(ctx, append(args, "--port", "0"), streams{nil, in, io.Discard}); in.Close() }()
 	t.Cleanup(func() {
 		cancel()
 		require.Equal(t, exitOK, <-ended)
@@ -25,9 +32,8 @@ func startRegistry(t *testing.T) (url string) {
 	line := make([]byte, 100)
 	n, err := out.Read(line)
 	require.NoError(t, err)
-	url, ok := strings.CutPrefix(strings.TrimSpace(string(line[:n])), "ready registry=")
+	url, ok := strings.CutPrefix(strings.TrimSpace(string(line[:n])), "ready "+args[0]+"=")
 	require.True(t, ok, string(line[:n]))
-	t.Setenv("SCHEMA_REGISTRY_URL", url)
 	return url
 }
 

@@ -4,6 +4,7 @@
 //	model.go    the schema as a graph
 //	print.go    the graph as text
 //	compare.go  can one read what the other has written?
+//	values.go   records as JSON
 package avro
 
 import (

@@ -10,6 +10,7 @@
 //	cover.go       does a schema cover an area? circles and limits
 //	scalar.go      types, numbers, strings, fixed values
 //	object.go array.go choice.go   properties; items; anyOf, oneOf, not, if
+//	values.go      does a record fit?
 package jsonschema
 
 import (

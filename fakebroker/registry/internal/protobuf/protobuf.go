@@ -5,6 +5,7 @@
 //	print.go     descriptor to text, in the layout of Confluent's registry
 //	names.go options.go   names of types, and options, in that text
 //	compare.go   can one read what was written with the other?
+//	values.go    records as JSON
 package protobuf
 
 import (

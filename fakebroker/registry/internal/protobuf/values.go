@@ -1,0 +1,63 @@
+package protobuf
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
+)
+
+type values struct {
+	message protoreflect.MessageDescriptor
+}
+
+// Values returns the reader and writer of one message of the file. b starts with the way to it: a count and as many indexes, all zigzag
+// varints. A count of 0 means the first message. n is the number of bytes of that way.
+//
+// kafkajs writes no indexes. So bytes that lead to no message mean the first one, and n is 0.
+func (s *Schema) Values(b []byte) (v schema.Values, n int, err error) {
+	list := s.file.Messages()
+	if list.Len() == 0 {
+		return nil, 0, errors.New("the schema has no message")
+	}
+	first := values{list.Get(0)}
+	count, n := binary.Varint(b)
+	if n <= 0 || count < 0 {
+		return first, 0, nil
+	}
+	found := first
+	for range count {
+		i, size := binary.Varint(b[n:])
+		if size <= 0 || i < 0 || i >= int64(list.Len()) {
+			return first, 0, nil
+		}
+		found = values{list.Get(int(i))}
+		list, n = found.message.Messages(), n+size
+	}
+	return found, n, nil
+}
+
+func (v values) JSON(payload []byte) ([]byte, error) {
+	m := dynamicpb.NewMessage(v.message)
+	if err := proto.Unmarshal(payload, m); err != nil {
+		return nil, err
+	}
+	if n := len(m.GetUnknown()); n > 0 {
+		return nil, fmt.Errorf("%d bytes are no fields of the message %s", n, v.message.FullName())
+	}
+	return protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}.Marshal(m)
+}
+
+func (v values) Payload(json []byte) ([]byte, error) {
+	m := dynamicpb.NewMessage(v.message)
+	if err := protojson.Unmarshal(json, m); err != nil {
+		return nil, err
+	}
+	return proto.MarshalOptions{Deterministic: true}.Marshal(m)
+}

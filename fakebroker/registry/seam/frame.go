@@ -1,0 +1,99 @@
+package seam
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
+)
+
+// Frame is the schema of a key or a value, and the way in which a record names it:
+//
+//	00 id(4) [indexes] payload    in the key or value itself
+//	01 guid(16) [indexes]         in the header __key_schema_id or __value_schema_id; the payload is bare
+//
+// Only Protobuf has indexes. They choose a message of the file.
+type Frame struct {
+	Version
+	prefix []byte
+	values schema.Values
+}
+
+// named returns the schema that bytes start with, and the length of its name. The length is 0 if they name none.
+func named(b []byte, inHeader bool) (address, int) {
+	switch {
+	case len(b) >= 5 && b[0] == 0 && int32(binary.BigEndian.Uint32(b[1:])) > 0:
+		return address{by: "ids", id: fmt.Sprint(binary.BigEndian.Uint32(b[1:]))}, 5
+	case len(b) >= 17 && b[0] == 1 && inHeader:
+		return address{by: "guids", id: fmt.Sprintf("%x-%x-%x-%x-%x", b[1:5], b[5:7], b[7:9], b[9:11], b[11:17])}, 17
+	}
+	return address{}, 0
+}
+
+// Frame returns the frame of a key or a value, or nil if neither the data nor the header names a schema. subject is the usual one,
+// such as orders-value.
+func (c *Client) Frame(ctx context.Context, subject string, data, header []byte) (*Frame, error) {
+	name := data
+	if header != nil {
+		name = header
+	}
+	a, n := named(name, header != nil)
+	if n == 0 {
+		return nil, nil
+	}
+	a.subject = subject
+	s := c.find(ctx, a)
+	values, indexes, err := s.values, 0, s.err
+	if s.file != nil {
+		values, indexes, err = s.file.Values(name[n:])
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the bytes name schema %s: %w", a.id, err)
+	}
+	f := &Frame{Version: s.version, values: values}
+	if header == nil {
+		f.prefix = slices.Clone(data[:n+indexes])
+	}
+	return f, nil
+}
+
+// Newest returns the frame for new records with the newest version of a subject.
+func (c *Client) Newest(ctx context.Context, subject string) (*Frame, error) {
+	v, err := c.Version(ctx, subject, "latest")
+	if err != nil {
+		return nil, err
+	}
+	if v.ID <= 0 {
+		return nil, fmt.Errorf("the registry has no id for the subject %s", subject)
+	}
+	const firstMessage = 0
+	return c.Frame(ctx, subject, append(binary.BigEndian.AppendUint32([]byte{0}, uint32(v.ID)), firstMessage), nil)
+}
+
+// String returns a name such as "orders-value 3, Avro".
+func (f *Frame) String() string {
+	if f.Subject == "" {
+		return fmt.Sprintf("schema %d, %s", f.ID, f.Language())
+	}
+	return fmt.Sprintf("%s %d, %s", f.Subject, f.Version.Version, f.Language())
+}
+
+// Decode returns the data for which the frame was made as JSON.
+func (f *Frame) Decode(data []byte) ([]byte, error) {
+	text, err := f.values.JSON(data[len(f.prefix):])
+	if err != nil {
+		return nil, fmt.Errorf("the bytes do not fit their schema (%v): %w", f, err)
+	}
+	return text, nil
+}
+
+// Encode returns a key or a value in this frame.
+func (f *Frame) Encode(json []byte) ([]byte, error) {
+	payload, err := f.values.Payload(json)
+	if err != nil {
+		return nil, fmt.Errorf("the text does not fit the schema (%v): %w", f, err)
+	}
+	return append(append([]byte{}, f.prefix...), payload...), nil // never nil, which would be a tombstone
+}

@@ -1,0 +1,141 @@
+package seam
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/avro"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/jsonschema"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/protobuf"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
+)
+
+const (
+	maxCached   = 500 // schemas
+	maxImports  = 1000
+	keepSchema  = time.Minute      // a registry in memory gives the same ids to other schemas after a restart
+	keepFailure = 10 * time.Second // so that not every record causes a request
+	findTimeout = 5 * time.Second
+)
+
+// address says where a registry has a schema.
+type address struct{ by, id, subject string } // by is "ids" or "guids"
+
+// found is a schema that can read records, or the reason why there is none.
+type found struct {
+	version Version
+	values  schema.Values    // Avro and JSON Schema
+	file    *protobuf.Schema // Protobuf: each record names its message
+	err     error
+	until   time.Time
+}
+
+// cache holds the schemas that records have named. The entry with the zero address says that the registry does not answer.
+type cache struct {
+	mu  sync.Mutex
+	all map[address]*found
+}
+
+func (c *cache) get(a address) *found {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, f := range []*found{c.all[a], c.all[address{}]} {
+		if f != nil && time.Now().Before(f.until) {
+			return f
+		}
+	}
+	return nil
+}
+
+func (c *cache) put(a address, f *found, keep time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.all == nil || len(c.all) >= maxCached {
+		c.all = map[address]*found{}
+	}
+	f.until, c.all[a] = time.Now().Add(keep), f
+}
+
+func (c *Client) find(ctx context.Context, a address) *found {
+	if f := c.cache.get(a); f != nil {
+		return f
+	}
+	limited, cancel := context.WithTimeout(ctx, findTimeout)
+	defer cancel()
+	f := &found{}
+	switch f.err = c.load(limited, a, f); {
+	case f.err == nil:
+		c.cache.put(a, f, keepSchema)
+	case ctx.Err() != nil: // says nothing about the registry
+	case errors.Is(f.err, ErrUnreachable):
+		c.cache.put(address{}, f, keepFailure)
+	default:
+		c.cache.put(a, f, keepFailure)
+	}
+	return f
+}
+
+func (c *Client) load(ctx context.Context, a address, f *found) error {
+	if err := c.Get(ctx, &f.version, "?subject="+url.QueryEscape(a.subject), "schemas", a.by, a.id); err != nil {
+		return err
+	}
+	c.name(ctx, a, &f.version)
+	imports, err := c.imports(ctx, f.version, nil, map[Reference]bool{})
+	if err != nil {
+		return err
+	}
+	switch text := f.version.Schema; f.version.Kind() {
+	case "PROTOBUF":
+		f.file, err = protobuf.Parse(text, imports)
+	case "JSON":
+		f.values, err = jsonschema.Parse(text, imports)
+	default:
+		var s *avro.Schema
+		if s, err = avro.Stored(text, imports); err == nil {
+			f.values, err = s.Values()
+		}
+	}
+	return err
+}
+
+// name fills in id, subject and version, as far as the registry tells them. Records can be read without them.
+func (c *Client) name(ctx context.Context, a address, v *Version) {
+	var list []Version
+	if a.by == "ids" {
+		v.ID, _ = strconv.Atoi(a.id)
+	} else if c.Get(ctx, &list, "", "schemas", "guids", a.id, "ids") == nil && len(list) > 0 {
+		v.ID = list[0].ID
+	}
+	if v.Subject == "" && c.Get(ctx, &list, "", "schemas", "ids", strconv.Itoa(v.ID), "versions") == nil && len(list) > 0 {
+		use := list[max(0, slices.IndexFunc(list, func(u Version) bool { return u.Subject == a.subject }))]
+		v.Subject, v.Version = use.Subject, use.Version
+	}
+}
+
+// imports appends the schemas that v refers to, each after those that it needs itself.
+func (c *Client) imports(ctx context.Context, v Version, all []schema.Import, seen map[Reference]bool) ([]schema.Import, error) {
+	for _, ref := range v.References {
+		if seen[ref] {
+			continue
+		}
+		if seen[ref] = true; len(seen) > maxImports {
+			return nil, fmt.Errorf("the schema refers to more than %d others", maxImports)
+		}
+		other, err := c.Version(ctx, catalog.Qualify(v.Subject, ref.Subject), strconv.Itoa(ref.Version))
+		if err != nil {
+			return nil, fmt.Errorf("the reference '%s': %w", ref.Name, err)
+		}
+		if all, err = c.imports(ctx, other, all, seen); err != nil {
+			return nil, err
+		}
+		all = append(all, schema.Import{Name: ref.Name, Text: other.Schema})
+	}
+	return all, nil
+}
