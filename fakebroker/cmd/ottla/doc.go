@@ -14,6 +14,7 @@
 //	ottla tokens list | create | renew | expire
 //	ottla quotas list | set | delete
 //	ottla registry serve | subjects | schema SUBJECT [VERSION] | check FILE...
+//	ottla console [--registry URL] [--read-only] [--listen HOST] [--port 8080]
 //	ottla doctor [--config FILE] [--read TOPIC] [--write TOPIC] [-g ID]
 //	ottla test [--seeds N | --seed N [-v]] [PACKAGE...] [-run REGEXP] [-- FLAGS OF GO TEST]
 //	ottla dump-log FILE...

@@ -40,6 +40,7 @@ type cli struct {
 	Tokens             tokensCmd             `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
 	Quotas             quotasCmd             `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
 	Registry           registryCmd           `cmd:"" help:"Run a schema registry, show its schemas, check new ones."`
+	Console            consoleCmd            `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
 	ClientMetrics      clientMetricsCmd      `cmd:"" help:"Say which metrics clients push to the cluster."`
 	Doctor             doctorCmd             `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
 	Test               testCmd               `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`

@@ -16,12 +16,12 @@ var rooms = map[string][]string{
 }
 
 // free are folders that may import any room.
-var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "examples"}
+var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples"}
 
 // floors are the packages below fakebroker/internal by height: each may import those of lower floors only, and what lies
 // below its own folder.
 var floors = [][]string{
-	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "bug", "replay", "loggers", "prometheus"},
+	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "bug", "replay", "loggers", "prometheus", "when"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "door", "telemetry"},
 	{"sharepartition"}, // it speaks of a record's state in the words of share

@@ -1,0 +1,103 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+)
+
+// broker is a row of the cluster's page. With Faults its State may also be stopped or paused.
+type broker struct {
+	watch.Broker
+	Controller bool `json:"controller"`
+}
+
+const (
+	stopped = "stopped"
+	paused  = "paused"
+)
+
+// Switches returns what can be done to the broker, the most common first.
+func (b broker) Switches() []string {
+	switch b.State {
+	case stopped:
+		return []string{"Start"}
+	case paused:
+		return []string{"Resume", "Kill"}
+	}
+	return []string{"Stop", "Pause", "Kill"}
+}
+
+func (v *view) BrokerTable() []broker {
+	states := map[int32]string{}
+	if k := v.c.cfg.Faults; k != nil {
+		for _, id := range k.Paused() {
+			states[id] = paused
+		}
+		for _, id := range k.Stopped() {
+			states[id] = stopped
+		}
+	}
+	all := []broker{}
+	for _, b := range v.Brokers {
+		b.State = cmp.Or(states[b.ID], b.State)
+		delete(states, b.ID)
+		all = append(all, broker{b, v.Quorum.Nodes != nil && v.Quorum.Problem == "" && v.Quorum.Leader == b.ID && b.State == watch.Running})
+	}
+	for id, state := range states { // the watcher has never seen them
+		all = append(all, broker{Broker: watch.Broker{ID: id, State: state}})
+	}
+	slices.SortFunc(all, func(a, b broker) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
+
+// totals are the figures of the whole cluster.
+type totals struct {
+	In         float64 `json:"records_in_per_second"`
+	Out        float64 `json:"records_committed_per_second"`
+	Partitions int     `json:"partitions"`
+	Lacking    int     `json:"under_replicated"`
+	Offline    int     `json:"offline"`
+}
+
+func (v *view) Totals() (sum totals) {
+	for _, t := range v.Topics {
+		if sum.Partitions, sum.Lacking, sum.Offline = sum.Partitions+len(t.Partitions), sum.Lacking+t.Lacking, sum.Offline+t.Offline; !t.Internal() {
+			sum.In += t.Rate
+		}
+	}
+	for _, g := range v.Groups {
+		sum.Out += g.Rate
+	}
+	return sum
+}
+
+// leaders is a row of the map of leaders.
+type leaders struct {
+	Topic      string
+	Partitions part[watch.Partition]
+}
+
+// LeaderMap returns the first partitions of the first topics. The table of topics can be sorted by health.
+func (v *view) LeaderMap() part[leaders] {
+	own, _ := v.byOwner()
+	rows := part[leaders]{Total: len(own)}
+	for _, t := range first(own, 12).Rows {
+		rows.Rows = append(rows.Rows, leaders{t.Name, first(t.Partitions, 12)})
+	}
+	return rows
+}
+
+func (v *view) Latest() []watch.Event { return newestFirst(v.Events) }
+
+func (v *view) cluster() (any, error) {
+	return struct {
+		ID string `json:"id"`
+		totals
+		Brokers []broker      `json:"brokers"`
+		Quorum  watch.Quorum  `json:"quorum"`
+		Events  []watch.Event `json:"events"`
+		Test    string        `json:"test,omitempty"`
+	}{v.ClusterID, v.Totals(), v.BrokerTable(), v.Quorum, v.Latest(), v.Test()}, nil
+}

@@ -1,0 +1,120 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+)
+
+// Console is a web console. It is an http.Handler for the path "/". Pages hold a stream open, so its server must have no ReadTimeout.
+type Console struct {
+	cfg     Config
+	source  records.Source
+	admin   *admin.Admin
+	watcher *watch.Watcher
+	mux     *http.ServeMux
+	secret  string        // each form has it, and no other site can read it
+	run     string        // tells this console from the one before it at the same address
+	streams chan struct{} // a slot for each
+	clicks  clicks
+
+	mu       sync.Mutex // no request begins while Close ends life
+	life     context.Context
+	end      context.CancelFunc
+	requests sync.WaitGroup
+}
+
+// New returns a console for the cluster of a client. The console takes the client's settings and login, and has connections of its own.
+// It opens none before the first page is opened.
+func New(cl *client.Client, opts ...Option) (*Console, error) {
+	if cl == nil {
+		return nil, errors.New("console: the client is nil: make one with client.New")
+	}
+	c := &Console{secret: rand.Text(), run: rand.Text()[:8], streams: make(chan struct{}, maxStreams)}
+	for _, opt := range opts {
+		opt(&c.cfg)
+	}
+	c.cfg.Bootstrap, c.cfg.Logger = cmp.Or(c.cfg.Bootstrap, cl.Config().Seeds[0]), cmp.Or(c.cfg.Logger, slog.Default())
+	if c.cfg.Registry != "" {
+		var err error
+		if c.source.Registry, err = seam.New(c.cfg.Registry); err != nil {
+			return nil, fmt.Errorf("console: the registry %w", err)
+		}
+	}
+	settings := cl.Config()
+	fence := &watch.Fence{Dial: settings.Dialer}
+	if fence.Dial == nil {
+		fence.Dial = new(net.Dialer).DialContext
+	}
+	own, err := client.New(func(c *client.Config) { *c = settings }, client.Dialer(fence.DialContext), client.AutoCreateTopics(false),
+		client.PushMetrics(false), client.CloseTimeout(200*time.Millisecond)) // the console has nothing to save when it closes
+	if err != nil {
+		return nil, fmt.Errorf("console: %w", err)
+	}
+	c.source.Client, c.admin = own, admin.New(own)
+	c.life, c.end = context.WithCancel(context.Background())
+	c.watcher, c.mux = watch.New(c.source, fence, c.informed), c.routes()
+	return c, nil
+}
+
+// ServeHTTP implements http.Handler.
+func (c *Console) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+	if !c.begin() {
+		http.Error(w, "The console is closed.", http.StatusServiceUnavailable)
+		return
+	}
+	defer c.requests.Done()
+	ctx, cancel := context.WithCancel(q.Context())
+	defer cancel()
+	interrupted := make(chan struct{})
+	stop := context.AfterFunc(c.life, func() { // Close does not wait for a slow browser
+		defer close(interrupted)
+		cancel()
+		soon, conn := time.Now().Add(200*time.Millisecond), http.NewResponseController(w)
+		_, _ = conn.SetReadDeadline(soon), conn.SetWriteDeadline(soon)
+	})
+	defer func() {
+		if !stop() {
+			<-interrupted
+		}
+	}()
+	if q = q.WithContext(ctx); c.admit(w, q) {
+		c.mux.ServeHTTP(w, q)
+	}
+}
+
+func (c *Console) begin() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.life.Err() != nil {
+		return false
+	}
+	c.requests.Add(1)
+	return true
+}
+
+// Close ends all requests and streams, and stops asking the cluster. Call it before http.Server.Shutdown, which would wait for the streams.
+func (c *Console) Close() error {
+	c.mu.Lock()
+	c.end()
+	c.mu.Unlock()
+	c.requests.Wait()
+	c.watcher.Stop()
+	if c.source.Registry != nil {
+		c.source.Registry.Disconnect()
+	}
+	return c.source.Client.Close()
+}

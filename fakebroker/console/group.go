@@ -1,0 +1,70 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+)
+
+// groupData is a group with its past.
+type groupData struct {
+	*watch.Group
+	History    []watch.Point `json:"history"`
+	Rebalances []watch.Event `json:"rebalances"`
+	Plan       *plan         `json:"plan,omitempty"`
+}
+
+func (v *view) group() (any, error) {
+	g, err := need(v, "group", (*watch.State).Group)
+	if err != nil {
+		return nil, err
+	}
+	d := groupData{Group: g, History: append([]watch.Point{}, g.History...), Rebalances: v.Rebalances(g)}
+	if v.Query.Get("to") != "" {
+		d.Plan, err = v.plan(g)
+	}
+	return d, err
+}
+
+// Topics returns the topics that the group reads.
+func (d groupData) Topics() (names []string) {
+	for _, p := range d.Positions {
+		names = append(names, p.Topic)
+	}
+	return slices.Compact(names)
+}
+
+func (v *view) PositionTable(g *watch.Group) part[watch.Position] { return paged(v, g.Positions) }
+func (v *view) MemberTable(g *watch.Group) part[watch.Member]     { return first(g.Members, tableRows) }
+
+// Rebalances returns the last events of a group, newest first. A coordinator in this process knows their causes. For others the
+// watcher compares the members.
+func (v *view) Rebalances(g *watch.Group) []watch.Event {
+	if v.c.cfg.Faults == nil {
+		return newestFirst(g.Events)
+	}
+	ctx, cancel := context.WithTimeout(v.ctx(), glance)
+	defer cancel()
+	inside, err := v.c.cfg.Faults.Group(ctx, g.ID)
+	if err != nil || len(inside.History) == 0 {
+		return newestFirst(g.Events)
+	}
+	// A coordinator knows nothing of the time before it took over.
+	all := slices.DeleteFunc(slices.Clone(g.Events), func(e watch.Event) bool { return !e.At.Before(inside.History[0].At) })
+	for _, e := range inside.History {
+		detail := strings.Trim(cmp.Or(e.Instance, e.Member)+": "+e.Reason, ": ")
+		all = append(all, watch.Event{At: e.At, Text: string(e.Cause), Detail: detail, Mark: e.Cause != fakebroker.CauseBalanced})
+	}
+	return newestFirst(all)
+}
+
+func newestFirst(events []watch.Event) []watch.Event {
+	all := append([]watch.Event{}, events...)
+	slices.SortStableFunc(all, func(a, b watch.Event) int { return a.At.Compare(b.At) })
+	slices.Reverse(all)
+	return first(all, tableRows).Rows
+}

@@ -1,0 +1,82 @@
+package console
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+)
+
+func TestLagInSecondsIsTheAgeOfTheOldestWaitingRecord(t *testing.T) {
+	bubble(t, func(s *site) {
+		lag := func(records int64, seconds float64) {
+			s.Helper()
+			g := api[groupData](s, "/groups/billing")
+			require.Equal(s, records, g.Records)
+			require.InDelta(s, seconds, g.Seconds, 1.1)
+		}
+		s.write(order("before the console watched"))
+		s.commit("billing", 0)
+		time.Sleep(40 * time.Second)
+		lag(1, 40)
+
+		old := order("with the time of an event long ago")
+		old.Timestamp = time.Now().Add(-time.Hour)
+		for range 10 {
+			s.write(old, old)
+			time.Sleep(time.Second)
+		}
+		require.InDelta(s, 2, api[watch.Topic](s, "/topics/orders/partitions").Rate, .5)
+		lag(21, 50)
+		s.commit("billing", 11)
+		lag(10, 5)
+		time.Sleep(70 * time.Second)
+		lag(10, 75)
+		s.shows("/topics/orders", " s behind")
+		s.commit("billing", 21)
+		lag(0, 0)
+		require.Greater(s, len(api[groupData](s, "/groups/billing").History), 70)
+	})
+}
+
+func TestAResetIsAPlanFirst(t *testing.T) {
+	bubble(t, func(s *site) {
+		all := orders(30)
+		for i := range all {
+			all[i].Timestamp = time.Now().Add(time.Duration(i) * time.Minute)
+		}
+		s.write(all...)
+		s.commit("billing", 6)
+		for query, to := range map[string]int64{"start": 0, "end": 10, "offset&at=3": 3, "offset&at=99": 10, "shift&at=-2": 4, "time&at=00:20": 7} {
+			require.Equal(s, []move{{"orders", 0, 6, to, 10 - to, query == "offset&at=99"}}, api[groupData](s, "/groups/billing?to="+query).Plan.Rows, query)
+		}
+		require.Contains(s, s.get("/groups/billing?to=shift&at=-2"), `name="move" value="orders 0 6 4"`)
+		s.post(303, "/groups/billing", "move", "orders 0 6 4")
+		require.Contains(s, s.post(409, "/groups/billing", "move", "orders 0 6 0"), "has moved from 6 to 4")
+		s.shows("/groups/billing", "orders 0 4 10 6")
+	})
+}
+
+func TestRebalancesHaveCauses(t *testing.T) {
+	bubble(t, func(s *site) {
+		outside := s.with()
+		s.write(order("one"))
+		s.commit("billing", 0)
+		outside.get("/groups/billing")
+		c, err := consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"))
+		require.NoError(s, err)
+		defer c.Close()
+		_, err = c.Poll(s.Context(), 1)
+		require.NoError(s, err)
+		outside.shows("/groups/billing?to=start", "orders 0, 1, 2", "member joined", "balanced", "Stop its consumers")
+		require.Contains(s, s.post(502, "/groups/billing", "move", "orders 0 0 1"), "stop its consumers")
+
+		c.Abandon()
+		time.Sleep(time.Minute)
+		s.shows("/groups/billing", "member joined", "session timeout")
+		outside.shows("/groups/billing", "member left or timed out")
+	})
+}

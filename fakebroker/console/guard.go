@@ -1,0 +1,91 @@
+package console
+
+import (
+	"crypto/sha256"
+	"crypto/subtle"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+)
+
+// maxForm is the size of the largest form.
+const maxForm = 8 << 20
+
+// admit reports whether a request may go on. Otherwise it has answered.
+func (c *Console) admit(w http.ResponseWriter, q *http.Request) bool {
+	h := w.Header()
+	h.Set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; object-src 'none'")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Referrer-Policy", "same-origin")
+	h.Set("Cache-Control", "no-store")
+	if query := q.URL.Query(); q.Method == "GET" && same(query.Get("token"), string(c.cfg.Token)) {
+		http.SetCookie(w, c.cookie(q))
+		query.Del("token") // out of the address bar
+		http.Redirect(w, q, address("/"+strings.TrimLeft(q.URL.EscapedPath(), "/"), query), http.StatusSeeOther)
+		return false
+	}
+	if why := c.stranger(q); why != "" {
+		http.Error(w, why, http.StatusForbidden)
+		return false
+	}
+	if q.Method == "GET" || q.Method == "HEAD" {
+		return true
+	}
+	q.Body = http.MaxBytesReader(w, q.Body, maxForm)
+	if err := q.ParseForm(); err != nil {
+		http.Error(w, fmt.Sprintf("The form cannot be read: %v. The limit is %s.", err, size(maxForm)), http.StatusBadRequest)
+		return false
+	}
+	if !c.bearer(q) && !same(q.PostForm.Get("token"), c.secret) {
+		http.Error(w, "The form lacks the token of this console. Load the page again.", http.StatusForbidden)
+		return false
+	}
+	return true
+}
+
+// stranger says why a request is refused, or nothing.
+func (c *Console) stranger(q *http.Request) string {
+	if origin := q.Header.Get("Origin"); origin != "" && origin != "http://"+q.Host && origin != "https://"+q.Host {
+		return fmt.Sprintf("The request comes from a page of %q. The console only answers its own pages, at %q.", origin, q.Host)
+	}
+	if strings.HasSuffix(q.Header.Get("Sec-Fetch-Site"), "-site") && q.Header.Get("Sec-Fetch-Mode") != "navigate" {
+		return "The request comes from a page of another site. The console only answers its own pages."
+	}
+	if c.cfg.Token != "" {
+		want := c.cookie(q)
+		if have, err := q.Cookie(want.Name); err == nil && same(have.Value, want.Value) || c.bearer(q) {
+			return ""
+		}
+		return "This console needs its token. Open the address that it has printed, which ends with /?token=..."
+	}
+	// Any site can point its own name at 127.0.0.1, so the name counts as well as the peer.
+	for _, place := range []string{q.Host, q.RemoteAddr} {
+		if !local(place) {
+			return fmt.Sprintf("Without a token the console only answers on localhost, and %q is not that. Start it with --token.", place)
+		}
+	}
+	return ""
+}
+
+func local(hostPort string) bool {
+	host := strings.ToLower((&url.URL{Host: hostPort}).Hostname())
+	ip, _ := netip.ParseAddr(host)
+	return host == "localhost" || strings.HasSuffix(host, ".localhost") || ip.IsLoopback()
+}
+
+// cookie proves that a browser has known the token. Cookies ignore ports, so the name has the port.
+func (c *Console) cookie(q *http.Request) *http.Cookie {
+	return &http.Cookie{Name: "ottla" + (&url.URL{Host: q.Host}).Port(), Value: fmt.Sprintf("%x", sha256.Sum256([]byte(c.cfg.Token))),
+		Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: q.TLS != nil}
+}
+
+func (c *Console) bearer(q *http.Request) bool {
+	token, ok := strings.CutPrefix(q.Header.Get("Authorization"), "Bearer ")
+	return ok && same(token, string(c.cfg.Token))
+}
+
+func same(given, secret string) bool {
+	return secret != "" && subtle.ConstantTimeCompare([]byte(given), []byte(secret)) == 1
+}

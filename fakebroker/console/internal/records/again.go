@@ -1,0 +1,88 @@
+package records
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// Command returns a line for a POSIX shell that sends the record again. It is empty if the record is too large for that.
+func Command(r consumer.Record, bootstrap string) string {
+	if len(r.Key)+len(r.Value) > InPanel {
+		return ""
+	}
+	object := pair(r.Key, r.Value)
+	var headers []any
+	for _, h := range r.Headers {
+		headers = append(headers, pair([]byte(h.Key), h.Value))
+		object["headers"] = headers
+	}
+	line, err := json.Marshal(object)
+	if err != nil || len(line) > 2*InPanel {
+		return ""
+	}
+	return fmt.Sprintf(`printf '%%s\n' %s | ottla produce -b %s --input jsonl -- %s`, shell(string(line)), shell(bootstrap), shell(r.Topic))
+}
+
+// pair returns a key and a value as 'ottla produce' reads them.
+func pair(key, value []byte) map[string]any {
+	out := map[string]any{}
+	for name, b := range map[string][]byte{"key": key, "value": value} {
+		switch {
+		case b == nil:
+			out[name] = nil
+		case utf8.Valid(b):
+			out[name] = string(b)
+		default:
+			out[name+"_base64"] = b
+		}
+	}
+	return out
+}
+
+// shell returns text as one word of a shell.
+func shell(s string) string {
+	if s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789._-:,") == "" {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// deadLetters are the headers with which programs mark a dead letter: the prefix of all, and that of "topic" and "partition".
+var deadLetters = []struct{ all, origin string }{
+	{"__dlq.errors.", "__dlq.errors."},         // package consumer, and share groups
+	{"__connect.errors.", "__connect.errors."}, // Kafka Connect
+	{"__streams.errors.", "__streams.errors."}, // Kafka Streams
+	{"kafka_dlt-", "kafka_dlt-original-"},      // Spring, which writes the partition as four bytes
+}
+
+// Revive returns a dead letter as a record for the partition that it came from, without the headers about its failure. The Topic is
+// empty if r is no dead letter. offset is where the original is, or -1.
+func Revive(r consumer.Record) (back producer.Record, offset int64) {
+	for _, kind := range deadLetters {
+		topic := r.Headers.Get(kind.origin + "topic")
+		if len(topic) == 0 || len(topic) > 249 {
+			continue
+		}
+		back = producer.Record{Topic: string(topic), Key: r.Key, Value: r.Value}
+		back.Headers = slices.DeleteFunc(slices.Clone(r.Headers), func(h producer.Header) bool { return strings.HasPrefix(h.Key, kind.all) })
+		partition := r.Headers.Get(kind.origin + "partition")
+		if p, err := strconv.ParseUint(string(partition), 10, 31); err == nil {
+			back = back.To(int32(p))
+		} else if len(partition) == 4 && partition[0] == 0 {
+			back = back.To(int32(binary.BigEndian.Uint32(partition)))
+		}
+		if offset, err := strconv.ParseInt(string(r.Headers.Get(kind.origin+"offset")), 10, 64); err == nil {
+			return back, offset
+		}
+		break
+	}
+	return back, -1
+}

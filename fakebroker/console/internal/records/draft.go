@@ -1,0 +1,147 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// The formats of a Field, besides Null, Text and Hex.
+const (
+	Schema = "schema" // JSON that is encoded with the schema of the original, or else with the newest one of the topic
+	Same   = "same"   // the bytes of the original, which are too many for a form
+)
+
+// Field is a key or a value in a form.
+type Field struct {
+	Format, Text string
+	Frame        *seam.Frame // for the format Schema; may be nil
+}
+
+// Draft is a record in a form.
+type Draft struct {
+	Key, Value Field
+	Headers    string // a line for each: name=value. Both may be quoted as in Go. A name alone has the value null.
+}
+
+// Draft returns a record as a form shows it.
+func (s Source) Draft(ctx context.Context, raw consumer.Record) Draft {
+	r := s.Decode(ctx, raw)
+	var headers strings.Builder
+	for _, h := range raw.Headers {
+		if headers.WriteString(quote(h.Key, h.Key == "" || strings.Contains(h.Key, "="))); h.Value != nil {
+			headers.WriteString("=" + quote(string(h.Value), false))
+		}
+		headers.WriteByte('\n')
+	}
+	return Draft{fieldOf(r.Key), fieldOf(r.Value), headers.String()}
+}
+
+func fieldOf(d Data) Field {
+	var wide bytes.Buffer
+	switch {
+	case d.Within(inForm).Cut:
+		return Field{Format: Same}
+	case d.Frame != nil && len(d.Text) <= InList && json.Indent(&wide, []byte(d.Text), "", "  ") == nil:
+		return Field{Schema, wide.String(), d.Frame}
+	case d.Frame != nil:
+		return Field{Schema, d.Text, d.Frame}
+	case d.Format == JSON:
+		d.Format = Text
+	}
+	return Field{Format: d.Format, Text: d.Text}
+}
+
+func quote(s string, always bool) string {
+	if q := strconv.Quote(s); always || q[1:len(q)-1] != s || strings.TrimSpace(s) != s {
+		return q
+	}
+	return s
+}
+
+// Build makes the record of a form. original is the record that the form began with; it has only a Topic if there was none. A key or
+// value that was not edited keeps its bytes.
+func (s Source) Build(ctx context.Context, d Draft, original consumer.Record) (r producer.Record, err error) {
+	before := s.Draft(ctx, original)
+	if d.Key.Text == "" && d.Key.Format != Same && original.Key == nil {
+		d.Key.Format = Null // an empty key would send all such records to one partition
+	}
+	r.Topic = original.Topic
+	if r.Key, err = s.bytes(ctx, r.Topic+"-key", d.Key, before.Key, original.Key); err != nil {
+		return r, fmt.Errorf("key: %w", err)
+	}
+	if r.Value, err = s.bytes(ctx, r.Topic+"-value", d.Value, before.Value, original.Value); err != nil {
+		return r, fmt.Errorf("value: %w", err)
+	}
+	r.Headers, err = parseHeaders(d.Headers)
+	return r, err
+}
+
+func (s Source) bytes(ctx context.Context, subject string, f, before Field, original []byte) (b []byte, err error) {
+	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n") // browsers change the ends of lines
+	text := lines.Replace(f.Text)
+	switch {
+	case (f.Format == Null || f.Format == Same) && text != "":
+		return nil, fmt.Errorf("the format %q takes no text: choose another format, or remove the text", f.Format)
+	case f.Format == Same || f.Format == before.Format && text == lines.Replace(before.Text):
+		return original, nil
+	case f.Format == Null:
+		return nil, nil
+	case f.Format == Text || f.Format == "":
+		return []byte(text), nil
+	case f.Format == Hex:
+		if b, err = hex.DecodeString(strings.Join(strings.Fields(text), "")); err != nil {
+			return nil, fmt.Errorf("write two digits for each byte, such as 00 ff: %w", err)
+		}
+		return b, nil
+	case f.Format != Schema:
+		return nil, fmt.Errorf("%q is no format: use text, hex, schema or null", f.Format)
+	case s.Registry == nil:
+		return nil, errors.New("the console has no schema registry: start it with --registry URL")
+	case before.Frame == nil:
+		if before.Frame, err = s.Registry.Newest(ctx, subject); err != nil {
+			return nil, err
+		}
+	}
+	return before.Frame.Encode([]byte(text))
+}
+
+func parseHeaders(text string) (all producer.Headers, err error) {
+	for i, line := range strings.Split(text, "\n") {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		quoted, _ := strconv.QuotedPrefix(line)
+		if line[0] != '"' {
+			quoted = ""
+		}
+		rest, value, hasValue := strings.Cut(line[len(quoted):], "=")
+		name, err1 := unquote(quoted + rest)
+		value, err2 := unquote(value)
+		if err1 != nil || err2 != nil {
+			return nil, fmt.Errorf(`headers, line %d: the quotes do not match: write name=value or name="value"`, i+1)
+		}
+		h := producer.Header{Key: name}
+		if hasValue {
+			h.Value = []byte(value)
+		}
+		all = append(all, h)
+	}
+	return all, nil
+}
+
+func unquote(s string) (string, error) {
+	if s = strings.TrimSpace(s); strings.HasPrefix(s, `"`) {
+		return strconv.Unquote(s)
+	}
+	return s, nil
+}

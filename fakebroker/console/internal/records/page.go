@@ -1,0 +1,201 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+const (
+	pageSize   = 100
+	maxHeld    = 4000            // records of all partitions together, from which a page is chosen
+	maxStep    = 50_000          // offsets of one partition that a search reads before it goes further back
+	searchTime = 5 * time.Second // then a page has the records found so far, and the next one goes on
+)
+
+// Query says which records are wanted.
+type Query struct {
+	Topic      string
+	Partitions []int32
+	Ends       Cursor // the last known ends of all partitions
+	Filter     Filter
+	Isolation  consumer.IsolationLevel
+
+	Forward bool      // oldest first, from Offset or Time; otherwise newest first, from the end
+	Offset  int64     // in each partition
+	Time    time.Time // zero: none
+	Cursor  Cursor    // Next of the page before; it replaces the three above as the start
+}
+
+// Page is some records of a topic. Following Next gives each record once.
+type Page struct {
+	Records  []Record `json:"records"`
+	Next     Cursor   `json:"next,omitempty"` // nil on the last page
+	Ends     Cursor   `json:"ends"`           // where a Tail goes on
+	Searched int      `json:"searched"`       // records that were read
+	Early    bool     `json:"early"`          // the time was over before the page was full
+	Problem  string   `json:"problem,omitempty"`
+}
+
+// lane is the work of a page in one partition.
+type lane struct {
+	unread span
+	found  []Record // in the order of the page
+	full   bool     // it has enough records
+}
+
+// Page reads a page.
+func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
+	page := &Page{Ends: slices.Clone(q.Ends)}
+	lanes, err := s.lanes(ctx, q, page.Ends)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.search(ctx, q, lanes, page); err != nil {
+		page.Problem = err.Error()
+	}
+	lists := make([][]Record, len(q.Ends))
+	for p, l := range lanes {
+		lists[p] = l.found
+	}
+	page.Records = merge(lists, pageSize, q.Forward, func(p int) bool { l := lanes[int32(p)]; return l.full && l.unread.from < l.unread.to })
+	next := slices.Clone(page.Ends)
+	if q.Forward {
+		clear(next)
+	}
+	copy(next, q.Cursor) // for partitions that are left out this time
+	for p, l := range lanes {
+		switch rest := lists[p]; {
+		case len(rest) > 0 && q.Forward:
+			next[p] = rest[0].Offset
+		case len(rest) > 0:
+			next[p] = rest[0].Offset + 1
+		case q.Forward:
+			next[p] = l.unread.from
+		default:
+			next[p] = l.unread.to
+		}
+		if len(lists[p]) > 0 || l.unread.from < l.unread.to {
+			page.Next = next
+		}
+	}
+	return page, nil
+}
+
+// lanes finds the offsets that a query covers, and updates ends.
+func (s Source) lanes(ctx context.Context, q Query, ends Cursor) (map[int32]*lane, error) {
+	var list []client.TopicPartition
+	for _, p := range q.Partitions {
+		list = append(list, client.TopicPartition{Topic: q.Topic, Partition: p})
+	}
+	first, last := admin.Earliest, admin.Latest
+	if !q.Time.IsZero() {
+		first = admin.At(q.Time)
+	}
+	if q.Isolation == consumer.ReadCommitted {
+		last = admin.LastStable
+	}
+	to, err1 := admin.New(s.Client).ListOffsets(ctx, last, list...)
+	from, err2 := admin.New(s.Client).ListOffsets(ctx, first, list...)
+	if err := cmp.Or(err1, err2); err != nil {
+		return nil, err
+	}
+	lanes := map[int32]*lane{}
+	for i, p := range q.Partitions {
+		all := span{max(from[i].Offset, q.Offset), to[i].Offset}
+		switch {
+		case from[i].Offset < 0: // no record is that young
+			all.from = all.to
+		case q.Cursor != nil && q.Forward:
+			all.from = max(all.from, q.Cursor[p])
+		case q.Cursor != nil:
+			all.to = min(all.to, q.Cursor[p])
+		}
+		ends[p], lanes[p] = to[i].Offset, &lane{unread: all}
+	}
+	return lanes, nil
+}
+
+// search reads until each lane is full or has no more records. A log can only be read forwards, so a search for the newest records goes
+// back in growing steps.
+func (s Source) search(ctx context.Context, q Query, lanes map[int32]*lane, page *Page) error {
+	limited, cancel := context.WithTimeout(ctx, searchTime)
+	defer cancel()
+	enough := min(pageSize, max(5, maxHeld/max(1, len(lanes))))
+	for step := int64(enough); ; step = min(8*step, maxStep) {
+		spans, found := map[int32]*span{}, map[int32][]Record{}
+		for p, l := range lanes {
+			switch {
+			case l.full || l.unread.from >= l.unread.to:
+			case q.Forward:
+				spans[p] = &l.unread
+			default:
+				spans[p] = &span{max(l.unread.from, l.unread.to-step), l.unread.to}
+			}
+		}
+		if len(spans) == 0 {
+			return nil
+		}
+		err := s.scan(limited, q.Topic, spans, func(_ consumer.Batch, raw consumer.Record) bool {
+			page.Searched++
+			if r := s.Decode(ctx, raw); q.Filter.Matches(&r) {
+				found[r.Partition] = newest(append(found[r.Partition], r.Within(InList)), enough)
+			}
+			return !q.Forward || len(found[raw.Partition]) < enough
+		}, consumer.Isolation(q.Isolation))
+		for p, left := range spans {
+			l := lanes[p]
+			if q.Forward {
+				l.found = found[p]
+			} else if left.from >= left.to { // half a step lacks its newest records
+				l.back(step, found[p], enough)
+			}
+			l.full = len(l.found) >= enough
+		}
+		if page.Early = err != nil && limited.Err() != nil; page.Early {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+// back adds the records of a step backwards.
+func (l *lane) back(step int64, found []Record, enough int) {
+	if l.unread.to = max(l.unread.from, l.unread.to-step); len(found) == enough { // older ones may have been dropped
+		l.unread.to = found[0].Offset
+	}
+	slices.Reverse(found)
+	l.found = append(l.found, found...)
+}
+
+func newest[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
+
+// merge takes up to n records from the fronts of lists, by time. Each list keeps its order. It ends early with a list that goes on
+// elsewhere, because the next record might be there.
+func merge(lists [][]Record, n int, oldestFirst bool, goesOn func(list int) bool) []Record {
+	out, wins := []Record{}, time.Time.After
+	if oldestFirst {
+		wins = time.Time.Before
+	}
+	for len(out) < n {
+		best := -1
+		for i, l := range lists {
+			if len(l) > 0 && (best < 0 || wins(l[0].Time, lists[best][0].Time)) {
+				best = i
+			}
+		}
+		if best < 0 {
+			break
+		}
+		if out, lists[best] = append(out, lists[best][0]), lists[best][1:]; len(lists[best]) == 0 && goesOn(best) {
+			break
+		}
+	}
+	return out
+}

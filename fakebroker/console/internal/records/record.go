@@ -1,0 +1,154 @@
+// Package records reads the records of a topic for people, and makes records from what they type.
+//
+//	record.go   keys and values as text, JSON or hex
+//	filter.go   which records somebody looks for
+//	scan.go     reading ranges of offsets; one record
+//	page.go     a page of records from all partitions, forwards or backwards
+//	tail.go     new records as they come
+//	draft.go    a record in a form, and back
+//	again.go    a record as a command; a dead letter on its way back
+package records
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+)
+
+// Source is where records and their schemas come from.
+type Source struct {
+	Client   *client.Client
+	Registry *seam.Client // may be nil
+}
+
+// The formats of Data.
+const (
+	Null = "null"
+	Text = "text"
+	JSON = "json"
+	Hex  = "hex"
+)
+
+// Data is a key, a value or the value of a header, for people.
+type Data struct {
+	Format  string      `json:"format"`
+	Text    string      `json:"text"`
+	Size    int         `json:"size"`              // of the bytes in the record
+	Cut     bool        `json:"cut,omitempty"`     // Text is only the start
+	Schema  string      `json:"schema,omitempty"`  // that Text was decoded with
+	Problem string      `json:"problem,omitempty"` // why it was not decoded
+	Frame   *seam.Frame `json:"-"`
+}
+
+// Header is a header of a Record.
+type Header struct {
+	Key   string `json:"key"`
+	Value Data   `json:"value"`
+}
+
+// Record is a record for people. It holds no memory of the answer that it came in.
+type Record struct {
+	Topic       string    `json:"topic"`
+	Partition   int32     `json:"partition"`
+	Offset      int64     `json:"offset"`
+	Time        time.Time `json:"time"`
+	Key         Data      `json:"key"`
+	Value       Data      `json:"value"`
+	Headers     []Header  `json:"headers"`
+	MoreHeaders int       `json:"more_headers,omitempty"` // that were cut off
+}
+
+// Limits for the text of a key or a value, in bytes.
+const (
+	InList  = 4 << 10
+	InPanel = 64 << 10
+	inForm  = 1 << 20
+)
+
+// Decode returns a record for people.
+func (s Source) Decode(ctx context.Context, r consumer.Record) Record {
+	out := Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Headers: []Header{},
+		Key: s.data(ctx, r, "key", r.Key), Value: s.data(ctx, r, "value", r.Value)}
+	if year := r.Timestamp.UTC().Year(); year >= 0 && year <= 9999 { // JSON has no others; some producers write nanoseconds
+		out.Time = r.Timestamp.UTC()
+	}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, Header{strings.Clone(strings.ToValidUTF8(h.Key, "\uFFFD")), plain(h.Value)})
+	}
+	return out
+}
+
+func (s Source) data(ctx context.Context, r consumer.Record, side string, b []byte) Data {
+	if s.Registry == nil || b == nil {
+		return plain(b)
+	}
+	frame, err := s.Registry.Frame(ctx, r.Topic+"-"+side, b, r.Headers.Get("__"+side+"_schema_id"))
+	if frame != nil {
+		var text []byte
+		if text, err = frame.Decode(b); err == nil {
+			return Data{Format: JSON, Text: string(text), Size: len(b), Schema: frame.String(), Frame: frame}
+		}
+	}
+	d := plain(b)
+	if err != nil {
+		d.Problem, _ = start(err.Error(), 1000)
+	}
+	return d
+}
+
+// plain returns bytes without a schema.
+func plain(b []byte) Data {
+	control := func(r rune) bool { return r < ' ' && r != '\n' && r != '\r' && r != '\t' }
+	switch {
+	case b == nil:
+		return Data{Format: Null}
+	case !utf8.Valid(b) || bytes.ContainsFunc(b, control):
+		return Data{Format: Hex, Text: fmt.Sprintf("% x", b[:min(len(b), inForm)]), Size: len(b), Cut: len(b) > inForm}
+	case bytes.ContainsAny(b, "{[") && json.Valid(b):
+		return Data{Format: JSON, Text: string(b), Size: len(b)}
+	}
+	return Data{Format: Text, Text: string(b), Size: len(b)}
+}
+
+// Within returns the record with at most n bytes of its key and of its value, and about as many of its headers.
+func (r Record) Within(n int) Record {
+	r.Key, r.Value = r.Key.Within(n), r.Value.Within(n)
+	kept := []Header{}
+	for _, h := range r.Headers {
+		if n <= 0 {
+			r.MoreHeaders++
+			continue
+		}
+		h.Key, _ = start(h.Key, n)
+		h.Value = h.Value.Within(n)
+		kept, n = append(kept, h), n-len(h.Key)-len(h.Value.Text)-100 // empty headers take room, too
+	}
+	r.Headers = kept
+	return r
+}
+
+// Within returns the data with at most n bytes of text.
+func (d Data) Within(n int) Data {
+	text, cut := start(d.Text, n)
+	d.Text, d.Cut = text, d.Cut || cut
+	return d
+}
+
+// start returns the whole characters in the first n bytes.
+func start(s string, n int) (_ string, cut bool) {
+	if len(s) <= n {
+		return s, false
+	}
+	for n > 0 && !utf8.RuneStart(s[n]) {
+		n--
+	}
+	return strings.Clone(s[:n]), true
+}

@@ -1,0 +1,81 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// TailRows is the most records in News. The page keeps as many, so its rows never have a gap.
+const TailRows = 200
+
+// Tail reads new records. It has connections and memory of its own, so a tail that nobody reads delays nobody else.
+type Tail struct {
+	source   Source
+	consumer *consumer.Consumer
+	filter   Filter
+	at       Cursor
+}
+
+// News is the result of Tail.Next.
+type News struct {
+	Count   int      // all records that match
+	Records []Record // the last of them, newest first
+	Cursor  Cursor   // where another Tail would go on
+}
+
+// Tail starts to read at the cursor of a query.
+func (s Source) Tail(q Query) (*Tail, error) {
+	own, err := client.New(func(c *client.Config) { *c = s.Client.Config() })
+	if err != nil {
+		return nil, err
+	}
+	opts := []consumer.Option{consumer.From(consumer.Nearest), consumer.Isolation(q.Isolation), consumer.MaxBytes(4 << 20), consumer.MaxWait(200 * time.Millisecond)}
+	for _, p := range q.Partitions {
+		opts = append(opts, consumer.AssignAt(q.Topic, p, consumer.AtOffset(q.Cursor[p])))
+	}
+	c, err := consumer.New(own, opts...)
+	if err != nil {
+		return nil, errors.Join(err, own.Close())
+	}
+	return &Tail{s, c, q.Filter, slices.Clone(q.Cursor)}, nil
+}
+
+// Next returns the records that arrive within d. After an error about one partition the next call goes on with the others.
+func (t *Tail) Next(ctx context.Context, d time.Duration) (news News, err error) {
+	limited, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	var last []Record
+	for err == nil && limited.Err() == nil {
+		var polled []consumer.Record
+		polled, err = t.consumer.Poll(limited, 5000)
+		for i, raw := range polled {
+			if t.at[raw.Partition] = raw.Offset + 1; len(t.filter) == 0 && i < len(polled)-TailRows {
+				news.Count++
+			} else if r := t.source.Decode(ctx, raw); t.filter.Matches(&r) {
+				news.Count, last = news.Count+1, newest(append(last, r.Within(InList)), TailRows)
+			}
+		}
+	}
+	if errors.Is(err, context.Cause(limited)) {
+		err = nil
+	}
+	lists := make([][]Record, len(t.at))
+	for _, r := range slices.Backward(last) {
+		lists[r.Partition] = append(lists[r.Partition], r)
+	}
+	news.Records, news.Cursor = merge(lists, TailRows, false, func(int) bool { return false }), slices.Clone(t.at)
+	return news, err
+}
+
+// Stop closes the connections. A tail has nothing to save, so it waits for no broker.
+func (t *Tail) Stop() {
+	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+	defer cancel()
+	_ = t.consumer.Shutdown(ctx)
+	_ = t.consumer.Client().Shutdown(ctx)
+}

@@ -1,0 +1,203 @@
+package watch
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// The requests here go to chosen brokers, and are given up soon. Package admin would wait for each partition's leader, and the page would
+// stand still just when a broker fails.
+
+// pause is the time between two rounds.
+func (s *State) pause() time.Duration {
+	partitions := 0
+	for _, b := range s.Brokers {
+		partitions += b.Leads
+	}
+	return pace(partitions, 3000)
+}
+
+func request[R message.Response](ctx context.Context, w *Watcher, to client.Target, patience time.Duration, req message.Request) (R, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	resp, err := w.source.Client.Request(ctx, to, req)
+	typed, _ := resp.(R)
+	return typed, err
+}
+
+// informed returns the broker to ask. It stays the same while it answers: two brokers may differ for a moment, and leaders would seem to
+// move back and forth.
+func (w *Watcher) informed(s *State) (_ client.Target, chosen bool) {
+	if id := w.prefer(); id > 0 {
+		return client.Broker(id), true
+	} else if s.source != nil {
+		return client.Broker(*s.source), true
+	}
+	return client.AnyBroker(), false
+}
+
+func (w *Watcher) metadata(ctx context.Context, s *State) (*message.MetadataResponse, error) {
+	req := message.NewMetadataRequest()
+	req.Topics, req.AllowAutoTopicCreation = nil, false
+	if to, chosen := w.informed(s); chosen {
+		if resp, err := request[*message.MetadataResponse](ctx, w, to, 2*s.pause(), req); err == nil {
+			return resp, nil
+		}
+	}
+	patience := 4 * s.pause()
+	if s.Problem != "" {
+		patience = 20 * time.Second // it may be far away, or very large
+	}
+	return request[*message.MetadataResponse](ctx, w, client.AnyBroker(), patience, req)
+}
+
+func (w *Watcher) askCluster(ctx context.Context) time.Duration {
+	old := w.known()
+	meta, err := w.metadata(ctx, old)
+	if err != nil {
+		w.fence.follow(nil) // those that have left may be the only ones now
+		w.update(func(s *State) { s.Problem, s.source = problem(err), nil })
+		return time.Second
+	}
+	publish := func(next *State, events ...Event) {
+		w.update(func(s *State) {
+			s.Since, s.At, s.ClusterID, s.Brokers, s.Topics, s.source = next.Since, next.At, next.ClusterID, next.Brokers, next.Topics, next.source
+			s.Problem, s.Events = "", remember(s.Events, events...)
+		})
+	}
+	next := layout(old, meta, time.Now())
+	w.fence.follow(next.Brokers)
+	if next.Since != old.Since {
+		publish(layout(old, meta, next.At)) // the first page need not wait for offsets
+	}
+	w.askBounds(ctx, next)
+	events := clusterEvents(old, next)
+	if len(events) > 0 {
+		w.source.Client.RefreshMetadata() // so that the next page goes to the new leaders at once
+	}
+	publish(next, events...)
+	return next.pause()
+}
+
+// layout returns the brokers and topics of an answer, with the offsets that were known before.
+func layout(old *State, meta *message.MetadataResponse, now time.Time) *State {
+	text := func(s *string) string { return *cmp.Or(s, new(string)) }
+	s := &State{Since: old.Since, At: now, ClusterID: text(meta.ClusterId), source: old.source}
+	if now.Sub(old.At) > Window {
+		s.Since = now
+	}
+	broker := func(id int32) *Broker {
+		if s.Broker(id) == nil {
+			s.Brokers = append(s.Brokers, Broker{ID: id, State: Absent})
+		}
+		return s.Broker(id)
+	}
+	for _, b := range old.Brokers {
+		*broker(b.ID) = Broker{ID: b.ID, Addr: b.Addr, Rack: b.Rack, State: Absent}
+	}
+	for _, b := range meta.Brokers {
+		*broker(b.NodeId) = Broker{ID: b.NodeId, Addr: admin.Broker{Host: b.Host, Port: b.Port}.Addr(), Rack: text(b.Rack), State: Running}
+	}
+	for _, answer := range meta.Topics {
+		t := topicOf(text(answer.Name), answer, old.Topic(text(answer.Name)))
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				broker(id).Replicas++
+			}
+			for _, id := range p.ISR {
+				broker(id).InSync++
+			}
+			if p.Leader >= 0 {
+				broker(p.Leader).Leads++
+			}
+		}
+		s.Topics = append(s.Topics, t)
+	}
+	slices.SortFunc(s.Brokers, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(s.Topics, func(a, b *Topic) int { return strings.Compare(a.Name, b.Name) })
+	return s
+}
+
+func topicOf(name string, answer message.MetadataResponseTopic, old *Topic) *Topic {
+	t := &Topic{Name: name, ID: answer.TopicId.String(), Partitions: make([]Partition, len(answer.Partitions)), Records: -1}
+	for _, a := range answer.Partitions {
+		p := t.Partition(a.PartitionIndex)
+		if p == nil {
+			continue
+		}
+		if before := old.Partition(a.PartitionIndex); before != nil && old.ID == t.ID {
+			*p = *before
+		}
+		p.ID, p.Leader, p.Epoch, p.Replicas, p.ISR = a.PartitionIndex, a.LeaderId, a.LeaderEpoch, a.ReplicaNodes, a.IsrNodes
+		if t.Replicas = max(t.Replicas, len(p.Replicas)); p.Leader < 0 {
+			t.Offline++
+		} else if len(p.ISR) < len(p.Replicas) {
+			t.Lacking++
+		}
+	}
+	return t
+}
+
+// askBounds asks each broker where its partitions start and end.
+func (w *Watcher) askBounds(ctx context.Context, s *State) {
+	led := map[int32][]offsets.Place{}
+	for _, t := range s.Topics {
+		for _, p := range t.Partitions {
+			led[p.Leader] = append(led[p.Leader], offsets.Place{TopicPartition: client.TopicPartition{Topic: t.Name, Partition: p.ID}, LeaderEpoch: -1})
+		}
+	}
+	var wg sync.WaitGroup
+	patience := 2 * s.pause()
+	for i := range s.Brokers {
+		if b := &s.Brokers[i]; b.State == Running {
+			wg.Go(func() { // ends with its requests
+				if w.askLeader(ctx, s, b.ID, led[b.ID], patience) != nil {
+					b.State = Silent
+				}
+			})
+		}
+	}
+	wg.Wait()
+	for _, b := range s.Brokers {
+		if b.State == Running && (s.source == nil || s.Broker(*s.source).State != Running) {
+			s.source = &b.ID
+		}
+	}
+	for _, t := range s.Topics {
+		t.Records = 0
+		for _, p := range t.Partitions {
+			t.Records, t.Rate = t.Records+max(0, p.End-p.Start), t.Rate+p.Flow.rate(s.At, s.Since, 5*time.Second)
+		}
+	}
+}
+
+func (w *Watcher) askLeader(ctx context.Context, s *State, broker int32, places []offsets.Place, patience time.Duration) error {
+	for _, where := range []int64{offsets.Latest, offsets.Earliest} {
+		for i := range places {
+			places[i].Timestamp = where
+		}
+		resp, err := request[*message.ListOffsetsResponse](ctx, w, client.Broker(broker), patience, offsets.ListRequest(false, places...))
+		if resp == nil {
+			return err
+		}
+		for tp, answer := range offsets.Listed(resp) {
+			switch p := s.Topic(tp.Topic).Partition(tp.Partition); {
+			case p == nil || p.Leader != broker || answer.ErrorCode != 0: // it has moved; the next round finds it
+			case where == offsets.Latest:
+				p.End, p.Flow = answer.Offset, p.Flow.at(s.At, answer.Offset)
+			default:
+				p.Start = answer.Offset
+			}
+		}
+	}
+	return nil
+}

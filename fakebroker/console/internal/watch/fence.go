@@ -1,0 +1,65 @@
+package watch
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"syscall"
+)
+
+// Fence keeps the console's clients away from brokers that the cluster has dropped. Behind a split such a broker still answers, with old
+// leaders and old records. If it is paused, it holds each request until its timeout.
+type Fence struct {
+	// Dial opens the connections that the fence allows.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	mu     sync.Mutex
+	barred map[string]bool
+	open   sync.Map // from *fenced to its address
+}
+
+type fenced struct {
+	net.Conn
+	fence *Fence
+}
+
+func (c *fenced) Close() error {
+	c.fence.open.Delete(c)
+	return c.Conn.Close()
+}
+
+// DialContext is for client.Dialer.
+func (f *Fence) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	f.mu.Lock()
+	barred := f.barred[addr]
+	f.mu.Unlock()
+	if barred {
+		return nil, fmt.Errorf("the broker at %s has left the cluster: %w", addr, syscall.ECONNREFUSED)
+	}
+	conn, err := f.Dial(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	c := &fenced{conn, f}
+	f.open.Store(c, addr)
+	return c, nil
+}
+
+// follow bars the absent ones of these brokers, and no others.
+func (f *Fence) follow(brokers []Broker) {
+	barred := map[string]bool{}
+	for _, b := range brokers {
+		if others, shared := barred[b.Addr]; others || !shared { // a new broker may have the address of an old one
+			barred[b.Addr] = b.State == Absent
+		}
+	}
+	f.mu.Lock()
+	f.barred = barred
+	f.mu.Unlock()
+	for c, addr := range f.open.Range {
+		if barred[addr.(string)] {
+			c.(*fenced).Close()
+		}
+	}
+}

@@ -1,0 +1,184 @@
+package watch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+)
+
+const (
+	// History is how long the lag of a group is remembered.
+	History = 5 * time.Minute
+	// maxLookups is how many records one round reads for their timestamps.
+	maxLookups = 32
+)
+
+func (w *Watcher) askGroups(ctx context.Context) time.Duration {
+	adm, old := admin.New(w.source.Client), w.known()
+	listing, cancel := context.WithTimeout(ctx, 3*pace(len(old.Groups), 200))
+	defer cancel()
+	listed, err := adm.ListGroups(listing, admin.GroupFilter{})
+	groups := named(old, listed, err != nil)
+	w.update(func(s *State) { s.Groups, s.GroupsProblem = groups, problem(err) }) // names first: the lag of many groups takes a while
+
+	pause := pace(len(groups), 200)
+	asking, cancel := context.WithTimeout(ctx, 3*pause)
+	defer cancel()
+	rows := lags(asking, adm, groups)
+	cluster, now := w.known(), time.Now()
+	next := make([]*Group, len(groups))
+	for i, g := range groups {
+		next[i] = g.after(rows[g.ID], cluster, now)
+	}
+	w.date(ctx, next)
+	for _, g := range next {
+		g.sum(now)
+	}
+	w.update(func(s *State) { s.Groups = next })
+	return pause
+}
+
+// named returns the listed groups as they were known before. If the list is partial, no group is forgotten.
+func named(old *State, listed []admin.ListedGroup, partial bool) (groups []*Group) {
+	for _, l := range listed {
+		groups = append(groups, cmp.Or(old.Group(l.ID), &Group{ID: l.ID, Type: string(l.Type), State: string(l.State), Coordinator: l.Coordinator, Lag: Unknown}))
+	}
+	if partial {
+		groups = append(groups, old.Groups...)
+	}
+	slices.SortFunc(groups, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
+	return slices.Compact(groups)
+}
+
+// lags returns a row for each group, by its id.
+func lags(ctx context.Context, adm *admin.Admin, groups []*Group) map[string]admin.GroupLag {
+	var ids []string
+	for _, g := range groups {
+		ids = append(ids, g.ID)
+	}
+	all := map[string]admin.GroupLag{}
+	rows, _ := adm.Lag(ctx, ids...) // errors are in the rows
+	for i, row := range rows {
+		all[ids[i]] = row
+	}
+	return all
+}
+
+// after returns the group after another answer. If that has failed, the group stays where it was, and the partitions go on.
+func (old *Group) after(row admin.GroupLag, cluster *State, now time.Time) *Group {
+	g := *old
+	g.Positions = slices.Clone(old.Positions)
+	if g.Problem = problem(row.Err); row.Err == nil {
+		d := row.Group
+		g.Type, g.State, g.Assignor, g.Coordinator, g.epoch = string(d.Type), string(d.State), d.Assignor, d.Coordinator.ID, d.Epoch
+		g.Members, g.Positions = members(d), []Position{}
+		for _, answer := range row.Partitions {
+			p := *cmp.Or(old.Position(answer.Topic, answer.Partition), &Position{Topic: answer.Topic, Partition: answer.Partition})
+			if answer.Committed < p.Committed || p.Records == 0 || p.hollow && answer.End > p.read {
+				p.written, p.exact, p.hollow = time.Time{}, false, false
+			}
+			p.exact = p.exact && answer.Committed == p.Committed
+			p.Committed, p.End, p.flow = answer.Committed, answer.End, p.flow.at(now, answer.Committed)
+			p.Member = cmp.Or(answer.Member, &admin.GroupMember{}).ID
+			g.Positions = append(g.Positions, p)
+		}
+		g.Events = remember(g.Events, groupEvents(old, &g, now)...)
+	}
+	for i := range g.Positions {
+		p := &g.Positions[i]
+		p.measure(cluster.Topic(p.Topic).Partition(p.Partition), now)
+	}
+	return &g
+}
+
+func members(d admin.Group) []Member {
+	all := []Member{}
+	for _, m := range d.Members {
+		assigned := map[string][]int32{}
+		for _, tp := range m.Assigned {
+			assigned[tp.Topic] = append(assigned[tp.Topic], tp.Partition)
+		}
+		all = append(all, Member{m.ID, m.InstanceID, m.ClientID, strings.TrimPrefix(m.Host, "/"), assigned, slices.Sorted(slices.Values(m.Topics))})
+	}
+	slices.SortFunc(all, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
+	return all
+}
+
+// measure sets the lag in records. If the first of them was seen to arrive, it also sets its time. The partition may be nil.
+func (p *Position) measure(in *Partition, now time.Time) {
+	if in != nil && !in.Flow.seen.IsZero() {
+		p.End = max(p.End, in.End)
+		if at, ok := in.Flow.passed(p.Committed); ok {
+			p.written, p.exact = at, true
+		} else if p.Committed >= in.End && now.Sub(in.Flow.seen) < 2*time.Second {
+			p.written, p.exact = in.Flow.seen, true
+		}
+	}
+	if p.Lag = Unknown; p.Committed >= 0 && p.End >= 0 {
+		p.Records = max(0, p.End-p.Committed)
+	}
+}
+
+// date reads the timestamps of records that groups wait at, and that nobody saw arrive. The order of the map gives each its turn.
+func (w *Watcher) date(ctx context.Context, groups []*Group) {
+	type record struct {
+		client.TopicPartition
+		offset int64
+	}
+	waiting := map[record][]*Position{}
+	for _, g := range groups {
+		for i := range g.Positions {
+			// A lag of 1 may be the marker of a transaction, which some consumers never commit. Only reading tells.
+			if p := &g.Positions[i]; p.Records > 0 && (!p.exact || p.Records == 1 && p.read != p.End) {
+				at := record{p.place(), p.Committed}
+				waiting[at] = append(waiting[at], p)
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	n := 0
+	for at, positions := range waiting {
+		if n++; n > maxLookups || ctx.Err() != nil {
+			return
+		}
+		r, _, err := w.source.First(ctx, at.TopicPartition, at.offset, positions[0].End)
+		if ctx.Err() != nil {
+			return
+		}
+		for _, p := range positions { // after another error the time stays unknown
+			if p.read, p.hollow = p.End, errors.Is(err, records.ErrGone); !p.exact {
+				p.written, p.exact = r.Timestamp, true
+			}
+		}
+	}
+}
+
+// sum sets the lag in seconds, the figures of the whole group, and its history.
+func (g *Group) sum(now time.Time) {
+	for len(g.History) > 0 && now.Sub(g.History[0].At) > History {
+		g.History = g.History[1:]
+	}
+	g.Lag, g.Rate = Unknown, 0
+	for i := range g.Positions {
+		p := &g.Positions[i]
+		if p.Records == 0 || p.hollow {
+			p.Seconds = 0
+		} else if p.Records > 0 && !p.written.IsZero() {
+			p.Seconds = max(0, now.Sub(p.written).Round(time.Millisecond).Seconds())
+		}
+		if g.Lag = g.Lag.Plus(p.Lag); len(g.History) > 0 {
+			g.Rate += p.flow.rate(now, g.History[0].At, 10*time.Second) // consumers commit every 5 s
+		}
+	}
+	if n := len(g.History); g.Records >= 0 && (n == 0 || now.Sub(g.History[n-1].At) >= time.Second/2) {
+		g.History = append(g.History, Point{now, g.Lag})
+	}
+}

@@ -1,0 +1,60 @@
+package watch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+func (w *Watcher) askQuorum(ctx context.Context) time.Duration {
+	req := message.NewDescribeQuorumRequest()
+	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: make([]message.DescribeQuorumRequestPartitionData, 1)}}
+	to, _ := w.informed(w.known())
+	resp, err := request[*message.DescribeQuorumResponse](ctx, w, to.Within(2*time.Second), 3*time.Second, req)
+	var q Quorum
+	if err == nil {
+		q, err = quorumOf(resp)
+	}
+	w.update(func(s *State) {
+		if err != nil {
+			s.Quorum.Problem = problem(err)
+			return
+		}
+		s.Events, s.Quorum = remember(s.Events, quorumEvents(s.Quorum, q, time.Now())...), q
+	})
+	if errors.Is(err, client.ErrUnsupportedVersion) || errors.Is(err, errcode.ClusterAuthorizationFailed) {
+		return linger
+	}
+	return time.Second
+}
+
+func quorumOf(resp *message.DescribeQuorumResponse) (Quorum, error) {
+	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		return Quorum{}, errors.New("the answer to DescribeQuorum is empty")
+	}
+	p := resp.Topics[0].Partitions[0]
+	if p.ErrorCode != 0 {
+		return Quorum{}, errcode.Code(p.ErrorCode)
+	}
+	q := Quorum{Leader: p.LeaderId, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark}
+	for i, r := range slices.Concat(p.CurrentVoters, p.Observers) {
+		v := Voter{r.ReplicaId, "follower", r.LogEndOffset, max(0, p.HighWatermark-r.LogEndOffset)}
+		if i >= len(p.CurrentVoters) {
+			v.Role = "observer"
+		} else if v.ID == q.Leader {
+			v.Role = "leader"
+		}
+		if v.End < 0 {
+			v.Lag = -1
+		}
+		q.Nodes = append(q.Nodes, v)
+	}
+	slices.SortFunc(q.Nodes, func(a, b Voter) int { return cmp.Compare(a.ID, b.ID) })
+	return q, nil
+}

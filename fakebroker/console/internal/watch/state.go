@@ -1,0 +1,204 @@
+package watch
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+)
+
+// State is what is known about a cluster. It never changes, nor does anything in it. Lists are sorted by name or id.
+type State struct {
+	Since, At time.Time // the first and the last answer about topics, without a long break between them
+	ClusterID string
+	Brokers   []Broker
+	Topics    []*Topic
+	Groups    []*Group
+	Subjects  []seam.Version // the newest version of each, without its text
+	Quorum    Quorum
+	Events    []Event // the oldest first
+
+	// Why the last question has failed. The answer before it is kept.
+	Problem, GroupsProblem, RegistryProblem string
+
+	source *int32 // the broker to ask for metadata
+}
+
+// Broker is a broker that is or was in the cluster.
+type Broker struct {
+	ID       int32  `json:"id"`
+	Addr     string `json:"address"`
+	Rack     string `json:"rack,omitempty"`
+	State    string `json:"state"`
+	Leads    int    `json:"leads"`
+	Replicas int    `json:"replicas"`
+	InSync   int    `json:"in_sync"`
+}
+
+// The states of a Broker.
+const (
+	Running = "running"
+	Silent  = "silent" // it is in the cluster, and has not answered
+	Absent  = "absent" // the cluster does not list it
+)
+
+// Topic is a topic with its partitions.
+type Topic struct {
+	Name       string      `json:"name"`
+	ID         string      `json:"id"`
+	Partitions []Partition `json:"partitions"` // by id
+	Replicas   int         `json:"replicas"`
+	Records    int64       `json:"records"` // offsets between start and end: markers and compacted records count, too
+	Rate       float64     `json:"records_per_second"`
+	Offline    int         `json:"offline"`          // partitions without a leader
+	Lacking    int         `json:"under_replicated"` // partitions with replicas out of sync
+}
+
+// Internal reports whether the topic belongs to Kafka or to a tool, by the custom for names.
+func (t *Topic) Internal() bool { return strings.HasPrefix(t.Name, "_") }
+
+// Partition is a partition of a Topic.
+type Partition struct {
+	ID       int32   `json:"id"`
+	Leader   int32   `json:"leader"` // -1: none
+	Epoch    int32   `json:"leader_epoch"`
+	Replicas []int32 `json:"replicas"`
+	ISR      []int32 `json:"isr"`
+	Start    int64   `json:"start"`
+	End      int64   `json:"end"`
+	Flow     Flow    `json:"-"`
+}
+
+// Group is a group with its lag.
+type Group struct {
+	ID          string     `json:"id"`
+	Type        string     `json:"type"`
+	State       string     `json:"state"`
+	Assignor    string     `json:"assignor,omitempty"`
+	Coordinator int32      `json:"coordinator"`
+	Members     []Member   `json:"members"`
+	Positions   []Position `json:"partitions"`
+	Lag                    // the sum of the records, and the longest time
+	Rate        float64    `json:"records_per_second"` // that it commits
+	Problem     string     `json:"problem,omitempty"`
+	History     []Point    `json:"-"`
+	Events      []Event    `json:"-"`
+	epoch       int32
+}
+
+// Lag says how far a group is behind.
+type Lag struct {
+	Records int64   `json:"lag"`         // -1 if unknown
+	Seconds float64 `json:"lag_seconds"` // the age of the oldest record that is not committed; -1 if unknown
+}
+
+// Plus returns the lag in two places together.
+func (l Lag) Plus(other Lag) Lag {
+	switch {
+	case other.Records < 0:
+		return l
+	case l.Records <= 0:
+		return other
+	case other.Records == 0:
+		return l
+	}
+	return Lag{l.Records + other.Records, max(l.Seconds, other.Seconds)}
+}
+
+// Unknown is the lag of a group that has committed nothing.
+var Unknown = Lag{-1, -1}
+
+// Point is the lag at one time.
+type Point struct {
+	At time.Time `json:"time"`
+	Lag
+}
+
+// Member is a member of a Group.
+type Member struct {
+	ID       string             `json:"id"`
+	Instance string             `json:"instance_id,omitempty"`
+	ClientID string             `json:"client_id"`
+	Host     string             `json:"host"`
+	Assigned map[string][]int32 `json:"assigned"`
+	topics   []string
+}
+
+// Position is where a Group is in a partition.
+type Position struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Committed int64  `json:"committed"` // -1: nothing
+	End       int64  `json:"end"`
+	Lag
+	Member  string    `json:"member,omitempty"`
+	flow    Flow      // of Committed
+	written time.Time // the record at Committed; zero if unknown
+	exact   bool      // written is of that record, and not of an earlier one
+	read    int64     // End, when the record was last read
+	hollow  bool      // there was no record up to read: only markers or gaps
+}
+
+func (p *Position) place() client.TopicPartition {
+	return client.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+}
+
+// Quorum is the controllers and those who follow their log.
+type Quorum struct {
+	Leader        int32   `json:"leader"`
+	Epoch         int32   `json:"epoch"`
+	HighWatermark int64   `json:"high_watermark"`
+	Nodes         []Voter `json:"nodes"`
+	Problem       string  `json:"problem,omitempty"`
+}
+
+// Voter is a node of the Quorum.
+type Voter struct {
+	ID   int32  `json:"id"`
+	Role string `json:"role"` // leader, follower or observer
+	End  int64  `json:"end"`  // -1 if the leader has not heard of it
+	Lag  int64  `json:"lag"`
+}
+
+// Topic returns a topic, or nil.
+func (s *State) Topic(name string) *Topic {
+	if i, ok := slices.BinarySearchFunc(s.Topics, name, func(t *Topic, name string) int { return strings.Compare(t.Name, name) }); ok {
+		return s.Topics[i]
+	}
+	return nil
+}
+
+// Group returns a group, or nil.
+func (s *State) Group(id string) *Group {
+	if i, ok := slices.BinarySearchFunc(s.Groups, id, func(g *Group, id string) int { return strings.Compare(g.ID, id) }); ok {
+		return s.Groups[i]
+	}
+	return nil
+}
+
+// Broker returns a broker, or nil.
+func (s *State) Broker(id int32) *Broker {
+	if i := slices.IndexFunc(s.Brokers, func(b Broker) bool { return b.ID == id }); i >= 0 {
+		return &s.Brokers[i]
+	}
+	return nil
+}
+
+// Partition returns a partition, or nil. The topic may be nil.
+func (t *Topic) Partition(id int32) *Partition {
+	if t == nil || id < 0 || int(id) >= len(t.Partitions) {
+		return nil
+	}
+	return &t.Partitions[id]
+}
+
+// Position returns where the group is in a partition, or nil.
+func (g *Group) Position(topic string, partition int32) *Position {
+	wanted := client.TopicPartition{Topic: topic, Partition: partition}
+	if i, ok := slices.BinarySearchFunc(g.Positions, wanted, func(p Position, tp client.TopicPartition) int { return p.place().Compare(tp) }); ok {
+		return &g.Positions[i]
+	}
+	return nil
+}

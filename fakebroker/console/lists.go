@@ -1,0 +1,143 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+)
+
+// No page grows with the cluster. These are the rows of a list in each place.
+const (
+	tableRows = 100
+	railRows  = 7
+	foundRows = 8
+)
+
+// part is some rows of a list.
+type part[T any] struct {
+	Rows            []T
+	From, To, Total int    // From counts from 1
+	Before, After   string // addresses of other parts; may be empty
+}
+
+// More returns the number of rows that are left out.
+func (p part[T]) More() int { return p.Total - len(p.Rows) }
+
+// paged returns the rows that the parameter page asks for.
+func paged[T any](v *view, all []T) part[T] {
+	n, _ := strconv.Atoi(v.Query.Get("page"))
+	n = max(1, min(n, (len(all)+tableRows-1)/tableRows))
+	p := part[T]{From: (n-1)*tableRows + 1, To: min(n*tableRows, len(all)), Total: len(all)}
+	if p.Rows = all[p.From-1 : p.To]; n > 1 {
+		p.Before = v.With("page", strconv.Itoa(n-1))
+	}
+	if p.To < len(all) {
+		p.After = v.With("page", strconv.Itoa(n+1))
+	}
+	return p
+}
+
+func first[T any](all []T, n int) part[T] {
+	return part[T]{Rows: all[:min(n, len(all))], Total: len(all)}
+}
+
+// rail returns the first rows of a list, and the one that the page is about.
+func rail[T any](v *view, section string, all []T, name func(T) string) part[T] {
+	p := first(all, railRows)
+	if i := slices.IndexFunc(all, func(row T) bool { return v.Is(section, name(row)) }); i >= railRows {
+		p.Rows = append(slices.Clone(all[:railRows-1]), all[i])
+	}
+	return p
+}
+
+// Is reports whether the page is about this topic, group or subject.
+func (v *view) Is(section, name string) bool { return v.Section == section && v.Name == name }
+
+// matching returns the rows whose name has the parameter q in it. The parameter sort may choose a figure, and the largest is first.
+func matching[T any](v *view, all []T, name func(T) string, figures map[string]func(T) float64) []T {
+	rows, wanted := []T{}, strings.ToLower(strings.TrimSpace(v.Query.Get("q")))
+	for _, row := range all {
+		if strings.Contains(strings.ToLower(name(row)), wanted) {
+			rows = append(rows, row)
+		}
+	}
+	if figure := figures[v.Query.Get("sort")]; figure != nil {
+		slices.SortStableFunc(rows, func(a, b T) int { return cmp.Compare(figure(b), figure(a)) })
+	}
+	return rows
+}
+
+func topicName(t *watch.Topic) string   { return t.Name }
+func groupName(g *watch.Group) string   { return g.ID }
+func subjectName(s seam.Version) string { return s.Subject }
+
+// byOwner splits the topics into those of applications and internal ones.
+func (v *view) byOwner() (own, internal []*watch.Topic) {
+	for _, t := range v.Topics {
+		if t.Internal() {
+			internal = append(internal, t)
+		} else {
+			own = append(own, t)
+		}
+	}
+	return own, internal
+}
+
+func (v *view) topics() []*watch.Topic {
+	return matching(v, slices.Concat(v.byOwner()), topicName, map[string]func(*watch.Topic) float64{
+		"records": func(t *watch.Topic) float64 { return float64(t.Records) },
+		"rate":    func(t *watch.Topic) float64 { return t.Rate },
+		"health":  func(t *watch.Topic) float64 { return 1e6*float64(t.Offline) + float64(t.Lacking) },
+	})
+}
+
+func (v *view) groups() []*watch.Group {
+	return matching(v, v.Groups, groupName, map[string]func(*watch.Group) float64{
+		"lag":    func(g *watch.Group) float64 { return float64(g.Records) },
+		"behind": func(g *watch.Group) float64 { return g.Seconds },
+	})
+}
+
+func (v *view) subjects() []seam.Version { return matching(v, v.Subjects, subjectName, nil) }
+
+func (v *view) TopicTable() part[*watch.Topic]   { return paged(v, v.topics()) }
+func (v *view) GroupTable() part[*watch.Group]   { return paged(v, v.groups()) }
+func (v *view) SubjectTable() part[seam.Version] { return paged(v, v.subjects()) }
+func (v *view) GroupRail() part[*watch.Group]    { return rail(v, "groups", v.Groups, groupName) }
+func (v *view) SubjectRail() part[seam.Version]  { return rail(v, "schemas", v.Subjects, subjectName) }
+func (v *view) BrokerRail() part[broker]         { return first(v.BrokerTable(), railRows) }
+
+func (v *view) TopicRail() part[*watch.Topic] {
+	own, _ := v.byOwner()
+	return rail(v, "topics", own, topicName)
+}
+
+// hit is a result of the search.
+type hit struct {
+	Kind string `json:"kind"`
+	Name string `json:"name"`
+	Link string `json:"link"`
+}
+
+func (v *view) find() (any, error) {
+	all := append([]hit{}, slices.Concat(hits(v, "topic", v.topics(), topicName), hits(v, "group", v.groups(), groupName),
+		hits(v, "schema", v.subjects(), subjectName))...)
+	return all, nil
+}
+
+// hits returns the shortest names, which are the best matches.
+func hits[T any](v *view, kind string, rows []T, name func(T) string) (all []hit) {
+	slices.SortStableFunc(rows, func(a, b T) int { return len(name(a)) - len(name(b)) })
+	p := first(rows, foundRows)
+	for _, row := range p.Rows {
+		all = append(all, hit{kind, name(row), link(kind+"s", name(row))})
+	}
+	if p.More() > 0 {
+		all = append(all, hit{"list", "All " + count(p.Total, kind), address("/"+kind+"s", v.Query)})
+	}
+	return all
+}

@@ -1,0 +1,148 @@
+package console
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"html/template"
+	"net/http"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+)
+
+const (
+	maxStreams = 64
+	beat       = 100 * time.Millisecond // records are collected for so long
+	redraw     = 500 * time.Millisecond // the other parts of a page are looked at so often
+	writeTime  = 10 * time.Second       // a browser that takes no event for so long loses its stream
+	keepAlive  = 15 * time.Second
+)
+
+// stream keeps a page up to date with server-sent events. It has no queue: it reads the next records when the last ones are written.
+//
+//	parts     HTML; each element replaces the one with its id
+//	rows      {html, count, cursor}: new records. A stream that starts with tail=CURSOR goes on behind them.
+//	problem   text: why records cannot be read
+//	reload    the page is of another console, or its topic has changed
+type stream struct {
+	*view
+	w           http.ResponseWriter
+	tail        *records.Tail
+	parts       template.HTML // as last sent
+	drawn, sent time.Time
+}
+
+func (c *Console) stream(w http.ResponseWriter, q *http.Request, p page) {
+	select {
+	case c.streams <- struct{}{}:
+		defer func() { <-c.streams }()
+	default:
+		http.Error(w, fmt.Sprintf("%d pages are open, which is the limit. Close some.", maxStreams), http.StatusServiceUnavailable)
+		return
+	}
+	s := &stream{view: c.view(q), w: w}
+	s.show(p)
+	shape, cursor := s.Query.Get("shape"), s.Query.Get("tail")
+	s.Query.Del("shape")
+	s.Query.Del("tail")
+	if cursor != "" && shape == s.Shape() {
+		query, err := s.recordQuery(cursor)
+		if err == nil {
+			s.tail, err = c.source.Tail(query)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), statusOf(err))
+			return
+		}
+		defer s.tail.Stop()
+	}
+	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("X-Accel-Buffering", "no") // for proxies
+	w.Header().Set("Connection", "close")     // its deadline must not hit a later request
+	for ; shape == s.Shape(); s.State = c.watcher.Look() {
+		if s.draw() != nil || s.follow() != nil {
+			return
+		}
+	}
+	_ = s.event("reload", "") // the stream ends either way
+}
+
+// Shape names all that a page cannot follow without being loaded again.
+func (v *view) Shape() string {
+	if t := v.Topic(v.Name); t != nil && v.Section == "topics" {
+		return fmt.Sprint(v.c.run, ".", t.ID, ".", len(t.Partitions))
+	}
+	if v.Section == "groups" && v.Group(v.Name) != nil {
+		return v.c.run + ".group"
+	}
+	return v.c.run
+}
+
+func (s *stream) draw() error {
+	if time.Since(s.drawn) < redraw {
+		return nil
+	}
+	s.drawn = time.Now()
+	parts, err := s.Render("live", s.view)
+	if err != nil || parts == s.parts && time.Since(s.sent) < keepAlive {
+		return err
+	}
+	s.parts = parts
+	return s.event("parts", parts)
+}
+
+// follow waits a moment, and sends the records that came in it.
+func (s *stream) follow() error {
+	if s.tail == nil {
+		return s.wait(redraw)
+	}
+	news, problem := s.tail.Next(s.ctx(), beat)
+	if news.Count > 0 {
+		html, err := s.Render("rows", news.Records)
+		if err == nil {
+			err = s.event("rows", map[string]any{"html": html, "count": news.Count, "cursor": news.Cursor})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if problem == nil {
+		return s.ctx().Err()
+	}
+	if err := s.event("problem", problem.Error()); err != nil {
+		return err
+	}
+	return s.wait(redraw)
+}
+
+func (s *stream) wait(d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-s.ctx().Done():
+	}
+	return s.ctx().Err()
+}
+
+func (s *stream) event(name string, data any) error {
+	conn := http.NewResponseController(s.w)
+	s.sent = time.Now()
+	_ = conn.SetWriteDeadline(s.sent.Add(writeTime)) // a writer without deadlines still works
+	if err := s.ctx().Err(); err != nil {            // after that, because Close sets a shorter one
+		return err
+	}
+	var line bytes.Buffer
+	e := json.NewEncoder(&line)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(data); err != nil {
+		return err
+	}
+	if _, err := fmt.Fprintf(s.w, "event: %s\ndata: %s\n", name, line.Bytes()); err != nil {
+		return err
+	}
+	if err := conn.Flush(); err != nil {
+		return err
+	}
+	_ = conn.SetWriteDeadline(time.Time{}) // with HTTP/2 it would also end an idle stream
+	return nil
+}

@@ -1,0 +1,103 @@
+package console
+
+import (
+	"html/template"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+)
+
+// This file is the only place where the content of a record becomes HTML without a template. All of it passes through span.
+
+const (
+	lineBytes = 240 // more than a row of the table shows
+	maxIndent = 20  // levels; so deep nesting cannot make a small record a large page
+)
+
+// line returns the start of a key or a value, for a row.
+func line(d records.Data) template.HTML { return paint(d.Within(lineBytes), false) }
+
+// lines returns a key or a value with a line for each field.
+func lines(d records.Data) template.HTML { return paint(d, true) }
+
+type painter struct{ strings.Builder }
+
+func (p *painter) span(class, text string) {
+	if text = template.HTMLEscapeString(text); class != "" {
+		text = `<span class="` + class + `">` + text + "</span>"
+	}
+	p.WriteString(text)
+}
+
+func paint(d records.Data, wide bool) template.HTML {
+	var p painter
+	switch d.Format {
+	case records.Null:
+		p.span("", "null")
+	case records.JSON:
+		p.json(d.Text, wide)
+	case records.Hex:
+		p.span("", d.Text)
+	default:
+		p.span("text", d.Text)
+	}
+	if d.Cut {
+		p.span("", "…")
+	}
+	return template.HTML(p.String())
+}
+
+// json colours tokens as they stand, so numbers keep all digits and fields their order. The text may be cut anywhere.
+func (p *painter) json(text string, wide bool) {
+	depth := 0
+	gap := func(narrow string) string {
+		if !wide {
+			return narrow
+		}
+		return "\n" + strings.Repeat("  ", max(0, min(depth, maxIndent)))
+	}
+	for token, rest := nextToken(text); token != ""; token, rest = nextToken(rest) {
+		switch c := token[0]; {
+		case (c == '{' || c == '[') && strings.IndexAny(rest[:min(1, len(rest))], "}]") == 0:
+			p.span("", token+rest[:1])
+			rest = rest[1:]
+		case c == '{' || c == '[':
+			depth++
+			p.span("", token+gap(""))
+		case c == '}' || c == ']':
+			depth--
+			p.span("", gap("")+token)
+		case c == ',':
+			p.span("", token+gap(" "))
+		case c == ':':
+			p.span("", ": ")
+		case c == '"' && strings.HasPrefix(rest, ":"):
+			p.span("", token[1:len(token)-1])
+		case c == '"':
+			p.span("text", token)
+		case token == "null":
+			p.span("late", token)
+		default:
+			p.span("figure", token)
+		}
+	}
+}
+
+func nextToken(text string) (token, rest string) {
+	const blanks = " \t\r\n"
+	text = strings.TrimLeft(text, blanks)
+	n := strings.IndexAny(text, `{}[],:"`+blanks)
+	switch {
+	case n < 0:
+		return text, ""
+	case text[0] == '"':
+		for n = 1; n < len(text) && text[n] != '"'; n++ {
+			if text[n] == '\\' {
+				n++
+			}
+		}
+		n++
+	}
+	n = min(max(n, 1), len(text))
+	return text[:n], strings.TrimLeft(text[n:], blanks)
+}

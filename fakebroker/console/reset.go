@@ -1,0 +1,110 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+)
+
+// plan is what a reset would do. The form that carries it out has the same rows, so it does exactly what was shown.
+type plan struct {
+	Rows    []move `json:"rows"`
+	Again   int64  `json:"read_again"`
+	Skipped int64  `json:"skipped"`
+	Blocked string `json:"blocked,omitempty"` // why it cannot be carried out now
+}
+
+type move struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	From      int64  `json:"from"`
+	To        int64  `json:"to"`
+	Lag       int64  `json:"lag"`
+	Clamped   bool   `json:"clamped"` // the partition does not have the wanted offset
+}
+
+func destination(to, at string) (admin.Where, error) {
+	switch to {
+	case "start":
+		return admin.Earliest, nil
+	case "end":
+		return admin.Latest, nil
+	case "offset":
+		n, err := whole("offset", at, 0, math.MaxInt64)
+		return admin.AtOffset(n), err
+	case "shift":
+		n, err := whole("records", at, math.MinInt64/2, math.MaxInt64/2)
+		return admin.ShiftBy(n), err
+	case "time":
+		t, err := moment(strings.TrimSpace(at))
+		return admin.At(t), err
+	}
+	return admin.Where{}, wrong("to=%s: use start, end, offset, time or shift", to)
+}
+
+func (v *view) plan(g *watch.Group) (*plan, error) {
+	to, err := destination(v.Query.Get("to"), v.Query.Get("at"))
+	if err != nil {
+		return nil, err
+	}
+	topic, partition := v.Query.Get("topic"), strings.TrimSpace(v.Query.Get("partition"))
+	var chosen []admin.TopicPartition
+	for _, p := range g.Positions {
+		if (topic == "" || topic == p.Topic) && (partition == "" || partition == fmt.Sprint(p.Partition)) {
+			chosen = append(chosen, admin.TopicPartition{Topic: p.Topic, Partition: p.Partition})
+		}
+	}
+	if chosen == nil && topic+partition != "" {
+		return nil, wrong("the group has no offset for partition %s of %s", cmp.Or(partition, "0"), cmp.Or(topic, "any topic"))
+	}
+	planned, err := v.c.admin.PlanReset(v.ctx(), g.ID, to, chosen...)
+	p := &plan{}
+	if active, ok := errors.AsType[*admin.ActiveGroupError](err); ok {
+		p.Blocked = "The group has " + count(active.Members, "member") + ". Stop its consumers, and make the plan again."
+	} else if err != nil {
+		return nil, err
+	}
+	for _, r := range planned.Rows {
+		if r.Err != nil {
+			return nil, r.Err
+		}
+		if p.Rows = append(p.Rows, move{r.Topic, r.Partition, r.Committed, r.Offset, r.Lag(), r.Clamped}); r.Committed >= 0 {
+			p.Again, p.Skipped = p.Again+max(0, r.Committed-r.Offset), p.Skipped+max(0, r.Offset-r.Committed)
+		}
+	}
+	return p, nil
+}
+
+// reset carries out a plan, unless the group has moved since.
+func (v *view) reset() (done, error) {
+	var partitions []admin.TopicPartition
+	from, to := map[admin.TopicPartition]int64{}, map[admin.TopicPartition]admin.NewOffset{}
+	for _, row := range v.q.PostForm["move"] {
+		var m move
+		if _, err := fmt.Sscan(row, &m.Topic, &m.Partition, &m.From, &m.To); err != nil || m.To < 0 {
+			return done{}, wrong("%q is no row of a plan: expected TOPIC PARTITION FROM TO", row)
+		}
+		tp := admin.TopicPartition{Topic: m.Topic, Partition: m.Partition}
+		partitions, from[tp], to[tp] = append(partitions, tp), m.From, admin.NewOffset{Offset: m.To}
+	}
+	if len(to) == 0 {
+		return done{}, wrong("the form has no plan: make one first")
+	}
+	now, err := v.c.admin.PlanReset(v.ctx(), v.Name, admin.Latest, partitions...) // fails if the group has members
+	if err != nil {
+		return done{}, err
+	}
+	for _, r := range now.Rows {
+		if was := from[r.TopicPartition]; r.Committed != was {
+			return done{}, &failure{http.StatusConflict, fmt.Sprintf("nothing was changed, because the group has moved from %d to %d in %v: make the plan again", was, r.Committed, r.TopicPartition)}
+		}
+	}
+	_, err = v.c.admin.AlterGroupOffsets(v.ctx(), v.Name, to)
+	return done{"Moved " + v.Name + " in " + count(len(to), "partition"), link("groups", v.Name)}, err
+}

@@ -1,0 +1,197 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/registry"
+)
+
+const (
+	requestTime = 15 * time.Second       // for all that one request asks the cluster
+	glance      = 250 * time.Millisecond // a page waits so long for fresh figures; its stream brings the rest
+	thorough    = 5 * time.Second        // JSON waits so long, and a page about something unknown
+)
+
+// page is an address that shows something.
+type page struct {
+	path     string
+	template string                   // with "-live" at its end: the parts that change, which use only the watcher's state
+	load     func(*view) (any, error) // the Data of the template, and the JSON twin
+}
+
+var (
+	topicsPage  = page{"/topics", "topics", func(v *view) (any, error) { return v.topics(), nil }}
+	recordsPage = page{"/topics/{name}", "records", (*view).records}
+	subjectPage = page{"/schemas/{name}", "subject", (*view).subject}
+)
+
+func (c *Console) routes() *http.ServeMux {
+	mux := http.NewServeMux()
+	for _, p := range []page{
+		topicsPage, recordsPage, subjectPage,
+		{"/topics/{name}/partitions", "partitions", func(v *view) (any, error) { return v.needTopic() }},
+		{"/topics/{name}/settings", "settings", (*view).settings},
+		{"/groups", "groups", func(v *view) (any, error) { return v.groups(), nil }},
+		{"/groups/{name}", "group", (*view).group},
+		{"/schemas", "schemas", func(v *view) (any, error) { return v.subjects(), nil }},
+		{"/cluster", "cluster", (*view).cluster},
+		{"/find", "find", (*view).find},
+	} {
+		mux.Handle("GET "+p.path, c.handle(p.html))
+		mux.Handle("GET /api"+p.path, c.handle(p.json))
+		mux.HandleFunc("GET /live"+p.path, func(w http.ResponseWriter, q *http.Request) { c.stream(w, q, p) })
+	}
+	record := page{"/topics/{name}/records/{partition}/{offset}", "record", (*view).record}
+	for pattern, h := range map[string]handler{
+		"GET /{$}":                        topicsPage.html,
+		"GET /create":                     page{template: "create", load: func(*view) (any, error) { return nil, nil }}.beside(topicsPage),
+		"GET /topics/{name}/send":         page{template: "send", load: (*view).draft}.beside(recordsPage),
+		"GET " + record.path + "/send":    page{template: "send", load: (*view).draft}.beside(recordsPage),
+		"GET " + record.path:              record.beside(recordsPage),
+		"GET /api" + record.path:          record.json,
+		"GET " + record.path + "/{side}":  download,
+		"POST /schemas/{name}":            subjectPage.html, // only asks
+		"POST /create":                    action((*view).create),
+		"POST /topics/{name}/settings":    action((*view).configure),
+		"POST /topics/{name}/send":        action((*view).send),
+		"POST " + record.path + "/send":   action((*view).send),
+		"POST " + record.path + "/revive": action((*view).revive),
+		"POST /groups/{name}":             action((*view).reset),
+		"POST /cluster":                   action((*view).disturb),
+		"GET /static/{name}":              static,
+		"/":                               func(_ http.ResponseWriter, v *view) error { return missing("there is no page %s", v.q.URL.Path) },
+	} {
+		mux.Handle(pattern, c.handle(h))
+	}
+	return mux
+}
+
+// handler answers a request, unless it returns an error.
+type handler func(http.ResponseWriter, *view) error
+
+func (c *Console) handle(h handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, q *http.Request) {
+		ctx, cancel := context.WithTimeoutCause(q.Context(), requestTime, fmt.Errorf("no answer within %v", requestTime))
+		defer cancel()
+		v := c.view(q.WithContext(ctx))
+		err := h(w, v)
+		switch {
+		case err == nil:
+		case v.scripted() || strings.HasPrefix(q.URL.Path, "/api/"):
+			_ = writeJSON(w, statusOf(err), map[string]string{"error": err.Error()}) // text can always be written
+		default:
+			if v.Page, v.Panel, v.Data = "error", "", err.Error(); v.write(w, statusOf(err), "frame") != nil {
+				http.Error(w, err.Error(), statusOf(err))
+			}
+		}
+	}
+}
+
+func (p page) html(w http.ResponseWriter, v *view) (err error) {
+	v.show(p)
+	v.refresh(glance)
+	if v.Data, err = p.load(v); err != nil {
+		return err
+	}
+	return v.write(w, http.StatusOK, "frame")
+}
+
+func (p page) json(w http.ResponseWriter, v *view) error {
+	v.show(p)
+	v.refresh(thorough)
+	if why := v.Trouble(); why != "" {
+		return errors.New(why) // a script would not notice old figures
+	}
+	data, err := p.load(v)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, data)
+}
+
+// beside shows p in the panel of another page. The page's script gets the panel alone.
+func (p page) beside(main page) handler {
+	return func(w http.ResponseWriter, v *view) (err error) {
+		v.show(main)
+		v.Panel = p.template
+		if v.PanelData, err = p.load(v); err != nil {
+			return err
+		}
+		if v.scripted() {
+			return v.write(w, http.StatusOK, "panel")
+		}
+		return main.html(w, v)
+	}
+}
+
+// done is the result of an action: a sentence, and the page that shows the effect.
+type done struct {
+	Message  string `json:"message"`
+	Location string `json:"location"`
+}
+
+// action is the only way to a change of the cluster.
+func action(do func(*view) (done, error)) handler {
+	return func(w http.ResponseWriter, v *view) error {
+		if !v.Writable() {
+			return &failure{http.StatusForbidden, "this console is read-only"}
+		}
+		result, err := do(v)
+		if err != nil {
+			return err
+		}
+		v.c.cfg.Logger.Info("console: "+result.Message, "from", v.q.RemoteAddr)
+		if v.refresh(glance); v.scripted() {
+			return writeJSON(w, http.StatusOK, result)
+		}
+		http.Redirect(w, v.q, result.Location, http.StatusSeeOther)
+		return nil
+	}
+}
+
+func writeJSON(w http.ResponseWriter, status int, data any) error {
+	b, err := json.Marshal(data)
+	if err == nil {
+		answer(w, status, "application/json", append(b, '\n'))
+	}
+	return err
+}
+
+func answer(w http.ResponseWriter, status int, kind string, body []byte) {
+	w.Header().Set("Content-Type", kind)
+	w.WriteHeader(status)
+	_, _ = w.Write(body) // fails if the browser has left
+}
+
+// failure is an error of the request. All other errors are those of the cluster or the registry.
+type failure struct {
+	status int
+	text   string
+}
+
+func (f *failure) Error() string { return f.text }
+
+func wrong(format string, args ...any) error {
+	return &failure{http.StatusBadRequest, fmt.Sprintf(format, args...)}
+}
+
+func missing(format string, args ...any) error {
+	return &failure{http.StatusNotFound, fmt.Sprintf(format, args...)}
+}
+
+func statusOf(err error) int {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f.status
+	}
+	if e, ok := errors.AsType[*registry.Error](err); ok && e.Code/100 == http.StatusNotFound || errors.Is(err, records.ErrGone) {
+		return http.StatusNotFound
+	}
+	return http.StatusBadGateway
+}

@@ -1,0 +1,93 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+)
+
+// subjectData is two versions of a subject, and the verdict about a schema that somebody has typed.
+type subjectData struct {
+	Versions []int        `json:"versions"`
+	Level    string       `json:"compatibility"`
+	Left     seam.Version `json:"left"`
+	Right    seam.Version `json:"right"`
+
+	Topic    string   `json:"-"` // that the subject is named after, if it exists
+	Draft    string   `json:"-"`
+	Checked  bool     `json:"-"`
+	Problems []string `json:"-"`
+}
+
+func (d subjectData) Lines() []diffRow { return diff(tidy(d.Left), tidy(d.Right)) }
+
+func (v *view) subject() (_ any, err error) {
+	r := v.c.source.Registry
+	if r == nil {
+		return nil, missing("the console has no schema registry: start it with --registry URL")
+	}
+	d := subjectData{Level: v.level()}
+	if err := r.Get(v.ctx(), &d.Versions, "", "subjects", v.Name, "versions"); err != nil {
+		return nil, err
+	}
+	if d.Right, err = r.Version(v.ctx(), v.Name, cmp.Or(v.Query.Get("version"), "latest")); err != nil {
+		return nil, err
+	}
+	before := d.Right.Version
+	if i := slices.Index(d.Versions, before); i > 0 {
+		before = d.Versions[i-1]
+	}
+	if d.Left, err = r.Version(v.ctx(), v.Name, cmp.Or(v.Query.Get("against"), strconv.Itoa(before))); err != nil {
+		return nil, err
+	}
+	if topic := v.Name[:max(0, strings.LastIndexByte(v.Name, '-'))]; v.Topic(topic) != nil {
+		d.Topic = topic
+	}
+	if d.Draft, d.Checked = tidy(d.Right), v.q.Method == "POST"; d.Checked {
+		d.Draft = v.form("schema")
+		d.Problems, err = r.Check(v.ctx(), v.Name, seam.Version{Type: d.Right.Kind(), Schema: d.Draft, References: d.Right.References})
+	}
+	return d, err
+}
+
+// level returns the compatibility level of the subject. It is empty if the registry does not tell it.
+func (v *view) level() string {
+	var config struct{ CompatibilityLevel string }
+	if r := v.c.source.Registry; r.Get(v.ctx(), &config, "?defaultToGlobal=true", "config", v.Name) != nil {
+		_ = r.Get(v.ctx(), &config, "", "config")
+	}
+	return config.CompatibilityLevel
+}
+
+// tidy returns the text of a schema with each short object or list of its JSON on one line. So a field is a line, as people write it.
+func tidy(schema seam.Version) string {
+	const width = 72
+	if schema.Kind() == "PROTOBUF" {
+		return schema.Readable()
+	}
+	var lines []string
+	var open []int
+	for line := range strings.SplitSeq(schema.Readable(), "\n") {
+		lines = append(lines, line)
+		if strings.HasSuffix(line, "{") || strings.HasSuffix(line, "[") {
+			open = append(open, len(lines)-1)
+		}
+		end := strings.TrimSpace(line)
+		if len(open) < 2 || strings.IndexAny(end, "}]") != 0 {
+			continue
+		}
+		start := open[len(open)-1]
+		open = open[:len(open)-1]
+		var inner []string
+		for _, l := range lines[start+1 : max(start+1, len(lines)-1)] {
+			inner = append(inner, strings.TrimSpace(l))
+		}
+		if joined := lines[start] + strings.Join(inner, " ") + end; len(joined) <= width {
+			lines = append(lines[:start], joined)
+		}
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,108 @@
+package console
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/registry"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// withRegistry returns a site, and a function that registers a schema and returns its GUID. Ids count from 1.
+func withRegistry(t *testing.T) (*site, func(subject, kind, schema string, references ...seam.Reference) string) {
+	s := newSite(t)
+	reg := registry.Start(t, s.k)
+	return s.with(Registry(reg.URL)), func(subject, kind, schema string, references ...seam.Reference) string {
+		body, err := json.Marshal(seam.Version{Type: kind, Schema: schema, References: references})
+		require.NoError(t, err)
+		w := httptest.NewRecorder()
+		reg.ServeHTTP(w, httptest.NewRequest("POST", "/subjects/"+subject+"/versions", strings.NewReader(string(body))))
+		require.Equal(t, 200, w.Code, w.Body)
+		var answer struct{ GUID string }
+		require.NoError(t, json.Unmarshal(w.Body.Bytes(), &answer))
+		guid, err := hex.DecodeString(strings.ReplaceAll(answer.GUID, "-", ""))
+		require.NoError(t, err)
+		return string(guid)
+	}
+}
+
+func TestValuesAreReadAndWrittenWithTheirSchemas(t *testing.T) {
+	s, register := withRegistry(t)
+	register("state", "AVRO", `{"type":"enum","name":"State","symbols":["NEW","PAID"]}`)
+	avro := register("orders-value", "AVRO", `{"type":"record","name":"Order","fields":[{"name":"n","type":["null","int","long"]},{"name":"state","type":"State"}]}`,
+		seam.Reference{Name: "State", Subject: "state", Version: 1})
+	proto := register("p", "PROTOBUF", `syntax = "proto3"; message A { int32 a = 1; } message B { message C { int32 n = 1; } }`)
+	register("j", "JSON", `{"type":"object","properties":{"n":{"type":"integer"}}}`)
+	const id = "\x00\x00\x00\x00"
+	for i, c := range []struct{ header, seven, text, eight string }{
+		{"", id + "\x02\x02\x0e\x02", `{"n":7,"state":"PAID"}`, id + "\x02\x02\x10\x02"},
+		{"\x01" + avro, "\x04\x0e\x00", `{"n":{"long":7},"state":"NEW"}`, "\x04\x10\x00"},
+		{"", id + "\x03\x00\x08\x07", `{"a":7}`, id + "\x03\x00\x08\x08"},
+		{"", id + "\x03\x08\x07", `{"a":7}`, id + "\x03\x08\x08"}, // kafkajs
+		{"", id + "\x03\x04\x02\x00\x08\x07", `{"n":7}`, id + "\x03\x04\x02\x00\x08\x08"},
+		{"\x01" + proto + "\x04\x02\x00", "\x08\x07", `{"n":7}`, "\x08\x08"},
+		{"", id + "\x04" + `{"n":7}`, `{"n":7}`, id + "\x04" + `{"n":8}`},
+	} {
+		r, at := order(c.seven), recordLink("orders", 0, int64(i))
+		if c.header != "" {
+			r.Headers = producer.Headers{{Key: "__value_schema_id", Value: []byte(c.header)}}
+		}
+		s.write(r)
+		value := api[records.Record](s, at).Value
+		require.JSONEq(t, c.text, value.Text, value.Problem)
+		s.post(303, at+"/send", "value-format", "schema", "value", strings.Replace(c.text, "7", "8", 1), "partition", "1")
+		require.Equal(t, c.eight, string(s.stored(1, int64(i)).Value))
+		require.Contains(t, s.post(400, at+"/send", "value-format", "schema", "value", `{"n":"x"}`), "does not fit the schema")
+	}
+	s.shows("/topics/orders/records/0/1", "orders-value 1, Avro")
+	require.Len(t, s.values("filter=state=PAID"), 2)
+	s.shows("/topics/orders/send", "orders-value 1, Avro")
+	s.post(303, "/topics/orders/send", "value-format", "schema", "value", `{"n":null,"state":"NEW"}`, "partition", "2")
+	require.Equal(t, id+"\x02\x00\x00", string(s.stored(2, 0).Value))
+	require.Contains(t, s.post(400, "/topics/orders/send", "value-format", "schema", "value", `{"n":1,"state":"NEW","nn":2}`), "nn")
+
+	for i, c := range [][2]string{{"\x02\x02", "do not fit their schema (orders-value 1, Avro)"}, {"\x02\x00\x00\x00", "1 bytes are left"},
+		{"\x03\x00\x10\x01", "no fields of the message A"}, {"\x04" + `{"n":"x"}`, "want integer"}, {"\x63", "Schema 99 not found"}} {
+		s.write(order(id + c[0]).To(2))
+		s.shows(recordLink("orders", 2, int64(1+i)), c[1], fmt.Sprintf("% x", id+c[0]))
+	}
+	page := s.with(Registry("http://ann:sesame@127.0.0.1:1")).get("/topics/orders/records/0/0")
+	require.Contains(t, page, "cannot reach the registry")
+	require.NotContains(t, page, "sesame")
+}
+
+func TestVersionsAreComparedAndDraftsAreChecked(t *testing.T) {
+	s, register := withRegistry(t)
+	schema := func(more string) string {
+		return `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"total","type":"double"}` + more + `]}`
+	}
+	register("orders-value", "AVRO", schema(""))
+	register("orders-value", "AVRO", schema(`,{"name":"gift","type":"boolean","default":false}`))
+	page := s.get("/schemas/orders-value")
+	require.Contains(t, words(page), "Avro, 2 versions, compatibility backward, for orders")
+	require.Regexp(t, `<ins[^<]*gift`, page)
+	require.Equal(t, 1, strings.Count(page, "<ins")+strings.Count(page, "<del"))
+	require.Regexp(t, `<del[^<]*gift`, s.get("/schemas/orders-value?version=1&against=2"))
+	for draft, verdict := range map[string]string{schema(`,{"name":"currency","type":"string"}`): "add a default to 'currency'", "{": "line 1",
+		schema(`,{"name":"currency","type":"string","default":"EUR"}`): "would accept it"} {
+		require.Contains(t, s.post(200, "/schemas/orders-value", "schema", draft), verdict)
+	}
+	require.Equal(t, []seam.Version{{Subject: "orders-value", Version: 2, ID: 2, Type: "AVRO"}}, api[[]seam.Version](s, "/schemas"))
+	s.do(request("GET", "/schemas/orders-value?version=3", ""), 404)
+}
+
+func TestDiffKeepsTheCommonLines(t *testing.T) {
+	var got []string
+	for _, row := range diff("a\nb\nc\nd\ne\nf", "a\nx\ny\nc\ne\nz\nf") {
+		got = append(got, row.Left.Text+map[bool]string{true: ">", false: "="}[row.Changed]+row.Right.Text)
+	}
+	require.Equal(t, "a=a b>x >y c=c d> e=e >z f=f", strings.Join(got, " "))
+}

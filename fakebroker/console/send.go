@@ -1,0 +1,119 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// sendForm is the form for a record.
+type sendForm struct {
+	Fields    []sendField
+	Headers   string
+	Partition string // of the original; empty for a new record
+}
+
+type sendField struct {
+	records.Field
+	Name string
+}
+
+func (v *view) draft() (any, error) {
+	original, _, err := v.raw()
+	if err != nil {
+		return nil, err
+	}
+	d := v.c.source.Draft(v.ctx(), original)
+	form := sendForm{[]sendField{{d.Key, "key"}, {d.Value, "value"}}, d.Headers, v.q.PathValue("partition")}
+	for i := range form.Fields {
+		f := &form.Fields[i]
+		subject := v.Name + "-" + f.Name
+		if f.Frame == nil && slices.ContainsFunc(v.Subjects, func(s seam.Version) bool { return s.Subject == subject }) {
+			f.Frame, _ = v.c.source.Registry.Newest(v.ctx(), subject) // without it, the form does not offer the schema
+		}
+		if blank := form.Partition == "" || f.Name == "key" && f.Format == records.Null; blank && f.Frame != nil {
+			f.Format = records.Schema
+		} else if blank {
+			f.Format = records.Text
+		}
+	}
+	return form, nil
+}
+
+func (v *view) send() (done, error) {
+	original, _, err := v.raw()
+	if err != nil {
+		return done{}, err
+	}
+	field := func(name string) records.Field {
+		return records.Field{Format: v.form(name + "-format"), Text: v.form(name)}
+	}
+	r, err := v.c.source.Build(v.ctx(), records.Draft{Key: field("key"), Value: field("value"), Headers: v.form("headers")}, original)
+	if err != nil {
+		return done{}, wrong("%v", err)
+	}
+	switch text := v.form("partition"); {
+	case text != "":
+		p, err := partitionOf(v.Topic(v.Name), text)
+		if err != nil {
+			return done{}, err
+		}
+		r = r.To(p)
+	case r.Key != nil && original.Key != nil && slices.Equal(r.Key, original.Key): // its producer may have another partitioner
+		r = r.To(original.Partition)
+	}
+	return v.produce(r)
+}
+
+// revive sends a dead letter back to its source.
+func (v *view) revive() (done, error) {
+	letter, _, err := v.raw()
+	if err != nil {
+		return done{}, err
+	}
+	r, _ := records.Revive(letter)
+	if r.Topic == "" {
+		return done{}, wrong("the record is no dead letter: no header names its source")
+	}
+	v.Name = r.Topic
+	t, err := v.needTopic()
+	if err != nil {
+		return done{}, err
+	}
+	p, chosen := r.Partition()
+	if chosen && t.Partition(p) == nil {
+		return done{}, missing("the dead letter is from partition %d, and %s has only %s", p, t.Name, count(len(t.Partitions), "partition"))
+	}
+	// A share group's dead letter may have only headers. Sent back as it is, it would be an empty record.
+	if _, offset := records.Revive(letter); r.Key == nil && r.Value == nil && chosen && offset >= 0 {
+		original, _, err := v.c.source.First(v.ctx(), client.TopicPartition{Topic: t.Name, Partition: p}, offset, offset+1)
+		if err != nil {
+			return done{}, err
+		}
+		r.Key, r.Value, r.Headers = original.Key, original.Value, original.Headers
+	}
+	return v.produce(r)
+}
+
+// maxRecord is more than brokers usually take, so that the topic decides.
+const maxRecord = 30 << 20
+
+func (v *view) produce(r producer.Record) (done, error) {
+	p, err := producer.New(v.c.source.Client, producer.Linger(0), producer.MaxRequestSize(maxRecord))
+	if err != nil {
+		return done{}, err
+	}
+	defer p.Shutdown(v.ctx()) // Send has told what became of the record
+	ack, err := p.Send(v.ctx(), r)
+	if err != nil {
+		return done{}, err
+	}
+	if ack.Offset < 0 {
+		return done{"Sent to " + r.Topic, link("topics", r.Topic)}, nil
+	}
+	return done{fmt.Sprintf("Sent to %s, partition %d, offset %s", r.Topic, ack.Partition, number(ack.Offset)), recordLink(r.Topic, ack.Partition, ack.Offset)}, nil
+}

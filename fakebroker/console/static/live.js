@@ -1,0 +1,96 @@
+// The stream of a page, and the live tail. live.go describes the events.
+import { $, parse, morph } from './dom.js';
+
+const KEEP = 200; // records.TailRows
+
+let source, retry;
+let cursor;       // where the tail goes on; undefined on pages without one
+let paused;
+let held;         // rows that are not shown yet, newest first
+let waiting, total; // records: not shown yet, and since the page was opened
+
+// begin starts again with what the page shows now.
+export function begin() {
+  cursor = $('#records')?.dataset.tail;
+  held = [];
+  waiting = total = 0;
+  pause(false);
+  connect();
+}
+
+// A browser has six connections for all tabs of a site, so a hidden tab gives up its stream. The cursor makes up for it.
+function connect() {
+  disconnect();
+  const address = $('main').dataset.live;
+  if (!address || document.hidden) return;
+  source = new EventSource(address + (cursor ? '&tail=' + cursor : ''));
+  const on = (name, handle) => source.addEventListener(name, e => handle(JSON.parse(e.data)));
+  on('parts', html => {
+    for (const part of [...parse(html).children]) morph(document.getElementById(part.id), part);
+    $('#lost').hidden = true;
+    document.body.dataset.connected = '';
+  });
+  on('rows', arrive);
+  on('problem', text => $('#records .note').textContent = text);
+  on('reload', () => { disconnect(); location.reload() });
+  source.onerror = () => {
+    disconnect();
+    retry = setTimeout(() => { $('#lost').hidden = false; connect() }, 1000);
+  };
+}
+
+function disconnect() {
+  source?.close();
+  clearTimeout(retry);
+  delete document.body.dataset.connected;
+}
+
+function arrive(news) {
+  cursor = news.cursor;
+  held = [...parse(news.html).children, ...held].slice(0, KEEP);
+  waiting += news.count;
+  total += news.count;
+  pause(paused || $('#records').scrollTop > 40); // rows must not move while somebody reads them
+}
+
+// pause holds the rows still, or lets them move. The stream goes on either way.
+export function pause(yes) {
+  const button = $('#pause');
+  if (!button) return;
+  paused = yes;
+  button.dataset.state = !cursor ? 'off' : paused ? 'paused' : 'live';
+  $('b', button).textContent = !cursor ? 'Go live' : paused ? 'Paused' : 'Live';
+  if (!paused && waiting) show();
+  const figure = n => n.toLocaleString('en-US');
+  $('#count').textContent = [waiting ? `${figure(waiting)} waiting` : total && `${figure(total)} new`, `${$('#rows').rows.length} shown`].filter(Boolean).join(', ');
+}
+
+export function toggle() {
+  const { form } = $('#pause');
+  if (!cursor) {
+    form.elements.from.value = '';
+    return form.requestSubmit();
+  }
+  if (paused) $('#records').scrollTop = 0;
+  pause(!paused);
+}
+
+function show() {
+  const body = $('#rows'), overflow = body.rows.length + waiting > KEEP;
+  for (const row of held.slice(0, 20)) row.classList.add('new');
+  body.prepend(...held);
+  held = [];
+  waiting = 0;
+  if (!overflow) return;
+  while (body.rows.length > KEEP) body.lastElementChild.remove();
+  // "Older" has to begin right behind the last row of each partition.
+  const before = cursor.split('.'), more = $('#more'), url = new URL(more.href);
+  for (const row of body.rows) {
+    const [partition, offset] = row.dataset.at.split('/');
+    before[partition] = offset;
+  }
+  url.searchParams.set('cursor', before.join('.'));
+  Object.assign(more, { href: url, hidden: false });
+}
+
+document.addEventListener('visibilitychange', connect);

@@ -1,0 +1,141 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+)
+
+// A tape shows the last minute of a topic. Each partition is a strip with a bar for each second. Below the bars each group has a line that
+// ends where the group has committed. A strip is 600 units wide.
+const (
+	tapeBars    = int(watch.Window / time.Second)
+	tapeStrips  = 32
+	tapeReaders = 3
+)
+
+type tape struct {
+	Readers part[reader]
+	Strips  part[strip]
+	Marks   []mark
+}
+
+// reader is a group with its lag in one topic.
+type reader struct {
+	group *watch.Group
+	ID    string
+	watch.Lag
+}
+
+type strip struct {
+	watch.Partition
+	Bars, Unread string   // paths; the second has the bars that the slowest reader is late for
+	Slowest      int      // the index of that reader
+	Lines        []string // a path for each reader
+}
+
+// mark is an event on an axis of time.
+type mark struct {
+	X      float64 // in percent
+	Text   string  // empty if there is no room
+	Anchor string
+}
+
+func (v *view) Tape(t *watch.Topic) tape {
+	all := t.Partitions
+	if p, err := partitionOf(t, v.Query.Get("partition")); err == nil {
+		all = all[p : p+1]
+	}
+	out := tape{v.readers(t.Name), part[strip]{Total: len(all)}, marks(v.Latest(), v.At, watch.Window)}
+	all = first(all, tapeStrips).Rows
+	counts, top := make([][]float64, len(all)), 1.0
+	for i := range all {
+		counts[i] = v.perSecond(all[i : i+1])
+		top = max(top, slices.Max(counts[i]))
+	}
+	for i, p := range all {
+		s, worst := strip{Partition: p, Lines: make([]string, len(out.Readers.Rows))}, 0.0
+		for n, r := range out.Readers.Rows {
+			if at := r.group.Position(t.Name, p.ID); at != nil && at.Seconds >= 0 {
+				if s.Lines[n] = fmt.Sprintf("M0 %dH%.0f", 22+3*n, max(3, 600-10*at.Seconds)); late(at.Seconds) && at.Seconds > worst {
+					s.Slowest, worst = n, at.Seconds
+				}
+			}
+		}
+		read := max(0, tapeBars-int(worst))
+		s.Bars, s.Unread = bars(counts[i][:read], 0, top), bars(counts[i], read, top)
+		out.Strips.Rows = append(out.Strips.Rows, s)
+	}
+	return out
+}
+
+// readers returns the groups of a topic. Those with members come first.
+func (v *view) readers(topic string) part[reader] {
+	var all []reader
+	for _, g := range v.Groups {
+		r, reads := reader{g, g.ID, watch.Unknown}, false
+		for i := range g.Positions {
+			if p := &g.Positions[i]; p.Topic == topic {
+				r.Lag, reads = r.Lag.Plus(p.Lag), true
+			}
+		}
+		if reads {
+			all = append(all, r)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b reader) int { return min(1, len(b.group.Members)) - min(1, len(a.group.Members)) })
+	p := first(all, tapeReaders)
+	slices.SortFunc(p.Rows, func(a, b reader) int { return cmp.Compare(a.ID, b.ID) }) // so that colours stay
+	return p
+}
+
+// perSecond returns the records of partitions in each whole second of the last minute.
+func (v *view) perSecond(partitions []watch.Partition) []float64 {
+	counts, start := make([]float64, tapeBars), v.At.Truncate(time.Second).Add(-watch.Window)
+	for i := range partitions {
+		partitions[i].Flow.Spread(start, counts)
+	}
+	return counts
+}
+
+// Spark returns the bars of a whole topic.
+func (v *view) Spark(t *watch.Topic) string {
+	counts := v.perSecond(t.Partitions)
+	return bars(counts, 0, max(1, slices.Max(counts)))
+}
+
+func bars(counts []float64, from int, top float64) string {
+	var path strings.Builder
+	for i := from; i < len(counts); i++ {
+		if counts[i] > 0 {
+			fmt.Fprintf(&path, "M%d 19v-%.1fh8V19z", 10*i+1, max(1.5, 17*counts[i]/top))
+		}
+	}
+	return path.String()
+}
+
+// Watched returns where on a strip the console has begun to watch.
+func (v *view) Watched() int { return max(0, 600-10*int(v.At.Sub(v.Since)/time.Second)) }
+
+// marks places events, which are given newest first. Of those at nearly the same time it keeps the first, which is the cause.
+func marks(events []watch.Event, now time.Time, window time.Duration) (all []mark) {
+	for _, e := range slices.Backward(events) {
+		x := min(100, 100-100*now.Sub(e.At).Seconds()/window.Seconds())
+		if e.Mark && x >= 0 && (all == nil || x-all[len(all)-1].X > 4) {
+			all = append(all, mark{x, e.Text, []string{"start", "middle", "middle", "middle", "middle", "middle", "end"}[int(x/14.3)]})
+		}
+	}
+	free := 100.0
+	for i, m := range slices.Backward(all) {
+		if m.X > free {
+			all[i].Text = ""
+		} else {
+			free = m.X - 36
+		}
+	}
+	return all
+}

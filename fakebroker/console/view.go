@@ -1,0 +1,140 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"html/template"
+	"maps"
+	"net/http"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+)
+
+//go:embed pages static
+var files embed.FS
+
+// templates are parsed for the first page, so a console that nobody opens costs no time.
+var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(formats).ParseFS(files, "pages/*.html"))
+})
+
+// view is one request, and all that its templates see.
+type view struct {
+	*watch.State
+	c *Console
+	q *http.Request
+
+	Name            string // of the topic, group or subject
+	Section         string // the first part of the path
+	Path            string // of the page, without the panel
+	Query           url.Values
+	Page, Panel     string // templates
+	Data, PanelData any
+}
+
+func (c *Console) view(q *http.Request) *view {
+	query := q.URL.Query()
+	return &view{State: c.watcher.Look(), c: c, q: q, Query: query, Name: cmp.Or(query.Get("name"), q.PathValue("name"))}
+}
+
+func (v *view) show(p page) {
+	v.Page, v.Section = p.template, strings.Split(p.path, "/")[1]
+	v.Path = strings.Replace(p.path, "{name}", url.PathEscape(v.q.PathValue("name")), 1)
+}
+
+func (v *view) ctx() context.Context           { return v.q.Context() }
+func (v *view) refresh(patience time.Duration) { v.State = v.c.watcher.Fresh(v.ctx(), patience) }
+func (v *view) form(name string) string        { return v.q.PostForm.Get(name) }
+
+// scripted reports whether the page's script has sent the request.
+func (v *view) scripted() bool { return v.q.Header.Get("X-Requested-With") != "" }
+
+func (v *view) Writable() bool    { return !v.c.cfg.ReadOnly }
+func (v *view) HasRegistry() bool { return v.c.source.Registry != nil }
+func (v *view) Bootstrap() string { return v.c.cfg.Bootstrap }
+func (v *view) Secret() string    { return v.c.secret }
+func (v *view) Self() string      { return v.q.URL.EscapedPath() }
+
+// Trouble says why the page may be out of date, or nothing.
+func (v *view) Trouble() string {
+	switch {
+	case v.Section == "schemas":
+		return v.RegistryProblem
+	case v.Problem != "":
+		return "The cluster does not answer: " + v.Problem
+	case v.Section == "groups" && v.GroupsProblem != "":
+		return "Groups may be missing: " + v.GroupsProblem
+	}
+	return ""
+}
+
+// With returns the address of the page with other parameters, given as names and values. An empty value removes one.
+func (v *view) With(pairs ...string) string {
+	query := maps.Clone(v.Query)
+	for ; len(pairs) >= 2; pairs = pairs[2:] {
+		query.Set(pairs[0], pairs[1])
+	}
+	return address(v.Path, query)
+}
+
+func address(path string, query url.Values) string {
+	maps.DeleteFunc(query, func(_ string, values []string) bool { return values[0] == "" })
+	return strings.TrimSuffix(path+"?"+query.Encode(), "?")
+}
+
+// link returns the address of a topic, group or subject. Some names cannot be a part of a path, however they are escaped.
+func link(section, name string) string {
+	if strings.Trim(name, "./") == "" {
+		return "/" + section + "/-?name=" + url.QueryEscape(name)
+	}
+	return "/" + section + "/" + url.PathEscape(name)
+}
+
+// whole reads a whole number that a person has typed or copied from a page.
+func whole(what, text string, least, most int64) (int64, error) {
+	n, err := strconv.ParseInt(strings.ReplaceAll(strings.TrimSpace(text), ",", ""), 10, 64)
+	switch {
+	case err != nil:
+		return 0, wrong("%s: %q is no whole number", what, text)
+	case n < least:
+		return 0, wrong("%s: %d is too small: the least is %d", what, n, least)
+	case n > most:
+		return 0, wrong("%s: %d is too large: the most is %d", what, n, most)
+	}
+	return n, nil
+}
+
+// Render returns what a template makes of data. Templates use it where the name of another one is not fixed.
+func (v *view) Render(name string, data any) (template.HTML, error) {
+	var b strings.Builder
+	if err := templates().ExecuteTemplate(&b, name, data); err != nil {
+		v.c.cfg.Logger.Error("console: a page cannot be shown", "path", v.q.URL.Path, "error", err)
+		return "", &failure{http.StatusInternalServerError, err.Error()}
+	}
+	return template.HTML(b.String()), nil
+}
+
+func (v *view) write(w http.ResponseWriter, status int, name string) error {
+	html, err := v.Render(name, v)
+	if err == nil {
+		answer(w, status, "text/html; charset=utf-8", []byte(html))
+	}
+	return err
+}
+
+// static serves style and scripts. It names their types itself, because the tables of some systems are wrong.
+func static(w http.ResponseWriter, v *view) error {
+	b, err := files.ReadFile("static/" + v.Name)
+	if err != nil {
+		return missing("there is no file %s", v.Name)
+	}
+	answer(w, http.StatusOK, map[string]string{".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}[path.Ext(v.Name)], b)
+	return nil
+}
