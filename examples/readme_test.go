@@ -83,7 +83,7 @@ func TestRequestsPage(t *testing.T) {
 			fmt.Fprintf(&rest, "| %s | %d–%d |\n", k, first, last)
 		}
 	}
-	page.WriteString("\nPackage wire also encodes and decodes these, which the broker does not answer yet:\n\n| request | versions |\n|---|---|\n" + rest.String())
+	page.WriteString("\nPackage wire also encodes and decodes these, which only controller listeners answer:\n\n| request | versions |\n|---|---|\n" + rest.String())
 	const file = "../fakebroker/REQUESTS.md"
 	if *update {
 		require.NoError(t, os.WriteFile(file, []byte(page.String()), 0o644))

@@ -12,9 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// missing are the APIs of an Apache Kafka 4.4.0 broker that this one does not have yet.
-var missing = []wire.Key{wire.KeyAddRaftVoter, wire.KeyRemoveRaftVoter, wire.KeyUnregisterController}
-
 // TestBrokerListsTheAPIsOfApacheKafka holds ApiVersions against the 79 APIs, with their versions, that Apache Kafka 4.4.0 lists when it
 // has a plug-in for the metrics of clients.
 func TestBrokerListsTheAPIsOfApacheKafka(t *testing.T) {
@@ -46,10 +43,6 @@ func TestBrokerListsTheAPIsOfApacheKafka(t *testing.T) {
 
 		want := ranges(recorded[4:])
 		require.Len(t, want, 79)
-		for _, key := range missing {
-			require.Contains(t, want, key.String())
-			delete(want, key.String())
-		}
 		require.Equal(t, want, ranges(answer))
 		return
 	}

@@ -99,6 +99,7 @@ func (b *broker) properties() error {
 	maps.Copy(b.layers, s.replication())
 	maps.Copy(b.layers, s.Properties)
 	b.peerProperties()
+	b.memberProperties()
 	s.authorizerProperties(b.layers)
 	if _, set := b.layers["sasl.enabled.mechanisms"]; !set && len(s.Users) > 0 {
 		b.layers["sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"
@@ -134,6 +135,9 @@ func (b *broker) bind() (*bindings, error) {
 			return nil, b.named(err)
 		}
 		open.listeners = append(open.listeners, one)
+	}
+	if b.k.settings.member != nil {
+		return b.bindMember(open)
 	}
 	open.peers = b.peers()
 	return open, nil
@@ -262,6 +266,9 @@ func (b *broker) running() (*server.Broker, error) {
 	defer b.mu.Unlock()
 	if b.node == nil {
 		return nil, b.whyStopped()
+	}
+	if b.node.Broker() == nil {
+		return nil, errNoBroker
 	}
 	return b.node.Broker(), nil
 }

@@ -63,15 +63,17 @@ func Start(tb TB, opts ...Option) *Cluster {
 
 // New starts a cluster outside of a test. When New returns, clients can connect and the topics exist. The caller closes the
 // cluster.
-func New(opts ...Option) (*Cluster, error) {
-	k, err := newCluster(NewSettings(opts...))
+func New(opts ...Option) (*Cluster, error) { return open(context.Background(), NewSettings(opts...)) }
+
+func open(ctx context.Context, s *Settings) (*Cluster, error) {
+	k, err := newCluster(s)
 	if err == nil {
-		err = k.start(context.Background(), k.brokers)
+		err = k.start(ctx, k.brokers)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
-	if err := errors.Join(k.agree(context.Background()), k.createACLs(context.Background()), k.createQuotas(context.Background()), k.createTopics(context.Background(), k.settings.Topics, true)); err != nil {
+	if err := errors.Join(k.agree(ctx), k.createACLs(ctx), k.createQuotas(ctx), k.createFirstTopics(ctx)); err != nil {
 		return nil, errors.Join(fmt.Errorf("fakebroker: %w", err), k.Shutdown(context.Background()))
 	}
 	k.journal.begin()

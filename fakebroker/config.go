@@ -60,8 +60,9 @@ type Settings struct {
 	// 4.4. A Dir keeps its levels.
 	Features map[string]int16
 
-	from *Snapshot // nil: a new cluster, or what Dir has
-	lab  door.Lab
+	from   *Snapshot // nil: a new cluster, or what Dir has
+	lab    door.Lab
+	member *member // nil unless Join has started it
 }
 
 func init() { door.Of = func(settings any) *door.Lab { return &settings.(*Settings).lab } }
@@ -185,13 +186,13 @@ func NewSettings(opts ...Option) *Settings {
 var reserved = map[string]string{
 	"log.dirs":                       "use Dir and AddLogDir",
 	"log.dir":                        "use Dir",
-	"metadata.log.dir":               "use Dir",
+	"metadata.log.dir":               "use Dir, or start the node with Join",
 	"listeners":                      "use Listen or AddListener",
 	"advertised.listeners":           "use AddListener",
 	"listener.security.protocol.map": "use TLS and User",
-	"process.roles":                  "the node is always broker and controller",
+	"process.roles":                  "start the node with Join",
 	"controller.listener.names":      "the controller is in the same process",
-	"controller.quorum.voters":       "the controller is in the same process",
+	"controller.quorum.voters":       "use Brokers, or start the node with Join",
 }
 
 func (s *Settings) validate() error {

@@ -160,6 +160,7 @@
 //	broker.go stop.go kill.go pause.go power.go   one broker; how brokers start and end
 //	disturbed.go                                  which brokers and connections are disturbed now
 //	brokers.go             several brokers: who is a controller, how they find each other, and their folders
+//	join.go                one node of a cluster of processes
 //	ask.go leaders.go      which broker a method asks; leaders, controllers and replicas
 //	disk.go net.go clock.go   faults of disks, of the network and of clocks
 //	schedule.go play.go    outages as values, and how they are carried out

@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -52,7 +53,7 @@ func (b *broker) halt(p *vfs.Process, why error) {
 		all := []*broker{b}
 		release, _ := hold(context.Background(), all)
 		defer release()
-		if _, err := b.running(); err == nil && b.process == p {
+		if _, err := b.running(); !errors.Is(err, ErrStopped) && b.process == p {
 			_ = b.k.kill(context.Background(), all, fmt.Errorf("%w: it has stopped by itself: %w", ErrStopped, why))
 		}
 	}()

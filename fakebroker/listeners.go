@@ -49,6 +49,9 @@ func (l *bound) protocol() string {
 
 // plan names the listeners of a broker and decides how each is secured. Those of the second broker have the next ports.
 func plan(s *Settings, b *broker) []*bound {
+	if s.member != nil && !s.member.broker {
+		return nil
+	}
 	specs := s.Listeners
 	if len(specs) == 0 {
 		specs = []Listener{{}}
@@ -163,6 +166,9 @@ func (l *bound) ownHost(port string) (anywhere bool) {
 
 // Addrs returns the address of each broker, at its first listener, for client.Seeds.
 func (k *Cluster) Addrs() (all []string) {
+	if m := k.settings.member; m != nil && !m.broker {
+		return nil
+	}
 	for _, b := range k.brokers {
 		all = append(all, b.addr(func(*bound) bool { return true }))
 	}
@@ -171,6 +177,9 @@ func (k *Cluster) Addrs() (all []string) {
 
 // ListenerAddr returns the address of a listener by its name, at the first broker. It is empty if there is no such listener.
 func (k *Cluster) ListenerAddr(name string) string {
+	if m := k.settings.member; m != nil && m.controller != nil && strings.EqualFold(m.controller.Name, name) {
+		return cmp.Or(m.controller.Advertised, m.controller.Addr)
+	}
 	return k.brokers[0].addr(func(l *bound) bool { return l.name == name })
 }
 

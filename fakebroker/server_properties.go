@@ -35,7 +35,7 @@ func (s *Settings) adopt() error {
 	if roles, ok := s.Properties["process.roles"]; ok {
 		all := config.SplitList(roles)
 		if slices.Sort(all); !slices.Equal(all, []string{"broker", "controller"}) {
-			return fmt.Errorf("process.roles=%s: the node is always broker and controller: set process.roles=broker,controller", roles)
+			return fmt.Errorf("process.roles=%s: a node alone is broker and controller: set process.roles=broker,controller, or start it with Join", roles)
 		}
 		delete(s.Properties, "process.roles")
 	}

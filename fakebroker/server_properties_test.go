@@ -108,7 +108,7 @@ func TestWrongListenersAreErrorsAtTheStart(t *testing.T) {
 		{sasl, map[string]string{"sasl.enabled.mechanisms": "DIGEST-MD5"}, "sasl.enabled.mechanisms has DIGEST-MD5"},
 		{sasl, map[string]string{"sasl.enabled.mechanisms": "PLAIN", "plain.sasl.jaas.config": "nonsense"}, "plain.sasl.jaas.config must end with a semicolon"},
 		{sasl, map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url": "file:///x"}, "oauthbearer.sasl.oauthbearer.expected.audience is not set"},
-		{map[string]string{"process.roles": "broker"}, nil, "process.roles=broker: the node is always broker and controller"},
+		{map[string]string{"process.roles": "broker"}, nil, "process.roles=broker: a node alone is broker and controller"},
 		{map[string]string{"advertised.listeners": "PLAINTEXT://x:1"}, nil, "advertised.listeners cannot be set here"},
 	} {
 		_, err := fakebroker.New(fakebroker.Properties(c.base), fakebroker.Properties(c.more))

@@ -155,7 +155,7 @@ func TestWrongUsageEndsWithTwoAndSaysWhatToWrite(t *testing.T) {
 	}{
 		{[]string{"serv"}, `did you mean "serve"?`},
 		{[]string{"dump"}, `unknown command 'dump'`},
-		{[]string{"serve", "--pot", "1"}, `did you mean "--port"?`},
+		{[]string{"serve", "--porrt", "1"}, `did you mean "--port"?`},
 		{[]string{"serve", "--port", "many"}, `--port`},
 		{[]string{"serve", "--topic", "orders:0"}, `expected NAME:PARTITIONS`},
 		{[]string{"serve", "--topic", ":3"}, `expected NAME:PARTITIONS`},

@@ -24,13 +24,14 @@ import (
 type serveCmd struct {
 	Properties string `arg:"" optional:"" name:"server.properties" help:"A configuration of Apache Kafka: its listeners, each with its own security, and all else."`
 
-	Brokers int               `default:"1" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on."`
+	Brokers int               `default:"1" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
 	Port    int               `default:"9092" help:"TCP port on 127.0.0.1. 0 takes a free one."`
 	Data    *string           `placeholder:"DIR" help:"Keep the data in this folder, in Apache Kafka's format. With several disks: DIR,DIR,... Default: in memory, and lost at the end."`
 	Topic   []string          `placeholder:"NAME:PARTITIONS" help:"Create this topic if it does not exist (may be repeated)."`
 	Config  map[string]string `placeholder:"KEY=VALUE" help:"Set a broker configuration, as in server.properties (may be repeated)." mapsep:"none"`
 	Feature map[string]int16  `placeholder:"NAME=LEVEL" help:"Set the level of a feature in a new cluster, such as transaction.version=1 (may be repeated)." mapsep:"none"`
 	security
+	nodeFlags  `group:"A cluster of processes"`
 	properties map[string]string // of the file and --config
 
 	Metrics  string `placeholder:"HOST:PORT" help:"Serve metrics for Prometheus at http://HOST:PORT/metrics."`
@@ -49,19 +50,24 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 	if err != nil {
 		return &exitError{exitUsage, err}
 	}
+	if c.Procs {
+		return c.runProcs(ctx, io)
+	}
+	ctx, stop := withParent(ctx, io.in)
+	defer stop()
 	page, err := listenMetrics(c.Metrics)
 	if err != nil {
 		return err
 	}
 	defer page.close()
-	cluster, err := fakebroker.New(opts...)
+	cluster, err := c.start(ctx, io, opts)
 	if err != nil {
 		return &exitError{startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err))}
 	}
 	// The one line that scripts wait for; it is printed when the listeners answer requests.
 	c.security.explain(io.err)
 	page.serve(cluster)
-	fmt.Fprintf(io.out, "ready bootstrap=%s%s%s\n", strings.Join(cluster.Addrs(), ","), c.security.ready(), page.ready())
+	fmt.Fprintf(io.out, "ready %s%s%s\n", c.addresses(cluster), c.security.ready(), page.ready())
 	if why := cluster.AwaitStopped(ctx); ctx.Err() == nil {
 		return fmt.Errorf("serve: %w", why)
 	}
@@ -124,6 +130,9 @@ func (c *serveCmd) options(io streams) ([]fakebroker.Option, error) {
 	}
 	listen, err := c.listen()
 	if err != nil {
+		return nil, err
+	}
+	if err := c.place(); err != nil {
 		return nil, err
 	}
 	if c.Brokers < 1 {

@@ -49,6 +49,8 @@ func (c *serveCmd) listen() (fakebroker.Option, error) {
 		return nil, nil
 	case c.Port < 0 || c.Port > 65535:
 		return nil, fmt.Errorf("--port %d: expected a TCP port up to 65535, or 0 for a free one", c.Port)
+	case c.byFlags(): // place makes the listeners
+		return nil, nil
 	case c.Port > 0 && c.Port+c.Brokers-1 > 65535:
 		return nil, fmt.Errorf("--port %d with --brokers %d: the last broker would listen on port %d, and there are 65535", c.Port, c.Brokers, c.Port+c.Brokers-1)
 	}

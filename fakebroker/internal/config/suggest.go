@@ -49,3 +49,14 @@ func Distance(a, b string, limit int) int {
 	}
 	return min(row[len(b)], limit)
 }
+
+// absent explains broker configs that people expect and that do not exist; "" for other names.
+func absent(name string) string {
+	switch {
+	case name == "controller.quorum.heartbeat.interval.ms":
+		return "KRaft has no heartbeats: followers fetch from the leader, and controller.quorum.fetch.timeout.ms says when they give up"
+	case strings.HasPrefix(name, "zookeeper."):
+		return "there is no ZooKeeper here or in Apache Kafka 4: migrate to KRaft with Apache Kafka 3.9 first"
+	}
+	return ""
+}

@@ -43,6 +43,9 @@ type UnknownKeyError struct {
 // Error names the key, and the one that was probably meant.
 func (e *UnknownKeyError) Error() string {
 	msg := fmt.Sprintf("Unknown %s config name: %s", e.Kind, e.Key)
+	if why := absent(e.Key); why != "" && e.Kind == "broker" {
+		return msg + " (" + why + ")"
+	}
 	if e.Suggest != "" {
 		msg += " (did you mean " + e.Suggest + "?)"
 	}

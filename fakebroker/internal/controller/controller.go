@@ -48,6 +48,8 @@ func (o *Options) millis(name string) time.Duration {
 type View struct {
 	Image      *image.Image
 	NextOffset int64
+	// KRaftVersion is the level of kraft.version, which the quorum keeps.
+	KRaftVersion int16
 }
 
 // Result is a proposal. Without records the response holds already.
@@ -58,6 +60,8 @@ type Result struct {
 	// harm is done. Otherwise they must be appended together or not at all, and are no more than MaxBatchRecords.
 	MaySplit bool
 	Why      string // of a proposal of Tick, for the log
+	// RaiseKRaft says that the quorum has to raise kraft.version first. If it cannot, the answer is KRaftNotRaised.
+	RaiseKRaft bool
 }
 
 // MaxBatchRecords and MaxBatchBytes are Apache Kafka's bounds of a batch of the metadata log.

@@ -23,14 +23,17 @@ const (
 func (c *Controller) updateFeatures(v View, r *message.UpdateFeaturesRequest) Result {
 	resp := &message.UpdateFeaturesResponse{}
 	var records []image.Record
+	raise := false
 	for i := range r.FeatureUpdates {
 		u := &r.FeatureUpdates[i]
-		if err := c.checkFeature(v.Image, r.FeatureUpdates, u); err.failed() {
-			text := "The update failed for all features since the following feature had an error: " + *err.message
-			resp.ErrorCode, resp.ErrorMessage = int16(err.code), &text
-			return Result{Response: resp}
+		if err := c.checkFeature(v, r.FeatureUpdates, u); err.failed() {
+			return Result{Response: featuresRefused(err)}
 		}
-		if v.Image.Feature(u.Feature) == u.MaxVersionLevel {
+		if v.level(u.Feature) == u.MaxVersionLevel {
+			continue
+		}
+		if u.Feature == image.KRaftFeature {
+			raise = true
 			continue
 		}
 		if u.Feature == image.ELRFeature && u.MaxVersionLevel > 0 {
@@ -44,7 +47,25 @@ func (c *Controller) updateFeatures(v View, r *message.UpdateFeaturesRequest) Re
 	for i := range r.FeatureUpdates { // versions before 2 list what went well, with the name of the error that there is not
 		resp.Results = append(resp.Results, message.UpdatableFeatureResult{Feature: r.FeatureUpdates[i].Feature, ErrorMessage: new("NONE")})
 	}
-	return Result{Records: records, Response: resp}
+	return Result{Records: records, Response: resp, RaiseKRaft: raise}
+}
+
+func featuresRefused(err apiError) message.Response {
+	return &message.UpdateFeaturesResponse{ErrorCode: int16(err.code),
+		ErrorMessage: new("The update failed for all features since the following feature had an error: " + *err.message)}
+}
+
+// KRaftNotRaised is the answer when the quorum refuses Result.RaiseKRaft.
+func KRaftNotRaised(why error) message.Response {
+	return featuresRefused(refuse(errcode.InvalidUpdateVersion, "Invalid update version 1 for feature %s. %v", image.KRaftFeature, why))
+}
+
+// level is the finalised level of a feature.
+func (v View) level(feature string) int16 {
+	if feature == image.KRaftFeature {
+		return v.KRaftVersion
+	}
+	return v.Image.Feature(feature)
 }
 
 // fixMinISR gives the whole cluster one min.insync.replicas: with eligible leader replicas it may not differ from broker to broker.
@@ -61,7 +82,8 @@ func (c *Controller) fixMinISR(i *image.Image) (records []image.Record) {
 	return records
 }
 
-func (c *Controller) checkFeature(i *image.Image, all []message.FeatureUpdateKey, u *message.FeatureUpdateKey) apiError {
+func (c *Controller) checkFeature(v View, all []message.FeatureUpdateKey, u *message.FeatureUpdateKey) apiError {
+	i := v.Image
 	bad := func(why string) apiError {
 		return refuse(errcode.InvalidUpdateVersion, "Invalid update version %d for feature %s. %s", u.MaxVersionLevel, u.Feature, why)
 	}
@@ -84,14 +106,13 @@ func (c *Controller) checkFeature(i *image.Image, all []message.FeatureUpdateKey
 	if !slices.ContainsFunc(image.SupportedFeatures(), known) { // level 0 of anything is supported
 		return bad(fmt.Sprintf("Feature %s not found.", u.Feature))
 	}
-	if u.Feature == image.KRaftFeature {
-		return bad("The version of this feature is chosen when the cluster is formatted.")
-	}
-	switch now := i.Feature(u.Feature); {
+	switch now := v.level(u.Feature); {
 	case u.MaxVersionLevel < now && kind == upgradeOnly:
 		return bad("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
 	case u.MaxVersionLevel > now && kind != upgradeOnly:
 		return bad("Can't downgrade to a newer version.")
+	case u.Feature == image.KRaftFeature && u.MaxVersionLevel < now:
+		return bad("Can't downgrade the version of this feature.")
 	case u.Feature == image.MetadataFeature:
 		return checkMetadataVersion(image.MetadataVersion(now), image.MetadataVersion(u.MaxVersionLevel), kind)
 	case u.Feature == image.ELRFeature && u.MaxVersionLevel > 0 && metadataVersionAfter(i, all) < image.MetadataVersion40IV1:

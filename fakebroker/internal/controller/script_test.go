@@ -103,7 +103,7 @@ func (s *script) wait(d time.Duration) {
 	end := s.now.Add(d)
 	for next := s.c.Deadline(); !next.IsZero() && !next.After(end); next = s.c.Deadline() {
 		s.now = next
-		r := s.c.Tick(next, View{s.img, s.offset})
+		r := s.c.Tick(next, View{Image: s.img, NextOffset: s.offset})
 		if r.Records != nil {
 			fmt.Fprintf(&s.out, "  %s\n", r.Why)
 		}
@@ -158,7 +158,7 @@ func (s *script) cluster(args []string) {
 }
 
 func (s *script) must(req message.Request) Result {
-	r, err := s.c.Handle(s.now, View{s.img, s.offset}, req)
+	r, err := s.c.Handle(s.now, View{Image: s.img, NextOffset: s.offset}, req)
 	require.NoError(s.t, err)
 	return r
 }

@@ -53,7 +53,7 @@ type term struct {
 func (w *walk) step() {
 	w.now = w.now.Add(time.Duration(w.r.IntN(700)) * time.Millisecond)
 	for !w.c.Deadline().After(w.now) {
-		r := w.c.Tick(w.now, View{w.img, w.offset})
+		r := w.c.Tick(w.now, View{Image: w.img, NextOffset: w.offset})
 		if len(r.Records) > 0 && r.Why[0] == 'b' {
 			w.reached["fenced by time"]++
 		}

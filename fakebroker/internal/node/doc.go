@@ -16,6 +16,9 @@
 //   - options.go   what a Node is made of
 //   - node.go      its life: Open, Cut, Close
 //   - join.go      its place in the cluster: quorum, controller, the ways to the others
+//   - folder.go    where its metadata is
+//   - meet.go      how a new node learns the cluster id
+//   - part.go      how it stops when the other processes have stopped already
 //   - secure.go    how nodes show each other who they are
 //   - peers.go     roles and voters, as the server properties name them
 //

@@ -26,17 +26,21 @@ const pause = 20 * time.Millisecond
 // nothing of it is left.
 func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	o := &n.o
+	n.joined = true
+	dir, err := n.metadataDir(m)
+	if err != nil {
+		return server.Membership{}, errors.Join(err, n.leave())
+	}
 	d := driver.Options{
-		FS: o.FS, Dir: o.Dirs[0], NodeID: o.NodeID, ClusterID: m.ClusterID(), DirectoryID: m.Dirs()[0].ID,
+		FS: o.FS, Dir: dir.Path, NodeID: o.NodeID, ClusterID: m.ClusterID(), DirectoryID: dir.ID,
 		Config: o.Config, Controller: n.endpoint(), Levels: o.Levels, Logger: loggers.Named(o.Logger, loggers.Controller), NewUUID: o.NewUUID,
 		Rand: func(n int) int { return int(o.Random(int64(n))) }, OnFailure: o.Halt, Committed: o.Committed, Bugs: o.Bugs,
 	}
 	if o.Peers != nil {
 		if err := n.joinOthers(&d); err != nil {
-			return server.Membership{}, err
+			return server.Membership{}, errors.Join(err, n.leave())
 		}
 	}
-	var err error
 	if n.metadata, err = driver.Open(d); err != nil {
 		return server.Membership{}, errors.Join(fmt.Errorf("open metadata log: %w", err), n.leave())
 	}
@@ -46,6 +50,7 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	way := channel.ControllerOptions{NodeID: o.NodeID, Local: n.metadata}
 	if o.Peers != nil {
 		q := n.metadata.Quorum()
+		n.warnOfEven(len(q.Voters()))
 		way.Active, way.Channel, way.Pause = server.Active(q.Leader, q.Voters), n.others(n.atControllers), pause
 	}
 	n.way.Store(channel.NewController(way))
@@ -63,6 +68,9 @@ func (n *Node) endpoint() *driver.Endpoint {
 	if p := n.o.Peers; p != nil && p.Listener != nil {
 		l := p.Listener
 		return &driver.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port), SecurityProtocol: int16(l.Protocol())}
+	}
+	if n.o.Peers != nil { // only a broker
+		return &driver.Endpoint{}
 	}
 	first := &n.o.Listeners[0]
 	return &driver.Endpoint{Name: "CONTROLLER", Host: first.Host, Port: uint16(first.Port + 1)}
@@ -82,9 +90,6 @@ func (n *Node) joinOthers(d *driver.Options) error {
 	if err != nil {
 		return err
 	}
-	if len(all) == 0 && len(seeds) == 0 {
-		return errors.New("a node among others needs controller.quorum.voters or controller.quorum.bootstrap.servers")
-	}
 	d.StaticQuorum = len(all) > 0
 	d.Quorum = &driver.Quorum{Transport: server.Replicas{Channel: n.replicas}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver, NewLeader: func() {
 		if way := n.way.Load(); way != nil {
@@ -94,6 +99,7 @@ func (n *Node) joinOthers(d *driver.Options) error {
 			changed()
 		}
 	}}
+	d.Quorum.Founder, d.Quorum.AutoJoin = n.founds(), n.o.Config.Bool(autoJoin)
 	return nil
 }
 
@@ -117,15 +123,24 @@ func (n *Node) control(clusterID string) (err error) {
 	if err := n.metadata.Follow(n.controller.ApplyImage); err != nil {
 		return err
 	}
+	n.register()
+	return nil
+}
+
+// register has this controller registered, however late the quorum gets a leader.
+func (n *Node) register() {
 	n.way.Load().Submit(n.metadata.ControllerRegistration(), func(resp message.Response, err error) {
+		if errors.Is(err, errcode.RequestTimedOut) {
+			n.register()
+			return
+		}
 		if err == nil {
 			err = errcode.Code(resp.(*message.ControllerRegistrationResponse).ErrorCode).Err()
 		}
 		if err != nil && !errors.Is(err, channel.ErrClosed) {
-			o.Logger.Warn("this controller is not registered", "err", err)
+			n.o.Logger.Warn("this controller is not registered", "err", err)
 		}
 	})
-	return nil
 }
 
 // leave gives up the node's place in the cluster. The quorum goes first, while its connections still work.
@@ -143,6 +158,9 @@ func (n *Node) leave() (err error) {
 	}
 	if n.replicas != nil {
 		err = errors.Join(err, n.replicas.Close(), n.o.Brokers.Close())
+	}
+	if n.storage != nil {
+		err = errors.Join(err, n.storage.Close(-1, time.Now()))
 	}
 	return err
 }

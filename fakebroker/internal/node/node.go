@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
@@ -20,11 +19,12 @@ import (
 type Node struct {
 	o        Options
 	broker   *server.Broker   // nil for one that is only a controller
-	storage  *storage.Manager // of one that is only a controller; the broker has its own
+	storage  *storage.Manager // of a folder that has only the metadata; the broker has its own
 	metadata *driver.Driver
 	way      atomic.Pointer[channel.Controller] // to the active controller
 	replicas *channel.Channel                   // to the others of the quorum
 
+	joined        bool          // join was called, which ends what it has begun
 	atControllers channel.Login // see secure
 	controller    *server.ControllerServer
 }
@@ -35,18 +35,19 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{o: o}
 	n.o.Join = n.join
 	if o.Peers != nil {
-		atBrokers, err := n.secure()
-		if err != nil {
+		if err := n.meet(ctx); err != nil {
 			for i := range o.Listeners {
 				_ = o.Listeners[i].Listener.Close()
 			}
 			return nil, errors.Join(err, n.leave())
 		}
-		n.replicas, n.o.Brokers = channel.New(n.others(n.atControllers)), channel.New(n.others(atBrokers))
 	}
 	var err error
 	if has(o.Config, brokerRole) {
 		if n.broker, err = server.Open(ctx, n.o.Options); err != nil {
+			if !n.joined {
+				err = errors.Join(err, n.leave())
+			}
 			return nil, n.barred(err)
 		}
 		return n, nil
@@ -54,14 +55,11 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if !has(o.Config, controllerRole) || o.Peers == nil {
 		return nil, fmt.Errorf("process.roles=%s: a node needs the role broker, or controller and other nodes", strings.Join(o.Config.List("process.roles"), ","))
 	}
-	now := time.Now()
-	n.storage, err = storage.NewManager(storage.ManagerOptions{FS: o.FS, Dirs: o.Dirs, ClusterID: o.ClusterID, NodeID: o.NodeID, NewUUID: o.NewUUID,
-		Jitter: o.Random, Logger: loggers.Named(o.Logger, loggers.Logs), OnDirFailure: func(dir string, err error) { n.halt(fmt.Errorf("log dir %s has failed: %w", dir, err)) }}, now)
-	if err != nil {
-		return nil, fmt.Errorf("open log dirs %s: %w", strings.Join(o.Dirs, ","), err)
+	if err := n.openFolder(n.metadataPath(), n.o.ClusterID); err != nil {
+		return nil, errors.Join(err, n.leave())
 	}
 	if _, err := n.join(n.storage); err != nil {
-		return nil, errors.Join(err, n.storage.Close(-1, now))
+		return nil, err
 	}
 	return n, nil
 }
@@ -128,8 +126,11 @@ func CloseTogether(nodes []*Node, done, lost bool) []error {
 
 // Close stops the node as a whole. Nothing acknowledged is lost, and every goroutine has ended.
 func (n *Node) Close() error {
+	if p := n.o.Peers; p != nil && p.Processes {
+		n.part()
+	}
 	if n.broker != nil {
 		return n.broker.Close()
 	}
-	return errors.Join(n.leave(), n.storage.Close(-1, time.Now()))
+	return n.leave()
 }

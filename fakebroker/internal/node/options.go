@@ -35,6 +35,8 @@ type Peers struct {
 	// Private says that nobody else can reach this network. The nodes need not show each other who they are, whatever the server
 	// properties say about clients.
 	Private bool
+	// Processes says that the other nodes are other processes. This node has to find out by itself whether they still run.
+	Processes bool
 	// NewLeader is called when this node hears of another active controller, or that there is none. It must not wait. Nil: nobody.
 	NewLeader func()
 }

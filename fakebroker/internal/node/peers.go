@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 )
 
 // The roles of process.roles.
@@ -26,19 +29,23 @@ func voters(c *config.Layers) (raft.Voters, error) {
 	for _, text := range c.List("controller.quorum.voters") {
 		name, addr, ok := strings.Cut(text, "@")
 		id, err := strconv.ParseInt(name, 10, 32)
-		e, bad := endpoint(addr)
+		e, bad := endpoint(c, addr)
 		if !ok || err != nil || id < 0 || bad != nil {
 			return nil, fmt.Errorf("controller.quorum.voters: %q is not ID@HOST:PORT", text)
 		}
+		if slices.Contains(all.IDs(), int32(id)) {
+			return nil, fmt.Errorf("controller.quorum.voters has the id %d twice", id)
+		}
 		all = append(all, raft.Voter{ID: int32(id), Endpoints: []raft.Endpoint{e}})
 	}
+	slices.SortFunc(all, func(a, b raft.Voter) int { return cmp.Compare(a.ID, b.ID) })
 	return all, nil
 }
 
 // bootstrap reads controller.quorum.bootstrap.servers: host:port, and so on.
 func bootstrap(c *config.Layers) (all []raft.Endpoint, err error) {
 	for _, text := range c.List("controller.quorum.bootstrap.servers") {
-		e, err := endpoint(text)
+		e, err := endpoint(c, text)
 		if err != nil {
 			return nil, fmt.Errorf("controller.quorum.bootstrap.servers: %q is not HOST:PORT", text)
 		}
@@ -47,11 +54,50 @@ func bootstrap(c *config.Layers) (all []raft.Endpoint, err error) {
 	return all, nil
 }
 
-func endpoint(addr string) (raft.Endpoint, error) {
+// endpoint is an address of the listener at which controllers are asked.
+func endpoint(c *config.Layers, addr string) (raft.Endpoint, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return raft.Endpoint{}, err
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
-	return raft.Endpoint{Name: "CONTROLLER", Host: host, Port: uint16(n)}, err
+	p, _ := security.ControllerPassage(c) // secure reports the error
+	return raft.Endpoint{Name: p.Listener, Host: host, Port: uint16(n)}, err
+}
+
+// Check reports what is wrong with the place of a node among others, as its server properties describe it.
+func Check(c *config.Layers) error {
+	all, err := voters(c)
+	seeds, bad := bootstrap(c)
+	if err := errors.Join(err, bad); err != nil {
+		return err
+	}
+	id, controls := int32(c.Int("node.id")), has(c, controllerRole)
+	switch votes := slices.Contains(all.IDs(), id); {
+	case len(all) == 0 && len(seeds) == 0:
+		return errors.New("a node among others needs controller.quorum.voters or controller.quorum.bootstrap.servers")
+	case len(all) > 0 && controls && !votes:
+		return fmt.Errorf("node %d has the role controller, and controller.quorum.voters has only %v: add it there on all nodes, or set process.roles=broker", id, all.IDs())
+	case votes && !controls:
+		return fmt.Errorf("node %d is in controller.quorum.voters, and is only a broker: add controller to process.roles, or use another node.id", id)
+	case c.Bool(autoJoin) && !controls:
+		return fmt.Errorf("%s is for controllers, and node %d is only a broker: leave it out", autoJoin, id)
+	}
+	return nil
+}
+
+const autoJoin = "controller.quorum.auto.join.enable"
+
+// founds reports whether this controller begins a dynamic quorum on a new folder: it knows of no controller but itself.
+func (n *Node) founds() bool {
+	seeds, _ := bootstrap(n.o.Config)
+	l := n.o.Peers.Listener
+	return l != nil && len(n.o.Config.List("controller.quorum.voters")) == 0 && len(seeds) == 1 && seeds[0].Host == l.Host && int32(seeds[0].Port) == l.Port
+}
+
+// warnOfEven warns of a number of voters that survives no more failures than one voter less.
+func (n *Node) warnOfEven(voters int) {
+	if voters > 0 && voters%2 == 0 && has(n.o.Config, controllerRole) {
+		n.o.Logger.Warn(fmt.Sprintf("a quorum of %d voters survives the failure of %d, as a quorum of %d does: use an odd number", voters, voters/2-1, voters-1))
+	}
 }

@@ -134,7 +134,7 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 		}
 		if len(voters) > 1 || voters[0].ID != me.ID {
 			return fmt.Errorf("raft: %s: this folder belongs to a quorum of the voters %s (KRaftVoters in the metadata log), and node %d runs a quorum of its own: "+
-				"start it with Apache Kafka, or use an empty folder", o.path(""), numbers(voters.IDs()), me.ID)
+				"name the others in controller.quorum.bootstrap.servers, or use an empty folder", o.path(""), numbers(voters.IDs()), me.ID)
 		}
 		if !voters.Has(machine.Replica{ID: me.ID, DirectoryID: me.DirectoryID}) {
 			return fmt.Errorf("raft: %s: the voter of this folder is node %d with directory id %s, and meta.properties has directory.id %s: restore meta.properties",
@@ -143,8 +143,10 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 		return nil
 	}
 	if ids := slices.Sorted(slices.Values(state.CurrentVoters)); found && len(ids) > 0 && !slices.Equal(ids, o.Voters.IDs()) {
-		mine := fmt.Sprintf("node %d runs a quorum of its own: start it with Apache Kafka, or use an empty folder", me.ID)
-		if len(o.Voters) > 1 || o.Voters[0].ID != me.ID {
+		mine := fmt.Sprintf("node %d runs a quorum of its own: name all of them in controller.quorum.voters, or use an empty folder", me.ID)
+		if len(o.Voters) == 0 {
+			mine = fmt.Sprintf("node %d is configured with none: keep controller.quorum.voters until kraft.version is 1", me.ID)
+		} else if len(o.Voters) > 1 || o.Voters[0].ID != me.ID {
 			mine = fmt.Sprintf("node %d is configured with the voters %s: correct controller.quorum.voters, or use an empty folder", me.ID, numbers(o.Voters.IDs()))
 		}
 		return fmt.Errorf("raft: %s: this folder belongs to a quorum of the voters %s (controller.quorum.voters), and %s", o.path(stateFile), numbers(ids), mine)

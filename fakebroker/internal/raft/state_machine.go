@@ -82,6 +82,23 @@ func (n *Node) AppendAt(now time.Time, epoch int32, base int64, values [][]byte)
 	return last, nil
 }
 
+// Upgrade raises kraft.version to 1; see machine.Machine.Upgrade. The change is committed with the next record at the latest.
+func (n *Node) Upgrade(now time.Time, epoch int32, validateOnly bool) error {
+	n.slot <- struct{}{}
+	defer n.release()
+	switch {
+	case n.closed:
+		return fmt.Errorf("%w: upgrade in epoch %d, this node is closed", ErrNotLeader, epoch)
+	case n.failed != nil:
+		return n.failed
+	}
+	e, err := n.m.Upgrade(now, epoch, validateOnly)
+	if err != nil {
+		return err
+	}
+	return n.carryOut(now, nil, e)
+}
+
 // WriteCheckpoint implements Quorum, and removes what retention does not keep. The quorum goes on meanwhile.
 func (n *Node) WriteCheckpoint(now time.Time, id CheckpointID, lastTimestamp int64, next func() ([]byte, bool, error)) error {
 	if high := n.HighWatermark(); id.Offset > high {

@@ -86,6 +86,26 @@ func Endpoints(c *config.Layers) ([]Endpoint, error) {
 	return all, errors.Join(errs...)
 }
 
+// ControllerEndpoint returns the listener of a controller: the first of controller.listener.names.
+func ControllerEndpoint(c *config.Layers) (Endpoint, error) {
+	p, unmapped := ControllerPassage(c)
+	bound, err := parseEndpoints("listeners", c.List("listeners"))
+	advertised, bad := parseEndpoints("advertised.listeners", c.List("advertised.listeners"))
+	if err := errors.Join(unmapped, err, bad); err != nil {
+		return Endpoint{}, err
+	}
+	named := func(e Endpoint) bool { return e.Name == p.Listener }
+	i := slices.IndexFunc(bound, named)
+	if i < 0 {
+		return Endpoint{}, fmt.Errorf("listeners has no %s, which a controller needs (controller.listener.names): add one, such as %[1]s://localhost:9093", p.Listener)
+	}
+	e := Endpoint{Name: p.Listener, Protocol: p.Protocol, Addr: bound[i].Addr}
+	if i := slices.IndexFunc(advertised, named); i >= 0 {
+		e.Advertised = advertised[i].Addr
+	}
+	return e, nil
+}
+
 // protocolMap reads listener.security.protocol.map.
 func protocolMap(c *config.Layers) (map[string]image.SecurityProtocol, error) {
 	const key = "listener.security.protocol.map"

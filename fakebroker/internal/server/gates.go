@@ -103,6 +103,7 @@ var gates = map[wire.Key]gate{
 	wire.KeyElectLeaders:                cluster(acl.Alter),
 	wire.KeyAlterPartitionReassignments: cluster(acl.Alter),
 	wire.KeyUnregisterBroker:            cluster(acl.Alter),
+	wire.KeyUnregisterController:        cluster(acl.Alter),
 	wire.KeyAddRaftVoter:                cluster(acl.Alter),
 	wire.KeyRemoveRaftVoter:             cluster(acl.Alter),
 	wire.KeyAlterReplicaLogDirs:         cluster(acl.Alter),

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +21,7 @@ import (
 //	storage ── logDirFailed ──► partition.offline
 //	                └── heartbeat(offline log dirs) ──► controller ──► image: no leader, offline replica
 //
-// They come back when the broker starts again and the disk is well. Without the metadata log, which is in the first log dir, a node
+// They come back when the broker starts again and the disk is well. Without the metadata log, which is in the first log dir as a rule, a node
 // cannot go on: it halts, as Apache Kafka does.
 
 // logDirFailed is called once for each log dir that fails, by whoever met the error. It must not wait.
@@ -29,7 +30,7 @@ func (b *Broker) logDirFailed(dir string, err error) {
 		return
 	}
 	dirs := b.storage.Dirs()
-	if dir == dirs[0].Path || !slices.ContainsFunc(dirs, func(d storage.DirState) bool { return d.Err == nil }) {
+	if dir == cmp.Or(b.Config().String("metadata.log.dir"), dirs[0].Path) || !slices.ContainsFunc(dirs, func(d storage.DirState) bool { return d.Err == nil }) {
 		b.halt(fmt.Errorf("log dir %s has failed: %w", dir, err))
 		return
 	}
@@ -127,6 +128,9 @@ func undecided(dir wire.UUID) bool { return dir == image.DirUnassigned || dir ==
 // there, are not begun anew elsewhere.
 func (b *Broker) openReplica(t *topic, index int32, assigned wire.UUID, at time.Time) (*storage.Log, error) {
 	tp := storage.TopicPartition{Topic: t.name, Partition: index}
+	if online := b.onlineDirs(); !b.member.Alone && len(online) == len(b.storage.Dirs()) && !slices.Contains(online, assigned) {
+		assigned = image.DirUnassigned // the disk was replaced: the records come from other replicas
+	}
 	if undecided(assigned) {
 		assigned = wire.UUID{}
 		_, there := b.storage.Log(tp)

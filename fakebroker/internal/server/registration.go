@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire"
@@ -25,9 +27,16 @@ func (b *Broker) catchUp(ctx context.Context) error {
 	}
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic, Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
+	const key = "initial.broker.registration.timeout.ms"
+	ctx, cancel := context.WithTimeoutCause(ctx, b.millis(key),
+		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run", errcode.RequestTimedOut, b.millis(key), key))
+	defer cancel()
 	for {
 		read := b.driver.Read()
 		resp, err := b.Propose(ctx, req)
+		if errors.Is(err, errcode.RequestTimedOut) && ctx.Err() == nil {
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -234,6 +243,9 @@ func (b *Broker) leave() error {
 		resp, err := b.Propose(ctx, beat)
 		if ctx.Err() != nil {
 			b.log.Warn("no controller has let this broker go: others take over when they miss its heartbeats (broker.session.timeout.ms)")
+			return nil
+		}
+		if errors.Is(err, channel.ErrClosed) { // the node knows that no controller is left
 			return nil
 		}
 		if err != nil {

@@ -48,6 +48,7 @@ var atController = map[wire.Key]controllerHandler{
 	wire.KeyListPartitionReassignments:  ofBase(handleListPartitionReassignments),
 	wire.KeyElectLeaders:                ofBase(handleByController),
 	wire.KeyUnregisterBroker:            ofBase(handleByController),
+	wire.KeyUnregisterController:        ofBase(handleByController),
 	wire.KeyUpdateFeatures:              ofBase(handleByController),
 	wire.KeyDescribeAcls:                ofBase(handleDescribeAcls),
 	wire.KeyCreateAcls:                  ofBase(handleCreateAcls),

@@ -20,6 +20,9 @@ var metadataHandlers = map[wire.Key]handler{
 	wire.KeyAlterPartitionReassignments: either(handleByController),
 	wire.KeyElectLeaders:                either(handleByController),
 	wire.KeyUnregisterBroker:            either(handleByController),
+	wire.KeyUnregisterController:        either(handleByController),
+	wire.KeyAddRaftVoter:                either(handleByController),
+	wire.KeyRemoveRaftVoter:             either(handleByController),
 	wire.KeyUpdateFeatures:              either(handleByController),
 	wire.KeyDescribeQuorum:              either(handleDescribeQuorum),
 }

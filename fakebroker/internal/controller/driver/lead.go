@@ -128,14 +128,12 @@ func (d *Driver) propose(req message.Request, done func(message.Response, error)
 		done(nil, ErrBusy)
 		return
 	}
-	if q, ok := req.(*message.DescribeQuorumRequest); ok {
-		d.quorum.Handle(q, done)
+	if d.toQuorum(req, done) {
 		return
 	}
 	now := time.Now()
 	for {
-		v := d.view()
-		result, err := d.machine.Handle(now, v, req)
+		v, result, err := d.decide(now, req)
 		if err != nil {
 			done(nil, err)
 			return
@@ -272,7 +270,7 @@ func (d *Driver) release() {
 }
 
 func (d *Driver) view() controller.View {
-	return controller.View{Image: d.lead.loader.Image(), NextOffset: d.quorum.EndOffset()}
+	return controller.View{Image: d.lead.loader.Image(), NextOffset: d.quorum.EndOffset(), KRaftVersion: d.quorum.KRaftVersion()}
 }
 
 // encode frames records for the log, all into one buffer.

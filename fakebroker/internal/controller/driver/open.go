@@ -103,6 +103,7 @@ func (d *Driver) replica(dir string) raft.Options {
 		if ro.Voters == nil {
 			ro.Voters = raft.Voters{} // an observer
 		}
+		ro.AutoJoin = q.AutoJoin
 		ro.CampaignAtOnce = len(ro.Voters) > 0 && ro.Voters[0].ID == d.o.NodeID
 		p := machine.DefaultOptions()
 		p.ElectionTimeout, p.FetchTimeout = ms(c.Int("controller.quorum.election.timeout.ms")), ms(c.Int("controller.quorum.fetch.timeout.ms"))
@@ -123,7 +124,9 @@ func ms(n int64) time.Duration {
 
 // format makes a new folder part of the cluster. An observer gets everything from the leader.
 func (d *Driver) format(now time.Time, ro raft.Options) error {
-	if d.o.Quorum != nil && !slices.Contains(ro.Voters.IDs(), d.o.NodeID) {
+	if d.o.Quorum != nil && d.o.Quorum.Founder {
+		ro.Voters = nil // this node
+	} else if d.o.Quorum != nil && !slices.Contains(ro.Voters.IDs(), d.o.NodeID) {
 		return nil
 	}
 	formatted, err := raft.Formatted(ro.FS, ro.Dir)

@@ -50,6 +50,10 @@ type Quorum struct {
 	Voters raft.Voters
 	// Bootstrap is controller.quorum.bootstrap.servers.
 	Bootstrap []raft.Endpoint
+	// Founder makes a new folder the only voter of a new dynamic quorum.
+	Founder bool
+	// AutoJoin has this node ask to become a voter of a dynamic quorum.
+	AutoJoin bool
 	// NewLeader is called on the driver's goroutine when another node leads, or none. It must not wait. nil: nobody.
 	NewLeader func()
 	Observer  raft.Observer // is told every step, for tests; nil: nobody

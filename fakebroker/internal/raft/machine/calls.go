@@ -139,6 +139,10 @@ func (m *Machine) answered(ev Answered) {
 		news = m.receivedPiece(resp)
 	case *message.UpdateRaftVoterResponse:
 		news = m.updated(resp)
+	case *message.AddRaftVoterResponse:
+		news = m.joined(resp.ErrorCode, resp.ErrorMessage)
+	case *message.RemoveRaftVoterResponse:
+		news = m.joined(resp.ErrorCode, resp.ErrorMessage)
 	case *message.ApiVersionsResponse:
 		news = m.newVoterAnswered(ev.Call, resp)
 	}

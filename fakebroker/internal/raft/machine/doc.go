@@ -43,6 +43,7 @@
 //   - write.go       an append that is not on the disk yet, or does not fit there
 //   - fetch_snapshot.go   both sides
 //   - change.go, add_raft_voter.go, remove_raft_voter.go, update_raft_voter.go   the voters of KIP-853
+//   - upgrade.go, auto_join.go   static voters become dynamic ones; an observer asks to become a voter
 //   - describe_quorum.go
 //   - check.go       what requests have in common
 //   - calls.go       requests under way, and what every answer says of the leader
@@ -57,6 +58,4 @@
 // its leader resigned grants pre-votes at once. A node whose answer brings nothing new is asked again after
 // controller.quorum.retry.backoff.ms; there at once. What makes a replica there stop with an error (two leaders in one epoch, a
 // leader that lacks committed records) is a warning here, and the replica takes nothing from that leader.
-//
-// Missing: kraft.version cannot be raised from 0 to 1, and controller.quorum.auto.join.enable is not there.
 package machine

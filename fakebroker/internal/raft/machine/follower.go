@@ -37,6 +37,7 @@ func (m *Machine) pollFollower() {
 		}
 		m.prospective()
 	case m.isVoter() && m.due(m.following.reviewAt) && m.introduce():
+	case m.wantsToJoin() && m.due(m.following.reviewAt) && m.join():
 	case m.due(m.following.restUntil):
 		m.fetchFromBest()
 	}

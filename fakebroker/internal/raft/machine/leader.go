@@ -23,6 +23,8 @@ type leading struct {
 	fetched  []int32   // voters that did
 	change   *change   // of the voters, under way
 	resign   bool      // a committed change has left this replica out
+
+	introduced Voters // what static voters have said about themselves, for Upgrade
 }
 
 // progress is one replica's log, as its leader sees it.

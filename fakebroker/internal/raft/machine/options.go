@@ -18,6 +18,8 @@ type Options struct {
 	Bootstrap []Endpoint
 	// CampaignAtOnce lets the first voter of a new cluster stand for election without waiting for a leader first.
 	CampaignAtOnce bool
+	// AutoJoin has an observer ask to become a voter: controller.quorum.auto.join.enable.
+	AutoJoin bool
 	// Rand returns a number in [0, n).
 	Rand func(n int64) int64
 

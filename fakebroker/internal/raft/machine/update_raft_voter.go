@@ -68,8 +68,10 @@ func (m *Machine) tryUpdate(req *message.UpdateRaftVoterRequest) errcode.Code {
 	if !m.Voters().Has(who) {
 		return errcode.VoterNotFound
 	}
-	if level > 0 { // static voters are where the configuration says
+	if level > 0 {
 		m.write(m.Voters().with(v))
+	} else { // static voters are where the configuration says
+		m.leading.introduced = m.leading.introduced.with(v)
 	}
 	m.quorumFetched(who)
 	return errcode.None

@@ -1,0 +1,194 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// procsFlags are the flags that --procs passes on to its nodes, or uses itself.
+var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config", "feature", "metrics", "log-level", "cluster-id"}
+
+// runProcs runs a process for each broker until ctx ends. A node that ends is not started again: that is the user's experiment.
+func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
+	if err := c.checkProcs(); err != nil {
+		return &exitError{exitUsage, err}
+	}
+	if c.Data == nil { // a node that is started again needs its data
+		dir, err := os.MkdirTemp("", "ottla-")
+		if err != nil {
+			return fmt.Errorf("serve: %w", err)
+		}
+		defer os.RemoveAll(dir)
+		c.Data = &dir
+	}
+	if c.Port == 0 {
+		if c.Port, err = freePorts(c.Brokers + c.controllers()); err != nil {
+			return &exitError{exitConnect, err}
+		}
+	}
+	if err := c.adoptData(); err != nil {
+		return fmt.Errorf("serve: %w", err)
+	}
+	nodes := newChildren(c.Brokers, io.err)
+	defer func() { err = cmp.Or(err, nodes.stop()) }()
+	var addrs []string
+	for id := 1; id <= c.Brokers; id++ {
+		if err := nodes.start(id, c.nodeArgs(id)); err != nil {
+			return fmt.Errorf("serve: start node %d: %w", id, err)
+		}
+		addrs = append(addrs, loopback(c.Port+id-1))
+	}
+	if err := nodes.awaitReady(ctx); err != nil {
+		return err
+	}
+	if err := c.createTopics(ctx, addrs); err != nil {
+		return &exitError{startCode(err), fmt.Errorf("serve: %w", err)}
+	}
+	fmt.Fprintf(io.out, "ready bootstrap=%s pids=%s\n", strings.Join(addrs, ","), nodes.pids())
+	nodes.watch(ctx)
+	return nil
+}
+
+func (c *serveCmd) checkProcs() error {
+	if c.secured() {
+		return errSecuredNodes
+	}
+	for _, name := range c.given {
+		if !slices.Contains(procsFlags, name) {
+			return fmt.Errorf("--procs and --%s do not work together: leave out one of them", name)
+		}
+	}
+	for _, key := range []string{"node.id", "process.roles", "listeners", "advertised.listeners", "log.dir", "log.dirs", "metadata.log.dir", "controller.quorum.voters"} {
+		if _, set := c.properties[key]; set {
+			return fmt.Errorf("--procs sets %s for each node: leave out the property", key)
+		}
+	}
+	if last := c.Port + c.Brokers + c.controllers() - 1; c.Brokers > 100 || last > 65535 {
+		return fmt.Errorf("--procs with --brokers %d needs the ports up to %d: there can be 100 brokers and 65535 ports", c.Brokers, last)
+	}
+	if _, port := splitPort(c.Metrics); c.Metrics != "" && port <= 0 {
+		return fmt.Errorf("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404; the second node takes the next port", c.Metrics)
+	}
+	return nil
+}
+
+// controllers is how many of the brokers are controllers, too. It is the same as in one process, so both can use the same folder.
+func (c *serveCmd) controllers() int { return min(5, c.Brokers-(c.Brokers+1)%2) }
+
+// adoptData takes the cluster id of an old folder.
+func (c *serveCmd) adoptData() error {
+	dir, _, _ := strings.Cut(*c.Data, ",")
+	if _, err := storage.ReadMetaProperties(vfs.OSFS{}, dir); err == nil {
+		return fmt.Errorf("the folder %s has the data of a single broker: leave out --procs, or use another folder", dir)
+	}
+	if _, err := os.Stat(nodeDir(dir, c.Brokers+1)); err == nil {
+		return fmt.Errorf("the folder %s has the data of more than %d brokers: start as many, or use another folder", dir, c.Brokers)
+	}
+	for id := 1; id <= c.Brokers && c.ClusterID == ""; id++ {
+		p, _ := storage.ReadMetaProperties(vfs.OSFS{}, nodeDir(dir, id)) // the node reports errors
+		c.ClusterID = p.ClusterID
+	}
+	return nil
+}
+
+func nodeDir(dir string, id int) string {
+	if whole, err := filepath.Abs(dir); err == nil { // the command line works in any folder
+		dir = whole
+	}
+	return filepath.Join(dir, fmt.Sprint("broker-", id))
+}
+
+// nodeArgs is the command line of a node. The controllers listen on the ports behind those of the brokers.
+func (c *serveCmd) nodeArgs(id int) []string {
+	var voters, dirs []string
+	for i := range c.controllers() {
+		voters = append(voters, fmt.Sprint(i+1, "@", loopback(c.Port+c.Brokers+i)))
+	}
+	for dir := range strings.SplitSeq(*c.Data, ",") {
+		dirs = append(dirs, nodeDir(dir, id))
+	}
+	args := []string{"serve", "--node-id", fmt.Sprint(id), "--port", fmt.Sprint(c.Port + id - 1), "--data", strings.Join(dirs, ","), "--voters", strings.Join(voters, ",")}
+	add := func(wanted bool, more ...string) {
+		if wanted {
+			args = append(args, more...)
+		}
+	}
+	host, port := splitPort(c.Metrics)
+	add(c.Metrics != "", "--metrics", net.JoinHostPort(host, fmt.Sprint(port+id-1)))
+	add(c.Brokers != len(voters), "--brokers", fmt.Sprint(c.Brokers))
+	add(c.ClusterID != "", "--cluster-id="+c.ClusterID)
+	add(slices.Contains(c.given, "log-level"), "--log-level", c.LogLevel)
+	for _, key := range slices.Sorted(maps.Keys(c.Config)) {
+		args = append(args, "--config", key+"="+c.Config[key])
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Feature)) {
+		args = append(args, "--feature", fmt.Sprint(name, "=", c.Feature[name]))
+	}
+	add(c.Properties != "", c.Properties)
+	return args
+}
+
+// createTopics creates those of --topic, when all brokers can get replicas.
+func (c *serveCmd) createTopics(ctx context.Context, addrs []string) error {
+	cl, err := client.New(client.Seeds(addrs...))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	adm := admin.New(cl)
+	for _, t := range c.Topic {
+		name, partitions, _ := parseTopic(t) // options has checked it
+		_, err := adm.CreateTopics(ctx, admin.NewTopic{Name: name, Partitions: partitions})
+		if err == nil {
+			err = adm.AwaitTopic(ctx, name)
+		}
+		if err != nil && !errors.Is(err, errcode.TopicAlreadyExists) {
+			return err
+		}
+	}
+	return nil
+}
+
+// freePorts returns the first of n adjacent free ports. They are below those that the system gives to connections, so the port of a killed
+// node stays free.
+func freePorts(n int) (int, error) {
+	const lowest, highest = 20000, 32000
+	for range 100 {
+		first, free := lowest+rand.IntN(highest-lowest), 0
+		for ; free < n; free++ {
+			l, err := net.Listen("tcp", loopback(first+free))
+			if err != nil || l.Close() != nil {
+				break
+			}
+		}
+		if free == n {
+			return first, nil
+		}
+	}
+	return 0, fmt.Errorf("no %d adjacent ports between %d and %d are free: name the first one with --port", n, lowest, highest)
+}
+
+func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+
+// splitPort reads HOST:PORT. The port is 0 if addr is something else.
+func splitPort(addr string) (host string, port int) {
+	host, text, _ := net.SplitHostPort(addr)
+	port, _ = strconv.Atoi(text)
+	return host, port
+}

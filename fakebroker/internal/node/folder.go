@@ -1,0 +1,51 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+)
+
+// metadataPath is metadata.log.dir, or the first log dir.
+func (n *Node) metadataPath() string {
+	return cmp.Or(n.o.Config.String("metadata.log.dir"), n.o.Dirs[0])
+}
+
+// metadataDir returns the folder of the metadata log. If it is none of the log dirs, it is opened here.
+func (n *Node) metadataDir(logs *storage.Manager) (storage.DirState, error) {
+	path := n.metadataPath()
+	for _, other := range n.o.Dirs {
+		if other == path || n.o.Peers == nil {
+			continue
+		}
+		log := filepath.Join(other, storage.TopicPartition{Topic: storage.MetadataTopic}.String())
+		if _, err := n.o.FS.Stat(log); err == nil { // a voter would begin again, and forget what it has promised
+			return storage.DirState{}, fmt.Errorf("the metadata log is %s, and is expected in %s: set metadata.log.dir=%s", log, path, other)
+		}
+	}
+	for _, dir := range logs.Dirs() {
+		if dir.Path == path {
+			return dir, dir.Err
+		}
+	}
+	if err := n.openFolder(path, logs.ClusterID()); err != nil {
+		return storage.DirState{}, err
+	}
+	return n.storage.Dirs()[0], nil
+}
+
+// openFolder locks a folder that has no partitions, and reads or writes its meta.properties. leave closes it.
+func (n *Node) openFolder(path, clusterID string) (err error) {
+	o := &n.o
+	n.storage, err = storage.NewManager(storage.ManagerOptions{FS: o.FS, Dirs: []string{path}, ClusterID: clusterID, NodeID: o.NodeID, NewUUID: o.NewUUID,
+		Logger:       loggers.Named(o.Logger, loggers.Logs),
+		OnDirFailure: func(dir string, err error) { n.halt(fmt.Errorf("log dir %s has failed: %w", dir, err)) }}, time.Now())
+	if err != nil {
+		return fmt.Errorf("open the folder of the metadata: %w", err)
+	}
+	return nil
+}
