@@ -17,9 +17,7 @@ type APIVersion struct {
 
 // APIVersions returns the requests that a broker supports, sorted by key.
 func (a *Admin) APIVersions(ctx context.Context, broker int32) ([]APIVersion, error) {
-	req := message.NewApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = client.SoftwareName, client.SoftwareVersion // brokers refuse an empty name
-	resp, err := request[*message.ApiVersionsResponse](ctx, a, client.Broker(broker), req)
+	resp, err := a.apiVersions(ctx, client.Broker(broker))
 	if err != nil {
 		return nil, err
 	}
@@ -29,4 +27,10 @@ func (a *Admin) APIVersions(ctx context.Context, broker int32) ([]APIVersion, er
 	}
 	slices.SortFunc(rows, func(x, y APIVersion) int { return int(x.Key) - int(y.Key) })
 	return rows, nil
+}
+
+func (a *Admin) apiVersions(ctx context.Context, to client.Target) (*message.ApiVersionsResponse, error) {
+	req := message.NewApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = client.SoftwareName, client.SoftwareVersion // brokers refuse an empty name
+	return request[*message.ApiVersionsResponse](ctx, a, to, req)
 }

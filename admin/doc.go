@@ -46,6 +46,11 @@
 //		err = adm.AbortTransaction(ctx, h.AbortSpec())
 //	}
 //
+// # Replicas and controllers
+//
+// Reassign moves partitions to other brokers, and ElectLeaders changes their leaders. DescribeQuorum shows the controllers; AddVoter and
+// RemoveVoter change them. DescribeFeatures and UpdateFeatures are for the end of an upgrade.
+//
 // # Old brokers
 //
 // The methods work with brokers from 2.1 on, unless their comment names a later version. With an older broker the error matches
@@ -62,6 +67,8 @@
 //	groups.go describe_groups.go remove_members.go group_offsets.go reset_offsets.go lag.go
 //	                            groups, at their coordinators
 //	log_dirs.go                 disks of brokers
+//	elections.go reassignments.go quorum.go features.go
+//	                            leaders and replicas, controllers, levels of features
 //	transactions.go fence_producers.go
 //	                            transactional ids, at their coordinators
 //	client_metrics.go           which metrics clients push

@@ -99,9 +99,7 @@ func (m MovedReplica) String() string {
 // returns when the broker has begun. Clients notice nothing. DescribeLogDirs shows how far the broker is: a replica that is being
 // moved is also in its old log dir. Rows are sorted by topic and partition.
 func (a *Admin) AlterReplicaLogDirs(ctx context.Context, broker int32, paths map[TopicPartition]string) ([]MovedReplica, error) {
-	partitions := slices.SortedFunc(maps.Keys(paths), func(x, y TopicPartition) int {
-		return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
-	})
+	partitions := slices.SortedFunc(maps.Keys(paths), inTopicOrder)
 	errs := a.rounds(ctx, len(partitions), mayMoveLater, func(ctx context.Context, left []int, errs []error) {
 		if err := a.isThere(ctx, broker); err != nil { // the client's metadata may be old
 			setAll(errs, left, err)

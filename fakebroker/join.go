@@ -128,10 +128,18 @@ func (b *broker) memberProperties() {
 func (b *broker) bindMember(open *bindings) (*bindings, error) {
 	open.peers = &node.Peers{Dial: new(net.Dialer).DialContext, Processes: true}
 	if spec := b.k.settings.member.controller; spec != nil {
-		l, err := (&bound{spec: *spec, name: spec.Name, addr: spec.Addr, place: b.place}).bind()
+		at := &bound{spec: *spec, name: spec.Name, addr: spec.Addr, place: b.place}
+		l, err := at.bind()
 		if err != nil {
 			open.close()
 			return nil, err
+		}
+		if strings.HasSuffix(spec.Addr, ":0") { // the port is known now, and stays
+			const key = "controller.quorum.bootstrap.servers"
+			if b.layers[key] == spec.Addr {
+				b.layers[key] = at.advertised
+			}
+			spec.Addr, spec.Advertised = at.addr, at.advertised
 		}
 		open.peers.Listener = &l
 	}
@@ -153,6 +161,9 @@ func (k *Cluster) createFirstTopics(ctx context.Context) error {
 		}
 		if err := k.createTopics(ctx, []TopicSpec{t}, true); err != nil {
 			return err
+		}
+		if err := k.await(ctx, func() bool { return k.newest().Topic(t.Name) != nil }); err != nil {
+			return fmt.Errorf("create topic %q: %w", t.Name, err)
 		}
 	}
 	return nil

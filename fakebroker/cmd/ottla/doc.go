@@ -1,13 +1,15 @@
 // Command ottla is a Kafka broker and a set of tools for any Kafka cluster, in one binary.
 //
 //	ottla serve [server.properties] [--brokers 3] [--port 9092] [--data DIR[,DIR...]] [--topic NAME:PARTITIONS] [--config k=v] [--tls DIR] [--sasl USER:PASSWORD] [--acl --superuser USER] [--metrics HOST:PORT]
-//	ottla topics list | create | ensure | describe | alter | delete
+//	ottla topics list | create | ensure | describe | alter | reassign | elect-leaders | delete
 //	ottla produce TOPIC [FILE...] [-k SEP] [-H NAME=VALUE] [-p N] [-z CODEC] [--input jsonl] [--txn-id ID]
 //	ottla consume TOPIC... [-g GROUP] [-o start|end|-N|@TIME|P:N] [-n N] [-e] [-f FORMAT] [-o jsonl] [--isolation read_committed]
 //	ottla groups list | describe | members | lag | reset-offsets | delete
 //	ottla txns list | describe | hanging | abort
 //	ottla producers describe TOPIC[:P,P...]
 //	ottla log-dirs describe | move
+//	ottla quorum describe | replication | add-voter | remove-voter
+//	ottla features list | set
 //	ottla acls list | set | delete | check PRINCIPAL OPERATION RESOURCE
 //	ottla users list | set | delete
 //	ottla client-metrics list | set | delete
@@ -45,6 +47,64 @@
 //
 // The file users.txt has a line USER:PASSWORD for each user. So no password is on the command line, where others can read it. The
 // variable OTTLA_SASL can have the same lines.
+//
+// # A cluster of processes
+//
+// With --brokers 3 all nodes are in one process. With --procs each is a process of its own:
+//
+//	ottla serve --brokers 3 --procs --data cluster
+//
+// The brokers listen on the ports 9092 to 9094, and their controllers on 9095 to 9097. The command prints the process id and the command
+// line of each node. Kill a node, watch your clients, and start it again with that line. Ctrl-C stops the nodes that the command has started.
+//
+// On several machines, start each node yourself. All get the same --voters. A node that is not in the list is only a broker, and
+// --roles controller makes one that is only a controller:
+//
+//	ottla serve --node-id 1 --data node-1 --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
+//	ottla serve --node-id 4 --data node-4 --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093 --host kafka-4
+//
+// These nodes have no security. For TLS and logins, give each node a server.properties as for Apache Kafka. No folder has to be formatted.
+//
+// Nodes of Ottla and of Apache Kafka 4.4 can be in one cluster. To replace one, stop it, and run 'ottla serve' with its server.properties. Wait
+// until all replicas are in sync before you take the next one. The way back is the same.
+//
+// # From a static to a dynamic quorum
+//
+// The controllers of --voters (controller.quorum.voters) cannot change. Those of a dynamic quorum can. This cluster is static:
+//
+//	ottla serve --node-id 1 --port 9091 --data node-1 --voters 1@localhost:9191,2@localhost:9192,3@localhost:9193
+//	ottla serve --node-id 2 --port 9092 --data node-2 --voters 1@localhost:9191,2@localhost:9192,3@localhost:9193
+//	ottla serve --node-id 3 --port 9093 --data node-3 --voters 1@localhost:9191,2@localhost:9192,3@localhost:9193
+//
+// First raise kraft.version, while all controllers run. There is no way back:
+//
+//	ottla features set kraft.version=1 --execute
+//
+// Then stop one node after the other, and start it with --join (controller.quorum.bootstrap.servers) instead of --voters:
+//
+//	ottla serve --node-id 1 --port 9091 --data node-1 --controller localhost:9191 --join localhost:9192,localhost:9193
+//	ottla serve --node-id 2 --port 9092 --data node-2 --controller localhost:9192 --join localhost:9191,localhost:9193
+//	ottla serve --node-id 3 --port 9093 --data node-3 --controller localhost:9193 --join localhost:9191,localhost:9192
+//
+// Now a new controller can take the place of another one:
+//
+//	ottla serve --node-id 4 --port 9094 --data node-4 --controller localhost:9194 --join localhost:9192,localhost:9193
+//	ottla quorum add-voter 4 localhost:9194
+//	ottla quorum remove-voter 1 --execute
+//
+// With --config controller.quorum.auto.join.enable=true a controller adds itself. Stop such a controller before you remove it.
+//
+// A new cluster can be dynamic from the start: give its first node --controller without --join.
+//
+// # Coming from ZooKeeper
+//
+// Ottla has no ZooKeeper, like Apache Kafka 4. It refuses the properties zookeeper.* and the data folders of such brokers.
+//
+//  1. Upgrade the cluster to Apache Kafka 3.9, the last release with both ZooKeeper and KRaft.
+//  2. Migrate it to KRaft with that release, as its documentation says, and finish the migration.
+//  3. Upgrade it to Apache Kafka 4.4. Then nodes of Ottla can join it, or replace its nodes.
+//
+// Clients and the other commands need none of this. They work with brokers from 2.1 on.
 //
 // # Apache Kafka's names
 //

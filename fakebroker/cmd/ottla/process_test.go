@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -31,20 +32,44 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// said is the stderr of a process that still runs.
+type said struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (s *said) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.text.Write(p)
+}
+
+func (s *said) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.text.String()
+}
+
 // served is `ottla serve` as a process.
 type served struct {
 	cmd  *exec.Cmd
 	out  *bufio.Reader
-	errs bytes.Buffer
+	errs said
 	addr string
 	more string // of the ready line
 }
 
 func serve(t *testing.T, args ...string) *served {
 	t.Helper()
+	return launch(t, append([]string{"serve", "--port", "0"}, args...)...).ready(t)
+}
+
+// launch starts the command as a process.
+func launch(t *testing.T, args ...string) *served {
+	t.Helper()
 	exe, err := os.Executable()
 	require.NoError(t, err)
-	s := &served{cmd: exec.Command(exe, append([]string{"serve", "--port", "0"}, args...)...)}
+	s := &served{cmd: exec.Command(exe, args...)}
 	s.cmd.Env = append(os.Environ(), "OTTLA_TEST_COMMAND=1")
 	s.cmd.Stderr = &s.errs
 	out, err := s.cmd.StdoutPipe()
@@ -52,8 +77,15 @@ func serve(t *testing.T, args ...string) *served {
 	require.NoError(t, s.cmd.Start())
 	t.Cleanup(func() { s.cmd.Process.Kill(); s.cmd.Wait() })
 	s.out = bufio.NewReader(out)
+	return s
+}
+
+// ready waits for the ready line.
+func (s *served) ready(t *testing.T) *served {
+	t.Helper()
+	defer time.AfterFunc(time.Minute, func() { s.cmd.Process.Kill() }).Stop()
 	line, err := s.out.ReadString('\n')
-	require.NoError(t, err)
+	require.NoError(t, err, "stderr: %s", &s.errs)
 	addr, ok := strings.CutPrefix(line, "ready bootstrap=")
 	require.True(t, ok, line)
 	s.addr, s.more, _ = strings.Cut(strings.TrimSpace(addr), " ")

@@ -9,8 +9,10 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"os/signal"
 	"regexp"
 	"strings"
+	"syscall"
 )
 
 // childEnv tells a node that --procs has started it. It then stops when its stdin ends, so none is left when the parent is killed.
@@ -20,7 +22,8 @@ const childEnv = "OTTLA_CHILD"
 func withParent(ctx context.Context, stdin io.Reader) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	if os.Getenv(childEnv) != "" {
-		go func() { // ends with the parent, or with this process
+		signal.Ignore(syscall.SIGPIPE) // a line to a parent that is gone must not end the clean stop
+		go func() {                    // ends with the parent, or with this process
 			_, _ = io.Copy(io.Discard, stdin)
 			cancel()
 		}()

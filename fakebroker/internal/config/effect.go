@@ -3,11 +3,7 @@ package config
 // withoutEffect says why a topic config can be set and changes nothing in this broker. All others do what they do in Apache Kafka: a
 // test in package server shows the effect of each.
 var withoutEffect = map[string]string{
-	"errors.deadletterqueue.group.enable":     "share groups write no dead letters",
-	"follower.replication.throttled.replicas": oneReplica,
-	"leader.replication.throttled.replicas":   oneReplica,
-	"min.insync.replicas":                     oneReplica,
-	"unclean.leader.election.enable":          oneReplica,
+	"errors.deadletterqueue.group.enable": "share groups write no dead letters",
 
 	"local.retention.bytes":        noRemoteStorage,
 	"local.retention.ms":           noRemoteStorage,
@@ -18,10 +14,7 @@ var withoutEffect = map[string]string{
 	"remote.storage.enable":        noRemoteStorage,
 }
 
-const (
-	oneReplica      = "partitions have one replica"
-	noRemoteStorage = "there is no remote storage"
-)
+const noRemoteStorage = "there is no remote storage"
 
 // WithoutEffect returns why a config changes nothing in this broker; "" if it has an effect, or belongs to no topic.
 func (k *Key) WithoutEffect() string { return withoutEffect[k.Name] }

@@ -106,6 +106,8 @@ func (c *Controller) decide(now time.Time, v View, req message.Request) (Result,
 		return c.electLeaders(v, r), nil
 	case *message.AlterPartitionReassignmentsRequest:
 		return c.reassign(v, r), nil
+	case *message.ListPartitionReassignmentsRequest:
+		return listReassignments(v.Image, r), nil
 	case *message.AssignReplicasToDirsRequest:
 		return c.assignReplicas(v, r), nil
 	case *message.UnregisterBrokerRequest:

@@ -43,7 +43,7 @@
 //   - unwritten.go       what is answered when the disk had no room for a proposal, or the answer none for its texts
 //   - alter_partition.go  ISRs as leaders want them
 //   - elect_leaders.go   leaders as administrators and tasks want them
-//   - reassign.go        other replicas for partitions
+//   - reassign.go, list_reassignments.go   other replicas for partitions
 //   - assign_replicas.go  in which log dir of a broker a replica is
 //   - leaders.go         what a broker that comes or goes means for partitions
 //   - partition_change.go, election.go  the one place where a changed partition is worked out: replicas, ISR, ELR, leader

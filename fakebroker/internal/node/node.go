@@ -127,8 +127,12 @@ func CloseTogether(nodes []*Node, done, lost bool) []error {
 // Close stops the node as a whole. Nothing acknowledged is lost, and every goroutine has ended.
 func (n *Node) Close() error {
 	if p := n.o.Peers; p != nil && p.Processes {
-		n.part()
+		return n.part()
 	}
+	return n.close()
+}
+
+func (n *Node) close() error {
 	if n.broker != nil {
 		return n.broker.Close()
 	}

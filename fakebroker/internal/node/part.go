@@ -7,40 +7,43 @@ import (
 	"time"
 )
 
-// part takes a node among other processes out of the cluster. When all of them are stopped, the last ones find no controller that lets
-// them go. They do not wait for one.
-func (n *Node) part() {
+// part stops a node among other processes. When all of them are stopped, the last ones find no controller that lets their broker go,
+// and none that takes over. They do not wait for one.
+func (n *Node) part() (err error) {
 	if n.broker != nil {
-		left := make(chan struct{})
-		go func() { // ends with the answer of the controller, or with the way to it
-			defer close(left)
-			_ = n.broker.Leave() // Close returns the error
-		}()
-		n.awaitLeave(left)
+		n.whileQuorate(true, func() { _ = n.broker.Leave() }, func() { _ = n.way.Load().Close() }) // close returns the error
 	}
-	if n.metadata.Quorum().Leader().LeaderID == n.o.NodeID && !n.majorityRuns() {
-		n.metadata.EndsWithAll()
-	}
+	n.whileQuorate(false, func() { err = n.close() }, n.metadata.Quorum().GiveUp)
+	return err
 }
 
-func (n *Node) awaitLeave(left <-chan struct{}) {
+// whileQuorate runs work, and calls giveUp when most of the voters have stopped. stays says whether this node still counts.
+func (n *Node) whileQuorate(stays bool, work, giveUp func()) {
+	done := make(chan struct{})
+	go func() { // ends with work, soon after giveUp at the latest
+		defer close(done)
+		work()
+	}()
 	for {
 		select {
-		case <-left:
+		case <-done:
 			return
 		case <-time.After(lookAgain):
-			if !n.majorityRuns() {
-				_ = n.way.Load().Close()
+			if !n.majorityRuns(stays) {
+				giveUp()
 			}
 		}
 	}
 }
 
 // majorityRuns reports whether most of the voters may still run. Only a port that refuses connections counts as stopped.
-func (n *Node) majorityRuns() bool {
+func (n *Node) majorityRuns(stays bool) bool {
 	all := n.metadata.Quorum().Voters()
 	running := len(all)
 	for _, v := range all {
+		if v.ID == n.o.NodeID && !stays {
+			running--
+		}
 		if v.ID == n.o.NodeID || len(v.Endpoints) == 0 {
 			continue
 		}

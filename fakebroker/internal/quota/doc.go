@@ -7,4 +7,5 @@
 //   - rate.go    rates over windows, and buckets, in Apache Kafka's arithmetic
 //   - meters.go  Meters: what clients have consumed
 //   - arrivals.go  Arrivals: how fast connections come
+//   - replication.go  Replication: the bytes of throttled replicas
 package quota

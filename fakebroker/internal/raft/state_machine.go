@@ -145,6 +145,15 @@ func (n *Node) Close(now time.Time) error { return n.close(now, n.o.Transport !=
 // CloseWithAll is Close when all nodes of the quorum end: nobody is to take over.
 func (n *Node) CloseWithAll(now time.Time) error { return n.close(now, false) }
 
+// GiveUp ends the wait of Close for another leader: too few voters are left to elect one.
+func (n *Node) GiveUp() {
+	n.slot <- struct{}{}
+	defer n.release()
+	if !isClosed(n.stopped) {
+		close(n.stopped)
+	}
+}
+
 func (n *Node) close(now time.Time, handOver bool) error {
 	n.slot <- struct{}{}
 	if n.closed {

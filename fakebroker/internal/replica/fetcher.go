@@ -86,6 +86,9 @@ func (f *Fetcher) step(now time.Time, event func() machine.FetcherEffects) {
 			if p := f.parts[e.Writes[i].Key]; p != nil {
 				p.follow(now, &e.Writes[i])
 			}
+			if n := len(e.Writes[i].Records); n > 0 && f.o.Copied != nil {
+				f.o.Copied(e.Writes[i].Key, n)
+			}
 		}
 	}
 	f.arm(now)

@@ -21,6 +21,8 @@ type Options struct {
 	// Alter sends a proposed ISR to the controller, again and again until there is an answer. That goes to Partition.Altered. It
 	// must not block.
 	Alter func(p *Partition, a *machine.Alteration)
+	// Copied is told how many bytes a follower has got from its leader. It must not block. Nil: nobody.
+	Copied func(k machine.Key, bytes int)
 	// Observer is for tests. Nil: nobody.
 	Observer Observer
 }

@@ -1,10 +1,7 @@
 package server
 
 import (
-	"math"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
@@ -69,11 +66,4 @@ func (b *Broker) assignedDir(p storage.TopicPartition) wire.UUID {
 const moveRateConfig = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 // moveRate returns how many bytes a second moves between log dirs may copy.
-func (b *Broker) moveRate() float64 {
-	if text, _ := b.Config().Text(moveRateConfig); text != nil {
-		if n, err := strconv.ParseInt(strings.TrimSpace(*text), 10, 64); err == nil && n >= 0 {
-			return float64(n)
-		}
-	}
-	return math.Inf(1)
-}
+func (b *Broker) moveRate() float64 { return b.rate(moveRateConfig) }

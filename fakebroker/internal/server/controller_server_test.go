@@ -167,7 +167,7 @@ func TestAnEnvelopeIsJudgedAsItsClient(t *testing.T) {
 	for code, req := range map[errcode.Code]*message.EnvelopeRequest{
 		errcode.InvalidRequest:                  wrapped(t, 0, message.NewDescribeClusterRequest()),
 		errcode.PrincipalDeserializationFailure: {RequestData: e.ResponseData, ClientHostAddress: make([]byte, 4)},
-		errcode.UnsupportedVersion:              wrapped(t, 0, message.NewUnregisterControllerRequest()),
+		errcode.UnsupportedVersion:              {RequestData: []byte{0}, RequestPrincipal: wrapped(t, 7, create).RequestPrincipal, ClientHostAddress: make([]byte, 4)},
 	} {
 		require.Equal(t, int16(code), ask[*message.EnvelopeResponse](conn, 0, req).ErrorCode, code)
 	}

@@ -70,6 +70,7 @@
 //   - table.go table_*.go                    which APIs there are
 //   - partition.go topic_config.go leader.go topics and partitions of this broker
 //   - replication.go                         replicas: their roles, who copies them, what is woken when they change
+//   - throttle.go                            how fast replicas may catch up
 //   - log_dirs.go                            log dirs that fail, and who is in which
 //   - unmade.go                              partitions whose logs the disk had no room for
 //   - compaction.go                          the log.cleaner configs; segments, compaction and retention on demand

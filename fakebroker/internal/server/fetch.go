@@ -136,6 +136,7 @@ type fetchPartition struct {
 	p        *partition // nil when it is unknown
 	readable int64      // what the log had for this reader; see storage.Log.Readable
 	barred   bool       // the client may not read it
+	withheld bool       // a throttled follower gets no records now
 	silent   bool       // nothing new: the answer leaves it out
 	result   fetchResult
 }
@@ -224,8 +225,8 @@ func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code e
 	diverging := noDivergence
 	if f.replica >= 0 && !f.taken {
 		a := fp.p.replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
-			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart})
-		code, diverging = a.Code, a.Diverging
+			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart, Throttled: f.broker.replication.sent.holds(fp.p.topic, fp.index)})
+		code, diverging, fp.withheld = a.Code, a.Diverging, a.Withheld
 	} else if code = fp.p.mayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 && fp.fetchedEpoch >= 0 && !fp.p.lags(fp.fetchedEpoch) {
 		diverging, code = divergence(fp.p.log, fp)
 	}
@@ -236,10 +237,10 @@ func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code e
 	if f.rack != "" {
 		res.nearer = fp.p.replica.ReadReplica(f.rack, fp.offset)
 	}
-	if diverging.Epoch >= 0 || res.nearer != machine.NoBroker {
+	if diverging.Epoch >= 0 || res.nearer != machine.NoBroker || fp.withheld {
 		res.logStart, res.stable, res.highWatermark, _ = fp.p.log.Offsets()
 		fp.result = res
-		f.urgent = true
+		f.urgent = f.urgent || !fp.withheld
 		return errcode.None
 	}
 	return f.readLog(fp, res, left, oversize)
@@ -330,7 +331,7 @@ func (f *fetch) arrived() bool {
 	for i := range f.ctx.parts {
 		fp := &f.ctx.parts[i]
 		p := fp.p
-		if p == nil || fp.result.code != errcode.None {
+		if p == nil || fp.result.code != errcode.None || fp.withheld {
 			continue
 		}
 		if p.mayRead(fp.currentEpoch, f.leaderOnly()) != errcode.None {
@@ -397,6 +398,11 @@ func (f *fetch) answer() {
 		return
 	}
 	f.count()
+	for i := range f.ctx.parts {
+		if fp := &f.ctx.parts[i]; f.replica >= 0 && fp.result.size > 0 {
+			f.broker.replication.sent.count(fp.p.topic, fp.index, fp.result.size)
+		}
+	}
 	a := &fetchAnswer{request: f.request, ctx: f.ctx}
 	f.ctx.settle(f.request.Received)
 	if f.replica < 0 && f.request.Version >= 16 && f.urgent {

@@ -28,6 +28,7 @@ type replication struct {
 	alterations *replica.Alterations
 	epoch       atomic.Int64 // of this broker's registration, machine.AnyEpoch before
 	rackAware   bool         // consumers are sent to replicas in their rack (KIP-392)
+	sent        *throttle    // to followers
 	fetchers    map[int32]*replica.Fetcher
 	moving      map[int32][]*replica.Partition // to be copied from a broker as soon as all roles are taken
 	calls       sync.Map                       // *call by broker id
@@ -74,6 +75,10 @@ func newReplication(b *Broker) *replication {
 		FetchMaxBytes: int32(c.Int("replica.fetch.max.bytes")), FetchResponseMaxBytes: int32(c.Int("replica.fetch.response.max.bytes")),
 		FetchBackoff: b.millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff, FetchTimeout: b.millis("replica.socket.timeout.ms"),
 	}}
+	r.sent = newThrottle(b, leading)
+	fetched := newThrottle(b, following)
+	r.options.Machine.Throttled = func(k machine.Key) bool { return fetched.holds(b.table.identified(k.Topic), k.Index) }
+	r.options.Copied = func(k machine.Key, bytes int) { fetched.count(b.table.identified(k.Topic), k.Index, bytes) }
 	switch selector := c.String("replica.selector.class"); selector {
 	case "":
 	case "org.apache.kafka.common.replica.RackAwareReplicaSelector":

@@ -45,7 +45,7 @@ var atController = map[wire.Key]controllerHandler{
 	wire.KeyAlterConfigs:                handleAlterConfigsAtController,
 	wire.KeyIncrementalAlterConfigs:     handleIncrementalAlterConfigsAtController,
 	wire.KeyAlterPartitionReassignments: ofBase(handleByController),
-	wire.KeyListPartitionReassignments:  ofBase(handleListPartitionReassignments),
+	wire.KeyListPartitionReassignments:  ofBase(handleByController),
 	wire.KeyElectLeaders:                ofBase(handleByController),
 	wire.KeyUnregisterBroker:            ofBase(handleByController),
 	wire.KeyUnregisterController:        ofBase(handleByController),

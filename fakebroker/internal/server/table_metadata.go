@@ -15,7 +15,7 @@ var metadataHandlers = map[wire.Key]handler{
 	wire.KeyIncrementalAlterConfigs:    handleIncrementalAlterConfigs,
 	wire.KeyAlterConfigs:               handleAlterConfigs,
 	wire.KeyListConfigResources:        handleListConfigResources,
-	wire.KeyListPartitionReassignments: either(handleListPartitionReassignments),
+	wire.KeyListPartitionReassignments: either(handleByController),
 
 	wire.KeyAlterPartitionReassignments: either(handleByController),
 	wire.KeyElectLeaders:                either(handleByController),

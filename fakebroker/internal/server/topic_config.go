@@ -14,6 +14,7 @@ type topicConfig struct {
 	log               storage.LogConfig
 	minInSyncReplicas int
 	compactOnly       bool
+	throttled         [len(sides)][]int32 // partitions; see throttle
 }
 
 func (b *Broker) nodeName() string { return strconv.Itoa(int(b.opts.NodeID)) }
@@ -25,7 +26,9 @@ func (b *Broker) topicConfig(img *image.Image, name string) *topicConfig {
 		overrides = img.Configs(config.Resource{Type: config.TopicResource, Name: name})
 	}
 	if len(overrides) > 0 {
-		return makeTopicConfig(b.Config().Log(overrides))
+		c := makeTopicConfig(b.Config().Log(overrides))
+		c.throttled = b.throttledHere(overrides)
+		return c
 	}
 	layers := b.Config()
 	if d := b.ordinary.Load(); d != nil && d.layers == layers {

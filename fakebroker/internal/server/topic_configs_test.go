@@ -259,8 +259,15 @@ func (s *shop) compressedTo() int {
 	return len(s.stored())
 }
 
+// ofReplicas are the configs that need several brokers. Package harness shows their effects.
+var ofReplicas = map[string]bool{"leader.replication.throttled.replicas": true, "follower.replication.throttled.replicas": true,
+	"min.insync.replicas": true, "unclean.leader.election.enable": true}
+
 func TestEachTopicConfigHasItsEffect(t *testing.T) {
 	for _, k := range config.TopicKeys().Keys() {
+		if ofReplicas[k.Name] {
+			continue
+		}
 		e, ok := effects[k.Name]
 		why := k.WithoutEffect()
 		require.True(t, ok != (why != ""), "%s needs either a story here or a word in config/effect.go", k.Name)

@@ -1,4 +1,4 @@
-package server
+package controller
 
 import (
 	"slices"
@@ -7,12 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleListPartitionReassignments lists partitions that are on the way to other brokers: all, or those named.
-func handleListPartitionReassignments(b *base, r *Request) {
-	req := r.Body.(*message.ListPartitionReassignmentsRequest)
+// listReassignments lists partitions that are on the way to other brokers: all, or those named. Brokers ask the controller: their own
+// metadata may lack a reassignment that has just begun, and a tool would take it for complete.
+func listReassignments(img *image.Image, req *message.ListPartitionReassignmentsRequest) Result {
 	resp := message.NewListPartitionReassignmentsResponse()
 	resp.ErrorMessage, resp.Topics = nil, []message.OngoingTopicReassignment{}
-	img := b.Image()
 	if req.Topics == nil {
 		for _, name := range img.TopicNames() {
 			appendReassignments(resp, img.Topic(name), func(int32) bool { return true })
@@ -24,7 +23,7 @@ func handleListPartitionReassignments(b *base, r *Request) {
 			appendReassignments(resp, t, func(p int32) bool { return slices.Contains(asked, p) })
 		}
 	}
-	r.Respond(resp)
+	return Result{Response: resp}
 }
 
 func appendReassignments(resp *message.ListPartitionReassignmentsResponse, t *image.Topic, asked func(int32) bool) {

@@ -1,0 +1,146 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+)
+
+// quorumCmd are the commands about the controllers.
+type quorumCmd struct {
+	Describe    quorumDescribeCmd    `cmd:"" help:"Show the active controller, the voters and the observers."`
+	Replication quorumReplicationCmd `cmd:"" help:"Show how far each node has copied the metadata."`
+	AddVoter    addVoterCmd          `cmd:"" help:"Give a running controller a vote. The quorum must be dynamic (kraft.version 1)."`
+	RemoveVoter removeVoterCmd       `cmd:"" help:"Take the vote from a controller."`
+}
+
+// onQuorum calls work with the quorum as it is now.
+func (c *connection) onQuorum(ctx context.Context, io streams, work func(*session, admin.Quorum) error) error {
+	return c.on(ctx, io, func(s *session) error {
+		q, err := s.adm.DescribeQuorum(ctx)
+		if err != nil {
+			return err
+		}
+		return work(s, q)
+	})
+}
+
+type quorumDescribeCmd struct {
+	connection
+	output
+}
+
+// Run prints one row.
+func (c *quorumDescribeCmd) Run(ctx context.Context, io streams) error {
+	return c.onQuorum(ctx, io, func(_ *session, q admin.Quorum) error {
+		t := newTable("leader", "epoch", "high_watermark", "voters", "observers")
+		t.add(q.Leader, q.Epoch, known(q.HighWatermark), nodeIDs(q.Voters), nodeIDs(q.Observers))
+		return t.print(io.out, c.Output)
+	})
+}
+
+func nodeIDs(all []admin.QuorumReplica) (ids []int32) {
+	for _, r := range all {
+		ids = append(ids, r.ID)
+	}
+	return ids
+}
+
+type quorumReplicationCmd quorumDescribeCmd
+
+// Run prints the voters, then the observers. The lag is the committed records that a node lacks.
+func (c *quorumReplicationCmd) Run(ctx context.Context, io streams) error {
+	return c.onQuorum(ctx, io, func(_ *session, q admin.Quorum) error {
+		t := newTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
+		for i, r := range append(q.Voters, q.Observers...) {
+			var role, folder, lag, fetched any = "follower", nil, nil, nil
+			if i >= len(q.Voters) {
+				role = "observer"
+			} else if r.ID == q.Leader {
+				role = "leader"
+			}
+			if !r.DirectoryID.IsZero() {
+				folder = r.DirectoryID.String()
+			}
+			if !r.LastFetch.IsZero() {
+				lag, fetched = max(0, q.HighWatermark-r.LogEndOffset), r.LastFetch.UTC().Format(time.RFC3339)
+			}
+			t.add(r.ID, role, named(r.Addr), folder, known(r.LogEndOffset), lag, fetched)
+		}
+		return t.print(io.out, c.Output)
+	})
+}
+
+type addVoterCmd struct {
+	connection
+	ID      int32  `arg:"" name:"node" help:"The id of the controller."`
+	Address string `arg:"" help:"HOST:PORT of its controller listener."`
+}
+
+// Run takes the directory id from the observer with this id.
+func (c *addVoterCmd) Run(ctx context.Context, io streams) error {
+	if host, port := splitPort(c.Address); host == "" || port <= 0 {
+		return &exitError{exitUsage, fmt.Errorf("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address)}
+	}
+	return c.onQuorum(ctx, io, func(s *session, q admin.Quorum) error {
+		if _, votes := replicaOf(q.Voters, c.ID); votes {
+			return fmt.Errorf("node %d is a voter already: if it has a new disk, use remove-voter first", c.ID)
+		}
+		r, found := replicaOf(q.Observers, c.ID)
+		if !found {
+			return fmt.Errorf("node %d is not among the observers %v: start the controller first", c.ID, nodeIDs(q.Observers))
+		}
+		leader, _ := replicaOf(q.Voters, q.Leader)
+		r.Addr, r.Listener = c.Address, leader.Listener
+		if err := s.adm.AddVoter(ctx, r.Voter); err != nil {
+			return err
+		}
+		fmt.Fprintf(io.out, "node %d is a voter: %s\n", c.ID, survives(len(q.Voters)+1))
+		return nil
+	})
+}
+
+type removeVoterCmd struct {
+	connection
+	ID      int32 `arg:"" name:"node" help:"The id of the controller."`
+	Execute bool  `help:"Do it. Without it, the command only shows what it would do."`
+}
+
+// Run takes the directory id from the voter with this id.
+func (c *removeVoterCmd) Run(ctx context.Context, io streams) error {
+	return c.onQuorum(ctx, io, func(s *session, q admin.Quorum) error {
+		r, found := replicaOf(q.Voters, c.ID)
+		switch {
+		case !found:
+			return fmt.Errorf("node %d is not among the voters %v", c.ID, nodeIDs(q.Voters))
+		case len(q.Voters) == 1:
+			return fmt.Errorf("node %d is the only voter: add another one first", c.ID)
+		case r.DirectoryID.IsZero():
+			return fmt.Errorf("the voters %v are static: run 'ottla features set kraft.version=1' first", nodeIDs(q.Voters))
+		case !c.Execute:
+			fmt.Fprintf(io.err, "ottla: nothing was changed: add --execute to remove voter %d; %s\n", c.ID, survives(len(q.Voters)-1))
+			return nil
+		}
+		if err := s.adm.RemoveVoter(ctx, r.Voter); err != nil {
+			return err
+		}
+		fmt.Fprintf(io.out, "node %d is no voter any more: %s\n", c.ID, survives(len(q.Voters)-1))
+		return nil
+	})
+}
+
+// replicaOf finds a node. After a change of its disk it is listed twice: the one that has fetched last counts.
+func replicaOf(all []admin.QuorumReplica, id int32) (last admin.QuorumReplica, found bool) {
+	for _, r := range all {
+		if r.ID == id && !r.LastFetch.Before(last.LastFetch) {
+			last, found = r, true
+		}
+	}
+	return last, found
+}
+
+func survives(voters int) string {
+	return fmt.Sprintf("a quorum of %d survives the failure of %d", voters, (voters-1)/2)
+}

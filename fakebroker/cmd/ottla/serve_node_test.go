@@ -1,0 +1,182 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// soon repeats a command until it succeeds and prints something that matches.
+func soon(t *testing.T, pattern string, args ...string) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		code, out, errs := command(t, args...)
+		if code == 0 && regexp.MustCompile(pattern).MatchString(out) {
+			return
+		}
+		require.Less(t, time.Now(), end, "%v does not print %s: %s%s", args, pattern, out, errs)
+	}
+}
+
+func ports(t *testing.T, n int) int {
+	first, err := freePorts(n)
+	require.NoError(t, err)
+	return first
+}
+
+// A node is killed, and started again by the printed line. Then the same folder runs in one process.
+func TestProcsSurviveAKilledNode(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	s := serve(t, "--procs", "--brokers", "3", "--data", data, "--topic", "orders",
+		"--config", "broker.session.timeout.ms=2000", "--config", "broker.heartbeat.interval.ms=200")
+	addrs := strings.Split(s.addr, ",")
+	_, port := splitPort(addrs[0])
+	require.Equal(t, []string{loopback(port), loopback(port + 1), loopback(port + 2)}, addrs)
+	soon(t, `(?m)^3 +\w+ +`+loopback(port+5), "quorum", "replication", "-b", s.addr)
+	require.EqualValues(t, 0, produce(t, addrs[0], "orders", "one"))
+
+	pid, err := strconv.Atoi(strings.Split(s.more, ",")[1])
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
+	require.EqualValues(t, 1, produce(t, addrs[0], "orders", "two"))
+	again := regexp.MustCompile(`node 2 has ended \(signal: killed\). To start it again: \S+ (.*)\n`)
+	require.Eventually(t, func() bool { return again.MatchString(s.errs.String()) }, time.Minute, 10*time.Millisecond)
+	second := launch(t, strings.Fields(again.FindStringSubmatch(s.errs.String())[1])...).ready(t)
+	soon(t, `"isr":\[\d,\d,\d\]`, "topics", "describe", "orders", "-o", "jsonl", "-b", second.addr)
+	s.terminate(t)
+	second.terminate(t)
+	require.NotContains(t, second.errs.String(), "no controller has let this broker go", "the last node does not wait for the others")
+
+	s = serve(t, "--brokers", "3", "--data", data)
+	require.Equal(t, "one\ntwo\n", succeeds(t, "consume", "orders", "-o", "start", "-n", "2", "-b", s.addr))
+}
+
+func TestProcsEndWithTheirParent(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	s := serve(t, "--procs", "--data", data)
+	require.NoError(t, s.cmd.Process.Kill())
+	require.Eventually(t, func() bool {
+		_, err := os.Stat(filepath.Join(data, "broker-1", ".kafka_cleanshutdown"))
+		return err == nil
+	}, time.Minute, 10*time.Millisecond)
+}
+
+func TestProcsSayWhichNodeDidNotStart(t *testing.T) {
+	t.Parallel()
+	port := ports(t, 3)
+	other, err := net.Listen("tcp", loopback(port+1))
+	require.NoError(t, err)
+	defer other.Close()
+	s := launch(t, "serve", "--procs", "--brokers", "2", "--port", fmt.Sprint(port))
+	require.Error(t, s.cmd.Wait())
+	require.Equal(t, exitConnect, s.cmd.ProcessState.ExitCode())
+	require.Regexp(t, `(?s)node 2: .*address already in use.*node 2 did not start`, s.errs.String())
+}
+
+// The commands of the documentation are run as they stand there, on other ports.
+func TestFromAStaticToADynamicQuorum(t *testing.T) {
+	t.Parallel()
+	doc, err := os.ReadFile("doc.go")
+	require.NoError(t, err)
+	_, text, _ := strings.Cut(string(doc), "# From a static to a dynamic quorum")
+	text, _, _ = strings.Cut(text, "// # ")
+	port, swaps := ports(t, 8), []string{"--data ", "--data " + t.TempDir() + "/"}
+	for i := range 4 {
+		swaps = append(swaps, fmt.Sprint(9091+i), fmt.Sprint(port+i), fmt.Sprint(9191+i), fmt.Sprint(port+4+i))
+	}
+	nodes, second := map[string]*served{}, loopback(port+1)
+	for _, line := range regexp.MustCompile(`//\tottla (.*)`).FindAllStringSubmatch(strings.NewReplacer(swaps...).Replace(text), -1) {
+		args := strings.Fields(line[1])
+		if args[0] != "serve" {
+			soon(t, "", append(args, "-b", second)...)
+			continue
+		}
+		if old := nodes[args[2]]; old != nil {
+			old.terminate(t)
+		}
+		nodes[args[2]] = launch(t, args...)
+		for _, n := range nodes {
+			if len(nodes) >= 3 && n.addr == "" {
+				n.ready(t)
+			}
+		}
+	}
+	soon(t, `"voters":\[2,3,4\]`, "quorum", "describe", "-o", "jsonl", "-b", second)
+	nodes["1"].terminate(t)
+	nodes["3"].terminate(t)
+	succeeds(t, "topics", "create", "orders", "-r", "2", "-b", second) // needs the vote of node 4
+}
+
+// The broker starts first, learns the cluster id from the controller, and keeps its metadata in a folder of its own.
+func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
+	t.Parallel()
+	dir, port := t.TempDir(), ports(t, 2)
+	properties := func(name string, lines ...string) string {
+		lines = append(lines, "controller.listener.names=QUORUM", "controller.quorum.bootstrap.servers="+loopback(port+1), "log.dirs="+filepath.Join(dir, name))
+		file := filepath.Join(dir, name+".properties")
+		require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
+		return file
+	}
+	b := launch(t, "serve", "--topic", "orders", properties("broker", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://"+loopback(port), "metadata.log.dir="+dir+"/metadata"))
+	file := properties("controller", "process.roles=controller", "node.id=1", "listeners=QUORUM://"+loopback(port+1))
+	c := launch(t, "serve", file)
+	line, _ := c.out.ReadString('\n')
+	require.Equal(t, "ready controller="+loopback(port+1)+"\n", line, "%s", &c.errs)
+	require.EqualValues(t, 0, produce(t, b.ready(t).addr, "orders", "one"))
+	require.Contains(t, succeeds(t, "quorum", "describe", "-o", "jsonl", "-b", b.addr), `"voters":[1],"observers":[2]`)
+	b.terminate(t)
+	c.terminate(t)
+	require.DirExists(t, dir+"/metadata/__cluster_metadata-0")
+	require.NoDirExists(t, dir+"/broker/__cluster_metadata-0")
+	require.DirExists(t, dir+"/broker/orders-0")
+	require.Contains(t, fails(t, exitFailed, "serve", file, "--config", "metadata.log.dir="+dir+"/other"), "set metadata.log.dir="+dir+"/controller")
+}
+
+func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
+	t.Parallel()
+	port := ports(t, 2)
+	errs := fails(t, exitFailed, "serve", "--node-id", "1", "--port", "0", "--data", t.TempDir(), "--voters", "1@"+loopback(port)+",2@"+loopback(port+1),
+		"--config", "initial.broker.registration.timeout.ms=50", "--config", "controller.quorum.request.timeout.ms=50")
+	require.Contains(t, errs, "a quorum of 2 voters survives the failure of 0, as a quorum of 1 does")
+	require.Contains(t, errs, "within 50ms (initial.broker.registration.timeout.ms): most of the controllers have to run")
+}
+
+func TestWrongFlagsOfNodes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for line, say := range map[string]string{
+		"--voters 1@a:1 --data d":                                                          "needs --node-id N",
+		"--voters 1@a:1 --node-id 1":                                                       "needs --data DIR",
+		"--voters a:1 --node-id 1 --data d":                                                `"a:1" is not ID@HOST:PORT`,
+		"--voters 1@a --node-id 1 --data d":                                                `the address of this controller is "a"`,
+		"--voters 1@a:1,1@b:1 --node-id 1 --data d":                                        "has the id 1 twice",
+		"--voters 1@a:1 --node-id 1 --data d --roles broker":                               "node 1 is in controller.quorum.voters, and is only a broker",
+		"--voters 1@a:1 --node-id 2 --data d --roles controller":                           "controller.quorum.voters has only [1]",
+		"--voters 1@a:1 --node-id 1 --data d --roles boss":                                 "Invalid value boss for configuration process.roles",
+		"--voters 1@a:1 --join a:1":                                                        "use one kind",
+		"--join a:1 --node-id 2 --data d --roles controller":                               "--controller HOST:PORT belong together",
+		"--join a:1 --node-id 2 --data d --sasl ann:secret":                                "give each node a server.properties",
+		"--roles broker":                                                                   "add --voters, --join or --controller",
+		"--procs --node-id 2":                                                              "--procs and --node-id do not work together",
+		"--procs --sasl ann:secret":                                                        "give each node a server.properties",
+		"--procs --config log.dirs=d":                                                      "--procs sets log.dirs for each node",
+		"--procs --brokers 3 --port 65532":                                                 "needs the ports up to 65537",
+		"--config controller.quorum.heartbeat.interval.ms=100":                             "followers fetch from the leader",
+		"--config zookeeper.connect=a:2181":                                                "migrate to KRaft with Apache Kafka 3.9 first",
+		"--join a:1 --node-id 2 --data d --config controller.quorum.auto.join.enable=true": "is for controllers",
+	} {
+		require.Contains(t, fails(t, exitUsage, strings.Fields("serve "+line)...), say, line)
+	}
+	require.NoError(t, os.WriteFile("meta.properties", []byte("version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n"), 0o600))
+	require.Contains(t, fails(t, exitFailed, "serve", "--port", "0", "--data", "."), "ZooKeeper")
+}
