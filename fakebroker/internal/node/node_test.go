@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,7 @@ type cluster struct {
 	disks  []*vfs.MemFS
 	roles  []string
 	mesh   network.Mesh
+	draws  atomic.Int64      // fetch sessions need different ids
 	more   map[string]string // server properties
 }
 
@@ -89,7 +91,7 @@ func (c *cluster) options(i int) Options {
 	require.NoError(c.t, err)
 	o := Options{Peers: &Peers{Dial: c.mesh.Dial}, Options: server.Options{
 		Config: layers, FS: c.disks[i], Dirs: []string{"/data"}, NodeID: int32(i + 1), ClusterID: "AAECAwQFBgcICQoLDA0ODw", Faults: new(fault.Set),
-		Logger: c.logger.With("node", i+1), NewUUID: newUUID, Random: func(int64) int64 { return 0 }}}
+		Logger: c.logger.With("node", i+1), NewUUID: newUUID, Random: func(n int64) int64 { return c.draws.Add(1) % n }}}
 	if c.more != nil {
 		o.Users = map[string]string{"node": "node-pw"} // for SCRAM; Apache Kafka has such users since the format
 	}
