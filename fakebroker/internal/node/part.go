@@ -3,8 +3,11 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"syscall"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
 // part stops a node among other processes. When all of them are stopped, the last ones find no controller that lets their broker go,
@@ -13,8 +16,21 @@ func (n *Node) part() (err error) {
 	if n.broker != nil {
 		n.whileQuorate(true, func() { _ = n.broker.Leave() }, func() { _ = n.way.Load().Close() }) // close returns the error
 	}
+	n.linger()
 	n.whileQuorate(false, func() { err = n.close() }, n.metadata.Quorum().GiveUp)
 	return err
+}
+
+// linger keeps a voter for a moment while other brokers leave, too. If they could not, their next start would wait for their old sessions
+// to end.
+func (n *Node) linger() {
+	leaving := func(b *image.Broker) bool { return b.InControlledShutdown && !b.Fenced }
+	for i := 0; i < 20 && has(n.o.Config, controllerRole) && n.majorityRuns(true); i++ {
+		time.Sleep(lookAgain)
+		if !slices.ContainsFunc(n.metadata.Image().Brokers(), leaving) {
+			return
+		}
+	}
 }
 
 // whileQuorate runs work, and calls giveUp when most of the voters have stopped. stays says whether this node still counts.
