@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,6 +37,7 @@ type several struct {
 	budget   budget
 	mistakes machine.Mistakes
 	schedule fakebroker.Schedule
+	outages  atomic.Int32 // calls of Play that have not ended
 	*observer
 }
 
@@ -73,24 +74,33 @@ func (c *several) settings(s *fakebroker.Settings) {
 	door.Of(s).Watch, door.Of(s).ReplicaMistakes = c.watch, c.mistakes
 	maps.Copy(s.Properties, map[string]string{"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "1000",
 		"replica.lag.time.max.ms": []string{"2000", "30000"}[c.tr.random("lag").IntN(2)], "replica.fetch.wait.max.ms": "1000",
-		"leader.imbalance.check.interval.seconds": "11", "metadata.log.max.record.bytes.between.snapshots": "4000"})
+		"leader.imbalance.check.interval.seconds": "11", "metadata.log.max.record.bytes.between.snapshots": "4000",
+		"internal.metadata.log.segment.bytes": "16000", "metadata.log.segment.ms": "3000", "metadata.max.retention.bytes": "1", "auto.create.topics.enable": "false"})
+	if c.tr.random("dirs").IntN(4) == 0 {
+		s.MoreDirs = []string{"second"}
+	}
 }
 
 // run is the trial from the start of the clients on. stop ends them.
 func (c *several) run(stop func()) {
 	tr := c.tr
-	tr.tell("%s, %d brokers\n%s", c.budget, c.brokers, c.schedule)
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	tr.tell("%s, %d brokers", c.budget, c.brokers)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	// Without any delay, nothing would be on its way when an outage begins.
 	tr.k.Net().Delay([]time.Duration{0, time.Millisecond, 10 * time.Millisecond}[tr.random("delay").IntN(3)])
-	wait := tr.k.Play(ctx, c.schedule)
-	tr.misfortunes(c.misfortunes())
-	if err := wait(); err != nil {
-		tr.find("outages do not end: %v", err)
+	if tr.random("janitor").IntN(2) == 0 {
+		tr.keep("janitor", c.janitor)
+	}
+	c.play(ctx, c.schedule...)
+	tr.misfortunes(c.misfortunes(ctx))
+	for !tr.isCalm() || c.outages.Load() > 0 {
+		if c.outages.Load() == 0 {
+			tr.heal()
+		}
+		time.Sleep(100 * time.Millisecond)
 	}
 	tr.k.Net().Heal()
-	tr.heal()
 	if c.budget != anyPowerCut {
 		tr.awaitDone()
 	}
@@ -108,22 +118,7 @@ func (c *several) run(stop func()) {
 	_ = tr.k.Kill(context.Background()) // nobody needs the data
 }
 
-// misfortunes are those of clients and requests, and an operator who moves partitions.
-func (c *several) misfortunes() []misfortune {
-	move := misfortune{"move a partition", func(tr *trial, r *rand.Rand) {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		topic, p, to := trialTopics[r.IntN(len(trialTopics))], r.Int32N(2), r.Perm(c.brokers)
-		if tr.k.Reassign(ctx, topic, p, int32(to[0]+1), int32(to[1]+1), int32(to[2]+1)) == nil { // else it takes longer, or never happens
-			_ = tr.k.MoveLeader(ctx, topic, p, int32(to[0]+1))
-		}
-	}}
-	return append(slices.DeleteFunc(slices.Clone(all), func(m misfortune) bool {
-		return strings.HasPrefix(m.name, "crash") || strings.HasPrefix(m.name, "restart") // the schedule ends brokers
-	}), move, move, move)
-}
-
-var trialTopics = []string{"in", "out", "ledger", "__consumer_offsets", "__transaction_state"}
+var trialTopics = []string{"in", "out", "ledger", "__consumer_offsets", "__transaction_state", scratch}
 
 // unhealthy says what the cluster lacks after the outages.
 func (c *several) unhealthy() string {
@@ -192,5 +187,6 @@ func TestClusterTrials(t *testing.T) {
 // reachPoints are situations without which the trials prove little. A few seeds reach the first two.
 var reachPoints = []string{"another leader", "a replica is in sync again", "another controller", "no leader", "an eligible replica leads",
 	"the last known leader leads", "too few replicas in sync", "a replica has moved", "a log is truncated", "a log has lost records",
-	"the metadata log is truncated", "another leader of __consumer_offsets", "another leader of __transaction_state",
+	"the metadata log is truncated", "a snapshot of the metadata is fetched", "a log dir fails",
+	"another leader of __consumer_offsets", "another leader of __transaction_state",
 	"a leader inherits an open transaction", "an old leader appends", "budget A", "budget B", "budget C"}

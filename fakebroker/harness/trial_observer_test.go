@@ -77,6 +77,9 @@ func (w *watched) Started(who raftmachine.Replica, e *raftmachine.Election, log 
 // Stepped implements raft.Observer.
 func (w *watched) Stepped(who raftmachine.Replica, m *raftmachine.Machine, ev raftmachine.Event, e *raftmachine.Effects, next raftmachine.Event) {
 	w.quorum.Stepped(who, m, ev, e, next)
+	if f, ok := ev.(raftmachine.Fetched); ok && f.Whole {
+		w.reach("a snapshot of the metadata is fetched")
+	}
 	if e.Cut != nil {
 		w.reach("the metadata log is truncated")
 	}
@@ -102,6 +105,10 @@ func (w *watched) metadata(img *image.Image) {
 	}
 	w.image = img
 	for _, t := range image.Between(old, img).Topics() {
+		if t.New == nil {
+			w.tr.tell("%s is deleted", t.Name())
+			continue
+		}
 		for _, i := range t.Partitions() {
 			w.changed(t.New, cmp.Or(t.Old.Partition(i), &image.Partition{PartitionEpoch: -1}), t.New.Partition(i))
 		}
@@ -149,6 +156,7 @@ func (w *watched) Wrote(p *replica.Partition, copied []byte) {
 	w.logs[at] = p
 	w.mu.Unlock()
 	switch {
+	case p.Topic == scratch:
 	case end < known && opened:
 		w.reach("a log has lost records")
 		w.replicas.Restarted(p.Key, w.broker, end)
@@ -183,6 +191,9 @@ func batchesOf(log *storage.Log, from int64) (all []byte) {
 
 // Decided implements replica.Observer.
 func (w *watched) Decided(p *replica.Partition, m *machine.Partition, e machine.Effects) {
+	if p.Topic == scratch {
+		return
+	}
 	if e.EpochBegan {
 		_, stable, high, _ := p.Log.Offsets()
 		w.replicas.Leads(p.Key, w.broker, w.life, m.Registration().LeaderEpoch, high)
@@ -209,11 +220,17 @@ func (o *observer) unequal() string {
 				if a == nil || b == nil {
 					return fmt.Sprintf("%s-%d has no log at broker %d or %d", name, i, p.Leader, id)
 				}
-				if x, y := fmt.Sprint(a.Log.Offsets()), fmt.Sprint(b.Log.Offsets()); x != y || !bytes.Equal(batchesOf(a.Log, 0), batchesOf(b.Log, 0)) {
+				if x, y := endsOf(a.Log), endsOf(b.Log); x != y || name != scratch && !bytes.Equal(batchesOf(a.Log, 0), batchesOf(b.Log, 0)) {
 					return fmt.Sprintf("%s-%d differs at leader %d (offsets %s) and broker %d (%s)", name, i, p.Leader, x, id, y)
 				}
 			}
 		}
 	}
 	return ""
+}
+
+// endsOf leaves out where a log starts: an old leader may have deleted records that the new one still has.
+func endsOf(log *storage.Log) string {
+	_, stable, high, end := log.Offsets()
+	return fmt.Sprint(stable, high, end)
 }
