@@ -73,8 +73,8 @@ func (b *Broker) checkCordoned(list string) *refusal {
 		strings.Join(unknown, ","))
 }
 
-// reportDirs tells the controller which log dirs have failed since the broker registered, and which take no new replicas.
-func (b *Broker) reportDirs() {
+// heartbeatWithDirs says which log dirs have failed since the broker registered, and which take no new replicas.
+func (b *Broker) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
 	beat := b.heartbeat(b.epoch.Load())
 	beat.CordonedLogDirs = []wire.UUID{}
 	for _, d := range b.storage.Dirs() {
@@ -86,6 +86,12 @@ func (b *Broker) reportDirs() {
 			beat.CordonedLogDirs = append(beat.CordonedLogDirs, d.ID)
 		}
 	}
+	return beat
+}
+
+// reportDirs tells the controller of the log dirs at once. If that fails, the next heartbeat does.
+func (b *Broker) reportDirs() {
+	beat := b.heartbeatWithDirs()
 	if beat.BrokerEpoch == 0 {
 		return
 	}

@@ -183,6 +183,7 @@ func (b *Broker) storageOptions() storage.ManagerOptions {
 		Logger:                 loggers.Named(b.log, loggers.Logs),
 		Bugs:                   b.opts.Bugs,
 		TimeOfDay:              b.timeOfDay,
+		AmongOthers:            b.opts.Brokers != nil,
 		Copied:                 b.opts.Copied,
 		ProducerIDExpirationMs: c.Int("producer.id.expiration.ms"),
 		RetentionCheckMs:       c.Int("log.retention.check.interval.ms"),

@@ -188,7 +188,7 @@ func (b *Broker) keepPulse() {
 		case <-b.pulse.ctx.Done():
 			return
 		}
-		resp, err := b.Propose(b.pulse.ctx, b.heartbeat(b.epoch.Load()))
+		resp, err := b.Propose(b.pulse.ctx, b.heartbeatWithDirs())
 		if b.pulse.ctx.Err() != nil {
 			return
 		}

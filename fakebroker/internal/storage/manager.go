@@ -49,6 +49,8 @@ type ManagerOptions struct {
 	// Copied says that the log dirs were copied from a running broker behind Settle. Then logs are recovered when they are
 	// needed, not all at the start.
 	Copied bool
+	// AmongOthers says that there are other brokers. So topics may have been deleted and made again since the last run.
+	AmongOthers bool
 	// TimeOfDay returns what the clock shows at a time, for the age of records. Nil: the same.
 	TimeOfDay func(time.Time) time.Time
 

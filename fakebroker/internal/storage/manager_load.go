@@ -53,6 +53,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 	}
 	var topic string // of the last folder
 	var cfg LogConfig
+	strays := false
 	for _, info := range infos {
 		if !info.Dir {
 			continue
@@ -71,7 +72,8 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 			continue // also -stray
 		}
 		id, ok := m.belongs(p)
-		if !ok {
+		if !ok || m.opts.AmongOthers && m.foreign(dir, id) {
+			strays = true
 			if err := m.setAside(dir, p); err != nil {
 				return err
 			}
@@ -111,6 +113,11 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 		m.dir(l.LogDir()).count++
 		m.reorder()
 		m.mu.Unlock()
+	}
+	if strays { // what the checkpoints say of them must not count for the next logs with their names
+		d.schedule.busy <- struct{}{}
+		m.checkpoint(d, true, true, true, true)
+		<-d.schedule.busy
 	}
 	if !d.clean && d.count > 0 {
 		m.opts.Logger.Info("logs were recovered: the last run did not end cleanly", "dir", d.path, "logs", d.count)

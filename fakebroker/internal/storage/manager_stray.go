@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -19,6 +20,13 @@ func (m *Manager) belongs(p TopicPartition) (id wire.UUID, ok bool) {
 		return wire.UUID{}, true
 	}
 	return m.opts.TopicID(p)
+}
+
+// foreign reports whether a folder says that it holds the log of another topic with the same name.
+func (m *Manager) foreign(dir string, id wire.UUID) bool {
+	text, _ := vfs.ReadFile(m.opts.FS, filepath.Join(dir, partitionMetadataFile)) // opening the log meets an error again
+	have, err := ParsePartitionMetadata(text)
+	return err == nil && have != id
 }
 
 // setAside gives the folder of a stray another name, for good.
