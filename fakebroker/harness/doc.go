@@ -86,7 +86,7 @@
 // One seed is named in one way. `ottla test` also lets it decide the schedule, so that it does the same each time:
 //
 //	ottla test --seeds 500 ./fakebroker/harness -run 'TestTrials|TestChurn'    many seeds, each in a schedule of its own
-//	ottla test --seeds 20000 ./fakebroker/harness -run TestClusterTrials       the long run of clusters: about a CPU hour
+//	ottla test --seeds 20000 ./fakebroker/harness -run TestClusterTrials       the long run of clusters: up to two CPU hours
 //	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v               one again, and everything that happens in it
 //	ottla test --seeds 500 ./fakebroker/harness -run TestTrials -- -mutant "marker twice"    which seed finds that mistake?
 //	OTTLA_SEED=17 go test ./fakebroker/harness -run TestTrials -v              the same faults, in the runtime's order

@@ -74,8 +74,9 @@ func (c *several) settings(s *fakebroker.Settings) {
 	door.Of(s).Watch, door.Of(s).ReplicaMistakes = c.watch, c.mistakes
 	maps.Copy(s.Properties, map[string]string{"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "1000",
 		"replica.lag.time.max.ms": []string{"2000", "30000"}[c.tr.random("lag").IntN(2)], "replica.fetch.wait.max.ms": "1000",
-		"leader.imbalance.check.interval.seconds": "11", "metadata.log.max.record.bytes.between.snapshots": "4000",
-		"internal.metadata.log.segment.bytes": "16000", "metadata.log.segment.ms": "3000", "metadata.max.retention.bytes": "1", "auto.create.topics.enable": "false"})
+		"leader.imbalance.check.interval.seconds":         []string{"11", "300"}[c.tr.random("preferred").IntN(2)],
+		"metadata.log.max.record.bytes.between.snapshots": "4000",
+		"internal.metadata.log.segment.bytes":             "16000", "metadata.log.segment.ms": "3000", "metadata.max.retention.bytes": "1", "auto.create.topics.enable": "false"})
 	if c.tr.random("dirs").IntN(4) == 0 {
 		s.MoreDirs = []string{"second"}
 	}

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -53,6 +54,7 @@ func twice(t *testing.T, test string) {
 		err := Explore(t.Context(), tests, 1, *replays, runtime.NumCPU(), func(r Run) bool {
 			require.True(t, r.Bubble)
 			if pass == 0 {
+				assert.False(t, r.Failed, "seed %d of %s fails", r.Seed, test)
 				first[r.Seed] = r.Result
 				stories[string(realTime.ReplaceAll(r.Output, nil))] = r.Seed
 			} else if !r.Same(first[r.Seed]) {
