@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 )
 
@@ -11,10 +12,14 @@ import (
 // without one are not in the result. While an open transaction may change an offset, Committed waits for the transaction to end
 // (KIP-447). It takes at most default.api.timeout.ms.
 func (m *Member) Committed(ctx context.Context, parts ...TopicPartition) (map[TopicPartition]Offset, error) {
+	return committed(ctx, m.cl, m.cfg.GroupID, parts)
+}
+
+func committed(ctx context.Context, cl *client.Client, group string, parts []TopicPartition) (map[TopicPartition]Offset, error) {
 	if ctx.Err() != nil {
-		return nil, fmt.Errorf("groupmember: group %q: the offsets of %d partitions were not asked for: %w", m.cfg.GroupID, len(parts), context.Cause(ctx))
+		return nil, fmt.Errorf("groupmember: group %q: the offsets of %d partitions were not asked for: %w", group, len(parts), context.Cause(ctx))
 	}
-	found, err := offsets.Committed(ctx, m.cl, m.cfg.GroupID, parts...)
+	found, err := offsets.Committed(ctx, cl, group, parts...)
 	if err != nil {
 		return nil, err
 	}

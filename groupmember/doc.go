@@ -33,4 +33,20 @@
 //
 // ProtocolAuto uses the newer protocol (KIP-848) with Apache Kafka 4.0 and later, and the classic one with older brokers or when
 // Assignors are set. A group changes its protocol while it runs when members with the other one join.
+//
+// # Streams groups and share groups
+//
+// JoinStreams joins a streams group (KIP-1071), as Kafka Streams does. You describe which topics the parts of your application read and
+// write. The broker creates the topics between them, and gives out tasks: active ones, and standbys that keep a copy of the state.
+//
+//	m, err := groupmember.JoinStreams(ctx, cl, groupmember.Streams{Topology: parts}, groupmember.Group("words"))
+//	defer m.Close()
+//	for task, err := range m.Tasks(ctx) {
+//		if err != nil {
+//			return err
+//		}
+//		task.Go(func(ctx context.Context) { process(ctx, task) }) // until ctx ends
+//	}
+//
+// JoinShare joins a share group (KIP-932) without fetching. Most programs need consumer.ShareGroup instead.
 package groupmember

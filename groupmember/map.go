@@ -12,6 +12,9 @@ package groupmember
 //	generations.go listener.go   lifetimes and callbacks
 //	commit.go committed.go offset.go   offsets; the requests are in client/seam/offsets
 //	topics.go           metadata: tracking, names of topic ids, patterns
+//	heart.go heart_close.go heart_errors.go   the heartbeats of share groups and streams groups: one goroutine
+//	share.go            JoinShare
+//	streams.go streams_topology.go streams_task.go streams_beat.go   JoinStreams
 //	log.go              what the log hears
 //	inbox.go            functions in order to one goroutine
 //

@@ -15,6 +15,7 @@
 //	classic_answer.go    what their answers mean
 //	classic_leader.go    the leader: other members' subscriptions, metadata, the assignor
 //	consumer.go          KIP-848: heartbeats with epochs, reconciliation
+//	pulse.go             share groups and streams groups: when the next heartbeat is due, what a failure means
 //	protocol.go          the bytes members exchange through the classic coordinator
 //	assignor.go          what an assignor gets and gives
 //

@@ -47,9 +47,11 @@ func (e *GroupError) Error() string {
 // Unwrap is the cause.
 func (e *GroupError) Unwrap() error { return e.Err }
 
+const otherKind = "; if it is a share group or a streams group and no consumer group, use another name or delete the group"
+
 // hints say what to do about codes that end a member.
 var hints = map[errcode.Code]string{
-	errcode.InconsistentGroupProtocol: "all members of a group need an assignor in common: see partition.assignment.strategy",
+	errcode.InconsistentGroupProtocol: "all members of a group need an assignor in common: see partition.assignment.strategy" + otherKind,
 	errcode.InvalidSessionTimeout:     "session.timeout.ms has to be between the broker's group.min.session.timeout.ms and group.max.session.timeout.ms",
 	errcode.GroupMaxSizeReached:       "the broker's group.max.size members are in the group already",
 	errcode.GroupAuthorizationFailed:  "this principal needs READ on the group",
@@ -57,5 +59,5 @@ var hints = map[errcode.Code]string{
 	errcode.UnsupportedAssignor:       "the coordinator does not know this group.remote.assignor",
 	errcode.UnreleasedInstanceId:      "a member with the same group.instance.id is in the group; stop it, or wait for its session to end",
 	errcode.UnsupportedVersion:        "the cluster does not speak this group.protocol",
-	errcode.GroupIdNotFound:           "the group uses the other group.protocol and cannot be converted",
+	errcode.GroupIdNotFound:           "the group uses the other group.protocol and cannot be converted" + otherKind,
 }

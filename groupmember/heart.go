@@ -1,0 +1,213 @@
+package groupmember
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// A heart keeps a member of a share group or a streams group in its group. One goroutine sends heartbeats, one at a time.
+type heart struct {
+	cfg  Config
+	cl   *client.Client
+	id   string // of the member
+	kind string // of the group: "share" or "streams"
+	body body
+
+	ctx    context.Context // ends when the member has ended
+	cancel context.CancelCauseFunc
+	wake   chan struct{} // one slot: send a heartbeat now
+	done   chan struct{} // closed when the goroutine has ended
+
+	coordinator int32 // -1 while unknown; owned by the goroutine
+	sent        bool  // the group may know the member; owned by the goroutine
+
+	mu      sync.Mutex // guards the body, too
+	pulse   machine.Pulse
+	changed chan struct{} // closed when anything changes that somebody may wait for
+	leaving int32         // the epoch to leave with; 0 before Close
+	unleft  error
+}
+
+// A body is the part of a member that depends on the kind of its group.
+type body interface {
+	// beat sends one heartbeat and takes the answer over. No lock is held.
+	beat(ctx context.Context, epoch int32, unsure bool) (beaten, error)
+	// drop ends all work at once. h.mu is held.
+	drop(cause error)
+	// drain asks all work to end, and reports whether it has. h.mu is held.
+	drain() bool
+}
+
+// beaten is what every answer to a heartbeat says.
+type beaten struct {
+	epoch, intervalMs int32
+	idle              bool
+}
+
+// The epochs with which members leave.
+const (
+	leaveForGood int32 = -1
+	leaveForNow  int32 = -2 // a static member that will be back
+)
+
+func newHeart(cl *client.Client, cfg Config, kind string, b body) *heart {
+	of := cl.Config()
+	cfg.Rack = cmp.Or(cfg.Rack, of.Rack)
+	h := &heart{cfg: cfg, cl: cl, id: newMemberID(), kind: kind, body: b, coordinator: -1,
+		wake: make(chan struct{}, 1), done: make(chan struct{}), changed: make(chan struct{}),
+		pulse: machine.Pulse{Session: cfg.SessionTimeout, RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax}}
+	h.ctx, h.cancel = context.WithCancelCause(context.Background())
+	return h
+}
+
+// start begins to beat. cleanUp runs when the member has ended.
+func (h *heart) start(cleanUp func()) {
+	detach := func() {}
+	if !h.cfg.owned {
+		detach = seam.Attach(h.cl, seam.Member, h.shutdown)
+	}
+	seam.MeterOf(h.cl).Describe("group_id", h.cfg.GroupID)
+	go func() { // ends with h.ctx, or when the group is left
+		defer close(h.done)
+		h.cancel(h.run())
+		h.change(func() { h.body.drop(context.Cause(h.ctx)) })
+		cleanUp()
+		detach()
+	}()
+}
+
+// run returns why the member has ended.
+func (h *heart) run() error {
+	for h.ctx.Err() == nil {
+		h.mu.Lock()
+		pulse := h.pulse
+		if h.leaving != 0 && h.body.drain() {
+			pulse.Epoch = h.leaving
+		}
+		h.mu.Unlock()
+		if pulse.Epoch < 0 && !h.sent {
+			break
+		}
+		pause, err := h.once(pulse)
+		if err != nil {
+			return err
+		}
+		select {
+		case <-time.After(pause):
+		case <-h.wake:
+		case <-h.ctx.Done():
+		}
+	}
+	return ErrClosed
+}
+
+// once sends one heartbeat. It returns the pause before the next one, or why there is none.
+func (h *heart) once(pulse machine.Pulse) (pause time.Duration, end error) {
+	sent, verdict := time.Now(), machine.BeatAgain
+	ctx, cancel := context.WithDeadline(h.ctx, pulse.Deadline(sent))
+	defer cancel()
+	b, err := h.body.beat(ctx, pulse.Epoch, pulse.Unsure)
+	h.change(func() {
+		if err == nil {
+			pause = h.pulse.Answered(sent, b.epoch, time.Duration(b.intervalMs)*time.Millisecond, b.idle)
+		} else if verdict, pause = h.pulse.Failed(time.Now(), err, ctx.Err() == nil && seam.Final(err)); verdict == machine.JoinAgain {
+			h.body.drop(fmt.Errorf("%w: %w", ErrLost, err))
+		}
+	})
+	switch {
+	case h.ctx.Err() != nil, pulse.Epoch < 0 && (err == nil || verdict != machine.BeatAgain):
+		return 0, ErrClosed
+	case verdict == machine.GiveUp:
+		return 0, h.explain(ctx, err)
+	case verdict == machine.JoinAgain:
+		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group has dropped this member, which joins again", "group", h.cfg.GroupID, "error", err)
+	case err != nil && ctx.Err() != nil:
+		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group does not answer; still retrying", "group", h.cfg.GroupID, "error", err)
+	}
+	if err != nil {
+		h.coordinator = -1
+	}
+	return pause, nil
+}
+
+// ask sends a request to the coordinator, once: the member has to know when an answer was lost.
+func (h *heart) ask(ctx context.Context, req message.Request) (message.Response, error) {
+	if h.coordinator < 0 {
+		found, err := seam.FindCoordinator(ctx, h.cl, client.GroupCoordinator, h.cfg.GroupID)
+		if err != nil {
+			return nil, err
+		}
+		h.coordinator = found
+	}
+	h.sent = true
+	got := make(chan seam.Reply, 1)
+	seam.Issue(h.cl, h.coordinator, seam.Group, &seam.Call{Key: req.Key(), Append: req.AppendTo, Done: func(r seam.Reply) { got <- r }})
+	select {
+	case r := <-got:
+		if r.Err != nil {
+			return nil, r.Err
+		}
+		return seam.Answer(req, r)
+	case <-ctx.Done():
+		return nil, fmt.Errorf("no answer within session.timeout.ms (%s): %w", h.cfg.SessionTimeout, context.Cause(ctx))
+	}
+}
+
+// refusal is the error of an answer, nil if it has none.
+func (h *heart) refusal(req message.Request, code int16, text *string) error {
+	if code == 0 {
+		return nil
+	}
+	e := &GroupError{Group: h.cfg.GroupID, Op: req.Key().String(), Err: errcode.Code(code), Hint: machine.Hint(errcode.Code(code))}
+	if text != nil {
+		e.Text = *text
+	}
+	return e
+}
+
+// change runs f under the lock, and wakes all who wait.
+func (h *heart) change(f func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	f()
+	close(h.changed)
+	h.changed = make(chan struct{})
+}
+
+// await waits until is reports true, or ctx or the member ends. is runs under the lock.
+func (h *heart) await(ctx context.Context, is func() bool) error {
+	for {
+		if err := cmp.Or(context.Cause(ctx), context.Cause(h.ctx)); err != nil {
+			return err
+		}
+		h.mu.Lock()
+		so, changed := is(), h.changed
+		h.mu.Unlock()
+		if so {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// joined waits until the group has taken the member. If that fails, it ends the member.
+func (h *heart) joined(ctx context.Context) error {
+	err := h.await(ctx, func() bool { return h.pulse.Epoch > 0 })
+	if err != nil {
+		h.abandon()
+		return fmt.Errorf("groupmember: not joined: %w", err)
+	}
+	return nil
+}
