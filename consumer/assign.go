@@ -15,6 +15,8 @@ var errGroupAssigns = errors.New("consumer: the group assigns the partitions of 
 // byHand is an error when the application does not choose the partitions itself.
 func (c *Consumer) byHand() error {
 	switch {
+	case c.queue != nil:
+		return ErrSharing
 	case c.topics != nil:
 		return errWholeTopics
 	case c.group != nil && c.group.alone == nil:

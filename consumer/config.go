@@ -133,8 +133,13 @@ type GroupConfig struct {
 	// OnLost is called after partitions were lost. Their offsets cannot be committed any more.
 	OnLost func(ctx context.Context, parts []TopicPartition, cause error)
 
-	AcquireMode         string // share.acquire.mode
-	AcknowledgementMode string // share.acknowledgement.mode
+	// AcquireMode says how many records a member of a share group gets (share.acquire.mode, auto). With record_limit it gets no more
+	// than it asks for. With batch_optimized it gets whole batches, which costs less. auto takes whole batches only while the
+	// application finishes thousands of records a second.
+	AcquireMode string
+	// AcknowledgementMode says who answers in the loops of a share group (share.acknowledgement.mode, auto). With auto, Records accepts
+	// by itself and Deliveries does not. With implicit, both do. With explicit, Records is an error.
+	AcknowledgementMode string
 }
 
 // subscribes tells whether the consumer reads whole topics.
@@ -201,7 +206,7 @@ func DefaultConfig() Config {
 		Group: GroupConfig{
 			Protocol: "auto", SessionTimeout: 45 * time.Second, HeartbeatInterval: 3 * time.Second,
 			MaxPollInterval: 5 * time.Minute, AutoCommit: true,
-			AutoCommitInterval: 5 * time.Second, AcquireMode: "batch_optimized", AcknowledgementMode: "implicit",
+			AutoCommitInterval: 5 * time.Second, AcquireMode: "auto", AcknowledgementMode: "auto",
 		},
 	}
 }

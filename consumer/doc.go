@@ -35,16 +35,26 @@
 //   - Keys, values and headers stay valid for as long as you keep them, unless ReuseMemory is set. Do not write to them.
 //   - One goroutine reads at a time. All other methods are safe for concurrent use, also inside a loop.
 //
-// # A queue
+// # Group or queue
 //
-// ShareGroup in place of Group turns topics into a queue. Use it when each record is a job of its own: any number of members share the
-// records of few partitions, a slow one holds nobody up, and a record that fails goes to another member. Use Group when the order of
-// records matters, or when you have to read them again: a queue keeps neither order nor positions.
+// ShareGroup in place of Group turns topics into a queue (Apache Kafka 4.2). Take a queue when each record is a job of its own. Take a
+// group when order matters, or when you need exactly once.
 //
-//	c, err := consumer.New(cl, consumer.ShareGroup("billing"), consumer.Topics("orders"))
+//	                    Group                            ShareGroup
+//	members at work     one for each partition           any number
+//	order               by partition or key              none
+//	progress            an offset for each partition     an answer for each record
+//	a failed record     is retried by this member        goes to any member, 5 times
+//	a deadly record     ends each member that gets it    is singled out and given up
+//	transactions        package txn                      no: at least once
 //
-// Run works as above: nil accepts a record, an error gives it to somebody else. Deliveries has an answer for each record. The configs of
-// the group say where a new one starts, how often a record is tried, and which topic gets what is given up.
+// Run works as above: nil accepts a record, an error releases it, Permanent rejects it. Deliveries lets you answer from any goroutine.
+// The settings of a queue are configs of the group (admin.GroupConfigs, or "ottla groups config"):
+//
+//	share.auto.offset.reset              where a new group starts (latest)
+//	share.record.lock.duration.ms        how long a member has a record (30 s); Run renews it
+//	share.delivery.count.limit           how often a record is tried (5)
+//	errors.deadletterqueue.topic.name    where it goes then (4.4); without one it is dropped
 //
 // # Errors
 //
@@ -73,7 +83,8 @@ package consumer
 //	group.go, group_listener.go, group_begin.go, origins.go, claim.go, commit.go, stall.go    membership: how claims begin and end
 //	standalone.go, standalone_offsets.go                                            what replaces it when partitions are assigned
 //	topics.go, missing.go                                                           whole topics without a group, topics that do not exist
-//	share.go share_queue.go share_session.go share_records.go share_run.go          share groups, which use none of the above
+//	share.go, share_run.go, share_reader.go, share_answers.go, share_locks.go       share groups, which use none of the above
+//	share_queue.go, share_session.go, share_request.go, share_response.go, share_records.go    their side towards the brokers
 //	close.go                                                                        the end
 //	intake.go                                                                       offsets that transactions commit; see package seam
 //	subscribe.go, assign.go, seek.go, offsets.go, standstill.go                     steering and asking

@@ -42,7 +42,7 @@ const (
 	EventAssigned     // the group gave this member the partition
 	EventRevoked      // the member gives the partition up, and has finished its records
 	EventLost         // the member lost the partition without giving it up
-	EventCommitFailed // an offset could not be committed; Reason has it
+	EventCommitFailed // an offset could not be committed; Reason has it. In a share group, Err is an *AnswerError
 	EventStalled      // processing takes longer than MaxPollInterval
 
 	EventStandstill // an open transaction has blocked the partition for Config.Standstill

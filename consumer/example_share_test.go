@@ -51,25 +51,43 @@ func ExampleShareGroup() {
 	defer c.Close()
 	tired := true
 	err = c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
-		switch job := string(r.Value); {
-		case job == "burn":
-			return consumer.Permanent(errors.New("not here"))
-		case job == "mend" && tired:
+		job := string(r.Value)
+		if job == "burn" && tired {
 			tired = false
-			return errors.New("later") // somebody gets it again
-		default:
-			fmt.Println("done:", job)
-			if job == "mend" {
-				stop()
-			}
-			return nil
+			fmt.Println("later:", job)
+			return errors.New("tired") // somebody gets it again
 		}
+		fmt.Println("done:", job)
+		if job == "burn" {
+			stop()
+		}
+		return nil
 	}, consumer.Concurrency(1))
 	fmt.Println(errors.Is(err, context.Canceled))
 	// Output:
-	// done: paint
 	// done: mend
+	// done: paint
+	// later: burn
+	// done: burn
 	// true
+}
+
+func ExampleConsumer_Confirm() {
+	ctx := context.Background()
+	cl, end := queue(ctx)
+	defer end()
+	c, _ := consumer.New(cl, consumer.ShareGroup("workshop"), consumer.Topics("jobs"))
+	defer c.Close()
+	for d := range c.Deliveries(ctx) {
+		d.Accept()
+		fmt.Println(c.Confirm(ctx)) // nil: nobody gets the record again
+		d.Reject()
+		fmt.Println(c.Confirm(ctx))
+		break
+	}
+	// Output:
+	// <nil>
+	// reject of jobs-0 offset 0 was not confirmed: the delivery has an answer already, and only the first one counts
 }
 
 func ExampleConsumer_Deliveries() {

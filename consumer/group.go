@@ -183,8 +183,7 @@ func compare(a, b TopicPartition) int {
 
 // note tells observers, logger and OnEvent of something that happened to the membership.
 func (g *group) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
-	g.c.driver.Tell(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere,
-		Reason: reason, Err: err})
+	g.c.note(kind, tp, reason, err)
 }
 
 // lookAfter commits what is done and looks for stalls, until the consumer is closed.

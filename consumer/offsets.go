@@ -70,6 +70,9 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 // Lag returns how many offsets each partition is behind its end. There may be fewer records, because markers and compacted
 // records count. The result lacks partitions without a position. Lag asks the brokers; Partitions has the last known figures.
 func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
+	if c.queue != nil {
+		return nil, fmt.Errorf("%w; admin.Lag has the lag of the group", ErrSharing)
+	}
 	ends, err := c.EndOffsets(ctx, c.orAll(nil)...)
 	out := make(map[TopicPartition]int64, len(ends))
 	for tp, end := range ends {

@@ -40,7 +40,7 @@ func fetchKeys() seam.Table[Config] {
 	}
 }
 
-// groupKeys are of use to consumers that subscribe. The share consumer's are read and checked only.
+// groupKeys are of use to consumers that subscribe.
 func groupKeys() seam.Table[Config] {
 	text := func(key, def, doc string, field func(*GroupConfig) any) seam.Property[Config] {
 		return seam.Property[Config]{Key: key, Default: def, Doc: doc, Field: func(c *Config) any { return field(&c.Group) }}
@@ -62,8 +62,10 @@ func groupKeys() seam.Table[Config] {
 		{Key: "enable.auto.commit", Default: "true", Doc: "commit what is done by time, before partitions are given up, and at the end", Field: func(c *Config) any { return &c.Group.AutoCommit }},
 		millis("auto.commit.interval.ms", "5000", "between such commits", func(g *GroupConfig) any { return &g.AutoCommitInterval }),
 		{Key: "exclude.internal.topics", Default: "true", Doc: "patterns do not match internal topics", Field: func(c *Config) any { return &c.ExcludeInternal }},
-		{Key: "share.acquire.mode", Default: "BATCH_OPTIMIZED", Doc: "how share consumers acquire", Option: "Config.Group.AcquireMode", Apply: applyWord("share.acquire.mode", func(c *Config) *string { return &c.Group.AcquireMode }, "batch_optimized", "record_limit")},
-		{Key: "share.acknowledgement.mode", Default: "implicit", Doc: "how share consumers acknowledge", Option: "Config.Group.AcknowledgementMode", Apply: applyWord("share.acknowledgement.mode", func(c *Config) *string { return &c.Group.AcknowledgementMode }, "implicit", "explicit")},
+		{Key: "share.acquire.mode", Default: "BATCH_OPTIMIZED", Doc: "whether a share consumer gets whole batches, or no more records than it asks for (record_limit)", Differs: "auto: whole batches only while the application is fast",
+			Option: "Config.Group.AcquireMode", Apply: applyWord("share.acquire.mode", func(c *Config) *string { return &c.Group.AcquireMode }, "batch_optimized", "record_limit", "auto")},
+		{Key: "share.acknowledgement.mode", Default: "implicit", Doc: "whether the loops of a share consumer accept records by themselves", Differs: "auto: implicit in Records, explicit in Deliveries",
+			Option: "Config.Group.AcknowledgementMode", Apply: applyWord("share.acknowledgement.mode", func(c *Config) *string { return &c.Group.AcknowledgementMode }, "implicit", "explicit", "auto")},
 	}
 }
 

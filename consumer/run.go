@@ -116,9 +116,9 @@ func Permanent(err error) error {
 // ErrLost, ErrFenced or ErrClosed. Results for partitions that this member no longer owns are ignored. After Run's ctx has
 // ended, nil still marks a record as done.
 //
-// With ShareGroup, nil accepts the record, an error releases it, so that some member gets it again, and Permanent rejects it. The
-// lock of the record is renewed while handle works. If it is lost, the ctx of handle ends with ErrLost. The configs of the group say
-// how often a record is tried, and where it goes then; Attempts, RetryBackoff and DeadLetter have no meaning.
+// With ShareGroup, nil accepts the record and Permanent rejects it. Another error releases it after RetryBackoff, so that some member
+// gets it again. The lock of the record is renewed while handle works, up to MaxPollInterval. If the lock is lost, the ctx of handle
+// ends with ErrLost. The configs of the group replace Attempts and DeadLetter.
 //
 // Run returns when ctx ends, when the consumer is closed (ErrClosed), when a record or a partition fails for good, when the
 // member is fenced (ErrFenced), or when a record takes longer than MaxPollInterval (*StallError). It waits for handlers and

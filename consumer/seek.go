@@ -131,6 +131,9 @@ func (c *Consumer) each(list []TopicPartition, event func(TopicPartition) machin
 	if c.driver.Closed() {
 		return ErrClosed
 	}
+	if c.queue != nil {
+		return ErrSharing
+	}
 	if c.group != nil {
 		return c.group.each(list, event)
 	}

@@ -5,10 +5,17 @@ import (
 	"errors"
 	"iter"
 	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // ErrSharing is returned by methods that a member of a share group has no use for.
-var ErrSharing = errors.New("a member of a share group has no positions: use Run, Records or Deliveries")
+var ErrSharing = errors.New("a member of a share group has no partitions of its own, no positions and no commits: use Run, Records or Deliveries")
+
+var (
+	errNoShareGroup = errors.New("consumer: Deliveries and Confirm need a share group: set ShareGroup")
+	errExplicit     = errors.New("consumer: share.acknowledgement.mode is explicit, and Records has no way to answer: use Deliveries or Run")
+)
 
 // ShareGroup makes the consumer a member of a share group (KIP-932), which turns its topics into a queue: members get single records,
 // whatever their partition, and answer for each of them. A record that is not answered for in time, or released, goes to another
@@ -18,112 +25,86 @@ var ErrSharing = errors.New("a member of a share group has no positions: use Run
 func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup = id } }
 
 // Delivery is a record of a share group, which this member has until its lock ends (30 s, share.record.lock.duration.ms). Answer
-// with Accept, Release or Reject, from any goroutine and in any order. Only the first answer counts.
+// with Accept, Release or Reject, from any goroutine and in any order. These calls do not wait for the broker; Consumer.Confirm does.
+//
+// An answer that does not count is an *AnswerError in the log, in an EventCommitFailed, and in the result of Confirm.
 type Delivery struct {
 	Record
 	// Count is how often the record was delivered to some member, with this time. The group gives a record up after 5 deliveries
 	// (share.delivery.count.limit).
 	Count int
 
-	item *item
+	loan *loan
 }
 
 // Accept says that the record is done.
-func (d Delivery) Accept() { d.item.answer(answerAccept) }
+func (d Delivery) Accept() { d.answer(machine.Accept) }
 
 // Release gives the record back: some member gets it again.
-func (d Delivery) Release() { d.item.answer(answerRelease) }
+func (d Delivery) Release() { d.answer(machine.Release) }
 
 // Reject gives the record up for good. It goes to the group's dead letter topic, if it has one
 // (errors.deadletterqueue.topic.name).
-func (d Delivery) Reject() { d.item.answer(answerReject) }
+func (d Delivery) Reject() { d.answer(machine.Reject) }
 
-// Renew begins the lock anew. Run does so by itself.
-func (d Delivery) Renew() { d.item.answer(answerRenew) }
+// Renew starts the lock again. Call it before half of the time has passed. Run and Records do so by themselves.
+func (d Delivery) Renew() { d.answer(machine.Renew) }
 
-// Deliveries yields the records of a share group until ctx ends or the consumer is closed. Then it yields the cause once. Each
-// delivery needs an answer; what has none when the consumer is closed is released.
-//
-// An answer that the broker does not take, because it came too late, is a warning in the log and an EventCommitFailed.
-func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
-	return func(yield func(Delivery, error) bool) {
-		if c.queue == nil {
-			yield(Delivery{}, errors.New("consumer: Deliveries needs a share group: set ShareGroup"))
-			return
-		}
-		for {
-			i, err := c.queue.take(ctx)
-			if err != nil {
-				yield(Delivery{}, err)
-				return
-			}
-			if !yield(i.delivery(), nil) {
-				return
-			}
-		}
+func (d Delivery) answer(kind machine.AnswerKind) {
+	if d.loan == nil {
+		return // it came with an error, or a test has made it
 	}
-}
-
-// sharedRecords is Records for a share group: a record is accepted when the loop asks for the next one, and released when the loop
-// ends with it.
-func (c *Consumer) sharedRecords(ctx context.Context, yield func(Record, error) bool) {
-	for {
-		i, err := c.queue.take(ctx)
-		if err != nil {
-			yield(Record{}, err)
-			return
-		}
-		done := false
-		func() {
-			defer func() {
-				if !done {
-					i.answer(answerRelease) // a break, or a panic
-				}
-			}()
-			done = yield(i.record, nil)
-		}()
-		if !done {
-			return
-		}
-		i.answer(answerAccept)
-	}
-}
-
-// Answers about records, as the protocol numbers them.
-const (
-	answerGap     int8 = 0 // there is no record at this offset
-	answerAccept  int8 = 1
-	answerRelease int8 = 2
-	answerReject  int8 = 3
-	answerRenew   int8 = 4
-)
-
-// An item is a record that this member has acquired. The queue's lock guards all but record and count.
-type item struct {
-	s      *shareSession
-	part   sharedPartition
-	record Record
-	count  int
-
-	until    time.Time // end of the lock
-	answered bool
-	lost     func(cause error) // ends the handler's context; nil without one
-}
-
-func (i *item) delivery() Delivery { return Delivery{Record: i.record, Count: i.count, item: i} }
-
-// answer notes what becomes of the record. The session sends it.
-func (i *item) answer(kind int8) {
-	q := i.s.q
+	q := d.loan.Item.part.s.q
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if i.answered {
-		return
+	q.answer(time.Now(), d.loan, kind)
+}
+
+// Deliveries yields the records of a share group until ctx ends or the consumer is closed. Then it yields the cause once. Each
+// delivery needs an answer. Close releases those that have none. Several loops may run at the same time.
+//
+// With share.acknowledgement.mode=implicit, a delivery without an answer is accepted when the loop asks for the next one.
+func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
+	return func(yield func(Delivery, error) bool) {
+		err := errNoShareGroup
+		if c.queue != nil {
+			err = c.queue.read(ctx, &shareReader{answers: c.cfg.Group.AcknowledgementMode == "implicit"}, func(l *loan) (machine.AnswerKind, bool) {
+				return acceptIf(yield(Delivery{l.Item.Record, int(l.Item.count), l}, nil))
+			})
+		}
+		if err != nil {
+			yield(Delivery{}, err)
+		}
 	}
-	i.answered = kind != answerRenew
-	if i.answered {
-		delete(i.s.held, i)
+}
+
+// sharedRecords is Records for a share group.
+func (c *Consumer) sharedRecords(ctx context.Context, yield func(Record, error) bool) {
+	err := errExplicit
+	if c.cfg.Group.AcknowledgementMode != "explicit" {
+		err = c.queue.read(ctx, &shareReader{answers: true}, func(l *loan) (machine.AnswerKind, bool) { return acceptIf(yield(l.Item.Record, nil)) })
 	}
-	i.s.add(i.part, i.record.Offset, i.record.Offset, kind)
-	q.broadcast()
+	if err != nil {
+		yield(Record{}, err)
+	}
+}
+
+// acceptIf accepts a record if the loop goes on, and releases the one at which it ends.
+func acceptIf(more bool) (machine.AnswerKind, bool) {
+	if more {
+		return machine.Accept, true
+	}
+	return machine.Release, false
+}
+
+// Confirm waits until the brokers have replied to all answers that were given before the call. The error has an *AnswerError for each
+// answer since the last Confirm that did not count, up to 1,000.
+func (c *Consumer) Confirm(ctx context.Context) error {
+	if err := c.ended(ctx); err != nil {
+		return err
+	}
+	if c.queue == nil {
+		return errNoShareGroup
+	}
+	return c.queue.confirm(ctx)
 }

@@ -1,90 +1,97 @@
 package consumer
 
 import (
-	"errors"
-	"fmt"
 	"math"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
-	"github.com/ottla-kafka/ottla/wire/compress"
-	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// unpack makes items of the records that were acquired. Offsets without a record, such as markers of transactions, are answered for
-// at once, or they would hold the group up. What cannot be read is released: another member may be able to, and if none is, the group
-// gives it up after some deliveries.
-func (s *shareSession) unpack(at sharedPartition, p *message.ShareFetchResponsePartitionData, until time.Time) []*item {
-	c, name := s.q.c, s.name(at.id)
-	d := compress.NewDecompressor()
-	w := walk{s: s, at: at, acquired: p.AcquiredRecords}
-	var items []*item
-	for rest := p.Records; len(rest) > 0 && !w.over(); {
-		batch, behind, err := record.Next(rest)
-		var h record.BatchHeader
-		if err == nil {
-			h, err = record.ParseHeader(batch)
-		}
-		if err != nil {
-			if !errors.Is(err, record.ErrPartial) {
-				c.note(machine.NoticeHalted, TopicPartition{Topic: name, Partition: at.index}, "a batch cannot be read, and is given back to the share group", err)
-			}
-			w.pass(math.MaxInt64, answerRelease)
-			return items
-		}
-		if rest = behind; h.Control() {
-			continue
-		}
-		it, err := record.Open(batch, record.ReadOptions{Decompressor: d, Limit: c.cfg.MaxDecompressed, SkipCRC: !c.cfg.CheckCRC})
-		if err == nil {
-			shared := newTemplate(name, at.index, h.PartitionLeaderEpoch, timestampType(&h), nil)
-			for it.Advance() {
-				count, ours := w.reach(it.Offset())
-				if !ours {
-					continue
-				}
-				shared.Key, shared.Value = it.KeyValue()
-				shared.Timestamp, shared.Headers = shared.rest(&it)
-				i := &item{s: s, part: at, record: shared.Record, count: count, until: until}
-				if len(c.cfg.Interceptors) > 0 {
-					i.record = c.intercept(i.record)
-				}
-				items = append(items, i)
-			}
-			err = it.Err()
-		}
-		if err != nil {
-			c.note(machine.NoticeHalted, TopicPartition{Topic: name, Partition: at.index},
-				fmt.Sprintf("the batch at offset %d cannot be read, and is given back to the share group", h.BaseOffset), err)
-			w.pass(h.BaseOffset, answerGap)
-			w.pass(h.NextOffset(), answerRelease)
+// unpack makes loans of the records that were acquired. Offsets without a record, such as markers of transactions, are answered for
+// at once, or they would hold the group up. Batches that cannot be read are released: another member may be able to. No lock is held.
+func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartitionData, until time.Time) walk {
+	w := walk{acquired: p.AcquiredRecords, until: until}
+	s.q.mu.Lock()
+	if i, ok := s.find(id, p.PartitionIndex); ok {
+		w.part = s.parts[i]
+	}
+	s.q.mu.Unlock()
+	if w.part == nil || w.over() {
+		return w
+	}
+	const plausible = 1 << 14 // a broker may name any number
+	n := int64(0)
+	for _, a := range w.acquired {
+		n += a.LastOffset - a.FirstOffset + 1
+	}
+	w.loans = make([]loan, 0, max(min(n, plausible), 0))
+	for rest := p.Records; len(rest) > 0 && !w.over() && w.unread == nil; {
+		var batch []byte
+		if batch, rest, w.unread = record.Next(rest); w.unread == nil {
+			w.unread = w.read(batch)
 		}
 	}
-	w.pass(math.MaxInt64, answerGap)
-	return items
+	if w.unread != nil {
+		w.pass(math.MaxInt64, machine.Release)
+	}
+	w.pass(math.MaxInt64, machine.Gap)
+	return w
 }
 
-// A walk goes through the offsets that were acquired, upwards. Each becomes an item or gets an answer.
+// A walk goes through the offsets that were acquired, upwards. Each becomes a loan or gets an answer.
 type walk struct {
-	s        *shareSession
-	at       sharedPartition
+	part     *sharedPart
+	until    time.Time
 	acquired []message.AcquiredRecords // that are not behind it
 	next     int64                     // offsets below are done
+
+	loans  []loan
+	said   []machine.Answer
+	unread error // why some are released
+}
+
+// read walks through one batch.
+func (w *walk) read(batch []byte) error {
+	c := w.part.s.q.c
+	h, err := record.ParseHeader(batch)
+	if err != nil {
+		return err
+	}
+	it, err := record.Open(batch, record.ReadOptions{Decompressor: w.part.s.codecs, Limit: c.cfg.MaxDecompressed, SkipCRC: !c.cfg.CheckCRC})
+	if err != nil {
+		return err
+	}
+	shared := newTemplate(w.part.Topic, w.part.Partition, h.PartitionLeaderEpoch, timestampType(&h), nil)
+	for !h.Control() && !w.over() && it.Advance() {
+		count, ours := w.reach(it.Offset())
+		if !ours {
+			continue
+		}
+		shared.Key, shared.Value = it.KeyValue()
+		shared.Timestamp, shared.Headers = shared.rest(&it)
+		w.loans = append(w.loans, loan{Item: borrowed{Record: shared.Record, part: w.part, count: count}, Offset: shared.Offset, Until: w.until})
+		if len(c.cfg.Interceptors) > 0 {
+			w.loans[len(w.loans)-1].Item.Record = c.intercept(shared.Record)
+		}
+	}
+	if it.Err() == nil {
+		w.pass(h.NextOffset(), machine.Gap)
+	}
+	return it.Err()
 }
 
 func (w *walk) over() bool { return len(w.acquired) == 0 }
 
 // pass answers for all acquired offsets below to.
-func (w *walk) pass(to int64, kind int8) {
+func (w *walk) pass(to int64, kind machine.AnswerKind) {
 	for ; !w.over(); w.acquired = w.acquired[1:] {
 		r := &w.acquired[0]
 		first, last := max(w.next, r.FirstOffset), min(r.LastOffset, to-1)
 		if first <= last {
-			w.s.q.mu.Lock()
-			w.s.add(w.at, first, last, kind)
-			w.s.q.mu.Unlock()
+			w.said = append(w.said, machine.Answer{First: first, Last: last, Kind: kind})
 		}
 		if r.LastOffset >= to {
 			break
@@ -94,37 +101,14 @@ func (w *walk) pass(to int64, kind int8) {
 }
 
 // reach comes to the offset of a record, and tells whether it was acquired, and how often it was delivered.
-func (w *walk) reach(offset int64) (count int, ours bool) {
+func (w *walk) reach(offset int64) (count int16, ours bool) {
 	if offset < w.next {
 		return 0, false
 	}
-	w.pass(offset, answerGap)
+	w.pass(offset, machine.Gap)
 	if w.over() || offset < w.acquired[0].FirstOffset {
 		return 0, false
 	}
 	w.next = offset + 1
-	return int(w.acquired[0].DeliveryCount), true
-}
-
-// report tells of answers that the broker did not take.
-func (s *shareSession) report(p sharedPartition, answers []answer, err error) {
-	first, last, n := answers[0].first, answers[0].last, int64(0)
-	for _, a := range answers {
-		first, last, n = min(first, a.first), max(last, a.last), n+a.last-a.first+1
-	}
-	reason := fmt.Sprintf("answers for %d records from offset %d to %d of share group %s did not count, so some of them are delivered again", n, first, last, s.q.group)
-	if errors.Is(err, errcode.InvalidRecordState) {
-		reason += fmt.Sprintf(": their lock of %s had ended; see share.record.lock.duration.ms, and Renew", s.q.lockTime())
-	}
-	s.q.c.note(machine.NoticeCommitFailed, TopicPartition{Topic: s.name(p.id), Partition: p.index}, reason, err)
-}
-
-func (q *queue) lockTime() time.Duration {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.lock
-}
-
-func (c *Consumer) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
-	c.notice(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere, Reason: reason, Err: err})
+	return w.acquired[0].DeliveryCount, true
 }

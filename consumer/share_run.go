@@ -3,109 +3,76 @@ package consumer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// errNoDeadLetter is what Run says to DeadLetter in a share group.
-var errNoDeadLetter = errors.New("consumer: Run: the broker writes the dead letters of a share group: set errors.deadletterqueue.topic.name of the group in place of DeadLetter")
+// What Run says to options that the configs of a share group replace.
+var (
+	errNoDeadLetter = errors.New("consumer: Run: the broker writes the dead letters of a share group: set errors.deadletterqueue.topic.name of the group in place of DeadLetter")
+	errNoAttempts   = errors.New("consumer: Run: the broker counts the attempts in a share group: set share.delivery.count.limit of the group in place of Attempts")
+)
 
-// runShared is Run for a share group: nil accepts a record, an error releases it, and one that is Permanent rejects it. Locks are
-// renewed while handlers work.
+// runShared is Run for a share group.
 func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(context.Context, Record) error) error {
-	if o.DeadLetter != "" {
+	switch {
+	case o.DeadLetter != "":
 		return errNoDeadLetter
+	case o.Attempts != DefaultRunOptions().Attempts:
+		return errNoAttempts
 	}
-	q := c.queue
-	q.mu.Lock()
-	q.wanted = min(max(2*o.Concurrency, 2), c.cfg.MaxPollRecords) // no more than handlers come to soon
-	q.mu.Unlock()
-	inner, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+	inner, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	var workers sync.WaitGroup
-	var once sync.Once
-	var failure error
 	for range o.Concurrency {
 		workers.Go(func() { // ends with inner
-			for {
-				i, err := q.take(inner)
-				if err != nil {
-					once.Do(func() { failure = err; cancel(err) })
-					return
+			err := fmt.Errorf("consumer: Run: %w", errNoReturn)
+			defer func() { stop(err) }()
+			r := &shareReader{answers: true, most: o.Buffer, parent: ctx}
+			err = c.queue.read(inner, r, func(l *loan) (machine.AnswerKind, bool) {
+				if err := handle(r.ctx, l.Item.Record); err != nil {
+					return c.queue.failed(r.ctx, o, l, err), true
 				}
-				q.handle(ctx, i, handle)
-			}
+				return machine.Accept, true
+			})
 		})
 	}
-	stop := make(chan struct{})
-	var renewing sync.WaitGroup
-	renewing.Go(func() { q.renew(stop) }) // ends when the handlers have returned
 	workers.Wait()
-	close(stop)
-	renewing.Wait()
-	return failure
+	return context.Cause(inner)
 }
 
-// handle has one record processed, and answers for it.
-func (q *queue) handle(ctx context.Context, i *item, handle func(context.Context, Record) error) {
-	own, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+// failed decides about a record whose handler has returned an error. It waits before a release: without that, a short outage of a
+// database would use up all deliveries of all records.
+func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, err error) machine.AnswerKind {
+	kind, fate := machine.Release, "released; the group gives it up at share.delivery.count.limit"
+	if errors.As(err, new(permanent)) {
+		kind, fate = machine.Reject, "rejected"
+	} else if ctx.Err() != nil {
+		return kind
+	}
+	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", l.Offset, l.Item.count, fate)
+	q.c.note(machine.NoticeFailed, l.Item.TopicPartition(), text, err)
 	q.mu.Lock()
-	i.lost = cancel
-	q.handling++
+	warn := time.Since(q.warned) >= deadLetterLines
+	if warn {
+		q.warned = time.Now()
+	}
 	q.mu.Unlock()
-	kind := answerRelease // also when the handler ends its goroutine
-	defer func() {
-		i.answer(kind)
+	if warn {
+		q.c.cl.Logger().Warn("kafka consumer: "+text, "topic", l.Item.Topic, "partition", l.Item.Partition, "group", q.group, "error", err)
+	}
+	if kind == machine.Release {
+		seam.MeterOf(q.c.cl).RecordRetries.Add(1)
+		ctx, cancel := context.WithTimeout(ctx, o.backoff(int(l.Item.count)))
+		defer cancel()
 		q.mu.Lock()
-		q.handling--
-		q.broadcast()
-		q.mu.Unlock()
-	}()
-	err := handle(own, i.record)
-	var never permanent
-	switch {
-	case err == nil:
-		kind = answerAccept
-		return
-	case errors.As(err, &never):
-		kind = answerReject
-	}
-	if ctx.Err() == nil {
-		q.c.note(machine.NoticeFailed, i.record.TopicPartition(), "the record was given back to the share group", err)
-	}
-}
-
-// renew renews the locks of records that handlers work on, when half of the time has passed.
-func (q *queue) renew(stop <-chan struct{}) {
-	for {
-		pause := q.lockTime() / 6
-		select {
-		case <-stop:
-			return
-		case <-time.After(pause):
+		defer q.mu.Unlock()
+		for !q.closing && q.wait(ctx) == nil {
 		}
-		q.mu.Lock()
-		some := false
-		for _, s := range q.sessions {
-			for i := range s.held {
-				switch left := time.Until(i.until); {
-				case i.lost == nil || left > q.lock/2:
-				case left <= 0: // the broker has not renewed it
-					i.answered = true
-					delete(s.held, i)
-					i.lost(ErrLost)
-				default:
-					s.add(i.part, i.record.Offset, i.record.Offset, answerRenew)
-					some = true
-				}
-			}
-		}
-		if some {
-			q.broadcast()
-		}
-		q.mu.Unlock()
 	}
+	return kind
 }

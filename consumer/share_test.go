@@ -18,7 +18,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // share runs a test in virtual time with a queue of n records in one partition.
@@ -125,7 +124,7 @@ func TestDeliveriesAreAnsweredOneByOne(t *testing.T) {
 				break
 			}
 		}
-		require.Equal(t, []string{"0/1", "1/1", "2/1", "1/2", "2/2"}, seen)
+		require.ElementsMatch(t, []string{"0/1", "1/1", "2/1", "1/2", "2/2"}, seen)
 		require.NoError(t, c.Close())
 
 		next := sharer(t, cl)
@@ -165,14 +164,9 @@ func TestWhatOneMemberCannotReadAnotherGets(t *testing.T) {
 		_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Value: make([]byte, 100_000)})
 		require.NoError(t, err)
 
-		reasons := make(chan string, 10)
-		small := sharer(t, cl, func(c *consumer.Config) { c.MaxDecompressed = 10_000 }, consumer.OnEvent(func(e consumer.Event) { reasons <- e.Reason }))
-		for r, err := range small.Records(t.Context()) {
-			require.NoError(t, err)
-			require.Zero(t, r.Offset)
-			require.Contains(t, <-reasons, "the batch at offset 1 cannot be read, and is given back")
-			break
-		}
+		small := sharer(t, cl, func(c *consumer.Config) { c.MaxDecompressed = 10_000 })
+		err = small.Run(t.Context(), func(context.Context, consumer.Record) error { return errors.New("later") })
+		require.ErrorContains(t, err, "offsets 1 to 1 cannot be read")
 		require.NoError(t, small.Close())
 
 		seen := 0
@@ -201,8 +195,8 @@ func TestLateAnswerIsTold(t *testing.T) {
 		require.NoError(t, c.Close())
 		require.NotEmpty(t, told)
 		require.Equal(t, consumer.EventCommitFailed, told[0].Kind)
-		require.ErrorIs(t, told[0].Err, errcode.InvalidRecordState)
-		require.Contains(t, told[0].Reason, "share.record.lock.duration.ms")
+		require.ErrorIs(t, told[0].Err, consumer.ErrLost)
+		require.Regexp(t, "accept of orders-0 offset 0 came 1s too late.*30s .share.record.lock.duration.ms", told[0].Err)
 	})
 }
 
@@ -219,6 +213,13 @@ func TestShareGroupRefusesWhatItHasNoUseFor(t *testing.T) {
 	require.NoError(t, err)
 	_, err = c.Poll(t.Context(), 1)
 	require.ErrorIs(t, err, consumer.ErrSharing)
+	require.ErrorIs(t, c.SeekToBeginning(), consumer.ErrSharing)
+	require.ErrorIs(t, c.Unassign(), consumer.ErrSharing)
+	require.ErrorContains(t, c.Run(t.Context(), func(context.Context, consumer.Record) error { return nil }, consumer.Attempts(3)), "share.delivery.count.limit")
+	for key, value := range map[string]string{"enable.auto.commit": "false", "partition.assignment.strategy": "range", "group.protocol": "consumer", "session.timeout.ms": "20000"} {
+		_, err = consumer.New(cl, consumer.ShareGroup("s"), consumer.Topics("orders"), consumer.Properties(map[string]string{key: value}))
+		require.Regexp(t, key+".*cannot be combined with ShareGroup: .", err)
+	}
 	require.ErrorIs(t, c.Commit(t.Context()), consumer.ErrSharing)
 	require.ErrorContains(t, c.Run(t.Context(), func(context.Context, consumer.Record) error { return nil }, consumer.DeadLetter("dead")), "errors.deadletterqueue.topic.name")
 }

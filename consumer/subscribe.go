@@ -11,6 +11,9 @@ import (
 // Subscribe changes the topics that the consumer reads. In a group, a rebalance follows. It does not block. If the consumer was
 // made with Assign, the error matches ErrNoGroup.
 func (c *Consumer) Subscribe(topics ...string) error {
+	if c.queue != nil {
+		return c.queue.subscribe(topics)
+	}
 	if c.topics != nil {
 		for _, t := range topics {
 			if err := (Assignment{TopicPartition: TopicPartition{Topic: t}}).valid(); err != nil {

@@ -22,4 +22,6 @@
 //	failure.go    errors and notices
 //	claim.go      Claim: the order in which a member of a group gives a partition up
 //	work.go       Work: which record of a claim may be processed next, and what is done without a gap
+//	loans.go      Loans: the records that a member of a share group has, and its answers
+//	pace.go       Pace: how many records such a member fetches
 package machine

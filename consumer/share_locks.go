@@ -1,0 +1,145 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// watchLocks makes keepLocks run at that time, or earlier. q.mu is held.
+func (q *queue) watchLocks(at time.Time) {
+	if !q.watchAt.IsZero() && !at.Before(q.watchAt) {
+		return
+	}
+	if q.watchAt = at; q.watch == nil {
+		q.watch = time.AfterFunc(time.Until(at), q.keepLocks) // close stops it
+		return
+	}
+	q.watch.Reset(time.Until(at))
+}
+
+// keepLocks renews locks after half of their time, and ends the loans whose lock has ended.
+func (q *queue) keepLocks() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	now := time.Now()
+	q.watchAt = time.Time{}
+	for _, s := range q.sessions {
+		for _, p := range s.parts {
+			for l := range p.All {
+				q.keepLock(now, l)
+			}
+		}
+	}
+}
+
+func (q *queue) keepLock(now time.Time, l *loan) {
+	r, left, limit := q.readerOf(l), l.Until.Sub(now), q.c.cfg.Group.MaxPollInterval
+	stalled := r != nil && r.answers && now.Sub(r.since) >= limit
+	switch {
+	case left <= 0 && stalled:
+		cause := lockLost{fmt.Errorf("offset %d takes longer than max.poll.interval.ms (%s), so its lock was not renewed", l.Offset, limit)}
+		q.c.note(machine.NoticeStalled, l.Item.part.TopicPartition, "share group "+q.group, cause)
+		q.lose(l, cause)
+	case left <= 0:
+		q.lose(l, q.timedOut())
+	case left > q.lock/2:
+		q.watchLocks(l.Until.Add(-q.lock / 2))
+	default:
+		// Records that wait are renewed, too. Otherwise they would use up their deliveries without being processed.
+		if l.State == machine.Held && (r != nil && r.answers && !stalled || !l.Item.taken && len(q.readers) > 0 && now.Sub(q.taken) < limit) {
+			q.answer(now, l, machine.Renew)
+		}
+		q.watchLocks(now.Add(min(left, q.lock/10)))
+	}
+}
+
+// readerOf returns who works on a record, or nil. q.mu is held.
+func (q *queue) readerOf(l *loan) *shareReader {
+	if l.Item.taken {
+		for _, r := range q.readers {
+			if r.loan == l {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+// lose ends a loan, and the context of its handler. q.mu is held.
+func (q *queue) lose(l *loan, cause error) {
+	l.Item.part.End(time.Now(), l)
+	if r := q.readerOf(l); r != nil && r.cancel != nil {
+		r.cancel(cause)
+	}
+}
+
+// notRenewed finds out why a broker has refused to renew locks. Its code is the same whether the group forbids it or the locks are gone.
+func (q *queue) notRenewed(loans []*loan, refusal error) {
+	allowed := q.groupConfig("share.renew.acknowledge.enable")
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	loans = slices.DeleteFunc(loans, func(l *loan) bool { return !l.Open() })
+	if len(loans) == 0 {
+		return
+	}
+	first := loans[0]
+	if allowed == "true" {
+		for _, l := range loans {
+			q.lose(l, lockLost{fmt.Errorf("the broker has taken the record back: %w", refusal)})
+		}
+	} else {
+		refusal = fmt.Errorf("the record has been here for %s, and its lock ends after %s (share.record.lock.duration.ms): raise that, or set share.renew.acknowledge.enable=true for the group: %w",
+			(q.lock - time.Until(first.Until)).Round(100*time.Millisecond), q.lock, refusal)
+	}
+	q.unconfirmed(first.Item.part, []machine.Answer{{First: first.Offset, Last: first.Offset, Kind: machine.Renew}}, refusal)
+}
+
+// groupConfig returns a config of the group. It is empty if the cluster does not tell.
+func (q *queue) groupConfig(key string) string {
+	const groupResource = 32
+	ctx, cancel := context.WithTimeout(q.ctx, 5*time.Second)
+	defer cancel()
+	req := &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: groupResource, ResourceName: q.group, ConfigurationKeys: []string{key}}}}
+	resp, err := q.c.cl.Request(ctx, client.Coordinator(client.GroupCoordinator, q.group), req)
+	if err != nil {
+		return ""
+	}
+	for _, r := range resp.(*message.DescribeConfigsResponse).Results {
+		for _, c := range r.Configs {
+			if c.Name == key && c.Value != nil {
+				return *c.Value
+			}
+		}
+	}
+	return ""
+}
+
+// silentFor is how long a new member may get nothing before the log says why that may be.
+const silentFor = 10 * time.Second
+
+// warnIfAtEnd warns once if nothing comes and the group starts at the end.
+func (q *queue) warnIfAtEnd() {
+	for reading := false; !reading; {
+		if pause(q.ctx, silentFor) != nil {
+			return
+		}
+		q.mu.Lock()
+		came := !q.taken.IsZero()
+		reading = slices.ContainsFunc(q.sessions, func(s *shareSession) bool { return s.epoch > 0 })
+		q.mu.Unlock()
+		if came {
+			return
+		}
+	}
+	if reset := q.groupConfig("share.auto.offset.reset"); q.ctx.Err() == nil && cmp.Or(reset, "latest") == "latest" {
+		q.c.cl.Logger().Warn("kafka consumer: no record has come yet: a new share group starts at the end of the log. To read older records, "+
+			"set the group config share.auto.offset.reset=earliest before the first member joins, or reset the group's offsets", "group", q.group)
+	}
+}

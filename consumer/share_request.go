@@ -1,0 +1,94 @@
+package consumer
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+func (s *shareSession) acknowledge(epoch int32, renew bool) message.Request {
+	req := message.NewShareAcknowledgeRequest()
+	req.GroupId, req.MemberId, req.ShareSessionEpoch, req.IsRenewAck = &s.q.group, new(s.q.member.ID()), epoch, renew
+	for _, p := range s.parts {
+		if len(p.sent) == 0 {
+			continue
+		}
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicId != p.id {
+			req.Topics = append(req.Topics, message.AcknowledgeTopic{TopicId: p.id})
+		}
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, message.AcknowledgePartition{PartitionIndex: p.Partition,
+			AcknowledgementBatches: answerBatches[message.ShareAcknowledgeRequestAcknowledgementBatch](p.sent)})
+	}
+	return req
+}
+
+func answerBatches[T message.ShareAcknowledgeRequestAcknowledgementBatch | message.ShareFetchRequestAcknowledgementBatch](list []machine.Answer) []T {
+	out := make([]T, len(list))
+	for i, a := range list {
+		out[i] = T{FirstOffset: a.First, LastOffset: a.Last, AcknowledgeTypes: []int8{int8(a.Kind)}}
+	}
+	return out
+}
+
+func (s *shareSession) fetch(room int, fast, answers bool) message.Request {
+	c := &s.q.c.cfg
+	req := message.NewShareFetchRequest()
+	req.GroupId, req.MemberId, req.ShareSessionEpoch = &s.q.group, new(s.q.member.ID()), s.epoch
+	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(s.patience(answers).Milliseconds()), int32(c.MinBytes), c.machine(s.q.c.cl.Config()).MaxBytes
+	req.MaxRecords, req.BatchSize = int32(room), int32(room)
+	if mode := c.Group.AcquireMode; mode == "record_limit" || mode == "auto" && !fast {
+		req.ShareAcquireMode = 1
+	}
+	for _, p := range s.parts {
+		if len(p.sent) > 0 || p.wanted && !p.known {
+			if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicId != p.id {
+				req.Topics = append(req.Topics, message.ShareFetchRequestFetchTopic{TopicId: p.id})
+			}
+			t := &req.Topics[len(req.Topics)-1]
+			t.Partitions = append(t.Partitions, message.ShareFetchRequestFetchPartition{PartitionIndex: p.Partition,
+				AcknowledgementBatches: answerBatches[message.ShareFetchRequestAcknowledgementBatch](p.sent)})
+			p.known = true
+		}
+		if p.known && !p.wanted {
+			req.ForgottenTopicsData = append(req.ForgottenTopicsData, message.ShareFetchRequestForgottenTopic{TopicId: p.id, Partitions: []int32{p.Partition}})
+			p.known = false
+		}
+	}
+	return req
+}
+
+// patience is how long the broker may wait for records. Answers and renewals wait behind the fetch, and the broker may be waiting for
+// just those: a partition has a limited number of locks. So the wait begins at 1 ms while the member has records, and doubles.
+func (s *shareSession) patience(answers bool) time.Duration {
+	most := min(s.q.c.cfg.MaxWait, s.q.lock/10)
+	if answers || slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.Len() > 0 }) {
+		return min(most, time.Millisecond<<min(s.empty, 20))
+	}
+	return most
+}
+
+// send sends a request once: another attempt would have to have another epoch.
+func (s *shareSession) send(req message.Request) (message.Response, error) {
+	c := s.q.c
+	got := make(chan seam.Reply, 1)
+	seam.Issue(c.cl, s.broker, s.q.lane, &seam.Call{Key: req.Key(), MinVersion: 2, Append: req.AppendTo, MaxResponse: c.cfg.MaxBytes + c.cfg.MaxPartitionBytes,
+		Timeout: c.cfg.MaxWait + c.cl.Config().RequestTimeout, Done: func(r seam.Reply) { got <- r }})
+	select {
+	case r := <-got:
+		if r.Err != nil {
+			return nil, r.Err
+		}
+		if m := seam.MeterOf(c.cl); req.Key() == wire.KeyShareFetch {
+			m.FetchLatency.Add(r.Latency)
+			m.FetchedBytes.Add(int64(len(r.Body)))
+		}
+		return seam.Answer(req, r)
+	case <-s.q.ctx.Done():
+		return nil, ErrClosed
+	}
+}

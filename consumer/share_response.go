@@ -1,0 +1,174 @@
+package consumer
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// A shareResult is what a broker says about one partition.
+type shareResult struct {
+	id      wire.UUID
+	index   int32
+	refused error // about the answers
+	failed  error // about the fetch
+	walk
+}
+
+// exchange sends a request and takes its outcome over. No lock is held.
+func (s *shareSession) exchange(req message.Request) {
+	q, sent := s.q, time.Now()
+	resp, err := s.send(req)
+	var results []shareResult
+	var lock time.Duration
+	if err == nil {
+		results, lock, err = s.results(resp)
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if err != nil {
+		s.reset(err)
+		s.backOff(TopicPartition{}, err)
+		return
+	}
+	if s.epoch = max(s.epoch+1, 1); lock > 0 {
+		q.lock = lock
+	}
+	if ack, ok := req.(*message.ShareAcknowledgeRequest); !ok {
+		s.empty++
+	} else if ack.ShareSessionEpoch < 0 {
+		s.epoch = 0
+	}
+	failures := s.failures
+	for _, r := range results {
+		if i, ok := s.find(r.id, r.index); ok {
+			s.settle(s.parts[i], sent, r.refused)
+			s.borrow(s.parts[i], r)
+		}
+	}
+	for _, p := range s.parts {
+		if len(p.sent) > 0 {
+			s.settle(p, sent, fmt.Errorf("%w: the reply leaves the partition out", client.ErrProtocol))
+		}
+	}
+	if s.failures == failures || s.empty == 0 { // one partition that fails does not slow the others down
+		s.failures, s.rest = 0, time.Time{}
+	}
+}
+
+// results reads a reply. An error is about the whole session. No lock is held.
+func (s *shareSession) results(resp message.Response) (all []shareResult, lock time.Duration, err error) {
+	switch r := resp.(type) {
+	case *message.ShareAcknowledgeResponse:
+		lock, err = time.Duration(r.AcquisitionLockTimeoutMs)*time.Millisecond, brokerError(r.ErrorCode, r.ErrorMessage)
+		for _, t := range r.Responses {
+			for _, p := range t.Partitions {
+				all = append(all, shareResult{id: t.TopicId, index: p.PartitionIndex, refused: brokerError(p.ErrorCode, p.ErrorMessage)})
+			}
+		}
+	case *message.ShareFetchResponse:
+		lock, err = time.Duration(r.AcquisitionLockTimeoutMs)*time.Millisecond, brokerError(r.ErrorCode, r.ErrorMessage)
+		until := time.Now().Add(lock)
+		for _, t := range r.Responses {
+			for _, p := range t.Partitions {
+				all = append(all, shareResult{t.TopicId, p.PartitionIndex, brokerError(p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage),
+					brokerError(p.ErrorCode, p.ErrorMessage), s.unpack(t.TopicId, &p, until)})
+			}
+		}
+	}
+	return all, lock, err
+}
+
+// brokerError is a code with what the broker says beside it, or nil.
+func brokerError(number int16, text *string) error {
+	code := errcode.Code(number)
+	if code == errcode.None || text == nil || *text == "" || *text == code.Text() {
+		return code.Err()
+	}
+	return fmt.Errorf("%w: %s", code, *text)
+}
+
+// settle takes the outcome of the answers about a partition.
+func (s *shareSession) settle(p *sharedPart, sent time.Time, refused error) {
+	q, answers := s.q, p.sent
+	p.sent = nil
+	switch taken := errors.Is(refused, errcode.InvalidRecordState); {
+	case len(answers) == 0:
+	case answers[0].Kind == machine.Renew && refused == nil:
+		p.Renewed(sent.Add(q.lock))
+	case answers[0].Kind == machine.Renew && taken:
+		loans := p.Renewed(time.Time{})
+		q.work.Go(func() { q.notRenewed(loans, refused) }) // ends with one request
+	case refused == nil:
+		seam.MeterOf(q.c.cl).Commits.Add(1)
+	case taken:
+		q.unconfirmed(p, answers, fmt.Errorf("%w: %w", q.timedOut(), refused))
+	default:
+		for _, l := range p.Renewed(time.Time{}) {
+			q.lose(l, lockLost{refused})
+		}
+		q.unconfirmed(p, answers, refused)
+	}
+}
+
+// borrow takes the records of a partition.
+func (s *shareSession) borrow(p *sharedPart, r shareResult) {
+	q := s.q
+	if errors.Is(r.failed, errcode.NotLeaderOrFollower) { // the next leader knows of no locks
+		for l := range p.All {
+			q.lose(l, lockLost{r.failed})
+		}
+	}
+	if r.failed != nil {
+		s.backOff(p.TopicPartition, r.failed)
+	}
+	for _, a := range r.said {
+		p.Say(a)
+		s.owe(time.Now(), a.Kind)
+		if a.Kind == machine.Release { // another fetch would get the batch again, until the group gives it up
+			q.fail(fmt.Errorf("share group %s: %w; they are released for other members", q.group, &CorruptError{p.TopicPartition, a.First, a.Last + 1, r.unread}))
+		}
+	}
+	if len(r.loans) == 0 {
+		return
+	}
+	for _, stale := range p.Add(r.loans) {
+		q.lose(stale, lockLost{errors.New("the broker has delivered the record again")})
+	}
+	seam.MeterOf(q.c.cl).FetchedRecords.Add(int64(len(r.loans)))
+	s.empty, q.ready, q.waiting = 0, append(q.ready, r.loans), q.waiting+len(r.loans)
+	q.watchLocks(r.loans[0].Until.Add(-q.lock / 2))
+	q.broadcast()
+}
+
+// backOff delays the next fetch after a failure, or ends the loops if no retry can help.
+func (s *shareSession) backOff(tp TopicPartition, err error) {
+	q, of := s.q, s.q.c.cl.Config()
+	switch {
+	case q.closing:
+		return
+	case errors.Is(err, client.ErrUnsupportedVersion), errors.Is(err, errcode.UnsupportedVersion):
+		q.fail(fmt.Errorf("share group %s needs Apache Kafka 4.2 and share.version 1 (dead letters 2): %w", q.group, err))
+	case errors.Is(err, errcode.TopicAuthorizationFailed):
+		q.fail(fmt.Errorf("share group %s: this principal needs READ on topic %s: %w", q.group, tp.Topic, err))
+	case errors.Is(err, errcode.GroupAuthorizationFailed):
+		q.fail(fmt.Errorf("share group %s: this principal needs READ on the group: %w", q.group, err))
+	}
+	s.rest = time.Now().Add(min(of.RetryBackoff<<min(s.failures, 10), of.RetryBackoffMax))
+	seam.MeterOf(q.c.cl).FetchErrors.Add(1)
+	q.c.note(machine.NoticeRetrying, tp, "share group "+q.group, err)
+	q.c.cl.RefreshMetadata() // the leader may have moved
+	if s.failures++; s.failures >= 10 && time.Since(s.warned) >= time.Minute {
+		s.warned = time.Now()
+		q.work.Go(func() { // ends at once; a logger may block, and the lock is held here
+			q.c.cl.Logger().Warn("kafka consumer: cannot fetch for the share group; still retrying", "group", q.group, "broker", s.broker, "topic", tp.Topic, "error", err)
+		})
+	}
+}
