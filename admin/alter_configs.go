@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -68,6 +69,13 @@ func (a *Admin) alterConfigs(ctx context.Context, changes []ConfigChange, valida
 	rows := make([]AlteredConfigs, len(resources))
 	for i, err := range errs {
 		rows[i] = AlteredConfigs{resources[i], err}
+	}
+	for _, c := range changes {
+		if c.Resource.Type == GroupResource && c.Name == deadLetterTopic && c.Op == SetConfig && c.Value != "" && errs[slices.Index(resources, c.Resource)] == nil {
+			if why := a.checkDeadLetterTopic(ctx, c.Value); why != "" {
+				a.cl.Logger().Warn("kafka admin: the share group will lose the records that it gives up: "+why, "group", c.Resource.Name)
+			}
+		}
 	}
 	return rows, outcome(ctx, errs)
 }

@@ -23,7 +23,7 @@ type Group struct {
 	// Assignor is the name of the strategy that distributes the partitions. It is empty while the group has none.
 	Assignor    string
 	Coordinator Broker
-	Epoch       int32 // of a consumer or streams group; -1 for classic groups
+	Epoch       int32 // -1 for classic groups
 	TargetEpoch int32 // the epoch of the members' Target; -1 for classic groups
 	Members     []GroupMember
 	Topology    []Subtopology // streams groups only
@@ -40,8 +40,8 @@ type GroupMember struct {
 	Topics     []string         // the topics that it subscribes to; nil if unknown
 	Pattern    string           // the pattern that it subscribes to; consumer groups only
 	Assigned   []TopicPartition // the partitions that it owns, sorted; in a streams group those that its active tasks read
-	Target     []TopicPartition // the partitions that it gets in the end; nil in classic groups
-	Epoch      int32            // the member epoch in a consumer or streams group; -1 in classic groups
+	Target     []TopicPartition // the partitions that it gets in the end; nil in classic and share groups
+	Epoch      int32            // the member epoch; -1 in classic groups
 	Streams    *StreamsMember   // nil except in a streams group
 	// Classic means that the member uses the classic protocol, in a group of either type.
 	Classic bool
@@ -50,7 +50,8 @@ type GroupMember struct {
 }
 
 // DescribeGroups returns groups with their members, in the order of the arguments. It describes classic groups, consumer
-// groups (KIP-848) and streams groups (KIP-1071). A group that does not exist is an error in its row that matches errcode.GroupIdNotFound.
+// groups (KIP-848), share groups (KIP-932) and streams groups (KIP-1071).
+// A group that does not exist is an error in its row that matches errcode.GroupIdNotFound.
 func (a *Admin) DescribeGroups(ctx context.Context, ids ...string) ([]Group, error) {
 	ids = unique(ids)
 	rows := make([]Group, len(ids))
@@ -62,6 +63,10 @@ func (a *Admin) DescribeGroups(ctx context.Context, ids ...string) ([]Group, err
 		others := slices.DeleteFunc(slices.Clone(classic), func(i int) bool { return !errors.Is(errs[i], errcode.GroupIdNotFound) })
 		if len(others) > 0 {
 			a.describeStreamsGroups(ctx, at.ID, ids, others, rows, errs)
+		}
+		others = slices.DeleteFunc(others, func(i int) bool { return !errors.Is(errs[i], errcode.GroupIdNotFound) })
+		if len(others) > 0 {
+			a.describeShareGroups(ctx, at.ID, ids, others, rows, errs)
 		}
 		for _, i := range some {
 			rows[i].Coordinator = Broker{ID: at.ID, Host: at.Host, Port: at.Port, Rack: at.Rack}

@@ -36,6 +36,9 @@
 //
 // To change the offsets of a group, stop its consumers first: members would commit their own offsets over yours.
 //
+// DescribeGroups, Lag, ResetGroupOffsets and DeleteGroups work with every kind of group. A share group (a queue) has start offsets in place
+// of committed ones: see ListShareGroupOffsets. Its settings are GroupConfigs.
+//
 // # Transactions
 //
 // An open transaction stops consumers with read_committed. ListTransactions finds open transactions, and FenceProducers ends them
@@ -65,6 +68,7 @@
 //	topics.go ensure_topics.go describe_topics.go partitions.go records.go offsets.go where.go configs.go alter_configs.go
 //	resources.go cluster.go api_versions.go
 //	groups.go describe_groups.go remove_members.go group_offsets.go reset_offsets.go lag.go
+//	share_groups.go share_offsets.go streams_groups.go
 //	                            groups, at their coordinators
 //	log_dirs.go                 disks of brokers
 //	elections.go reassignments.go quorum.go features.go

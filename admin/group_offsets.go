@@ -273,19 +273,19 @@ func byTopic(list []TopicPartition) (topics []topicPartitions) {
 	return topics
 }
 
-// inactive returns an error if a group has members, so that others cannot change its offsets.
-func (a *Admin) inactive(ctx context.Context, group string) error {
+// inactive returns the type of a group, and an error if it has members, so that others cannot change its offsets.
+func (a *Admin) inactive(ctx context.Context, group string) (GroupType, error) {
 	rows, err := a.DescribeGroups(ctx, group)
 	switch {
 	case errors.Is(err, errcode.GroupIdNotFound):
-		return nil // it will be created
+		return "", nil // it will be created
 	case err != nil:
-		return err
+		return "", err
 	}
 	if s := rows[0].State; len(rows[0].Members) > 0 || s != GroupEmpty && s != GroupDead {
-		return &ActiveGroupError{Group: group, State: s, Members: len(rows[0].Members)}
+		err = &ActiveGroupError{Group: group, State: s, Members: len(rows[0].Members)}
 	}
-	return nil
+	return rows[0].Type, err
 }
 
 // ActiveGroupError means that the offsets of a group cannot be changed because it has members. It matches

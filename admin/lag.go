@@ -47,7 +47,7 @@ func (p PartitionLag) String() string {
 const lagGroups = 8
 
 // Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups returns
-// the names of all groups.
+// the names of all groups. In a share group, Committed is the start offset, and no Member owns a partition.
 func (a *Admin) Lag(ctx context.Context, groups ...string) ([]GroupLag, error) {
 	described, _ := a.DescribeGroups(ctx, groups...) // errors are in the rows
 	rows := make([]GroupLag, len(described))
@@ -61,6 +61,10 @@ func (a *Admin) Lag(ctx context.Context, groups ...string) ([]GroupLag, error) {
 		turns <- struct{}{}
 		wg.Go(func() { // ends with its request
 			defer func() { <-turns }()
+			if g.Type == ShareGroup {
+				rows[i].shared(a.ListShareGroupOffsets(ctx, g.ID))
+				return
+			}
 			rows[i].committed(a.ListGroupOffsetsNow(ctx, g.ID))
 		})
 	}
@@ -99,6 +103,16 @@ func (g *GroupLag) committed(offsets []GroupOffset, err error) {
 	g.Partitions = slices.SortedFunc(maps.Values(all), func(x, y PartitionLag) int { return comparePartitions(x.TopicPartition, y.TopicPartition) })
 }
 
+// shared fills the row of a share group, whose lag the brokers count.
+func (g *GroupLag) shared(offsets []ShareGroupOffset, err error) {
+	for _, o := range offsets {
+		g.Partitions = append(g.Partitions, PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Start, LeaderEpoch: o.LeaderEpoch, End: -1, Lag: o.Lag, Err: o.Err})
+	}
+	if len(offsets) == 0 {
+		g.Err = err
+	}
+}
+
 // ends fills in the ends of the partitions. It asks about each partition once, however many groups read it.
 func (a *Admin) ends(ctx context.Context, rows []GroupLag) {
 	var partitions []TopicPartition
@@ -118,7 +132,7 @@ func (a *Admin) ends(ctx context.Context, rows []GroupLag) {
 			if p.Err != nil {
 				continue
 			}
-			if p.End = ends[p.TopicPartition].Offset; p.Committed >= 0 {
+			if p.End = ends[p.TopicPartition].Offset; p.Committed >= 0 && row.Group.Type != ShareGroup {
 				p.Lag = max(p.End-p.Committed, 0) // a truncated log may end before what was committed
 			}
 		}

@@ -13,6 +13,8 @@ import (
 type ResetPlan struct {
 	Group string
 	To    Where
+	// Share says that the group is a share group. Set it to make Execute create one.
+	Share bool
 	Rows  []ResetRow // in the order of the partitions given to PlanReset, otherwise sorted
 }
 
@@ -83,7 +85,12 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 		return plan, fmt.Errorf("reset offsets of group %s: no place is given: use Earliest, Latest, At(t) or another", group)
 	}
 	stable := to.kind == fromCommitted // other places do not depend on the committed offset
-	committed, err := a.listGroupOffsets(ctx, group, stable, partitions)
+	kind, active := a.inactive(ctx, group)
+	list := a.listGroupOffsets
+	if plan.Share = kind == ShareGroup; plan.Share {
+		list = a.listShareStarts
+	}
+	committed, err := list(ctx, group, stable, partitions)
 	for _, c := range committed {
 		plan.Rows = append(plan.Rows, ResetRow{TopicPartition: c.TopicPartition, Committed: c.Offset, Offset: -1, Start: -1, End: -1, Err: c.Err})
 	}
@@ -94,7 +101,7 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 		return plan, &Error{Op: "reset offsets of", What: "group " + group, Code: errcode.GroupIdNotFound, Message: "it has no committed offsets: name the partitions to reset"}
 	}
 	a.findOffsets(ctx, &plan)
-	errs := []error{a.inactive(ctx, group)}
+	errs := []error{active}
 	for _, r := range plan.Rows {
 		errs = append(errs, r.Err)
 	}
@@ -159,6 +166,13 @@ func (p ResetPlan) Execute(ctx context.Context, a *Admin) ([]AlteredOffset, erro
 	if err := joinErrors(errs); err != nil {
 		return nil, fmt.Errorf("reset offsets of group %s: nothing was changed: %w", p.Group, err)
 	}
+	if p.Share {
+		starts := make(map[TopicPartition]int64, len(offsets))
+		for tp, o := range offsets {
+			starts[tp] = o.Offset
+		}
+		return a.AlterShareGroupOffsets(ctx, p.Group, starts)
+	}
 	return a.AlterGroupOffsets(ctx, p.Group, offsets)
 }
 
@@ -166,7 +180,7 @@ func (p ResetPlan) Execute(ctx context.Context, a *Admin) ([]AlteredOffset, erro
 // partitions it moves all partitions with a committed offset. The group must have no members. If anything fails, nothing
 // changes.
 //
-// PlanReset shows the changes first.
+// It moves share groups, too. PlanReset shows the changes first.
 func (a *Admin) ResetGroupOffsets(ctx context.Context, group string, to Where, partitions ...TopicPartition) (ResetPlan, error) {
 	plan, err := a.PlanReset(ctx, group, to, partitions...)
 	if err != nil {

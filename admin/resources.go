@@ -48,6 +48,9 @@ type Resource struct {
 // TopicConfigs means the configurations of a topic.
 func TopicConfigs(topic string) Resource { return Resource{TopicResource, topic} }
 
+// GroupConfigs names the configs of a group, such as share.auto.offset.reset. The group need not exist yet. It needs brokers from 4.0 on.
+func GroupConfigs(group string) Resource { return Resource{GroupResource, group} }
+
 // BrokerConfigs means the configurations of one broker.
 func BrokerConfigs(id int32) Resource { return Resource{BrokerResource, strconv.Itoa(int(id))} }
 

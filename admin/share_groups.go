@@ -1,0 +1,77 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// describeShareGroups describes the share groups (KIP-932) among those that are of no other kind.
+func (a *Admin) describeShareGroups(ctx context.Context, broker int32, ids []string, some []int, rows []Group, errs []error) {
+	resp, err := once[*message.ShareGroupDescribeResponse](ctx, a, broker, 1, &message.ShareGroupDescribeRequest{GroupIds: at(ids, some)})
+	if err != nil {
+		if !unsupported(err) { // otherwise there are none
+			setAll(errs, some, err)
+		}
+		return
+	}
+	for _, g := range resp.Groups {
+		i, code := slices.Index(ids, g.GroupId), errcode.Code(g.ErrorCode)
+		if slices.Contains(some, i) && code != errcode.GroupIdNotFound && code != errcode.UnsupportedVersion {
+			rows[i], errs[i] = shareGroup(g), rowError("describe group", g.GroupId, g.ErrorCode, g.ErrorMessage)
+		}
+	}
+}
+
+func shareGroup(g message.ShareGroupDescribeResponseDescribedGroup) Group {
+	row := Group{Type: ShareGroup, ProtocolType: "share", State: GroupState(g.GroupState), Assignor: g.AssignorName, Epoch: g.GroupEpoch, TargetEpoch: g.AssignmentEpoch}
+	for _, m := range g.Members {
+		member := GroupMember{ID: m.MemberId, ClientID: m.ClientId, Host: m.ClientHost, Rack: text(m.RackId), Topics: m.SubscribedTopicNames, Epoch: m.MemberEpoch}
+		for _, t := range m.Assignment.TopicPartitions {
+			for _, p := range t.Partitions {
+				member.Assigned = append(member.Assigned, TopicPartition{Topic: t.TopicName, Partition: p})
+			}
+		}
+		slices.SortFunc(member.Assigned, comparePartitions)
+		row.Members = append(row.Members, member)
+	}
+	sortMembers(row.Members)
+	return row
+}
+
+// The configs about dead letters: of the group, of the topic, and two of the broker.
+const (
+	deadLetterTopic      = "errors.deadletterqueue.topic.name"
+	deadLetterPermission = "errors.deadletterqueue.group.enable"
+	deadLetterPrefix     = "errors.deadletterqueue.topic.name.prefix"
+	deadLetterCreation   = "errors.deadletterqueue.auto.create.topics.enable"
+)
+
+// checkDeadLetterTopic says why brokers would not write dead letters to a topic. They take any name, and drop the records later. The
+// result is empty if nothing is wrong, or the cluster does not tell.
+func (a *Admin) checkDeadLetterTopic(ctx context.Context, topic string) string {
+	cluster, err := a.DescribeCluster(ctx)
+	if err != nil || len(cluster.Brokers) == 0 {
+		return ""
+	}
+	rows, _ := a.DescribeConfigs(ctx, BrokerConfigs(cluster.Brokers[0].ID), TopicConfigs(topic)) // errors are in the rows
+	prefix, _ := rows[0].Get(deadLetterPrefix)
+	creates, _ := rows[0].Get(deadLetterCreation)
+	permits, _ := rows[1].Get(deadLetterPermission)
+	switch level, _, known := a.cl.Feature("share.version"); {
+	case known && level < 2:
+		return fmt.Sprintf("dead letters need share.version 2, and the cluster has %d", level)
+	case !strings.HasPrefix(topic, prefix):
+		return fmt.Sprintf("topic %s does not begin with %q (%s): choose another %s", topic, prefix, deadLetterPrefix, deadLetterTopic)
+	case errors.Is(rows[1].Err, errcode.UnknownTopicOrPartition) && creates == "false":
+		return fmt.Sprintf("topic %s does not exist: create it with %s=true", topic, deadLetterPermission)
+	case permits == "false":
+		return fmt.Sprintf("topic %s does not permit dead letters: set its config %s=true", topic, deadLetterPermission)
+	}
+	return ""
+}

@@ -1,0 +1,157 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// ShareGroupOffset is a row of ListShareGroupOffsets: the progress of a share group in one partition.
+type ShareGroupOffset struct {
+	TopicPartition
+	// Start is an offset below which all records are finished; -1 before the first answer. Brokers store it with the next answer,
+	// so it can be behind although Lag is zero.
+	Start       int64
+	Lag         int64 // records that are not finished; -1 if unknown
+	LeaderEpoch int32 // of the partition; -1 if unknown
+	Err         error
+}
+
+// String returns the partition with its start and lag, or the error.
+func (o ShareGroupOffset) String() string {
+	if o.Err != nil {
+		return fmt.Sprintf("%v: %v", o.TopicPartition, o.Err)
+	}
+	return fmt.Sprintf("%v@%s, lag %s", o.TopicPartition, numberOrDash(o.Start), numberOrDash(o.Lag))
+}
+
+// ListShareGroupOffsets returns the progress of a share group: for the named partitions in their order, or without any for all
+// that it reads. It needs brokers from 4.2 on.
+func (a *Admin) ListShareGroupOffsets(ctx context.Context, group string, partitions ...TopicPartition) ([]ShareGroupOffset, error) {
+	partitions = unique(partitions)
+	var found map[TopicPartition]ShareGroupOffset
+	err := a.atCoordinators(ctx, client.GroupCoordinator, []string{group}, func(ctx context.Context, at client.Node, _ []int, errs []error) {
+		found, errs[0] = a.shareOffsets(ctx, at.ID, group, partitions)
+	})[0]
+	if len(partitions) == 0 {
+		partitions = slices.SortedFunc(maps.Keys(found), comparePartitions)
+	}
+	rows, errs := make([]ShareGroupOffset, len(partitions)), []error{err}
+	for i, tp := range partitions {
+		var ok bool
+		if rows[i], ok = found[tp]; !ok {
+			rows[i] = ShareGroupOffset{tp, -1, -1, -1, cmp.Or(err, leftOut("list offsets of share group "+group+" for", tp.String()))}
+		}
+		errs = append(errs, rows[i].Err)
+	}
+	return rows, joinErrors(errs)
+}
+
+// shareOffsets sends one request.
+func (a *Admin) shareOffsets(ctx context.Context, broker int32, group string, partitions []TopicPartition) (map[TopicPartition]ShareGroupOffset, error) {
+	const op = "list offsets of share group"
+	asked := message.DescribeShareGroupOffsetsRequestGroup{GroupId: group}
+	for _, t := range byTopic(partitions) {
+		asked.Topics = append(asked.Topics, message.DescribeShareGroupOffsetsRequestTopic{TopicName: t.name, Partitions: t.partitions})
+	}
+	resp, err := once[*message.DescribeShareGroupOffsetsResponse](ctx, a, broker, 0, &message.DescribeShareGroupOffsetsRequest{Groups: []message.DescribeShareGroupOffsetsRequestGroup{asked}})
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Groups) != 1 {
+		return nil, leftOut(op, group)
+	}
+	g, found := resp.Groups[0], map[TopicPartition]ShareGroupOffset{}
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			tp := TopicPartition{Topic: t.TopicName, Partition: p.PartitionIndex}
+			found[tp] = ShareGroupOffset{tp, p.StartOffset, p.Lag, p.LeaderEpoch, rowError(op+" "+group+" for", tp.String(), p.ErrorCode, p.ErrorMessage)}
+		}
+	}
+	return found, rowError(op, group, g.ErrorCode, g.ErrorMessage)
+}
+
+// listShareStarts is listGroupOffsets for a share group.
+func (a *Admin) listShareStarts(ctx context.Context, group string, _ bool, partitions []TopicPartition) (rows []GroupOffset, err error) {
+	starts, err := a.ListShareGroupOffsets(ctx, group, partitions...)
+	for _, o := range starts {
+		rows = append(rows, GroupOffset{TopicPartition: o.TopicPartition, Offset: o.Start, Err: o.Err})
+	}
+	return rows, err
+}
+
+// AlterShareGroupOffsets sets where a share group goes on. It forgets all answers and delivery counts in these partitions. If the group
+// does not exist, it is created. If it has members, the error matches errcode.NonEmptyGroup. Rows are sorted by topic and partition.
+// It needs brokers from 4.2 on.
+//
+// To move a group to a place such as Earliest or a time, use ResetGroupOffsets.
+func (a *Admin) AlterShareGroupOffsets(ctx context.Context, group string, starts map[TopicPartition]int64) ([]AlteredOffset, error) {
+	const op = "alter offsets of share group"
+	partitions := slices.SortedFunc(maps.Keys(starts), comparePartitions)
+	errs := a.rounds(ctx, len(partitions), passing, func(ctx context.Context, left []int, errs []error) {
+		req := &message.AlterShareGroupOffsetsRequest{GroupId: group}
+		for _, t := range byTopic(at(partitions, left)) {
+			topic := message.AlterShareGroupOffsetsRequestTopic{TopicName: t.name}
+			for _, p := range t.partitions {
+				topic.Partitions = append(topic.Partitions, message.AlterShareGroupOffsetsRequestPartition{PartitionIndex: p, StartOffset: starts[TopicPartition{Topic: t.name, Partition: p}]})
+			}
+			req.Topics = append(req.Topics, topic)
+		}
+		resp, err := request[*message.AlterShareGroupOffsetsResponse](ctx, a, coordinatorOf(group), req)
+		if resp != nil {
+			err = topError(err, op, group, resp.ErrorCode, resp.ErrorMessage)
+		}
+		if setAll(errs, left, cmp.Or(err, leftOut(op, group))); err != nil {
+			return
+		}
+		for _, t := range resp.Responses {
+			for _, p := range t.Partitions {
+				if i, ok := slices.BinarySearchFunc(partitions, TopicPartition{Topic: t.TopicName, Partition: p.PartitionIndex}, comparePartitions); ok {
+					errs[i] = rowError(op+" "+group+" for", partitions[i].String(), p.ErrorCode, p.ErrorMessage)
+				}
+			}
+		}
+	})
+	return alteredOffsets(ctx, partitions, errs)
+}
+
+// DeletedShareOffsets is a row of DeleteShareGroupOffsets.
+type DeletedShareOffsets struct {
+	Topic string
+	Err   error
+}
+
+// DeleteShareGroupOffsets makes a share group forget topics. It then starts there as a new group does. If the group has members,
+// the error matches errcode.NonEmptyGroup. It needs brokers from 4.2 on.
+func (a *Admin) DeleteShareGroupOffsets(ctx context.Context, group string, topics ...string) ([]DeletedShareOffsets, error) {
+	const op = "delete offsets of share group"
+	topics = unique(topics)
+	errs := a.rounds(ctx, len(topics), throttled, func(ctx context.Context, left []int, errs []error) {
+		req := &message.DeleteShareGroupOffsetsRequest{GroupId: group}
+		for _, name := range at(topics, left) {
+			req.Topics = append(req.Topics, message.DeleteShareGroupOffsetsRequestTopic{TopicName: name})
+		}
+		resp, err := request[*message.DeleteShareGroupOffsetsResponse](ctx, a, coordinatorOf(group), req)
+		if resp != nil {
+			err = topError(err, op, group, resp.ErrorCode, resp.ErrorMessage)
+		}
+		if setAll(errs, left, cmp.Or(err, leftOut(op, group))); err != nil {
+			return
+		}
+		for _, t := range resp.Responses {
+			if i := slices.Index(topics, t.TopicName); i >= 0 {
+				errs[i] = rowError(op+" "+group+" for", t.TopicName, t.ErrorCode, t.ErrorMessage)
+			}
+		}
+	})
+	rows := make([]DeletedShareOffsets, len(topics))
+	for i, err := range errs {
+		rows[i] = DeletedShareOffsets{topics[i], err}
+	}
+	return rows, outcome(ctx, errs)
+}
