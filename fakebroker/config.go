@@ -52,6 +52,8 @@ type Settings struct {
 	AuditACLs bool
 	// Quotas limit clients. They are set at the start.
 	Quotas []QuotaSpec
+	// GroupConfigs are configs of groups. They are set at the start.
+	GroupConfigs []GroupSetting
 	// ClusterID is the id of a new cluster: 22 characters of base64. Empty: a random id.
 	ClusterID string
 	// Logger is the logger of the broker. Nil: the broker logs nothing.

@@ -87,6 +87,9 @@
 // Inside testing/synctest the broker uses the virtual time of the test: an outage of an hour takes milliseconds. Use a listener
 // in memory there.
 //
+// For a queue (a share group), AwaitAccepted waits until all records are finished, and DeadLetters has those that were given up.
+// ShareGroup tells who has which record, and ExpireLocks takes them away. GroupConfig sets where the group starts.
+//
 // # Find the ACLs that an application needs
 //
 // Start the broker of a test with [AuditACLs]. It refuses nothing, and [Cluster.Needed] prints the smallest set of ACLs under which
@@ -169,7 +172,7 @@
 //	config.go listeners.go Settings, options and listeners; print.go shows them
 //	server_properties.go   the same by Apache Kafka's properties
 //	topics.go storage.go await.go await_committed.go inspect.go leak.go
-//	group.go transactions.go hanging.go
+//	group.go share_group.go dead_letters.go transactions.go hanging.go
 //	acls.go                ACLs, what they refused, and which are needed
 //	authority.go           certificates for tests
 //	metrics.go client_metrics.go   the page for Prometheus; what clients push

@@ -53,7 +53,7 @@ func (k *Cluster) inherit(s *Settings) {
 	for id, own := range s.BrokerProperties {
 		s.BrokerProperties[id] = maps.Clone(own)
 	}
-	s.SuperUsers, s.Quotas = slices.Clone(s.SuperUsers), nil
+	s.SuperUsers, s.Quotas, s.GroupConfigs = slices.Clone(s.SuperUsers), nil, nil
 	if s.ACLs != nil {
 		s.ACLs = acl.Rules{} // the data has them, as far as nobody has deleted any
 	}

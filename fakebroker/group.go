@@ -16,10 +16,10 @@ type TopicPartition struct {
 	Partition int32
 }
 
-// Group is a consumer or streams group at one moment, as its coordinator sees it.
+// Group is a group of any kind at one moment, as its coordinator sees it.
 type Group struct {
 	ID              string
-	Type            string // "classic", "consumer" or "streams"; empty if the group does not exist
+	Type            string // "classic", "consumer", "share" or "streams"; empty if the group does not exist
 	State           string // Kafka's name of the state, as for GroupIs; "Dead" if the group does not exist
 	ProtocolType    string // "consumer" for consumers of both protocols
 	Protocol        string // the assignor

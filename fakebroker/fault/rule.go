@@ -48,6 +48,9 @@ func Produce() Rule { return On(wire.KeyProduce) }
 // Fetch selects the requests that read records.
 func Fetch() Rule { return On(wire.KeyFetch) }
 
+// Share selects the requests with which members of a share group get records and answer for them. A fetch carries answers, too.
+func Share() Rule { return On(wire.KeyShareFetch, wire.KeyShareAcknowledge) }
+
 // Metadata selects the requests for topics and leaders.
 func Metadata() Rule { return On(wire.KeyMetadata) }
 

@@ -24,7 +24,7 @@ import (
 // This happens at each request that the pipeline sends. The documentation of the package has an example.
 //
 // CheckExactlyOnce judges each run; opts are its options. Group is necessary: a run ends when the group has committed all records
-// of in.
+// of in. For a queue, use ShareGroup.
 //
 // run is one worker from its start to its end. It must use the cluster that it gets, return when ctx ends, and leave no goroutine
 // behind. If it returns earlier, it starts again after 100 ms, as a supervisor would do it.
@@ -37,8 +37,8 @@ import (
 func EveryCrash(t *testing.T, k *fakebroker.Cluster, run func(ctx context.Context, k *fakebroker.Cluster) error, in, out string, opts ...Option) {
 	t.Helper()
 	c := &crashTest{worker: run, in: in, out: out, opts: options(append([]Option{Within(5 * time.Minute)}, opts...)), covered: coverage{}}
-	if c.opts.group == "" {
-		t.Fatalf("EveryCrash needs the consumer group of the pipeline: add harness.Group")
+	if c.opts.group == "" && c.opts.queue == "" {
+		t.Fatalf("EveryCrash needs the consumer group of the pipeline: add harness.Group or harness.ShareGroup")
 	}
 	c.copies = copiesOf(t, k)
 	c.explore(t, c.first, c.opts.points)

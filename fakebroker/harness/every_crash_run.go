@@ -69,10 +69,14 @@ func (c *crashTest) work(ctx context.Context, k *fakebroker.Cluster, l *life) er
 	}()
 	limited, cancel := context.WithTimeout(ctx, c.opts.within)
 	defer cancel()
-	err := k.AwaitCommitted(limited, c.opts.group, c.in)
+	await, group := k.AwaitCommitted, c.opts.group
+	if c.opts.queue != "" {
+		await, group = k.AwaitAccepted, c.opts.queue
+	}
+	err := await(limited, group, c.in)
 	for errors.Is(err, fakebroker.ErrStopped) && limited.Err() == nil {
 		time.Sleep(time.Millisecond) // it starts again
-		err = k.AwaitCommitted(limited, c.opts.group, c.in)
+		err = await(limited, group, c.in)
 	}
 	if err == nil {
 		time.Sleep(time.Second) // for a worker that does too much

@@ -69,6 +69,7 @@ type settings struct {
 	group   string
 	within  time.Duration
 	ordered bool
+	queue   string // a share group
 	client  []client.Option
 	points  int
 }
@@ -110,6 +111,10 @@ func Expect(f func(in consumer.Record) []string) Option {
 // Group also checks that a group has committed all records of in.
 func Group(id string) Option { return func(s *settings) { s.group = id } }
 
+// ShareGroup replaces Group for a pipeline that reads a queue. A queue delivers at least once and in any order, so results may be
+// repeated. None may be missing.
+func ShareGroup(id string) Option { return func(s *settings) { s.queue, s.ordered = id, false } }
+
 // Within sets how long to wait for open transactions and for the group. The default is 30 s.
 func Within(d time.Duration) Option { return func(s *settings) { s.within = d } }
 
@@ -146,6 +151,7 @@ type Result struct {
 	Left       int64 // records of in that the group has not committed
 
 	findings []string
+	repeats  bool // duplicates are no failure
 }
 
 // maxFindings is the most differences of one kind that are described.
@@ -153,7 +159,7 @@ const maxFindings = 5
 
 // Err returns nil if everything was processed exactly once, otherwise an error with the differences.
 func (r *Result) Err() error {
-	if r.Lost+r.Duplicates+r.Unexpected+r.Reordered+r.Open == 0 && r.Left == 0 {
+	if r.Lost+r.Unexpected+r.Reordered+r.Open == 0 && (r.Duplicates == 0 || r.repeats) && r.Left == 0 {
 		return nil
 	}
 	return fmt.Errorf("not exactly once: %s\n  %s", r, strings.Join(r.findings, "\n  "))

@@ -50,6 +50,7 @@ func exactlyOnce(ctx context.Context, cl *client.Client, in, out string, s *sett
 	if err := from.read(ctx, func(rec consumer.Record) { seen.add(r, s, rec) }); err != nil {
 		return nil, err
 	}
+	r.repeats = s.queue != ""
 	if s.group != "" {
 		if err := from.checkGroup(ctx, r, s.group, seen, deadline); err != nil {
 			return nil, err

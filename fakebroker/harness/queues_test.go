@@ -11,8 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/harness"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -111,4 +114,27 @@ func (q *crew) end(count int) {
 	require.Equal(q.r.t, count, n)
 	q.r.t.Log("records:", n, "again:", again)
 	require.Less(q.r.t, again, n/10)
+}
+
+// TestEveryCrashOfAQueue: a worker that accepts a record after it has written the result loses none, wherever it or the broker ends.
+func TestEveryCrashOfAQueue(t *testing.T) {
+	k := fakebroker.Start(t, fakebroker.Topic("in", 2), fakebroker.Topic("out", 1), fakebroker.GroupConfig("q", "share.auto.offset.reset", "earliest"),
+		fakebroker.Config("share.coordinator.state.topic.num.partitions", "1"), fakebroker.Config("offsets.topic.num.partitions", "1"))
+	cl, err := client.New(client.Cluster(k))
+	require.NoError(t, err)
+	write(cl, "in", "a", "b", "c", "d", "e")
+	require.NoError(t, cl.Close())
+	harness.EveryCrash(t, k, func(ctx context.Context, k *fakebroker.Cluster) error {
+		cl, err := client.New(client.Cluster(k))
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		p, _ := producer.New(cl)
+		c, _ := consumer.New(cl, consumer.ShareGroup("q"), consumer.Topics("in"))
+		return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+			_, err := p.Send(ctx, r.Forward("out"))
+			return err
+		}, consumer.Concurrency(2))
+	}, "in", "out", harness.ShareGroup("q"), harness.Points(6**pointsPerColumn))
 }

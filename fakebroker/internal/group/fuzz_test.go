@@ -23,6 +23,9 @@ func FuzzRecords(f *testing.F) {
 	}
 	b.work(joinStreamsRequest("s", "B", "q"))
 	b.work(streamsRequest("s", "A", -1))
+	b.take(b.ask(0, ShareDone{Group: "q", Made: b.beatShare("q", "A", 0, "orders").Order.Make}))
+	b.beatShare("q", "B", 0, "orders")
+	b.beatShare("q", "A", -1)
 	var all []byte
 	for _, e := range b.log {
 		all = appendFuzzRecord(all, e.key, e.value)
@@ -71,10 +74,12 @@ func serveAll(b *bench) {
 		for _, x := range v.Members[:min(len(v.Members), 3)] {
 			b.ask(9, joinRequest(id, x.ID, "orders"))
 			b.ask(5, syncRequest(id, x.ID, x.Epoch))
-			b.heartbeat(id, x.ID, x.Epoch)
+			b.take(b.ask(4, &message.HeartbeatRequest{GroupId: id, MemberId: x.ID, GenerationId: x.Epoch}))
 			b.ask(1, beatRequest(id, x.ID, x.Epoch))
 			b.ask(1, streamsRequest(id, x.ID, x.Epoch))
+			b.ask(1, &message.ShareGroupHeartbeatRequest{GroupId: id, MemberId: x.ID, MemberEpoch: x.Epoch})
 		}
+		b.ask(1, DescribeShare{Group: id})
 		b.ask(1, DescribeStreams{Group: id, Graph: true})
 		b.ask(1, joinStreamsRequest(id, "fuzz", "p"))
 		b.ask(1, joinConsumerRequest(id, "fuzz", "orders"))
@@ -95,7 +100,8 @@ func serveAll(b *bench) {
 
 // groupKeys are the requests that reach the machine as they are.
 var groupKeys = []wire.Key{wire.KeyJoinGroup, wire.KeySyncGroup, wire.KeyHeartbeat, wire.KeyLeaveGroup, wire.KeyOffsetCommit, wire.KeyOffsetDelete,
-	wire.KeyListGroups, wire.KeyConsumerGroupHeartbeat, wire.KeyStreamsGroupHeartbeat, wire.KeyStreamsGroupTopologyDescriptionUpdate}
+	wire.KeyListGroups, wire.KeyConsumerGroupHeartbeat, wire.KeyStreamsGroupHeartbeat, wire.KeyStreamsGroupTopologyDescriptionUpdate,
+	wire.KeyShareGroupHeartbeat, wire.KeyAlterShareGroupOffsets, wire.KeyDeleteShareGroupOffsets}
 
 // FuzzRequests sends a machine with every kind of group whatever can be decoded. Every request is answered once, at the
 // latest when the coordinator goes.
@@ -103,7 +109,9 @@ func FuzzRequests(f *testing.F) {
 	for i, req := range []message.Request{joinRequest("c", "", "orders"), syncRequest("c", "m", 1), &message.HeartbeatRequest{GroupId: "c"},
 		&message.LeaveGroupRequest{GroupId: "c", Members: []message.MemberIdentity{{MemberId: "A"}}}, commitRequest("m", "A", 2, 7),
 		&message.OffsetDeleteRequest{GroupId: "m"}, &message.ListGroupsRequest{}, joinConsumerRequest("m", "B", "orders"),
-		joinStreamsRequest("s", "B", "q"), &message.StreamsGroupTopologyDescriptionUpdateRequest{GroupId: "s", MemberId: "A"}} {
+		joinStreamsRequest("s", "B", "q"), &message.StreamsGroupTopologyDescriptionUpdateRequest{GroupId: "s", MemberId: "A"},
+		&message.ShareGroupHeartbeatRequest{GroupId: "q", MemberId: "B", SubscribedTopicNames: []string{"orders"}},
+		&message.AlterShareGroupOffsetsRequest{GroupId: "new"}, &message.DeleteShareGroupOffsetsRequest{GroupId: "q"}} {
 		_, version, _ := wire.BrokerVersions(req.Key())
 		body, err := req.AppendTo(nil, version)
 		if err != nil {
@@ -124,6 +132,7 @@ func FuzzRequests(f *testing.F) {
 		b.beat(joinConsumerRequest("m", "A", "orders"))
 		b.work(joinStreamsRequest("s", "A", "p"))
 		b.work(streamsRequest("s", "A", 2))
+		b.beatShare("q", "A", 0, "orders")
 		clear(b.got)
 		ticket := b.ask(version, req)
 		serveAll(b)

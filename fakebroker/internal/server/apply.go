@@ -51,6 +51,7 @@ func (b *Broker) ApplyImage(img *image.Image, delta *image.Delta) {
 	b.transactions.follow(img, changes)
 	b.shares.follow(img, delta, changes)
 	b.shareLeaders.follow()
+	b.warnOfLetterTopics(img, delta)
 	b.image.Store(img)
 	b.transactions.markers.follow(changes)
 	b.assignReplicas(img, existing(changes))

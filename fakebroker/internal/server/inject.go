@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -62,7 +63,7 @@ func (b *base) strike(r *Request) {
 		r.Close(fmt.Errorf("fault rule for %s: connection dropped", r.Key))
 	case o.Code == errcode.None:
 		b.admit(r) // late, or to lose its answer
-	case answersByTopic(r.Body):
+	case answersByTopic(r.Body), (r.Key == wire.KeyShareFetch || r.Key == wire.KeyShareAcknowledge) && !aboutShareSession(o.Code):
 		b.admit(r) // the handler asks the outcome topic by topic
 	default:
 		if resp := failedResponse(r, o.Code); resp != nil {
@@ -116,6 +117,9 @@ func failedResponse(r *Request, code errcode.Code) message.Response {
 		return resp
 	}
 	if resp := failedTransactionResponse(r, code); resp != nil {
+		return resp
+	}
+	if resp := failedShareResponse(r, code); resp != nil {
 		return resp
 	}
 	return failedGroupResponse(r, code)

@@ -30,6 +30,9 @@ func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) 
 	b.reportLoad(ctx, p)
 	b.reportGroups(ctx, p, all)
 	b.reportClients(p, time.Now())
+	const letters = "kafka_server_sharegroupmetrics_deadletters_"
+	p.Counter(letters+"written_total", "Dead letters of share groups.", float64(b.shareLeaders.lettersWritten.Load()), "broker", b.nodeName())
+	p.Counter(letters+"lost_total", "Dead letters that could not be written.", float64(b.shareLeaders.lettersLost.Load()), "broker", b.nodeName())
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

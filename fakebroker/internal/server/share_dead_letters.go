@@ -4,16 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/errcode"
-	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -44,25 +40,67 @@ func (l *shareLeader) bury(dead []sharepartition.DeadLetter) {
 	if len(dead) == 0 {
 		return
 	}
+	l.burying.Add(1)
 	l.aside(func() {
 		for _, d := range dead {
-			if err := l.writeLetters(d, time.Now()); err != nil {
-				l.all.b.log.Warn("dead letters were not written: the records are lost to the group", "group", l.key.Group, "topic", l.p.topic.name,
-					"partition", l.key.Partition, "first", d.First, "last", d.Last, "err", err)
-			}
+			l.post(d)
 			var w *sharepartition.Write
 			l.with(func(s *sharepartition.Partition) { w = s.DeadLetterWritten(d) })
-			l.write(w, func(errcode.Code) {})
+			written := make(chan struct{})
+			l.write(w, func(errcode.Code) { close(written) })
+			select {
+			case <-written:
+			case <-l.life.Done():
+				return
+			}
 		}
+		l.burying.Add(-1)
+		l.all.leave(l.key.Group) // its last member may have gone meanwhile
 	})
 }
 
-func (l *shareLeader) writeLetters(d sharepartition.DeadLetter, now time.Time) error {
+const (
+	// letterPatience is how long dead letters are retried while their topic cannot be written to.
+	letterPatience = 2 * time.Minute
+	maxLostLetters = 1000
+)
+
+// A lostLetter says why dead letters of a group were not written.
+type lostLetter struct {
+	group string
+	err   error
+}
+
+// post writes dead letters, or reports that they are lost. If the leader ends first, the next one writes them.
+func (l *shareLeader) post(d sharepartition.DeadLetter) {
+	s, end := l.all, time.Now().Add(letterPatience)
+	err := l.writeLetters(&d, time.Now())
+	for pause := firstSharePause; err != nil && !errors.Is(err, errLetterTopic) && !errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, lastSharePause) {
+		select {
+		case <-time.After(pause):
+			err = l.writeLetters(&d, time.Now())
+		case <-l.life.Done():
+			return
+		}
+	}
+	if err == nil {
+		return
+	}
+	err = fmt.Errorf("offsets %d to %d of %s-%d have no dead letters: %w", d.First, d.Last, l.p.topic.name, l.key.Partition, err)
+	s.b.log.Warn("a share group has lost records that it gave up", "group", l.key.Group, "err", err)
+	s.lettersLost.Add(d.Last - d.First + 1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lost = append(s.lost[max(0, len(s.lost)+1-maxLostLetters):], lostLetter{l.key.Group, err})
+}
+
+// writeLetters moves d.First over each letter that it has written.
+func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) error {
 	b := l.all.b
 	settings := b.shareSettings(l.key.Group)
 	name := settings.deadLetters
 	if name == "" {
-		return errors.New("the group has no errors.deadletterqueue.topic.name any more")
+		return fmt.Errorf("%w: the group has no errors.deadletterqueue.topic.name any more", errLetterTopic)
 	}
 	t, err := b.letterTopic(name)
 	if err != nil {
@@ -70,7 +108,7 @@ func (l *shareLeader) writeLetters(d sharepartition.DeadLetter, now time.Time) e
 	}
 	var originals map[int64]record.Record
 	if settings.copyRecords {
-		if originals, err = l.originals(d); err != nil {
+		if originals, err = l.originals(*d); err != nil {
 			return err
 		}
 	}
@@ -90,9 +128,11 @@ func (l *shareLeader) writeLetters(d sharepartition.DeadLetter, now time.Time) e
 		}
 		batch := record.NewBuilder(nil)
 		batch.Append(now.UnixMilli(), r.Key, r.Value, headers)
-		if err := b.deliver(t, l.key.Partition%int32(len(t.Partitions)), batch.Seal(record.NoProducer()), now); err != nil {
+		if err := b.deliver(l.life, t, l.key.Partition%int32(len(t.Partitions)), batch.Seal(record.NoProducer()), now); err != nil {
 			return fmt.Errorf("dead letter of offset %d: %w", offset, err)
 		}
+		d.First++
+		l.all.lettersWritten.Add(1)
 	}
 	return nil
 }
@@ -134,84 +174,4 @@ func (l *shareLeader) originals(d sharepartition.DeadLetter) (map[int64]record.R
 		next = data.NextOffset
 	}
 	return all, nil
-}
-
-// letterTopic returns the topic for dead letters, and makes it if the configs say so.
-func (b *Broker) letterTopic(name string) (*image.Topic, error) {
-	c := b.Config()
-	if prefix := c.String("errors.deadletterqueue.topic.name.prefix"); !strings.HasPrefix(name, prefix) {
-		return nil, fmt.Errorf("topic %s does not begin with %q, as errors.deadletterqueue.topic.name.prefix wants it: give the group another errors.deadletterqueue.topic.name", name, prefix)
-	}
-	t := b.Image().Topic(name)
-	if t == nil {
-		if !c.Bool("errors.deadletterqueue.auto.create.topics.enable") {
-			return nil, fmt.Errorf("topic %s does not exist: make it with %s=true, or set errors.deadletterqueue.auto.create.topics.enable", name, letterPermission)
-		}
-		if err := b.makeLetterTopic(name); err != nil {
-			return nil, fmt.Errorf("make topic %s: %w", name, err)
-		}
-		if t = b.Image().Topic(name); t == nil {
-			return nil, fmt.Errorf("topic %s was made and is gone", name)
-		}
-	}
-	if b.Image().Configs(config.Resource{Type: config.TopicResource, Name: name})[letterPermission] != "true" {
-		return nil, fmt.Errorf("topic %s does not permit it: set its config %s=true", name, letterPermission)
-	}
-	return t, nil
-}
-
-func (b *Broker) makeLetterTopic(name string) error {
-	req := message.NewCreateTopicsRequest()
-	req.Topics = []message.CreatableTopic{{Name: name, NumPartitions: -1, ReplicationFactor: -1,
-		Configs: []message.CreatableTopicConfig{setting(letterPermission, "true")}}}
-	result := make(chan error, 1)
-	b.controller.Submit(req, func(resp message.Response, err error) {
-		if err == nil {
-			for _, t := range resp.(*message.CreateTopicsResponse).Topics {
-				if code := errcode.Code(t.ErrorCode); code != errcode.TopicAlreadyExists {
-					err = code.Err()
-				}
-			}
-		}
-		result <- err
-	})
-	select {
-	case err := <-result:
-		return err
-	case <-b.stop:
-		return errors.New("the broker stops")
-	}
-}
-
-// deliver appends a batch to a topic, wherever its leader is.
-func (b *Broker) deliver(t *image.Topic, index int32, batch []byte, now time.Time) error {
-	img := b.Image()
-	p := img.TopicByID(t.ID).Partition(index)
-	if p == nil || p.Leader == image.NoLeader {
-		return fmt.Errorf("%s-%d has no leader", t.Name, index)
-	}
-	if p.Leader == b.opts.NodeID {
-		_, _, err := (&coordinatorLog{b: b, topic: t.Name}).Append(index, p.LeaderEpoch, batch, 0, now)
-		return err
-	}
-	req := message.NewProduceRequest()
-	req.Acks, req.TimeoutMs = -1, int32(b.Config().Int("request.timeout.ms"))
-	req.TopicData = []message.TopicProduceData{{Name: t.Name, TopicId: t.ID, PartitionData: []message.PartitionProduceData{{Index: index, Records: batch}}}}
-	result := make(chan error, 1)
-	b.askBroker(img, p.Leader, req, func(resp message.Response, err error) {
-		if err == nil {
-			for _, topic := range resp.(*message.ProduceResponse).Responses {
-				for _, p := range topic.PartitionResponses {
-					err = errcode.Code(p.ErrorCode).Err()
-				}
-			}
-		}
-		result <- err
-	})
-	select {
-	case err := <-result:
-		return err
-	case <-b.stop:
-		return errors.New("the broker stops")
-	}
 }

@@ -8,11 +8,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
-	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // handleShareFetch takes a member's answers, if it sends any, and gives it records, which it has until their lock ends.
@@ -204,18 +202,16 @@ func (f *shareFetch) acquire() {
 	f.seen, f.leaders = make(map[*partition]int64), make(map[*shareLeader]int64)
 	maxBytes, maxRecords := int(min(f.req.MaxBytes, f.b.fetchMaxBytes())), int64(f.req.MaxRecords)
 	maxBytes = f.r.fetchAllowance(maxBytes)
-	readers := 0
 	for _, part := range f.parts {
 		l, code := f.leader(part)
 		if code == errcode.None {
-			readers++
 			var records []byte
 			var got []sharepartition.Acquisition
 			records, got, code = f.read(l, maxBytes, maxRecords)
 			if len(got) > 0 {
 				f.found = true
 				out := f.result(part.sharedKey)
-				out.Records = append(out.Records, records...)
+				out.Records = records
 				for _, a := range got {
 					out.AcquiredRecords = append(out.AcquiredRecords, message.AcquiredRecords{FirstOffset: a.First, LastOffset: a.Last, DeliveryCount: a.Count})
 					maxRecords -= a.Last - a.First + 1
@@ -237,138 +233,6 @@ func (f *shareFetch) acquire() {
 		return
 	}
 	f.answer()
-}
-
-// firstShareRead is how much of a log is read at a time: a member wants a number of records, and nobody knows their size.
-const firstShareRead = 256 << 10
-
-// read acquires records of one partition, and returns the log's batches that hold them.
-func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (records []byte, got []sharepartition.Acquisition, code errcode.Code) {
-	bound := f.b.shareSettings(l.key.Group).bound
-	l.mu.Lock()
-	f.leaders[l] = l.changes
-	failed := l.failed
-	l.mu.Unlock()
-	f.seen[l.p] = l.p.log.Readable(bound)
-	for maxRecords > 0 && len(records) < max(1, maxBytes) {
-		var next int64
-		full := false
-		if !l.with(func(s *sharepartition.Partition) { next, full = s.Next(), s.Full() }) {
-			if failed != errcode.None {
-				return records, got, shareLoadCode(failed)
-			}
-			break // it has moved: the next request learns it
-		}
-		if full {
-			break
-		}
-		limit := min(maxBytes-len(records), firstShareRead)
-		data, err := l.p.log.Read(next, limit, bound, len(records) == 0)
-		if storage.CodeOf(err) == errcode.OffsetOutOfRange {
-			start := l.p.log.LogStartOffset()
-			moved := false
-			l.with(func(s *sharepartition.Partition) {
-				before := s.Start()
-				s.MoveStart(start)
-				moved = s.Start() != before
-			})
-			if moved {
-				continue
-			}
-		}
-		if err != nil {
-			return records, got, storage.CodeOf(err)
-		}
-		cut := data.Records.Len >= limit
-		batches, err := data.AppendBatches(nil)
-		if err != nil {
-			return records, got, errcode.KafkaStorageError
-		}
-		if len(batches) == 0 {
-			break
-		}
-		spans, aborted := shareSpans(batches, data.Aborted)
-		var more []sharepartition.Acquisition
-		onward := false // all that was read is given, the limit kept the rest away, and nobody had that yet
-		l.with(func(s *sharepartition.Partition) {
-			more = s.Acquire(time.Now(), sharepartition.Fetch{Member: f.x.who.member, Offset: next, Log: spans, MaxRecords: maxRecords,
-				Exact: f.req.ShareAcquireMode == 1, BatchSize: int64(f.req.BatchSize)})
-			more = s.Discard(more, aborted)
-			onward = cut && s.Next() == data.NextOffset && s.End() == data.NextOffset
-		})
-		for _, a := range more {
-			maxRecords -= a.Last - a.First + 1
-		}
-		got = append(got, more...)
-		records = append(records, covering(batches, spans, more)...)
-		if !onward {
-			break
-		}
-	}
-	return records, got, errcode.None
-}
-
-// shareLoadCode is what a client learns when the share coordinator has no state for it.
-func shareLoadCode(code errcode.Code) errcode.Code {
-	if code == errcode.InvalidRequest { // nobody has made it: the group has no members that read it
-		return errcode.UnknownServerError
-	}
-	return shareWriteCode(code)
-}
-
-// shareSpans lists the batches, and those of aborted transactions.
-func shareSpans(batches []byte, txns []storage.AbortedTxn) (spans, aborted []sharepartition.Span) {
-	open := make(map[int64]bool)
-	for len(batches) > 0 {
-		batch, rest, err := record.Next(batches)
-		if err != nil {
-			break
-		}
-		batches = rest
-		h, err := record.ParseHeader(batch)
-		if err != nil {
-			break
-		}
-		s := sharepartition.Span{First: h.BaseOffset, Last: h.LastOffset()}
-		spans = append(spans, s)
-		for len(txns) > 0 && txns[0].FirstOffset <= s.Last {
-			open[txns[0].ProducerID] = true
-			txns = txns[1:]
-		}
-		switch {
-		case !h.Transactional() || !open[h.ProducerID]:
-		case !h.Control():
-			aborted = append(aborted, s)
-		default:
-			if _, kind, _, err := record.ReadControl(batch); err == nil && kind == record.ControlAbort {
-				delete(open, h.ProducerID)
-			}
-		}
-	}
-	return spans, aborted
-}
-
-// covering cuts off the batches before the first record that was acquired, and those behind the last one.
-func covering(batches []byte, spans []sharepartition.Span, got []sharepartition.Acquisition) []byte {
-	if len(got) == 0 {
-		return nil
-	}
-	from, to := 0, 0
-	at := 0
-	for _, s := range spans {
-		batch, _, err := record.Next(batches[at:])
-		if err != nil {
-			break
-		}
-		if s.Last < got[0].First {
-			from = at + len(batch)
-		}
-		at += len(batch)
-		if s.First <= got[len(got)-1].Last {
-			to = at
-		}
-	}
-	return batches[from:max(from, to)]
 }
 
 // wait waits until there is something new in a log, or something was given back.
@@ -397,6 +261,10 @@ func (f *shareFetch) wait(left time.Duration) {
 		if o != purgatory.Satisfied {
 			f.maxWait = 0
 		}
+		if f.x.ended.Load() { // the member is gone: records would stay locked for nobody
+			f.r.x.Resume(f.answer)
+			return
+		}
 		f.load(func() { f.r.x.Resume(f.acquire) }) // a new start may have been set meanwhile
 	}}
 	f.b.waiting.Watch(op, left, keys...)
@@ -406,7 +274,6 @@ func (f *shareFetch) wait(left time.Duration) {
 func (f *shareFetch) answer() {
 	resp := message.NewShareFetchResponse()
 	resp.AcquisitionLockTimeoutMs = int32(f.b.shareSettings(f.x.who.group).Lock.Milliseconds())
-	size := 0
 	if f.req.ShareSessionEpoch != finalShareEpoch {
 		for _, part := range f.parts {
 			if f.named[part.sharedKey] {
@@ -426,7 +293,6 @@ func (f *shareFetch) answer() {
 			at = len(resp.Responses) - 1
 		}
 		p := f.results[key]
-		size += len(p.Records)
 		resp.Responses[at].Partitions = append(resp.Responses[at].Partitions, *p)
 		if p.CurrentLeader.LeaderId > 0 || p.ErrorCode == int16(errcode.NotLeaderOrFollower) {
 			if id, _, node := f.b.currentLeader(f.r, f.b.table.identified(key.id), key.index); node != nil {

@@ -2,9 +2,12 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
@@ -25,6 +28,9 @@ type shareLeaders struct {
 	mu       sync.Mutex
 	leaders  map[share.Key]*shareLeader
 	sessions map[shareMember]*shareSession
+	lost     []lostLetter // the last ones
+
+	lettersWritten, lettersLost atomic.Int64
 }
 
 func newShareLeaders(b *Broker) *shareLeaders {
@@ -37,6 +43,11 @@ type shareLeader struct {
 	key   share.Key
 	p     *partition
 	epoch int32 // leader epoch
+
+	life       context.Context // ends with the leader
+	cancel     context.CancelFunc
+	burying    atomic.Int32 // goroutines that write dead letters
+	recordSize atomic.Int64 // bytes of a record in the last read; 0 before it
 
 	mu         sync.Mutex
 	state      *sharepartition.Partition // nil until it is loaded
@@ -59,12 +70,26 @@ func (s *shareLeaders) of(key share.Key, p *partition) *shareLeader {
 		return l
 	}
 	next := &shareLeader{all: s, key: key, p: p, epoch: epoch}
+	next.life, next.cancel = context.WithCancel(context.Background())
 	s.leaders[key] = next
 	s.mu.Unlock()
 	if l != nil {
 		l.end()
 	}
 	return next
+}
+
+// ofGroup returns the leaders of a group, in order. s.mu is held.
+func (s *shareLeaders) ofGroup(group string) (all []*shareLeader) {
+	for key, l := range s.leaders {
+		if key.Group == group {
+			all = append(all, l)
+		}
+	}
+	slices.SortFunc(all, func(a, b *shareLeader) int {
+		return cmp.Or(a.key.Topic.Compare(b.key.Topic), cmp.Compare(a.key.Partition, b.key.Partition))
+	})
+	return all
 }
 
 // forget ends a leader that the share coordinator does not know any more, or that nobody reads from.
@@ -106,6 +131,7 @@ func (s *shareLeaders) close() {
 func (l *shareLeader) end() {
 	l.mu.Lock()
 	l.gone = true
+	l.cancel()
 	l.changes++
 	if l.timer != nil {
 		l.timer.Stop()
@@ -219,16 +245,16 @@ func (l *shareLeader) arm() {
 			l.timer.Stop()
 		}
 	case l.timer == nil:
-		l.timer = time.AfterFunc(time.Until(next), l.expire) // until end
+		l.timer = time.AfterFunc(time.Until(next), func() { l.expire(time.Now()) }) // until end
 	default:
 		l.timer.Reset(time.Until(next))
 	}
 }
 
-func (l *shareLeader) expire() {
+func (l *shareLeader) expire(now time.Time) {
 	var w *sharepartition.Write
 	var dead []sharepartition.DeadLetter
-	l.with(func(s *sharepartition.Partition) { w, dead = s.Expire(time.Now()) })
+	l.with(func(s *sharepartition.Partition) { w, dead = s.Expire(now) })
 	l.write(w, func(errcode.Code) {})
 	l.bury(dead)
 	if w != nil {

@@ -24,6 +24,7 @@ type shareSession struct {
 	who   shareMember
 	epoch int32 // that the next request has
 	parts []*sharedPart
+	ended atomic.Bool
 }
 
 // A sharedKey names a partition as requests do.
@@ -91,16 +92,12 @@ func (s *shareLeaders) finish(x *shareSession, done func()) {
 		return
 	}
 	delete(s.sessions, x.who)
+	x.ended.Store(true)
 	last := true
 	for who := range s.sessions {
 		last = last && who.group != x.who.group
 	}
-	var of []*shareLeader
-	for key, l := range s.leaders {
-		if key.Group == x.who.group {
-			of = append(of, l)
-		}
-	}
+	of := s.ofGroup(x.who.group)
 	s.mu.Unlock()
 	gather(len(of), func(i int, done func()) {
 		l := of[i]
@@ -126,7 +123,7 @@ func (s *shareLeaders) leave(group string) {
 		}
 	}
 	for key, l := range s.leaders {
-		if key.Group == group {
+		if key.Group == group && l.burying.Load() == 0 { // else the next leader would write the letters again
 			of = append(of, l)
 			delete(s.leaders, key)
 		}

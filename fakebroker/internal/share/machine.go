@@ -72,6 +72,8 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 		m.read(now, r.Ticket, b, out)
 	case Summarize:
 		m.summarize(r.Ticket, b, out)
+	case Inspect:
+		m.inspect(r.Ticket, b, out)
 	case Write:
 		m.write(now, r.Ticket, b, out)
 	case Delete:

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -75,4 +76,12 @@ func (m *Machine) summarize(t coordinator.Ticket, r Summarize, out *coordinator.
 		return
 	}
 	out.Reply(t, Summary{StateEpoch: s.stateEpoch, LeaderEpoch: s.leaderEpoch, Start: s.start, Complete: s.complete})
+}
+
+// Inspect is Read for tests: it fences nobody. The answer is a State, whose Start is -1 when nobody knows.
+type Inspect struct{ Key Key }
+
+func (m *Machine) inspect(t coordinator.Ticket, r Inspect, out *coordinator.Result) {
+	s := cmp.Or(m.states[r.Key], &state{start: -1})
+	out.Reply(t, State{StateEpoch: s.stateEpoch, Start: s.start, Batches: s.batches})
 }

@@ -1,0 +1,182 @@
+package fakebroker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+const sharesTopic = "__share_group_state"
+
+// ShareGroup is the progress of a share group at one moment. Cluster.Group has its members.
+type ShareGroup struct {
+	ID         string
+	Partitions []SharePartition // sorted
+	// LostLetters has an error for each time that dead letters could not be written. Each broker keeps its last thousand while it runs.
+	LostLetters []error
+}
+
+// SharePartition is one partition as a share group sees it.
+type SharePartition struct {
+	TopicPartition
+	Start   int64         // all records below it are accepted or given up; -1 until a member fetches
+	Records []ShareRecord // from Start to the last record that was handed out
+}
+
+// ShareRecord is the state of one record in a share group.
+type ShareRecord struct {
+	Offset int64
+	State  string    // "available", "acquired", "acknowledged" (accepted), "archiving" or "archived" (given up)
+	Count  int       // deliveries so far
+	Holder string    // the id of the member that has acquired it
+	Until  time.Time // the end of that member's lock
+}
+
+// GroupConfig sets a config of a group from the start. Most tests of a queue need this one:
+//
+//	fakebroker.GroupConfig("billing", "share.auto.offset.reset", "earliest")
+func GroupConfig(group, key, value string) Option {
+	return func(s *Settings) { s.GroupConfigs = append(s.GroupConfigs, GroupSetting{group, key, value}) }
+}
+
+// GroupSetting is one config of one group.
+type GroupSetting struct{ Group, Key, Value string }
+
+// configureGroups sets the group configs of the settings.
+func (k *Cluster) configureGroups(ctx context.Context) error {
+	var errs []error
+	for _, g := range k.settings.GroupConfigs {
+		errs = append(errs, k.any(ctx, func(ctx context.Context, b *server.Broker) error {
+			resp, err := b.Propose(ctx, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{{
+				ResourceType: int8(config.GroupResource), ResourceName: g.Group, Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: g.Key, Value: &g.Value}}}}})
+			if err != nil {
+				return fmt.Errorf("config %s of group %s: %w", g.Key, g.Group, err)
+			}
+			if row := resp.(*message.IncrementalAlterConfigsResponse).Responses[0]; row.ErrorCode != 0 {
+				return fmt.Errorf("config %s of group %s: %w: %s", g.Key, g.Group, errcode.Code(row.ErrorCode), *cmp.Or(row.ErrorMessage, new("")))
+			}
+			return nil
+		}))
+	}
+	return errors.Join(errs...)
+}
+
+// ShareGroup returns the state of each record that a share group is working on. A group that does not exist has no partitions.
+func (k *Cluster) ShareGroup(ctx context.Context, id string) (*ShareGroup, error) {
+	var topics map[wire.UUID][]int32
+	err := k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) (err error) {
+		topics, err = b.SharedTopics(ctx, id)
+		return about("group", id, err)
+	})
+	if err != nil {
+		return nil, err
+	}
+	g := &ShareGroup{ID: id}
+	for t := range k.newest().Topics() {
+		for _, index := range topics[t.ID] {
+			p, err := k.sharePartition(ctx, t.Name, share.Key{Group: id, Topic: t.ID, Partition: index})
+			if err != nil {
+				return nil, err
+			}
+			g.Partitions = append(g.Partitions, p)
+		}
+	}
+	slices.SortFunc(g.Partitions, func(a, b SharePartition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	k.each(nil, func(b *server.Broker) { g.LostLetters = append(g.LostLetters, b.LostLetters(id)...) })
+	return g, nil
+}
+
+// sharePartition asks the leader, and the share coordinator if no member reads from the leader.
+func (k *Cluster) sharePartition(ctx context.Context, topic string, key share.Key) (SharePartition, error) {
+	p := SharePartition{TopicPartition: TopicPartition{topic, key.Partition}}
+	var ranges []sharepartition.Range
+	look, led := func(s *sharepartition.Partition) { p.Start, ranges = s.Start(), s.Ranges() }, false
+	err := k.atPartition(ctx, topic, key.Partition, func(_ context.Context, b *server.Broker) error {
+		led = b.LookAtShare(key, look)
+		return nil
+	})
+	if err == nil && !led {
+		err = k.awaitShare(ctx, key, func(s *sharepartition.Partition) bool { look(s); return true })
+	}
+	for _, r := range ranges {
+		for offset := r.First; offset <= r.Last; offset++ {
+			p.Records = append(p.Records, ShareRecord{offset, r.State.String(), int(r.Count), r.Member, r.Until})
+		}
+	}
+	return p, err
+}
+
+// awaitShare waits until check says so of what the share coordinator has stored.
+func (k *Cluster) awaitShare(ctx context.Context, key share.Key, check func(*sharepartition.Partition) bool) error {
+	if err := k.AwaitTopic(ctx, sharesTopic); err != nil {
+		return err
+	}
+	return k.atCoordinator(ctx, sharesTopic, key.String(), func(ctx context.Context, b *server.Broker) error { return b.AwaitShare(ctx, key, check) })
+}
+
+// ExpireLocks ends all locks of a share group now, as if share.record.lock.duration.ms had passed. The records go to the next member
+// that fetches. The holders learn it when they answer or renew.
+func (k *Cluster) ExpireLocks(ctx context.Context, group string) error {
+	return k.all(ctx, func(_ context.Context, b *server.Broker) error {
+		b.ExpireLocks(group)
+		return nil
+	})
+}
+
+// AwaitAccepted waits until a share group has finished all records of a topic, and the broker has stored that. A record is finished
+// when it is accepted or given up; DeadLetters has those that were given up. Records of open and aborted transactions do not count.
+func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error {
+	if err := k.AwaitTopic(ctx, topic); err != nil {
+		return err
+	}
+	t := k.newest().Topic(topic)
+	for index := int32(0); t.Partition(index) != nil; index++ {
+		left := errors.New("no member has joined")
+		err := k.awaitShare(ctx, share.Key{Group: group, Topic: t.ID, Partition: index}, func(s *sharepartition.Partition) bool {
+			left = k.unfinished(s, topic, index)
+			return left == nil || errors.Is(left, errNoLeader)
+		})
+		if err == nil && left != nil { // a new leader is no event of the group
+			index, err = index-1, k.AwaitTopic(ctx, topic)
+			time.Sleep(time.Millisecond)
+		}
+		if err != nil {
+			return fmt.Errorf("fakebroker: await share group %s: %w: %v", group, err, left)
+		}
+	}
+	return nil
+}
+
+// unfinished names the first record that a share group has not finished, if there is one.
+func (k *Cluster) unfinished(s *sharepartition.Partition, topic string, index int32) error {
+	log, err := k.log(topic, index)
+	if err != nil {
+		return err
+	}
+	next, err := nextRecord(log, min(max(s.Start(), log.LogStartOffset()), log.HighWatermark()))
+	for _, r := range s.Ranges() {
+		if err == nil && r.First <= next && next <= r.Last && (r.State == sharepartition.Acknowledged || r.State == sharepartition.Archived) {
+			next, err = nextRecord(log, r.Last+1)
+		}
+	}
+	switch {
+	case err != nil || next < 0:
+		return err
+	case s.Start() < 0:
+		return fmt.Errorf("no record of %s-%d has an answer; a new group starts at the end, unless its share.auto.offset.reset is earliest (GroupConfig)", topic, index)
+	}
+	return fmt.Errorf("the record at offset %d of %s-%d is not finished", next, topic, index)
+}
