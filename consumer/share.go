@@ -21,7 +21,8 @@ var (
 // whatever their partition, and answer for each of them. A record that is not answered for in time, or released, goes to another
 // member. Nothing keeps the order. Share groups need Apache Kafka 4.2.
 //
-// A new share group starts at the end of the log. The config share.auto.offset.reset of the group changes that.
+// A new share group starts at the end of the log, and does so again until it has answered for a first record.
+// The config share.auto.offset.reset of the group changes that.
 func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup = id } }
 
 // Delivery is a record of a share group, which this member has until its lock ends (30 s, share.record.lock.duration.ms). Answer

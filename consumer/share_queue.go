@@ -118,6 +118,16 @@ func (q *queue) subscribe(topics []string) error {
 	return q.member.Subscribe(topics...)
 }
 
+func (q *queue) membership() Membership {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	m := Membership{Group: q.group, Generation: groupmember.Generation{ID: -1}}
+	if q.member != nil {
+		m.Generation.MemberID = q.member.ID()
+	}
+	return m
+}
+
 // fail ends all loops. q.mu is held.
 func (q *queue) fail(err error) {
 	q.err = cmp.Or(q.err, fmt.Errorf("consumer: %w", err))

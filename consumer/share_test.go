@@ -242,3 +242,28 @@ func TestALostHeartbeatDoesNotLoseThePartitions(t *testing.T) {
 		require.NoError(t, c.Close())
 	})
 }
+
+// TestAQueueFollowsItsTopics: the subscription changes, and a topic is deleted and created again with more partitions.
+func TestAQueueFollowsItsTopics(t *testing.T) {
+	share(t, 0, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		c, adm := sharer(t, cl), admin.New(cl)
+		go c.Run(ctx, func(context.Context, consumer.Record) error { return nil }) // ends with ctx
+		require.NoError(t, c.Subscribe("refunds"))
+		for last := range 2 {
+			_, err := adm.CreateTopics(ctx, admin.NewTopic{Name: "refunds", Partitions: last + 1, Replicas: 1})
+			require.NoError(t, err)
+			other, err := client.New(client.Cluster(k))
+			require.NoError(t, err)
+			p, _ := producer.New(other)
+			_, err = p.Send(ctx, producer.Record{Topic: "refunds"}.To(int32(last)))
+			require.NoError(t, errors.Join(err, other.Close(), k.AwaitAccepted(ctx, "billing", "refunds")))
+			_, err = adm.DeleteTopics(ctx, "refunds")
+			require.NoError(t, err)
+		}
+		g, err := k.Group(ctx, "billing")
+		require.NoError(t, err)
+		require.Equal(t, g.Members[0].ID, c.Membership().Generation.MemberID)
+	})
+}

@@ -103,8 +103,11 @@ func (c ClaimInfo) String() string {
 }
 
 // Membership returns where the consumer stands in its group, for health checks. It asks no broker. A consumer joins with its
-// first call that reads.
+// first call that reads. In a share group it has only the group and the member id.
 func (c *Consumer) Membership() Membership {
+	if c.queue != nil {
+		return c.queue.membership()
+	}
 	g := c.group
 	if g == nil {
 		return Membership{}

@@ -33,7 +33,7 @@ func (p *Pace) count(now time.Time) int {
 
 // Room returns how many records to fetch now, up to most. idle readers wait for a record, and ready records wait for a reader.
 func (p *Pace) Room(idle, ready, most int) int {
-	ahead := min(p.last+p.recent, most)
+	ahead := min(p.last+p.recent, most-1) // with most = 1, nothing is fetched ahead
 	if ready > idle+ahead/2 {
 		return 0
 	}
