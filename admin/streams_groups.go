@@ -32,6 +32,9 @@ type StreamsMember struct {
 	Active   []Task // it processes their records
 	Standby  []Task // it keeps copies of their state
 	Warmup   []Task // it restores their state
+
+	TargetActive, TargetStandby, TargetWarmup []Task // the tasks that it gets in the end
+	TopologyEpoch                             int32
 }
 
 // describeStreamsGroups describes the streams groups (KIP-1071) among those that are of no other kind.
@@ -101,6 +104,8 @@ func (a *Admin) streamsGroup(ctx context.Context, g message.StreamsGroupDescribe
 	}
 	for _, m := range g.Members {
 		own := &StreamsMember{Process: m.ProcessId, Active: tasksOf(m.Assignment.ActiveTasks), Standby: tasksOf(m.Assignment.StandbyTasks), Warmup: tasksOf(m.Assignment.WarmupTasks)}
+		to := m.TargetAssignment
+		own.TargetActive, own.TargetStandby, own.TargetWarmup, own.TopologyEpoch = tasksOf(to.ActiveTasks), tasksOf(to.StandbyTasks), tasksOf(to.WarmupTasks), m.TopologyEpoch
 		if e := m.UserEndpoint; e != nil {
 			own.Endpoint = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 		}
@@ -111,7 +116,7 @@ func (a *Admin) streamsGroup(ctx context.Context, g message.StreamsGroupDescribe
 			own.Tags[tag.Key] = tag.Value
 		}
 		row.Members = append(row.Members, GroupMember{ID: m.MemberId, InstanceID: text(m.InstanceId), ClientID: m.ClientId, Host: m.ClientHost, Rack: text(m.RackId),
-			Topics: sources, Epoch: m.MemberEpoch, Assigned: partitions(own.Active), Target: partitions(tasksOf(m.TargetAssignment.ActiveTasks)), Streams: own})
+			Topics: sources, Epoch: m.MemberEpoch, Assigned: partitions(own.Active), Target: partitions(own.TargetActive), Streams: own})
 	}
 	sortMembers(row.Members)
 	return row

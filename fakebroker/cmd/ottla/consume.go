@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,17 +24,23 @@ type consumeCmd struct {
 	Format    string   `short:"f" placeholder:"FORMAT" help:"Print each record in this format, as kcat does: %t topic, %p partition, %o offset, %T timestamp in ms, %k key, %s value, %h headers, %K key size, %S value size; \\n, \\t and \\xHH."`
 	Output    string   `default:"text" enum:"text,json,jsonl" help:"Print text (values, or the format of -f), jsonl (one object per line) or json (one array)."`
 	Isolation string   `default:"" enum:",read_committed,read_uncommitted" placeholder:"LEVEL" help:"read_committed skips records of open and aborted transactions; read_uncommitted prints them (default: isolation.level of the properties)."`
+
+	ShareGroup string `placeholder:"GROUP" help:"Read the topics as a queue, as a member of this share group."`
+	Ack        string `default:"" enum:",accept,release,reject" placeholder:"ANSWER" help:"With --share-group: accept, release or reject each record that was printed (default: accept)."`
 }
 
 // Run prints records until it is interrupted, has printed enough, or is at the end.
 func (c *consumeCmd) Run(ctx context.Context, std streams) error {
 	where, err := c.where(time.Now())
-	if err != nil {
+	if err := cmp.Or(c.checkShare(), err); err != nil {
 		return &exitError{exitUsage, fmt.Errorf("consume: %w", err)}
 	}
 	show, err := newPrinter(c.Output, c.Format, std.out)
 	if err != nil {
 		return &exitError{exitUsage, fmt.Errorf("consume: %w", err)}
+	}
+	if c.ShareGroup != "" {
+		return c.share(ctx, std, show)
 	}
 	return c.on(ctx, std, func(s *session) error {
 		cfg := s.consumer

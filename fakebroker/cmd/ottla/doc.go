@@ -4,7 +4,8 @@
 //	ottla topics list | create | ensure | describe | alter | reassign | elect-leaders | delete
 //	ottla produce TOPIC [FILE...] [-k SEP] [-H NAME=VALUE] [-p N] [-z CODEC] [--input jsonl] [--txn-id ID]
 //	ottla consume TOPIC... [-g GROUP] [-o start|end|-N|@TIME|P:N] [-n N] [-e] [-f FORMAT] [-o jsonl] [--isolation read_committed]
-//	ottla groups list | describe | members | lag | reset-offsets | delete
+//	ottla consume TOPIC... --share-group GROUP [--ack accept|release|reject] [-n N]
+//	ottla groups list | describe | members | lag | reset-offsets | config | delete
 //	ottla txns list | describe | hanging | abort
 //	ottla producers describe TOPIC[:P,P...]
 //	ottla log-dirs describe | move
@@ -113,6 +114,8 @@
 //	ottla kafka-acls --bootstrap-server localhost:9092 --add --allow-principal User:alice --operation Read --topic orders
 //	ottla kafka-configs --bootstrap-server localhost:9092 --describe --entity-type users        also clients and ips
 //	ottla kafka-client-metrics --bootstrap-server localhost:9092 --describe
+//	ottla kafka-share-groups --bootstrap-server localhost:9092 --describe --group billing       also kafka-streams-groups
+//	ottla kafka-console-share-consumer --bootstrap-server localhost:9092 --topic orders
 //	ottla kafka-delegation-tokens --bootstrap-server localhost:9092 --describe
 //
 // # Output

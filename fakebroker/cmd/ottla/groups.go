@@ -14,6 +14,7 @@ type groupsCmd struct {
 	Members      groupsMembersCmd  `cmd:"" help:"Show the members of groups and their partitions."`
 	Lag          groupsLagCmd      `cmd:"" help:"Show the committed offsets and the lag of groups, by partition."`
 	ResetOffsets groupsResetCmd    `cmd:"" name:"reset-offsets" help:"Move the committed offsets of a group. Shows the plan first; --execute does it."`
+	Config       groupsConfigCmd   `cmd:"" help:"Show or set the configs of a group, such as where a share group starts."`
 	Delete       groupsDeleteCmd   `cmd:"" help:"Delete groups with their committed offsets. Shows the groups first; --yes deletes them."`
 }
 
@@ -29,9 +30,7 @@ func (s *session) groupsAsked(ctx context.Context, names []string) ([]string, er
 	}
 	rows, err := s.adm.ListGroups(ctx, admin.GroupFilter{Types: nil})
 	for _, g := range rows {
-		if g.Type == "" || g.Type == admin.ClassicGroup || g.Type == admin.ConsumerGroup || g.Type == admin.StreamsGroup {
-			names = append(names, g.ID) // other kinds have commands of their own
-		}
+		names = append(names, g.ID)
 	}
 	return names, err
 }

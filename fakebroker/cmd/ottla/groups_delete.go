@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -25,10 +26,9 @@ func (c *groupsDeleteCmd) Run(ctx context.Context, io streams) error {
 			names = append(names, g.ID)
 		}
 		offsets := map[string]int{}
-		for _, name := range names {
-			rows, err := s.adm.ListGroupOffsetsNow(ctx, name)
-			offsets[name] = len(rows)
-			errs = append(errs, err)
+		for _, g := range groups {
+			n, err := s.countOffsets(ctx, g)
+			offsets[g.ID], errs = n, append(errs, err)
 		}
 		deleted := map[string]bool{}
 		if c.Yes && len(names) > 0 {
@@ -51,4 +51,14 @@ func (c *groupsDeleteCmd) Run(ctx context.Context, io streams) error {
 		}
 		return printed(err, joinLines(errs))
 	})
+}
+
+// countOffsets counts the partitions in which a group has an offset.
+func (s *session) countOffsets(ctx context.Context, g admin.Group) (int, error) {
+	if g.Type == admin.ShareGroup {
+		rows, err := s.adm.ListShareGroupOffsets(ctx, g.ID)
+		return len(rows), err
+	}
+	rows, err := s.adm.ListGroupOffsetsNow(ctx, g.ID)
+	return len(rows), err
 }

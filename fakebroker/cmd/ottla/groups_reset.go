@@ -13,16 +13,21 @@ import (
 type groupsResetCmd struct {
 	connection
 	output
-	Group      string   `arg:"" help:"Group name. If the group does not exist, it is created."`
-	Topic      []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
-	ToEarliest bool     `xor:"to" help:"Move to the first record."`
-	ToLatest   bool     `xor:"to" help:"Move to the end."`
-	ToCurrent  bool     `xor:"to" help:"Stay at the committed offset. Partitions without one move to the end."`
-	ToDatetime string   `xor:"to" placeholder:"TIME" help:"Move to the first record at TIME or later, such as 2026-01-31T09:00:00 (UTC, unless you add a zone)."`
-	ByDuration string   `xor:"to" placeholder:"DURATION" help:"Move back in time by DURATION from now, such as 90m, 36h or P1DT2H."`
-	ShiftBy    *int64   `xor:"to" placeholder:"N" help:"Move N records forward, or back if N is negative."`
-	ToOffset   *int64   `xor:"to" placeholder:"OFFSET" help:"Move to OFFSET. If it does not exist, move to the nearest one."`
-	Execute    bool     `help:"Do it. Without it, the command only shows what it would do."`
+	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
+	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
+	resetPlace
+	Execute bool `help:"Do it. Without it, the command only shows what it would do."`
+}
+
+// resetPlace are the flags that say where offsets move to.
+type resetPlace struct {
+	ToEarliest bool   `xor:"to" help:"Move to the first record."`
+	ToLatest   bool   `xor:"to" help:"Move to the end."`
+	ToCurrent  bool   `xor:"to" help:"Stay at the committed offset. Partitions without one move to the end."`
+	ToDatetime string `xor:"to" placeholder:"TIME" help:"Move to the first record at TIME or later, such as 2026-01-31T09:00:00 (UTC, unless you add a zone)."`
+	ByDuration string `xor:"to" placeholder:"DURATION" help:"Move back in time by DURATION from now, such as 90m, 36h or P1DT2H."`
+	ShiftBy    *int64 `xor:"to" placeholder:"N" help:"Move N records forward, or back if N is negative."`
+	ToOffset   *int64 `xor:"to" placeholder:"OFFSET" help:"Move to OFFSET. If it does not exist, move to the nearest one."`
 }
 
 // Run prints the plan and executes it if told to. It exits with 1 when the plan cannot be executed, also without --execute.
@@ -32,7 +37,7 @@ func (c *groupsResetCmd) Run(ctx context.Context, io streams) error {
 		return &exitError{exitUsage, fmt.Errorf("groups reset-offsets: %w", err)}
 	}
 	return c.on(ctx, io, func(s *session) error {
-		partitions, err := c.partitions(ctx, s)
+		partitions, err := s.partitionsOf(ctx, c.Topic)
 		if err != nil {
 			return err
 		}
@@ -60,7 +65,7 @@ func (c *groupsResetCmd) Run(ctx context.Context, io streams) error {
 }
 
 // place is the one that the flags name.
-func (c *groupsResetCmd) place(now time.Time) (admin.Where, error) {
+func (c *resetPlace) place(now time.Time) (admin.Where, error) {
 	switch {
 	case c.ToEarliest:
 		return admin.Earliest, nil
@@ -82,9 +87,9 @@ func (c *groupsResetCmd) place(now time.Time) (admin.Where, error) {
 	return admin.Where{}, errors.New("a place is missing: use --to-earliest, --to-latest, --to-current, --to-datetime, --by-duration, --shift-by or --to-offset")
 }
 
-// partitions are those of --topic: all of a topic unless it names some.
-func (c *groupsResetCmd) partitions(ctx context.Context, s *session) (list []admin.TopicPartition, err error) {
-	for _, arg := range c.Topic {
+// partitionsOf returns the partitions of --topic: all of a topic unless it names some.
+func (s *session) partitionsOf(ctx context.Context, args []string) (list []admin.TopicPartition, err error) {
+	for _, arg := range args {
 		some, name, err := topicOrPartitions(arg)
 		if err != nil {
 			return nil, &exitError{exitUsage, fmt.Errorf("--topic %s: %w", arg, err)}

@@ -31,7 +31,7 @@ type cli struct {
 	Topics             topicsCmd             `cmd:"" help:"List, create, change and delete topics."`
 	Produce            produceCmd            `cmd:"" help:"Write lines or JSON records to a topic."`
 	Consume            consumeCmd            `cmd:"" help:"Print the records of topics."`
-	Groups             groupsCmd             `cmd:"" help:"Show consumer groups and their lag, reset their offsets, delete them."`
+	Groups             groupsCmd             `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
 	Txns               txnsCmd               `cmd:"" help:"Show transactions, find hanging ones, abort them."`
 	Producers          producersCmd          `cmd:"" help:"Show who writes to a partition."`
 	LogDirs            logDirsCmd            `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
@@ -51,6 +51,9 @@ type cli struct {
 	KafkaConfigs       kafkaConfigsCmd       `cmd:"" name:"kafka-configs" hidden:"" help:"Apache Kafka's kafka-configs for users, clients and addresses, with the same flags and output. 'ottla quotas' and 'ottla users' are shorter."`
 	KafkaTokens        kafkaTokensCmd        `cmd:"" name:"kafka-delegation-tokens" hidden:"" help:"Apache Kafka's kafka-delegation-tokens, with the same flags and output. 'ottla tokens' is shorter."`
 	KafkaClientMetrics kafkaClientMetricsCmd `cmd:"" name:"kafka-client-metrics" hidden:"" help:"Apache Kafka's kafka-client-metrics, with the same flags and output. 'ottla client-metrics' is shorter."`
+	KafkaShareGroups   kafkaShareGroupsCmd   `cmd:"" name:"kafka-share-groups" hidden:"" help:"Apache Kafka's kafka-share-groups, with the same flags and output. 'ottla groups' is shorter."`
+	KafkaStreamsGroups kafkaStreamsGroupsCmd `cmd:"" name:"kafka-streams-groups" hidden:"" help:"Apache Kafka's kafka-streams-groups, with the same flags and output. 'ottla groups' is shorter."`
+	KafkaShareConsumer kafkaShareConsumerCmd `cmd:"" name:"kafka-console-share-consumer" hidden:"" help:"Apache Kafka's kafka-console-share-consumer, with the same flags and output. 'ottla consume --share-group' is shorter."`
 	Version            versionCmd            `cmd:"" help:"Print the version of ottla and of the Kafka protocol."`
 }
 

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// answers are the values of --ack.
+var answers = map[string]func(consumer.Delivery){"accept": consumer.Delivery.Accept, "release": consumer.Delivery.Release, "reject": consumer.Delivery.Reject}
+
+// checkShare refuses flags that do not fit a queue.
+func (c *consumeCmd) checkShare() error {
+	places := slices.ContainsFunc(c.Offset, func(o string) bool { return o != "json" && o != "jsonl" })
+	switch {
+	case c.ShareGroup == "" && c.Ack != "":
+		return errors.New("--ack needs --share-group")
+	case c.ShareGroup == "":
+		return nil
+	case c.Group != "" || len(c.Partition) > 0:
+		return errors.New("--share-group cannot be combined with -g or -p: the share group hands out the records")
+	case c.Exit:
+		return errors.New("--share-group cannot be combined with -e: a queue has no end; use -n")
+	case places || c.Isolation != "":
+		return fmt.Errorf("the start and the isolation of a share group are its configs: use 'ottla groups config %s share.auto.offset.reset=earliest', or share.isolation.level", c.ShareGroup)
+	}
+	return nil
+}
+
+// share prints the records of a queue.
+func (c *consumeCmd) share(ctx context.Context, std streams, show *printer) error {
+	c.logger = warningsTo(std.err)
+	return c.on(ctx, std, func(s *session) error {
+		topics, _ := s.adm.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+		if err := s.topicErrors(ctx, topics); err != nil {
+			return err
+		}
+		_, err := s.takeFromQueue(ctx, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
+			return cmp.Or(show.record(&d.Record), show.flush())
+		})
+		return cmp.Or(err, show.end())
+	})
+}
+
+// warningsTo is a logger for commands that wait for records, and have to say why none come.
+func warningsTo(w io.Writer) *slog.Logger {
+	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+// takeFromQueue prints records, and answers for each when it is printed. It ends after count records, unless that is zero.
+func (s *session) takeFromQueue(ctx context.Context, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
+	cfg := s.consumer
+	cfg.Group.ID, cfg.ShareGroup, cfg.Topics = "", group, topics
+	if count > 0 { // a record that is fetched and not printed loses one of its deliveries
+		cfg.Group.AcquireMode, cfg.MaxPollRecords = "record_limit", 1
+	}
+	r, err := consumer.New(s.cl, func(c *consumer.Config) { *c = cfg })
+	if err != nil {
+		return 0, &exitError{exitUsage, err}
+	}
+	defer func() { err = cmp.Or(r.Close(), err) }()
+	for d, err := range r.Deliveries(ctx) {
+		if err == nil {
+			err = show(d)
+		}
+		if err != nil {
+			return n, err
+		}
+		answers[ack](d)
+		if n++; n == count {
+			break
+		}
+	}
+	return n, r.Confirm(ctx)
+}
