@@ -25,6 +25,7 @@
 //	quickstart  files through Kafka and back, compared
 //	eos         a pipeline that is exactly once while workers are killed and a broker crashes
 //	failover    the leader of three brokers is killed: what happens when, and how long a producer waits
+//	queue       ten workers on one partition, and one job that kills its worker
 //	javaconfig  the configuration files of a Java service, used as they are
 //	otel        one trace from an HTTP request through Kafka to the handler. A module of its own: go run -C examples/otel .
 //	orders      an HTTP service whose orders are in a database and in Kafka, or in neither, while it is killed. It is a module of its own,
