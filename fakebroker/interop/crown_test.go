@@ -76,7 +76,7 @@ func newCrown(t *testing.T) *crown {
 		"log.cleaner.backoff.ms=100", "log.cleaner.dedupe.buffer.size=20000000", "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=100",
 		"log.flush.start.offset.checkpoint.interval.ms=100",
 		"group.consumer.max.session.timeout.ms=600000", "group.consumer.session.timeout.ms=600000",
-		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1", "share.coordinator.state.topic.num.partitions=2",
+		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
 		// Checkpoints after every few changes, and a metadata log that begins behind them.
 		"metadata.log.max.record.bytes.between.snapshots=2000", "metadata.max.retention.bytes=4000",

@@ -23,7 +23,8 @@ var groupSettings = []string{"group.initial.rebalance.delay.ms=0", "group.consum
 	"group.consumer.min.heartbeat.interval.ms=500", "group.consumer.heartbeat.interval.ms=500",
 	"group.consumer.assignment.interval.ms=0", "group.consumer.assignor.offload.enable=false",
 	"group.streams.initial.rebalance.delay.ms=0", "group.streams.min.session.timeout.ms=6000",
-	"group.streams.min.heartbeat.interval.ms=500", "group.streams.heartbeat.interval.ms=500"}
+	"group.streams.min.heartbeat.interval.ms=500", "group.streams.heartbeat.interval.ms=500",
+	"group.share.min.heartbeat.interval.ms=500", "group.share.heartbeat.interval.ms=500", "share.coordinator.state.topic.num.partitions=2"}
 
 // lively has a group of the consumer or streams protocol make its assignments as by default, and miss its members after so long.
 func lively(t testing.TB, cl *client.Client, group string, session time.Duration) {

@@ -46,6 +46,10 @@ func TestMain(m *testing.M) {
 	if spec, ok := os.LookupEnv(workerEnv); ok { // the child of goWorker
 		os.Exit(work(spec))
 	}
+	if spec, ok := os.LookupEnv(shareWorkerEnv); ok { // the child of hire
+		fmt.Fprintln(os.Stderr, shareWork(spec))
+		os.Exit(1)
+	}
 	code, err := runAll(m)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "interop:", err)

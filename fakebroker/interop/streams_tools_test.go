@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,26 +47,35 @@ var streamsSteps = []struct{ name, class, args string }{
 	{"what is left", streamsCommand, "--list --state"},
 }
 
-// TestStreamsToolsSeeNoDifference asks Apache Kafka's tools the same about streams groups of Apache Kafka and of ottla.
-func TestStreamsToolsSeeNoDifference(t *testing.T) {
+// TestStreamsAndShareToolsSeeNoDifference asks Apache Kafka's tools the same about the groups of Apache Kafka and of ottla. A third
+// broker is for ottla's commands with the same names.
+func TestStreamsAndShareToolsSeeNoDifference(t *testing.T) {
 	t.Parallel()
 	plugin := "group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
-	addrs := []string{startSmallKafka(t, nil, []string{plugin}).addr,
-		startGroups(t, "--data", t.TempDir(), "--config", plugin).addr}
-	var runners []*tools
+	addrs := []string{startSmallKafka(t, nil, []string{plugin, "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"}).addr,
+		startGroups(t, "--data", t.TempDir(), "--config", plugin).addr, startGroups(t, "--config", plugin).addr}
+	runners := []*tools{startTools(t), startTools(t)}
 	var alive []func()
 	for _, addr := range addrs {
+		sharesForTools(t, addr)
 		alive = append(alive, streamsForTools(t, addr))
-		runners = append(runners, startTools(t))
 	}
-	for _, s := range streamsSteps {
+	for _, s := range slices.Concat(streamsSteps, shareSteps) {
 		t.Run(s.name, func(t *testing.T) {
 			for _, beat := range alive {
 				beat()
 			}
+			args := func(i int) []string {
+				return append([]string{"--bootstrap-server", addrs[i]}, strings.Fields(s.args)...)
+			}
 			theirs, ours := askBoth(t, func(i int) (result, error) {
-				return runners[i].run(s.class, append([]string{"--bootstrap-server", addrs[i]}, strings.Fields(s.args)...)...)
+				r, err := runners[i].run(s.class, args(i)...)
+				r.stdout = measured.ReplaceAllString(r.stdout, "")
+				return r, err
 			})
+			if name := ottlaNames[s.class]; name != "" {
+				defer sameAsTool(t, theirs, name, args(2))
+			}
 			t.Logf("exit %d: %s %s", theirs.code, normalGroups(theirs.stdout), normalGroups(theirs.stderr))
 			require.Equal(t, trimmedLines(theirs.stdout), trimmedLines(ours.stdout), "stdout\nstderr with Apache Kafka: %s\nstderr with ottla: %s", theirs.stderr, ours.stderr)
 			require.Equal(t, trimmedLines(theirs.stderr), trimmedLines(ours.stderr), "stderr")

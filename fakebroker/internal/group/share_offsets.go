@@ -40,7 +40,7 @@ func (m *Machine) emptyShare(id string) (*shareGroup, *refusal) {
 	case g.share == nil:
 		return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a share group.", id)
 	case len(g.share.members) > 0:
-		return nil, refuse(errcode.NonEmptyGroup, "Group %s has %d members; its offsets can be changed when they have left.", id, len(g.share.members))
+		return nil, refuse(errcode.NonEmptyGroup, "The group is not empty.")
 	}
 	return g.share, nil
 }
@@ -106,7 +106,10 @@ func (m *Machine) deleteShareOffsets(r coordinator.Request, req *message.DeleteS
 			answer.TopicId = t.ID
 			topics = append(topics, t.ID)
 		} else {
-			answer.ErrorCode, answer.ErrorMessage = int16(errcode.UnknownTopicOrPartition), new("The group has read nothing of this topic.")
+			answer.ErrorCode, answer.ErrorMessage = int16(errcode.UnknownTopicOrPartition), new("There is no offset information to delete.")
+			if t == nil { // Apache Kafka's tools print these texts
+				answer.ErrorMessage = new("This server does not host this topic-partition.")
+			}
 		}
 		resp.Responses = append(resp.Responses, answer)
 	}
