@@ -53,6 +53,8 @@ func TestShareExchangesOfApacheKafka(t *testing.T) {
 		for _, c := range r.conns {
 			_ = c.Close()
 		}
+		time.Sleep(time.Minute) // the sessions of all members end
+		compareShareRecords(t, k, r.m)
 	})
 }
 
@@ -120,7 +122,6 @@ func sameButTimes(want, got any) bool {
 // shareDifferences are the exchanges that Apache Kafka answers in another way, on purpose; "" for those that are not replayed.
 var shareDifferences = map[int]string{
 	1: "", 3: "", 5: "", 412: "", // Apache Kafka was not ready yet, and was asked again
-	46: "", // about streams groups
 
 	454: "after the log start has moved, the first fetch has records already",
 	455: "the same; and records below the log start are not given out",

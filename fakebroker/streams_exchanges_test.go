@@ -39,7 +39,6 @@ var streamsDiffer = map[string]string{
 	"join with empty process id":               "Apache Kafka was still making the topics of the group before, which has the same",
 	"list":                                     "so that group was not ready",
 	"endpoint of a process":                    "a filter by the state NotReady finds nothing there",
-	"share member into it":                     "the broker does not answer ShareGroupHeartbeat yet",
 }
 
 // streamsRecordedAt is when the recording was made, for the timestamps in it.

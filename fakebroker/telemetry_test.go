@@ -12,7 +12,7 @@ import (
 )
 
 // TestClientMetricsAsWithApacheKafka replays what Apache Kafka 4.4.0 answered about subscriptions of client metrics, to clients that
-// ask and push, and about loggers. The pauses are those of the recording.
+// ask and push, about loggers, and to commits by epoch. The pauses are those of the recording.
 func TestClientMetricsAsWithApacheKafka(t *testing.T) {
 	all := readExchanges(t, "testdata/telemetry.jsonl.gz")
 	synctest.Test(t, func(t *testing.T) {

@@ -2,6 +2,7 @@ package harness_test
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -14,9 +15,11 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // TestQueuesSurviveFailover: three workers share a queue while the brokers that lend its records, remember what is done, and coordinate
@@ -137,4 +140,38 @@ func TestEveryCrashOfAQueue(t *testing.T) {
 			return err
 		}, consumer.Concurrency(2))
 	}, "in", "out", harness.ShareGroup("q"), harness.Points(6**pointsPerColumn))
+}
+
+// TestDeadLettersOfAQueueOutlastAnOutage: the leaders of the dead letter topic refuse for a while, and the last member leaves meanwhile.
+func TestDeadLettersOfAQueueOutlastAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("in", 3), fakebroker.Config("errors.deadletterqueue.auto.create.topics.enable", "true"),
+			fakebroker.Config("share.coordinator.state.topic.num.partitions", "1"), fakebroker.Config("offsets.topic.num.partitions", "1"),
+			fakebroker.GroupConfig("q", "share.auto.offset.reset", "earliest"), fakebroker.GroupConfig("q", "errors.deadletterqueue.topic.name", "dlq.q"))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, _ := producer.New(cl)
+		for i := range int32(3) {
+			_, err := p.Send(ctx, producer.Record{Topic: "in"}.To(i))
+			require.NoError(t, err)
+		}
+		refused := k.Inject(fault.Produce().Topic("dlq.q").Times(14).Error(errcode.NotEnoughReplicas))
+		c, _ := consumer.New(cl, consumer.ShareGroup("q"), consumer.Topics("in"))
+		n := 0
+		for d, err := range c.Deliveries(ctx) {
+			require.NoError(t, err)
+			d.Reject()
+			if n++; n == 3 {
+				break
+			}
+		}
+		require.NoError(t, errors.Join(c.Close(), k.AwaitAccepted(ctx, "q", "in")))
+		letters, err := k.DeadLetters(ctx, "q")
+		require.NoError(t, err)
+		require.Len(t, letters, 3)
+		require.EqualValues(t, 14, refused.Hits())
+	})
 }
