@@ -67,7 +67,7 @@ func (k *Cluster) configureGroups(ctx context.Context) error {
 				return fmt.Errorf("config %s of group %s: %w: %s", g.Key, g.Group, errcode.Code(row.ErrorCode), *cmp.Or(row.ErrorMessage, new("")))
 			}
 			return nil
-		}))
+		}), k.agree(ctx))
 	}
 	return errors.Join(errs...)
 }

@@ -71,3 +71,13 @@ func TestKafka21HasMembers(t *testing.T) {
 		require.ErrorContains(t, err, "group.protocol")
 	})
 }
+
+// Kafka 4.0 has an early form of share groups, which no later client speaks.
+func TestOldBrokersHaveNoShareGroups(t *testing.T) {
+	bubble(t, func(t *testing.T, cl *client.Client, _ *scripted, peer *wiretest.Peer) {
+		peer.SetVersions(wire.KeyShareGroupHeartbeat, 0, 0)
+		_, err := groupmember.JoinShare(t.Context(), cl, groupmember.Group("g"), groupmember.Topics("a"))
+		require.ErrorIs(t, err, client.ErrUnsupportedVersion)
+		require.ErrorContains(t, err, "the cluster has share.version 0; share groups need Apache Kafka 4.2")
+	})
+}

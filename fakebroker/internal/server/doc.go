@@ -83,7 +83,8 @@
 //   - groups.go group_failed.go              the group coordinators, and what tests ask of them
 //   - shares.go share_remote.go              the share coordinators: how they are asked, here and at other brokers
 //   - share_leaders.go share_session.go      what share groups read here: partitions with their state, and who reads them
-//   - share_settings.go share_dead_letters.go   the configs of share groups; what becomes of records that are given up
+//   - share_read.go share_inspect.go share_failed.go   what a fetch acquires; what tests see; answers for fault rules
+//   - share_settings.go share_dead_letters.go share_letter_topic.go   the configs of share groups; what becomes of records that are given up
 //   - transactions.go producer_ids.go        the transaction coordinators, likewise, and where their ids come from
 //   - transaction_markers.go mistakes.go     from decided to complete: the end markers; and how tests have it go wrong
 //   - marker_outbox.go brokers.go            markers for other brokers; how those are asked at all
