@@ -3,9 +3,12 @@ package registry_test
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -84,4 +87,30 @@ func TestNoIDIsUsedTwice(t *testing.T) {
 		}
 	}
 	require.Contains(t, do(registry.Start(t, compacted), "POST", "/subjects/s/versions", `{"schema":"\"long\""}`), `"id":2,`)
+}
+
+func TestCloseEndsAWriteThatWaitsForTheCluster(t *testing.T) {
+	for _, written := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			k, quiet := fakebroker.Start(t), slog.New(slog.DiscardHandler)
+			cl, err := client.New(client.Cluster(k), client.CloseTimeout(200*time.Millisecond), client.Logger(quiet))
+			require.NoError(t, err)
+			defer cl.Close()
+			r, err := registry.New(t.Context(), cl, registry.Logger(quiet))
+			require.NoError(t, err)
+			if written {
+				call(r, "PUT", "/config", `{"compatibility":"FULL"}`)
+			}
+			require.NoError(t, k.Stop(t.Context()))
+			var status int
+			var writing sync.WaitGroup
+			writing.Go(func() { status, _ = call(r, "PUT", "/config", `{"compatibility":"NONE"}`) })
+			time.Sleep(time.Second)
+			began := time.Now()
+			r.Close()
+			writing.Wait()
+			require.Less(t, time.Since(began), time.Second)
+			require.Equal(t, 500, status)
+		})
+	}
 }

@@ -36,6 +36,7 @@ type Log struct {
 	apply  func(r catalog.Record, time int64) error
 	logger *slog.Logger
 	reader *consumer.Consumer
+	open   context.Context // ends with Close
 	stop   context.CancelFunc
 	done   chan struct{} // closed when read has returned
 
@@ -69,7 +70,7 @@ func Open(ctx context.Context, cl *client.Client, name string, apply func(r cata
 		return nil, errors.Join(err, reader.Close())
 	}
 	reading, stop := context.WithCancel(context.Background())
-	l := &Log{writer: writer, name: name, apply: apply, logger: logger, reader: reader, stop: stop, done: make(chan struct{}), turn: make(chan struct{}, 1), changed: make(chan struct{})}
+	l := &Log{writer: writer, name: name, apply: apply, logger: logger, reader: reader, open: reading, stop: stop, done: make(chan struct{}), turn: make(chan struct{}, 1), changed: make(chan struct{})}
 	l.turn <- struct{}{}
 	go l.read(reading) // Close stops it
 	if made {          // nothing to read yet; the first write takes the transactional id

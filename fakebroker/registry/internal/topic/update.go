@@ -47,6 +47,7 @@ func (l *Log) Update(ctx context.Context, decide func() ([]catalog.Record, error
 	// Who asked may hang up. What was begun ends all the same.
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), patience, fmt.Errorf("writing to the topic %s took longer than %v", l.name, patience))
 	defer cancel()
+	defer context.AfterFunc(l.open, cancel)() // nothing is read after Close, so a write would wait in vain
 	for fresh := false; ; fresh = true {
 		before := l.count()
 		records, refusal := decide()
