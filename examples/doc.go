@@ -1,6 +1,6 @@
 // Package examples holds runnable programs, one folder each, and the tests that keep them and the README true.
 //
-// Programs to start from. They expect a broker at localhost:9092, such as "go run ./fakebroker/cmd/ottla serve":
+// Programs to start from. They expect a broker at localhost:9092, such as "go run ./fakebroker/cmd/ottla dev":
 //
 //	produce     send a record
 //	consume     a worker of a consumer group that can be stopped at any time

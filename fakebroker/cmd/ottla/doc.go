@@ -1,5 +1,6 @@
 // Command ottla is a Kafka broker and a set of tools for any Kafka cluster, in one binary.
 //
+//	ottla dev [--no-registry] [--no-console] [--listen HOST] [FLAGS OF SERVE]
 //	ottla serve [server.properties] [--brokers 3] [--port 9092] [--data DIR[,DIR...]] [--topic NAME:PARTITIONS] [--config k=v] [--tls DIR] [--sasl USER:PASSWORD] [--acl --superuser USER] [--metrics HOST:PORT]
 //	ottla topics list | create | ensure | describe | alter | reassign | elect-leaders | delete
 //	ottla produce TOPIC [FILE...] [-k SEP] [-H NAME=VALUE] [-p N] [-z CODEC] [--input jsonl] [--txn-id ID]
@@ -24,6 +25,20 @@
 //	ottla version
 //
 // Each command has --help.
+//
+// # Everything for development
+//
+//	$ ottla dev --topic orders:6
+//	Kafka      localhost:9092 (3 brokers)        export KAFKA_BOOTSTRAP_SERVERS=localhost:9092
+//	Registry   http://localhost:8081             export SCHEMA_REGISTRY_URL=http://localhost:8081
+//	Console    http://localhost:8080             metrics: /metrics
+//	Data       in memory, gone at the end        keep it: --data DIR
+//
+// All parts answer when these lines appear. If a port is taken, nothing starts and the exit code is 1.
+//
+// The command reads the environment variables of the usual Kafka images; 'ottla dev --help' lists them. Containers and other machines can
+// connect with --listen 0.0.0.0. Each client is told the address that it connected to, so advertised.listeners is not needed. Only
+// behind a port mapping or a tunnel, set KAFKA_ADVERTISED_LISTENERS to the address that clients see.
 //
 // # Connect
 //
@@ -132,5 +147,5 @@
 //
 // Commands parse flags, call the SDK and print. main.go has the command line, usage.go its errors, connect.go the connection, table.go
 // the output, suggest.go the errors about unknown names, when.go times. Each command has a file. The doctor asks Client.Diagnose, whose errors
-// say what to change. What 'ottla test' does is in fakebroker/internal/replay.
+// say what to change. What 'ottla test' does is in fakebroker/internal/replay. The variables of 'ottla dev' are in internal/compose.
 package main

@@ -27,6 +27,7 @@ const (
 
 // cli is the command line; kong derives parsing and help from it.
 type cli struct {
+	Dev                devCmd                `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
 	Serve              serveCmd              `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
 	Topics             topicsCmd             `cmd:"" help:"List, create, change and delete topics."`
 	Produce            produceCmd            `cmd:"" help:"Write lines or JSON records to a topic."`
@@ -58,9 +59,9 @@ type cli struct {
 }
 
 // examples are a part of the first help.
-const examples = `Start a broker, write a record and read it:
+const examples = `Start a cluster, write a record and read it:
 
-    ottla serve --topic orders:3
+    ottla dev --topic orders:3
     echo book | ottla produce orders
     ottla consume orders -e`
 

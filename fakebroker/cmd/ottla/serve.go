@@ -24,7 +24,7 @@ import (
 type serveCmd struct {
 	Properties string `arg:"" optional:"" name:"server.properties" help:"A configuration of Apache Kafka: its listeners, each with its own security, and all else."`
 
-	Brokers int               `default:"1" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
+	Brokers int               `default:"${brokers=1}" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
 	Port    int               `default:"9092" help:"TCP port on 127.0.0.1. 0 takes a free one."`
 	Data    *string           `placeholder:"DIR" help:"Keep the data in this folder, in Apache Kafka's format. With several disks: DIR,DIR,... Default: in memory, and lost at the end."`
 	Topic   []string          `placeholder:"NAME:PARTITIONS" help:"Create this topic if it does not exist (may be repeated)."`
@@ -36,6 +36,8 @@ type serveCmd struct {
 
 	Metrics  string `placeholder:"HOST:PORT" help:"Serve metrics for Prometheus at http://HOST:PORT/metrics."`
 	LogLevel string `default:"warn" enum:"debug,info,warn,error" help:"Log to stderr from this level on: debug, info, warn or error."`
+
+	dev *devCmd // nil unless this is a part of 'ottla dev'
 }
 
 // closeTimeout bounds a clean stop; after it the next start recovers the logs as after a crash.
@@ -64,9 +66,12 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 	if err != nil {
 		return &exitError{startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err))}
 	}
-	// The one line that scripts wait for; it is printed when the listeners answer requests.
 	c.security.explain(io.err)
-	page.serve(cluster)
+	if c.dev != nil {
+		return errors.Join(c.dev.beside(ctx, io, c.dev.brokersOf(cluster), page), cluster.Close())
+	}
+	// The one line that scripts wait for; it is printed when the listeners answer requests.
+	page.serve(metricsHandler(cluster.WriteMetrics))
 	fmt.Fprintf(io.out, "ready %s%s%s\n", c.addresses(cluster), c.security.ready(), page.ready())
 	if why := cluster.AwaitStopped(ctx); ctx.Err() == nil {
 		return fmt.Errorf("serve: %w", why)

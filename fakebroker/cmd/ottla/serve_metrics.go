@@ -5,11 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 )
 
 // metricsPage serves the metrics of a broker to Prometheus.
@@ -41,23 +42,13 @@ func (m *metricsPage) ready() string {
 	return fmt.Sprintf(" metrics=http://%s/metrics", m.listener.Addr())
 }
 
-// serve answers until close. While the broker is stopped the answer is 503.
-func (m *metricsPage) serve(k *fakebroker.Cluster) {
+// serve answers until close.
+func (m *metricsPage) serve(metrics http.Handler) {
 	if m.listener == nil {
 		return
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
-		defer cancel()
-		var page bytes.Buffer
-		if err := k.WriteMetrics(ctx, &page); err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-		_, _ = w.Write(page.Bytes()) // who has gone needs no answer
-	})
+	mux.Handle("GET /metrics", metrics)
 	m.server = http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	go func() { // ends with close
 		if err := m.server.Serve(m.listener); !errors.Is(err, http.ErrServerClosed) {
@@ -69,5 +60,20 @@ func (m *metricsPage) serve(k *fakebroker.Cluster) {
 func (m *metricsPage) close() {
 	if m.listener != nil {
 		_, _ = m.server.Close(), m.listener.Close()
+	}
+}
+
+// metricsHandler answers with the text of write. While all brokers are stopped the answer is 503.
+func metricsHandler(write func(context.Context, io.Writer) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
+		defer cancel()
+		var page bytes.Buffer
+		if err := write(ctx, &page); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		w.Header().Set("Content-Type", prometheus.ContentType)
+		_, _ = w.Write(page.Bytes()) // who has gone needs no answer
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 )
 
@@ -145,7 +146,7 @@ func (c *serveCmd) amongOthers() bool {
 func (c *serveCmd) start(ctx context.Context, io streams, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
 	opts = append(opts, fakebroker.ClusterID(c.ClusterID))
 	if !c.amongOthers() {
-		return fakebroker.New(opts...)
+		return fakebroker.New(append(opts, func(s *fakebroker.Settings) { door.Of(s).Inside = c.dev != nil })...)
 	}
 	switch { // the size of the cluster decides the numbers of replicas
 	case slices.Contains(c.given, "brokers"):

@@ -22,7 +22,8 @@ import (
 )
 
 // procsFlags are the flags that --procs passes on to its nodes, or uses itself.
-var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config", "feature", "metrics", "log-level", "cluster-id"}
+var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config", "feature", "metrics", "log-level", "cluster-id",
+	"no-registry", "registry-port", "no-console", "console-port", "token"}
 
 // runProcs runs a process for each broker until ctx ends. A node that ends is not started again: that is the user's experiment.
 func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
@@ -59,6 +60,9 @@ func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 	}
 	if err := c.createTopics(ctx, addrs); err != nil {
 		return &exitError{startCode(err), fmt.Errorf("serve: %w", err)}
+	}
+	if c.dev != nil {
+		return c.dev.beside(ctx, io, brokersIn(nodes, addrs), &metricsPage{})
 	}
 	fmt.Fprintf(io.out, "ready bootstrap=%s pids=%s\n", strings.Join(addrs, ","), nodes.pids())
 	nodes.watch(ctx)

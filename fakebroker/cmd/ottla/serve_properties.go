@@ -16,7 +16,7 @@ import (
 
 const defaultPort = 9092
 
-// read returns the properties of the file and of --config, which wins.
+// read returns the properties of the file, of the variables of 'ottla dev', and of --config. The later ones win.
 func (c *serveCmd) read() (map[string]string, error) {
 	all := make(map[string]string)
 	if c.Properties != "" {
@@ -28,6 +28,9 @@ func (c *serveCmd) read() (map[string]string, error) {
 		if all, err = client.ReadProperties(f); err != nil {
 			return nil, fmt.Errorf("%s: %w", c.Properties, err)
 		}
+	}
+	if c.dev != nil {
+		maps.Copy(all, c.dev.setup.Properties)
 	}
 	if c.Data != nil {
 		delete(all, "log.dir")
@@ -54,5 +57,5 @@ func (c *serveCmd) listen() (fakebroker.Option, error) {
 	case c.Port > 0 && c.Port+c.Brokers-1 > 65535:
 		return nil, fmt.Errorf("--port %d with --brokers %d: the last broker would listen on port %d, and there are 65535", c.Port, c.Brokers, c.Port+c.Brokers-1)
 	}
-	return fakebroker.Listen(net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Port))), nil
+	return fakebroker.Listen(net.JoinHostPort(c.dev.host(), strconv.Itoa(c.Port))), nil
 }

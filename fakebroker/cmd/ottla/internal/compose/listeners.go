@@ -1,0 +1,114 @@
+package compose
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
+)
+
+const (
+	listeners  = "listeners"
+	advertised = "advertised.listeners"
+	loopback   = "127.0.0.1"
+)
+
+// Machine is where the listeners are to be.
+type Machine struct {
+	Host   string // for all listeners; empty: as the properties say
+	Port   string // for the first listener, and if it is 0 for all; empty: as the properties say
+	Locate func(host string) Where
+}
+
+// listener is where a broker listens, and what it tells its clients. Without toldHost it tells the host that they connected to.
+type listener struct{ name, host, port, toldHost, toldPort string }
+
+// Place rewrites listeners and advertised.listeners, so that they work on this machine. Names and ports stay. The listener for clients
+// on this machine becomes the first one.
+func (s *Setup) Place(m Machine) error {
+	all, err := s.listeners(m)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	slices.SortStableFunc(all, func(a, b listener) int { return cmp.Compare(m.Locate(b.toldHost), m.Locate(a.toldHost)) })
+	var bound, told []string
+	for i, l := range all {
+		l.host = s.Host(m, "listener "+l.name, l.host)
+		problem := ""
+		switch where := m.Locate(l.toldHost); {
+		case where == Unknown:
+			problem = "does not resolve on this machine"
+		case net.ParseIP(l.toldHost).IsUnspecified():
+			problem = "is no address to connect to"
+		case l.toldHost != "" && where != Loopback && m.Locate(l.host) == Loopback && l.toldPort == l.port: // another port may be a tunnel
+			problem = "does not lead to " + l.host
+		}
+		if problem != "" {
+			s.warn("listener %s: the advertised host %s %s; each client is told the address that it connected to", l.name, l.toldHost, problem)
+			l.toldHost, l.toldPort = "", l.port
+		}
+		if m.Port == "0" || m.Port != "" && i == 0 {
+			l.port, l.toldPort = m.Port, m.Port
+		}
+		bound = append(bound, l.name+"://"+net.JoinHostPort(l.host, l.port))
+		told = append(told, l.name+"://"+net.JoinHostPort(l.toldHost, l.toldPort))
+	}
+	s.Properties[listeners], s.Properties[advertised] = strings.Join(bound, ","), strings.Join(told, ",")
+	return nil
+}
+
+// Host returns the host to listen on, for a part that asks for one.
+func (s *Setup) Host(m Machine, part, host string) string {
+	if m.Host == "" && m.Locate(host) < Here {
+		s.warn("%s: %s is not this machine; it listens on %s instead", part, host, loopback)
+		return loopback
+	}
+	return cmp.Or(m.Host, host)
+}
+
+// listeners returns the listeners for clients. If there are only advertised ones, it makes one for each, as Confluent's image does.
+func (s *Setup) listeners(m Machine) (all []listener, err error) {
+	bound, err := s.endpoints(listeners)
+	told, errTold := s.endpoints(advertised)
+	if err := errors.Join(err, errTold); err != nil {
+		return nil, err
+	}
+	for _, l := range bound {
+		l.toldPort = l.port
+		all = append(all, l)
+	}
+	for _, t := range told {
+		i := slices.IndexFunc(all, func(l listener) bool { return l.name == t.name })
+		switch {
+		case i >= 0:
+			all[i].toldHost, all[i].toldPort = t.host, t.port
+		case len(bound) > 0:
+			return nil, fmt.Errorf("%s has %s, which is not in %s", s.Source(advertised), t.name, s.Source(listeners))
+		case t.host == "" || m.Locate(t.host) < Here:
+			all = append(all, listener{t.name, loopback, cmp.Or(s.port, t.port), t.host, t.port})
+		default:
+			all = append(all, listener{t.name, t.host, cmp.Or(s.port, t.port), t.host, t.port})
+		}
+	}
+	return all, nil
+}
+
+// endpoints reads one of the two lists, without the listeners of the controller.
+func (s *Setup) endpoints(key string) (all []listener, err error) {
+	list, err := security.ParseEndpoints(s.Source(key), config.SplitList(s.Properties[key]))
+	controllers := config.SplitList(strings.ToUpper(cmp.Or(s.Properties["controller.listener.names"], "CONTROLLER")))
+	for _, e := range list {
+		if host, port, _ := net.SplitHostPort(e.Addr); !slices.Contains(controllers, e.Name) {
+			all = append(all, listener{name: e.Name, host: host, port: port})
+		}
+	}
+	return all, err
+}
+
+// Source returns the variable that has set a property, or else the name of the property.
+func (s *Setup) Source(key string) string { return cmp.Or(s.From[key], key) }
