@@ -197,12 +197,9 @@ func (c *Consumer) askLeaders(ctx context.Context, names []string, asks map[Topi
 		mu    sync.Mutex
 		group sync.WaitGroup
 	)
-	for _, list := range places {
+	for broker, list := range places {
 		group.Go(func() { // ends with the request, which ctx bounds
-			// Not on the consumer's own connection: there it would wait behind a fetch that the broker holds back.
-			// Retries follow the first partition, because the broker may be gone for good. The next round finds the others.
-			to := client.LeaderOf(list[0].Topic, list[0].Partition)
-			resp, reqErr := c.cl.Request(ctx, to, offsets.ListRequest(c.cfg.Isolation == ReadCommitted, list...))
+			resp, reqErr := c.askLeader(ctx, broker, list)
 			mu.Lock()
 			defer mu.Unlock()
 			if reqErr != nil {
@@ -216,6 +213,24 @@ func (c *Consumer) askLeaders(ctx context.Context, names []string, asks map[Topi
 	}
 	group.Wait()
 	return again, err
+}
+
+// askLeader asks one broker, for as long as it leads the partitions. Request alone would retry a broker that is gone for good.
+func (c *Consumer) askLeader(ctx context.Context, broker int32, list []offsets.Place) (message.Response, error) {
+	leading, end := context.WithCancel(ctx)
+	defer end()
+	first := list[0]
+	defer seam.OnTopology(c.cl, func(t *client.Topology) {
+		if leader, _, ok := t.Leader(first.Topic, first.Partition); ok && leader != broker {
+			end()
+		}
+	})()
+	// Not on the consumer's own connection: there it would wait behind a fetch that the broker holds back.
+	resp, err := c.cl.Request(leading, client.Broker(broker), offsets.ListRequest(c.cfg.Isolation == ReadCommitted, list...))
+	if err != nil && leading.Err() != nil && ctx.Err() == nil {
+		err = &client.OpError{Op: "ListOffsets", Topic: first.Topic, Partition: first.Partition, Err: errcode.NotLeaderOrFollower}
+	}
+	return resp, err
 }
 
 func topicsOf(asks map[TopicPartition]int64) []string {
