@@ -2,10 +2,12 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"text/tabwriter"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -86,6 +88,9 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 	}
 	stable := to.kind == fromCommitted // other places do not depend on the committed offset
 	kind, active := a.inactive(ctx, group)
+	if errors.Is(active, client.ErrTimeout) { // the next question would take as long again
+		return plan, active
+	}
 	list := a.listGroupOffsets
 	if plan.Share = kind == ShareGroup; plan.Share {
 		list = a.listShareStarts

@@ -58,7 +58,8 @@ func TestStreamsGroupsAreAdministered(t *testing.T) {
 		m := rows[0].Members[0]
 		require.Equal(t, all, m.Assigned)
 		require.Equal(t, all, m.Target)
-		require.Equal(t, &admin.StreamsMember{Process: "p", Endpoint: "app:80", Active: []admin.Task{{Subtopology: "0", Partition: 0}, {Subtopology: "0", Partition: 1}}}, m.Streams)
+		tasks := []admin.Task{{Subtopology: "0", Partition: 0}, {Subtopology: "0", Partition: 1}}
+		require.Equal(t, &admin.StreamsMember{Process: "p", Endpoint: "app:80", Active: tasks, TargetActive: tasks}, m.Streams)
 		lag, err := a.Lag(t.Context(), "words")
 		require.NoError(t, err)
 		require.Equal(t, "m", lag[0].Partitions[1].Member.ID)
