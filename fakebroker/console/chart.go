@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,12 +17,24 @@ type chart struct {
 	Marks                     []mark
 }
 
+// axis is what a chart shows upwards. It ends at a round number of one of its units.
+type axis struct {
+	figure func(watch.Lag) float64
+	label  func(float64) string
+	units  []float64 // the largest first
+}
+
+var (
+	recordAxis = axis{func(l watch.Lag) float64 { return float64(l.Records) }, rounded, []float64{1}}
+	timeAxis   = axis{func(l watch.Lag) float64 { return l.Seconds }, seconds, []float64{24 * 3600, 3600, 60, 1}}
+)
+
 // Charts returns the lag in records and in seconds.
 func (v *view) Charts(g *watch.Group, events []watch.Event) []chart {
-	inRecords := draw(g.History, events, func(l watch.Lag) float64 { return float64(l.Records) }, func(n float64) string { return number(int64(n)) })
+	inRecords := draw(g.History, events, recordAxis)
 	inRecords.ID, inRecords.Title, inRecords.Now = "lag-records", "Lag in records", number(g.Records)
-	inTime := draw(g.History, events, func(l watch.Lag) float64 { return l.Seconds }, seconds)
-	inTime.ID, inTime.Title, inTime.Now = "lag-seconds", "Lag in time", seconds(g.Seconds)
+	inTime := draw(g.History, events, timeAxis)
+	inTime.ID, inTime.Title, inTime.Now = "lag-seconds", "Lag in time", behind(g.Seconds)
 	return []chart{inRecords, inTime}
 }
 
@@ -31,28 +44,29 @@ func (v *view) Trend(g *watch.Group) chart {
 	for len(points) > 0 && points[len(points)-1].At.Sub(points[0].At) >= time.Minute {
 		points = points[1:]
 	}
-	return draw(points, nil, func(l watch.Lag) float64 { return float64(l.Records) }, seconds)
+	return draw(points, nil, recordAxis)
 }
 
 // draw shows as many whole minutes as the points need.
-func draw(points []watch.Point, events []watch.Event, figure func(watch.Lag) float64, label func(float64) string) chart {
+func draw(points []watch.Point, events []watch.Event, a axis) chart {
 	if len(points) == 0 {
 		return chart{Span: seconds(60)}
 	}
 	now, top := points[len(points)-1].At, 10.0
 	window := min(watch.History, now.Sub(points[0].At).Truncate(time.Minute)+time.Minute)
 	for _, p := range points {
-		top = max(top, figure(p.Lag))
+		top = max(top, a.figure(p.Lag))
 	}
-	unit := math.Pow(10, math.Floor(math.Log10(top)))
+	unit := a.units[slices.IndexFunc(a.units, func(unit float64) bool { return unit <= top })]
+	unit *= math.Pow(10, math.Floor(math.Log10(top/unit)))
 	top = math.Ceil(top/unit) * unit
 	var line []string
 	for _, p := range points {
-		if y := figure(p.Lag); y >= 0 {
+		if y := a.figure(p.Lag); y >= 0 {
 			line = append(line, fmt.Sprintf("%.1f %.1f", 600-600*now.Sub(p.At).Seconds()/window.Seconds(), 100-100*y/top))
 		}
 	}
-	c := chart{Top: label(top), Span: seconds(window.Seconds()), Marks: marks(events, now, window)}
+	c := chart{Top: a.label(top), Span: seconds(window.Seconds()), Marks: marks(events, now, window)}
 	if line != nil {
 		c.Line = "M" + strings.Join(line, "L")
 		c.Area = c.Line + "V100H" + strings.Fields(line[0])[0] + "z"

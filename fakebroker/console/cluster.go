@@ -49,6 +49,11 @@ func (v *view) BrokerTable() []broker {
 		all = append(all, broker{Broker: watch.Broker{ID: id, State: state}})
 	}
 	slices.SortFunc(all, func(a, b broker) int { return cmp.Compare(a.ID, b.ID) })
+	if k := v.c.cfg.Faults; k != nil && len(k.Addrs()) == len(all) {
+		for i, addr := range k.Addrs() { // the console may use a listener that people cannot reach
+			all[i].Addr = addr
+		}
+	}
 	return all
 }
 

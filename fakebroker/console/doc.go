@@ -53,7 +53,8 @@
 //	guard.go                        who may ask
 //	routes.go view.go live.go       a page as HTML, as JSON and as a stream
 //	lists.go                        topics, groups and subjects in the rail, in tables and in the search
-//	topic.go record.go send.go      a topic, a record, and sending one
+//	topic.go settings.go            the records of a topic; creating and changing it
+//	record.go send.go               a record, and sending one
 //	group.go reset.go               a group, and moving it
 //	schema.go diff.go               a subject, and two versions side by side
 //	cluster.go faults.go            brokers, and the switches

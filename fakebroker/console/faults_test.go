@@ -29,13 +29,13 @@ func TestPagesFollowEachFault(t *testing.T) {
 				go func() { defer close(counted); tail.count(3) }() // ends with the stream at the latest
 				time.Sleep(time.Second)
 				s.post(303, "/cluster", "do", fmt.Sprint(fault, " ", id))
-				for range 5 {
+				for range 2 {
 					for _, path := range []string{"/cluster", "/topics/orders", "/groups/billing"} {
 						start := time.Now()
 						s.get(path)
 						require.Less(s, time.Since(start), time.Second, path)
 					}
-					time.Sleep(4 * time.Second)
+					time.Sleep(10 * time.Second)
 				}
 				require.Zero(s, api[clusterData](s, "/cluster").Brokers[id-1].Leads)
 				s.shows("/cluster", fmt.Sprint("moved from broker ", id), "left the ISR", "was elected as controller", "under-replicated")

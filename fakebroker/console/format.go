@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"html/template"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -10,7 +11,7 @@ import (
 
 // formats are the functions of templates.
 var formats = template.FuncMap{
-	"number": number, "count": count, "rate": rate, "seconds": seconds, "size": size, "late": late, "clock": clock, "joined": joined,
+	"number": number, "count": count, "rate": rate, "seconds": seconds, "behind": behind, "size": size, "late": late, "clock": clock, "joined": joined,
 	"capital": capital, "lower": strings.ToLower, "link": link, "recordLink": recordLink, "line": line, "lines": lines,
 	"has":    slices.Contains[[]int32],
 	"sorted": func(ids []int32) []int32 { return slices.Sorted(slices.Values(ids)) },
@@ -58,7 +59,7 @@ func seconds(s float64) string {
 	switch {
 	case s < 0:
 		return unknown
-	case s > 0 && s < .1:
+	case s > 0 && s < 1:
 		return rounded(s*1000) + " ms"
 	case s < 120:
 		return rounded(s) + " s"
@@ -68,6 +69,14 @@ func seconds(s float64) string {
 		return rounded(s/3600) + " h"
 	}
 	return rounded(s/(24*3600)) + " days"
+}
+
+// behind returns a lag. The watcher looks once a second, so it knows no fractions.
+func behind(s float64) string {
+	if s > 0 && s < 1 {
+		return "<1 s"
+	}
+	return seconds(math.Round(s))
 }
 
 // late reports whether a lag is worth a colour: twice the usual time between commits.

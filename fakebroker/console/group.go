@@ -19,6 +19,7 @@ type groupData struct {
 }
 
 func (v *view) group() (any, error) {
+	v.c.watcher.Focus(v.Name)
 	g, err := need(v, "group", (*watch.State).Group)
 	if err != nil {
 		return nil, err

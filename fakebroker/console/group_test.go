@@ -6,7 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
@@ -58,6 +60,17 @@ func TestAResetIsAPlanFirst(t *testing.T) {
 		require.Contains(s, s.post(409, "/groups/billing", "move", "orders 0 6 0"), "has moved from 6 to 4")
 		s.shows("/groups/billing", "orders 0 4 10 6")
 	})
+}
+
+func TestAShareGroupHasLagAndCanBeReset(t *testing.T) {
+	bubble(t, func(s *site) {
+		s.write(orders(30)...)
+		_, err := admin.New(s.cl).AlterShareGroupOffsets(s.Context(), "workers", map[admin.TopicPartition]int64{{Topic: "orders"}: 6})
+		require.NoError(s, err)
+		s.shows("/groups/workers", "share protocol", "orders 0 6 10 4")
+		s.post(303, "/groups/workers", "move", "orders 0 6 1")
+		s.shows("/groups/workers", "orders 0 1 10 9")
+	}, fakebroker.Config("share.coordinator.state.topic.num.partitions", "1"))
 }
 
 func TestRebalancesHaveCauses(t *testing.T) {

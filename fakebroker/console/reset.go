@@ -84,14 +84,14 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 // reset carries out a plan, unless the group has moved since.
 func (v *view) reset() (done, error) {
 	var partitions []admin.TopicPartition
-	from, to := map[admin.TopicPartition]int64{}, map[admin.TopicPartition]admin.NewOffset{}
+	from, to := map[admin.TopicPartition]int64{}, map[admin.TopicPartition]int64{}
 	for _, row := range v.q.PostForm["move"] {
 		var m move
 		if _, err := fmt.Sscan(row, &m.Topic, &m.Partition, &m.From, &m.To); err != nil || m.To < 0 {
 			return done{}, wrong("%q is no row of a plan: expected TOPIC PARTITION FROM TO", row)
 		}
 		tp := admin.TopicPartition{Topic: m.Topic, Partition: m.Partition}
-		partitions, from[tp], to[tp] = append(partitions, tp), m.From, admin.NewOffset{Offset: m.To}
+		partitions, from[tp], to[tp] = append(partitions, tp), m.From, m.To
 	}
 	if len(to) == 0 {
 		return done{}, wrong("the form has no plan: make one first")
@@ -100,11 +100,12 @@ func (v *view) reset() (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	for _, r := range now.Rows {
+	for i, r := range now.Rows {
+		now.Rows[i].Offset = to[r.TopicPartition]
 		if was := from[r.TopicPartition]; r.Committed != was {
 			return done{}, &failure{http.StatusConflict, fmt.Sprintf("nothing was changed, because the group has moved from %d to %d in %v: make the plan again", was, r.Committed, r.TopicPartition)}
 		}
 	}
-	_, err = v.c.admin.AlterGroupOffsets(v.ctx(), v.Name, to)
+	_, err = now.Execute(v.ctx(), v.c.admin)
 	return done{"Moved " + v.Name + " in " + count(len(to), "partition"), link("groups", v.Name)}, err
 }

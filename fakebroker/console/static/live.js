@@ -6,7 +6,9 @@ const KEEP = 200; // records.TailRows
 let source, retry;
 let cursor;       // where the tail goes on; undefined on pages without one
 let paused;
-let held;         // rows that are not shown yet, newest first
+let held;         // events with rows that are not shown yet, newest first
+let parts;        // the last event with parts, if it is not shown yet
+let resting;      // the page was just drawn
 let waiting, total; // records: not shown yet, and since the page was opened
 
 // begin starts again with what the page shows now.
@@ -25,11 +27,7 @@ function connect() {
   if (!address || document.hidden) return;
   source = new EventSource(address + (cursor ? '&tail=' + cursor : ''));
   const on = (name, handle) => source.addEventListener(name, e => handle(JSON.parse(e.data)));
-  on('parts', html => {
-    for (const part of [...parse(html).children]) morph(document.getElementById(part.id), part);
-    $('#lost').hidden = true;
-    document.body.dataset.connected = '';
-  });
+  on('parts', html => { parts = html; draw() });
   on('rows', arrive);
   on('problem', text => $('#records .note').textContent = text);
   on('reload', () => { disconnect(); location.reload() });
@@ -41,16 +39,34 @@ function connect() {
 
 function disconnect() {
   source?.close();
+  parts = undefined;
   clearTimeout(retry);
   delete document.body.dataset.connected;
 }
 
 function arrive(news) {
   cursor = news.cursor;
-  held = [...parse(news.html).children, ...held].slice(0, KEEP);
+  let rows = 0;
+  held = [news, ...held].filter(({ count }) => (rows += count) - count < KEEP);
   waiting += news.count;
   total += news.count;
-  pause(paused || $('#records').scrollTop > 40); // rows must not move while somebody reads them
+  draw();
+}
+
+// draw shows what has come. Then it rests for longer than the drawing took, so a busy topic never keeps the page from a click.
+function draw() {
+  if (resting || !parts && !waiting) return;
+  const start = performance.now();
+  resting = true;
+  requestAnimationFrame(() => setTimeout(() => {
+    setTimeout(() => { resting = false; draw() }, Math.min(2000, Math.max(200, 3 * (performance.now() - start))));
+  }));
+  if (waiting) pause(paused || $('#records').scrollTop > 40); // rows must not move while somebody reads them
+  if (!parts) return;
+  for (const part of [...parse(parts).children]) morph(document.getElementById(part.id), part);
+  parts = undefined;
+  $('#lost').hidden = true;
+  document.body.dataset.connected = '';
 }
 
 // pause holds the rows still, or lets them move. The stream goes on either way.
@@ -77,8 +93,10 @@ export function toggle() {
 
 function show() {
   const body = $('#rows'), overflow = body.rows.length + waiting > KEEP;
-  for (const row of held.slice(0, 20)) row.classList.add('new');
-  body.prepend(...held);
+  const rows = [...parse(held.map(news => news.html).join('')).children].slice(0, KEEP);
+  for (const row of rows) row.classList.add('new');
+  setTimeout(() => rows.forEach(row => row.classList.remove('new')), 1500);
+  body.prepend(...rows);
   held = [];
   waiting = 0;
   if (!overflow) return;

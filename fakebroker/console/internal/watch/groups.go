@@ -37,6 +37,9 @@ func (w *Watcher) askGroups(ctx context.Context) time.Duration {
 	for i, g := range groups {
 		next[i] = g.after(rows[g.ID], cluster, now)
 	}
+	if i := slices.IndexFunc(next, func(g *Group) bool { return w.focus.Load() == g.ID }); i >= 0 {
+		w.date(ctx, next[i:i+1])
+	}
 	w.date(ctx, next)
 	for _, g := range next {
 		g.sum(now)
@@ -86,6 +89,7 @@ func (old *Group) after(row admin.GroupLag, cluster *State, now time.Time) *Grou
 			}
 			p.exact = p.exact && answer.Committed == p.Committed
 			p.Committed, p.End, p.flow = answer.Committed, answer.End, p.flow.at(now, answer.Committed)
+			p.Records = answer.Lag
 			p.Member = cmp.Or(answer.Member, &admin.GroupMember{}).ID
 			g.Positions = append(g.Positions, p)
 		}
@@ -93,7 +97,7 @@ func (old *Group) after(row admin.GroupLag, cluster *State, now time.Time) *Grou
 	}
 	for i := range g.Positions {
 		p := &g.Positions[i]
-		p.measure(cluster.Topic(p.Topic).Partition(p.Partition), now)
+		p.measure(cluster.Topic(p.Topic).Partition(p.Partition), g.Type == string(admin.ShareGroup), now)
 	}
 	return &g
 }
@@ -112,7 +116,7 @@ func members(d admin.Group) []Member {
 }
 
 // measure sets the lag in records. If the first of them was seen to arrive, it also sets its time. The partition may be nil.
-func (p *Position) measure(in *Partition, now time.Time) {
+func (p *Position) measure(in *Partition, share bool, now time.Time) {
 	if in != nil && !in.Flow.seen.IsZero() {
 		p.End = max(p.End, in.End)
 		if at, ok := in.Flow.passed(p.Committed); ok {
@@ -121,7 +125,7 @@ func (p *Position) measure(in *Partition, now time.Time) {
 			p.written, p.exact = in.Flow.seen, true
 		}
 	}
-	if p.Lag = Unknown; p.Committed >= 0 && p.End >= 0 {
+	if p.Seconds = -1; p.Committed >= 0 && p.End >= 0 && !share { // a share group finishes records in any order, so brokers count its lag
 		p.Records = max(0, p.End-p.Committed)
 	}
 }
@@ -149,7 +153,7 @@ func (w *Watcher) date(ctx context.Context, groups []*Group) {
 		if n++; n > maxLookups || ctx.Err() != nil {
 			return
 		}
-		r, _, err := w.source.First(ctx, at.TopicPartition, at.offset, positions[0].End)
+		r, _, err := w.source.First(ctx, at.TopicPartition, max(0, at.offset), positions[0].End)
 		if ctx.Err() != nil {
 			return
 		}

@@ -43,8 +43,15 @@ func quorumOf(resp *message.DescribeQuorumResponse) (Quorum, error) {
 		return Quorum{}, errcode.Code(p.ErrorCode)
 	}
 	q := Quorum{Leader: p.LeaderId, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark}
+	now := int64(0) // on the leader's clock, which reports it as its own last fetch
+	for _, r := range p.CurrentVoters {
+		now = max(now, r.LastFetchTimestamp)
+	}
 	for i, r := range slices.Concat(p.CurrentVoters, p.Observers) {
-		v := Voter{r.ReplicaId, "follower", r.LogEndOffset, max(0, p.HighWatermark-r.LogEndOffset)}
+		v := Voter{r.ReplicaId, "follower", r.LogEndOffset, max(0, p.HighWatermark-r.LogEndOffset), -1}
+		if r.LastFetchTimestamp > 0 {
+			v.Silence = float64(max(0, now-r.LastFetchTimestamp) / 1000)
+		}
 		if i >= len(p.CurrentVoters) {
 			v.Role = "observer"
 		} else if v.ID == q.Leader {

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
@@ -33,6 +34,7 @@ type Watcher struct {
 	loops  []*loop
 	stop   context.CancelFunc
 	ended  sync.WaitGroup
+	focus  atomic.Value // the id of a group
 
 	mu      sync.Mutex // also for the fields of loops
 	state   *State
@@ -156,6 +158,9 @@ func (w *Watcher) Fresh(ctx context.Context, patience time.Duration) *State {
 		}
 	}
 }
+
+// Focus names the group whose lag in seconds is found first. With many groups the others take some rounds.
+func (w *Watcher) Focus(group string) { w.focus.Store(group) }
 
 // Note adds an event that the cluster cannot tell, such as a click.
 func (w *Watcher) Note(e Event) { w.update(func(s *State) { s.Events = remember(s.Events, e) }) }
