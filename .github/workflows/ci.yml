@@ -12,3 +12,7 @@ jobs:
         with: { distribution: temurin, java-version: '17' }
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq kcat
       - run: bash .ci/run
+        env: { OTTLA_CHROMIUM: google-chrome } # the runner has it
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with: { name: console-pictures, path: fakebroker/interop/console/pictures }

@@ -42,6 +42,7 @@
 //	replication_test.go    a broker of ours follows a partition that Apache Kafka leads, and joins its in-sync replicas
 //	old_brokers_test.go    the SDK with older versions of Apache Kafka, when OTTLA_OLD_KAFKA names them: .ci/run old
 //	old_folders_test.go    ottla on their folders, likewise
+//	console_test.go        the console in front of Apache Kafka; console/ has it in a browser
 //	registry/              clients of schema registries, and Apache Avro: tests of their own, without Apache Kafka
 //	bench_test.go          our client and broker measured beside others; harness/ plugs them into a bench harness
 package interop

@@ -6,6 +6,8 @@ replace github.com/ottla-kafka/ottla => ../..
 
 require (
 	github.com/IBM/sarama v1.61.1
+	github.com/chromedp/cdproto v0.160.12
+	github.com/chromedp/chromedp v0.24.2
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/ottla-kafka/ottla v0.0.0
 	github.com/segmentio/kafka-go v0.4.51
@@ -16,6 +18,8 @@ require (
 	github.com/twmb/franz-go/pkg/sr v1.9.0
 	modernc.org/sqlite v1.64.0
 )
+
+require github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
 
 require (
 	github.com/bufbuild/protocompile v0.14.1 // indirect
