@@ -1,7 +1,5 @@
 // Command avro sends an order in Avro and reads it back. The schema is in a registry, and the record has only its id, as Confluent's
-// serialisers write it. Start "ottla dev" first; its console shows the order as JSON.
-//
-//	go run -C examples/avro .
+// serialisers write it. Start "ottla dev", and then: go run -C examples/avro .
 package main
 
 import (
@@ -20,11 +18,9 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-const (
-	topic     = "avro-orders"
-	orderText = `{"type": "record", "name": "Order", "fields": [
-		{"name": "item", "type": "string"}, {"name": "cents", "type": "long"}, {"name": "currency", "type": "string", "default": "EUR"}]}`
-)
+const topic = "avro-orders"
+const orderText = `{"type": "record", "name": "Order", "fields": [
+	{"name": "item", "type": "string"}, {"name": "cents", "type": "long"}, {"name": "currency", "type": "string", "default": "EUR"}]}`
 
 var orderSchema = avro.MustParse(orderText)
 

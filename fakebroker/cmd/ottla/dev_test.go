@@ -145,6 +145,27 @@ func TestDevWithBrokersInOtherProcesses(t *testing.T) {
 	d.interrupt(t)
 }
 
+func TestDevGoesOnWhileItsBrokersAreStopped(t *testing.T) {
+	d := dev(t, nil, "--brokers", "1", "--topic", "orders", "--token", "secret")
+	console, ok := strings.CutSuffix(d.at["Console"], "/?token=secret")
+	require.True(t, ok, d.summary)
+	click := func(token, do string) int {
+		q, err := http.NewRequest("POST", console+"/cluster", strings.NewReader("do="+do))
+		require.NoError(t, err)
+		q.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/x-www-form-urlencoded"}}
+		answer, err := http.DefaultTransport.RoundTrip(q)
+		require.NoError(t, err)
+		answer.Body.Close()
+		return answer.StatusCode
+	}
+	require.Equal(t, http.StatusForbidden, click("guess", "Stop+1"))
+	require.Equal(t, http.StatusSeeOther, click("secret", "Stop+1"))
+	require.Equal(t, http.StatusSeeOther, click("secret", "Start+1"))
+	d.works(t).Close()
+	require.Equal(t, http.StatusSeeOther, click("secret", "Stop+1"))
+	d.interrupt(t)
+}
+
 func TestDevWithoutRegistry(t *testing.T) {
 	d := dev(t, nil, "--brokers", "1", "--no-registry", "--metrics", "127.0.0.1:0")
 	require.NotContains(t, d.at, "Registry")

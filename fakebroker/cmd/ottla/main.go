@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"reflect"
 	"strconv"
 	"strings"
 	"syscall"
@@ -98,6 +100,7 @@ func main() {
 func run(ctx context.Context, args []string, io streams) int {
 	var c cli
 	done := -1
+	args = habits(args)
 	parser, err := kong.New(&c,
 		kong.Name("ottla"),
 		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),
@@ -105,6 +108,7 @@ func run(ctx context.Context, args []string, io streams) int {
 		kong.Exit(func(code int) { done = code }),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(io),
+		only(args[0]),
 		kong.Vars{"resource": resourceHelp},
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 	)
@@ -114,7 +118,6 @@ func run(ctx context.Context, args []string, io streams) int {
 	}
 	parser.Model.HelpFlag.Help = "Show this help."
 	parser.Model.Detail = examples
-	args = habits(args)
 	parsed, err := parser.Parse(negativeNumbers(args))
 	if done >= 0 { // --help was printed
 		return done
@@ -134,6 +137,20 @@ func run(ctx context.Context, args []string, io streams) int {
 		return exitFailed
 	}
 	return exitOK
+}
+
+// only leaves all other commands out of the parser, if this one is a field of cli. Reading their flags takes as long as starting a cluster.
+func only(command string) kong.Option {
+	var others []string
+	for f := range reflect.TypeFor[cli]().Fields() {
+		if cmp.Or(f.Tag.Get("name"), strings.ToLower(f.Name)) != command {
+			others = append(others, f.Name)
+		}
+	}
+	if len(others) == reflect.TypeFor[cli]().NumField() {
+		return kong.IgnoreFields()
+	}
+	return kong.IgnoreFields(`^cli\.(` + strings.Join(others, "|") + `)$`)
 }
 
 // habits are command lines of other tools, and what they are here.

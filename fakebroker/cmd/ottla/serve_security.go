@@ -47,7 +47,7 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 		*opts = append(*opts, fakebroker.Config("sasl.enabled.mechanisms", strings.Join(s.mechanisms, ",")))
 	}
 	if s.TLS != "" {
-		conf, err := s.certificate()
+		conf, err := s.certificate(c.dev.host())
 		if err != nil {
 			return fmt.Errorf("--tls %s: %w", s.TLS, err)
 		}
@@ -103,10 +103,10 @@ func (s *security) users() (all []userFlag, err error) {
 }
 
 // certificate reads the files of --tls. It makes them if the folder has nothing at all.
-func (s *security) certificate() (*tls.Config, error) {
+func (s *security) certificate(host string) (*tls.Config, error) {
 	files, err := os.ReadDir(s.TLS)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(files) == 0 {
-		err = makeCertificates(s.TLS)
+		err = makeCertificates(s.TLS, host)
 	}
 	if err != nil {
 		return nil, err
@@ -119,8 +119,8 @@ func (s *security) certificate() (*tls.Config, error) {
 }
 
 // makeCertificates writes the files for a broker on this machine. Nobody keeps the key of the authority.
-func makeCertificates(dir string) error {
-	hosts := []string{"127.0.0.1", "::1"}
+func makeCertificates(dir, host string) error {
+	hosts := slices.Compact([]string{host, "127.0.0.1", "::1"})
 	if name, err := os.Hostname(); err == nil && name != "" {
 		hosts = append(hosts, name)
 	}
