@@ -67,8 +67,10 @@ func (k *Cluster) uncommitted(g *Group, topic string) (left string, open bool) {
 		if next >= 0 {
 			return fmt.Sprintf("%s-%d has a record at offset %d that the group has not committed", topic, p, next), false
 		}
-		if _, stable, end, _ := log.Offsets(); stable < end {
+		if _, stable, high, end := log.Offsets(); stable < high {
 			left, open = fmt.Sprintf("%s-%d has an open transaction at offset %d", topic, p, stable), true
+		} else if high < end { // a new leader does not know yet that they were acknowledged
+			left, open = fmt.Sprintf("%s-%d has records from offset %d on that wait for its followers", topic, p, high), true
 		}
 	}
 }

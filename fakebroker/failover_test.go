@@ -1,6 +1,7 @@
 package fakebroker_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -205,5 +206,21 @@ func TestHealthShowsBusyHandlers(t *testing.T) {
 		h, err := k.Health(t.Context())
 		require.NoError(t, err)
 		require.InDelta(t, 0.75, h.Brokers[0].HandlerIdle, 0.01)
+	})
+}
+
+// A new leader hears of its role later than others do, and its high watermark is behind at first.
+func TestWaitsDoNotEndEarlyInAFailover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
+		require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, 1))
+		require.NoError(t, toLeader(t, k, "orders", 0, "book"))
+		k.Net().Delay(100*time.Millisecond, 3)
+		began := time.Now()
+		require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, 3))
+		require.GreaterOrEqual(t, time.Since(began), 100*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorIs(t, k.AwaitCommitted(ctx, "billing", "orders"), context.DeadlineExceeded)
 	})
 }

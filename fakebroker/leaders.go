@@ -55,11 +55,26 @@ func (k *Cluster) Leader(topic string, partition int32) int32 {
 
 // AwaitLeader waits until a partition has a leader that runs, and returns it. The topic need not exist yet.
 func (k *Cluster) AwaitLeader(ctx context.Context, topic string, partition int32) (id int32, err error) {
-	err = k.await(ctx, func() bool { id = k.Leader(topic, partition); return id != 0 })
+	err = k.await(ctx, func() bool { id = k.readyLeader(topic, partition); return id != 0 })
 	if err != nil {
 		return 0, fmt.Errorf("fakebroker: partition %s-%d has no leader: %w", topic, partition, err)
 	}
 	return id, nil
+}
+
+// readyLeader is Leader, but 0 until that broker knows it, too.
+func (k *Cluster) readyLeader(topic string, partition int32) int32 {
+	b := k.leaderOf(topic, partition)
+	if b == nil {
+		return 0
+	}
+	if s, err := b.running(); err == nil {
+		t := s.Image().Topic(topic)
+		if p := t.Partition(partition); p != nil && p.Leader == b.id && k.newest().TopicByID(t.ID) != nil {
+			return b.id
+		}
+	}
+	return 0
 }
 
 // InSync returns the brokers whose replicas of a partition are in sync, the leader included.
@@ -150,7 +165,7 @@ func (k *Cluster) MoveLeader(ctx context.Context, topic string, partition, broke
 		return nil
 	})
 	if err == nil {
-		err = k.await(ctx, func() bool { return k.Leader(topic, partition) == broker })
+		err = k.await(ctx, func() bool { return k.readyLeader(topic, partition) == broker })
 	}
 	if err != nil {
 		return fmt.Errorf("fakebroker: move the leader of %s-%d to broker %d: %w", topic, partition, broker, err)
