@@ -107,7 +107,7 @@ func (l *Ledger) Started(who machine.Replica, e *machine.Election, log *machine.
 		c.batches[i].durable = true // a start syncs the log before anything else
 	}
 	if c.high = 0; e != nil {
-		if e.Voted.DirectoryID.IsZero() { // the file of a static quorum names only the node
+		if e.Voted.ID == c.election.Voted.ID && e.Voted.DirectoryID.IsZero() { // the file of a static quorum names only the node
 			c.election.Voted.DirectoryID = e.Voted.DirectoryID
 		}
 		l.elected(who, c, nil, *e)
