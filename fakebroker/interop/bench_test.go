@@ -338,7 +338,7 @@ func benchTopic(t testing.TB, addr string, partitions int) string {
 	defer cl.Close()
 	topic := fmt.Sprintf("bench-%d", time.Now().UnixNano())
 	a := admin.New(cl)
-	_, err = a.CreateTopics(context.Background(), admin.NewTopic{Name: topic, Partitions: partitions, Replicas: 1})
+	_, err = a.CreateTopics(context.Background(), admin.NewTopic{Name: topic, Partitions: partitions})
 	require.NoError(t, err)
 	require.NoError(t, a.AwaitTopic(context.Background(), topic))
 	awaitLeaders(t, a, topic, partitions)

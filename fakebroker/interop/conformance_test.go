@@ -51,14 +51,17 @@ var scenarios = map[string]func(*conversation){
 }
 
 func TestConformance(t *testing.T) {
-	ottla := startOttla(t, "--data", t.TempDir())
-	learnOttlaAPIs(t, ottla.addr)
+	conform(t, kafkaAddr, startOttla(t, "--data", t.TempDir()).addr)
+}
+
+func conform(t *testing.T, kafkaAddr, ottlaAddr string) {
+	learnOttlaAPIs(t, ottlaAddr)
 	for _, name := range slices.Sorted(maps.Keys(scenarios)) {
 		scenario := scenarios[name]
 		t.Run(name, func(t *testing.T) {
 			kafka := newConversation(t, kafkaAddr)
 			scenario(kafka)
-			ours := newConversation(t, ottla.addr)
+			ours := newConversation(t, ottlaAddr)
 			scenario(ours)
 			requireSameTranscripts(t, kafka.transcript, ours.transcript)
 		})

@@ -242,6 +242,9 @@ func learnOttlaAPIs(t testing.TB, addr string) {
 func (c *conversation) create(name string, partitions int32, configs ...string) {
 	c.t.Helper()
 	topic := message.CreatableTopic{Name: name, NumPartitions: partitions, ReplicationFactor: 1}
+	if *clusterStage {
+		topic = ledByTheFirst(name, partitions)
+	}
 	for i := 0; i+1 < len(configs); i += 2 {
 		topic.Configs = append(topic.Configs, message.CreatableTopicConfig{Name: configs[i], Value: &configs[i+1]})
 	}

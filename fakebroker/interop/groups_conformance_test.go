@@ -46,8 +46,11 @@ var groupScenarios = map[string]func(*groupTalk){
 // TestGroupConformance tells each scenario to Apache Kafka and to ottla and compares the transcripts.
 func TestGroupConformance(t *testing.T) {
 	t.Parallel()
-	ottla := startGroups(t, "--data", t.TempDir())
-	for _, addr := range []string{kafkaAddr, ottla.addr} {
+	conformInGroups(t, kafkaAddr, startGroups(t, "--data", t.TempDir()).addr)
+}
+
+func conformInGroups(t *testing.T, kafkaAddr, ottlaAddr string) {
+	for _, addr := range []string{kafkaAddr, ottlaAddr} {
 		awaitCoordinator(t, newConversation(t, addr))
 	}
 	for _, name := range slices.Sorted(maps.Keys(groupScenarios)) {
@@ -55,7 +58,7 @@ func TestGroupConformance(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			kafka := newGroupTalk(t, kafkaAddr)
 			scenario(kafka)
-			ours := newGroupTalk(t, ottla.addr)
+			ours := newGroupTalk(t, ottlaAddr)
 			scenario(ours)
 			t.Logf("%d answers", len(ours.transcript))
 			requireSameTranscripts(t, kafka.transcript, ours.transcript)

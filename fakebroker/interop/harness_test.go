@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -74,7 +75,7 @@ func runAll(m *testing.M) (int, error) {
 	if err := makeCertificates(filepath.Join(dir, "certificates")); err != nil {
 		return 1, err
 	}
-	if oldKafkas != "" {
+	if flag.Parse(); oldKafkas != "" || *clusterStage { // these start their own
 		return m.Run(), nil
 	}
 	kafka, err := startKafka(filepath.Join(dir, "kafka"))

@@ -100,13 +100,13 @@ func (p *pipeline) run(t *testing.T, name, addr string, kill func()) {
 	seed := fnv.New64()
 	io.WriteString(seed, name)
 	chance := rand.New(rand.NewPCG(seed.Sum64(), 5))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(p.kills)*patience)
 	defer cancel()
 	cl := newClient(t, addr)
 	lively(t, cl, name, 6*time.Second)
 	j := job{Kind: p.kind, Addr: addr, Group: name, In: name + "-in", Out: name + "-out", Protocol: p.protocol, State: t.TempDir()}
 	for _, topic := range []string{j.In, j.Out} {
-		createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: pipePartitions, Replicas: 1})
+		createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: pipePartitions})
 	}
 	w, err := producer.New(cl, producer.DeliveryTimeout(patience))
 	require.NoError(t, err)
@@ -181,12 +181,16 @@ func outSize(ctx context.Context, a *admin.Admin, topic string) (size int64) {
 
 func await(ctx context.Context, t *testing.T, c *crew, what string, holds func() bool) {
 	t.Helper()
+	pause := 5 * time.Millisecond
+	if *clusterStage { // three JVMs have enough to do
+		pause = 250 * time.Millisecond
+	}
 	for !holds() {
 		require.Less(t, c.endings(), maxEndings, "the workers end all the time")
 		select {
 		case <-ctx.Done():
 			require.Fail(t, "it does not come about: "+what, "%d workers ended by themselves", c.endings())
-		case <-time.After(5 * time.Millisecond):
+		case <-time.After(pause):
 		}
 	}
 }

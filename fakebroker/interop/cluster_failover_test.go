@@ -1,0 +1,102 @@
+package interop
+
+import (
+	"fmt"
+	"os"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// TestClusterIsReplacedAndBack replaces three nodes of Apache Kafka by ours, one by one on the same folders, and then the other way.
+// Producers and a Kafka Streams application with exactly_once_v2 run all the time.
+func TestClusterIsReplacedAndBack(t *testing.T) {
+	c := startTrio(t, byKafka, steadyNodes...)
+	w := c.startTraffic(recruit{"ottla", "consumer"}, recruit{"franz-go", "classic"})
+	step := 0
+	streams := pipeline{kind: "streams", protocol: "classic", workers: 1, kills: 6, command: streamsPipe, words: true}
+	streams.run(t, "words", c.addr(1), func() {
+		id, by := step%3+1, []string{byOttla, byKafka}[step/3]
+		require.NoError(t, ended(c.nodes[id]))
+		c.start(by, id)
+		c.balance()
+		w.flows(fmt.Sprintf("node %d is run by %s, node %d is the active controller", id, by, c.active()))
+		if step++; step == 3 {
+			c.hostGuest(byKafka)
+		}
+	})
+	w.check()
+	c.hostGuest(byOttla)
+}
+
+// hostGuest has a new node 4 of the other make join, as a broker only. It leads one partition and copies another; acks=all needs both
+// replicas. Then it leaves for good.
+func (c *trio) hostGuest(by string) {
+	t, topic := c.t, "guest-"+by
+	if c.configure(4, "broker"); by == byKafka {
+		c.format(4)
+	}
+	c.start(by, 4)
+	_, err := c.adm.CreateTopics(t.Context(), admin.NewTopic{Name: topic, Assignment: map[int32][]int32{0: {4, 1}, 1: {1, 4}}})
+	require.NoError(t, err)
+	awaitLeaders(t, c.adm, topic, 2)
+	p, err := producer.New(c.adm.Client(), producer.DeliveryTimeout(patience))
+	require.NoError(t, err)
+	for i := range int32(20) {
+		_, err := p.Send(t.Context(), producer.Record{Topic: topic, Value: fmt.Append(nil, i)}.To(i%2))
+		require.NoError(t, err)
+	}
+	require.NoError(t, p.Close())
+	for partition := range 2 {
+		segment := func(id int) []byte {
+			data, err := os.ReadFile(fmt.Sprintf("%s/%s-%d/%020d.log", c.data(id), topic, partition, 0))
+			require.NoError(t, err)
+			return data
+		}
+		require.Equal(t, segment(1), segment(4))
+	}
+	_, err = c.adm.DeleteTopics(t.Context(), topic)
+	require.NoError(t, err)
+	require.NoError(t, ended(c.nodes[4]))
+	require.NoError(t, os.RemoveAll(c.data(4)))
+}
+
+// TestClusterFailsOverBelowOtherClients: clients of four makes lose nothing and do not hang. Each node leads partitions, follows others,
+// and coordinates groups.
+func TestClusterFailsOverBelowOtherClients(t *testing.T) {
+	c := startTrio(t, byOttla)
+	w := c.startTraffic(recruit{"ottla", "classic"}, recruit{"franz-go", "consumer"}, recruit{"confluent", "classic"}, recruit{"java", "consumer"})
+	first := c.active()
+	for i := range 3 {
+		id := (first+i-1)%3 + 1
+		c.nodes[id].kill()
+		w.flows(fmt.Sprint("without node ", id))
+		c.start(byOttla, id)
+		c.balance()
+	}
+
+	c.nodes[2].kill()
+	c.nodes[3].kill()
+	c.start(byOttla, 2, 3)
+	c.balance()
+	w.flows("after two of three were killed")
+
+	zombie := c.nodes[c.active()].cmd.Process
+	require.NoError(t, zombie.Signal(syscall.SIGSTOP))
+	w.flows("while the active controller is paused")
+	require.NoError(t, zombie.Signal(syscall.SIGCONT))
+	c.balance()
+	w.flows("after the pause")
+
+	for id := 1; id <= 3; id++ {
+		require.NoError(t, c.nodes[id].stop())
+		c.start(byOttla, id)
+		c.balance()
+	}
+	w.flows("after a rolling restart")
+	w.check()
+}
