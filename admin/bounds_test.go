@@ -32,7 +32,7 @@ func TestEveryMethodEndsOnASilentCluster(t *testing.T) {
 				}, func(string) int32 { return 2 }))
 				p.SetTopic("x", 0, 1)
 				for _, m := range methods(t, adminOf(t, p)) {
-					answers := len(answered) > 1 && slices.Contains([]string{"ListTopics", "AwaitTopic", "APIVersions"}, m.name) // which need no more
+					answers := len(answered) > 1 && slices.Contains([]string{"ListTopics", "AwaitTopic", "APIVersions", "DescribeFeatures"}, m.name) // which need no more
 					for _, limit := range []time.Duration{2 * time.Second, 0} {
 						ctx, cancel := t.Context(), func() {}
 						want, within := client.ErrTimeout, time.Minute+time.Second // what finds out whom to ask first has a minute for each

@@ -118,8 +118,8 @@ func (o *bindings) close() {
 	for i := range o.listeners {
 		_ = o.listeners[i].Listener.Close()
 	}
-	if o.peers != nil && o.peers.Listener != nil {
-		_ = o.peers.Listener.Listener.Close()
+	for _, l := range o.peers.Listeners() {
+		_ = l.Listener.Close()
 	}
 }
 
@@ -140,6 +140,10 @@ func (b *broker) bind() (*bindings, error) {
 		return b.bindMember(open)
 	}
 	open.peers = b.peers()
+	if err := b.bindTools(open.peers); err != nil {
+		open.close()
+		return nil, b.named(err)
+	}
 	return open, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
@@ -162,6 +163,22 @@ func (l *bound) ownHost(port string) (anywhere bool) {
 	}
 	l.advertised = net.JoinHostPort(host, port)
 	return anywhere
+}
+
+// bindTools lets other processes reach a controller that has its peers in memory. It takes a free port, and only if the broker is open to
+// everybody on this machine anyway. DescribeQuorum names it.
+func (b *broker) bindTools(p *node.Peers) error {
+	first := b.listeners[0]
+	host, _, _ := net.SplitHostPort(first.addr)
+	if p == nil || p.Listener == nil || first.protocol() != "PLAINTEXT" || !net.ParseIP(host).IsLoopback() {
+		return nil
+	}
+	addr := net.JoinHostPort(host, "0")
+	l, err := (&bound{spec: Listener{Addr: addr}, name: server.ToolsListener, addr: addr, place: b.place}).bind()
+	if err == nil {
+		p.Tools = &l
+	}
+	return err
 }
 
 // Addrs returns the address of each broker, at its first listener, for client.Seeds.

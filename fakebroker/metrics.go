@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"context"
+	"errors"
 	"io"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
@@ -15,10 +16,12 @@ func (k *Cluster) WriteMetrics(ctx context.Context, w io.Writer) error {
 	if err := begun(ctx); err != nil {
 		return err
 	}
-	if _, err := k.running(); err != nil {
+	var page prometheus.Page
+	if _, err := k.running(); errors.Is(err, errNoBroker) {
+		k.brokers[0].reportController(&page)
+	} else if err != nil {
 		return err
 	}
-	var page prometheus.Page
 	h := k.journal.health()
 	page.Gauge("kafka_controller_kafkacontroller_newactivecontrollerscount", "Elections of an active controller.", float64(h.ControllerElections))
 	page.Counter("kafka_controller_controllerstats_leaderelections_total", "Elections of another leader of a partition.", float64(h.LeaderElections))
@@ -31,4 +34,13 @@ func (k *Cluster) WriteMetrics(ctx context.Context, w io.Writer) error {
 	}
 	_, err := page.WriteTo(w)
 	return err
+}
+
+// reportController adds the metrics of a node that is only a controller.
+func (b *broker) reportController(page *prometheus.Page) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if n := b.node; n != nil {
+		server.ReportQuorum(page, b.id, n.Metadata().Quorum(), n.Metadata().Image())
+	}
 }

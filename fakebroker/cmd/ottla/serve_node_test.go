@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -43,12 +45,16 @@ func TestProcsSurviveAKilledNode(t *testing.T) {
 	_, port := splitPort(addrs[0])
 	require.Equal(t, []string{loopback(port), loopback(port + 1), loopback(port + 2)}, addrs)
 	soon(t, `(?m)^3 +\w+ +`+loopback(port+5), "quorum", "replication", "-b", s.addr)
-	require.EqualValues(t, 0, produce(t, addrs[0], "orders", "one"))
+	write := func(value string) {
+		code, _, errs := typed(t, value, "produce", "orders", "-b", addrs[0])
+		require.Zero(t, code, errs)
+	}
+	write("one")
 
 	pid, err := strconv.Atoi(strings.Split(s.more, ",")[1])
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
-	require.EqualValues(t, 1, produce(t, addrs[0], "orders", "two"))
+	write("two")
 	again := regexp.MustCompile(`node 2 has ended \(signal: killed\). To start it again: \S+ (.*)\n`)
 	require.Eventually(t, func() bool { return again.MatchString(s.errs.String()) }, time.Minute, 10*time.Millisecond)
 	second := launch(t, strings.Fields(again.FindStringSubmatch(s.errs.String())[1])...).ready(t)
@@ -59,6 +65,13 @@ func TestProcsSurviveAKilledNode(t *testing.T) {
 
 	s = serve(t, "--brokers", "3", "--data", data)
 	require.Equal(t, "one\ntwo\n", succeeds(t, "consume", "orders", "-o", "start", "-n", "2", "-b", s.addr))
+	controllers := regexp.MustCompile(`127.0.0.1:\d+`)
+	soon(t, `(?s)(127.0.0.1:.*){3}`, "quorum", "replication", "-b", s.addr)
+	for _, addr := range controllers.FindAllString(succeeds(t, "quorum", "replication", "-b", s.addr), -1) {
+		conn, err := net.Dial("tcp", addr)
+		require.NoError(t, err, "controllers in one process can be reached, too")
+		require.NoError(t, conn.Close())
+	}
 }
 
 func TestProcsEndWithTheirParent(t *testing.T) {
@@ -121,7 +134,7 @@ func TestFromAStaticToADynamicQuorum(t *testing.T) {
 // The broker starts first, learns the cluster id from the controller, and keeps its metadata in a folder of its own.
 func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 	t.Parallel()
-	dir, port := t.TempDir(), ports(t, 2)
+	dir, port := t.TempDir(), ports(t, 3)
 	properties := func(name string, lines ...string) string {
 		lines = append(lines, "controller.listener.names=QUORUM", "controller.quorum.bootstrap.servers="+loopback(port+1), "log.dirs="+filepath.Join(dir, name))
 		file := filepath.Join(dir, name+".properties")
@@ -130,11 +143,18 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 	}
 	b := launch(t, "serve", "--topic", "orders", properties("broker", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://"+loopback(port), "metadata.log.dir="+dir+"/metadata"))
 	file := properties("controller", "process.roles=controller", "node.id=1", "listeners=QUORUM://"+loopback(port+1))
-	c := launch(t, "serve", file)
+	c := launch(t, "serve", file, "--metrics", loopback(port+2))
+	metrics := "http://" + loopback(port+2) + "/metrics"
 	line, _ := c.out.ReadString('\n')
-	require.Equal(t, "ready controller="+loopback(port+1)+"\n", line, "%s", &c.errs)
+	require.Equal(t, "ready controller="+loopback(port+1)+" metrics="+metrics+"\n", line, "%s", &c.errs)
 	require.EqualValues(t, 0, produce(t, b.ready(t).addr, "orders", "one"))
 	require.Contains(t, succeeds(t, "quorum", "describe", "-o", "jsonl", "-b", b.addr), `"voters":[1],"observers":[2]`)
+	resp, err := http.Get(metrics)
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	require.NoError(t, err)
+	require.Contains(t, string(page), `activecontrollercount{broker="1"} 1`)
 	b.terminate(t)
 	c.terminate(t)
 	require.DirExists(t, dir+"/metadata/__cluster_metadata-0")
@@ -146,8 +166,9 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
 	t.Parallel()
 	port := ports(t, 2)
-	errs := fails(t, exitFailed, "serve", "--node-id", "1", "--port", "0", "--data", t.TempDir(), "--voters", "1@"+loopback(port)+",2@"+loopback(port+1),
+	code, _, errs := command(t, "serve", "--node-id", "1", "--port", "0", "--data", t.TempDir(), "--voters", "1@"+loopback(port)+",2@"+loopback(port+1),
 		"--config", "initial.broker.registration.timeout.ms=50", "--config", "controller.quorum.request.timeout.ms=50")
+	require.Equal(t, exitFailed, code)
 	require.Contains(t, errs, "a quorum of 2 voters survives the failure of 0, as a quorum of 1 does")
 	require.Contains(t, errs, "within 50ms (initial.broker.registration.timeout.ms): most of the controllers have to run")
 }

@@ -15,6 +15,14 @@ func (n *Node) metadataPath() string {
 	return cmp.Or(n.o.Config.String("metadata.log.dir"), n.o.Dirs[0])
 }
 
+// checkFolder refuses the data of a broker with ZooKeeper. Without metadata, all its partitions would be set aside.
+func (n *Node) checkFolder() error {
+	if dir := n.metadataPath(); storage.OfZooKeeper(n.o.FS, dir) {
+		return fmt.Errorf("%s belongs to a broker with ZooKeeper: migrate it to KRaft with Apache Kafka 3.9 first, or use another folder", dir)
+	}
+	return nil
+}
+
 // metadataDir returns the folder of the metadata log. If it is none of the log dirs, it is opened here.
 func (n *Node) metadataDir(logs *storage.Manager) (storage.DirState, error) {
 	path := n.metadataPath()

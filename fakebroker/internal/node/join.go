@@ -115,7 +115,7 @@ func (n *Node) control(clusterID string) (err error) {
 	}
 	n.controller, err = server.OpenController(server.ControllerOptions{
 		Common:    server.Common{NodeID: o.NodeID, Config: o.Config, Users: o.Users, Faults: new(fault.Set), Logger: o.Logger, FailedAuthDelay: o.FailedAuthDelay},
-		ClusterID: clusterID, Listeners: []server.Listener{*o.Peers.Listener}, Controller: n.metadata, Quorum: n.metadata.Quorum(), Audit: audit,
+		ClusterID: clusterID, Listeners: o.Peers.Listeners(), Controller: n.metadata, Quorum: n.metadata.Quorum(), Audit: audit,
 	})
 	if err != nil {
 		return err
@@ -129,7 +129,11 @@ func (n *Node) control(clusterID string) (err error) {
 
 // register has this controller registered, however late the quorum gets a leader.
 func (n *Node) register() {
-	n.way.Load().Submit(n.metadata.ControllerRegistration(), func(resp message.Response, err error) {
+	req := n.metadata.ControllerRegistration()
+	if l := n.o.Peers.Tools; l != nil {
+		req.Listeners = append(req.Listeners, message.ControllerRegistrationRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
+	}
+	n.way.Load().Submit(req, func(resp message.Response, err error) {
 		if errors.Is(err, errcode.RequestTimedOut) {
 			n.register()
 			return
@@ -153,8 +157,10 @@ func (n *Node) leave() (err error) {
 	}
 	if n.controller != nil {
 		n.controller.Close()
-	} else if p := n.o.Peers; p != nil && p.Listener != nil {
-		err = errors.Join(err, p.Listener.Listener.Close())
+	} else {
+		for _, l := range n.o.Peers.Listeners() {
+			err = errors.Join(err, l.Listener.Close())
+		}
 	}
 	if n.replicas != nil {
 		err = errors.Join(err, n.replicas.Close(), n.o.Brokers.Close())

@@ -34,15 +34,16 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	o.Logger = loggers.New(o.Logger)
 	n := &Node{o: o}
 	n.o.Join = n.join
-	if o.Peers != nil {
-		if err := n.meet(ctx); err != nil {
-			for i := range o.Listeners {
-				_ = o.Listeners[i].Listener.Close()
-			}
-			return nil, errors.Join(err, n.leave())
-		}
+	err := n.checkFolder()
+	if err == nil && o.Peers != nil {
+		err = n.meet(ctx)
 	}
-	var err error
+	if err != nil {
+		for i := range o.Listeners {
+			_ = o.Listeners[i].Listener.Close()
+		}
+		return nil, errors.Join(err, n.leave())
+	}
 	if has(o.Config, brokerRole) {
 		if n.broker, err = server.Open(ctx, n.o.Options); err != nil {
 			if !n.joined {

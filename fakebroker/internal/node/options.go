@@ -30,6 +30,8 @@ type Options struct {
 type Peers struct {
 	// Listener is for other nodes. A node with the role controller needs it.
 	Listener *server.Listener
+	// Tools is another listener of the controller, named server.ToolsListener, for clients that cannot reach a Private network. Nil: none.
+	Tools *server.Listener
 	// Dial connects to the controller listener of another node.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Private says that nobody else can reach this network. The nodes need not show each other who they are, whatever the server
@@ -39,4 +41,15 @@ type Peers struct {
 	Processes bool
 	// NewLeader is called when this node hears of another active controller, or that there is none. It must not wait. Nil: nobody.
 	NewLeader func()
+}
+
+// Listeners returns those of the controller; none for a node that is only a broker, or alone.
+func (p *Peers) Listeners() (all []server.Listener) {
+	if p != nil && p.Listener != nil {
+		all = append(all, *p.Listener)
+	}
+	if p != nil && p.Tools != nil {
+		all = append(all, *p.Tools)
+	}
+	return all
 }

@@ -29,6 +29,9 @@ func handleByQuorum(c *ControllerServer, r *Request) {
 			r.Close(ofClosing(err))
 			return
 		}
+		if q, ok := resp.(*message.DescribeQuorumResponse); ok {
+			c.forTools(q)
+		}
 		withoutEndpoints(resp, version)
 		r.Respond(resp)
 	})

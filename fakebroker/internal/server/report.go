@@ -26,7 +26,7 @@ func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) 
 	b.reportQuotas(p)
 	b.reportTraffic(p)
 	b.reportReplicas(p)
-	b.reportQuorum(p)
+	ReportQuorum(p, b.opts.NodeID, b.driver.Quorum(), b.Image())
 	b.reportLoad(ctx, p)
 	b.reportGroups(ctx, p, all)
 	b.reportClients(p, time.Now())
@@ -117,18 +117,18 @@ func count(yes bool) int {
 	return 0
 }
 
-// reportQuorum has the metadata log, and at the active controller the cluster.
-func (b *Broker) reportQuorum(p *prometheus.Page) {
-	q, own := b.driver.Quorum(), []string{"broker", b.nodeName()}
+// ReportQuorum has the metadata log of a node, and at the active controller the cluster.
+func ReportQuorum(p *prometheus.Page, id int32, q *raft.Node, img *image.Image) {
+	own := []string{"broker", strconv.Itoa(int(id))}
 	leader := q.Leader()
-	active := leader.LeaderID == b.opts.NodeID
+	active := leader.LeaderID == id
 	state := "observer"
 	switch {
 	case active:
 		state = "leader"
 	case leader.LeaderID == raft.NoLeader:
 		state = "unattached"
-	case slices.ContainsFunc(q.Voters(), func(v raft.Voter) bool { return v.ID == b.opts.NodeID }):
+	case slices.ContainsFunc(q.Voters(), func(v raft.Voter) bool { return v.ID == id }):
 		state = "follower"
 	}
 	const name = "kafka_server_raft_metrics_"
@@ -139,7 +139,7 @@ func (b *Broker) reportQuorum(p *prometheus.Page) {
 	p.Gauge(name+"log_end_offset", "Offset of the next metadata record on this node.", float64(q.EndOffset()), own...)
 	p.Gauge("kafka_controller_kafkacontroller_activecontrollercount", "1 at the active controller.", float64(count(active)), own...)
 	if active {
-		reportCluster(b.Image(), p)
+		reportCluster(img, p)
 	}
 }
 

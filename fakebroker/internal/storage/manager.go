@@ -163,6 +163,17 @@ func ReadMetaProperties(fs vfs.FS, dir string) (MetaProperties, error) {
 	return ParseMetaProperties(b)
 }
 
+// OfZooKeeper reports whether a log dir is that of a broker with ZooKeeper. One that was migrated to KRaft may still have the old
+// meta.properties, but it has a metadata log.
+func OfZooKeeper(fs vfs.FS, dir string) bool {
+	text, _ := vfs.ReadFile(fs, filepath.Join(dir, MetaPropertiesFile)) // NewManager reports errors
+	if values, _ := parseProperties(text); values["version"] != "0" {
+		return false
+	}
+	_, err := fs.Stat(filepath.Join(dir, TopicPartition{Topic: MetadataTopic}.String()))
+	return errors.Is(err, vfs.ErrNotExist)
+}
+
 // ClusterID returns the cluster that the log dirs belong to.
 func (m *Manager) ClusterID() string { return m.opts.ClusterID }
 
