@@ -1,8 +1,10 @@
 package interop
 
 import (
+	"regexp"
 	"testing"
 
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -28,4 +30,25 @@ func TestClusterConformance(t *testing.T) {
 	t.Run("records", func(t *testing.T) { conform(t, kafka, ottla) })
 	t.Run("groups", func(t *testing.T) { conformInGroups(t, kafka, ottla) })
 	t.Run("transactions", func(t *testing.T) { converse(t, transactionScenarios, kafka, ottla) })
+}
+
+var (
+	controllerIDs = regexp.MustCompile(`("controllerId":|Local controller )[1-3]`)
+	leaderIDs     = regexp.MustCompile(`("leaderId":)[1-3]`)
+)
+
+// withoutElections takes out of an answer which node has won the election, and which broker is named as the controller by chance.
+func withoutElections(k wire.Key, answer string) string {
+	if k == wire.KeyDescribeQuorum {
+		answer = leaderIDs.ReplaceAllString(answer, "${1}0")
+	}
+	return controllerIDs.ReplaceAllString(answer, "${1}0")
+}
+
+// awaitReplicas comes before a request that looks at groups. Apache Kafka answers JoinGroup before the new group is replicated, and shows only
+// what is. The deletion of absent groups waits for all earlier writes; these four names meet all partitions.
+func (c *conversation) awaitReplicas(k wire.Key) {
+	if k == wire.KeyDescribeGroups || k == wire.KeyListGroups || k == wire.KeyConsumerGroupDescribe {
+		c.quiet(2, &message.DeleteGroupsRequest{GroupsNames: []string{"cf-none-0", "cf-none-1", "cf-none-2", "cf-none-3"}})
+	}
 }

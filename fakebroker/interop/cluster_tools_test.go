@@ -66,6 +66,8 @@ reassign {b} --execute --reassignment-json-file {dir}/move.json --throttle 10000
 reassign {b} --list => No partition reassignments
 topics {b} --describe --topic orders => Partition: 0.*Replicas: 3,2 Isr
 configs {b} --describe --entity-type brokers --entity-name 1 => throttled.rate=100000
+configs {b} --alter --entity-type brokers --entity-name 1 --add-config leader.replication.throttled.rate=fast
+configs {b} --alter --entity-type brokers --entity-name 1 --add-config leader.replication.throttled.rate=-1
 reassign {b} --verify --reassignment-json-file {dir}/move.json => is completed
 stop
 move
@@ -75,14 +77,15 @@ reassign {b} --verify --reassignment-json-file {dir}/stuck.json
 reassign {b} --cancel --preserve-throttles --reassignment-json-file {dir}/stuck.json
 reassign {b} --list => No partition reassignments
 start
-quorum {b} remove-controller -i 3 -d {folder}
+quorum {b} --command-config {file} add-controller
+quorum {b} remove-controller -i 3 --controller-directory-id={folder}
 features {b} upgrade --feature kraft.version=1 => was upgraded
 features {b} describe => kraft.version.*FinalizedVersionLevel: 1
 features {b} downgrade --feature kraft.version=0
 quorum {b} describe --status => directoryId
 quorum {b} --command-config {file} add-controller
-quorum {b} remove-controller -i 7 -d {folder}
-quorum {b} remove-controller -i 3 -d {folder} => Removed
+quorum {b} remove-controller -i 7 --controller-directory-id={folder}
+quorum {b} remove-controller -i 3 --controller-directory-id={folder} => Removed
 quorum {b} describe --status => CurrentObservers: ..\"id\": 3
 quorum {b} --command-config {file} add-controller => Added
 quorum {b} describe --status => CurrentObservers: \[\]
@@ -156,6 +159,9 @@ var byChance = [][2]string{
 	{`(?m)^(\d)\s+\S+(\s+-?\d+){4}\s+(Leader|Follower)`, "$1 is a voter"},
 	{`(LeaderId|MaxFollowerLag|MaxFollowerLagTimeMs):\s+-?\d+`, "$1: N"},
 	{`(?m)^.*Telemetry.*\n`, ""}, // Apache Kafka lists them only with a plug-in
+	{`Local controller \d`, "Local controller N"},
+	{`\[(ReplicaKey\([^)]*\)(, )?){3}\]`, "[three voters]"},
+	{`(?m)^\s+at .*\n`, ""},
 	{`[ \t]+`, " "},
 }
 

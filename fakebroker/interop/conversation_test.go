@@ -134,6 +134,9 @@ func (c *conversation) note(label string, version int16, req message.Request, te
 
 func (c *conversation) exchange(version int16, req message.Request) message.Response {
 	c.t.Helper()
+	if *clusterStage {
+		c.awaitReplicas(req.Key())
+	}
 	body := wire.AppendRequestHeader(make([]byte, 4), req.Key(), version, 77, new(cmp.Or(c.client, "conformance")))
 	body, err := req.AppendTo(body, version)
 	require.NoError(c.t, err, "%v v%d", req.Key(), version)
@@ -220,6 +223,9 @@ func (c *conversation) normal(k wire.Key, text []byte) string {
 		s = quorumNumbers.ReplaceAllString(s, `"$1":"N"`)
 		s = directoryIDs.ReplaceAllString(s, `"$1":"ID"`)
 	}
+	if *clusterStage {
+		s = withoutElections(k, s)
+	}
 	s = docTexts.ReplaceAllString(s, `"documentation":"TEXT"`)
 	return s
 }
@@ -234,7 +240,8 @@ func learnOttlaAPIs(t testing.TB, addr string) {
 	c := newConversation(t, addr)
 	req := &message.ApiVersionsRequest{ClientSoftwareName: "x", ClientSoftwareVersion: "1", NodeId: -1}
 	for _, a := range c.exchange(3, req).(*message.ApiVersionsResponse).ApiKeys {
-		ottlaAPIs[a.ApiKey] = true
+		k := wire.Key(a.ApiKey)
+		ottlaAPIs[a.ApiKey] = k != wire.KeyGetTelemetrySubscriptions && k != wire.KeyPushTelemetry // Apache Kafka needs a plug-in for these
 	}
 }
 

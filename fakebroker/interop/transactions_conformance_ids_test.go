@@ -160,6 +160,9 @@ func lateTransactions(g *txnTalk) {
 			g.until(func() bool {
 				req := initFor(id, p.producer, p.epoch)
 				req.TransactionTimeoutMs = 1 // the next look finds it late
+				if *clusterStage {           // Apache Kafka waits no longer than this for the replicas of its own record
+					req.TransactionTimeoutMs = 3000
+				}
 				resp := g.quiet(v, req).(*message.InitProducerIdResponse)
 				p.epoch = resp.ProducerEpoch
 				return resp.ErrorCode == 0
