@@ -64,7 +64,7 @@ func ExampleAdmin_AddVoter() {
 	folder, _ := wire.ParseUUID("MkU3OEVBNTcwNTJENDM2Qg") // DescribeQuorum has it, among the observers
 	err := adm.AddVoter(ctx, admin.Voter{ID: 4, DirectoryID: folder, Addr: "kafka-4:9093"})
 	fmt.Println(err)
-	// Output: add voter 4: UNSUPPORTED_VERSION: kraft.version is 0: the voters are those of controller.quorum.voters
+	// Output: add voter 4: UNSUPPORTED_VERSION: Cluster doesn't support adding voter because the kraft.version feature is 0
 }
 
 // The last voter cannot be removed.

@@ -117,7 +117,7 @@ func (l *Layers) CheckBroker(props map[string]string, perBroker bool) error {
 		return refuse("These security configs can be dynamically updated only per-listener using the listener prefix", unprefixed)
 	}
 	for _, name := range slices.Sorted(maps.Keys(props)) {
-		if k, ok := BrokerKeys().Lookup(BaseName(name)); ok {
+		if k, ok := dynamicKey(name); ok {
 			text := props[name]
 			if _, err := k.Parse(&text); err != nil {
 				return err
@@ -128,6 +128,15 @@ func (l *Layers) CheckBroker(props map[string]string, perBroker bool) error {
 		return refuse("Cannot update these configs at default cluster level, broker id must be specified", single)
 	}
 	return l.checkThreads(props)
+}
+
+// dynamicKey looks up a config that a running broker may have. The rates of replication are such configs, and no server properties.
+func dynamicKey(name string) (*Key, bool) {
+	switch name {
+	case "leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second":
+		return &Key{Name: name, Type: Long, Importance: "MEDIUM", UpdateMode: ClusterWide, ValidValues: "[0,...]", valid: between{}}, true
+	}
+	return BrokerKeys().Lookup(BaseName(name))
 }
 
 // Keystores are the configs of the files and texts with keys and certificates. A running listener follows them when they are altered.

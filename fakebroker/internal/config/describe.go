@@ -216,7 +216,7 @@ func (l *Layers) DescribeClusterDefault(only Only) []Description {
 func (l *Layers) describeBroker(name string, shown func(Source) bool) Description {
 	k := BrokerKeys().by[name]
 	if k == nil {
-		k = BrokerKeys().by[BaseName(name)]
+		k, _ = dynamicKey(name)
 	}
 	d := Description{Key: k, Name: name, Sensitive: MaybeSensitive(k), Source: DefaultSource}
 	d.ReadOnly = k == nil || k.UpdateMode == ReadOnly

@@ -1,6 +1,9 @@
 package server
 
 import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -13,9 +16,18 @@ func handleJoinGroup(b *Broker, r *Request) {
 		if !ok {
 			resp = failedGroupResponse(r, code).(*message.JoinGroupResponse)
 		}
+		if tooLong(resp) {
+			resp = failedGroupResponse(r, errcode.UnknownServerError).(*message.JoinGroupResponse)
+		}
 		if r.Version < 7 && resp.ProtocolName == nil {
 			resp.ProtocolName = new(string)
 		}
 		r.Respond(resp)
 	})
+}
+
+// tooLong reports whether a member id does not fit into an answer. It begins with the client id, which may be as long as a string can be.
+func tooLong(resp *message.JoinGroupResponse) bool {
+	return max(len(resp.MemberId), len(resp.Leader)) > wire.MaxString ||
+		slices.ContainsFunc(resp.Members, func(m message.JoinGroupResponseMember) bool { return len(m.MemberId) > wire.MaxString })
 }

@@ -52,11 +52,11 @@ func (m *Machine) checkNewVoter(req *message.AddRaftVoterRequest, v *Voter) (err
 	if !m.reachable(v.Endpoints) {
 		return errcode.InvalidRequest, fmt.Sprintf("a new voter needs an endpoint for the listener %s", m.listener())
 	}
-	if code, text := m.mayChange(); code != errcode.None {
+	if code, text := m.mayChange("adding"); code != errcode.None {
 		return code, text
 	}
-	if old := m.Voters().find(v.ID); old != nil {
-		return errcode.DuplicateVoter, fmt.Sprintf("node %d is a voter already, with directory id %s", v.ID, old.DirectoryID)
+	if m.Voters().find(v.ID) != nil {
+		return errcode.DuplicateVoter, fmt.Sprintf("The voter id for %s is already part of the set of voters [%s].", keys(*v), keys(m.Voters()...))
 	}
 	return errcode.None, ""
 }
@@ -103,7 +103,7 @@ func (m *Machine) newVoterAnswered(call uint64, resp *message.ApiVersionsRespons
 		return true
 	}
 	m.leading.change = nil // mayChange asks about others
-	if code, text := m.mayChange(); code != errcode.None {
+	if code, text := m.mayChange("adding"); code != errcode.None {
 		m.answer(c.ticket, c.newResp(code, text))
 		return true
 	}

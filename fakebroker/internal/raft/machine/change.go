@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -22,8 +23,8 @@ type change struct {
 }
 
 // mayChange tells whether the voters may be changed now. One change has to be committed before the next, and a record of this
-// epoch before the first: otherwise two majorities might have no voter in common.
-func (m *Machine) mayChange() (errcode.Code, string) {
+// epoch before the first: otherwise two majorities might have no voter in common. doing is for the text, which is Apache Kafka's.
+func (m *Machine) mayChange(doing string) (errcode.Code, string) {
 	l, at := m.leading, m.log.latest()
 	high := l.high
 	if m.o.Mistakes.Has(ChangesBeforeCommit) {
@@ -35,7 +36,7 @@ func (m *Machine) mayChange() (errcode.Code, string) {
 	case high < 0:
 		return errcode.RequestTimedOut, fmt.Sprintf("nothing is committed in epoch %d yet", m.election.Epoch)
 	case at == nil:
-		return errcode.UnsupportedVersion, "kraft.version is 0: the voters are those of controller.quorum.voters"
+		return errcode.UnsupportedVersion, "Cluster doesn't support " + doing + " voter because the kraft.version feature is 0"
 	case at.Offset >= high && !m.o.Mistakes.Has(ChangesTwoAtOnce):
 		return errcode.RequestTimedOut, fmt.Sprintf("the change of the voters at offset %d is not committed yet, the high watermark is %d", at.Offset, high)
 	}
@@ -70,6 +71,15 @@ func (m *Machine) changeCommitted() {
 	if at := m.log.latest(); at != nil && at.Offset < m.leading.high && !m.isVoter() {
 		m.leading.resign = true
 	}
+}
+
+// keys names replicas as the errors of Apache Kafka do.
+func keys(voters ...Voter) string {
+	var all []string
+	for _, v := range voters {
+		all = append(all, fmt.Sprintf("ReplicaKey(id=%d, directoryId=%s)", v.ID, v.DirectoryID))
+	}
+	return strings.Join(all, ", ")
 }
 
 func textOf(code errcode.Code, text string) *string {

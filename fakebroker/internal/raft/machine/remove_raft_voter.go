@@ -33,11 +33,11 @@ func (m *Machine) checkOldVoter(req *message.RemoveRaftVoterRequest, old Replica
 	if old.ID < 0 || old.DirectoryID.IsZero() {
 		return errcode.InvalidRequest, "the voter needs an id and a directory id"
 	}
-	if code, text := m.mayChange(); code != errcode.None {
+	if code, text := m.mayChange("removing"); code != errcode.None {
 		return code, text
 	}
 	if !m.Voters().Has(old) || len(m.Voters()) == 1 {
-		return errcode.VoterNotFound, fmt.Sprintf("node %d with directory id %s cannot be removed from the voters %v", old.ID, old.DirectoryID, m.Voters().IDs())
+		return errcode.VoterNotFound, fmt.Sprintf("Cannot remove voter %s from the set of voters [%s]", keys(Voter{ID: old.ID, DirectoryID: old.DirectoryID}), keys(m.Voters()...))
 	}
 	return errcode.None, ""
 }

@@ -62,7 +62,7 @@ func (m *Machine) tryUpdate(req *message.UpdateRaftVoterRequest) errcode.Code {
 		return errcode.InvalidRequest
 	}
 	who := Replica{v.ID, v.DirectoryID}
-	if code, _ := m.mayChange(); code != errcode.None && code != errcode.UnsupportedVersion {
+	if code, _ := m.mayChange("updating"); code != errcode.None && code != errcode.UnsupportedVersion {
 		return code
 	}
 	if !m.Voters().Has(who) {
