@@ -23,9 +23,9 @@ var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry
 var floors = [][]string{
 	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "bug", "replay", "loggers", "prometheus", "when"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
-	{"controller", "group", "transaction", "share", "security", "replica", "door", "telemetry"},
+	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"}, // it speaks of a record's state in the words of share
-	{"server"},
+	{"server", "door"}, // door hands observers and mistakes to replica
 	{"node"},
 	{"sim"},
 }
