@@ -52,3 +52,12 @@ func (c *conversation) awaitReplicas(k wire.Key) {
 		c.quiet(2, &message.DeleteGroupsRequest{GroupsNames: []string{"cf-none-0", "cf-none-1", "cf-none-2", "cf-none-3"}})
 	}
 }
+
+// shortestTimeout is the lowest transaction.timeout.ms that a scenario can use. Apache Kafka waits no longer than that for the replicas of
+// the coordinator's record, so with three nodes 1 ms is a race.
+func shortestTimeout() int32 {
+	if *clusterStage {
+		return 3000
+	}
+	return 1
+}

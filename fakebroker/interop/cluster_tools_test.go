@@ -163,6 +163,7 @@ var byChance = [][2]string{
 	{`\[(ReplicaKey\([^)]*\)(, )?){3}\]`, "[three voters]"},
 	{`(?m)^\s+at .*\n`, ""},
 	{`[ \t]+`, " "},
+	{`(?m) $`, ""},
 }
 
 func normalCluster(s string) string {

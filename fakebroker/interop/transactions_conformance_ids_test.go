@@ -58,7 +58,7 @@ func producerIDErrors(g *txnTalk) {
 		empty := initFor("", -1, -1)
 		empty.TransactionalId = new("")
 		g.ask("an empty id", v, empty)
-		for _, timeout := range []int32{math.MinInt32, -1, 0, 1, 900000, 900001, math.MaxInt32} {
+		for _, timeout := range []int32{math.MinInt32, -1, 0, shortestTimeout(), 900000, 900001, math.MaxInt32} {
 			id := fmt.Sprint("cf-timeouts-", v)
 			req := initFor(id, -1, -1)
 			req.TransactionTimeoutMs = timeout
@@ -159,10 +159,7 @@ func lateTransactions(g *txnTalk) {
 			p := g.starts(id)
 			g.until(func() bool {
 				req := initFor(id, p.producer, p.epoch)
-				req.TransactionTimeoutMs = 1 // the next look finds it late
-				if *clusterStage {           // Apache Kafka waits no longer than this for the replicas of its own record
-					req.TransactionTimeoutMs = 3000
-				}
+				req.TransactionTimeoutMs = shortestTimeout() // the next look finds it late
 				resp := g.quiet(v, req).(*message.InitProducerIdResponse)
 				p.epoch = resp.ProducerEpoch
 				return resp.ErrorCode == 0
