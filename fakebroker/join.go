@@ -104,6 +104,7 @@ func controllerListener(c *config.Layers) (*Listener, error) {
 		host, err = os.Hostname()
 		l.Advertised = net.JoinHostPort(host, port)
 	}
+	l.Advertised = cmp.Or(l.Advertised, l.Addr) // by its name, as the others have it
 	return l, err
 }
 

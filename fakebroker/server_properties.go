@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 
@@ -82,6 +83,9 @@ func (s *Settings) adoptListeners() error {
 	var errs []error
 	for _, e := range endpoints {
 		l := Listener{Name: e.Name, Addr: e.Addr, Advertised: e.Advertised, protocol: e.Protocol, byProperties: true}
+		if host, _, _ := net.SplitHostPort(e.Addr); s.member != nil && l.Advertised == "" && host != "" && net.ParseIP(host) == nil {
+			l.Advertised = e.Addr // other machines may resolve the name to another address, and certificates have names
+		}
 		own := layers.Listener(e.Name)
 		_, stored := own.Key("ssl.keystore.location")
 		_, inline := own.Key("ssl.keystore.key")

@@ -131,12 +131,15 @@ func TestFromAStaticToADynamicQuorum(t *testing.T) {
 	succeeds(t, "topics", "create", "orders", "-r", "2", "-b", second) // needs the vote of node 4
 }
 
-// The broker starts first, learns the cluster id from the controller, and keeps its metadata in a folder of its own.
+// The broker starts first, logs in at the controller, learns the cluster id, and keeps its metadata in a folder of its own.
 func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 	t.Parallel()
 	dir, port := t.TempDir(), ports(t, 3)
 	properties := func(name string, lines ...string) string {
 		lines = append(lines, "controller.listener.names=QUORUM", "controller.quorum.bootstrap.servers="+loopback(port+1), "log.dirs="+filepath.Join(dir, name))
+		lines = append(lines, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,QUORUM:SASL_PLAINTEXT", "sasl.mechanism.controller.protocol=PLAIN",
+			"listener.name.quorum.sasl.enabled.mechanisms=PLAIN",
+			`listener.name.quorum.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="n" password="pw" user_n="pw";`)
 		file := filepath.Join(dir, name+".properties")
 		require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
 		return file
@@ -149,6 +152,8 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 	require.Equal(t, "ready controller="+loopback(port+1)+" metrics="+metrics+"\n", line, "%s", &c.errs)
 	require.EqualValues(t, 0, produce(t, b.ready(t).addr, "orders", "one"))
 	require.Contains(t, succeeds(t, "quorum", "describe", "-o", "jsonl", "-b", b.addr), `"voters":[1],"observers":[2]`)
+	require.Contains(t, fails(t, exitFailed, "serve", "--node-id", "3", "--port", "0", "--data", dir+"/stranger", "--join", loopback(port+1), "--log-level", "error",
+		"--config", "initial.broker.registration.timeout.ms=1"), "ask the controllers for the cluster id", "without a login")
 	resp, err := http.Get(metrics)
 	require.NoError(t, err)
 	defer resp.Body.Close()
@@ -161,6 +166,15 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 	require.NoDirExists(t, dir+"/broker/__cluster_metadata-0")
 	require.DirExists(t, dir+"/broker/orders-0")
 	require.Contains(t, fails(t, exitFailed, "serve", file, "--config", "metadata.log.dir="+dir+"/other"), "set metadata.log.dir="+dir+"/controller")
+}
+
+func TestTheFirstNodeOfADynamicQuorumKeepsItsHostName(t *testing.T) {
+	t.Parallel()
+	controller := fmt.Sprint("localhost:", ports(t, 1))
+	s := serve(t, "--controller", controller, "--data", t.TempDir())
+	require.Regexp(t, `^localhost:\d+$`, s.addr)
+	require.Regexp(t, `leader +`+controller+` +\S{22}`, succeeds(t, "quorum", "replication", "-b", s.addr))
+	s.terminate(t)
 }
 
 func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
