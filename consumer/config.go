@@ -135,7 +135,7 @@ type GroupConfig struct {
 
 	// AcquireMode says how many records a member of a share group gets (share.acquire.mode, auto). With record_limit it gets no more
 	// than it asks for. With batch_optimized it gets whole batches, which costs less. auto takes whole batches only while the
-	// application finishes thousands of records a second.
+	// application finishes thousands of records a second. Then it also asks for more than 500 at a time, unless you change MaxPollRecords.
 	AcquireMode string
 	// AcknowledgementMode says who answers in the loops of a share group (share.acknowledgement.mode, auto). With auto, Records accepts
 	// by itself and Deliveries does not. With implicit, both do. With explicit, Records is an error.

@@ -69,8 +69,8 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 	return func(yield func(Delivery, error) bool) {
 		err := errNoShareGroup
 		if c.queue != nil {
-			err = c.queue.read(ctx, &shareReader{answers: c.cfg.Group.AcknowledgementMode == "implicit"}, func(l *loan) (machine.AnswerKind, bool) {
-				return acceptIf(yield(Delivery{l.Item.Record, int(l.Item.count), l}, nil))
+			err = c.queue.read(ctx, &shareReader{answers: c.cfg.Group.AcknowledgementMode == "implicit"}, func(l *loan, r *Record) (machine.AnswerKind, bool) {
+				return acceptIf(yield(Delivery{*r, int(l.Item.count), l}, nil))
 			})
 		}
 		if err != nil {
@@ -83,7 +83,7 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 func (c *Consumer) sharedRecords(ctx context.Context, yield func(Record, error) bool) {
 	err := errExplicit
 	if c.cfg.Group.AcknowledgementMode != "explicit" {
-		err = c.queue.read(ctx, &shareReader{answers: true}, func(l *loan) (machine.AnswerKind, bool) { return acceptIf(yield(l.Item.Record, nil)) })
+		err = c.queue.read(ctx, &shareReader{answers: true}, func(_ *loan, r *Record) (machine.AnswerKind, bool) { return acceptIf(yield(*r, nil)) })
 	}
 	if err != nil {
 		yield(Record{}, err)

@@ -26,6 +26,7 @@ import (
 type queue struct {
 	c      *Consumer
 	group  string
+	grows  bool            // fetches may be larger than max.poll.records
 	ctx    context.Context // ends with close
 	cancel context.CancelCauseFunc
 	work   sync.WaitGroup
@@ -42,8 +43,10 @@ type queue struct {
 	ending   bool          // sessions send their last answers
 	err      error         // why nothing can be read any more
 	sessions []*shareSession
-	ready    [][]loan // wait for a reader
-	waiting  int      // loans in ready
+	ready    []lot // wait for a reader
+	spares   [][]Record
+	resting  int // sessions without a request under way
+	waiting  int // loans in ready
 	readers  []*shareReader
 	idle     int       // readers that wait for records
 	taken    time.Time // when a reader last took a record
@@ -57,6 +60,7 @@ type queue struct {
 
 func newQueue(c *Consumer) *queue {
 	q := &queue{c: c, group: c.cfg.ShareGroup, changed: make(chan struct{}), lock: 30 * time.Second}
+	q.grows = c.cfg.Group.AcquireMode == "auto" && c.cfg.MaxPollRecords == DefaultConfig().MaxPollRecords
 	q.ctx, q.cancel = context.WithCancelCause(context.Background())
 	return q
 }

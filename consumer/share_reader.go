@@ -9,15 +9,24 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// A loan is a record that this member has acquired. The queue's lock guards all but the Record and its count.
+// A loan is a record that this member has acquired. The queue's lock guards all but its offset and count.
 type loan = machine.Loan[borrowed]
 
 type borrowed struct {
-	Record
 	part  *sharedPart
 	count int16
 	taken bool // by a reader
 }
+
+// A lot is what one fetch has brought of one partition. Readers get copies of the records, so the list serves another fetch later.
+type lot struct {
+	loans   []loan
+	records []Record // one for each loan
+	popped  int
+}
+
+// maxSpares bounds the lists of records that are kept for that.
+const maxSpares = 8
 
 // A shareReader is a loop, or one worker of Run. The queue's lock guards it.
 type shareReader struct {
@@ -28,13 +37,14 @@ type shareReader struct {
 	parent, ctx context.Context
 	cancel      context.CancelCauseFunc
 
-	id    string // of the goroutine
-	loan  *loan  // that the application works on
-	since time.Time
+	id     string // of the goroutine
+	loan   *loan  // that the application works on
+	record Record // of that loan
+	since  time.Time
 }
 
 // read calls use for one record after the other, until use says no more. Otherwise the error says why it ended.
-func (q *queue) read(ctx context.Context, r *shareReader, use func(*loan) (kind machine.AnswerKind, more bool)) error {
+func (q *queue) read(ctx context.Context, r *shareReader, use func(*loan, *Record) (kind machine.AnswerKind, more bool)) error {
 	if err := q.c.ended(ctx); err != nil {
 		return err
 	}
@@ -46,7 +56,7 @@ func (q *queue) read(ctx context.Context, r *shareReader, use func(*loan) (kind 
 	defer q.leave(r)
 	for kind, more := machine.Release, true; more && err == nil; {
 		if err = q.take(ctx, r, kind); err == nil {
-			kind, more = use(r.loan)
+			kind, more = use(r.loan, &r.record)
 		}
 	}
 	return err
@@ -92,7 +102,7 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 		case q.err != nil:
 			return q.err
 		}
-		if r.loan = q.pop(now); r.loan != nil {
+		if r.loan = q.pop(now, &r.record); r.loan != nil {
 			break
 		}
 		q.idle++
@@ -105,17 +115,22 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 	if r.parent != nil && (r.ctx == nil || r.ctx.Err() != nil) {
 		r.ctx, r.cancel = context.WithCancelCause(r.parent)
 	}
-	if q.room() > 0 {
+	if q.resting > 0 && q.room() > 0 {
 		q.pokeAll()
 	}
 	return nil
 }
 
 // pop returns the next record whose lock has not ended, or nil. q.mu is held.
-func (q *queue) pop(now time.Time) *loan {
+func (q *queue) pop(now time.Time, r *Record) *loan {
 	for len(q.ready) > 0 {
-		l := &q.ready[0][0]
-		if q.ready[0] = q.ready[0][1:]; len(q.ready[0]) == 0 {
+		first := &q.ready[0]
+		l := &first.loans[first.popped]
+		*r = first.records[first.popped]
+		if first.popped++; first.popped == len(first.loans) {
+			if clear(first.records); len(q.spares) < maxSpares {
+				q.spares = append(q.spares, first.records[:0])
+			}
 			q.ready = slices.Delete(q.ready, 0, 1)
 		}
 		if q.waiting--; l.Open() && now.Before(l.Until) {
@@ -134,6 +149,9 @@ func (q *queue) room() int {
 		return 0
 	}
 	most := q.c.cfg.MaxPollRecords
+	if q.grows {
+		most = max(most, q.pace.Burst())
+	}
 	room := q.pace.Room(q.idle, q.waiting, min(most, cmp.Or(q.readers[0].most, most)))
 	if room > 0 && q.idle <= q.waiting && q.suspects() {
 		return 0 // records that are fetched ahead would fail with it
@@ -143,6 +161,6 @@ func (q *queue) room() int {
 
 // suspects reports whether the member has a record that has failed several times.
 func (q *queue) suspects() bool {
-	return slices.ContainsFunc(q.ready, func(lot []loan) bool { return lot[0].Item.count >= suspect }) ||
+	return slices.ContainsFunc(q.ready, func(l lot) bool { return l.loans[l.popped].Item.count >= suspect }) ||
 		slices.ContainsFunc(q.readers, func(r *shareReader) bool { return r.loan != nil && r.loan.Item.count >= suspect })
 }

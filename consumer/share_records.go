@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -18,6 +19,10 @@ func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartiti
 	if i, ok := s.find(id, p.PartitionIndex); ok {
 		w.part = s.parts[i]
 	}
+	if n := len(s.q.spares); n > 0 && !w.over() {
+		w.records = s.q.spares[n-1]
+		s.q.spares = slices.Delete(s.q.spares, n-1, n)
+	}
 	s.q.mu.Unlock()
 	if w.part == nil || w.over() {
 		return w
@@ -28,6 +33,7 @@ func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartiti
 		n += a.LastOffset - a.FirstOffset + 1
 	}
 	w.loans = make([]loan, 0, max(min(n, plausible), 0))
+	w.records = slices.Grow(w.records, cap(w.loans))
 	for rest := p.Records; len(rest) > 0 && !w.over() && w.unread == nil; {
 		var batch []byte
 		if batch, rest, w.unread = record.Next(rest); w.unread == nil {
@@ -48,7 +54,7 @@ type walk struct {
 	acquired []message.AcquiredRecords // that are not behind it
 	next     int64                     // offsets below are done
 
-	loans  []loan
+	lot
 	said   []machine.Answer
 	unread error // why some are released
 }
@@ -72,9 +78,9 @@ func (w *walk) read(batch []byte) error {
 		}
 		shared.Key, shared.Value = it.KeyValue()
 		shared.Timestamp, shared.Headers = shared.rest(&it)
-		w.loans = append(w.loans, loan{Item: borrowed{Record: shared.Record, part: w.part, count: count}, Offset: shared.Offset, Until: w.until})
-		if len(c.cfg.Interceptors) > 0 {
-			w.loans[len(w.loans)-1].Item.Record = c.intercept(shared.Record)
+		w.loans = append(w.loans, loan{Item: borrowed{part: w.part, count: count}, Offset: shared.Offset, Until: w.until})
+		if w.records = append(w.records, shared.Record); len(c.cfg.Interceptors) > 0 {
+			w.records[len(w.records)-1] = c.intercept(shared.Record)
 		}
 	}
 	if it.Err() == nil {

@@ -143,7 +143,7 @@ func (s *shareSession) borrow(p *sharedPart, r shareResult) {
 		q.lose(stale, lockLost{errors.New("the broker has delivered the record again")})
 	}
 	seam.MeterOf(q.c.cl).FetchedRecords.Add(int64(len(r.loans)))
-	s.empty, q.ready, q.waiting = 0, append(q.ready, r.loans), q.waiting+len(r.loans)
+	s.empty, q.ready, q.waiting = 0, append(q.ready, r.lot), q.waiting+len(r.loans)
 	q.watchLocks(r.loans[0].Until.Add(-q.lock / 2))
 	q.broadcast()
 }

@@ -33,8 +33,8 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 			err := fmt.Errorf("consumer: Run: %w", errNoReturn)
 			defer func() { stop(err) }()
 			r := &shareReader{answers: true, most: o.Buffer, parent: ctx}
-			err = c.queue.read(inner, r, func(l *loan) (machine.AnswerKind, bool) {
-				if err := handle(r.ctx, l.Item.Record); err != nil {
+			err = c.queue.read(inner, r, func(l *loan, rec *Record) (machine.AnswerKind, bool) {
+				if err := handle(r.ctx, *rec); err != nil {
 					return c.queue.failed(r.ctx, o, l, err), true
 				}
 				return machine.Accept, true
@@ -55,7 +55,7 @@ func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, err error) m
 		return kind
 	}
 	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", l.Offset, l.Item.count, fate)
-	q.c.note(machine.NoticeFailed, l.Item.TopicPartition(), text, err)
+	q.c.note(machine.NoticeFailed, l.Item.part.TopicPartition, text, err)
 	q.mu.Lock()
 	warn := time.Since(q.warned) >= deadLetterLines
 	if warn {
@@ -63,7 +63,7 @@ func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, err error) m
 	}
 	q.mu.Unlock()
 	if warn {
-		q.c.cl.Logger().Warn("kafka consumer: "+text, "topic", l.Item.Topic, "partition", l.Item.Partition, "group", q.group, "error", err)
+		q.c.cl.Logger().Warn("kafka consumer: "+text, "topic", l.Item.part.Topic, "partition", l.Item.part.Partition, "group", q.group, "error", err)
 	}
 	if kind == machine.Release {
 		seam.MeterOf(q.c.cl).RecordRetries.Add(1)

@@ -87,18 +87,14 @@ func (s *shareSession) run() {
 		if s.due.IsZero() {
 			covered = s.given
 		}
-		q.mu.Unlock()
 		if req != nil {
+			q.mu.Unlock()
 			s.exchange(req)
-		} else {
+			q.mu.Lock()
+		} else if covered == s.settled {
 			timer.Reset(wait)
-			select {
-			case <-s.wake:
-			case <-timer.C:
-			case <-q.ctx.Done():
-			}
+			s.sleep(timer)
 		}
-		q.mu.Lock()
 		if covered > s.settled {
 			s.settled = covered
 			q.broadcast()
@@ -106,6 +102,19 @@ func (s *shareSession) run() {
 	}
 	s.over = true
 	s.reset(ErrClosed)
+}
+
+// sleep lets go of q.mu until there may be something to send.
+func (s *shareSession) sleep(timer *time.Timer) {
+	s.q.resting++
+	s.q.mu.Unlock()
+	select {
+	case <-s.wake:
+	case <-timer.C:
+	case <-s.q.ctx.Done():
+	}
+	s.q.mu.Lock()
+	s.q.resting--
 }
 
 // next returns the request to send now, or how long to wait at most.

@@ -42,3 +42,7 @@ func (p *Pace) Room(idle, ready, most int) int {
 
 // Fast reports whether the application can take whole batches of any size. It also brings Room up to date.
 func (p *Pace) Fast(now time.Time) bool { return p.count(now) >= fastPace }
+
+// Burst is about the number of records that the application finishes in 50 ms, up to the locks of four partitions. To ask for so
+// many at once saves requests, and keeps no other member waiting.
+func (p *Pace) Burst() int { return min((p.last+p.recent)/8, 8000) }

@@ -52,8 +52,10 @@ var streamsSteps = []struct{ name, class, args string }{
 func TestStreamsAndShareToolsSeeNoDifference(t *testing.T) {
 	t.Parallel()
 	plugin := "group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
-	addrs := []string{startSmallKafka(t, nil, []string{plugin, "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"}).addr,
-		startGroups(t, "--data", t.TempDir(), "--config", plugin).addr, startGroups(t, "--config", plugin).addr}
+	long, longest := "group.streams.session.timeout.ms=600000", "group.streams.max.session.timeout.ms=600000" // members are silent while a tool runs
+	addrs := []string{startSmallKafka(t, nil, []string{plugin, long, longest, "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"}).addr,
+		startGroups(t, "--data", t.TempDir(), "--config", plugin, "--config", longest, "--config", long).addr,
+		startGroups(t, "--config", plugin, "--config", longest, "--config", long).addr}
 	runners := []*tools{startTools(t), startTools(t)}
 	var alive []func()
 	for _, addr := range addrs {
