@@ -48,7 +48,11 @@ func EveryCrash(t *testing.T, k *fakebroker.Cluster, run func(ctx context.Contex
 		t.Errorf("EveryCrash has tried no crash: -run selects none, or this time the pipeline has sent other requests")
 	default:
 		table, n := c.covered.table()
-		t.Logf("EveryCrash: %d crashes in %s, exactly once after each\n%s", n, time.Since(c.first.now).Round(time.Millisecond), table)
+		promise := "exactly once"
+		if c.opts.queue != "" {
+			promise = "at least once"
+		}
+		t.Logf("EveryCrash: %d crashes in %s, %s after each\n%s", n, time.Since(c.first.now).Round(time.Millisecond), promise, table)
 	}
 }
 

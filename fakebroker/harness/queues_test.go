@@ -15,11 +15,9 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // TestQueuesSurviveFailover: three workers share a queue while the brokers that lend its records, remember what is done, and coordinate
@@ -142,10 +140,12 @@ func TestEveryCrashOfAQueue(t *testing.T) {
 	}, "in", "out", harness.ShareGroup("q"), harness.Points(6**pointsPerColumn))
 }
 
-// TestDeadLettersOfAQueueOutlastAnOutage: the leaders of the dead letter topic refuse for a while, and the last member leaves meanwhile.
+// TestDeadLettersOfAQueueOutlastAnOutage: the dead letter topic lacks a replica for a while, and the last member leaves meanwhile.
 func TestDeadLettersOfAQueueOutlastAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("in", 3), fakebroker.Config("errors.deadletterqueue.auto.create.topics.enable", "true"),
+		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("in", 3),
+			fakebroker.TopicWith(fakebroker.TopicSpec{Name: "dlq.q", Partitions: 1, Replicas: 3,
+				Configs: map[string]string{"errors.deadletterqueue.group.enable": "true", "min.insync.replicas": "3"}}),
 			fakebroker.Config("share.coordinator.state.topic.num.partitions", "1"), fakebroker.Config("offsets.topic.num.partitions", "1"),
 			fakebroker.GroupConfig("q", "share.auto.offset.reset", "earliest"), fakebroker.GroupConfig("q", "errors.deadletterqueue.topic.name", "dlq.q"))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -158,7 +158,9 @@ func TestDeadLettersOfAQueueOutlastAnOutage(t *testing.T) {
 			_, err := p.Send(ctx, producer.Record{Topic: "in"}.To(i))
 			require.NoError(t, err)
 		}
-		refused := k.Inject(fault.Produce().Topic("dlq.q").Times(14).Error(errcode.NotEnoughReplicas))
+		_, err = admin.New(cl).AlterShareGroupOffsets(ctx, "q", map[admin.TopicPartition]int64{{Topic: "in"}: 0}) // makes the internal topics
+		require.NoError(t, errors.Join(err, k.Kill(ctx, 3)))
+		time.Sleep(20 * time.Second) // an election, and broker.session.timeout.ms
 		c, _ := consumer.New(cl, consumer.ShareGroup("q"), consumer.Topics("in"))
 		n := 0
 		for d, err := range c.Deliveries(ctx) {
@@ -168,10 +170,16 @@ func TestDeadLettersOfAQueueOutlastAnOutage(t *testing.T) {
 				break
 			}
 		}
-		require.NoError(t, errors.Join(c.Close(), k.AwaitAccepted(ctx, "q", "in")))
+		require.NoError(t, c.Close())
+		time.Sleep(5 * time.Second)
+		g, err := k.ShareGroup(ctx, "q")
+		require.NoError(t, err)
+		for _, p := range g.Partitions {
+			require.Equal(t, []fakebroker.ShareRecord{{State: "archiving", Count: 1}}, p.Records)
+		}
+		require.NoError(t, errors.Join(k.Restart(ctx, 3), k.AwaitAccepted(ctx, "q", "in")))
 		letters, err := k.DeadLetters(ctx, "q")
 		require.NoError(t, err)
 		require.Len(t, letters, 3)
-		require.EqualValues(t, 14, refused.Hits())
 	})
 }
