@@ -72,6 +72,7 @@
 //
 // The brokers listen on the ports 9092 to 9094, and their controllers on 9095 to 9097. The command prints the process id and the command
 // line of each node. Kill a node, watch your clients, and start it again with that line. Ctrl-C stops the nodes that the command has started.
+// As at Apache Kafka, a node that starts again waits up to 9 s for its old session to end (broker.session.timeout.ms).
 //
 // On several machines, start each node yourself. All get the same --voters. A node that is not in the list is only a broker, and
 // --roles controller makes one that is only a controller:

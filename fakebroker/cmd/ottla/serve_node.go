@@ -158,7 +158,7 @@ func (c *serveCmd) start(ctx context.Context, io streams, opts []fakebroker.Opti
 		opts = append(opts, fakebroker.Brokers(0)) // Apache Kafka's defaults
 	}
 	slow := time.AfterFunc(3*time.Second, func() {
-		fmt.Fprintf(io.err, "ottla: node %s waits for the cluster. Most of its controllers have to run (%s). After a kill they wait for broker.session.timeout.ms.\n",
+		fmt.Fprintf(io.err, "ottla: node %s waits for the cluster. Most of its controllers have to run (%s). After a restart they wait for the old session to end (broker.session.timeout.ms).\n",
 			c.properties["node.id"], cmp.Or(c.properties["controller.quorum.voters"], c.properties["controller.quorum.bootstrap.servers"]))
 	})
 	defer slow.Stop()

@@ -118,7 +118,7 @@ func TestFromAStaticToADynamicQuorum(t *testing.T) {
 		if old := nodes[args[2]]; old != nil {
 			old.terminate(t)
 		}
-		nodes[args[2]] = launch(t, args...)
+		nodes[args[2]] = launch(t, append(args, "--config", "broker.session.timeout.ms=2000", "--config", "broker.heartbeat.interval.ms=200")...)
 		for _, n := range nodes {
 			if len(nodes) >= 3 && n.addr == "" {
 				n.ready(t)
@@ -128,7 +128,7 @@ func TestFromAStaticToADynamicQuorum(t *testing.T) {
 	soon(t, `"voters":\[2,3,4\]`, "quorum", "describe", "-o", "jsonl", "-b", second)
 	nodes["1"].terminate(t)
 	nodes["3"].terminate(t)
-	succeeds(t, "topics", "create", "orders", "-r", "2", "-b", second) // needs the vote of node 4
+	soon(t, "", "topics", "ensure", "orders", "-r", "2", "-b", second) // needs the vote of node 4
 }
 
 // The broker starts first, logs in at the controller, learns the cluster id, and keeps its metadata in a folder of its own.
