@@ -49,6 +49,7 @@ type loop struct {
 	begun, done int           // rounds
 	took        time.Duration // the last round
 	asleep      bool
+	large       bool // its answers are so large that it pauses for some seconds
 }
 
 // New returns a watcher. It sends no request before the first look.
@@ -82,10 +83,11 @@ func (w *Watcher) run(ctx context.Context, l *loop) {
 		l.begun, l.asleep = l.begun+1, false
 		w.mu.Unlock()
 		start := time.Now()
-		again = time.After(l.ask(ctx))
+		pause := l.ask(ctx)
+		again = time.After(pause)
 		w.update(func(*State) {
-			if l.done, l.took = l.begun, time.Since(start); time.Since(w.looked) > linger {
-				l.asleep, l.took, again = true, 0, nil
+			if l.done, l.took, l.large = l.begun, time.Since(start), pause > 3*time.Second; time.Since(w.looked) > linger {
+				l.asleep, l.took, l.large, again = true, 0, false, nil
 			}
 		})
 	}
@@ -129,13 +131,13 @@ func (w *Watcher) Look() *State {
 }
 
 // Fresh asks the cluster now, and waits for the answers at most for patience. It leaves out questions that took longer the last time.
-// Only the very first list of topics is awaited as long as ctx allows.
+// With less than a second it also leaves out large ones. Only the very first list of topics is awaited as long as ctx allows.
 func (w *Watcher) Fresh(ctx context.Context, patience time.Duration) *State {
 	wanted := map[*loop]int{}
 	w.mu.Lock()
 	w.looked = time.Now()
 	for _, l := range w.loops {
-		if l.took <= patience {
+		if l.took <= patience && (!l.large || patience >= time.Second) {
 			wanted[l] = l.begun + 1
 			l.hurry()
 		}
