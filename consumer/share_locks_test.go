@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -74,14 +75,14 @@ func TestAHandlerLearnsWhyItsLockIsLost(t *testing.T) {
 	} {
 		share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 			configure(t, cl, "share.renew.acknowledge.enable", fmt.Sprint(c.trouble != "no renewal"))
-			var began time.Time
+			var began atomic.Pointer[time.Time]
 			told := make(chan string, 100)
-			member := sharer(t, cl, consumer.MaxPollInterval(55*time.Second), consumer.OnEvent(func(e consumer.Event) { told <- fmt.Sprint(time.Since(began).Round(time.Second), e.Err) }))
+			member := sharer(t, cl, consumer.MaxPollInterval(55*time.Second), consumer.OnEvent(func(e consumer.Event) { told <- fmt.Sprint(time.Since(*began.Load()).Round(time.Second), e.Err) }))
 			empty(t, k, member, func(ctx context.Context, _ consumer.Record) error {
-				if !began.IsZero() {
+				if began.Load() != nil {
 					return ctx.Err() // the second delivery
 				}
-				switch began = time.Now(); c.trouble {
+				switch began.Store(new(time.Now())); c.trouble {
 				case "expired":
 					assert.NoError(t, k.ExpireLocks(ctx, "billing"))
 				case "cut":
@@ -90,7 +91,7 @@ func TestAHandlerLearnsWhyItsLockIsLost(t *testing.T) {
 				<-ctx.Done()
 				assert.ErrorIs(t, context.Cause(ctx), consumer.ErrLost)
 				assert.ErrorContains(t, context.Cause(ctx), c.cause)
-				assert.Equal(t, c.after, time.Since(began).Round(time.Second), c.trouble)
+				assert.Equal(t, c.after, time.Since(*began.Load()).Round(time.Second), c.trouble)
 				return ctx.Err()
 			}, consumer.Concurrency(1))
 			require.NotEmpty(t, told)
