@@ -28,7 +28,8 @@ type Accounts struct {
 	Scram func(m scram.Mechanism, user string) *scram.Credential
 	// Token returns a delegation token of the cluster by its id, or nil.
 	Token func(id string) *Token
-	// Seed makes the salts that are not stored. All brokers of a cluster have the same, and a client cannot learn it before it has logged in.
+	// Seed makes the salts that are not stored. It is the cluster id, which a client learns only after its login. The id that a static
+	// quorum makes by itself can be guessed from the addresses of its voters; one that is given with --cluster-id cannot.
 	Seed func() string
 
 	mu      sync.Mutex
