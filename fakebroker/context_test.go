@@ -89,8 +89,12 @@ var withContext = map[string]func(ctx context.Context, k *fakebroker.Cluster) er
 	"Play": func(ctx context.Context, k *fakebroker.Cluster) error {
 		return k.Play(ctx, fakebroker.Schedule{{Broker: 1, Is: fakebroker.Killed}})()
 	},
-	"Restart":      func(ctx context.Context, k *fakebroker.Cluster) error { return k.Restart(ctx) },
-	"WriteMetrics": func(ctx context.Context, k *fakebroker.Cluster) error { return k.WriteMetrics(ctx, io.Discard) },
+	"ShareGroup":    func(ctx context.Context, k *fakebroker.Cluster) error { _, err := k.ShareGroup(ctx, "q"); return err },
+	"DeadLetters":   func(ctx context.Context, k *fakebroker.Cluster) error { _, err := k.DeadLetters(ctx, "q"); return err },
+	"ExpireLocks":   func(ctx context.Context, k *fakebroker.Cluster) error { return k.ExpireLocks(ctx, "q") },
+	"AwaitAccepted": func(ctx context.Context, k *fakebroker.Cluster) error { return k.AwaitAccepted(ctx, "q", "orders") },
+	"Restart":       func(ctx context.Context, k *fakebroker.Cluster) error { return k.Restart(ctx) },
+	"WriteMetrics":  func(ctx context.Context, k *fakebroker.Cluster) error { return k.WriteMetrics(ctx, io.Discard) },
 }
 
 var errEnough = errors.New("enough")

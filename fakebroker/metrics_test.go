@@ -96,7 +96,7 @@ func TestLagOfPartitionsThatTheCoordinatorDoesNotHave(t *testing.T) {
 		defer c.Close()
 		p, err := producer.New(c)
 		require.NoError(t, err)
-		r, err := consumer.New(c, consumer.Group("billing"), consumer.Assign("orders", 0, 1))
+		r, err := consumer.New(c, consumer.Group("billing"), consumer.Assign("orders", 0, 1), consumer.From(consumer.Earliest)) // it commits where it starts
 		require.NoError(t, err)
 		for i := range int32(2) {
 			_, err = p.Send(t.Context(), producer.Record{Topic: "orders"}.To(i))
