@@ -62,6 +62,23 @@ var closable = map[string]func(t *testing.T, ctx context.Context, k *fakebroker.
 		}
 		return m
 	},
+	"groupmember.ShareMember": func(t *testing.T, ctx context.Context, k *fakebroker.Cluster, cl *client.Client, busy bool) closer {
+		opts := []groupmember.Option{groupmember.Group("workers"), groupmember.Topics("seeded")}
+		if busy {
+			m, err := groupmember.JoinShare(ctx, cl, opts...)
+			require.NoError(t, err)
+			return m
+		}
+		m, err := groupmember.StartShare(cl, opts...)
+		require.NoError(t, err)
+		return m
+	},
+	"groupmember.StreamsMember": func(t *testing.T, ctx context.Context, k *fakebroker.Cluster, cl *client.Client, busy bool) closer {
+		app := groupmember.Streams{Topology: []groupmember.Subtopology{{ID: "0", Sources: []string{"seeded"}}}}
+		m, err := groupmember.JoinStreams(ctx, cl, app, groupmember.Group("counters"))
+		require.NoError(t, err)
+		return m
+	},
 	"txn.Session": func(t *testing.T, ctx context.Context, k *fakebroker.Cluster, cl *client.Client, busy bool) closer {
 		s, err := txn.New(ctx, cl, "billing-1")
 		require.NoError(t, err)
