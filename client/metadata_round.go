@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"github.com/ottla-kafka/ottla/client/internal/door"
 	"net"
+	"slices"
 	"sort"
 	"time"
 
@@ -53,8 +54,23 @@ func (m *metadata) begin(now time.Time) *round {
 		}
 	}
 	r.candidates = machine.Candidates(known, c.metadataConnections(), seeds, c.cfg.Rebootstrap, startOver, &m.refresh.Rand)
+	r.candidates = c.silentLast(r.candidates)
 	m.refresh.Started(now)
 	return r
+}
+
+// silentLast moves a broker to the end if one of its connections has timed out and is not up again. A frozen broker still accepts
+// connections, so asking it who leads in its place would take another time-out.
+func (c *Client) silentLast(candidates []int32) []int32 {
+	for _, l := range c.allLinks() {
+		l.mu.Lock()
+		id, silent := l.broker, errors.Is(l.lastErr, ErrTimeout)
+		l.mu.Unlock()
+		if i := slices.Index(candidates, id); silent && i >= 0 {
+			candidates = append(slices.Delete(candidates, i, i+1), id)
+		}
+	}
+	return candidates
 }
 
 // metadataConnections are the brokers a metadata connection is open to, in order.
