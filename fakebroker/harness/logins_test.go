@@ -46,10 +46,13 @@ func TestAPipelineOverManyLogins(t *testing.T) {
 // The token endpoint is down for one minute in ten, and tokens last for seven minutes. A short day has short minutes.
 func TestAPipelineWhileTheTokenEndpointFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		minute, began := min(time.Minute, *tokenDay/12), time.Now()
-		var issued, refused atomic.Int64
+		minute, outage := min(time.Minute, *tokenDay/12), time.Time{}
+		var issued, refused atomic.Int64 // a Bearer calls its source from one goroutine at a time
 		login := sasl.Bearer(func(context.Context) (sasl.Token, error) {
-			if time.Since(began)/minute%10 == 5 {
+			if issued.Load() > 0 && time.Since(outage) >= 10*minute { // at the worst moment: when a token is wanted
+				outage = time.Now()
+			}
+			if time.Since(outage) < minute {
 				refused.Add(1)
 				return sasl.Token{}, errEndpointDown
 			}

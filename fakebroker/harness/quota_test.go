@@ -29,7 +29,7 @@ func TestAQuotaHoldsWithinFivePercent(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "app", ProducerByteRate: float64(limit)}))
 		cl, err := client.New(client.Cluster(k), client.ClientID("app"), client.Logger(slog.New(slog.NewTextHandler(&log, nil))))
 		require.NoError(t, err)
-		p, err := producer.New(cl, func(c *producer.Config) { c.BatchSize, c.BufferMemory = limit*8/100, 2*int64(limit) })
+		p, err := producer.New(cl, func(c *producer.Config) { c.BatchSize, c.BufferMemory = min(c.BatchSize, limit*8/100), 2*int64(limit) })
 		require.NoError(t, err)
 		value := make([]byte, 1000)
 		var written atomic.Int64
@@ -45,11 +45,11 @@ func TestAQuotaHoldsWithinFivePercent(t *testing.T) {
 			}
 		}()
 		time.Sleep(30 * time.Second)
-		before := written.Load()
+		before, sent := written.Load(), cl.Metrics().BytesOut
 		const span = 300
 		time.Sleep(span * time.Second)
-		rate := float64(written.Load()-before) / span
-		t.Logf("%.0f bytes a second, allowed are %d", rate, limit)
+		rate := float64(cl.Metrics().BytesOut-sent) / span // the quota counts whole requests
+		t.Logf("%.0f bytes a second, %d of them values; allowed are %d", rate, (written.Load()-before)/span, limit)
 		require.InEpsilon(t, limit, rate, 0.05)
 		cancel()
 		<-over
