@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -210,6 +212,10 @@ func joinSarama(t testing.TB, f fleet, protocol string) *member {
 		var err error
 		for ctx.Err() == nil && err == nil {
 			err = g.Consume(ctx, []string{f.topic}, saramaHandler{s})
+			if errors.Is(err, sarama.ErrOutOfBrokers) || errors.Is(err, io.EOF) || errors.As(err, new(net.Error)) { // sarama leaves a restart that takes a second to its caller
+				err = nil
+				time.Sleep(100 * time.Millisecond)
+			}
 		}
 		if errors.Is(err, context.Canceled) {
 			err = nil
