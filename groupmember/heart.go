@@ -197,6 +197,7 @@ func (h *heart) await(ctx context.Context, is func() bool) error {
 		}
 		select {
 		case <-changed:
+		case <-h.ctx.Done():
 		case <-ctx.Done():
 		}
 	}
