@@ -89,7 +89,7 @@ func Parse(text string) (*Value, error) {
 		offset = int(e.Offset) - 1
 	}
 	problem := err.Error()
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || problem == "unexpected end of JSON input" { // the last since Go 1.27
 		offset, problem = len(text), "the JSON ends too early"
 	}
 	return nil, At(text, offset, problem)
