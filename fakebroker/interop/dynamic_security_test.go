@@ -22,6 +22,7 @@ type reconfigured struct {
 	t     *testing.T
 	plain string
 	tls   string // address of the listener TLS
+	marks int
 }
 
 // alter sets configs of broker 1 and returns what it answers. A value of "-" deletes.
@@ -38,6 +39,20 @@ func (r *reconfigured) alter(pairs ...string) string {
 	req.Resources = append(req.Resources, res)
 	row := asked[*message.IncrementalAlterConfigsResponse](r.t, r.plain, req).Responses[0]
 	return fmt.Sprint(errcode.Code(row.ErrorCode), " ", deref(row.ErrorMessage))
+}
+
+// undo deletes a config, and waits until the broker shows a change that was made after that. Apache Kafka answers before it has applied a
+// change, and would judge the next one by a state in between.
+func (r *reconfigured) undo(name string) {
+	r.alter(name, "-")
+	r.marks++
+	const key = "log.segment.delete.delay.ms"
+	mark := fmt.Sprint(20_000 + r.marks)
+	require.Contains(r.t, r.alter(key, mark), "NONE")
+	req := &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: 4, ResourceName: "1", ConfigurationKeys: []string{key}}}}
+	eventually(r.t, "the broker has applied the deletion of "+name, func() bool {
+		return deref(asked[*message.DescribeConfigsResponse](r.t, r.plain, req).Results[0].Configs[0].Value) == mark
+	})
 }
 
 // certificate is the serial number of the certificate that new connections get.
@@ -122,13 +137,13 @@ func TestSecurityIsChangedWithoutARestart(t *testing.T) {
 			"other.ssl.client.auth=required", "other.sasl.enabled.mechanisms=PLAIN", "other.plain.sasl.jaas.config=x", "other.ssl.keystore.location=" + second} {
 			key, value, _ := strings.Cut(key, "=")
 			say(key, "listener.name."+key, value)
-			r.alter("listener.name."+key, "-")
+			r.undo("listener.name." + key)
 		}
 		for _, key := range []string{"ssl.keystore.location=" + second, "sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=x", "ssl.client.auth=none", "sasl.mechanism.inter.broker.protocol=PLAIN",
 			"connections.max.reauth.ms=1000", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SASL_SSL,LOGIN:SASL_PLAINTEXT", "super.users=User:x", "plain.sasl.jaas.config=x"} {
 			key, value, _ := strings.Cut(key, "=")
 			say(key, key, value)
-			r.alter(key, "-")
+			r.undo(key)
 		}
 		return said
 	}

@@ -65,8 +65,9 @@ func withLogin(t testing.TB, m sasl.Mechanism, opts ...client.Option) *client.Cl
 
 // TestSessionsEndUnderLoad writes and reads while Apache Kafka ends one session after the other. The connections stay, no call
 // fails, and each record is read once.
+//
+// It runs alone: the last request of a session of a second has 50 ms to reach the broker, and other tests hold the JVM up for longer.
 func TestSessionsEndUnderLoad(t *testing.T) {
-	t.Parallel()
 	for _, m := range []sasl.Mechanism{sasl.SCRAM256(sasl.User(saslUser, saslPassword)), sasl.SCRAM512(sasl.User(saslUser, saslPassword)), bearerFor(5 * time.Second)} {
 		t.Run(m.Name(), func(t *testing.T) {
 			t.Parallel()
@@ -112,6 +113,9 @@ func TestSessionsEndUnderLoad(t *testing.T) {
 			stop()
 			require.ErrorIs(t, <-ran, context.Canceled)
 			require.NoError(t, c.Close())
+			if err := seen.last.Load(); err != nil {
+				t.Log(*err)
+			}
 			require.Zero(t, seen.refused.Load())
 			require.Zero(t, seen.lost.Load())
 		})
@@ -123,16 +127,19 @@ type logins struct {
 	client.NopObserver
 	slog.Handler
 	n, refused, lost atomic.Int64
+	last             atomic.Pointer[error] // of refused and lost
 }
 
 func (l *logins) Connected(e client.ConnectEvent) {
 	if errors.Is(e.Err, client.ErrAuth) {
+		l.last.Store(&e.Err)
 		l.refused.Add(1)
 	}
 }
 
 func (l *logins) Disconnected(e client.DisconnectEvent) {
 	if e.Err != nil {
+		l.last.Store(&e.Err)
 		l.lost.Add(1)
 	}
 }
@@ -145,6 +152,7 @@ func (l *logins) Handle(_ context.Context, r slog.Record) error {
 	}
 	r.Attrs(func(a slog.Attr) bool {
 		if err, failed := a.Value.Any().(error); failed && err != nil {
+			l.last.Store(&err)
 			l.refused.Add(1)
 		}
 		return true
