@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,11 +43,12 @@ func tokensByTool(t *testing.T, addr string) (said []string) {
 			hmac = tokenHMAC.FindString(r.stdout)
 			require.NotEmpty(t, hmac, r.stdout+r.stderr)
 		}
-		text := normal(r.stdout) + "|" + normal(r.stderr)
+		text := normal(r.stdout) + "\n|" + normal(r.stderr)
 		for _, made := range []*regexp.Regexp{tokenHMAC, tokenID, tokenDate, portHere} {
 			text = made.ReplaceAllString(text, "...")
 		}
-		said = append(said, words+": "+text)
+		lines := slices.Sorted(strings.Lines(text)) // the order of tokens follows their random ids
+		said = append(said, words+": "+strings.Join(lines, ""))
 		if strings.HasPrefix(words, "--create --max-life-time-period -1 --renewer") || strings.HasPrefix(words, "--expire") {
 			eventually(t, "the broker follows", func() bool { // Apache Kafka answers before it does
 				r, err := tools.run(tokenCommand, strings.Fields("--bootstrap-server "+addr+" --command-config "+login+" --describe --owner-principal User:ann")...)
