@@ -30,6 +30,9 @@ func (c *classic) joined(now time.Time, req *Request, resp *message.JoinGroupRes
 		c.generation.MemberID, c.Member.reason = resp.MemberId, "member id given"
 		return
 	case errcode.UnknownMemberId:
+		if c.generation.ID == NoGeneration { // it has forgotten an id that it has just given, and may do so again
+			c.retry(now)
+		}
 		c.forget(now, "the coordinator does not know the member", eff)
 		return
 	case errcode.IllegalGeneration:
