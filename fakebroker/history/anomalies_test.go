@@ -226,6 +226,17 @@ func TestAnomaliesAreFound(t *testing.T) {
 			r: assigned g 0@0
 			q: assigned g 0@0
 			r: commit-offsets g 0@1 = ok`},
+		{name: "also if it gets the partition back afterwards", want: []Finding{TwoOwners}, text: `
+			r: assigned g 0@0
+			q: assigned g 0@0
+			r: commit-offsets g 0@1 = ok
+			r: assigned g 0@1`},
+		{name: "but not if it gets it back before the commit ends", text: `
+			r: assigned g 0@0
+			q: assigned g 0@0
+			r: #1 commit-offsets g 0@1
+			r: assigned g 0@0
+			#1 = ok`},
 		{name: "likewise in a transaction", want: []Finding{TwoOwners}, text: `
 			r: assigned g 0@0
 			r: begin T1

@@ -154,8 +154,24 @@ func (f *facts) checkOwners() {
 				if owner == nil || owner.Process == o.Process || !before[g][o.Process] || o.Outcome != OutcomeOK {
 					continue // others, such as tools, commit without being members
 				}
+				if regained(o, g, f.ops[i+1:]) {
+					continue
+				}
 				f.report.find(TwoOwners, []*Op{owner, o}, "%s committed an offset of %s for group %s, but the group had given it to %s", o.Process, g.TopicPartition, g.group, owner.Process)
 			}
 		}
 	}
+}
+
+// regained tells whether a process was given a partition while its commit was under way. The commit may have taken effect after that.
+func regained(commit *Op, g groupPartition, later []Op) bool {
+	for i := 0; i < len(later) && later[i].invoked < commit.completed; i++ {
+		o := &later[i]
+		for _, p := range o.Offsets {
+			if o.Kind == KindAssigned && o.Process == commit.Process && (groupPartition{o.Group, p.TopicPartition}) == g {
+				return true
+			}
+		}
+	}
+	return false
 }
