@@ -17,7 +17,7 @@ import (
 
 func TestNoReceiptIsLost(t *testing.T) {
 	if os.Getenv("OTTLA_SEED") == "" {
-		t.Skip("fails about once in ten runs: see the package")
+		t.Skip("the till loses receipts on purpose, for 'ottla test' to find: see the package")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("receipts", 1))

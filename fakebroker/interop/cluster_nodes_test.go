@@ -39,7 +39,7 @@ const trioID = "ottla-interop-clusterA"
 
 func startTrio(t testing.TB, by string, settings ...string) *trio {
 	if !*clusterStage {
-		t.Skip("needs -cluster")
+		t.Skip("three nodes of each make take minutes: run .ci/run mixed, or pass -cluster")
 	}
 	c := &trio{t: t, dir: t.TempDir(), port: reserve(t, 8), settings: settings, nodes: map[int]*process{}}
 	t.Cleanup(c.end)

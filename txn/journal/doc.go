@@ -40,7 +40,7 @@
 //
 // # What it costs
 //
-// Do adds one round trip to the transaction of the database, and then waits for Kafka. With 32 calls at a time, 11 to 16 of them share a
+// Do adds one round trip to the transaction of the database, and then waits for Kafka. With 32 calls at a time, 9 to 15 of them share a
 // transaction of Kafka. BenchmarkJournal in fakebroker/interop measures it beside a plain insert.
 //
 // # How it works

@@ -40,7 +40,7 @@ func TestConsoleNeedsATokenBeyondLoopback(t *testing.T) {
 
 func TestTheCommandThatTheConsoleCopiesSendsTheSameRecord(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
-		t.Skip(err)
+		t.Skip("the copied command needs a POSIX shell:", err)
 	}
 	b := startBroker(t, fakebroker.Topic("orders", 1))
 	typed(t, `{"key_base64":"/wA=","value":"it's $(id) \"%s\"\n\\n","headers":[{"key":"a","value":null},{"key":"b","value":""}]}`, "produce", "orders", "--input", "jsonl")
