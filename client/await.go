@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -24,9 +25,9 @@ func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, e
 		return nil, &OpError{Op: "Metadata", Partition: -1, Err: err}
 	}
 	for _, name := range names {
-		if len(name) > maxTopicName {
+		if len(name) > wire.MaxTopicName {
 			return nil, &OpError{Op: "Metadata", Topic: name[:20] + "...", Partition: -1,
-				Err: fmt.Errorf("%w: the name has %d bytes, and Kafka allows %d", errcode.InvalidTopicException, len(name), maxTopicName)}
+				Err: fmt.Errorf("%w: the name has %d bytes, and Kafka allows %d", errcode.InvalidTopicException, len(name), wire.MaxTopicName)}
 		}
 	}
 	m := &c.meta

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -28,8 +29,6 @@ const (
 	needTime = 5 * time.Second
 	// urgent is how long a missing topic is asked for every second when nobody waits. Then the gaps grow.
 	urgent = 10 * time.Second
-	// maxTopicName is Kafka's limit, in bytes. One longer name would spoil the request for all topics.
-	maxTopicName = 249
 )
 
 // mayCreate tells whether somebody wants to use the topic now, or has just subscribed to it.
@@ -68,7 +67,7 @@ func (c *Client) addTopics(names ...string) {
 	m := &c.meta
 	m.mu.Lock()
 	for _, name := range names {
-		if len(name) <= maxTopicName {
+		if len(name) <= wire.MaxTopicName { // one longer name would spoil the request for all topics
 			m.interested(name).holders++
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Validate returns everything that is wrong with the configuration: *client.FieldError values, joined.
@@ -131,14 +131,11 @@ func (v *validator) size(key string, n, least int) {
 	v.check(n >= least && n <= math.MaxInt32, key, strconv.Itoa(n), "must be from "+strconv.Itoa(least)+" to 2147483647")
 }
 
-// maxTopicName is Kafka's limit; the rest of the rules are the broker's to judge.
-const maxTopicName = 249
-
 func (a Assignment) valid() error {
 	switch {
 	case a.Topic == "":
 		return errors.New("has no topic name")
-	case len(a.Topic) > maxTopicName || strings.ContainsAny(a.Topic, "/\\,\x00:\"'; *?\t\r\n=") || a.Topic == "." || a.Topic == "..":
+	case !wire.ValidTopicName(a.Topic):
 		return errors.New("is not a legal topic name: up to 249 of [a-zA-Z0-9._-]")
 	case a.Partition < 0:
 		return errors.New("has a negative partition")

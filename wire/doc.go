@@ -3,7 +3,7 @@
 //
 // # Where things are
 //
-//	wire            primitives, headers, API keys and versions, UUID (this package)
+//	wire            primitives, headers, API keys and versions, UUID, names of topics (this package)
 //	wire/message    every request, response and header, one file for each API
 //	wire/record     record batches, as producers send them and brokers store them
 //	wire/compress   gzip, snappy, lz4 and zstd

@@ -4,10 +4,10 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"regexp"
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -40,11 +40,9 @@ func (tx *Tx) Submit(r producer.Record) error {
 	return nil
 }
 
-var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
-
 // checkRecord finds records that can never be sent. Once committed, they would hold up all later ones.
 func checkRecord(r *producer.Record, maxBytes int) error {
-	if !topicName.MatchString(r.Topic) || len(r.Topic) > 249 || r.Topic == "." || r.Topic == ".." {
+	if !wire.ValidTopicName(r.Topic) {
 		return fmt.Errorf("journal: %.260q is not a topic name: use 1 to 249 letters, digits, '.', '_' or '-'", r.Topic)
 	}
 	if p, ok := r.Partition(); ok && p < 0 {

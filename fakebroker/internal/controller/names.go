@@ -1,14 +1,10 @@
 package controller
 
 import (
-	"strings"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
-
-// maxTopicName leaves room for "-<partition>" and the suffixes of folders within the 255 bytes of a file name.
-const maxTopicName = 249
 
 // metadataTopic is the quorum's own log; nobody may create it.
 const metadataTopic = "__cluster_metadata"
@@ -21,16 +17,12 @@ func ValidateTopicName(name string) string {
 		return invalid + "the empty string is not allowed"
 	case name == "." || name == "..":
 		return invalid + "'" + name + "' is not allowed"
-	case len(name) > maxTopicName:
+	case len(name) > wire.MaxTopicName:
 		return invalid + "the length of '" + name + "' is longer than the max allowed length 249"
-	case strings.ContainsFunc(name, func(r rune) bool { return !legal(r) }):
+	case !wire.ValidTopicName(name):
 		return invalid + "'" + name + "' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
 	}
 	return ""
-}
-
-func legal(r rune) bool {
-	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' || r == '-'
 }
 
 // checkNewName refuses names that are invalid or that differ from an existing topic's only in '.' and '_'. Names of the

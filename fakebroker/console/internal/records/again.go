@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Command returns a line for a POSIX shell that sends the record again. It is empty if the record is too large for that.
@@ -68,7 +69,7 @@ var deadLetters = []struct{ all, origin string }{
 func Revive(r consumer.Record) (back producer.Record, offset int64) {
 	for _, kind := range deadLetters {
 		topic := r.Headers.Get(kind.origin + "topic")
-		if len(topic) == 0 || len(topic) > 249 {
+		if !wire.ValidTopicName(string(topic)) {
 			continue
 		}
 		back = producer.Record{Topic: string(topic), Key: r.Key, Value: r.Value}
