@@ -177,6 +177,9 @@ func classicGroup(g message.DescribeGroupsResponseDescribedGroup) (Group, error)
 	return row, joinErrors(failed)
 }
 
+// errAssignment is about bytes that a member has left with the broker. Asking again brings the same bytes.
+var errAssignment = errors.New("its assignment")
+
 // decode reads the bytes of a consumer. Both are empty during a rebalance. If the subscription cannot be read, only the
 // topics are missing: brokers of 2.3 send the assignment in its place.
 func (m *GroupMember) decode() error {
@@ -189,7 +192,7 @@ func (m *GroupMember) decode() error {
 	if len(m.Assignment) > 0 {
 		s := new(message.ConsumerProtocolAssignment)
 		if err := readVersioned(m.Assignment, s); err != nil {
-			return fmt.Errorf("its assignment: %w", err)
+			return fmt.Errorf("%w: %w", errAssignment, err)
 		}
 		for _, t := range s.AssignedPartitions {
 			for _, p := range t.Partitions {

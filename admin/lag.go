@@ -2,10 +2,12 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 )
 
 // GroupLag is a row of Lag.
@@ -48,8 +50,53 @@ const lagGroups = 8
 
 // Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups returns
 // the names of all groups. In a share group, Committed is the start offset, and no Member owns a partition.
+//
+// A group whose coordinator does not answer cannot use up the time that ctx leaves for the others.
 func (a *Admin) Lag(ctx context.Context, groups ...string) ([]GroupLag, error) {
-	described, _ := a.DescribeGroups(ctx, groups...) // errors are in the rows
+	rows := a.lag(ctx, groups, 3)
+	var late []int
+	var ids []string
+	for i, row := range rows {
+		if errors.Is(row.Err, errLagStep) {
+			late, ids = append(late, i), append(ids, row.Group.ID)
+		}
+	}
+	if len(late) > 0 && ctx.Err() == nil {
+		for n, row := range a.lag(ctx, ids, 1) {
+			rows[late[n]] = row
+		}
+	}
+	errs := make([]error, 0, len(rows))
+	for _, row := range rows {
+		errs = append(errs, row.Err)
+		for _, p := range row.Partitions {
+			errs = append(errs, p.Err)
+		}
+	}
+	return rows, outcome(ctx, errs)
+}
+
+var errLagStep = fmt.Errorf("%w for this group", context.DeadlineExceeded)
+
+// lagStep returns a context with one of so many parts of the time that is left.
+func lagStep(ctx context.Context, parts int) (context.Context, func()) {
+	end, ok := ctx.Deadline()
+	if !ok || parts == 1 {
+		return ctx, func() {}
+	}
+	// No deadline: requests would take it for their time-out, and close the connection that all groups need.
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(time.Until(end)/time.Duration(parts), func() { cancel(errLagStep) })
+	return ctx, func() { timer.Stop(); cancel(nil) }
+}
+
+// lag asks for members, offsets and ends. The first two steps get one of so many parts of the time.
+func (a *Admin) lag(ctx context.Context, groups []string, parts int) []GroupLag {
+	describing, done := lagStep(ctx, parts)
+	defer done()
+	described, _ := a.DescribeGroups(describing, groups...) // errors are in the rows
+	listing, done := lagStep(ctx, parts)
+	defer done()
 	rows := make([]GroupLag, len(described))
 	var wg sync.WaitGroup
 	turns := make(chan struct{}, lagGroups)
@@ -62,22 +109,15 @@ func (a *Admin) Lag(ctx context.Context, groups ...string) ([]GroupLag, error) {
 		wg.Go(func() { // ends with its request
 			defer func() { <-turns }()
 			if g.Type == ShareGroup {
-				rows[i].shared(a.ListShareGroupOffsets(ctx, g.ID))
+				rows[i].shared(a.ListShareGroupOffsets(listing, g.ID))
 				return
 			}
-			rows[i].committed(a.ListGroupOffsetsNow(ctx, g.ID))
+			rows[i].committed(a.ListGroupOffsetsNow(listing, g.ID))
 		})
 	}
 	wg.Wait()
 	a.ends(ctx, rows)
-	errs := make([]error, 0, len(rows))
-	for _, row := range rows {
-		errs = append(errs, row.Err)
-		for _, p := range row.Partitions {
-			errs = append(errs, p.Err)
-		}
-	}
-	return rows, outcome(ctx, errs)
+	return rows
 }
 
 // committed fills a row with the committed offsets and the assigned partitions.

@@ -90,9 +90,9 @@ func throttled(err error, _ int) bool {
 // that time (0.7 s with Kafka's back-off).
 const unknownRounds = 4
 
-// passing reports whether a partition's leader may answer differently later.
+// passing reports whether a leader or a coordinator may answer differently later.
 func passing(err error, round int) bool {
-	if errors.Is(err, errcode.UnknownTopicOrPartition) && round >= unknownRounds {
+	if errors.Is(err, errcode.UnknownTopicOrPartition) && round >= unknownRounds || errors.Is(err, errAssignment) {
 		return false
 	}
 	return client.Retriable(err)

@@ -59,9 +59,17 @@ func (v visitor) post(status int, path string, form url.Values) {
 func (v visitor) sees(path, pattern string) string {
 	v.Helper()
 	var page []byte
+	words, seen := "", false
+	defer func() {
+		if !seen {
+			v.Log("the page says:", words)
+		}
+	}()
 	eventually(v, path+" shows "+pattern, func() bool {
 		page, _ = io.ReadAll(v.open("GET", path, nil).Body)
-		return regexp.MustCompile(pattern).MatchString(html.UnescapeString(regexp.MustCompile(`(<[^>]*>|\s)+`).ReplaceAllString(string(page), " ")))
+		words = html.UnescapeString(regexp.MustCompile(`(<[^>]*>|\s)+`).ReplaceAllString(string(page), " "))
+		seen = regexp.MustCompile(pattern).MatchString(words)
+		return seen
 	})
 	require.NotContains(v, string(page), `action="/cluster"`, "a switch")
 	return string(page)

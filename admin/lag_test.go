@@ -1,0 +1,64 @@
+package admin_test
+
+import (
+	"context"
+	"math"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// A group that gets no answer does not use up the time of the others, and has all of the time itself.
+func TestLagBesideAGroupThatIsNotAnswered(t *testing.T) {
+	for _, outage := range []time.Duration{time.Minute, 2 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
+			a := adminOf(t, k)
+			produce(t, k, "orders", 0, time.Now())
+			for _, group := range []string{"bad", "good"} {
+				_, err := a.AlterGroupOffsets(t.Context(), group, map[admin.TopicPartition]admin.NewOffset{tp("orders", 0): {}})
+				require.NoError(t, err)
+			}
+			defer time.AfterFunc(outage, k.Inject(fault.On(wire.KeyOffsetFetch).Group("bad").Error(errcode.CoordinatorLoadInProgress)).Remove).Stop()
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			defer cancel()
+			rows, err := a.Lag(ctx, "bad", "good")
+			require.EqualValues(t, 1, rows[1].Total(), err)
+			if outage == time.Minute {
+				require.ErrorIs(t, rows[0].Err, errcode.CoordinatorLoadInProgress)
+			} else {
+				require.NoError(t, err)
+				require.EqualValues(t, 1, rows[0].Total())
+			}
+		})
+	}
+}
+
+// A broker keeps whatever bytes a member gave it. Asking again does not mend them.
+func TestABrokenAssignmentIsReportedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := kafka21(t, coordinated(func(r *wiretest.Request) message.Response {
+			if _, ok := r.Body.(*message.DescribeGroupsRequest); !ok {
+				return nil
+			}
+			return &message.DescribeGroupsResponse{Groups: []message.DescribeGroupsResponseDescribedGroup{{GroupId: "g", GroupState: "Stable", ProtocolType: "consumer",
+				AuthorizedOperations: math.MinInt32, Members: []message.DescribedGroupMember{{MemberId: "m", MemberAssignment: []byte{0, 3, 1}}}}}}
+		}, func(string) int32 { return 1 }))
+		began := time.Now()
+		_, err := adminOf(t, p).Lag(t.Context(), "g")
+		require.ErrorIs(t, err, client.ErrProtocol)
+		require.ErrorContains(t, err, "member m")
+		require.Zero(t, time.Since(began))
+	})
+}
