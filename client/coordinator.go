@@ -48,8 +48,12 @@ func (k *coordinators) put(kind CoordinatorKind, key string, id int32) {
 // forgetCoordinator drops what the client knows of a coordinator, after an answer that says it moved.
 func (c *Client) forgetCoordinator(kind CoordinatorKind, key string) {
 	c.coords.mu.Lock()
-	defer c.coords.mu.Unlock()
+	_, known := c.coords.nodes[coordKey{kind, key}]
 	delete(c.coords.nodes, coordKey{kind, key})
+	c.coords.mu.Unlock()
+	if known {
+		c.RefreshMetadata() // the broker that named it may have left the cluster
+	}
 }
 
 // coordinator is the broker id of one coordinator, from the cache or by one look-up. Its errors are retriable

@@ -1,10 +1,11 @@
 package client
 
 import (
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/door"
 
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -27,6 +28,7 @@ type metadata struct {
 	subs    []*subscription
 	changed chan struct{}  // closed at the next change or failure
 	lastErr error          // of the newest attempt; nil after a good one
+	source  int32          // who gave the newest answer
 	failed  int            // attempts that failed so far
 	cluster string         // the pinned cluster id
 	seen    map[int32]bool // ids of brokers that any answer has named

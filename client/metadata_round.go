@@ -3,12 +3,11 @@ package client
 import (
 	"errors"
 	"fmt"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"net"
-	"slices"
 	"sort"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/door"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -53,24 +52,28 @@ func (m *metadata) begin(now time.Time) *round {
 			seeds = append(seeds, machine.SeedID(i))
 		}
 	}
-	r.candidates = machine.Candidates(known, c.metadataConnections(), seeds, c.cfg.Rebootstrap, startOver, &m.refresh.Rand)
-	r.candidates = c.silentLast(r.candidates)
+	brokers := machine.Brokers{Known: known, Connected: c.metadataConnections(), Silent: c.silentBrokers(), Seeds: seeds}
+	if m.refresh.Doubts() {
+		brokers.Doubted = []int32{m.source}
+		if m.source < 0 { // a seed, whose connection has the broker's id by now
+			brokers.Doubted = brokers.Connected
+		}
+	}
+	r.candidates = brokers.Candidates(c.cfg.Rebootstrap, startOver, &m.refresh.Rand)
 	m.refresh.Started(now)
 	return r
 }
 
-// silentLast moves a broker to the end if one of its connections has timed out and is not up again. A frozen broker still accepts
-// connections, so asking it who leads in its place would take another time-out.
-func (c *Client) silentLast(candidates []int32) []int32 {
+// silentBrokers have a connection that has timed out and is not up again.
+func (c *Client) silentBrokers() (ids []int32) {
 	for _, l := range c.allLinks() {
 		l.mu.Lock()
-		id, silent := l.broker, errors.Is(l.lastErr, ErrTimeout)
-		l.mu.Unlock()
-		if i := slices.Index(candidates, id); silent && i >= 0 {
-			candidates = append(slices.Delete(candidates, i, i+1), id)
+		if errors.Is(l.lastErr, ErrTimeout) {
+			ids = append(ids, l.broker)
 		}
+		l.mu.Unlock()
 	}
-	return candidates
+	return ids
 }
 
 // metadataConnections are the brokers a metadata connection is open to, in order.
@@ -222,7 +225,7 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 	next := m.top.Load().merge(now, resp, func(topic string) bool { return m.topics[topic] != nil })
 	complete := m.judge(now, next, s)
 	m.refresh.Succeeded(now, complete, !s.partial)
-	m.lastErr, m.failing = nil, time.Time{}
+	m.lastErr, m.failing, m.source = nil, time.Time{}, broker
 	m.c.adoptSeeds(next)
 	m.publish(next)
 	return next, nil

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/door"
 
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -219,7 +220,7 @@ func (c *Client) leader(ctx context.Context, to Target) (int32, error) {
 	return leader, nil
 }
 
-// anyBroker prefers a broker a metadata connection is open to, the one with the least under way, then any known
+// anyBroker prefers a known broker a metadata connection is open to, the one with the least under way, then any known
 // one that is not in its back-off. A seed is not among them: its link gets a broker's id, or is given up, with the first
 // answer of metadata, and a call issued behind that by the seed's id would open a second connection.
 func (c *Client) anyBroker(ctx context.Context) (int32, error) {
@@ -229,7 +230,8 @@ func (c *Client) anyBroker(ctx context.Context) (int32, error) {
 	}
 	best, load := int32(-1), -1
 	for _, id := range c.metadataConnections() {
-		if l := c.existing(id, door.Metadata); l != nil && id >= 0 {
+		_, known := top.Brokers[id]
+		if l := c.existing(id, door.Metadata); l != nil && known {
 			if up, n := l.connected(); up && (load < 0 || n < load) {
 				best, load = id, n
 			}

@@ -177,13 +177,23 @@ func maxTime(a, b time.Time) time.Time {
 
 func TestCandidatesAskTheConnectedFirstAndSeedsLast(t *testing.T) {
 	r := machine.NewRand(3)
-	got := machine.Candidates([]int32{1, 2, 3}, []int32{2}, []int32{-1}, true, false, &r)
+	got := machine.Brokers{Known: []int32{1, 2, 3}, Connected: []int32{2}, Seeds: []int32{-1}}.Candidates(true, false, &r)
 	require.EqualValues(t, 2, got[0])
 	require.ElementsMatch(t, []int32{1, 3}, got[1:3])
 	require.Equal(t, []int32{-1}, got[3:])
-	require.Len(t, machine.Candidates([]int32{1, 2}, nil, []int32{-1}, false, false, &r), 2, "metadata.recovery.strategy=none")
-	require.Equal(t, []int32{-1}, machine.Candidates([]int32{1, 2}, nil, []int32{-1}, false, true, &r))
-	require.Equal(t, []int32{-1}, machine.Candidates(nil, nil, []int32{-1}, false, false, &r))
+	require.Len(t, machine.Brokers{Known: []int32{1, 2}, Seeds: []int32{-1}}.Candidates(false, false, &r), 2, "metadata.recovery.strategy=none")
+	require.Equal(t, []int32{-1}, machine.Brokers{Known: []int32{1, 2}, Seeds: []int32{-1}}.Candidates(false, true, &r))
+	require.Equal(t, []int32{-1}, machine.Brokers{Seeds: []int32{-1}}.Candidates(false, false, &r))
+}
+
+func TestDoubtsAskAnotherBrokerOverFewConnections(t *testing.T) {
+	r := machine.NewRand(3)
+	b := machine.Brokers{Known: []int32{1, 2, 3}, Connected: []int32{1, 9}, Silent: []int32{2}, Doubted: []int32{1}}
+	require.Equal(t, []int32{3, 1, 9, 2}, b.Candidates(false, false, &r))
+	b = machine.Brokers{Known: []int32{1, 2, 3, 4, 5, 6}, Connected: []int32{1, 2, 3}, Doubted: []int32{1}}
+	for range 20 {
+		require.Contains(t, []int32{2, 3}, b.Candidates(false, false, &r)[0])
+	}
 }
 
 func TestVersionsPickTheLatestCommonOne(t *testing.T) {

@@ -1,6 +1,9 @@
 package machine
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Refresh decides when metadata is asked for. Wishes are coalesced: however many come, one attempt is under way
 // at most, and attempts keep a growing distance while they do not bring what is wished for.
@@ -19,6 +22,7 @@ type Refresh struct {
 	fresh   bool // wanted for topics that were not asked for yet: no reason to wait
 	asking  bool
 	again   bool // wanted while asking: the answer under way may be too old
+	wished  bool // the last attempt was wished for, about known topics
 	ever    bool // an answer has come
 	last    time.Time
 	next    time.Time // not before, for wishes
@@ -73,8 +77,13 @@ func (r *Refresh) IsDue(now time.Time) bool {
 	return !now.Before(r.Due())
 }
 
+// Doubts tells that the next attempt should ask another broker: the last answer has not helped, or it is old. A broker that is split
+// off from the controller goes on answering with what it knew.
+func (r *Refresh) Doubts() bool { return r.ever && !r.fresh && (r.wished || !r.wanted) }
+
 // Started notes an attempt.
 func (r *Refresh) Started(now time.Time) {
+	r.wished = r.wanted && !r.fresh
 	r.asking, r.last, r.fresh, r.again = true, now, false, false
 }
 
@@ -126,32 +135,59 @@ func (r *Refresh) Age(now time.Time) time.Duration {
 // SeedID is the id under which the i-th seed goes until its broker id is known.
 func SeedID(i int) int32 { return int32(-1 - i) }
 
-// Candidates lists whom to ask for metadata, in order: brokers a connection is open to, then the other known
-// ones and last the seeds, each group shuffled so that many clients do not all ask the same broker. Seeds come in
+// Brokers are those that could be asked for metadata, by their ids.
+type Brokers struct {
+	Known     []int32 // named by the last answer
+	Connected []int32 // a metadata connection is open
+	Silent    []int32 // a connection has timed out and is not up again
+	Doubted   []int32 // gave an answer that another one should confirm
+	Seeds     []int32
+}
+
+// opinions is how many metadata connections doubts may open. One of three brokers is beyond a minority of two.
+const opinions = 3
+
+// Candidates lists whom to ask for metadata, in order: known brokers with a connection, other known ones, connected ones that the
+// cluster has dropped, and the seeds. Each group is shuffled, so that many clients do not all ask the same broker. Seeds come in
 // only when no broker is known yet or rebootstrap allows it: a round that reaches them has found no known broker
 // alive, which is when KIP-899 starts over. seedsOnly leaves the known ones out.
-func Candidates(known, connected, seeds []int32, rebootstrap, seedsOnly bool, r *Rand) []int32 {
+//
+// With doubts, one other broker goes first. Silent ones go last: a frozen broker still accepts connections, so asking it who leads
+// in its place would take another time-out.
+func (b Brokers) Candidates(rebootstrap, seedsOnly bool, r *Rand) []int32 {
 	var out []int32
-	listed := make(map[int32]bool)
-	add := func(ids []int32) {
-		ids = append([]int32(nil), ids...)
-		for i := len(ids) - 1; i > 0; i-- {
-			j := r.Intn(i + 1)
-			ids[i], ids[j] = ids[j], ids[i]
-		}
-		for _, id := range ids {
-			if !listed[id] {
-				listed[id] = true
-				out = append(out, id)
-			}
-		}
-	}
+	add := func(ids []int32) { out = append(out, without(shuffled(ids, r), out)...) }
 	if !seedsOnly {
+		strangers := without(b.Known, b.Connected)
+		connected := without(b.Known, strangers)
+		if len(b.Doubted) > 0 {
+			others := b.Known
+			if len(connected) >= opinions {
+				others = connected
+			}
+			add(without(without(others, b.Doubted), b.Silent))
+			out = out[:min(len(out), 1)]
+		}
 		add(connected)
-		add(known)
+		add(strangers)
+		add(b.Connected)
 	}
-	if len(known) == 0 || rebootstrap || seedsOnly {
-		add(seeds)
+	if len(b.Known) == 0 || rebootstrap || seedsOnly {
+		add(b.Seeds)
 	}
-	return out
+	answering := without(out, b.Silent)
+	return append(answering, without(out, answering)...)
+}
+
+func without(ids, some []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(some, id) })
+}
+
+func shuffled(ids []int32, r *Rand) []int32 {
+	ids = slices.Clone(ids)
+	for i := len(ids) - 1; i > 0; i-- {
+		j := r.Intn(i + 1)
+		ids[i], ids[j] = ids[j], ids[i]
+	}
+	return ids
 }
