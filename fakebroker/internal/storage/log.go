@@ -58,6 +58,7 @@ type Log struct {
 	rollJitter int64
 	doomed     []doomedFiles
 	released   bool // the files are closed
+	syncsID    bool // partition.metadata has to be durable before the next record
 
 	dooms     atomic.Int64 // len(doomed), for those who do not hold the slot
 	unflushed atomic.Int64 // records since the last flush, for flush.messages

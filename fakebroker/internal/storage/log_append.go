@@ -222,6 +222,9 @@ func (l *Log) store(v *validated, now time.Time) (active *segment, size int64, e
 	if err := l.writeTopicID(); err != nil {
 		return nil, 0, err
 	}
+	if err := l.syncTopicID(); err != nil {
+		return nil, 0, l.failWrite("topic id", len(v.data), err)
+	}
 	active = l.active()
 	if size, err = active.append(v.data, v.headers, cfg.IndexIntervalBytes); err != nil {
 		return nil, 0, l.failWrite("append", len(v.data), err)

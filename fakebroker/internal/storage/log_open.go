@@ -44,6 +44,7 @@ type LogOptions struct {
 	Bugs bug.Set
 
 	probablyNew bool // to look for the folder first would take time
+	amongOthers bool // the topic can be deleted and made again while this broker is away
 
 	codecs *codecs // shared in a Manager
 	space  *space  // shared in a log dir
@@ -80,7 +81,7 @@ func newLog(opts LogOptions) *Log {
 		epochsFile: epochsFile{slot: make(chan struct{}, 1)},
 		producers:  newProducerState(opts.Partition, opts.Bugs),
 	}
-	l.checkpoint = opts.checkpoint
+	l.checkpoint, l.syncsID = opts.checkpoint, opts.amongOthers && !opts.Clean && opts.RecoveryPoint == 0
 	l.dir, l.firstUnstable = filepath.Clean(opts.Dir), noOffset
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
@@ -357,4 +358,21 @@ func (l *Log) writeTopicID() error {
 		err = errors.Join(err, f.Close())
 	}
 	return l.postpone("topic id", err)
+}
+
+// syncTopicID makes partition.metadata durable before the first record, on a broker among others. Else a power cut could leave records
+// without it, and they would pass for those of a newer topic with the same name. The writing slot is held.
+func (l *Log) syncTopicID() error {
+	if !l.syncsID {
+		return nil
+	}
+	f, err := l.fs.Open(filepath.Join(l.dir, partitionMetadataFile), vfs.ReadWrite)
+	if errors.Is(err, vfs.ErrNotExist) { // the disk was full, or a flush writes it now
+		return nil
+	}
+	if err == nil {
+		err = errors.Join(f.Sync(), f.Close(), l.fs.SyncDir(l.dir))
+	}
+	l.syncsID = err != nil
+	return err
 }

@@ -262,6 +262,7 @@ func (m *Manager) logOptions(d *logDir, dir string, p TopicPartition, id wire.UU
 		FS: m.opts.FS, Dir: dir, Partition: p, TopicID: id, Config: cfg,
 		ProducerIDExpirationMs: m.opts.ProducerIDExpirationMs, Jitter: m.opts.Jitter,
 		Logger: m.opts.Logger, OnFailure: m.fail, Bugs: m.opts.Bugs, codecs: m.codecs, space: &d.space, checkpoint: m.checkpointDir,
+		amongOthers: m.opts.AmongOthers,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -177,4 +178,24 @@ func TestNewTopicDoesNotInheritTheLogStartOffset(t *testing.T) {
 	l, ok := crashManager(t, fs.Crash(rand.New(rand.NewPCG(1, 1)))).Log(orders)
 	require.True(t, ok)
 	require.Equal(t, []int64{0, 6}, []int64{l.LogStartOffset(), l.LogEndOffset()})
+}
+
+// While a broker is without power, the others delete a topic and make it again. Its records never pass for those of the new topic.
+func TestRecordsThatOutlastAPowerCutKeepTheirTopicID(t *testing.T) {
+	open := func(fs vfs.FS, id wire.UUID) *Manager {
+		m, err := NewManager(ManagerOptions{FS: fs, Dirs: []string{"data"}, ClusterID: "c", NodeID: 1, AmongOthers: true,
+			NewUUID: func() wire.UUID { return testUUID(3) }, TopicID: func(TopicPartition) (wire.UUID, bool) { return id, true }}, t0)
+		require.NoError(t, err)
+		require.NoError(t, m.LoadLogs(func(string) LogConfig { return DefaultLogConfig() }, t0))
+		return m
+	}
+	for seed := range uint64(100) {
+		fs := vfs.NewCrash()
+		l, err := open(fs, testUUID(1)).Create(orders, testUUID(1), DefaultLogConfig(), t0)
+		require.NoError(t, err)
+		fill(t, l, 3)
+		if l, ok := open(fs.Crash(rand.New(rand.NewPCG(seed, 1))), testUUID(2)).Log(orders); ok {
+			require.Zero(t, l.LogEndOffset(), "seed %d", seed)
+		}
+	}
 }
