@@ -74,6 +74,9 @@ func (w *watched) Started(who raftmachine.Replica, e *raftmachine.Election, log 
 	w.quorum.Started(who, e, log, read)
 }
 
+// Cutting implements raft.Observer.
+func (w *watched) Cutting(who raftmachine.Replica, offset int64) { w.quorum.Cutting(who, offset) }
+
 // Stepped implements raft.Observer.
 func (w *watched) Stepped(who raftmachine.Replica, m *raftmachine.Machine, ev raftmachine.Event, e *raftmachine.Effects, next raftmachine.Event) {
 	w.quorum.Stepped(who, m, ev, e, next)

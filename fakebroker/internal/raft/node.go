@@ -80,6 +80,9 @@ func (n *Node) step(now time.Time, ev machine.Event) error {
 func (n *Node) carryOut(now time.Time, ev machine.Event, e machine.Effects) error {
 	var full error
 	for {
+		if e.Cut != nil && n.o.Observer != nil {
+			n.o.Observer.Cutting(n.key(), *e.Cut)
+		}
 		d := disk{n, now, nil}
 		next, err := e.Persist(&d)
 		if err != nil {

@@ -51,6 +51,7 @@ type Options struct {
 // Observer is somebody who looks on. A ledger.Ledger is one.
 type Observer interface {
 	Started(who machine.Replica, e *machine.Election, log *machine.History, read func(from int64) []byte)
+	Cutting(who machine.Replica, offset int64)
 	Stepped(who machine.Replica, m *machine.Machine, ev machine.Event, e *machine.Effects, next machine.Event)
 }
 

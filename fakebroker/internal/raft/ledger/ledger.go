@@ -144,6 +144,16 @@ func (l *Ledger) sumAt(c *copied, offset int64) (uint64, bool) {
 	return 0, false
 }
 
+// Cutting comes before a replica cuts its log. If it ends in the middle, what it did not know to be committed may be gone without a step.
+func (l *Ledger) Cutting(who machine.Replica, offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := l.copies[who]
+	for i := c.find(max(offset, c.high)); i < len(c.batches); i++ {
+		c.batches[i].durable = false
+	}
+}
+
 // Stepped takes a step of a replica, after the first half of its effects is on the disk and before the second half leaves. next
 // is what Persist returned.
 func (l *Ledger) Stepped(who machine.Replica, m *machine.Machine, ev machine.Event, e *machine.Effects, next machine.Event) {
