@@ -30,8 +30,11 @@ type seedReport struct {
 // seedFailure is a test that failed, with the first seed that showed it and how many others did.
 type seedFailure struct {
 	seeds.Run
-	more int
+	more   int
+	others []string // the first of these
 }
+
+const maxOtherSeeds = 50
 
 // run runs all seeds. Tests without a bubble run once.
 func (s *seedReport) run(ctx context.Context, tests []seeds.Test, first, last uint64) error {
@@ -50,13 +53,13 @@ func (s *seedReport) run(ctx context.Context, tests []seeds.Test, first, last ui
 		err = seeds.Explore(ctx, seeded, first+1, last, s.cmd.Parallel, s.ended)
 	}
 	s.clearLine()
+	for _, f := range s.failures { // also after Ctrl-C
+		s.describe(ctx, f)
+	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	} else if err != nil {
 		return &exitError{exitUsage, err}
-	}
-	for _, f := range s.failures {
-		s.describe(ctx, f)
 	}
 	return s.sum(len(seeded))
 }
@@ -72,7 +75,10 @@ func (s *seedReport) ended(r seeds.Run) bool {
 		return f.Test.Name == r.Test.Name && f.Test.Package.Dir == r.Test.Package.Dir
 	})
 	if i >= 0 {
-		s.failures[i].more++
+		f := s.failures[i]
+		if f.more++; f.more <= maxOtherSeeds {
+			f.others = append(f.others, fmt.Sprint(r.Seed))
+		}
 	} else {
 		s.failures = append(s.failures, &seedFailure{Run: r})
 	}
@@ -119,7 +125,7 @@ func isTerminal(w any) bool {
 func (s *seedReport) describe(ctx context.Context, f *seedFailure) {
 	fmt.Fprintf(s.io.out, "--- FAIL: %s with seed %d\n%s", f.Test.Name, f.Seed, excerpt(f.Output))
 	if f.more > 0 {
-		fmt.Fprintf(s.io.out, "%s more failed.\n", count(f.more, "seed"))
+		fmt.Fprintf(s.io.out, "%s more failed, first: %s\n", count(f.more, "seed"), strings.Join(f.others, " "))
 	}
 	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.folder(f.Test.Package.Dir), f.Test.Name)
 	if len(s.cmd.GoTest) > 0 {

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
+)
+
+func TestCtrlCKeepsTheSeedsThatHaveFailed(t *testing.T) {
+	var out strings.Builder
+	s := &seedReport{cmd: &testCmd{KeepGoing: true, Parallel: 1}, io: streams{out: &out, err: &out}, began: time.Now()}
+	for _, seed := range []uint64{7, 19, 23} {
+		s.ended(seeds.Run{Test: seeds.Test{Name: "TestShip"}, Seed: seed, Result: seeds.Result{Failed: true}})
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.ErrorIs(t, s.run(ctx, nil, 24, 100), context.Canceled)
+	require.Regexp(t, `(?s)TestShip with seed 7.*first: 19 23.*ottla test --seed 7`, out.String())
+}
