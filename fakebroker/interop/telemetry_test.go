@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -106,7 +107,7 @@ func TestSubscriptionsAreAdministeredLikeApacheKafkas(t *testing.T) {
 	}
 }
 
-// Java's producer pushes to our broker, a last time when it closes.
+// Java's producer pushes to our broker, which adds up the differences. The producer stays open: its push at Close does not always come.
 func TestOurBrokerTakesTheMetricsOfJavaClients(t *testing.T) {
 	t.Parallel()
 	port, err := freePorts(1)
@@ -114,11 +115,24 @@ func TestOurBrokerTakesTheMetricsOfJavaClients(t *testing.T) {
 	page := fmt.Sprintf("127.0.0.1:%d", port)
 	ottla := startOttla(t, "--topic", "orders", "--metrics", page)
 	require.NoError(t, admin.New(newClient(t, ottla.addr)).SetClientMetrics(t.Context(), admin.ClientMetrics{Name: "all", Metrics: []string{"*"}, Interval: time.Second / 2}))
-	java(t, "", perfProducer, "--bootstrap-server", ottla.addr, "--topic", "orders", "--num-records", "2000", "--record-size", "10", "--throughput", "500")
-	resp, err := http.Get("http://" + page + "/metrics")
+	cmd := javaCommand(t.Context(), consoleWriter, "--bootstrap-server", ottla.addr, "--topic", "orders")
+	lines, err := cmd.StdinPipe()
 	require.NoError(t, err)
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
+	p, err := launch(cmd)
 	require.NoError(t, err)
-	require.Regexp(t, `(?m)^kafka_client_producer_record_send_total\{client_id="perf-producer-client",client_instance_id="\S{22}"\} 2000$`, string(text))
+	defer p.kill()
+	for _, total := range []string{"1000", "2000"} {
+		_, err = io.WriteString(lines, strings.Repeat("book\n", 1000))
+		require.NoError(t, err)
+		want := regexp.MustCompile(`(?m)^kafka_client_producer_record_send_total\{client_id="console-producer",client_instance_id="\S{22}"\} ` + total + `$`)
+		eventually(t, "/metrics has "+want.String(), func() bool {
+			require.True(t, p.alive(), p.log)
+			resp, err := http.Get("http://" + page + "/metrics")
+			require.NoError(t, err)
+			defer resp.Body.Close()
+			text, err := io.ReadAll(resp.Body)
+			require.NoError(t, err)
+			return want.Match(text)
+		})
+	}
 }
