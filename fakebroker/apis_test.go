@@ -24,7 +24,7 @@ func TestBrokerListsTheAPIsOfApacheKafka(t *testing.T) {
 		}
 		return all
 	}
-	for _, e := range readExchanges(t, "testdata/telemetry.jsonl.gz") {
+	for _, e := range readExchanges(t, "testdata/rest_exchanges.jsonl.gz") {
 		if e.Case != "every API that this broker lists, v0" {
 			continue
 		}

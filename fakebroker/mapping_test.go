@@ -255,7 +255,6 @@ func (m *mapping) replaceProducer(text string) string {
 // compare walks two answers and returns where they differ.
 func (m *mapping) compare(key wire.Key, want, got map[string]any) []string {
 	if key == wire.KeyApiVersions {
-		want["apiKeys"] = onlyImplemented(want["apiKeys"].([]any), got["apiKeys"].([]any))
 		if len(want["apiKeys"].([]any)) < len(got["apiKeys"].([]any)) {
 			got["apiKeys"] = withoutTelemetry(got["apiKeys"].([]any))
 		}
@@ -285,15 +284,6 @@ func withoutTelemetry(listed []any) []any {
 		key := fmt.Sprint(a.(map[string]any)["apiKey"])
 		return key == "71" || key == "72"
 	})
-}
-
-// onlyImplemented drops the APIs that this broker does not list: it has no streams groups yet.
-func onlyImplemented(want, got []any) []any {
-	ours := make(map[string]bool)
-	for _, a := range got {
-		ours[fmt.Sprint(a.(map[string]any)["apiKey"])] = true
-	}
-	return slices.DeleteFunc(want, func(a any) bool { return !ours[fmt.Sprint(a.(map[string]any)["apiKey"])] })
 }
 
 func (m *mapping) walk(path, name string, want, got any, diffs *[]string) {

@@ -29,7 +29,7 @@ type borrower struct {
 
 // startQueue starts a cluster whose share group "q" has six records before it, in two batches.
 func startQueue(t testing.TB, opts ...fakebroker.Option) (*fakebroker.Cluster, *borrower) {
-	k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Topic("jobs", 1), fakebroker.Properties(shareProperties)}, opts...)...)
+	k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Topic("jobs", 1), fakebroker.Properties(restProperties)}, opts...)...)
 	c := connect(t, k)
 	produce(c, "jobs", 0, batch(t, "a", "b", "c"))
 	produce(c, "jobs", 0, batch(t, "d", "e", "f"))

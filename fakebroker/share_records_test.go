@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,41 +51,31 @@ func compareShareRecords(t *testing.T, k *fakebroker.Cluster, m *mapping) {
 	require.ElementsMatch(t, slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(got)))
 	same := 0
 	for name, w := range want {
-		group, _, state := strings.Cut(name, ":")
-		switch g := got[name]; {
-		case shareRecordsDiffer[name] != "":
-			assert.NotEqual(t, w.texts, g.texts, "%s is said to differ: %s", name, shareRecordsDiffer[name])
-		case state && slices.Contains(joinedUpdates, group):
-			assert.Equal(t, w.steps, g.steps, name)
-		default:
-			assert.Equal(t, w.texts, g.texts, name)
-			same += len(w.texts)
+		g := got[name]
+		if d, ok := shareRecordsDiffer[name]; ok {
+			assert.NotEqual(t, w, g, "%s is said to differ: %s", name, d.why)
+			differs := regexp.MustCompile(d.records).MatchString
+			w, g = slices.DeleteFunc(w, differs), slices.DeleteFunc(g, differs)
+		}
+		if assert.Equal(t, w, g, name) {
+			same += len(w)
 		}
 	}
 	t.Logf("%d records are the same", same)
 }
 
-// joinedUpdates are the groups in which several locks end at once. Apache Kafka writes an update for each, and this broker one for all.
-// Each offset goes through the same states with the same counts.
-var joinedUpdates = []string{"committed", "uncommitted", "dead", "forbidden", "limit", "lock", "optimized", "start"}
-
-// shareRecordsDiffer are the groups and states whose records differ, and why.
-var shareRecordsDiffer = map[string]string{
-	"g1":                           "who gets which partition follows the order of Java's hash maps",
-	"off":                          "Apache Kafka also writes lists of partitions that have not changed",
-	"off:Y_UgnrmaR161yhr9iodBqw:0": "a new start counts at once",
-	"plainname":                    "the recording ends before the session of its member",
+// shareRecordsDiffer are the groups and states in which some records differ: a pattern for these, and why.
+var shareRecordsDiffer = map[string]struct{ records, why string }{
+	"g1":                             {`"(Topic|Assigned)Partitions":`, "who gets which partition follows the order of Java's hash maps"},
+	"off":                            {`^ShareGroupStatePartitionMetadata`, "Apache Kafka also writes lists of partitions that have not changed"},
+	"off:Y_UgnrmaR161yhr9iodBqw:0":   {`^ShareUpdate.*"SnapshotEpoch":1,`, "a new start counts at once"},
+	"start:rcRCF0xUTYyWQtZR1Dui5Q:0": {`^ShareUpdate.*"StateBatches":\[\]`, "Apache Kafka writes empty updates when locks below the log start end"},
 }
 
 var shareLogs = map[string]logrecord.Log{"__consumer_offsets": logrecord.GroupLog, "__share_group_state": logrecord.ShareLog}
 
 // shareRecords has the records of each group and of each state.
-type shareRecords map[string]*shareHistory
-
-type shareHistory struct {
-	texts []string
-	steps map[[3]int64]bool // offset, state, count
-}
+type shareRecords map[string][]string
 
 func (all shareRecords) add(t *testing.T, topic string, rawKey, rawValue []byte) {
 	key, err := logrecord.ReadKey(shareLogs[topic], rawKey)
@@ -97,9 +88,6 @@ func (all shareRecords) add(t *testing.T, topic string, rawKey, rawValue []byte)
 	if p := fields.FieldByName("Partition"); p.IsValid() {
 		name = fmt.Sprintf("%s:%v:%d", name, fields.FieldByName("TopicId"), p.Int())
 	}
-	if all[name] == nil {
-		all[name] = &shareHistory{steps: map[[3]int64]bool{}}
-	}
 	if len(rawValue) > 0 {
 		value, version, err := logrecord.ReadValue(shareLogs[topic], key.APIKey(), rawValue)
 		require.NoError(t, err)
@@ -111,16 +99,14 @@ func (all shareRecords) add(t *testing.T, topic string, rawKey, rawValue []byte)
 				f.SetInt(1)
 			}
 		}
+		if v, ok := value.(*logrecord.ShareGroupStatePartitionMetadataValue); ok { // topics come in the order of their random ids
+			byName := func(a, b logrecord.TopicPartitionsInfo) int { return strings.Compare(a.TopicName, b.TopicName) }
+			slices.SortFunc(v.InitializingTopics, byName)
+			slices.SortFunc(v.InitializedTopics, byName)
+		}
 		plain, err := json.Marshal(value)
 		require.NoError(t, err)
 		text += fmt.Sprintf(" v%d %s", version, plain)
-		var update logrecord.ShareUpdateValue // a snapshot has its batches under the same name
-		require.NoError(t, json.Unmarshal(plain, &update))
-		for _, b := range update.StateBatches {
-			for offset := b.FirstOffset; offset <= b.LastOffset; offset++ {
-				all[name].steps[[3]int64{offset, int64(b.DeliveryState), int64(b.DeliveryCount)}] = true
-			}
-		}
 	}
-	all[name].texts = append(all[name].texts, text)
+	all[name] = append(all[name], text)
 }

@@ -43,20 +43,29 @@ func (l *shareLeader) bury(dead []sharepartition.DeadLetter) {
 	l.burying.Add(1)
 	l.aside(func() {
 		for _, d := range dead {
-			l.post(d)
-			var w *sharepartition.Write
-			l.with(func(s *sharepartition.Partition) { w = s.DeadLetterWritten(d) })
-			written := make(chan struct{})
-			l.write(w, func(errcode.Code) { close(written) })
-			select {
-			case <-written:
-			case <-l.life.Done():
+			if l.post(d); !l.archive(d) {
 				return
 			}
 		}
 		l.burying.Add(-1)
 		l.all.leave(l.key.Group) // its last member may have gone meanwhile
 	})
+}
+
+// archive ends records whose dead letters were written. It reports false when the leader has ended.
+func (l *shareLeader) archive(d sharepartition.DeadLetter) bool {
+	for _, part := range d.Parts() {
+		var w *sharepartition.Write
+		l.with(func(s *sharepartition.Partition) { w = s.DeadLetterWritten(part) })
+		written := make(chan struct{})
+		l.write(w, func(errcode.Code) { close(written) })
+		select {
+		case <-written:
+		case <-l.life.Done():
+			return false
+		}
+	}
+	return true
 }
 
 const (

@@ -252,12 +252,14 @@ func (l *shareLeader) arm() {
 }
 
 func (l *shareLeader) expire(now time.Time) {
-	var w *sharepartition.Write
+	var writes []*sharepartition.Write
 	var dead []sharepartition.DeadLetter
-	l.with(func(s *sharepartition.Partition) { w, dead = s.Expire(now) })
-	l.write(w, func(errcode.Code) {})
+	l.with(func(s *sharepartition.Partition) { writes, dead = s.Expire(now) })
+	for _, w := range writes {
+		l.write(w, func(errcode.Code) {})
+	}
 	l.bury(dead)
-	if w != nil {
+	if len(writes) > 0 {
 		l.freed()
 	}
 }

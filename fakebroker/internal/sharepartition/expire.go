@@ -1,6 +1,7 @@
 package sharepartition
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
@@ -19,9 +20,13 @@ func (p *Partition) Deadline() (next time.Time) {
 	return next
 }
 
-// Expire takes records back whose lock has ended. That counts at once; the Write, nil for nothing, only tells of it.
-func (p *Partition) Expire(now time.Time) (*Write, []DeadLetter) {
-	w := &Write{}
+// maxUpdates is how many locks may end at once with an update each, as in Apache Kafka. More share one update, so that the end of a
+// member with thousands of records does not fill the queue to the coordinator.
+const maxUpdates = 32
+
+// Expire takes records back whose lock has ended. That counts at once; the Writes only tell of it.
+func (p *Partition) Expire(now time.Time) ([]*Write, []DeadLetter) {
+	var ended []share.Batch
 	var dead []DeadLetter
 	for _, b := range p.batches {
 		for i := range b.runs {
@@ -31,12 +36,22 @@ func (p *Partition) Expire(now time.Time) (*Write, []DeadLetter) {
 			}
 			*r = run{first: r.first, last: r.last, state: p.fate(Release, r.count), count: r.count}
 			p.freed = p.freed || r.state == Available
-			w.Batches = append(w.Batches, share.Batch{First: r.first, Last: r.last, State: share.DeliveryState(r.state), Count: r.count})
+			for _, s := range (Span{r.first, r.last}).locks(b.apart) {
+				ended = append(ended, share.Batch{First: s.First, Last: s.Last, State: share.DeliveryState(r.state), Count: r.count})
+			}
 			if r.state == Archiving {
-				dead = append(dead, DeadLetter{First: r.first, Last: r.last, Count: r.count})
+				dead = append(dead, DeadLetter{First: r.first, Last: r.last, Count: r.count, apart: b.apart})
 			}
 		}
 		b.join()
 	}
-	return w.news(p), dead
+	each := 1
+	if len(ended) > maxUpdates {
+		each = len(ended)
+	}
+	var writes []*Write
+	for batches := range slices.Chunk(ended, each) {
+		writes = append(writes, (&Write{Batches: batches}).news(p))
+	}
+	return writes, dead
 }

@@ -261,8 +261,11 @@ func (m *model) expire() {
 			*r = record{state: m.fate(Release, r.count), count: r.count, exists: r.exists}
 		}
 	}
-	w, dead := m.p.Expire(m.now)
-	m.sent(w)
+	writes, dead := m.p.Expire(m.now)
+	m.true(len(writes) <= maxUpdates, "%d updates at once", len(writes))
+	for _, w := range writes {
+		m.sent(w)
+	}
 	for _, d := range dead {
 		for o := d.First; o <= d.Last; o++ {
 			m.records[o].state = Archived

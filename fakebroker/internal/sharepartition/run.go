@@ -56,11 +56,23 @@ func (r *run) like(o *run) bool {
 type batch struct {
 	first, last int64
 	runs        []run // without gaps, up to last; what lies below the start offset may be missing
+	apart       bool  // it was cut once; from then on each record has a lock of its own
 }
 
 func newBatch(r run) *batch { return &batch{first: r.first, last: r.last, runs: []run{r}} }
 
 func (b *batch) size() int64 { return b.last - b.first + 1 }
+
+// locks returns the parts of a span that have a lock each.
+func (s Span) locks(apart bool) (all []Span) {
+	if !apart || s.Last-s.First >= maxUpdates {
+		return []Span{s}
+	}
+	for offset := s.First; offset <= s.Last; offset++ {
+		all = append(all, Span{offset, offset})
+	}
+	return all
+}
 
 // change calls f for the runs between two offsets, after cutting them out of their neighbours, and joins what is alike then.
 func (b *batch) change(first, last int64, f func(*run)) {
@@ -85,6 +97,7 @@ func (b *batch) cut(at int64) {
 	if i == len(b.runs) || b.runs[i].first >= at {
 		return
 	}
+	b.apart = true
 	left := b.runs[i]
 	left.last = at - 1
 	b.runs[i].first = at

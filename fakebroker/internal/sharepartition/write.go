@@ -16,6 +16,15 @@ type DeadLetter struct {
 	First, Last int64
 	Count       int16 // deliveries
 	Rejected    bool  // by a member; else it was delivered too often
+	apart       bool
+}
+
+// Parts returns the records lock by lock, which is how Apache Kafka archives them.
+func (d DeadLetter) Parts() (all []DeadLetter) {
+	for _, s := range (Span{d.First, d.Last}).locks(d.apart) {
+		all = append(all, DeadLetter{First: s.First, Last: s.Last, Count: d.Count, Rejected: d.Rejected})
+	}
+	return all
 }
 
 func (p *Partition) propose() *Write {
@@ -66,7 +75,7 @@ func (p *Partition) Written(w *Write, ok bool) []DeadLetter {
 				continue
 			}
 			if r.to == Archiving {
-				dead = append(dead, DeadLetter{First: r.first, Last: r.last, Count: r.count, Rejected: r.rejected})
+				dead = append(dead, DeadLetter{First: r.first, Last: r.last, Count: r.count, Rejected: r.rejected, apart: b.apart})
 			}
 			*r = run{first: r.first, last: r.last, state: r.to, count: r.count}
 			p.freed = p.freed || r.state == Available

@@ -125,8 +125,10 @@ func (l *leader) expire() {
 		now = now.Add(time.Second)
 	}
 	if l.p != nil && !l.p.Deadline().IsZero() && !now.Before(l.p.Deadline()) {
-		write, dead := l.p.Expire(now)
-		l.write(write, func(bool) {})
+		writes, dead := l.p.Expire(now)
+		for _, write := range writes {
+			l.write(write, func(bool) {})
+		}
 		l.bury(dead)
 	}
 }

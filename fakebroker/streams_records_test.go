@@ -6,81 +6,15 @@ import (
 	"compress/gzip"
 	"encoding/hex"
 	"encoding/json"
-	"net"
 	"os"
 	"slices"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
-
-// streamsRecording are the properties of the broker that answered the recorded requests of streams groups.
-var streamsRecording = map[string]string{
-	"auto.create.topics.enable":                       "false",
-	"offsets.topic.num.partitions":                    "1",
-	"group.initial.rebalance.delay.ms":                "0",
-	"group.streams.min.session.timeout.ms":            "1000",
-	"group.streams.min.heartbeat.interval.ms":         "500",
-	"group.streams.initial.rebalance.delay.ms":        "0",
-	"group.streams.assignment.interval.ms":            "0",
-	"group.streams.min.task.offset.interval.ms":       "1000",
-	"group.streams.topology.description.plugin.class": "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin",
-}
-
-// streamsDiffer are the cases whose answers differ, and why.
-var streamsDiffer = map[string]string{
-	"join with topology with a negative epoch": "INVALID_REQUEST here, an unknown error there",
-	"join with the same tag twice":             "likewise",
-	"join with empty process id":               "Apache Kafka was still making the topics of the group before, which has the same",
-	"list":                                     "so that group was not ready",
-	"endpoint of a process":                    "a filter by the state NotReady finds nothing there",
-}
-
-// streamsRecordedAt is when the recording was made, for the timestamps in it.
-var streamsRecordedAt = time.UnixMilli(1_797_518_316_000)
-
-// TestStreamsExchangesOfApacheKafka replays what a fresh Apache Kafka 4.4.0 was asked about streams groups, at the recorded
-// times. The answers have to be the same, and the records that the coordinator writes.
-func TestStreamsExchangesOfApacheKafka(t *testing.T) {
-	type timed struct {
-		exchange
-		Ms int
-	}
-	var all []timed
-	readLines(t, "testdata/streams_exchanges.jsonl.gz", func(line []byte) {
-		var e timed
-		require.NoError(t, json.Unmarshal(line, &e))
-		all = append(all, e)
-	})
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(streamsRecordedAt))
-		k := fakebroker.Start(t, fakebroker.Properties(streamsRecording))
-		r := &replay{t: t, k: k, conns: make(map[int]net.Conn), m: newMapping()}
-		part, began := "", time.Now()
-		for i := range all {
-			e := &all[i]
-			if e.Part != part {
-				part, began = e.Part, time.Now()
-			}
-			time.Sleep(time.Until(began.Add(time.Duration(e.Ms) * time.Millisecond)))
-			if streamsDiffer[e.Case] != "" {
-				continue
-			}
-			r.one(&e.exchange)
-			synctest.Wait()
-		}
-		t.Logf("%d exchanges replayed, %d differ", r.count, r.failed)
-		for _, c := range r.conns {
-			_ = c.Close()
-		}
-		compareStreamsRecords(t, k)
-	})
-}
 
 func readLines(t *testing.T, path string, f func(line []byte)) {
 	file, err := os.Open(path)
@@ -127,14 +61,14 @@ func compareStreamsRecords(t *testing.T, k *fakebroker.Cluster) {
 			value, err = hex.DecodeString(*e.ValueHex)
 			require.NoError(t, err)
 		}
-		if r, _ := readStreamsRecord(t, key, value); !bytes.Contains(key, []byte("s0-5")) { // join with empty process id
+		if r, _ := readStreamsRecord(t, key, value); !bytes.Contains(key, []byte("s0-5")) { // the group of exchange 669
 			want = append(want, r)
 		}
 	})
 	records, err := k.Records("__consumer_offsets", 0, 0)
 	require.NoError(t, err)
 	for _, rec := range records {
-		if r, ok := readStreamsRecord(t, rec.Key, rec.Value); ok {
+		if r, ok := readStreamsRecord(t, rec.Key, rec.Value); ok && !bytes.Contains(rec.Key, []byte("s0-5")) {
 			got = append(got, r)
 		}
 	}

@@ -1,48 +1,68 @@
 package fakebroker_test
 
 import (
+	"encoding/hex"
+	"io"
+	"log/slog"
+	"maps"
 	"net"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// shareRecordedAt is when the exchanges about share groups were recorded.
-var shareRecordedAt = time.UnixMilli(1_797_518_245_000)
+// restRecordedAt is when the exchanges were recorded.
+var restRecordedAt = time.UnixMilli(1_797_518_245_000)
 
-// shareProperties are those of the recorded broker: times are short, and there is one partition of each internal topic.
-var shareProperties = map[string]string{
+// restProperties are those of the recorded broker: times are short, and there is one partition of each internal topic.
+var restProperties = map[string]string{
 	"auto.create.topics.enable": "false", "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 	"share.coordinator.state.topic.num.partitions": "1", "share.coordinator.snapshot.update.records.per.snapshot": "5",
 	"group.share.min.session.timeout.ms": "1000", "group.share.min.heartbeat.interval.ms": "500", "group.share.min.record.lock.duration.ms": "1000",
-	"group.share.assignment.interval.ms": "0", "group.initial.rebalance.delay.ms": "0", "group.streams.assignment.interval.ms": "0", "group.streams.initial.rebalance.delay.ms": "0", "errors.deadletterqueue.auto.create.topics.enable": "true",
+	"group.share.assignment.interval.ms": "0", "group.initial.rebalance.delay.ms": "0", "errors.deadletterqueue.auto.create.topics.enable": "true",
+	"group.streams.assignment.interval.ms": "0", "group.streams.initial.rebalance.delay.ms": "0", "group.streams.min.session.timeout.ms": "1000",
+	"group.streams.min.heartbeat.interval.ms": "500", "group.streams.min.task.offset.interval.ms": "1000", "telemetry.max.bytes": "100000",
+	"group.streams.topology.description.plugin.class": "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin",
 }
 
-// TestShareExchangesOfApacheKafka replays what Apache Kafka 4.4 answered to members of share groups: each request comes at the
-// recorded time, for locks run out.
-func TestShareExchangesOfApacheKafka(t *testing.T) {
-	all := readExchanges(t, "testdata/share_exchanges.jsonl.gz")
+// The test replays what one Apache Kafka 4.4.0 answered about share groups, streams groups, metrics of clients and loggers. Each request
+// comes at the recorded time, because locks and sessions end. The answers have to be the same, and so do the coordinators' records.
+func TestShareStreamsAndTelemetryExchangesOfApacheKafka(t *testing.T) {
+	all := readExchanges(t, "testdata/rest_exchanges.jsonl.gz")
+	require.Len(t, all, 948)
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(shareRecordedAt))
-		k := fakebroker.Start(t, fakebroker.Properties(shareProperties))
+		time.Sleep(time.Until(restRecordedAt))
+		k := fakebroker.Start(t, fakebroker.Properties(restProperties),
+			fakebroker.Logger(slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelError})))) // the recorded level
 		r := &replay{t: t, k: k, conns: make(map[int]net.Conn), m: newMapping()}
-		r.m.also = shareMadeUp
 		part, begin := "", time.Now()
 		for i := range all {
 			e := &all[i]
 			if e.Part != part {
 				part, begin = e.Part, time.Now()
+				r.hangUp(all[i:])
+				if r.m.also = nil; strings.HasPrefix(part, "share") {
+					r.m.also = shareMadeUp
+				}
 			}
 			time.Sleep(time.Until(begin.Add(time.Duration(e.Ms) * time.Millisecond)))
 			if strings.Contains(e.Case, "connection") && strings.Contains(e.Case, "closed") {
 				r.hangUp(all[i:])
 			}
-			if why, ok := shareDifferences[e.N]; !ok {
+			r.newSession(e)
+			if e.Case == "all groups, all types" {
+				r.m.also = map[string]func(m *mapping, want, got any) bool{"groups": sameReplayedGroups}
+			}
+			if why, ok := restDifferences[e.N]; !ok {
 				r.one(e)
 			} else if why != "" {
 				r.expectDifference(e, why)
@@ -50,23 +70,44 @@ func TestShareExchangesOfApacheKafka(t *testing.T) {
 			synctest.Wait()
 		}
 		t.Logf("%d exchanges replayed, %d differ", r.count, r.failed)
-		for _, c := range r.conns {
-			_ = c.Close()
-		}
-		time.Sleep(time.Minute) // the sessions of all members end
+		time.Sleep(5 * time.Second) // the logs were read a little later
 		compareShareRecords(t, k, r.m)
+		compareStreamsRecords(t, k)
+		r.hangUp(nil)
 	})
 }
 
 // hangUp closes the connections that nothing comes through any more.
 func (r *replay) hangUp(rest []exchange) {
-	for n, c := range r.conns {
+	for _, n := range slices.Backward(slices.Sorted(maps.Keys(r.conns))) {
 		if !slices.ContainsFunc(rest, func(e exchange) bool { return e.Conn == n }) {
-			_ = c.Close()
+			_ = r.conns[n].Close()
 			delete(r.conns, n)
+			synctest.Wait()
 		}
 	}
-	synctest.Wait()
+}
+
+// newSession gives a new share session a connection of its own, and leaves the old one open. With a connection, Apache Kafka ends only
+// its newest session, and this broker ends all.
+func (r *replay) newSession(e *exchange) {
+	raw, err := hex.DecodeString(e.RequestHex)
+	require.NoError(r.t, err)
+	_, _, request := parseRequest(raw)
+	if fetch, ok := request.(*message.ShareFetchRequest); ok && fetch.ShareSessionEpoch == 0 && r.conns[e.Conn] != nil {
+		old := r.conns[e.Conn]
+		r.t.Cleanup(func() { _ = old.Close() })
+		delete(r.conns, e.Conn)
+	}
+}
+
+// sameReplayedGroups leaves out the groups of Java's clients, whose requests were not recorded, and that of exchange 669.
+func sameReplayedGroups(_ *mapping, want, got any) bool {
+	other := func(g any) bool {
+		id := g.(map[string]any)["groupId"].(string)
+		return strings.HasPrefix(id, "java-") || id == "s0-5"
+	}
+	return reflect.DeepEqual(sorted(slices.DeleteFunc(want.([]any), other), slices.DeleteFunc(got.([]any), other)))
 }
 
 func explained(m *mapping, want, got any) bool {
@@ -119,8 +160,8 @@ func sameButTimes(want, got any) bool {
 	return len(w) == 0 && len(g) == 0
 }
 
-// shareDifferences are the exchanges that Apache Kafka answers in another way, on purpose; "" for those that are not replayed.
-var shareDifferences = map[int]string{
+// restDifferences are the exchanges that Apache Kafka answers in another way, on purpose; "" for those that are not replayed.
+var restDifferences = map[int]string{
 	1: "", 3: "", 5: "", 412: "", // Apache Kafka was not ready yet, and was asked again
 
 	454: "after the log start has moved, the first fetch has records already",
@@ -128,6 +169,11 @@ var shareDifferences = map[int]string{
 	525: "an unknown partition is answered at once, and not after half a minute",
 	541: "a new start counts at once, and not only when the connection of the last member has ended",
 	625: "dead letters are written at once when nobody has to wait for the topic",
+	669: "Apache Kafka was still making the topics of the group before, which has the same",
+	675: "a negative topology epoch gets INVALID_REQUEST, and not an unknown error",
+	676: "so does a client tag that is named twice",
+	700: "the group of 669 was not ready at Apache Kafka",
+	728: "a filter by the state NotReady finds nothing at Apache Kafka",
 }
 
 // expectDifference wants an answer that is not Apache Kafka's, so that the list does not grow old.
