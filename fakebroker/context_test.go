@@ -85,7 +85,7 @@ var withContext = map[string]func(ctx context.Context, k *fakebroker.Cluster) er
 	"AwaitISR":   func(ctx context.Context, k *fakebroker.Cluster) error { return k.AwaitISR(ctx, "orders", 0) },
 	"MoveLeader": func(ctx context.Context, k *fakebroker.Cluster) error { return k.MoveLeader(ctx, "orders", 0, 1) },
 	"Reassign":   func(ctx context.Context, k *fakebroker.Cluster) error { return k.Reassign(ctx, "orders", 0, 1) },
-	"Health":     func(ctx context.Context, k *fakebroker.Cluster) error { _, err := k.Health(ctx); return err },
+	"Metrics":    func(ctx context.Context, k *fakebroker.Cluster) error { _, err := k.Metrics(ctx); return err },
 	"Play": func(ctx context.Context, k *fakebroker.Cluster) error {
 		return k.Play(ctx, fakebroker.Schedule{{Broker: 1, Is: fakebroker.Killed}})()
 	},
@@ -147,7 +147,9 @@ func TestAContextThatHasEndedBeginsNothing(t *testing.T) {
 			require.NoError(t, err)
 			s.offsets, err = k.Offsets("orders", 0)
 			require.NoError(t, err)
-			s.metrics, s.connections = k.Metrics(), k.Connections()
+			m, err := k.Metrics(t.Context())
+			require.NoError(t, err)
+			s.metrics, s.connections = m.Requests, k.Connections()
 			return s
 		}
 		before := look()

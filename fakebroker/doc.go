@@ -65,7 +65,7 @@
 //	runShop(t, k)                                                           // your test
 //	require.NoError(t, wait())                                              // all brokers run again
 //
-// [Cluster.Events] lists elections and changes of the replicas in sync. [Cluster.Health] counts them. Forks, harness.EveryCrash,
+// [Cluster.Events] lists elections and changes of the replicas in sync. [Cluster.Metrics] counts them. Forks, harness.EveryCrash,
 // harness.RandomFaults and ottla test work with several brokers, too. "go run ./examples/failover" shows a failover, second by second.
 //
 // [Cluster.Leader], [Cluster.InSync] and [Cluster.Controller] say how it is now. [Cluster.AwaitLeader], [Cluster.AwaitISR] and
@@ -167,7 +167,7 @@
 //	ask.go leaders.go      which broker a method asks; leaders, controllers and replicas
 //	disk.go net.go clock.go   faults of disks, of the network and of clocks
 //	schedule.go play.go    outages as values, and how they are carried out
-//	events.go health.go    what has changed, and the cluster in numbers
+//	events.go metrics_values.go   what has changed, and the cluster in numbers
 //	fork.go snapshot.go snapshot_copy.go snapshot_file.go   copies of a cluster
 //	config.go listeners.go Settings, options and listeners; print.go shows them
 //	server_properties.go   the same by Apache Kafka's properties

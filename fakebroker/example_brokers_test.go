@@ -101,7 +101,7 @@ func ExampleCluster_Events() {
 	// broker 3 has ended
 }
 
-func ExampleCluster_Health() {
+func ExampleCluster_Metrics_replicas() {
 	k, err := fakebroker.New(fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
 	if err != nil {
 		fmt.Println(err)
@@ -110,7 +110,7 @@ func ExampleCluster_Health() {
 	defer k.Close()
 	ctx := context.Background()
 	fmt.Println(k.Stop(ctx, 3), k.AwaitISR(ctx, "orders", 0, 1, 2))
-	h, err := k.Health(ctx)
+	h, err := k.Metrics(ctx)
 	fmt.Println(len(h.Brokers), "brokers,", h.UnderReplicated, "of", h.Partitions, "partitions under-replicated", err)
 	// Output:
 	// <nil> <nil>

@@ -97,7 +97,8 @@ func ExampleCluster_Metrics() {
 	send(k, "orders", 0, "one")
 	send(k, "orders", 0, "two")
 	k.AwaitRequests(ctx, wire.KeyProduce, 2) // an answer is counted when it has been written
-	for _, m := range k.Metrics() {
+	all, _ := k.Metrics(ctx)
+	for _, m := range all.Requests {
 		fmt.Println(m.Key, m.Requests, m.RequestBytes > 100, m.Local > 0, m.Throttle)
 	}
 	// Output: Produce 2 true true 0s

@@ -163,8 +163,8 @@ func TestTheMinorityRefusesWrites(t *testing.T) {
 func TestHealthAndEventsTellOfAFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 3))
-		health := func() fakebroker.Health {
-			h, err := k.Health(t.Context())
+		health := func() fakebroker.Metrics {
+			h, err := k.Metrics(t.Context())
 			require.NoError(t, err)
 			return h
 		}
@@ -175,7 +175,7 @@ func TestHealthAndEventsTellOfAFailover(t *testing.T) {
 
 		time.Sleep(20 * time.Second)
 		h := health()
-		require.Equal(t, fakebroker.Health{Controller: k.Controller(), Partitions: 3, UnderReplicated: 3, ControllerElections: 1, LeaderElections: 1,
+		require.Equal(t, fakebroker.Metrics{Controller: k.Controller(), Partitions: 3, UnderReplicated: 3, ControllerElections: 1, LeaderElections: 1,
 			ISRShrinks: 3, Voters: h.Voters, Brokers: h.Brokers}, h)
 		require.Positive(t, h.Voters[0].Lag)
 		require.Zero(t, h.Voters[0].LastFetch)
@@ -203,7 +203,7 @@ func TestHealthShowsBusyHandlers(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, "2", metricsOf(t, k)[`kafka_network_requestchannel_requestqueuesize{broker="1"}`])
 		time.Sleep(2 * time.Second)
-		h, err := k.Health(t.Context())
+		h, err := k.Metrics(t.Context())
 		require.NoError(t, err)
 		require.InDelta(t, 0.75, h.Brokers[0].HandlerIdle, 0.01)
 	})

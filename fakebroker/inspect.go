@@ -37,9 +37,8 @@ func (k *Cluster) Requests(key wire.Key, brokers ...int32) (n int64) {
 	return n
 }
 
-// Metrics returns an entry for each kind of request that the named brokers, or all, have answered since they started. A broker that is
-// stopped has none. Health has the numbers of elections, replicas, controllers and queues.
-func (k *Cluster) Metrics(brokers ...int32) (all []APIMetrics) {
+// apiMetrics adds up the requests of the named brokers, or of all.
+func (k *Cluster) apiMetrics(brokers []int32) (all []APIMetrics) {
 	k.each(brokers, func(b *server.Broker) {
 		for _, m := range b.Metrics().All() {
 			i, known := slices.BinarySearchFunc(all, m.Key, func(a APIMetrics, key wire.Key) int { return cmp.Compare(a.Key, key) })

@@ -22,7 +22,7 @@ func (k *Cluster) WriteMetrics(ctx context.Context, w io.Writer) error {
 	} else if err != nil {
 		return err
 	}
-	h := k.journal.health()
+	h := k.journal.counted()
 	page.Gauge("kafka_controller_kafkacontroller_newactivecontrollerscount", "Elections of an active controller.", float64(h.ControllerElections))
 	page.Counter("kafka_controller_controllerstats_leaderelections_total", "Elections of another leader of a partition.", float64(h.LeaderElections))
 	page.Counter("kafka_server_replicamanager_isrshrinks_total", "Replicas that have fallen out of sync.", float64(h.ISRShrinks))

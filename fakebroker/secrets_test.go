@@ -133,7 +133,8 @@ func TestNoSecretIsPrinted(t *testing.T) {
 	require.Error(t, err)
 	h.say(err, p.Close(), p) // closed: fmt reads what a running producer writes
 	k.ExpireLogins()
-	h.say(cl.Health(t.Context()), k.Metrics(), k.Denied(), k.Needed())
+	h.say(k.Metrics(t.Context()))
+	h.say(cl.Health(t.Context()), k.Denied(), k.Needed())
 	for _, cfg := range []any{producer.DefaultConfig(), consumer.DefaultConfig(), txn.DefaultConfig()} {
 		h.say(cfg)
 	}

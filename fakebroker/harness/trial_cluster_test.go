@@ -123,7 +123,7 @@ var trialTopics = []string{"in", "out", "ledger", "__consumer_offsets", "__trans
 
 // unhealthy says what the cluster lacks after the outages.
 func (c *several) unhealthy() string {
-	h, err := c.tr.k.Health(context.Background())
+	h, err := c.tr.k.Metrics(context.Background())
 	if err != nil || h.Controller == 0 || h.Offline+h.UnderReplicated > 0 || len(h.Brokers) < c.brokers {
 		return fmt.Sprintf("%d brokers run, controller %d, %d partitions are offline and %d under-replicated: %v", len(h.Brokers), h.Controller, h.Offline, h.UnderReplicated, err)
 	}

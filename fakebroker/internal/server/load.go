@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Load is how busy a broker is. fakebroker.BrokerHealth explains the fields.
+// Load is how busy a broker is. fakebroker.BrokerMetrics explains the fields.
 type Load struct {
 	ID                            int32
 	Uptime                        time.Duration

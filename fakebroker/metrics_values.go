@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
-// Health is the state of a cluster in numbers. Cluster.Metrics has the requests, and Cluster.WriteMetrics both for Prometheus.
-type Health struct {
+// Metrics is the state of a cluster in numbers. Cluster.WriteMetrics writes it for Prometheus.
+type Metrics struct {
 	// Controller is the broker that is the active controller; 0 if there is none.
 	Controller int32
 	// Partitions is the number of partitions. UnderReplicated ones have a replica that is out of sync. Offline ones have no leader
@@ -18,20 +18,22 @@ type Health struct {
 	// These count Events since the cluster started.
 	ControllerElections, LeaderElections, ISRShrinks, ISRExpansions int64
 	// Voters are the controllers as the active one sees them. It is empty if that one does not answer.
-	Voters []VoterHealth
+	Voters []VoterMetrics
 	// Brokers are those that run.
-	Brokers []BrokerHealth
+	Brokers []BrokerMetrics
+	// Requests has an entry for each kind of request that these brokers have answered since they started.
+	Requests []APIMetrics
 }
 
-// VoterHealth says how well a controller follows the active one.
-type VoterHealth struct {
+// VoterMetrics says how well a controller follows the active one.
+type VoterMetrics struct {
 	ID        int32
 	Lag       int64     // the number of metadata records that it lacks
 	LastFetch time.Time // zero if it has not fetched from this controller
 }
 
-// BrokerHealth says how busy a broker has been since it started. Divide a count by Uptime for its rate.
-type BrokerHealth struct {
+// BrokerMetrics says how busy a broker has been since it started. Divide a count by Uptime for its rate.
+type BrokerMetrics struct {
 	ID     int32
 	Uptime time.Duration
 	// HandlerIdle is the share of the time that the num.io.threads handlers had nothing to do, from 0 to 1.
@@ -47,20 +49,21 @@ type BrokerHealth struct {
 	CommitTime time.Duration
 }
 
-// Health returns the state of the cluster in numbers: elections, replicas that are out of sync, the controllers, queues.
-func (k *Cluster) Health(ctx context.Context) (Health, error) {
-	h := k.journal.health()
+// Metrics returns the state of the cluster in numbers: elections, replicas that are out of sync, the controllers, queues and requests.
+// If brokers are named, Brokers and Requests are only about those.
+func (k *Cluster) Metrics(ctx context.Context, brokers ...int32) (Metrics, error) {
+	h := k.journal.counted()
 	err := k.any(ctx, func(ctx context.Context, s *server.Broker) error {
 		for _, v := range s.Voters(ctx) {
-			h.Voters = append(h.Voters, VoterHealth(v))
+			h.Voters = append(h.Voters, VoterMetrics(v))
 		}
 		return context.Cause(ctx)
 	})
 	if err != nil {
-		return Health{}, err
+		return Metrics{}, err
 	}
-	h.Controller = k.Controller()
-	k.each(nil, func(s *server.Broker) { h.Brokers = append(h.Brokers, BrokerHealth(s.Load())) })
+	h.Controller, h.Requests = k.Controller(), k.apiMetrics(brokers)
+	k.each(brokers, func(s *server.Broker) { h.Brokers = append(h.Brokers, BrokerMetrics(s.Load())) })
 	for t := range k.newest().Topics() {
 		for _, p := range t.Partitions {
 			if h.Partitions++; len(p.ISR) < len(p.Replicas) {
@@ -74,10 +77,10 @@ func (k *Cluster) Health(ctx context.Context) (Health, error) {
 	return h, nil
 }
 
-// health returns the numbers of events.
-func (j *journal) health() Health {
+// counted returns the numbers of events.
+func (j *journal) counted() Metrics {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return Health{ControllerElections: j.counts[ControllerElected], LeaderElections: j.counts[LeaderElected],
+	return Metrics{ControllerElections: j.counts[ControllerElected], LeaderElections: j.counts[LeaderElected],
 		ISRShrinks: j.counts[ISRShrank], ISRExpansions: j.counts[ISRExpanded]}
 }
