@@ -40,8 +40,9 @@
 //
 // # What it costs
 //
-// Do adds one round trip to the transaction of the database, and then waits for Kafka. With 32 calls at a time, 9 to 15 of them share a
-// transaction of Kafka. BenchmarkJournal in fakebroker/interop measures it beside a plain insert.
+// Do adds one round trip to the transaction of the database, and then waits for Kafka. With 32 calls at a time, about 16 of them share a
+// transaction of Kafka. For that, the next one starts up to 10 ms later when several calls were under way. BenchmarkJournal in
+// fakebroker/interop measures it beside a plain insert.
 //
 // # How it works
 //

@@ -17,6 +17,7 @@ type queue struct {
 	open  map[*ticket]bool   // transactions that may commit a row
 	ready []row              // committed, above gap, in the order of their numbers
 	bytes int                // of the records in ready
+	crowd int                // rows and tickets at the last arrival, with the rows that arrived
 	hasty bool               // tests set it, to show that open numbers must be waited for
 	waits map[int64][]func() // called when the row of that number is in Kafka
 }
@@ -117,7 +118,7 @@ func (q *queue) arrived(n int64) {
 	if n <= q.sent {
 		return
 	}
-	q.sent = n
+	q.sent, q.crowd = n, len(q.ready)+len(q.open)
 	i := 0
 	for ; i < len(q.ready) && q.ready[i].n <= n; i++ {
 		q.bytes -= len(q.ready[i].records)
@@ -131,6 +132,11 @@ func (q *queue) arrived(n int64) {
 			}
 		}
 	}
+}
+
+// gathered tells that more rows are not worth a wait: as many are ready as there were callers, or enough for a transaction.
+func (q *queue) gathered() bool {
+	return len(q.ready) >= q.crowd || q.bytes >= maxBatch || q.sent < q.gap
 }
 
 // idle tells that nothing is open, and that everything committed is in Kafka.

@@ -96,10 +96,37 @@ func (s *sender) send() error {
 		if err != nil {
 			return err
 		}
+		began := time.Now()
 		if err := s.sendRows(l, rows); err != nil {
 			return err
 		}
+		s.gather(min(time.Since(began), maxGather))
 	}
+}
+
+// maxGather bounds the wait for more rows.
+const maxGather = 10 * time.Millisecond
+
+// gather waits for the next rows of the callers that have just been answered. Without it they miss the next transaction, so each call
+// takes two. And Apache Kafka delays a transaction by 20 ms if it begins while the markers of the last one are written.
+func (s *sender) gather(limit time.Duration) {
+	over := time.NewTimer(limit)
+	defer over.Stop()
+	for !s.gathered() {
+		select {
+		case <-s.wake:
+		case <-over.C:
+			return
+		case <-s.life.Done():
+			return
+		}
+	}
+}
+
+func (s *sender) gathered() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.q.gathered()
 }
 
 // sendRows sends the first of the rows in one transaction. After a failure that is a single row, and then twice as many each time. So a
