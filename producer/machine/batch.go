@@ -50,6 +50,8 @@ type Batch struct {
 	sequenced bool
 	// maybeWritten: some attempt may have reached the log without our knowing.
 	maybeWritten bool
+	// chained: the broker knew the producer a moment before, so it takes no later batch without this one.
+	chained bool
 	// gone: the verdict was given. carriers: requests in the air that carry it.
 	// worked: it is being compressed or split. Both keep its bytes from release.
 	gone     bool

@@ -41,9 +41,15 @@
 // in the log. Epochs are counted per partition, because a broker checks them per
 // partition; the producer id is shared.
 //
+// # A broker that has restarted
+//
+// It remembers only the last batch of a producer, and answers OUT_OF_ORDER_SEQUENCE_NUMBER to earlier ones that are in its log. So a batch
+// in doubt waits for the answers about those behind it. If one of them is acknowledged, so is the batch, without an offset. After a long
+// pause its outcome is unknown instead: a broker that has forgotten the producer takes any sequence.
+//
 // # A weakness
 //
-// OUT_OF_ORDER_SEQUENCE_NUMBER proves that a batch is not in the log now. If requests of a dead connection reach the
+// Otherwise OUT_OF_ORDER_SEQUENCE_NUMBER proves that a batch is not in the log now. If requests of a dead connection reach the
 // broker after that answer and before the new epoch does, and the first of them fills the very gap (its own batch
 // having been given up meanwhile), the second is appended too and appears twice. Kafka's own producer has the same
 // hole; only transactions close it (KIP-890).

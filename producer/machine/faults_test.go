@@ -35,6 +35,7 @@ const (
 	forgotten          // the broker lost all producer state
 	denied             // refused for good
 	invalid            // refused with INVALID_RECORD
+	restarts           // it and all requests behind it are appended, unanswered; then the broker remembers only the last batch
 	faults
 )
 
@@ -64,6 +65,7 @@ type timed struct {
 type simConn struct {
 	epoch    int
 	pending  []*machine.Request
+	frames   map[*machine.Request][]wire
 	lastDone time.Time
 }
 
@@ -98,7 +100,7 @@ type simBatch struct {
 func newWorld(t *testing.T, parts int, cfg machine.Config, f func(int) fault) *world {
 	w := &world{
 		t: t, m: machine.New(cfg), now: time.Unix(0, 0), fault: f, nextID: 100,
-		conns: map[int32]*simConn{1: {}, 2: {}}, open: map[*machine.Batch]bool{},
+		conns: map[int32]*simConn{1: {frames: map[*machine.Request][]wire{}}, 2: {frames: map[*machine.Request][]wire{}}}, open: map[*machine.Batch]bool{},
 	}
 	for i := range parts {
 		sp := &simPart{leader: 1, producer: map[int64]*producerState{}, strict: cfg.Seed%2 == 1}
@@ -262,7 +264,7 @@ func (w *world) send(r *machine.Request) {
 		w.trace = append(w.trace, fmt.Sprintf("%v #%d to %d fault %d: %v id %d epoch %d seq %d", w.now.UnixMilli(), w.count, r.Broker, f, x.recs, x.id, x.epoch, x.seq))
 	}
 	c := w.conns[r.Broker]
-	c.pending = append(c.pending, r)
+	c.pending, c.frames[r] = append(c.pending, r), frame
 	epoch := c.epoch
 	d := 2 * time.Millisecond
 	if f == delayed {
@@ -287,6 +289,9 @@ func (w *world) send(r *machine.Request) {
 		case requestLost, arrivesLate:
 			w.cut(c)
 			return
+		case restarts:
+			w.restart(c)
+			return
 		case responseLost:
 			w.broker(r.Broker, f, frame)
 			w.cut(c)
@@ -297,6 +302,19 @@ func (w *world) send(r *machine.Request) {
 		w.step(machine.Event{Kind: machine.Replied, Request: r})
 		w.m.Recycle(r)
 	})
+}
+
+// restart leaves what a producer snapshot has.
+func (w *world) restart(c *simConn) {
+	for _, r := range c.pending {
+		w.broker(r.Broker, fine, c.frames[r])
+	}
+	for _, sp := range w.parts {
+		for _, s := range sp.producer {
+			s.last = s.last[len(s.last)-1:]
+		}
+	}
+	w.cut(c)
 }
 
 // cut ends a connection: everything on it is lost, in order.

@@ -34,8 +34,9 @@ type Partition struct {
 	// batch is in flight at a time, since a broker that does not know the id takes any
 	// sequence, and would take the second batch when the first one failed.
 	known   bool
-	gap     bool // see the package comment
-	renewID bool // the gap needs a new producer id, a higher epoch is not enough
+	ackedAt time.Time // of the last acknowledgement
+	gap     bool      // see the package comment
+	renewID bool      // the gap needs a new producer id, a higher epoch is not enough
 
 	// Of transactions; see transaction.go.
 	asked, enlisted uint64 // the transaction that Enlist was said for, and the one it is in

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -71,10 +72,12 @@ func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
 		}
 		p.failures = 0
 		if b.ProducerID == p.producerID && b.Epoch == p.epoch {
-			p.known = true
+			p.known, p.ackedAt = true, now
 			p.advance(addSequence(b.BaseSequence, b.Count))
 		}
 		m.resolve(b, Verdict{Result: *res})
+	case res.Code == errcode.OutOfOrderSequenceNumber && b.maybeWritten && p.witness(b) != nil:
+		m.forgotten(now, b, res)
 	case t&sequence != 0 && m.cfg.Transactional:
 		m.unexpected(now, b, t, res)
 	case t&sequence != 0 && m.cfg.Idempotent:
@@ -90,9 +93,37 @@ func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
 	}
 }
 
+// witness returns a batch behind b that is in the log or may be there: one that is acknowledged, else one that can still be asked
+// about, else one that was given up. It is nil if there is none.
+func (p *Partition) witness(b *Batch) (found *Batch) {
+	for _, x := range p.queue[slices.Index(p.queue, b)+1:] {
+		switch {
+		case x.ProducerID != b.ProducerID || x.Epoch != b.Epoch:
+		case x.state == resolved && x.verdict.Outcome == Acked:
+			return x
+		case (x.maybeWritten || x.verdict.Outcome == Unknown) && (found == nil || x.state != resolved):
+			found = x
+		}
+	}
+	return found
+}
+
+// forgotten: the broker does not find a batch that is in doubt. That proves nothing while a later one may be in the log, because after a
+// restart a broker remembers only the last batch of a producer.
+func (m *Machine) forgotten(now time.Time, b *Batch, res *Result) {
+	switch later := b.part.witness(b); {
+	case later.state != resolved:
+		m.retry(now, b, res.Code, nil)
+	case later.verdict.Outcome == Acked && b.chained:
+		m.resolve(b, Verdict{Result: Result{BaseOffset: -1, AppendTime: -1}})
+	default:
+		m.fail(b, Verdict{Code: res.Code, Result: *res})
+	}
+}
+
 // disordered: the broker did not expect the sequence, epoch or producer id.
-// OUT_OF_ORDER_SEQUENCE_NUMBER proves that neither this batch nor any behind it is in
-// the log: the broker looked for it among the last five and did not find it. The other
+// Without a witness, OUT_OF_ORDER_SEQUENCE_NUMBER proves that neither this batch nor any behind it is in
+// the log: it would be the last one, which the broker always remembers. The other
 // codes prove nothing, since the broker had nothing to look in; sending a batch again
 // that an earlier attempt may have written could double it then.
 func (m *Machine) disordered(now time.Time, b *Batch, t trait, res *Result) {
@@ -219,7 +250,7 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 	}
 	seq := b.BaseSequence
 	for _, x := range e.Batches {
-		x.part, x.state, x.Attempts, x.pinned = p, waiting, b.Attempts, b.pinned
+		x.part, x.state, x.Attempts, x.pinned, x.chained = p, waiting, b.Attempts, b.pinned, b.chained
 		x.sequenced, x.ProducerID, x.Epoch = b.sequenced, b.ProducerID, b.Epoch
 		if b.sequenced {
 			x.BaseSequence = seq

@@ -79,6 +79,10 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 	})
 }
 
+// stillKnown is how long after an acknowledgement a broker is trusted to know the producer. Brokers forget idle producers after a day
+// (producer.id.expiration.ms), and look for them every ten minutes.
+const stillKnown = 10 * time.Minute
+
 // assign gives a batch its place in the partition's sequence. A partition keeps
 // its id until bump drops it, also when the machine has got another one since.
 func (m *Machine) assign(p *Partition, b *Batch) {
@@ -88,7 +92,7 @@ func (m *Machine) assign(p *Partition, b *Batch) {
 	} else if m.cfg.Transactional {
 		m.renew(p)
 	}
-	b.sequenced = true
+	b.sequenced, b.chained = true, p.known && b.Created.Sub(p.ackedAt) < stillKnown
 	b.ProducerID, b.Epoch, b.BaseSequence = p.producerID, p.epoch, p.sequence
 	p.sequence = addSequence(p.sequence, b.Count)
 }
