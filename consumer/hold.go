@@ -94,15 +94,17 @@ func (c *Consumer) hold(g *fetch.Reading, how fetch.Holds) *claim {
 	if c.group == nil {
 		return nil
 	}
-	if g.Holds = how; c.group.keep.Load() {
+	keep := c.group.keep.Load()
+	if g.Holds = how; keep {
 		g.Holds = fetch.HoldAll
 		g.Keep()
-	} else if n := len(c.held); n == 0 || c.held[n-1] != g.Cell {
+	}
+	c.group.mu.Lock()
+	defer c.group.mu.Unlock()
+	if n := len(c.held); !keep && (n == 0 || c.held[n-1] != g.Cell) {
 		c.held = append(c.held, g.Cell)
 	}
 	c.group.asked.Add(1)
-	c.group.mu.Lock()
-	defer c.group.mu.Unlock()
 	cl := c.group.claims[g.Cell.TopicPartition]
 	if cl != nil && cl.cell == g.Cell {
 		cl.handedOut(max(g.From, g.Header.BaseOffset), g.Header.LastOffset())
@@ -138,15 +140,15 @@ func (c *Consumer) unhold() {
 	if len(c.held) == 0 {
 		return
 	}
+	g.mu.Lock() // Generation reads held
+	defer g.mu.Unlock()
 	for i, cell := range c.held {
 		cell.Unhold()
 		c.held[i] = nil
 	}
 	c.held = c.held[:0]
 	if g.draining.Load() > 0 {
-		g.mu.Lock()
 		g.poke()
-		g.mu.Unlock()
 	}
 }
 

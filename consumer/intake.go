@@ -46,8 +46,24 @@ func (c *Consumer) handOver() (any, error) {
 	return g.intake, nil
 }
 
-// Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member.
+// Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. It is also -1 from the loss of
+// a partition whose records you have until you ask for more, so that txn.Tx.SendOffsets refuses their offsets.
 func (c *Consumer) Generation() groupmember.Generation {
+	current := c.generation() // first, as in Portion
+	if current.ID < 0 {
+		return current
+	}
+	c.group.mu.Lock()
+	defer c.group.mu.Unlock()
+	for _, cell := range c.held {
+		if cl := c.group.claims[cell.TopicPartition]; cell.Held() && (cl == nil || cl.cell != cell || !cl.inTime()) {
+			current.ID = -1
+		}
+	}
+	return current
+}
+
+func (c *Consumer) generation() groupmember.Generation {
 	if c.group == nil {
 		return groupmember.Generation{ID: -1}
 	}
@@ -70,7 +86,7 @@ func (in *intake) Portion() (door.Portion, error) {
 	// The generation comes first: partitions that are still held a moment later were held in it, since a claim that has ended
 	// never comes back. The other way round, a member that was dropped and joined anew in between would commit offsets of
 	// its former life under its new one.
-	p := door.Portion{Group: g.cfg.ID, Generation: g.c.Generation(), Offsets: map[TopicPartition]Offset{}}
+	p := door.Portion{Group: g.cfg.ID, Generation: g.c.generation(), Offsets: map[TopicPartition]Offset{}}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if in.broken != nil {

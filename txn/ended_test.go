@@ -95,7 +95,8 @@ func TestACtxThatHasEndedStartsNothing(t *testing.T) {
 // requests are the numbers of all requests that the broker has answered.
 func (p *plant) requests() map[wire.Key]int64 {
 	n := map[wire.Key]int64{}
-	for _, m := range p.k.Metrics() {
+	all, _ := p.k.Metrics(context.Background())
+	for _, m := range all.Requests {
 		n[m.Key] = m.Requests
 	}
 	return n
