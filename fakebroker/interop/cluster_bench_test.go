@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -82,9 +83,26 @@ func BenchmarkClusterRecovery(b *testing.B) {
 				c.inSync()
 				b.ReportMetric(time.Since(began).Seconds(), what+"-back-in-sync-s")
 			}
+			c.timeLongOutages(b, by)
 			b.ReportMetric(0, "ns/op")
 		})
 	}
+}
+
+// timeLongOutages pauses a leader until writes go on without it, and then kills two nodes and starts them again at once.
+func (c *trio) timeLongOutages(b *testing.B, by string) {
+	c.balance()
+	id := c.active()%3 + 1
+	longest, zombie := c.timeWrites(id-1), c.nodes[id].cmd.Process
+	require.NoError(b, zombie.Signal(syscall.SIGSTOP))
+	b.ReportMetric(longest(), "pause-leader-s")
+	require.NoError(b, zombie.Signal(syscall.SIGCONT))
+	c.balance()
+	longest = c.timeWrites(0)
+	c.nodes[2].kill()
+	c.nodes[3].kill()
+	c.start(by, 2, 3)
+	b.ReportMetric(longest(), "kill-two-s")
 }
 
 // timeWrites writes to a partition until longest is called, and once more. That returns the seconds of the slowest write.

@@ -5,10 +5,12 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -65,11 +67,13 @@ func (c *trio) hostGuest(by string) {
 	require.NoError(t, os.RemoveAll(c.data(4)))
 }
 
+var fourMakes = []recruit{{"ottla", "classic"}, {"franz-go", "consumer"}, {"confluent", "classic"}, {"java", "consumer"}}
+
 // TestClusterFailsOverBelowOtherClients: clients of four makes lose nothing and do not hang. Each node leads partitions, follows others,
 // and coordinates groups.
 func TestClusterFailsOverBelowOtherClients(t *testing.T) {
 	c := startTrio(t, byOttla)
-	w := c.startTraffic(recruit{"ottla", "classic"}, recruit{"franz-go", "consumer"}, recruit{"confluent", "classic"}, recruit{"java", "consumer"})
+	w := c.startTraffic(fourMakes...)
 	first := c.active()
 	for i := range 3 {
 		id := (first+i-1)%3 + 1
@@ -98,5 +102,22 @@ func TestClusterFailsOverBelowOtherClients(t *testing.T) {
 		c.balance()
 	}
 	w.flows("after a rolling restart")
+	w.check()
+}
+
+// TestClusterIsSplitBelowOtherClients: the active controller is cut off from the other nodes, and clients still reach all three.
+func TestClusterIsSplitBelowOtherClients(t *testing.T) {
+	needsClusterStage(t)
+	c := &trio{t: t, port: reserve(t, 3)}
+	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Listen(c.addr(1)), fakebroker.Config("min.insync.replicas", "2"))
+	c.adm = admin.New(newClient(t, c.addr(1)))
+	w := c.startTraffic(fourMakes...)
+	first := k.Controller()
+	k.Net().Split(first)
+	time.Sleep(40 * time.Second) // longer than a request may take
+	require.NotEqual(t, first, k.Controller())
+	k.Net().Heal()
+	c.balance()
+	w.flows("after the split")
 	w.check()
 }

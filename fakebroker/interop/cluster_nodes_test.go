@@ -37,10 +37,14 @@ type trio struct {
 
 const trioID = "ottla-interop-clusterA"
 
-func startTrio(t testing.TB, by string, settings ...string) *trio {
+func needsClusterStage(t testing.TB) {
 	if !*clusterStage {
 		t.Skip("three nodes of each make take minutes: run .ci/run mixed, or pass -cluster")
 	}
+}
+
+func startTrio(t testing.TB, by string, settings ...string) *trio {
+	needsClusterStage(t)
 	c := &trio{t: t, dir: t.TempDir(), port: reserve(t, 8), settings: settings, nodes: map[int]*process{}}
 	t.Cleanup(c.end)
 	for id := 1; id <= 3; id++ {

@@ -101,12 +101,20 @@ func (s *share) seen() map[string]int {
 	return maps.Clone(s.read)
 }
 
+// await names the client that was slow.
+func (w *traffic) await(what string, holds func() bool) {
+	began := time.Now()
+	if eventually(w.t, what, holds); time.Since(began) > 15*time.Second {
+		w.t.Logf("waited %s until %s", time.Since(began).Round(time.Second), what)
+	}
+}
+
 // flows waits until each producer has written more, and each consumer has all that is acknowledged.
 func (w *traffic) flows(when string) {
 	began := time.Now()
 	for _, m := range w.writers {
 		before := len(m.share.seen())
-		eventually(w.t, m.name+" writes "+when, func() bool { return len(m.share.seen()) >= before+20 })
+		w.await(m.name+" writes "+when, func() bool { return len(m.share.seen()) >= before+20 })
 	}
 	n := len(w.delivered(when))
 	w.t.Logf("%s: all clients go on after %s; %d records so far", when, time.Since(began).Round(time.Second), n)
@@ -121,7 +129,7 @@ func (w *traffic) delivered(when string) (acknowledged []string) {
 		require.NotContains(w.t, value, "failed")
 	}
 	for _, m := range w.readers {
-		eventually(w.t, m.name+" reads "+when, func() bool {
+		w.await(m.name+" reads "+when, func() bool {
 			m.share.mu.Lock()
 			defer m.share.mu.Unlock()
 			return !slices.ContainsFunc(acknowledged, func(value string) bool { return m.share.read[value] == 0 })
