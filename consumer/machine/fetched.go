@@ -213,6 +213,9 @@ func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcod
 		if fromReplica {
 			return // the replica lags behind, or is ahead with its log start; the leader decides
 		}
+		if p.next.Offset > p.highWatermark && f.doubts(p, now, doubtRange, code, eff) { // no leader has had it yet
+			return
+		}
 		f.reset(p, "the offset is out of range", &RangeError{p.TopicPartition, p.next.Offset, p.logStart, p.highWatermark}, eff)
 	case errcode.OffsetNotAvailable, errcode.UnknownLeaderEpoch, errcode.UnknownServerError:
 		f.retry(p, now, b.id, code, false, eff)

@@ -40,6 +40,8 @@ type Leader struct {
 	Broker int32
 	Epoch  int32 // -1 unknown
 	Code   errcode.Code
+	// Replicated says that the partition has other replicas, so another broker may lead by now.
+	Replicated bool
 }
 
 // Event is something that happened; see the types that implement it.

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -109,6 +110,8 @@ func (f *Fetcher) resolved(p *partition, found FoundOffset, eff *Effects) {
 		Where: where, Reason: why})
 }
 
+var errOlderLeader = errors.New("the leader has an older epoch than the position")
+
 // epochEnds takes the answer of an OffsetForLeaderEpoch request.
 func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 	eff.Wake = true
@@ -122,6 +125,7 @@ func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 			eff.Refresh = true
 		case ev.Ends[i].Code != errcode.None:
 			f.lookupError(p, now, ev.Lookup.Broker, ev.Ends[i].Code, eff)
+		case ev.Ends[i].Epoch < part.Epoch && part.LeaderEpoch < part.Epoch && f.doubts(p, now, doubtOlderLeader, errOlderLeader, eff):
 		default:
 			p.fine()
 			p.state = fetching

@@ -79,6 +79,7 @@ type partition struct {
 	attempts  int       // failures in a row
 	failing   time.Time // since when; zero when fine
 	reported  time.Time // when the application was last told of it
+	doubted   time.Time // since when the leader lacks the position; see doubts
 	lastErr   error
 	brokenAt  int64 // an offset whose batch came damaged once, -1 none
 	lastFetch int32 // broker of the last fetch that named it, -1 none
@@ -99,7 +100,7 @@ func (p *partition) void(eff *Effects) {
 
 // fine ends a row of failures.
 func (p *partition) fine() {
-	p.attempts, p.lastErr = 0, nil
+	p.attempts, p.lastErr, p.doubted = 0, nil, time.Time{}
 	p.retryAt, p.failing, p.reported = time.Time{}, time.Time{}, time.Time{}
 }
 
@@ -117,6 +118,26 @@ func (p *partition) moveTo(pos Position, eff *Effects) {
 	p.started = true
 	p.preferred = -1
 	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation, Moved: &pos})
+}
+
+// How long the cluster is asked for a newer leader before a position is given up.
+const (
+	doubtOlderLeader = 30 * time.Second // the position has a newer epoch; it may also come from another cluster
+	doubtRange       = 2 * time.Second  // nothing speaks against the leader; most likely retention has taken the position
+)
+
+// doubts puts off the verdict of a leader that lacks the position, and asks for metadata meanwhile. A leader behind a split does not know
+// that it was replaced, nor what others have read since. To believe it would repeat or skip the whole log.
+func (f *Fetcher) doubts(p *partition, now time.Time, limit time.Duration, err error, eff *Effects) bool {
+	if p.doubted.IsZero() {
+		p.doubted = now
+	}
+	if !f.view.Leader(p.TopicPartition).Replicated || now.Sub(p.doubted) >= limit {
+		return false
+	}
+	f.retry(p, now, p.leader, err, false, eff)
+	eff.Refresh = true
+	return true
 }
 
 // reset applies the reset policy to a position that cannot be used. err is what is reported when the policy is

@@ -293,7 +293,7 @@ func (m *model) serverFetch(f *Fetch) FetchReceived {
 func (m *model) serverPart(broker int32, p FetchPart) FetchedPart {
 	l := m.logs[p.TopicPartition]
 	out := FetchedPart{TopicPartition: p.TopicPartition, TopicID: p.TopicID, Preferred: -1, HighWatermark: l.end, LastStable: -1, LogStart: 0,
-		Leader: Leader{-1, -1, 0}, Next: Position{-1, -1}}
+		Leader: Leader{Broker: -1, Epoch: -1}, Next: Position{-1, -1}}
 	switch {
 	case l.leader != broker:
 		m.reached["not leader"]++

@@ -17,19 +17,6 @@ import (
 
 // A broker behind a split goes on telling clients that it leads and coordinates. A client that has only ever asked it finds the others.
 func TestClientsLeaveABrokerThatIsSplitOff(t *testing.T) {
-	send := func(ctx context.Context, cl *client.Client) error {
-		p, err := producer.New(cl)
-		if err != nil {
-			return err
-		}
-		defer p.Close()
-		_, err = p.Send(ctx, producer.Record{Topic: "in"}.To(0))
-		return err
-	}
-	commit := func(ctx context.Context, cl *client.Client) error {
-		_, err := admin.New(cl).AlterGroupOffsets(ctx, "billing", map[admin.TopicPartition]admin.NewOffset{{Topic: "in"}: {}})
-		return err
-	}
 	read := func(ctx context.Context, cl *client.Client) error {
 		c, err := consumer.New(cl, consumer.Topics("in"), consumer.From(consumer.Earliest))
 		if err != nil {
@@ -42,30 +29,98 @@ func TestClientsLeaveABrokerThatIsSplitOff(t *testing.T) {
 	for name, c := range map[string]struct {
 		do     func(context.Context, *client.Client) error
 		within time.Duration
-	}{"send": {send, 45 * time.Second}, "commit": {commit, 20 * time.Second}, "read": {read, 61 * time.Second}} { // a reader gets no error
+	}{"send": {sendOne, 45 * time.Second}, "commit": {commitZero, 20 * time.Second}, "read": {read, 61 * time.Second}} { // a reader gets no error
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newReplicated(t)
-				defer r.close()
-				r.create("in")
-				require.NoError(t, commit(t.Context(), r.cl))
-				for p := range int32(3) {
-					require.NoError(t, errors.Join(r.k.MoveLeader(t.Context(), "in", p, 1), r.k.MoveLeader(t.Context(), "__consumer_offsets", p, 1)))
-				}
-				at := func(broker int) *client.Client {
-					cl, err := client.New(client.Seeds(r.k.Addrs()[broker-1]), client.Dialer(r.k.DialContext), client.MetadataMaxAge(time.Minute))
-					require.NoError(t, err)
-					t.Cleanup(func() { cl.Close() })
-					return cl
-				}
-				r.k.Net().Split(1)
-				defer r.k.Net().Heal()
-				time.Sleep(15 * time.Second)
-				require.NoError(t, send(t.Context(), at(2)))
+				r := splitOff(t, 1)
+				require.NoError(t, sendOne(t.Context(), r.clientOf(2)))
 				ctx, cancel := context.WithTimeout(t.Context(), c.within)
 				defer cancel()
-				require.NoError(t, c.do(ctx, at(1)))
+				require.NoError(t, c.do(ctx, r.clientOf(1)))
 			})
 		})
 	}
+}
+
+// Another member has read on at the new leader. The old leader lacks that position, which is no reason to start all over.
+func TestAnOldLeaderDoesNotResetAPosition(t *testing.T) {
+	for name, epoch := range map[string]bool{"with the epoch": true, "without": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := splitOff(t, 2)
+				for range 3 {
+					require.NoError(t, sendOne(t.Context(), r.clientOf(2)))
+				}
+				at := admin.NewOffset{Offset: 2}
+				if epoch {
+					top, err := r.clientOf(2).AwaitTopics(t.Context(), "in")
+					require.NoError(t, err)
+					at.LeaderEpoch = &top.Topic("in").Partition(0).LeaderEpoch
+				}
+				require.EqualValues(t, 2, r.firstAfterCommit(at, 1))
+			})
+		})
+	}
+}
+
+// A position that no leader has is given up in the end.
+func TestAPositionFromAnotherClusterIsReset(t *testing.T) {
+	for _, at := range []admin.NewOffset{{Offset: 99}, {Offset: 99, LeaderEpoch: new(int32(99))}} {
+		synctest.Test(t, func(t *testing.T) {
+			r := splitOff(t, 2)
+			require.NoError(t, sendOne(t.Context(), r.clientOf(2)))
+			require.Zero(t, r.firstAfterCommit(at, 2))
+		})
+	}
+}
+
+// firstAfterCommit commits an offset of in-0, and returns the offset of the first record that a client of a broker gets.
+func (r *replicated) firstAfterCommit(at admin.NewOffset, broker int) int64 {
+	ctx, cancel := context.WithTimeout(r.t.Context(), 2*time.Minute)
+	defer cancel()
+	_, err := admin.New(r.clientOf(2)).AlterGroupOffsets(ctx, "billing", map[admin.TopicPartition]admin.NewOffset{{Topic: "in"}: at})
+	require.NoError(r.t, err)
+	c, err := consumer.New(r.clientOf(broker), consumer.Group("billing"), consumer.Assign("in", 0), consumer.From(consumer.Earliest))
+	require.NoError(r.t, err)
+	defer c.Close()
+	records, err := c.Poll(ctx, 1)
+	require.NoError(r.t, err)
+	return records[0].Offset
+}
+
+// splitOff returns a cluster that has replaced broker 1, the leader of in. Broker 1 does not know that.
+func splitOff(t *testing.T, coordinator int32) *replicated {
+	r := newReplicated(t)
+	t.Cleanup(func() { r.k.Net().Heal(); r.close() })
+	r.create("in")
+	require.NoError(t, commitZero(t.Context(), r.cl))
+	for p := range int32(3) {
+		require.NoError(t, errors.Join(r.k.MoveLeader(t.Context(), "in", p, 1), r.k.MoveLeader(t.Context(), "__consumer_offsets", p, coordinator)))
+	}
+	r.k.Net().Split(1)
+	time.Sleep(15 * time.Second)
+	return r
+}
+
+// clientOf returns a client with one broker as its seed.
+func (r *replicated) clientOf(broker int) *client.Client {
+	cl, err := client.New(client.Seeds(r.k.Addrs()[broker-1]), client.Dialer(r.k.DialContext), client.MetadataMaxAge(time.Minute))
+	require.NoError(r.t, err)
+	r.t.Cleanup(func() { cl.Close() })
+	return cl
+}
+
+func sendOne(ctx context.Context, cl *client.Client) error {
+	p, err := producer.New(cl)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	_, err = p.Send(ctx, producer.Record{Topic: "in"}.To(0))
+	return err
+}
+
+func commitZero(ctx context.Context, cl *client.Client) error {
+	_, err := admin.New(cl).AlterGroupOffsets(ctx, "billing", map[admin.TopicPartition]admin.NewOffset{{Topic: "in"}: {}})
+	return err
 }

@@ -49,6 +49,9 @@ func fetchRaw(ctx context.Context, cl *client.Client, topic string, partition in
 		return nil, errors.New("the answer has not the partition that was asked for")
 	}
 	d := &f.Responses[0].Partitions[0]
+	if errcode.Code(d.ErrorCode).InvalidMetadata() { // Request does not look at the codes of partitions
+		cl.RefreshMetadata()
+	}
 	return &fetched{d.Records, d.AbortedTransactions, d.LastStableOffset, d.HighWatermark}, errcode.Code(d.ErrorCode).Err()
 }
 

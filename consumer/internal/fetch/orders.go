@@ -26,7 +26,7 @@ func (v view) Leader(tp machine.TopicPartition) machine.Leader {
 	if p == nil {
 		return machine.Leader{Broker: -1, Epoch: -1, Code: errcode.UnknownTopicOrPartition}
 	}
-	return machine.Leader{Broker: p.Leader, Epoch: p.LeaderEpoch, Code: p.Err}
+	return machine.Leader{Broker: p.Leader, Epoch: p.LeaderEpoch, Code: p.Err, Replicated: len(p.Replicas) > 1}
 }
 
 func (v view) Broker(id int32) bool {
