@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -123,4 +124,19 @@ func sendOne(ctx context.Context, cl *client.Client) error {
 func commitZero(ctx context.Context, cl *client.Client) error {
 	_, err := admin.New(cl).AlterGroupOffsets(ctx, "billing", map[admin.TopicPartition]admin.NewOffset{{Topic: "in"}: {}})
 	return err
+}
+
+// A broker is cut off at any moment of its start, for longer than its session. Afterwards the start comes to its end.
+func TestAStartOutlastsASplit(t *testing.T) {
+	for step := range time.Duration(30) {
+		synctest.Test(t, func(t *testing.T) {
+			k := fakebroker.Start(t, fakebroker.Brokers(3))
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			require.NoError(t, k.Stop(ctx, 3))
+			k.Net().Delay(10 * time.Millisecond)
+			split := k.Play(ctx, fakebroker.Schedule{{At: (10*step + 5) * time.Millisecond, For: 12 * time.Second, Broker: 3, Is: fakebroker.SplitOff}})
+			require.NoError(t, errors.Join(k.Restart(ctx, 3), split()), "step %d", step)
+		})
+	}
 }

@@ -97,13 +97,24 @@ func (b *Broker) register(ctx context.Context) (epoch int64, err error) {
 			return 0, fmt.Errorf("heartbeat of broker %d: %w", b.opts.NodeID, code)
 		}
 		if code == errcode.None && !answer.IsFenced {
-			break
+			if err := b.awaitUnfenced(ctx, epoch); !errors.Is(err, errHeartbeatDue) {
+				return epoch, err
+			}
 		}
 		if err := pause(ctx); err != nil { // the metadata has not come as far as the registration
 			return 0, err
 		}
 	}
-	return epoch, b.driver.Await(ctx, func() bool {
+}
+
+var errHeartbeatDue = errors.New("the next heartbeat is due")
+
+// awaitUnfenced waits until this broker's own metadata says that it may lead, but not beyond the next heartbeat: the controller may
+// have fenced it again meanwhile.
+func (b *Broker) awaitUnfenced(ctx context.Context, epoch int64) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, b.millis("broker.heartbeat.interval.ms"), errHeartbeatDue)
+	defer cancel()
+	return b.driver.Await(ctx, func() bool {
 		me := b.driver.Image().Broker(b.opts.NodeID)
 		return me != nil && me.Epoch == epoch && !me.Fenced
 	})
