@@ -237,6 +237,17 @@ func TestAnomaliesAreFound(t *testing.T) {
 			r: #1 commit-offsets g 0@1
 			r: assigned g 0@0
 			#1 = ok`},
+		{name: "nor if the other one's assignment may be old news", text: `
+			r: assigned g 0@0
+			q: assigned g 0@0
+			r: commit-offsets g 0@1 = ok
+			q: lost g 0`},
+		{name: "which it is not if the group takes its commit", want: []Finding{TwoOwners}, text: `
+			r: assigned g 0@0
+			q: assigned g 0@0
+			r: commit-offsets g 0@1 = ok
+			q: commit-offsets g 0@1 = ok
+			q: lost g 0`},
 		{name: "likewise in a transaction", want: []Finding{TwoOwners}, text: `
 			r: assigned g 0@0
 			r: begin T1

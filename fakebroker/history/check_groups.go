@@ -136,22 +136,28 @@ func (f *facts) checkBeyond(g groupPartition, p *progress, r *register) {
 // it. That two believe at the same time that they have it is no anomaly: a member that was dropped hears of it late, and
 // may even think that it gives up in good order. But the group must know better.
 func (f *facts) checkOwners() {
-	owners := map[groupPartition]*Op{}             // who was given it last
-	before := map[groupPartition]map[string]bool{} // who has ever been
+	owners := map[groupPartition]*Op{}            // who was given it last
+	holds := map[groupPartition]map[string]bool{} // who has ever been, and whether it thinks that it still has it
 	for i := range f.ops {
 		o := &f.ops[i]
 		for _, p := range o.Offsets {
 			g := groupPartition{o.Group, p.TopicPartition}
 			switch o.Kind {
 			case KindAssigned:
-				owners[g] = o
-				if before[g] == nil {
-					before[g] = map[string]bool{}
+				if owners[g] == nil || !holds[g][owners[g].Process] || !inVain(o, g, f.ops[i+1:]) {
+					owners[g] = o
 				}
-				before[g][o.Process] = true
+				if holds[g] == nil {
+					holds[g] = map[string]bool{}
+				}
+				holds[g][o.Process] = true
+			case KindRevoked, KindLost:
+				if holds[g][o.Process] {
+					holds[g][o.Process] = false
+				}
 			case KindCommitOffsets:
 				owner := owners[g]
-				if owner == nil || owner.Process == o.Process || !before[g][o.Process] || o.Outcome != OutcomeOK {
+				if _, member := holds[g][o.Process]; !member || owner.Process == o.Process || o.Outcome != OutcomeOK {
 					continue // others, such as tools, commit without being members
 				}
 				if regained(o, g, f.ops[i+1:]) {
@@ -161,6 +167,21 @@ func (f *facts) checkOwners() {
 			}
 		}
 	}
+}
+
+// inVain tells whether a process gives an assignment up before the group has taken any commit of it. Then the assignment may have
+// been a late answer about an older generation, and proves nothing against a process that holds the partition.
+func inVain(assigned *Op, g groupPartition, later []Op) bool {
+	for i := range later {
+		o := &later[i]
+		if o.Process != assigned.Process || o.Group != g.group || !slices.ContainsFunc(o.Offsets, func(p Offset) bool { return p.TopicPartition == g.TopicPartition }) {
+			continue
+		}
+		if o.Kind == KindRevoked || o.Kind == KindLost || o.Kind == KindCommitOffsets && o.Outcome == OutcomeOK {
+			return o.Kind != KindCommitOffsets
+		}
+	}
+	return false
 }
 
 // regained tells whether a process was given a partition while its commit was under way. The commit may have taken effect after that.
