@@ -28,7 +28,7 @@ type Consumer struct {
 	unlag   func()        // ends what New began with Meter.LagFrom
 	topics  *follower     // of whole topics without a group, nil otherwise
 	goal    goal          // of the loop under way, with UntilEnd
-	held    []*fetch.Cell // with a group: of what the loop or Poll handed out last; the reader's
+	held    []*fetch.Cell // with a group: of what the loop or Poll handed out last; the reader writes it, under group.mu
 	closing atomic.Bool
 
 	turn     chan struct{} // one slot: held by the call that closes

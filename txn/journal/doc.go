@@ -36,7 +36,8 @@
 //
 // The promise ends where a server forgets what it has confirmed: an asynchronous replica of the database that takes over without the last
 // commits, a database that is restored from a backup, an unclean leader election in Kafka. If a process dies between Kafka's commit and
-// the removal of the rows, and no process opens the name for offsets.retention.minutes (7 days), those rows are sent again.
+// the removal of the rows, and no process opens the name for offsets.retention.minutes (7 days), those rows are sent again. The same
+// can happen if the next process asks a broker that is split off from its cluster and still takes itself for the coordinator.
 //
 // # What it costs
 //
