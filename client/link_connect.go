@@ -18,8 +18,8 @@ type dialed struct {
 // connect waits for the back-off, then dials, and keeps an eye on the deadlines of the calls that wait. It gives
 // nil when it failed (the queue has been failed too) or the client was closed.
 func (l *link) connect() *conn {
-	ctx, cancel := context.WithCancel(l.c.ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(l.c.ctx)
+	defer cancel(nil)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	var result chan dialed       // nil until dialling has begun
@@ -58,6 +58,9 @@ func (l *link) connect() *conn {
 			return l.dialEnded(d, began)
 		case <-timer.C:
 		case <-l.wake:
+			if _, err := l.c.addrOf(l.id()); err != nil && result != nil {
+				cancel(err) // the broker has left the cluster, and the calls that wait can go to others
+			}
 		case <-l.c.ctx.Done():
 			if result != nil { // the dial ends with ctx; its connection must not be left over
 				if d := <-result; d.conn != nil {
@@ -124,8 +127,9 @@ var errNoAnswer = fmt.Errorf("%w: no answer yet", ErrTimeout)
 
 func (l *link) cannotConnect(began time.Time, err error, hint string) {
 	id := l.id()
-	addr, _ := l.c.addrOf(id)
-	l.c.outages.failed(id, addr, began, err, hint)
+	if addr, gone := l.c.addrOf(id); gone == nil {
+		l.c.outages.failed(id, addr, began, err, hint)
+	}
 }
 
 // backOff notes a failure and sets when to try again.

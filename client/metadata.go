@@ -14,10 +14,9 @@ import (
 // metadata keeps the topology up to date. Its goroutine is started by the first wish and stopped by Close; it
 // does what machine.Refresh says is due, one request at a time, and calls the subscribers.
 type metadata struct {
-	c       *Client
-	top     atomic.Pointer[Topology]
-	wake    chan struct{} // holds one token
-	answers chan metaAnswer
+	c    *Client
+	top  atomic.Pointer[Topology]
+	wake chan struct{} // holds one token
 
 	mu      sync.Mutex
 	refresh machine.Refresh
@@ -48,7 +47,7 @@ type metaAnswer struct {
 
 func (m *metadata) init(c *Client) {
 	m.c = c
-	m.wake, m.answers, m.changed = make(chan struct{}, 1), make(chan metaAnswer, 1), make(chan struct{})
+	m.wake, m.changed = make(chan struct{}, 1), make(chan struct{})
 	m.topics, m.seen = make(map[string]*interest), make(map[int32]bool)
 	m.top.Store(newTopology())
 	m.refresh = machine.Refresh{
@@ -177,7 +176,7 @@ func (m *metadata) kick() {
 	}
 }
 
-// run is the goroutine. At most one request is under way, so an answer always finds room in the channel.
+// run is the goroutine. At most one round is under way.
 func (m *metadata) run() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -198,16 +197,20 @@ func (m *metadata) run() {
 			due = m.again
 		}
 		m.mu.Unlock()
-		if current != nil && !current.waiting {
-			m.ask(current)
+		var answers chan metaAnswer
+		if current != nil {
+			if !current.next.IsZero() && !now.Before(current.next) {
+				m.ask(now, current)
+			}
+			answers, due = current.answers, current.next
 		}
-		if current == nil && !due.IsZero() {
+		if !due.IsZero() {
 			timer.Reset(max(due.Sub(now), 0))
 		}
 		select {
 		case <-m.wake:
 		case <-timer.C:
-		case a := <-m.answers:
+		case a := <-answers:
 			current = m.answered(current, a)
 		case <-m.c.closing():
 			m.mu.Lock()

@@ -3,7 +3,9 @@ package client
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sort"
 	"time"
 
@@ -16,9 +18,11 @@ import (
 
 // round is one attempt to get metadata: candidates are asked one after the other until one answers.
 type round struct {
-	candidates []int32 // still to be asked; the first one is being asked while waiting
+	candidates []int32 // still to be asked
 	selection
-	waiting bool
+	next    time.Time       // when to ask the next candidate; zero for not before an answer
+	open    int             // requests under way
+	answers chan metaAnswer // has room for all candidates
 	began   time.Time
 	errs    []error
 }
@@ -33,7 +37,7 @@ func (m *metadata) begin(now time.Time) *round {
 	if startOver {
 		c.log.Info("kafka: no metadata for metadata.recovery.rebootstrap.trigger.ms, starting over from the seeds", "seeds", c.cfg.Seeds)
 	}
-	r := &round{began: now}
+	r := &round{began: now, next: now}
 	if !m.refresh.Wanted() {
 		m.full = true // what is due by age is due for all topics
 	}
@@ -60,6 +64,7 @@ func (m *metadata) begin(now time.Time) *round {
 		}
 	}
 	r.candidates = brokers.Candidates(c.cfg.Rebootstrap, startOver, &m.refresh.Rand)
+	r.answers = make(chan metaAnswer, len(r.candidates))
 	m.refresh.Started(now)
 	return r
 }
@@ -91,17 +96,20 @@ func (c *Client) metadataConnections() []int32 {
 	return out
 }
 
+// slowMetadata is when another known broker is asked, too. A frozen one would hold the round for request.timeout.ms.
+const slowMetadata = 5 * time.Second
+
 // ask sends the request to the first candidate. Candidates in their back-off are passed over while there are
 // others: a round must not wait for a dead broker.
-func (m *metadata) ask(r *round) {
-	r.waiting = true
-	broker := r.candidates[0]
-	for i, id := range r.candidates {
-		if l := m.c.existing(id, door.Metadata); l == nil || !l.resting(time.Now()) {
-			broker = id
-			r.candidates = append([]int32{id}, append(append([]int32(nil), r.candidates[:i]...), r.candidates[i+1:]...)...)
-			break
-		}
+func (m *metadata) ask(now time.Time, r *round) {
+	i := max(0, slices.IndexFunc(r.candidates, func(id int32) bool {
+		l := m.c.existing(id, door.Metadata)
+		return l == nil || !l.resting(now)
+	}))
+	broker := r.candidates[i]
+	r.candidates, r.open, r.next = slices.Delete(r.candidates, i, i+1), r.open+1, time.Time{}
+	if len(r.candidates) > 0 && r.candidates[0] >= 0 {
+		r.next = now.Add(slowMetadata)
 	}
 	topics, create := r.names, r.create
 	call := &door.Call{Key: wire.KeyMetadata, MinVersion: 1}
@@ -115,13 +123,13 @@ func (m *metadata) ask(r *round) {
 		req.AllowAutoTopicCreation = create || version < 4
 		return req.AppendTo(dst, version)
 	}
-	call.Done = func(reply door.Reply) { m.answers <- metaAnswer{broker, reply} }
+	call.Done = func(reply door.Reply) { r.answers <- metaAnswer{broker, reply} }
 	m.c.issue(broker, door.Metadata, call)
 }
 
-// answered takes the answer of one candidate. It gives the round back if another one is to be asked.
+// answered takes the answer of one candidate. It gives the round back if that goes on.
 func (m *metadata) answered(r *round, a metaAnswer) *round {
-	r.waiting = false
+	r.open--
 	err := a.reply.Err
 	if err == nil {
 		if err = m.take(r, a); err == nil {
@@ -133,7 +141,10 @@ func (m *metadata) answered(r *round, a metaAnswer) *round {
 	}
 	m.c.log.Debug("kafka: metadata", "broker", a.broker, "error", err)
 	r.errs = append(r.errs, err)
-	if r.candidates = r.candidates[1:]; len(r.candidates) > 0 {
+	if len(r.candidates) > 0 {
+		r.next = time.Now()
+	}
+	if len(r.candidates)+r.open > 0 {
 		return r
 	}
 	return r.endedBy(roundError(r.errs), m)
@@ -197,9 +208,15 @@ func (m *metadata) take(r *round, a metaAnswer) error {
 		return m.failure(a.broker, fmt.Errorf("%w: %w", ErrProtocol, err), "")
 	}
 	now := time.Now()
+	before := m.top.Load()
 	next, err := m.merge(now, a.broker, &resp, r.selection)
 	if err != nil {
 		return err
+	}
+	if !maps.Equal(before.Brokers, next.Brokers) {
+		for _, l := range m.c.allLinks() {
+			l.signal() // it may be dialling a broker that has left
+		}
 	}
 	m.c.traffic.metadataUpdates.Add(1)
 	m.observe(MetadataEvent{Topology: next, Took: now.Sub(r.began)})

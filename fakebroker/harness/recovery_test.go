@@ -42,7 +42,7 @@ func TestTimesToRecovery(t *testing.T) {
 		{"kill a follower", theLeader, lasting(15*s, fakebroker.Killed, 3), 6 * s, 10 * s},
 		{"kill two of three for 20 s", theCoordinator, lasting(20*s, fakebroker.Killed, theController, theCoordinator), 19 * s, 28 * s},
 		{"split the controller off", theCoordinator, lasting(15*s, fakebroker.SplitOff, theController), 9 * s, 15 * s},
-		{"pause the leader for a minute", theCoordinator, lasting(60*s, fakebroker.Paused, theLeader), 6 * s, 45 * s},
+		{"pause the leader for a minute", theCoordinator, lasting(60*s, fakebroker.Paused, theLeader), 6 * s, 36 * s},
 		{"rolling restart", theCoordinator, fakebroker.Schedule{{For: s, Broker: 1, Is: fakebroker.Stopped},
 			{At: 4 * s, For: s, Broker: 2, Is: fakebroker.Stopped}, {At: 8 * s, For: s, Broker: 3, Is: fakebroker.Stopped}}, 0, 2 * s},
 	} {

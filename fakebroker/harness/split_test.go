@@ -140,3 +140,27 @@ func TestAStartOutlastsASplit(t *testing.T) {
 		})
 	}
 }
+
+// A frozen broker was the leader and the source of metadata. The client waits for neither the request's time-out nor that of the dial.
+func TestAClientDoesNotWaitForAFrozenBrokerThatHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReplicated(t)
+		defer r.close()
+		r.create("in")
+		require.NoError(t, r.k.MoveLeader(t.Context(), "in", 0, 2))
+		cl := r.clientOf(2)
+		_, err := cl.AwaitTopics(t.Context(), "in")
+		require.NoError(t, err)
+		over := r.k.Play(t.Context(), lasting(time.Minute, fakebroker.Paused, 2))
+		time.Sleep(15 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 7*time.Second)
+		defer cancel()
+		c, err := consumer.New(cl, consumer.Assign("in", 0), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		defer c.Close()
+		cl.RefreshMetadata()
+		require.NoError(t, sendOne(ctx, r.clientOf(1)))
+		_, err = c.Poll(ctx, 1)
+		require.NoError(t, errors.Join(err, over()))
+	})
+}
