@@ -91,6 +91,7 @@ func TestAPipelineOnThreeBrokers(t *testing.T) {
 
 // leadersOf returns the brokers that lead partitions of a topic.
 func leadersOf(t testing.TB, adm *admin.Admin, topic string) (ids []int32) {
+	synctest.Wait() // until all nodes have read the last change
 	found, err := adm.DescribeTopics(t.Context(), topic)
 	require.NoError(t, err)
 	for _, p := range found[0].Partitions {

@@ -47,6 +47,8 @@ func TestAPipelineOverManyLogins(t *testing.T) {
 func TestAPipelineWhileTheTokenEndpointFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		minute, outage := min(time.Minute, *tokenDay/12), time.Time{}
+		refresh := sasl.DefaultRefresh()
+		refresh.MinPeriod, refresh.Buffer = minute, 5*minute // the defaults, in these minutes
 		var issued, refused atomic.Int64 // a Bearer calls its source from one goroutine at a time
 		login := sasl.Bearer(func(context.Context) (sasl.Token, error) {
 			if issued.Load() > 0 && time.Since(outage) >= 10*minute { // at the worst moment: when a token is wanted
@@ -58,7 +60,7 @@ func TestAPipelineWhileTheTokenEndpointFails(t *testing.T) {
 			}
 			issued.Add(1)
 			return unsignedToken(7 * minute), nil
-		})
+		}, refresh)
 		pipeWithShortLogins(t, login, *tokenDay, tokenListener...)
 		require.Positive(t, refused.Load(), "no refresh has met the outage")
 		t.Logf("%d records in %s, %d tokens, %d times the endpoint was down", *sessionRecords, *tokenDay, issued.Load(), refused.Load())
