@@ -49,7 +49,7 @@ func TestAPipelineWhileTheTokenEndpointFails(t *testing.T) {
 		minute, outage := min(time.Minute, *tokenDay/12), time.Time{}
 		refresh := sasl.DefaultRefresh()
 		refresh.MinPeriod, refresh.Buffer = minute, 5*minute // the defaults, in these minutes
-		var issued, refused atomic.Int64 // a Bearer calls its source from one goroutine at a time
+		var issued, refused atomic.Int64                     // a Bearer calls its source from one goroutine at a time
 		login := sasl.Bearer(func(context.Context) (sasl.Token, error) {
 			if issued.Load() > 0 && time.Since(outage) >= 10*minute { // at the worst moment: when a token is wanted
 				outage = time.Now()
