@@ -143,6 +143,7 @@ func (tr *trial) crash(down time.Duration) {
 		tr.tell("the broker crashes")
 		_ = tr.k.Kill(context.Background())
 		time.Sleep(down)
+		tr.restarted.Store(true)
 		if err := tr.k.Restart(context.Background()); err != nil {
 			tr.find("the broker does not start: %v", err)
 		}
@@ -156,6 +157,7 @@ func (tr *trial) restart() {
 		return
 	}
 	defer tr.back()
+	tr.restarted.Store(true)
 	if err := tr.k.Restart(context.Background()); err != nil {
 		tr.find("the broker does not start: %v", err)
 	}

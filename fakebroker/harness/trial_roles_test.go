@@ -81,9 +81,11 @@ func (l *life) burst(r *rand.Rand, rec *harness.Recorder, p *producer.Producer, 
 	for range min(1+r.IntN(6), trialRecords-*next) {
 		out := input(*next)
 		*next++
-		err := rec.Submit(l.ctx, p, out, func(_ producer.Ack, err error) {
+		err := rec.Submit(l.ctx, p, out, func(ack producer.Ack, err error) {
 			if err != nil {
 				l.sendFailed(out, err)
+			} else if ack.Offset < 0 && l.tr.several == nil && !l.tr.restarted.Load() {
+				l.tr.find("batch forgotten: %s has no offset, and the broker has not restarted", out.Value)
 			}
 		})
 		if err != nil {

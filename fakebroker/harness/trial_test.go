@@ -56,6 +56,8 @@ type trial struct {
 	running sync.WaitGroup
 	logged  atomic.Pointer[note]
 
+	restarted atomic.Bool // the single broker has started again
+
 	mu       sync.Mutex
 	findings []string
 	lives    map[string]*life
