@@ -51,7 +51,7 @@ const lagGroups = 8
 // Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups returns
 // the names of all groups. In a share group, Committed is the start offset, and no Member owns a partition.
 //
-// A group whose coordinator does not answer cannot use up the time that ctx leaves for the others.
+// If ctx has a deadline, groups that get no answer in a third of the time are asked again after the others.
 func (a *Admin) Lag(ctx context.Context, groups ...string) ([]GroupLag, error) {
 	rows := a.lag(ctx, groups, 3)
 	var late []int

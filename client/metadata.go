@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/door"
-
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
 // metadata keeps the topology up to date. Its goroutine is started by the first wish and stopped by Close; it
-// does what machine.Refresh says is due, one request at a time, and calls the subscribers.
+// does what machine.Refresh says is due, one round at a time, and calls the subscribers.
 type metadata struct {
 	c    *Client
 	top  atomic.Pointer[Topology]

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/door"
-
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"

@@ -61,7 +61,7 @@
 // Loops return an error about one partition together with a Record that names it. The loop may go on, and reads the other
 // partitions; see FailFast. The consumer retries temporary failures, and returns them only when they last for a minute
 // (default.api.timeout.ms). Some errors halt a partition until Seek: ErrTruncated, ErrTopicReplaced, ErrCorrupt, and ErrOutOfRange.
-// Before it gives up a position in a partition with several replicas, the consumer looks for a newer leader, for 2 to 30 s.
+// Before it gives up a position in a partition with several replicas, the consumer may look for a newer leader, for up to 30 s.
 //
 // # Transactions
 //

@@ -20,7 +20,7 @@ import (
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
 	return tx.sendOffsets(ctx, func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
 		if g.ID < 0 && g.Protocol != "" && len(offsets) > 0 { // a broker would take it for a consumer in no group, and check nothing
-			return group, g, nil, fmt.Errorf("group %q has dropped the member that read the records; abort, and read on: %w", group, groupmember.ErrLost)
+			return group, g, nil, fmt.Errorf("a partition of group %q was lost after its records were read; abort, and go back to the committed offsets (Session.Consume does that): %w", group, groupmember.ErrLost)
 		}
 		return group, g, offsets, nil
 	})

@@ -108,7 +108,7 @@ func (s *sender) send() error {
 const maxGather = 10 * time.Millisecond
 
 // gather waits for the next rows of the callers that have just been answered. Without it they miss the next transaction, so each call
-// takes two. And Apache Kafka delays a transaction by 20 ms if it begins while the markers of the last one are written.
+// takes two.
 func (s *sender) gather(limit time.Duration) {
 	over := time.NewTimer(limit)
 	defer over.Stop()

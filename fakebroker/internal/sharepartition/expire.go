@@ -20,8 +20,8 @@ func (p *Partition) Deadline() (next time.Time) {
 	return next
 }
 
-// maxUpdates is how many locks may end at once with an update each, as in Apache Kafka. More share one update, so that the end of a
-// member with thousands of records does not fill the queue to the coordinator.
+// maxUpdates is how many locks may end at once with an update each; Apache Kafka has no limit. More share one update, so that the end
+// of a member with thousands of records does not fill the queue to the coordinator.
 const maxUpdates = 32
 
 // Expire takes records back whose lock has ended. That counts at once; the Writes only tell of it.
