@@ -60,6 +60,7 @@ func (l *life) plainShop(next *int) error {
 		return err
 	}
 	defer done()
+	blinks := l.lag > 0 && l.tr.random("blinks of the shop").IntN(2) == 0
 	for *next < trialRecords {
 		p, err := producer.New(cl, eager...) // now and then a new one, with an id of its own
 		if err != nil {
@@ -67,6 +68,11 @@ func (l *life) plainShop(next *int) error {
 		}
 		for range 3 {
 			l.burst(r, rec, p, next)
+			if blinks { // the answers to several batches are on their way, so all of them are sent again
+				l.sleep(l.lag / 2)
+				l.cutOff(true)
+				l.cutOff(false)
+			}
 			l.sleep(time.Duration(r.IntN(1200)) * time.Millisecond)
 		}
 		if err := p.Shutdown(l.ctx); err != nil {
