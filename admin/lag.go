@@ -45,8 +45,9 @@ func (p PartitionLag) String() string {
 	return fmt.Sprintf("%v@%s of %d, lag %s", p.TopicPartition, numberOrDash(p.Committed), p.End, numberOrDash(p.Lag))
 }
 
-// lagGroups is the number of groups that Lag asks about at the same time.
-const lagGroups = 8
+// lagGroups is the number of groups that Lag asks about at the same time. After lagTurn a group counts no more, so that groups
+// without an answer do not hold up the others.
+const lagGroups, lagTurn = 8, 100 * time.Millisecond
 
 // Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups returns
 // the names of all groups. In a share group, Committed is the start offset, and no Member owns a partition.
@@ -107,7 +108,9 @@ func (a *Admin) lag(ctx context.Context, groups []string, parts int) []GroupLag 
 		}
 		turns <- struct{}{}
 		wg.Go(func() { // ends with its request
-			defer func() { <-turns }()
+			next := sync.OnceFunc(func() { <-turns })
+			defer next()
+			defer time.AfterFunc(lagTurn, next).Stop()
 			if g.Type == ShareGroup {
 				rows[i].shared(a.ListShareGroupOffsets(listing, g.ID))
 				return

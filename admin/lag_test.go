@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"testing"
 	"testing/synctest"
@@ -43,6 +44,27 @@ func TestLagBesideAGroupThatIsNotAnswered(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLagBesideManyGroupsThatAreNotAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
+		a := adminOf(t, k)
+		produce(t, k, "orders", 0, time.Now())
+		var groups []string
+		for i := range 30 {
+			groups = append(groups, fmt.Sprint("group-", i))
+			_, err := a.AlterGroupOffsets(t.Context(), groups[i], map[admin.TopicPartition]admin.NewOffset{tp("orders", 0): {}})
+			require.NoError(t, err)
+		}
+		for _, group := range groups[:29] {
+			k.Inject(fault.On(wire.KeyOffsetFetch).Group(group).Error(errcode.CoordinatorLoadInProgress))
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		rows, err := a.Lag(ctx, groups...)
+		require.EqualValues(t, 1, rows[29].Total(), err)
+	})
 }
 
 // A broker keeps whatever bytes a member gave it. Asking again does not mend them.
