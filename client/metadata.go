@@ -198,10 +198,8 @@ func (m *metadata) run() {
 		m.mu.Unlock()
 		var answers chan metaAnswer
 		if current != nil {
-			if !current.next.IsZero() && !now.Before(current.next) {
-				m.ask(now, current)
-			}
-			answers, due = current.answers, current.next
+			m.ask(now, current)
+			answers, due = current.answers, current.Due()
 		}
 		if !due.IsZero() {
 			timer.Reset(max(due.Sub(now), 0))

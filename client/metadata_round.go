@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"slices"
 	"sort"
 	"time"
 
@@ -18,10 +17,8 @@ import (
 
 // round is one attempt to get metadata: candidates are asked one after the other until one answers.
 type round struct {
-	candidates []int32 // still to be asked
+	machine.Round
 	selection
-	next    time.Time       // when to ask the next candidate; zero for not before an answer
-	open    int             // requests under way
 	answers chan metaAnswer // has room for all candidates
 	began   time.Time
 	errs    []error
@@ -37,7 +34,7 @@ func (m *metadata) begin(now time.Time) *round {
 	if startOver {
 		c.log.Info("kafka: no metadata for metadata.recovery.rebootstrap.trigger.ms, starting over from the seeds", "seeds", c.cfg.Seeds)
 	}
-	r := &round{began: now, next: now}
+	r := &round{began: now}
 	if !m.refresh.Wanted() {
 		m.full = true // what is due by age is due for all topics
 	}
@@ -63,8 +60,8 @@ func (m *metadata) begin(now time.Time) *round {
 			brokers.Doubted = brokers.Connected
 		}
 	}
-	r.candidates = brokers.Candidates(c.cfg.Rebootstrap, startOver, &m.refresh.Rand)
-	r.answers = make(chan metaAnswer, len(r.candidates))
+	candidates := brokers.Candidates(c.cfg.Rebootstrap, startOver, &m.refresh.Rand)
+	r.Round, r.answers = machine.NewRound(now, candidates), make(chan metaAnswer, len(candidates))
 	m.refresh.Started(now)
 	return r
 }
@@ -96,20 +93,14 @@ func (c *Client) metadataConnections() []int32 {
 	return out
 }
 
-// slowMetadata is when another known broker is asked, too. A frozen one would hold the round for request.timeout.ms.
-const slowMetadata = 5 * time.Second
-
-// ask sends the request to the first candidate. Candidates in their back-off are passed over while there are
-// others: a round must not wait for a dead broker.
+// ask sends the request to the next candidate, if that is due.
 func (m *metadata) ask(now time.Time, r *round) {
-	i := max(0, slices.IndexFunc(r.candidates, func(id int32) bool {
+	broker, due := r.Next(now, func(id int32) bool {
 		l := m.c.existing(id, door.Metadata)
-		return l == nil || !l.resting(now)
-	}))
-	broker := r.candidates[i]
-	r.candidates, r.open, r.next = slices.Delete(r.candidates, i, i+1), r.open+1, time.Time{}
-	if len(r.candidates) > 0 && r.candidates[0] >= 0 {
-		r.next = now.Add(slowMetadata)
+		return l != nil && l.resting(now)
+	})
+	if !due {
+		return
 	}
 	topics, create := r.names, r.create
 	call := &door.Call{Key: wire.KeyMetadata, MinVersion: 1}
@@ -129,7 +120,6 @@ func (m *metadata) ask(now time.Time, r *round) {
 
 // answered takes the answer of one candidate. It gives the round back if that goes on.
 func (m *metadata) answered(r *round, a metaAnswer) *round {
-	r.open--
 	err := a.reply.Err
 	if err == nil {
 		if err = m.take(r, a); err == nil {
@@ -141,10 +131,7 @@ func (m *metadata) answered(r *round, a metaAnswer) *round {
 	}
 	m.c.log.Debug("kafka: metadata", "broker", a.broker, "error", err)
 	r.errs = append(r.errs, err)
-	if len(r.candidates) > 0 {
-		r.next = time.Now()
-	}
-	if len(r.candidates)+r.open > 0 {
+	if over := r.Failed(time.Now()); !over {
 		return r
 	}
 	return r.endedBy(roundError(r.errs), m)

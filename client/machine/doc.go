@@ -17,4 +17,5 @@
 //	frame.go       the four bytes in front of a frame, and what they mean when they are not Kafka's
 //	telemetry.go   when metrics are pushed to the cluster
 //	refresh.go     when metadata is asked for again, and when the client starts over from its seeds
+//	round.go       whom one attempt to get metadata asks, and when
 package machine
