@@ -19,8 +19,8 @@ import (
 const usual = 40
 
 var (
-	seeds   = flag.Uint64("seeds", usual, "how many seeds TestQuorum runs")
-	oneSeed = flag.Int64("seed", -1, "the only seed that TestQuorum runs; with -v it tells what happens")
+	seeds   = flag.Uint64("seeds", usual, "how many seeds to run")
+	oneSeed = flag.Int64("seed", -1, "the only seed to run; with -v it tells what happens")
 )
 
 // outcome is what a run leaves behind.
@@ -49,7 +49,7 @@ func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (ou
 		}
 	}()
 	w.menu, w.faulty = drawMenu(w.fault), true
-	w.begin(1+w.fault.IntN(5), w.fault.IntN(3), clockwork.Chance(w.fault, 2))
+	w.begin(1+w.fault.IntN(5), w.fault.IntN(3), clockwork.Chance(w.fault, 2) && !w.grows)
 	for _, n := range w.nodes {
 		if w.menu.clocks {
 			n.rate = 0.9 + 0.2*w.fault.Float64()
@@ -61,8 +61,11 @@ func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (ou
 		})
 	}
 	w.traffic(100 * time.Millisecond)
-	if w.dynamic {
+	if w.dynamic || w.grows {
 		w.reform()
+	}
+	if w.grows {
+		w.upgrade()
 	}
 	for range 20 {
 		w.run(clockwork.Between(w.fault, 0, 4*time.Second))
@@ -71,6 +74,9 @@ func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (ou
 	w.peace()
 	w.until(30*time.Second, "a leader that writes", func() bool { return w.leader() != nil && w.write() })
 	w.until(30*time.Second, "all nodes have all records", func() bool { return w.settled() })
+	if w.grows {
+		w.grown()
+	}
 	return
 }
 
@@ -89,7 +95,9 @@ var wanted = []string{
 	"fault: new disk", "fault: clock jumps", "fault: move", "fault: leave office", "fault: split", "fault: cut", "fault: pause", "fault: crash",
 }
 
-func TestQuorum(t *testing.T) {
+func TestQuorum(t *testing.T) { runSeeds(t, nil, wanted) }
+
+func runSeeds(t *testing.T, prepare func(*world), wanted []string) {
 	reach, count, steps, written, failed := map[string]int{}, 0, 0, 0, 0
 	first, last := uint64(0), *seeds
 	var log func(string, ...any)
@@ -100,18 +108,18 @@ func TestQuorum(t *testing.T) {
 		}
 	}
 	for seed := first; seed < last && failed < 5; seed++ {
-		out := scenario(seed, nil, log)
+		out := scenario(seed, prepare, log)
 		count, steps, written = count+1, steps+out.steps, written+out.written
 		for place, n := range out.reach {
 			reach[place] += n
 		}
 		if out.broken != nil {
 			failed++
-			t.Errorf("seed %d: %s: %s\nreplay: go test ./fakebroker/internal/sim/quorum -run TestQuorum$ -seed %d -v", seed, name(out.broken.promise), out.broken.text, seed)
+			t.Errorf("seed %d: %s: %s\nreplay: go test ./fakebroker/internal/sim/quorum -run %s$ -seed %d -v", seed, name(out.broken.promise), out.broken.text, t.Name(), seed)
 			continue
 		}
 		if seed%20 == 0 {
-			again := scenario(seed, nil, nil)
+			again := scenario(seed, prepare, nil)
 			require.Equal(t, out.trace, again.trace, "seed %d takes another course the second time", seed)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 type world struct {
 	*clockwork.Clock
 	dynamic bool // the voters stand in the log (kraft.version 1)
+	grows   bool // see TestGrowingQuorum
 
 	// Streams of chance, one for each purpose, so that a new draw of one does not shift the others.
 	net, disk, work, fault, roles *rand.Rand
@@ -155,7 +156,7 @@ func (w *world) traffic(pause time.Duration) {
 	})
 }
 
-// ask has somebody who administers the quorum ask a node.
+// settled reports whether all nodes run, and have all that the leader has.
 func (w *world) settled() bool {
 	l := w.leader()
 	if l == nil || l.m.HighWatermark() != l.m.Log().End {
