@@ -59,6 +59,12 @@ func TestABrokerMissesThatItsReplicaHasMoved(t *testing.T) {
 		require.DirExists(t, filepath.Join(dir, "broker-3", "orders-0"))
 		require.NoError(t, k.Restart(t.Context(), 3))
 		require.NoDirExists(t, filepath.Join(dir, "broker-3", "orders-0"))
+		time.Sleep(2 * time.Minute) // longer than a deleted log stays
+		kept, _ := filepath.Glob(filepath.Join(dir, "broker-3", "orders-0.*-stray", "*.log"))
+		require.Len(t, kept, 1, "as at Apache Kafka")
+
+		require.NoError(t, k.Reassign(t.Context(), "orders", 0, 3))
+		require.Equal(t, []string{"book"}, texts(t, k, "orders", 0), "the replica can come back")
 	})
 }
 

@@ -3,6 +3,7 @@ package interop
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -120,4 +121,35 @@ func TestClusterIsSplitBelowOtherClients(t *testing.T) {
 	c.balance()
 	w.flows("after the split")
 	w.check()
+}
+
+// TestClusterNodeComesBack: a killed node starts again at once, and later after one of its replicas has moved away. Both makes let it wait
+// for its old session, and set the replica aside.
+func TestClusterNodeComesBack(t *testing.T) {
+	const session = 25 * time.Second // much longer than a start
+	for _, by := range []string{byKafka, byOttla} {
+		t.Run(by, func(t *testing.T) {
+			c := startTrio(t, by, fmt.Sprint("broker.session.timeout.ms=", session.Milliseconds()))
+			id := c.active()%3 + 1
+			other := int32(id%3 + 1)
+			_, err := c.adm.CreateTopics(t.Context(), admin.NewTopic{Name: "moves", Assignment: map[int32][]int32{0: {other, int32(id)}}})
+			require.NoError(t, err)
+			folders := func() []string { all, _ := filepath.Glob(c.data(id) + "/moves-0*"); return all }
+			eventually(t, "the replica is there", func() bool { return len(folders()) == 1 })
+
+			c.nodes[id].kill()
+			killed := time.Now()
+			c.start(by, id)
+			t.Logf("back after %s", time.Since(killed))
+			require.Greater(t, time.Since(killed), session-4*time.Second, "its last heartbeat was up to 2 s before")
+
+			require.NoError(t, ended(c.nodes[id]))
+			_, err = c.adm.Reassign(t.Context(), map[admin.TopicPartition][]int32{{Topic: "moves"}: {other}})
+			require.NoError(t, err)
+			require.Len(t, folders(), 1)
+			c.start(by, id)
+			require.Len(t, folders(), 1)
+			require.Regexp(t, `/moves-0\.[0-9a-f]{32}-stray$`, folders()[0])
+		})
+	}
 }

@@ -31,7 +31,7 @@ func (b *Broker) ApplyImage(img *image.Image, delta *image.Delta) {
 	}
 	changes := delta.Topics()
 	b.replication.release(changes, now)
-	deleted := b.Image().TopicCount() == 0 && !b.member.Alone && b.deleteLeftovers(img, now)
+	deleted := b.Image().TopicCount() == 0 && !b.member.Alone && b.setAsideLeftovers(img)
 	for _, c := range changes {
 		if c.New == nil {
 			b.deleteTopic(c.Old, now)
@@ -61,22 +61,21 @@ func (b *Broker) ApplyImage(img *image.Image, delta *image.Delta) {
 	b.kickUpkeep()
 }
 
-// deleteLeftovers deletes logs that the first image does not give to this broker, and reports whether there were any. Their replicas
+// setAsideLeftovers retires logs that the first image does not give to this broker, and reports whether there were any. Their replicas
 // have moved while it was away, or their topics were deleted while it started.
-func (b *Broker) deleteLeftovers(img *image.Image, now time.Time) (deleted bool) {
+func (b *Broker) setAsideLeftovers(img *image.Image) (found bool) {
 	for log := range b.storage.Logs() {
 		tp, id := log.Partition(), log.TopicID()
 		t := img.Topic(tp.Topic)
 		if p := t.Partition(tp.Partition); p != nil && p.HasReplica(b.opts.NodeID) && (id == t.ID || id.IsZero()) {
 			continue
 		}
-		b.log.Info("partition has been moved or deleted meanwhile", "topic", tp.Topic, "partition", tp.Partition)
-		if err := b.storage.Delete(tp, now); err != nil {
-			b.log.Error("log was not deleted", "topic", tp.Topic, "partition", tp.Partition, "err", err)
+		if err := b.storage.SetAside(tp); err != nil {
+			b.log.Error("a log that belongs to no replica of this broker was not set aside", "topic", tp.Topic, "partition", tp.Partition, "err", err)
 		}
-		deleted = true
+		found = true
 	}
-	return deleted
+	return found
 }
 
 // existing returns the topics that are there after the changes.

@@ -249,7 +249,7 @@ func TestCompactedSegmentWaitsForItsName(t *testing.T) {
 					full = false
 					l = openTest(t, fs, compactConfig())
 				case "delete":
-					path, err := l.retire(testUUID(9))
+					path, err := l.retire(testUUID(9), deleteDirSuffix)
 					require.NoError(t, err)
 					require.Equal(t, path, l.Dir())
 					return

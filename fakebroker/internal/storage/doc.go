@@ -21,7 +21,7 @@
 //	    00000000000000004711.snapshot                     producer_snapshot.go
 //	  orders-1.0a1b...-delete/                            a deleted log, about to go
 //	  orders-2.0a1b...-future/                            a log on its way here from another log dir
-//	  orders-1.0a1b...-stray/                             a log whose topic was gone at a start; stays
+//	  orders-1.0a1b...-stray/                             a log whose topic or replica was gone at a start; stays
 //
 // # Map
 //

@@ -296,6 +296,15 @@ func (m *Manager) reserve(p TopicPartition) (release func(), err error) {
 // folder has another name, which SyncDeleted makes durable. Its files are
 // removed file.delete.delay.ms later, by Tick.
 func (m *Manager) Delete(p TopicPartition, now time.Time) error {
+	return m.retire(p, deleteDirSuffix, func(d *logDir, l *Log, path string) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		d.doomed = append(d.doomed, doomedDir{due: millis(now) + l.Config().FileDeleteDelayMs, path: path})
+	})
+}
+
+// retire takes a log out of use, gives its folder a name with the suffix, and then calls renamed.
+func (m *Manager) retire(p TopicPartition, suffix string, renamed func(d *logDir, l *Log, path string)) error {
 	release, err := m.reserve(p)
 	if err != nil {
 		return err
@@ -313,26 +322,23 @@ func (m *Manager) Delete(p TopicPartition, now time.Time) error {
 	d.unsynced = true
 	m.reorder()
 	m.mu.Unlock()
-	path, err := l.retire(m.opts.NewUUID())
-	if err != nil {
-		return err
+	path, err := l.retire(m.opts.NewUUID(), suffix)
+	if err == nil {
+		renamed(d, l, path)
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	d.doomed = append(d.doomed, doomedDir{due: millis(now) + l.Config().FileDeleteDelayMs, path: path})
-	return nil
+	return err
 }
 
 // retire ends the log and renames its folder.
-func (l *Log) retire(unique wire.UUID) (path string, err error) {
-	path = filepath.Join(l.LogDir(), deleteDirName(l.partition, unique))
+func (l *Log) retire(unique wire.UUID, suffix string) (path string, err error) {
+	path = filepath.Join(l.LogDir(), retiredDirName(l.partition, unique, suffix))
 	rename := func() error {
 		l.finish(errDeleted(l.partition))
 		if err := l.dirtyFrom(0); err != nil { // the next topic of that name is another one
 			return &Error{Code: errcode.KafkaStorageError, Message: "delete of " + l.partition.String(), Err: err}
 		}
 		err := l.fs.Rename(l.dir, path)
-		if vfs.IsFull(err) {
+		if vfs.IsFull(err) && suffix == deleteDirSuffix {
 			err = l.fs.RemoveAll(l.dir) // no room for another name, and some is made
 		}
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 
 // A stray is the folder of a log whose topic is gone: the topic was deleted, and the power was cut, or the disk refused,
 // before the folder had its new name. It keeps its records under a name that ends in -stray, as with Apache Kafka, and
-// stands in nobody's way there. Whoever is sure may remove it.
+// stands in nobody's way there. Whoever is sure may remove it. A replica that has moved while its broker was away is one, too.
 
 // belongs returns the topic id that a log has to have, and whether there is such a partition at all.
 func (m *Manager) belongs(p TopicPartition) (id wire.UUID, ok bool) {
@@ -27,6 +27,14 @@ func (m *Manager) foreign(dir string, id wire.UUID) bool {
 	text, _ := vfs.ReadFile(m.opts.FS, filepath.Join(dir, partitionMetadataFile)) // opening the log meets an error again
 	have, err := ParsePartitionMetadata(text)
 	return err == nil && have != id
+}
+
+// SetAside is Delete, but the folder stays, as a stray.
+func (m *Manager) SetAside(p TopicPartition) error {
+	return m.retire(p, strayDirSuffix, func(_ *logDir, _ *Log, path string) {
+		m.opts.Logger.Warn("a replica was moved or deleted while this broker was away, and is set aside; remove the folder if its records are not needed",
+			"partition", p.String(), "dir", path)
+	})
 }
 
 // setAside gives the folder of a stray another name, for good.
