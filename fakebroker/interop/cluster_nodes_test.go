@@ -26,13 +26,13 @@ const byKafka, byOttla = "kafka", "ottla"
 // trio is a cluster of three processes that are brokers and controllers, with the ids 1 to 3. Both programs read the same
 // server.properties of a node, and use the same folder. There is room for a node 4.
 type trio struct {
-	t        testing.TB
-	dir      string
-	port     int
-	settings []string
-	nodes    map[int]*process
-	adm      *admin.Admin
-	took     time.Duration // from the start of the processes until all answer
+	t          testing.TB
+	dir        string
+	port       int
+	settingsOf func(id int) []string // more lines for the file of a node
+	nodes      map[int]*process
+	adm        *admin.Admin
+	took       time.Duration // from the start of the processes until all answer
 }
 
 const trioID = "ottla-interop-clusterA"
@@ -44,9 +44,21 @@ func needsClusterStage(t testing.TB) {
 }
 
 func startTrio(t testing.TB, by string, settings ...string) *trio {
+	c := newTrio(t)
+	c.settingsOf = func(int) []string { return settings }
+	c.begin(by)
+	return c
+}
+
+func newTrio(t testing.TB) *trio {
 	needsClusterStage(t)
-	c := &trio{t: t, dir: t.TempDir(), port: reserve(t, 8), settings: settings, nodes: map[int]*process{}}
+	c := &trio{t: t, dir: t.TempDir(), port: reserve(t, 8), nodes: map[int]*process{}}
 	t.Cleanup(c.end)
+	return c
+}
+
+// begin starts the three nodes on new folders.
+func (c *trio) begin(by string) {
 	for id := 1; id <= 3; id++ {
 		c.configure(id, "broker,controller")
 	}
@@ -56,8 +68,7 @@ func startTrio(t testing.TB, by string, settings ...string) *trio {
 	began := time.Now()
 	c.start(by, 1, 2, 3)
 	c.took = time.Since(began)
-	c.adm = admin.New(newClient(t, c.addr(1), client.Seeds(c.addrs()...)))
-	return c
+	c.adm = admin.New(newClient(c.t, c.addr(1), client.Seeds(c.addrs()...)))
 }
 
 func (c *trio) addr(id int) string       { return fmt.Sprint("127.0.0.1:", c.port+id-1) }
@@ -76,7 +87,7 @@ func (c *trio) configure(id int, roles string) {
 		fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", c.controller(1), c.controller(2), c.controller(3)),
 		fmt.Sprint("initial.broker.registration.timeout.ms=", patience.Milliseconds()),
 		"default.replication.factor=3", "min.insync.replicas=2", "offsets.topic.num.partitions=4", "auto.leader.rebalance.enable=false",
-	}, groupSettings, transactionSettings, c.settings), "\n")+"\n")
+	}, groupSettings, transactionSettings, c.settingsOf(id)), "\n")+"\n")
 }
 
 // format prepares new folders for Apache Kafka.
