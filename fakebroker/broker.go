@@ -50,6 +50,7 @@ type broker struct {
 
 	mu        sync.Mutex
 	listeners []*bound
+	tools     *bound          // of its controller; nil if there is none
 	node      *node.Node      // nil while stopped
 	up        context.Context // ends with the node, its cause matches ErrStopped
 	down      context.CancelCauseFunc
@@ -112,14 +113,18 @@ func (b *broker) properties() error {
 type bindings struct {
 	listeners []server.Listener // the first one is for clients
 	peers     *node.Peers       // nil for a broker alone
+	tools     *server.Listener  // see bindTools
 }
 
 func (o *bindings) close() {
 	for i := range o.listeners {
 		_ = o.listeners[i].Listener.Close()
 	}
-	for _, l := range o.peers.Listeners() {
-		_ = l.Listener.Close()
+	if o.peers != nil && o.peers.Listener != nil {
+		_ = o.peers.Listener.Listener.Close()
+	}
+	if o.tools != nil {
+		_ = o.tools.Listener.Close()
 	}
 }
 
@@ -140,7 +145,8 @@ func (b *broker) bind() (*bindings, error) {
 		return b.bindMember(open)
 	}
 	open.peers = b.peers()
-	if err := b.bindTools(open.peers); err != nil {
+	var err error
+	if open.tools, err = b.bindTools(); err != nil {
 		open.close()
 		return nil, b.named(err)
 	}
@@ -191,7 +197,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 			watch.Metadata(img)
 		}
 	}
-	n, err := node.Open(ctx, node.Options{Levels: levels, Peers: open.peers, Joined: b.metadata.Store, Committed: committed, QuorumObserver: watch.Quorum, Options: server.Options{
+	n, err := node.Open(ctx, node.Options{Levels: levels, Peers: open.peers, Tools: open.tools, Joined: b.metadata.Store, Committed: committed, QuorumObserver: watch.Quorum, Options: server.Options{
 		Config:          layers,
 		FS:              b.k.disk.attach(b.id, process),
 		Dirs:            b.dirs,

@@ -73,7 +73,7 @@ func open(ctx context.Context, s *Settings) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
-	if err := errors.Join(k.agree(ctx), k.createACLs(ctx), k.createQuotas(ctx), k.createFirstTopics(ctx), k.configureGroups(ctx)); err != nil {
+	if err := errors.Join(k.awaitControllers(ctx), k.agree(ctx), k.createACLs(ctx), k.createQuotas(ctx), k.createFirstTopics(ctx), k.configureGroups(ctx)); err != nil {
 		return nil, errors.Join(fmt.Errorf("fakebroker: %w", err), k.Shutdown(context.Background()))
 	}
 	k.journal.begin()

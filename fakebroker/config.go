@@ -65,6 +65,8 @@ type Settings struct {
 	from   *Snapshot // nil: a new cluster, or what Dir has
 	lab    door.Lab
 	member *member // nil unless Join has started it
+
+	controller *Listener // of the property listeners; nil if that has none
 }
 
 func init() { door.Of = func(settings any) *door.Lab { return &settings.(*Settings).lab } }

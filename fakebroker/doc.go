@@ -170,6 +170,7 @@
 //	events.go metrics_values.go   what has changed, and the cluster in numbers
 //	fork.go snapshot.go snapshot_copy.go snapshot_file.go   copies of a cluster
 //	config.go listeners.go Settings, options and listeners; print.go shows them
+//	controller_listener.go where tools reach a controller
 //	server_properties.go   the same by Apache Kafka's properties
 //	topics.go storage.go await.go await_committed.go inspect.go leak.go
 //	group.go share_group.go dead_letters.go transactions.go hanging.go

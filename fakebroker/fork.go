@@ -48,7 +48,7 @@ func (k *Cluster) inherit(s *Settings) {
 	*s = *k.settings
 	s.Properties, s.Users = maps.Clone(s.Properties), maps.Clone(s.Users)
 	s.Features, s.Topics, s.ClusterID, s.Dir, s.MoreDirs = make(map[string]int16), nil, "", "", nil
-	s.Listeners, s.lab.Disk = nil, nil
+	s.Listeners, s.controller, s.lab.Disk = nil, nil, nil
 	s.BrokerProperties = maps.Clone(s.BrokerProperties)
 	for id, own := range s.BrokerProperties {
 		s.BrokerProperties[id] = maps.Clone(own)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
@@ -165,22 +164,6 @@ func (l *bound) ownHost(port string) (anywhere bool) {
 	return anywhere
 }
 
-// bindTools lets other processes reach a controller that has its peers in memory. It takes a free port, and only if the broker is open to
-// everybody on this machine anyway. DescribeQuorum names it.
-func (b *broker) bindTools(p *node.Peers) error {
-	first := b.listeners[0]
-	host, _, _ := net.SplitHostPort(first.addr)
-	if p == nil || p.Listener == nil || first.protocol() != "PLAINTEXT" || !net.ParseIP(host).IsLoopback() {
-		return nil
-	}
-	addr := net.JoinHostPort(host, "0")
-	l, err := (&bound{spec: Listener{Addr: addr}, name: server.ToolsListener, addr: addr, place: b.place}).bind()
-	if err == nil {
-		p.Tools = &l
-	}
-	return err
-}
-
 // Addrs returns the address of each broker, at its first listener, for client.Seeds.
 func (k *Cluster) Addrs() (all []string) {
 	if m := k.settings.member; m != nil && !m.broker {
@@ -214,8 +197,8 @@ func (b *broker) addr(wanted func(*bound) bool) string {
 func (b *broker) memoryAddr(addr string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, l := range b.listeners {
-		if l.memory != nil && (l.advertised == addr || l.addr == addr) {
+	for _, l := range append([]*bound{b.tools}, b.listeners...) {
+		if l != nil && l.memory != nil && (l.advertised == addr || l.addr == addr) {
 			return l.addr
 		}
 	}

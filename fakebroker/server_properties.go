@@ -80,8 +80,12 @@ func (s *Settings) adoptListeners() error {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
+	clients := len(endpoints)
+	if e, missing := security.ControllerEndpoint(layers); missing == nil && s.member == nil {
+		endpoints = append(endpoints, e)
+	}
 	var errs []error
-	for _, e := range endpoints {
+	for i, e := range endpoints {
 		l := Listener{Name: e.Name, Addr: e.Addr, Advertised: e.Advertised, protocol: e.Protocol, byProperties: true}
 		if host, _, _ := net.SplitHostPort(e.Addr); s.member != nil && l.Advertised == "" && host != "" && net.ParseIP(host) == nil {
 			l.Advertised = e.Addr // other machines may resolve the name to another address, and certificates have names
@@ -95,7 +99,11 @@ func (s *Settings) adoptListeners() error {
 			}
 			l.TLS = l.keys.TLS()
 		}
-		s.Listeners = append(s.Listeners, l)
+		if i < clients {
+			s.Listeners = append(s.Listeners, l)
+		} else {
+			s.controller = &l
+		}
 	}
 	for _, key := range listenerKeys {
 		delete(s.Properties, key)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -245,4 +246,26 @@ func TestProducerPerformance(t *testing.T) {
 		require.Contains(t, out, "20000 records sent", codec)
 	}
 	require.Contains(t, java(t, "", getOffsets, "--bootstrap-server", ottla.addr, "--topic", "perf"), "perf:")
+}
+
+// TestKafkaToolsFindTheControllers: what DescribeQuorum names works for --bootstrap-controller, with the login of the brokers.
+func TestKafkaToolsFindTheControllers(t *testing.T) {
+	t.Parallel()
+	jvm, dir := startTools(t), t.TempDir()
+	for _, brokers := range []int{1, 3} {
+		ca := fakebroker.NewAuthority()
+		k := fakebroker.Start(t, fakebroker.Brokers(brokers), fakebroker.Listen("127.0.0.1:0"), fakebroker.TLS(ca.Server()), fakebroker.User("ann", "secret"))
+		writeFile(t, dir, "ca.pem", string(ca.PEM()))
+		writeFile(t, dir, "login", "security.protocol=SASL_SSL\nssl.truststore.type=PEM\nssl.truststore.location="+dir+"/ca.pem\nsasl.mechanism=SCRAM-SHA-256\n"+
+			`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="ann" password="secret";`)
+		endpoints := func(flag, addr string) []string {
+			r, err := jvm.run(quorumCommand, flag, addr, "--command-config", dir+"/login", "describe", "--status")
+			require.NoError(t, err)
+			require.Zero(t, r.code, r.stderr)
+			return regexp.MustCompile(`127\.0\.0\.1:\d+`).FindAllString(r.stdout, -1)
+		}
+		named := endpoints("--bootstrap-server", k.Addrs()[0])
+		require.Len(t, named, brokers)
+		require.Equal(t, named, endpoints("--bootstrap-controller", named[brokers-1]))
+	}
 }

@@ -27,5 +27,5 @@
 // A start: log dirs, quorum, controller listener, metadata, logs, registration, clients' listeners. A stop goes back: the broker
 // leaves the cluster while it still answers, then its listeners close, the node gives up the lead of the quorum, and the logs close.
 //
-// A node without others has no controller listener and no connection of its own, and its broker sends no heartbeats.
+// A node without others makes no connection, and its broker sends no heartbeats. Its controller listens only for tools.
 package node

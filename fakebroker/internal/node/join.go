@@ -26,7 +26,7 @@ const pause = 20 * time.Millisecond
 // nothing of it is left.
 func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	o := &n.o
-	n.joined = true
+	n.joined, o.ClusterID = true, m.ClusterID()
 	dir, err := n.metadataDir(m)
 	if err != nil {
 		return server.Membership{}, errors.Join(err, n.leave())
@@ -55,25 +55,24 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	}
 	n.way.Store(channel.NewController(way))
 	if o.Peers != nil && has(o.Config, controllerRole) {
-		if err := n.control(m.ClusterID()); err != nil {
+		if err := n.control(); err != nil {
 			return server.Membership{}, errors.Join(err, n.leave())
 		}
+		n.register()
 	}
 	return server.Membership{Metadata: n.metadata, Controller: n.way.Load(), Alone: o.Peers == nil, Close: n.leave}, nil
 }
 
-// endpoint is where other nodes reach this controller. A node alone says where Apache Kafka would listen if it were started on the
-// folder; it puts its own endpoint in.
+// endpoint is where this controller is reached.
 func (n *Node) endpoint() *driver.Endpoint {
-	if p := n.o.Peers; p != nil && p.Listener != nil {
-		l := p.Listener
+	switch all := n.o.controllerListeners(); {
+	case len(all) > 0:
+		l := &all[0]
 		return &driver.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port), SecurityProtocol: int16(l.Protocol())}
-	}
-	if n.o.Peers != nil { // only a broker
+	case n.o.Peers != nil: // only a broker
 		return &driver.Endpoint{}
 	}
-	first := &n.o.Listeners[0]
-	return &driver.Endpoint{Name: "CONTROLLER", Host: first.Host, Port: uint16(first.Port + 1)}
+	return nil // the driver's default
 }
 
 // others is how this node speaks to others.
@@ -103,10 +102,10 @@ func (n *Node) joinOthers(d *driver.Options) error {
 	return nil
 }
 
-// control opens the controller's listener, and has this controller registered.
-func (n *Node) control(clusterID string) (err error) {
+// control opens the controller's listeners.
+func (n *Node) control() (err error) {
 	o := &n.o
-	if o.Peers.Listener == nil {
+	if o.Peers != nil && o.Peers.Listener == nil {
 		return errors.New("a controller among others needs a listener")
 	}
 	var audit *server.Audit // the broker that a client asks has told of the question
@@ -115,23 +114,20 @@ func (n *Node) control(clusterID string) (err error) {
 	}
 	n.controller, err = server.OpenController(server.ControllerOptions{
 		Common:    server.Common{NodeID: o.NodeID, Config: o.Config, Users: o.Users, Faults: new(fault.Set), Logger: o.Logger, FailedAuthDelay: o.FailedAuthDelay},
-		ClusterID: clusterID, Listeners: o.Peers.Listeners(), Controller: n.metadata, Quorum: n.metadata.Quorum(), Audit: audit,
+		ClusterID: o.ClusterID, Listeners: o.controllerListeners(), Controller: n.metadata, Quorum: n.metadata.Quorum(), Audit: audit,
 	})
 	if err != nil {
 		return err
 	}
-	if err := n.metadata.Follow(n.controller.ApplyImage); err != nil {
-		return err
-	}
-	n.register()
-	return nil
+	return n.metadata.Follow(n.controller.ApplyImage)
 }
 
 // register has this controller registered, however late the quorum gets a leader.
 func (n *Node) register() {
 	req := n.metadata.ControllerRegistration()
-	if l := n.o.Peers.Tools; l != nil {
-		req.Listeners = append(req.Listeners, message.ControllerRegistrationRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
+	if l := n.o.Tools; l != nil {
+		req.Listeners = append(req.Listeners, message.ControllerRegistrationRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port),
+			SecurityProtocol: int16(l.Protocol())})
 	}
 	n.way.Load().Submit(req, func(resp message.Response, err error) {
 		if errors.Is(err, errcode.RequestTimedOut) {
@@ -158,8 +154,8 @@ func (n *Node) leave() (err error) {
 	if n.controller != nil {
 		n.controller.Close()
 	} else {
-		for _, l := range n.o.Peers.Listeners() {
-			err = errors.Join(err, l.Listener.Close())
+		for _, l := range n.o.controllerListeners() {
+			_ = l.Listener.Close() // a server that did not start has closed them already
 		}
 	}
 	if n.replicas != nil {

@@ -51,6 +51,11 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 			}
 			return nil, n.barred(err)
 		}
+		if o.Peers == nil && o.Tools != nil { // last, for the broker of a node alone does not need it
+			if err := n.control(); err != nil {
+				return nil, errors.Join(err, n.broker.Close())
+			}
+		}
 		return n, nil
 	}
 	if !has(o.Config, controllerRole) || o.Peers == nil {

@@ -18,6 +18,8 @@ type Options struct {
 	Levels []image.FeatureRange
 	// Peers is the way to the other nodes; nil if there are none.
 	Peers *Peers
+	// Tools is the controller's listener for clients, if it has no Peers or their network is Private. Nil: none.
+	Tools *server.Listener
 	// Joined gets the node's copy of the metadata, long before Open returns. Nil: nobody.
 	Joined func(*driver.Driver)
 	// Committed gets each image of the metadata. It must not wait. Nil: nobody.
@@ -30,8 +32,6 @@ type Options struct {
 type Peers struct {
 	// Listener is for other nodes. A node with the role controller needs it.
 	Listener *server.Listener
-	// Tools is another listener of the controller, named server.ToolsListener, for clients that cannot reach a Private network. Nil: none.
-	Tools *server.Listener
 	// Dial connects to the controller listener of another node.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Private says that nobody else can reach this network. The nodes need not show each other who they are, whatever the server
@@ -43,13 +43,13 @@ type Peers struct {
 	NewLeader func()
 }
 
-// Listeners returns those of the controller; none for a node that is only a broker, or alone.
-func (p *Peers) Listeners() (all []server.Listener) {
-	if p != nil && p.Listener != nil {
-		all = append(all, *p.Listener)
+// controllerListeners returns those for nodes and for tools, as far as there are any.
+func (o *Options) controllerListeners() (all []server.Listener) {
+	if o.Peers != nil && o.Peers.Listener != nil {
+		all = append(all, *o.Peers.Listener)
 	}
-	if p != nil && p.Tools != nil {
-		all = append(all, *p.Tools)
+	if o.Tools != nil {
+		all = append(all, *o.Tools)
 	}
 	return all
 }

@@ -73,8 +73,8 @@ func (n *Node) catchUp(now time.Time) error {
 func (n *Node) Started() {
 	n.slot <- struct{}{}
 	defer n.release()
-	n.putOff.allowed = false
-	if n.putOff.some() {
+	first := n.putOff.allowed
+	if n.putOff.allowed = false; first && n.putOff.some() {
 		n.o.Logger.Error("the disk is full: the start is written to the metadata log when there is room, until then the metadata cannot change; free some space",
 			"dir", n.o.Dir)
 	}

@@ -64,6 +64,11 @@ func NewAuthenticators(a *Accounts, log *slog.Logger) *Authenticators {
 // Of returns the authenticator of a listener.
 func (all *Authenticators) Of(listener string) *Authenticator { return all.listeners[listener] }
 
+// Share gives the authenticator of a listener to another one, too.
+func (all *Authenticators) Share(listener, with string) {
+	all.listeners[with] = all.listeners[listener]
+}
+
 // Close waits until nothing runs any more.
 func (all *Authenticators) Close() {
 	all.end()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
@@ -36,6 +37,9 @@ type ControllerServer struct {
 	base
 	raft  Quorum
 	front *network.Front
+
+	tools      string // the name of the listener for Tools, if there is one
+	warnOfNode sync.Once
 }
 
 // OpenController begins to serve. Until ApplyImage is called, requests are judged by no metadata: with an authorizer only super users
@@ -44,6 +48,11 @@ func OpenController(o ControllerOptions) (*ControllerServer, error) {
 	c := &ControllerServer{raft: o.Quorum}
 	c.base.init(c, &controllerAPIs, o.Common)
 	c.quorum, c.cluster, c.controller = o.Quorum, o.ClusterID, ownController{o.Controller, o.Quorum}
+	for _, l := range o.Listeners {
+		if l.Tools {
+			c.tools = l.Name
+		}
+	}
 	var err error
 	if c.guard, err = newGuard(o.Config, o.Audit, c.log); err == nil {
 		err = c.openDoors(o.Listeners, time.Now())
@@ -93,7 +102,13 @@ func (c *ControllerServer) Close() {
 }
 
 // handle implements role.
-func (c *ControllerServer) handle(r *Request) { controllerHandlers[r.Key](c, r) }
+func (c *ControllerServer) handle(r *Request) {
+	if r.Listener == c.tools {
+		c.handleTool(r)
+		return
+	}
+	controllerHandlers[r.Key](c, r)
+}
 
 // ownController is this node's controller for handlers that brokers have, too. It looks for no other one: whoever asks a controller
 // listener wants to know that this is not the active controller.

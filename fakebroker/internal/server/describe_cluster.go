@@ -74,7 +74,7 @@ func handleDescribeControllers(c *ControllerServer, r *Request) {
 		for _, one := range c.Image().Controllers() {
 			for _, e := range one.Endpoints {
 				if e.Listener == r.Listener {
-					resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: one.ID, Host: e.Host, Port: int32(e.Port)})
+					resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: one.ID, Host: r.told(e.Host), Port: int32(e.Port)})
 				}
 			}
 		}

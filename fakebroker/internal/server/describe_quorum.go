@@ -12,24 +12,6 @@ func handleDescribeQuorum(b *base, r *Request) {
 	})
 }
 
-// ToolsListener is the name of a controller listener for clients, where the nodes reach each other in memory.
-const ToolsListener = "CONTROLLER_TOOLS"
-
-// forTools names the ToolsListener of each controller that has one, instead of its address in memory.
-func (b *base) forTools(resp *message.DescribeQuorumResponse) {
-	for i := range resp.Nodes {
-		c := b.Image().Controller(resp.Nodes[i].NodeId)
-		if c == nil {
-			continue
-		}
-		for _, e := range c.Endpoints {
-			if e.Listener == ToolsListener {
-				resp.Nodes[i].Listeners = []message.DescribeQuorumResponseListener{{Name: e.Listener, Host: e.Host, Port: e.Port}}
-			}
-		}
-	}
-}
-
 // plainQuorum takes out of an answer what a version has no field for.
 func plainQuorum(resp *message.DescribeQuorumResponse, version int16) {
 	if version >= 2 {

@@ -58,6 +58,7 @@
 //
 //   - base.go                                what brokers and controllers have in common: the way of a request
 //   - controller_server.go controller_configs.go   the controller listener; configs that are altered there
+//   - tools.go                               a controller listener for clients only
 //   - quorum.go                              the quorum's requests: to this node's replica, and from it to the others
 //   - broker.go open.go apply.go upkeep.go   the Broker, its start and stop, how it follows the image
 //   - registration.go                        how it joins the cluster, and leaves

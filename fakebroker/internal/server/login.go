@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -30,7 +31,10 @@ func (b *base) openDoors(listeners []Listener, now time.Time) error {
 	var errs []error
 	for i := range listeners {
 		l := &listeners[i]
-		errs = append(errs, b.doors.Add(l.Name, b.Config(), l.SASL, now))
+		errs = append(errs, b.doors.Add(cmp.Or(l.SecuredAs, l.Name), b.Config(), l.SASL, now))
+		if l.SecuredAs != "" {
+			b.doors.Share(l.SecuredAs, l.Name)
+		}
 		b.warnOfWeakLogins(l)
 		if l.Keys != nil {
 			b.keys = append(b.keys, l.Keys)

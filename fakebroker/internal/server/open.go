@@ -37,6 +37,10 @@ type Listener struct {
 	// Peers says that only other nodes of this cluster can connect. They may do everything, and what tests do to clients, or count of
 	// them, is not about them.
 	Peers bool
+	// Tools says that a controller's listener is for clients only: no node can join there.
+	Tools bool
+	// SecuredAs is the listener whose configs say how clients log in here. Empty: Name.
+	SecuredAs string
 }
 
 // Protocol is the listener's security protocol as registrations name it.

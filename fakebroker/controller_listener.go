@@ -1,0 +1,84 @@
+package fakebroker
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
+)
+
+// toolsPort is that of a controller's listener for tools, in memory.
+const toolsPort = memoryPort - 4
+
+// bindTools opens the listener at which tools reach a controller, as with --bootstrap-controller. DescribeQuorum names it. The result is nil
+// for a node that is only a broker. mu is held, and the listeners for clients are open.
+func (b *broker) bindTools() (*server.Listener, error) {
+	s := b.k.settings
+	if s.lab.Mesh != nil || s.several() && int(b.id) > s.controllers() {
+		return nil, nil
+	}
+	if b.tools == nil {
+		b.tools = b.planTools()
+	}
+	l, err := b.tools.bind()
+	if err != nil && b.tools.addr != b.tools.spec.Addr { // another program has taken the free port meanwhile
+		b.tools = b.planTools()
+		l, err = b.tools.bind()
+	}
+	if err != nil {
+		return nil, err
+	}
+	l.Tools, l.SecuredAs = true, b.tools.spec.Name
+	return &l, nil
+}
+
+// planTools follows the controller listener of the properties. Without one, tools log in as at the first listener for clients. Nobody has
+// asked for that port, so other machines cannot reach it.
+func (b *broker) planTools() *bound {
+	s, first := b.k.settings, b.listeners[0]
+	l := &bound{spec: Listener{Name: first.name}, name: "CONTROLLER", tls: first.tls, sasl: first.sasl, place: b.place}
+	switch host, _, _ := net.SplitHostPort(first.addr); {
+	case s.controller != nil:
+		l.spec = *s.controller
+		l.secure(s)
+	case first.memory != nil:
+	case net.ParseIP(host).IsLoopback():
+		if l.spec.Addr = net.JoinHostPort(host, "0"); first.host == "localhost" { // a certificate may have only this name
+			l.spec.Advertised = "localhost:0"
+		}
+	default:
+		l.spec.Addr = "127.0.0.1:0"
+	}
+	if s.several() { // the ports behind the first one are those of other brokers, as a rule
+		l.name, l.spec.Addr, l.spec.Advertised = server.ToolsListener, anyPort(l.spec.Addr), anyPort(l.spec.Advertised)
+	}
+	if l.addr = l.spec.Addr; l.addr == "" {
+		l.addr = fmt.Sprintf("%s:%d", memoryHost(b.id), toolsPort)
+	}
+	return l
+}
+
+// awaitControllers waits until the metadata says where tools reach each controller. One may register later than its broker.
+func (k *Cluster) awaitControllers(ctx context.Context) error {
+	if !k.settings.several() {
+		return nil
+	}
+	return k.await(ctx, func() bool {
+		img := k.newest()
+		return !img.MetadataVersion().Controllers() || !slices.ContainsFunc(k.brokers, func(b *broker) bool { return b.unregistered(img) })
+	})
+}
+
+// unregistered reports whether a controller runs, and the metadata lacks its listener for tools.
+func (b *broker) unregistered(img *image.Image) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.tools == nil || b.node == nil {
+		return false
+	}
+	c := img.Controller(b.id)
+	return c == nil || !slices.ContainsFunc(c.Endpoints, func(e image.Endpoint) bool { return e.Host == b.tools.host && int32(e.Port) == b.tools.port })
+}
