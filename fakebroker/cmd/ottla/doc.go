@@ -64,6 +64,11 @@
 // The file users.txt has a line USER:PASSWORD for each user. So no password is on the command line, where others can read it. The
 // variable OTTLA_SASL can have the same lines.
 //
+// # Tools at a controller
+//
+// 'ottla quorum describe' shows the addresses for Apache Kafka's --bootstrap-controller. By default they are free ports of loopback, with the
+// TLS and logins of the brokers. For another address or other security, name a controller listener in server.properties.
+//
 // # A cluster of processes
 //
 // With --brokers 3 all nodes are in one process. With --procs each is a process of its own:
@@ -80,7 +85,11 @@
 //	ottla serve --node-id 1 --data node-1 --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
 //	ottla serve --node-id 4 --data node-4 --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093 --host kafka-4
 //
-// These nodes have no security. For TLS and logins, give each node a server.properties as for Apache Kafka. No folder has to be formatted.
+// No folder has to be formatted.
+//
+// --tls, --sasl and --acl also secure what nodes say to each other. They log in as the first user, who must be a --superuser, and trust
+// DIR/ca.pem. So give all nodes the same users, and copy the folder of --tls from the first one: a new certificate has all hosts that its flags
+// name. For anything else, give each node a server.properties as for Apache Kafka.
 //
 // Nodes of Ottla and of Apache Kafka 4.4 can be in one cluster. To replace one, stop it, and run 'ottla serve' with its server.properties. Wait
 // until all replicas are in sync before you take the next one. The way back is the same.

@@ -25,7 +25,7 @@ import (
 
 // TestMain is the command itself when a test asks for a process of its own.
 func TestMain(m *testing.M) {
-	if os.Getenv("OTTLA_TEST_COMMAND") == "1" {
+	if os.Getenv("OTTLA_TEST_COMMAND") == "1" || os.Getenv(childEnv) != "" {
 		// The hosts of compose files must not go to a name server.
 		net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }}
 		main()

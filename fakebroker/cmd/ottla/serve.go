@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -66,7 +67,9 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 	if err != nil {
 		return &exitError{startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err))}
 	}
-	c.security.explain(io.err)
+	if os.Getenv(childEnv) == "" { // else the parent does
+		c.security.explain(io.err)
+	}
 	if c.dev != nil {
 		return errors.Join(c.dev.beside(ctx, io, c.dev.brokersOf(cluster), page), cluster.Close())
 	}

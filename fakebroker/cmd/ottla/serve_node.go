@@ -31,7 +31,9 @@ type nodeFlags struct {
 	Host       string `help:"The host where clients and other brokers reach this node. Default: that of its controller, or 127.0.0.1."`
 	ClusterID  string `placeholder:"ID" help:"The id of a new cluster. Nodes agree on one without this flag."`
 
-	given []string // names of the flags on the command line
+	given          []string // names of the flags on the command line
+	listensByFlags bool     // placeByFlags has made the listeners
+	hosts          []string // of all nodes that the flags name, for a new certificate
 }
 
 // AfterApply is called by kong, when the command line is read.
@@ -81,8 +83,6 @@ func (c *serveCmd) placeByFlags() error {
 		return errors.New("--voters is for a static quorum, --join and --controller are for a dynamic one: use one kind")
 	case p["node.id"] == "" && (c.Voters != "" || c.Join != ""):
 		return errors.New("a node among others needs --node-id N, with a number that no other node has")
-	case p["listeners"] == "" && c.secured():
-		return errSecuredNodes
 	case c.Voters != "":
 		p["controller.quorum.voters"] = c.Voters
 		for _, voter := range config.SplitList(c.Voters) {
@@ -112,14 +112,21 @@ func (c *serveCmd) placeByFlags() error {
 	if c.Voters == "" && p["listeners"] == "" && strings.Contains(roles, "controller") != (controller != "") {
 		return fmt.Errorf("--roles %s: the role controller and --controller HOST:PORT belong together", roles)
 	}
+	c.listensByFlags, c.hosts = p["listeners"] == "", c.namedHosts()
 	const patience = "initial.broker.registration.timeout.ms" // somebody starts the others by hand
 	p["process.roles"], p["listeners"], p[patience] = roles, cmp.Or(p["listeners"], strings.Join(listeners, ",")), cmp.Or(p[patience], fmt.Sprint(math.MaxInt32))
 	return nil
 }
 
-var errSecuredNodes = errors.New("--tls, --sasl and --acl do not say how nodes log in at each other: give each node a server.properties with its listeners")
-
-func (c *serveCmd) secured() bool { return c.TLS != "" || len(c.Sasl) > 0 || c.ACL }
+// namedHosts returns the hosts in --voters, --join, --controller and --host.
+func (f *nodeFlags) namedHosts() []string {
+	all := []string{f.Host}
+	for _, addr := range config.SplitList(f.Voters + "," + f.Join + "," + f.Controller) {
+		host, _ := splitPort(addr[strings.IndexByte(addr, '@')+1:])
+		all = append(all, host)
+	}
+	return slices.DeleteFunc(all, func(host string) bool { return host == "" })
+}
 
 // amongOthers reports whether this is one node of a cluster of processes. Apache Kafka's server.properties of a single node names a
 // controller, too, but only the node itself.

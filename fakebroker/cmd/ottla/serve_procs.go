@@ -23,20 +23,24 @@ import (
 
 // procsFlags are the flags that --procs passes on to its nodes, or uses itself.
 var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config", "feature", "metrics", "log-level", "cluster-id",
-	"no-registry", "registry-port", "no-console", "console-port", "token"}
+	"tls", "sasl", "acl", "superuser", "no-registry", "registry-port", "no-console", "console-port", "token"}
 
 // runProcs runs a process for each broker until ctx ends. A node that ends is not started again: that is the user's experiment.
 func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 	if err := c.checkProcs(); err != nil {
 		return &exitError{exitUsage, err}
 	}
+	scratch, err := os.MkdirTemp("", "ottla-")
+	if err != nil {
+		return fmt.Errorf("serve: %w", err)
+	}
+	defer os.RemoveAll(scratch)
 	if c.Data == nil { // a node that is started again needs its data
-		dir, err := os.MkdirTemp("", "ottla-")
-		if err != nil {
-			return fmt.Errorf("serve: %w", err)
-		}
-		defer os.RemoveAll(dir)
-		c.Data = &dir
+		c.Data = &scratch
+	}
+	secured, err := c.flagsForNodes(scratch)
+	if err != nil {
+		return fmt.Errorf("serve: %w", err)
 	}
 	if c.Port == 0 {
 		if c.Port, err = freePorts(c.Brokers + c.controllers()); err != nil {
@@ -50,7 +54,7 @@ func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 	defer func() { err = cmp.Or(err, nodes.stop()) }()
 	var addrs []string
 	for id := 1; id <= c.Brokers; id++ {
-		if err := nodes.start(id, c.nodeArgs(id)); err != nil {
+		if err := nodes.start(id, append(c.nodeArgs(id), secured...)); err != nil {
 			return fmt.Errorf("serve: start node %d: %w", id, err)
 		}
 		addrs = append(addrs, loopback(c.Port+id-1))
@@ -61,17 +65,18 @@ func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 	if err := c.createTopics(ctx, addrs); err != nil {
 		return &exitError{startCode(err), fmt.Errorf("serve: %w", err)}
 	}
+	c.explain(io.err)
 	if c.dev != nil {
-		return c.dev.beside(ctx, io, brokersIn(nodes, addrs), &metricsPage{})
+		return c.dev.beside(ctx, io, c.brokersIn(nodes, addrs), &metricsPage{})
 	}
-	fmt.Fprintf(io.out, "ready bootstrap=%s pids=%s\n", strings.Join(addrs, ","), nodes.pids())
+	fmt.Fprintf(io.out, "ready bootstrap=%s pids=%s%s\n", strings.Join(addrs, ","), nodes.pids(), c.security.ready())
 	nodes.watch(ctx)
 	return nil
 }
 
 func (c *serveCmd) checkProcs() error {
-	if c.secured() {
-		return errSecuredNodes
+	if err := c.checkNodeUser(); err != nil {
+		return err
 	}
 	for _, name := range c.given {
 		if !slices.Contains(procsFlags, name) {
@@ -112,10 +117,15 @@ func (c *serveCmd) adoptData() error {
 }
 
 func nodeDir(dir string, id int) string {
-	if whole, err := filepath.Abs(dir); err == nil { // the command line works in any folder
-		dir = whole
+	return filepath.Join(absolute(dir), fmt.Sprint("broker-", id))
+}
+
+// absolute returns a path that works in any folder, if there is one.
+func absolute(path string) string {
+	if whole, err := filepath.Abs(path); err == nil {
+		return whole
 	}
-	return filepath.Join(dir, fmt.Sprint("broker-", id))
+	return path
 }
 
 // nodeArgs is the command line of a node. The controllers listen on the ports behind those of the brokers.
@@ -150,7 +160,7 @@ func (c *serveCmd) nodeArgs(id int) []string {
 
 // createTopics creates those of --topic, when all brokers can get replicas.
 func (c *serveCmd) createTopics(ctx context.Context, addrs []string) error {
-	cl, err := client.New(client.Seeds(addrs...))
+	cl, err := client.New(c.asFirstUser(addrs)...)
 	if err != nil {
 		return err
 	}

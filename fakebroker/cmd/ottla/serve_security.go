@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/tls"
 	"encoding/pem"
 	"errors"
@@ -25,7 +24,7 @@ type security struct {
 	Superuser []string `placeholder:"USER" help:"With --acl: this user may do everything (may be repeated)."`
 
 	mechanisms []string // that clients can use
-	user       string   // the first one
+	accounts   []userFlag
 }
 
 // saslMechanisms are those that the broker has for users with passwords. The last one is the best.
@@ -39,15 +38,15 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 	}
 	for _, u := range users {
 		*opts = append(*opts, fakebroker.User(u.name, u.password))
-		s.user = cmp.Or(s.user, u.name)
 	}
+	s.accounts = users
 	if _, set := c.properties["sasl.enabled.mechanisms"]; set {
 		s.mechanisms = strings.Split(c.properties["sasl.enabled.mechanisms"], ",")
 	} else if len(users) > 0 {
 		*opts = append(*opts, fakebroker.Config("sasl.enabled.mechanisms", strings.Join(s.mechanisms, ",")))
 	}
 	if s.TLS != "" {
-		conf, err := s.certificate(c.dev.host())
+		conf, err := s.certificate(append(c.hosts, c.dev.host())...)
 		if err != nil {
 			return fmt.Errorf("--tls %s: %w", s.TLS, err)
 		}
@@ -64,10 +63,22 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 	for _, u := range s.Superuser {
 		*opts = append(*opts, fakebroker.SuperUser(parsePrincipal(u)))
 	}
+	if c.listensByFlags {
+		return c.secureNode()
+	}
 	return nil
 }
 
-type userFlag struct{ name, password string }
+// userFlag is a user, and the line of --sasl that names it.
+type userFlag struct{ name, password, line string }
+
+// first is the first user. It has no name if there is none.
+func (s *security) first() userFlag {
+	if len(s.accounts) == 0 {
+		return userFlag{}
+	}
+	return s.accounts[0]
+}
 
 // users reads the values of --sasl, and collects the mechanisms.
 func (s *security) users() (all []userFlag, err error) {
@@ -80,9 +91,13 @@ func (s *security) users() (all []userFlag, err error) {
 				return nil, fmt.Errorf("--sasl @%s: %w", file, err)
 			}
 			value, from = string(text), "--sasl @"+file
+			if strings.TrimSpace(value) == "" { // else the broker would be open to everybody
+				return nil, fmt.Errorf("%s: the file is empty: write a line USER:PASSWORD for each user", from)
+			}
 		}
 		for line := range strings.Lines(strings.TrimSpace(value)) {
-			name, password, ok := strings.Cut(strings.TrimRight(line, "\r\n"), ":")
+			line = strings.TrimRight(line, "\r\n")
+			name, password, ok := strings.Cut(line, ":")
 			if !ok || name == "" {
 				return nil, fmt.Errorf("%s: expected USER:PASSWORD, such as ann:secret", from)
 			}
@@ -91,7 +106,7 @@ func (s *security) users() (all []userFlag, err error) {
 			} else {
 				named["any"] = true
 			}
-			all = append(all, userFlag{name, password})
+			all = append(all, userFlag{name, password, line})
 		}
 	}
 	for _, m := range saslMechanisms {
@@ -103,10 +118,10 @@ func (s *security) users() (all []userFlag, err error) {
 }
 
 // certificate reads the files of --tls. It makes them if the folder has nothing at all.
-func (s *security) certificate(host string) (*tls.Config, error) {
+func (s *security) certificate(hosts ...string) (*tls.Config, error) {
 	files, err := os.ReadDir(s.TLS)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(files) == 0 {
-		err = makeCertificates(s.TLS, host)
+		err = makeCertificates(s.TLS, hosts)
 	}
 	if err != nil {
 		return nil, err
@@ -119,8 +134,8 @@ func (s *security) certificate(host string) (*tls.Config, error) {
 }
 
 // makeCertificates writes the files for a broker on this machine. Nobody keeps the key of the authority.
-func makeCertificates(dir, host string) error {
-	hosts := slices.Compact([]string{host, "127.0.0.1", "::1"})
+func makeCertificates(dir string, hosts []string) error {
+	hosts = slices.Compact(append(hosts, "127.0.0.1", "::1"))
 	if name, err := os.Hostname(); err == nil && name != "" {
 		hosts = append(hosts, name)
 	}
@@ -141,11 +156,11 @@ func makeCertificates(dir, host string) error {
 // protocol is security.protocol for clients.
 func (s *security) protocol() string {
 	switch {
-	case s.TLS != "" && s.user != "":
+	case s.TLS != "" && len(s.accounts) > 0:
 		return "SASL_SSL"
 	case s.TLS != "":
 		return "SSL"
-	case s.user != "":
+	case len(s.accounts) > 0:
 		return "SASL_PLAINTEXT"
 	}
 	return "PLAINTEXT"
@@ -164,21 +179,36 @@ func (s *security) explain(w io.Writer) {
 	if s.protocol() == "PLAINTEXT" {
 		return
 	}
-	fmt.Fprintf(w, "ottla: clients need these properties, for example in a file for 'ottla doctor --config FILE':\nsecurity.protocol=%s\n", s.protocol())
-	if s.TLS != "" {
-		if ca, err := filepath.Abs(filepath.Join(s.TLS, "ca.pem")); err == nil {
-			if _, err := os.Stat(ca); err == nil { // else the certificates are the user's own, and so is the authority
-				fmt.Fprintf(w, "ssl.truststore.type=PEM\nssl.truststore.location=%s\n", ca)
-			}
+	fmt.Fprintln(w, "ottla: clients need these properties, for example in a file for 'ottla doctor --config FILE':")
+	for _, p := range s.clientProperties("...") {
+		fmt.Fprintf(w, "%s=%s\n", p[0], p[1])
+	}
+}
+
+// clientProperties are the keys and values with which the first user connects.
+func (s *security) clientProperties(password string) [][2]string {
+	all := [][2]string{{"security.protocol", s.protocol()}}
+	ca := absolute(filepath.Join(s.TLS, "ca.pem"))
+	if _, err := os.Stat(ca); s.TLS != "" && err == nil { // else the certificates are the user's own, and so is the authority
+		all = append(all, [2]string{"ssl.truststore.type", "PEM"}, [2]string{"ssl.truststore.location", ca})
+	}
+	if len(s.accounts) == 0 {
+		return all
+	}
+	module, escape := "scram.ScramLoginModule", strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
+	if s.mechanism() == "PLAIN" {
+		module = "plain.PlainLoginModule"
+	}
+	return append(all, [2]string{"sasl.mechanism", s.mechanism()}, [2]string{"sasl.jaas.config",
+		fmt.Sprintf(`org.apache.kafka.common.security.%s required username="%s" password="%s";`, module, escape(s.first().name), escape(password))})
+}
+
+// mechanism is the best one that clients can use.
+func (s *security) mechanism() string {
+	for _, m := range slices.Backward(saslMechanisms) {
+		if slices.Contains(s.mechanisms, m) {
+			return m
 		}
 	}
-	if s.user != "" {
-		mechanism, module := "PLAIN", "plain.PlainLoginModule"
-		for _, m := range saslMechanisms[1:] {
-			if slices.Contains(s.mechanisms, m) {
-				mechanism, module = m, "scram.ScramLoginModule"
-			}
-		}
-		fmt.Fprintf(w, "sasl.mechanism=%s\nsasl.jaas.config=org.apache.kafka.common.security.%s required username=%q password=\"...\";\n", mechanism, module, s.user)
-	}
+	return "PLAIN"
 }

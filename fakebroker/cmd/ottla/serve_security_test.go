@@ -1,8 +1,10 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -61,4 +63,33 @@ func TestServeKeepsTheMechanismsOfItsProperties(t *testing.T) {
 	}
 	require.Contains(t, succeeds(t, args...), "this port takes PLAIN\n")
 	s.terminate(t)
+}
+
+func TestServeRefusesAnEmptyFileOfUsers(t *testing.T) {
+	require.Contains(t, fails(t, exitUsage, "serve", "--port", "0", "--sasl", "@"+os.DevNull), "the file is empty")
+}
+
+// Records are replicated between secured processes, and no port is open to strangers.
+func TestProcsAreSecured(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := serve(t, "--procs", "--brokers", "3", "--topic", "orders", "--tls", dir+"/tls", "--sasl", `ann:canary"\n`, "--sasl", "bob:b", "--acl", "--superuser", "ann")
+	require.Contains(t, s.more, "security.protocol=SASL_SSL")
+	as := func(user, password string, args ...string) []string {
+		return append(args, "-X", "security.protocol=SASL_SSL", "-X", "ssl.truststore.type=PEM", "-X", "ssl.truststore.location="+dir+"/tls/ca.pem",
+			"-X", "sasl.mechanism=PLAIN", "-X", fmt.Sprintf("sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=%q password=%q;", user, password))
+	}
+	code, _, errs := typed(t, "one", as("ann", `canary"\n`, "produce", "orders", "-b", s.addr)...)
+	require.Zero(t, code, errs)
+	_, _, errs = typed(t, "two", as("bob", "b", "produce", "orders", "-b", s.addr)...)
+	require.Contains(t, errs, "AUTHORIZATION_FAILED")
+	_, port := splitPort(strings.Split(s.addr, ",")[0])
+	_, out, errs := command(t, as("ann", "wrong", "doctor", "-b", loopback(port+3))...)
+	require.Regexp(t, `WRONG +login.*SASL_AUTHENTICATION_FAILED`, out, "at the first controller: %s", errs)
+
+	s.terminate(t)
+	said := s.errs.String()
+	require.NotContains(t, said, "canary")
+	require.Equal(t, 1, strings.Count(said, "clients need these properties"))
+	require.NoFileExists(t, regexp.MustCompile(`--sasl @(\S+)`).FindStringSubmatch(said)[1])
 }
