@@ -62,6 +62,7 @@ func (s *shop) order(ctx context.Context, j *Journal, opts ...DoOption) error {
 
 // values are what readers with read_committed see of the topic.
 func (s *shop) values() (values []string) {
+	synctest.Wait() // the markers of a commit follow its answer
 	c, err := consumer.New(s.cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd(), consumer.Isolation(consumer.ReadCommitted))
 	require.NoError(s.t, err)
 	defer c.Close()
