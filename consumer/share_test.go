@@ -248,7 +248,10 @@ func TestAQueueFollowsItsTopics(t *testing.T) {
 	share(t, 0, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		c, adm := sharer(t, cl), admin.New(cl)
+		own, err := client.New(client.Cluster(k), client.AutoCreateTopics(false)) // else the subscription may create the topic first
+		require.NoError(t, err)
+		defer own.Close()
+		c, adm := sharer(t, own), admin.New(cl)
 		go c.Run(ctx, func(context.Context, consumer.Record) error { return nil }) // ends with ctx
 		require.NoError(t, c.Subscribe("refunds"))
 		for last := range 2 {

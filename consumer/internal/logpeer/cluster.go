@@ -28,6 +28,7 @@ type Cluster struct {
 	sessions map[int32]*session
 	lastID   int32
 	grown    chan struct{} // closed and replaced when data came or leaders moved
+	closed   bool
 	// hook, if set, may answer a request instead of the cluster, or do something first and return nil.
 	hook func(*wiretest.Request) message.Response
 }
@@ -77,6 +78,7 @@ func New(t testing.TB, n int) *Cluster {
 // Close ends the cluster; requests that wait for data are let go.
 func (c *Cluster) Close() {
 	c.mu.Lock()
+	c.closed = true
 	c.wakeAll()
 	c.mu.Unlock()
 	c.Peer.Close()

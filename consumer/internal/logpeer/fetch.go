@@ -57,7 +57,7 @@ func (c *Cluster) fetch(r *wiretest.Request, req *message.FetchRequest) message.
 	}
 	for {
 		resp, size, urgent := c.read(r, req, s, false)
-		if urgent || size >= int(req.MinBytes) || req.MaxWaitMs == 0 {
+		if urgent || size >= int(req.MinBytes) || req.MaxWaitMs == 0 || c.closed {
 			c.mu.Unlock()
 			return resp
 		}
