@@ -85,7 +85,7 @@ func optionsOf(t testing.TB, fs vfs.FS, l net.Listener, properties map[string]st
 func alone(o Options) Options {
 	o.Join = func(m *storage.Manager) (Membership, error) {
 		d, err := driver.Open(driver.Options{FS: o.FS, Dir: o.Dirs[0], NodeID: o.NodeID, ClusterID: m.ClusterID(), DirectoryID: m.Dirs()[0].ID,
-			Config: o.Config, NewUUID: o.NewUUID, Logger: o.Logger, OnFailure: o.Halt, Controller: &driver.Endpoint{Name: "CONTROLLER", Host: "broker", Port: 9093}})
+			Config: o.Config, NewUUID: o.NewUUID, Logger: o.Logger, OnFailure: o.Halt, Controller: &driver.Endpoint{Name: "CONTROLLER", Host: "broker", Port: uint16(o.Listeners[0].Port + 1)}})
 		if err != nil {
 			return Membership{}, err
 		}

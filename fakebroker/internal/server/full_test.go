@@ -117,6 +117,7 @@ func TestABrokerStartsOnAFullDisk(t *testing.T) {
 					l := network.NewMemoryListener("broker:9092")
 					opts := optionsOf(t, fs, l, oneReplica("1"))
 					opts.Logger = slog.New(slog.NewTextHandler(&said, nil))
+					opts.Listeners[0].Port += int32(starts) // the controller has another free port each time, which is one more record
 					ids := opts.NewUUID
 					opts.NewUUID = func() wire.UUID { u := ids(); u[0] = starts; return u } // each start is another incarnation
 					b, err := Open(t.Context(), alone(opts))

@@ -133,6 +133,7 @@ func newSpied(t *testing.T) *spied {
 	properties["offsets.topic.num.partitions"], properties["offsets.topic.replication.factor"] = "1", "1"
 	properties["transaction.state.log.num.partitions"], properties["transaction.state.log.replication.factor"] = "1", "1"
 	properties["transaction.state.log.min.isr"] = "1"
+	properties["share.coordinator.state.topic.replication.factor"], properties["share.coordinator.state.topic.min.isr"] = "1", "1"
 	properties["group.initial.rebalance.delay.ms"] = "0"
 	properties["authorizer.class.name"], properties["delegation.token.secret.key"] = standardAuthorizer, "secret"
 	s := &spied{admin: startAdminAs(t, "spied", properties), more: make(chan struct{}, 1)}
