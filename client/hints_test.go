@@ -106,6 +106,7 @@ func (g *giveUp) count(err error) {
 }
 
 func TestPlaintextClientAtTLSPortSaysSo(t *testing.T) {
+	t.Parallel()
 	cert, _, _ := certificate(t, "127.0.0.1")
 	conf := &tls.Config{Certificates: []tls.Certificate{cert}}
 	t.Run("the port hangs up", func(t *testing.T) { // as Go does; the client probes
@@ -190,6 +191,7 @@ func TestUnknownNameFailsAtOnce(t *testing.T) {
 }
 
 func TestTLSClientAtPlaintextPortSaysSo(t *testing.T) {
+	t.Parallel()
 	peer := wiretest.NewCluster(1, nil)
 	t.Cleanup(peer.Close)
 	err := failure(t, "broker-1:9092", client.Cluster(peer), client.TLS(nil))

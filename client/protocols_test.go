@@ -14,6 +14,7 @@ import (
 
 // TestWrongProtocolsNameTheRightOne comes by each protocol to the ports of all others.
 func TestWrongProtocolsNameTheRightOne(t *testing.T) {
+	t.Parallel()
 	cert, ca, _ := certificate(t, "127.0.0.1")
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)

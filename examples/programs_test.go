@@ -40,7 +40,7 @@ func build(t *testing.T, names ...string) programs {
 		t.Skip("only Linux has the whole network 127.0.0.0/8 without further ado")
 	}
 	p := programs{host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 2+rand.IntN(250)), dir: t.TempDir()}
-	replace, args := map[string]string{}, []string{"build", "-overlay", filepath.Join(p.dir, "overlay.json"), "-o", p.dir + "/"}
+	replace, args := map[string]string{}, []string{"build", "-ldflags=-w", "-overlay", filepath.Join(p.dir, "overlay.json"), "-o", p.dir + "/"}
 	for _, name := range names {
 		source, err := filepath.Abs(filepath.Join(name, "main.go"))
 		require.NoError(t, err)
@@ -98,6 +98,7 @@ func (p *process) stop() string {
 
 // An order that was answered with 202 is in the log, although the service was stopped in the middle of many.
 func TestAStoppedServiceLosesNoOrder(t *testing.T) {
+	t.Parallel()
 	p := build(t, "service")
 	k, _ := p.broker(t, fakebroker.Topic("orders", 1))
 	accepted := map[string]bool{}
@@ -154,6 +155,7 @@ func TestAStoppedServiceLosesNoOrder(t *testing.T) {
 
 // A worker that is stopped commits what it has done and leaves its group: the next one goes on at once, behind it.
 func TestAStoppedWorkerHandsOver(t *testing.T) {
+	t.Parallel()
 	p := build(t, "consume")
 	_, cl := p.broker(t, fakebroker.Topic("orders", 4))
 	pr, err := producer.New(cl)
@@ -217,6 +219,7 @@ func TestAStoppedWorkerHandsOver(t *testing.T) {
 
 // The smaller programs do what they say, one after the other, on one broker.
 func TestPrograms(t *testing.T) {
+	t.Parallel()
 	p := build(t, "produce", "since", "setup", "pipeline", "wordcount")
 	k, cl := p.broker(t, fakebroker.Topic("payments", 1), fakebroker.Topic("in", 1), fakebroker.Topic("out", 1), fakebroker.Topic("lines", 1), fakebroker.Topic("counts", 1))
 	all := func(name string) string { // of a program that ends by itself

@@ -45,12 +45,14 @@ func verdictOf(t *testing.T, o options) (n [5]int, err error) {
 
 // Workers are killed and the broker crashes, and every line comes out once.
 func TestEveryLineComesOutOnce(t *testing.T) {
+	t.Parallel()
 	n, err := verdictOf(t, options{n: 2000, over: time.Second, seed: 1})
 	require.NoError(t, err)
 	require.Equal(t, [4]int{2000, 2000, 0, 0}, [4]int(n[:4]))
 }
 
 func TestEveryLineComesOutOnceOfThreeBrokers(t *testing.T) {
+	t.Parallel()
 	n, err := verdictOf(t, options{brokers: 3, n: 1000, over: time.Second, seed: 1})
 	require.NoError(t, err)
 	require.Equal(t, [4]int{1000, 1000, 0, 0}, [4]int(n[:4]))
@@ -58,6 +60,7 @@ func TestEveryLineComesOutOnceOfThreeBrokers(t *testing.T) {
 
 // Without transactions nothing is lost either. How many duplicates there are is a matter of chance; the exit code says whether.
 func TestUnsafeIsAtLeastOnce(t *testing.T) {
+	t.Parallel()
 	n, err := verdictOf(t, options{n: 1000, over: 500 * time.Millisecond, seed: 1, unsafe: true})
 	require.Equal(t, n[2] > 0, err != nil)
 	require.Equal(t, [3]int{1000, 1000 + n[2], 0}, [3]int{n[0], n[1], n[3]})
@@ -66,6 +69,7 @@ func TestUnsafeIsAtLeastOnce(t *testing.T) {
 
 // An address where nobody listens is an error within seconds, and says what it is.
 func TestAWrongAddressIsSaidAtOnce(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	nobody := l.Addr().String()
