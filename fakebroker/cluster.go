@@ -73,7 +73,8 @@ func open(ctx context.Context, s *Settings) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
-	if err := errors.Join(k.awaitControllers(ctx), k.agree(ctx), k.createACLs(ctx), k.createQuotas(ctx), k.createFirstTopics(ctx), k.configureGroups(ctx)); err != nil {
+	k.awaitControllers(ctx)
+	if err := errors.Join(k.agree(ctx), k.createACLs(ctx), k.createQuotas(ctx), k.createFirstTopics(ctx), k.configureGroups(ctx)); err != nil {
 		return nil, errors.Join(fmt.Errorf("fakebroker: %w", err), k.Shutdown(context.Background()))
 	}
 	k.journal.begin()
@@ -119,6 +120,7 @@ func newCluster(s *Settings) (*Cluster, error) {
 		}
 		k.brokers = append(k.brokers, b)
 	}
+	k.brokers[0].warnOfOpenController()
 	s.from = nil // the cluster does not keep it in memory
 	return k, nil
 }

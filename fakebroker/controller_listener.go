@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
@@ -61,12 +62,26 @@ func (b *broker) planTools() *bound {
 	return l
 }
 
-// awaitControllers waits until the metadata says where tools reach each controller. One may register later than its broker.
-func (k *Cluster) awaitControllers(ctx context.Context) error {
-	if !k.settings.several() {
-		return nil
+// warnOfOpenController warns if all clients have to log in, and the properties let anybody change the cluster at its controller.
+func (b *broker) warnOfOpenController() {
+	s := b.k.settings
+	if s.controller == nil || s.controller.protocol != image.Plaintext || b.layers["authorizer.class.name"] != "" ||
+		slices.ContainsFunc(b.listeners, func(l *bound) bool { return !l.sasl && !l.peers }) {
+		return
 	}
-	return k.await(ctx, func() bool {
+	s.Logger.Warn("clients have to log in, but at the controller anybody can delete topics and add users: secure it in listener.security.protocol.map, or remove it from listeners",
+		"listener", s.controller.Name, "address", s.controller.Addr)
+}
+
+// awaitControllers waits until the metadata says where tools reach each controller. One may register later than its broker. If that
+// fails, the controller warns, and clients do not need it.
+func (k *Cluster) awaitControllers(ctx context.Context) {
+	if !k.settings.several() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	_ = k.await(ctx, func() bool {
 		img := k.newest()
 		return !img.MetadataVersion().Controllers() || !slices.ContainsFunc(k.brokers, func(b *broker) bool { return b.unregistered(img) })
 	})

@@ -1,10 +1,13 @@
 package fakebroker_test
 
 import (
+	"bytes"
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -151,5 +154,15 @@ func TestAToolCanDoNoMoreAtAControllerThanAtABroker(t *testing.T) {
 			}
 		}
 		require.Equal(t, 13, refused)
+	}
+}
+
+func TestAnOpenControllerBehindLoginsIsWarnedOf(t *testing.T) {
+	for controller, warns := range map[string]bool{"PLAINTEXT": true, "SASL_PLAINTEXT": false} {
+		var log bytes.Buffer
+		k := fakebroker.Start(t, fakebroker.User("ann", "secret"), fakebroker.Logger(slog.New(slog.NewTextHandler(&log, nil))), fakebroker.Properties(map[string]string{
+			"listeners": "OUT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map": "OUT:SASL_PLAINTEXT,CONTROLLER:" + controller}))
+		require.NoError(t, k.Close())
+		require.Equal(t, warns, strings.Contains(log.String(), "at the controller anybody can"), controller)
 	}
 }

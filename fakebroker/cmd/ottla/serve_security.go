@@ -40,6 +40,9 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 		*opts = append(*opts, fakebroker.User(u.name, u.password))
 	}
 	s.accounts = users
+	if len(users) == 0 && slices.Contains(c.given, "sasl") || s.TLS == "" && slices.Contains(c.given, "tls") { // an unset variable of a script
+		return errors.New("--sasl or --tls is empty: give it a value, or leave out the flag for a broker without this protection")
+	}
 	if _, set := c.properties["sasl.enabled.mechanisms"]; set {
 		s.mechanisms = strings.Split(c.properties["sasl.enabled.mechanisms"], ",")
 	} else if len(users) > 0 {

@@ -65,7 +65,10 @@ func TestServeKeepsTheMechanismsOfItsProperties(t *testing.T) {
 	s.terminate(t)
 }
 
-func TestServeRefusesAnEmptyFileOfUsers(t *testing.T) {
+func TestServeRefusesEmptySecurity(t *testing.T) {
+	for _, flag := range []string{"--sasl", "--tls"} {
+		require.Contains(t, fails(t, exitUsage, "serve", "--port", "0", flag, ""), "is empty: give it a value")
+	}
 	require.Contains(t, fails(t, exitUsage, "serve", "--port", "0", "--sasl", "@"+os.DevNull), "the file is empty")
 }
 
