@@ -130,7 +130,7 @@ func (l *loop) flush(f *flush) {
 			}
 			pt.mu.Unlock()
 			pt.m.Each(func(mb *machine.Batch) { note(mb.Owner.(*batch)) })
-			l.events = append(l.events, pt.gather(false, &l.gathered))
+			l.gather(pt, false, &l.events)
 		}
 	}
 	// Callbacks that are due already come before this in the teller's line.
@@ -145,7 +145,7 @@ func (l *loop) abort(cause error) {
 	l.now()
 	for _, t := range *l.p.topics.Load() {
 		for _, pt := range *t.parts.Load() {
-			l.events = append(l.events, pt.gather(false, &l.gathered))
+			l.gather(pt, false, &l.events)
 		}
 	}
 	l.event(machine.Event{Kind: machine.Aborted, Err: fmt.Errorf("%w: %w", ErrClosed, cause)})

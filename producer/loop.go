@@ -2,6 +2,7 @@ package producer
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/machine"
@@ -23,6 +24,8 @@ type loop struct {
 	packed   []*batch // compressed
 	deadline time.Time
 	asleep   time.Time // until when the goroutine sleeps
+
+	begun atomic.Pointer[machine.Event] // a transaction that takes records, and that the machine does not know yet
 
 	wake chan struct{} // to the goroutine, capacity 1
 	stop chan struct{} // closed by Close
@@ -143,13 +146,12 @@ func (l *loop) turn() {
 		l.doing.controls[i] = nil
 	}
 	for i, pt := range l.doing.news {
-		e := pt.gather(false, &l.gathered)
+		e := l.gather(pt, false, &l.events)
 		if n := len(e.Batches); n > 0 {
 			pt.queued.Store(int32(pt.m.Queued() + n))
 			pt.blocked.CompareAndSwap(0, e.Batches[0].Created.UnixNano())
 		}
-		l.noteUse(pt.topic, &e)
-		l.events = append(l.events, e)
+		l.noteUse(pt.topic, e)
 		l.doing.news[i] = nil
 	}
 	for _, b := range l.doing.packed {
@@ -168,6 +170,15 @@ func (l *loop) turn() {
 	}
 	clear(l.doing.packed)
 	l.recycle()
+}
+
+// gather adds the news of a part to events, and returns that event. Its records may be those of a transaction that has begun during
+// this turn, so the machine hears of that first.
+func (l *loop) gather(pt *part, seal bool, events *[]machine.Event) *machine.Event {
+	e := pt.gather(seal, &l.gathered)
+	l.takeBegun(events)
+	*events = append(*events, e)
+	return &(*events)[len(*events)-1]
 }
 
 // now makes a step of its own of what has happened in this turn, for those who cannot go on before it.
@@ -198,7 +209,7 @@ func (l *loop) step() {
 		l.gathered = l.gathered[:0]
 		l.extra = l.extra[:0]
 		for _, mp := range eff.Seal {
-			l.extra = append(l.extra, mp.Owner.(*part).gather(true, &l.gathered))
+			l.gather(mp.Owner.(*part), true, &l.extra)
 		}
 		for _, mb := range eff.Prepare {
 			l.p.packer.add(mb.Owner.(*batch))

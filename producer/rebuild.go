@@ -118,7 +118,7 @@ func (l *loop) takeBack(w *waiter) machine.Outcome {
 		l.event(machine.Event{Kind: machine.Withdrawn, Batch: &b.m, Partition: pt.m})
 	case empty:
 		l.discard(b)
-		l.events = append(l.events, pt.gather(false, &l.gathered))
+		l.gather(pt, false, &l.events)
 	}
 	return machine.NotWritten
 }

@@ -31,11 +31,17 @@ func init() {
 
 func (t *transactional) Begin(txn uint64, id int64, epoch int16, implicit bool) {
 	l := t.p.loop
-	l.control(func() {
-		l.implicit = implicit
-		l.event(machine.Event{Kind: machine.Begun, ID: id, Epoch: epoch, Implicit: implicit})
-	})
+	l.begun.Store(&machine.Event{Kind: machine.Begun, ID: id, Epoch: epoch, Implicit: implicit}) // before any record can come
+	l.control(func() { l.takeBegun(&l.events) })
 	t.p.gate.Store(txn)
+}
+
+// takeBegun adds the beginning of a transaction to events, if there is a new one.
+func (l *loop) takeBegun(events *[]machine.Event) {
+	if l.begun.Load() != nil {
+		e := l.begun.Swap(nil)
+		l.implicit, *events = e.Implicit, append(*events, *e)
+	}
 }
 
 func (t *transactional) Enlisted(parts []client.TopicPartition) {

@@ -1,0 +1,45 @@
+package producer
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer/internal/door"
+)
+
+// A flush comes back on another goroutine, so the next transaction may begin while the runner is still in a turn of the last one. Its
+// records failed with the error of that one, and nobody doomed their own transaction.
+func TestRecordsOfTheNextTransactionAreNotDroppedWithTheLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, err := client.New(client.Cluster(fakebroker.Start(t, fakebroker.Topic("orders", 1))))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := start(cl, DefaultConfig(), new("billing"), door.Hooks{Enlist: func([]client.TopicPartition) {}, Doomed: func(door.Doom) {}})
+		require.NoError(t, err)
+		tr, first, second := &transactional{p}, errors.New("the first is aborted"), errors.New("the second is aborted")
+		defer tr.Close(t.Context())
+		require.NoError(t, tr.Warm(t.Context(), "orders"))
+		tr.Begin(1, 7, 0, false)
+		tr.Drop(first)
+
+		goOn, verdict := make(chan struct{}), make(chan error, 1)
+		p.loop.control(func() { // a turn that stalls, and then looks for records
+			<-goOn
+			f := &flush{then: func() {}}
+			f.left.Store(1)
+			p.loop.flush(f)
+		})
+		synctest.Wait()
+		tr.Begin(2, 7, 0, false)
+		require.NoError(t, tr.Submit(t.Context(), 2, Record{Topic: "orders"}, func(_ Ack, err error) { verdict <- err }))
+		close(goOn)
+		synctest.Wait()
+		tr.Drop(second)
+		require.ErrorIs(t, <-verdict, second)
+	})
+}
