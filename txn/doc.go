@@ -82,6 +82,8 @@
 //   - A record that Submit refuses (too large, buffer full) is not in the transaction, which can go on without it.
 //   - A transaction that took too long does not end the session with brokers from 4.0 on (transaction.version 2).
 //   - A commit without an answer is asked about until the answer is known.
+//   - Before transaction.version 2, a former coordinator that is split off can confirm a commit that never happened. With brokers from 2.5
+//     on, another coordinator must first accept a write.
 //   - Offsets are sent again if the group has a new generation, and the partitions are still the consumer's.
 //   - New can be called again after an error. Kafka's initTransactions cannot.
 //   - max.block.ms limits New and Submit. Commits, aborts and offsets are limited by ctx alone.

@@ -119,6 +119,10 @@ func (m *Machine) addPartitionsAnswered(now time.Time, e *Answered, resp *messag
 			}
 		}
 	}
+	if e.Request.confirms {
+		m.confirmed(now, e, worst, code)
+		return
+	}
 	switch worst {
 	case fine:
 	case doom: // the error names the partition
@@ -130,7 +134,7 @@ func (m *Machine) addPartitionsAnswered(now time.Time, e *Answered, resp *messag
 	}
 	m.txn.reset()
 	m.reached(now, true)
-	m.tx.pending = remove(m.tx.pending, e.Request.parts)
+	m.tx.pending, m.tx.added = remove(m.tx.pending, e.Request.parts), e.Request
 	if m.state == InTransaction || m.state == Committing {
 		m.eff.Enlisted = append(m.eff.Enlisted, e.Request.parts...)
 	}
@@ -139,13 +143,17 @@ func (m *Machine) addPartitionsAnswered(now time.Time, e *Answered, resp *messag
 func (m *Machine) addOffsetsAnswered(now time.Time, e *Answered, resp *message.AddOffsetsToTxnResponse) {
 	code := errcode.Code(resp.ErrorCode)
 	v := judge(addOffsets, code)
+	if e.Request.confirms {
+		m.confirmed(now, e, v, code)
+		return
+	}
 	if v == fine {
 		m.txn.reset()
 		m.reached(now, true)
 		if m.tx.groups == nil {
 			m.tx.groups = map[string]bool{}
 		}
-		m.tx.groups[e.Request.job.Group] = true
+		m.tx.groups[e.Request.job.Group], m.tx.added = true, e.Request
 		return
 	}
 	if !m.current(e.Request.job) && v < fenced {
@@ -162,6 +170,7 @@ func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnRe
 	code := errcode.Code(resp.ErrorCode)
 	commit := e.Request.Commit()
 	v := judge(endTxn, code)
+	m.tx.doubt = m.tx.doubt || commit && mayBeWritten(code)
 	switch {
 	case v == fine:
 		m.txn.reset()
@@ -172,6 +181,7 @@ func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnRe
 		if commit {
 			m.finish(Committed)
 		} else {
+			m.stray(m.unproven(e.Request.Broker)) // if it is still open, the next epoch aborts it
 			m.finish(Aborted)
 		}
 	case !commit && code == errcode.InvalidTxnState && !m.tx.sure:

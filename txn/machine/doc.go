@@ -16,6 +16,7 @@
 //	answers.go   what an answer does
 //	verdicts.go  the table of error codes behind answers.go, for every request
 //	offsets.go   consumer offsets of a transaction
+//	confirm.go   what the word of a coordinator is worth when coordinators change
 //	fence.go     who fenced us, by the coordinator's evidence
 //
 // # Level, not edge

@@ -57,9 +57,10 @@ type Request struct {
 	// Owner is for the driver.
 	Owner any
 
-	api   api
-	job   *OffsetJob
-	parts []client.TopicPartition
+	api      api
+	job      *OffsetJob
+	parts    []client.TopicPartition
+	confirms bool // see confirm.go
 }
 
 // Commit tells that the request is what decides about a commit.

@@ -51,6 +51,7 @@ type transaction struct {
 	groups  map[string]bool         // that were added
 	begun   time.Time               // when the coordinator may have heard of it first; zero: it has not
 	sure    bool                    // it certainly has
+	added   *Request                // the last one that added partitions or a group; see confirm.go
 	flushed bool
 	allowed bool // CommitAllowed came
 	doubt   bool // a commit may have been carried out, and nobody told

@@ -46,6 +46,9 @@ func (m *Machine) nextForTxn(now time.Time) *Request {
 			return m.addOffsetsRequest(m.jobs[0])
 		}
 		if m.state == Committing && m.readyToEnd() {
+			if m.unproven(m.txn.broker) {
+				return m.confirmRequest()
+			}
 			return m.endRequest(true)
 		}
 	case Aborting:

@@ -27,6 +27,7 @@ import (
 //	offsets GROUP GENERATION       offsets for the transaction, of orders-0
 //	ok [ID EPOCH [VERSION]] | CODE | lost | unsent     the answer to the oldest request in the air, or its end
 //	fencedby ID EPOCH STATE        the answer to DescribeTransactions
+//	move                           the next search finds another coordinator
 //	wait DURATION                  time passes, with a Woke at each deadline
 func TestScripts(t *testing.T) { wiretest.Stories(t, play) }
 
@@ -38,6 +39,7 @@ type player struct {
 	start    time.Time
 	air      []*machine.Request
 	flush    int
+	moves    int32
 	implicit bool
 	out      strings.Builder
 }
@@ -77,6 +79,8 @@ func (p *player) command(name string, a []string) {
 	case name == "failed":
 		c := p.code(a[0])
 		p.step(machine.BatchFailed{TopicPartition: parts[0], InDoubt: len(a) > 1, Sequenced: true, Code: c, Err: c})
+	case name == "move":
+		p.moves++
 	case name == "flushed":
 		p.step(machine.Flushed{Number: p.flush})
 	case name == "offsets":
@@ -107,7 +111,7 @@ func (p *player) wait(d time.Duration) {
 
 // reply ends the oldest request in the air.
 func (p *player) reply(what string, a []string) {
-	require.NotEmpty(p.t, p.air, what)
+	require.NotEmpty(p.t, p.air, "no request to answer after:\n%s", &p.out)
 	r := p.air[0]
 	p.air = p.air[1:]
 	version := int16(4)
@@ -185,7 +189,7 @@ func (p *player) step(events ...machine.Event) {
 		p.say("ask the %s coordinator: %s", r.Coordinator.Kind, describe(r))
 	}
 	for _, c := range eff.Find {
-		p.step(machine.CoordinatorFound{Coordinator: c, Broker: 1})
+		p.step(machine.CoordinatorFound{Coordinator: c, Broker: 1 + p.moves})
 	}
 }
 
