@@ -31,7 +31,9 @@ func (p *partitionChange) elect(elr []int32) (leader int32, unclean bool) {
 	if at := slices.IndexFunc(p.replicas, valid); at >= 0 {
 		return p.replicas[at], false
 	}
-	if last := p.old.LastKnownELR; p.elr && len(p.isr)+len(elr) == 0 && len(last) == 1 && p.mayLead(last[0]) {
+	// A reassignment leaves the replicas that it removes among the eligible ones. Nobody waits for those: they never come back.
+	awaited := slices.ContainsFunc(elr, func(id int32) bool { return slices.Contains(p.replicas, id) })
+	if last := p.old.LastKnownELR; p.elr && len(p.isr) == 0 && !awaited && len(last) == 1 && p.mayLead(last[0]) {
 		return last[0], true
 	}
 	if p.election == anyReplica {
