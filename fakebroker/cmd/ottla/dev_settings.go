@@ -86,11 +86,8 @@ func (c *devCmd) settleBrokers(m compose.Machine) error {
 	if err := s.Place(m); err != nil {
 		return err
 	}
-	if listeners := c.Config["listeners"]; listeners != "" {
+	if c.Config["listeners"] != "" {
 		c.Port = defaultPort // the listeners have it now
-		if len(c.Sasl) > 0 && !strings.Contains(listeners+c.Config["listener.security.protocol.map"], "SASL_") {
-			return errors.New("--sasl: none of the listeners asks for a login: make one SASL_PLAINTEXT, or remove the settings for listeners")
-		}
 	} else {
 		delete(c.Config, "controller.listener.names")
 		delete(c.Config, "listener.security.protocol.map")

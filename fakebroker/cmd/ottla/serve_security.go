@@ -69,6 +69,9 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 	if c.listensByFlags {
 		return c.secureNode()
 	}
+	if listeners := c.properties["listeners"]; len(users) > 0 && listeners != "" && !strings.Contains(strings.ToUpper(listeners+c.properties["listener.security.protocol.map"]), "SASL_") {
+		return errors.New("--sasl: none of the listeners asks for a login: make one SASL_PLAINTEXT, or remove the settings for listeners")
+	}
 	return nil
 }
 

@@ -70,6 +70,7 @@ func TestServeRefusesEmptySecurity(t *testing.T) {
 		require.Contains(t, fails(t, exitUsage, "serve", "--port", "0", flag, ""), "is empty: give it a value")
 	}
 	require.Contains(t, fails(t, exitUsage, "serve", "--port", "0", "--sasl", "@"+os.DevNull), "the file is empty")
+	require.Contains(t, fails(t, exitUsage, "serve", "--sasl", "ann:a", "--config", "listeners=PLAINTEXT://127.0.0.1:0"), "none of the listeners asks for a login")
 }
 
 // Records are replicated between secured processes, and no port is open to strangers.
