@@ -1,6 +1,7 @@
 package producer
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -158,6 +159,8 @@ func (l *loop) turn() {
 		b.m.Size = b.size()
 		l.events = append(l.events, machine.Event{Kind: machine.Prepared, Batch: &b.m})
 	}
+	// One that failed unwritten may have been called back since. The machine knows of its end, and may use r.m for another request.
+	l.doing.replies = slices.DeleteFunc(l.doing.replies, func(r *request) bool { return r.written.Load() == revoked })
 	for _, r := range l.doing.replies {
 		l.landed(r)
 		r.decode(&l.response)
