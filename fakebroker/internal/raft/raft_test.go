@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -57,6 +58,9 @@ func (l *memoryLog) Flush(time.Time) error {
 }
 
 func (l *memoryLog) Read(dst []byte, from int64, _ int) ([]byte, error) {
+	if from < l.start {
+		return nil, errcode.OffsetOutOfRange
+	}
 	rest := l.data
 	for len(rest) > 0 {
 		one, after, err := record.Next(rest)
@@ -207,6 +211,27 @@ func TestACheckpointReplacesTheLogBelowIt(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, collected{"checkpoint 00000000000000000005-0000000001 ab", "5/1 c"}, got)
 	require.Equal(t, Voters{o.Self}, q.Voters())
+}
+
+// A checkpoint that is fetched can replace the log while the state machine reads it.
+func TestAReaderThatIsOvertakenGoesOnWithTheCheckpoint(t *testing.T) {
+	o := options(t, newLog(t), vfs.NewMem())
+	o.Retention.Bytes = 1
+	require.NoError(t, Format(at, o, values("level")))
+	q, _, err := start(o, new(collected).load)
+	require.NoError(t, err)
+	for _, value := range []string{"a", "b"} {
+		_, err = q.Append(at, 1, values(value))
+		require.NoError(t, err)
+	}
+	next, err := q.Read(3, func(Batch) error {
+		return q.WriteCheckpoint(at, CheckpointID{Offset: 5, Epoch: 1}, at.UnixMilli(), list("ab"))
+	})
+	require.NoError(t, err)
+	var got collected
+	_, err = q.Read(next, got.load)
+	require.NoError(t, err)
+	require.Equal(t, collected{"checkpoint 00000000000000000005-0000000001 ab"}, got)
 }
 
 func list(texts ...string) func() ([]byte, bool, error) {

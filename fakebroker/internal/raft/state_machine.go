@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -37,6 +38,11 @@ func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error)
 		next = h.NextOffset()
 		return nil
 	})
+	if errors.Is(err, errcode.OffsetOutOfRange) {
+		if id, ok := n.checkpointFor(next); ok && id.Offset > next {
+			return next, nil // a fetched checkpoint has replaced the log meanwhile: the next Read begins with it
+		}
+	}
 	return next, err
 }
 
