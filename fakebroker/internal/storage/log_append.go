@@ -269,11 +269,12 @@ func (l *Log) checkProducers(v *validated, by appender) (markers []record.EndTxn
 // checkProducer asks about a data batch. Verifications begin outside of the writing slot, so the mutex guards them; most
 // batches have nothing to do with them.
 func (l *Log) checkProducer(h *record.BatchHeader, by appender) (*batchMark, error) {
-	if h.Transactional() || l.verifying.Load() > 0 {
+	locked := h.Transactional() || l.verifying.Load() > 0
+	if locked {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 	}
-	return l.producers.check(h, by.origin, by.verification)
+	return l.producers.check(h, by.origin, by.verification, locked)
 }
 
 // readMarker reads the transaction marker in a control batch.

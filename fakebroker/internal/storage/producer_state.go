@@ -62,7 +62,8 @@ func newProducerState(p TopicPartition, bugs bug.Set) *producerState {
 // check tells whether a data batch may be appended. A batch that was appended
 // before is returned as duplicate instead. Sequences are checked for clients
 // only: coordinators write without, and a follower takes what the leader took.
-func (s *producerState) check(h *record.BatchHeader, origin Origin, with Verification) (duplicate *batchMark, err error) {
+// Verifications count only if the log's mutex is locked: one may begin at any time.
+func (s *producerState) check(h *record.BatchHeader, origin Origin, with Verification, locked bool) (duplicate *batchMark, err error) {
 	if !h.HasProducer() {
 		return nil, nil
 	}
@@ -89,8 +90,10 @@ func (s *producerState) check(h *record.BatchHeader, origin Origin, with Verific
 		}
 	}
 	if origin == FromClient && !s.bugs.Has(bug.SequenceUnchecked) {
-		if err := s.checkFirst(h); err != nil {
-			return nil, err
+		if locked {
+			if err := s.checkFirst(h); err != nil {
+				return nil, err
+			}
 		}
 		if e != nil {
 			if err := e.checkSequence(h, s.partition); err != nil {
