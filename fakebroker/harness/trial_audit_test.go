@@ -187,6 +187,9 @@ func (tr *trial) visibleFrom(topic string, partition int32, offset int64) (bool,
 		if err != nil {
 			return false, err
 		}
+		if o, err := tr.k.Offsets(topic, partition); err != nil || f.stable < o.LastStable { // a former leader answers as a follower
+			return false, errors.Join(err, fmt.Errorf("the broker that was asked has %s-%d up to %d, its leader up to %d", topic, partition, f.stable, o.LastStable))
+		}
 		list, next, err := filter{}.visible(f, offset)
 		if err != nil || len(list) > 0 || next == offset {
 			return len(list) > 0, err
