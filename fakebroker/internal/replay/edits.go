@@ -1,5 +1,10 @@
 package replay
 
+import (
+	"maps"
+	"strings"
+)
+
 // An edit replaces a text that must be in a file exactly once.
 type edit struct{ old, new string }
 
@@ -45,12 +50,6 @@ var edits = map[string][]edit{
 		// The garbage collector comes after a number of bytes, not when it has time.
 		{"func (c *gcControllerState) trigger() (uint64, uint64) {\n", "func (c *gcControllerState) trigger() (uint64, uint64) {\n	if replay.seeded {\n		return c.heapMarked + replayHeap, c.heapMarked + replayHeap\n	}\n"},
 	},
-	"context/context.go": {
-		{"	children map[canceler]struct{} ", "	children map[canceler]uint64 "},
-		{"				p.children = make(map[canceler]struct{})\n", "				p.children = make(map[canceler]uint64)\n"},
-		{"			p.children[child] = struct{}{}\n", "			p.children[child] = replayBorn.Add(1)\n"},
-		{"	for child := range c.children {\n", "	for _, child := range replaySorted(c.children) {\n"},
-	},
 	"sync/rwmutex.go": {
 		{"func (rw *RWMutex) RLock() {\n", "func (rw *RWMutex) RLock() {\n	replayYield()\n"},
 	},
@@ -61,4 +60,38 @@ var edits = map[string][]edit{
 	"crypto/internal/sysrand/rand.go": {
 		{"func Read(b []byte) {\n", "func Read(b []byte) {\n	if replayFill(b) {\n		return\n	}\n"},
 	},
+}
+
+// The hashes of maps have moved between Go 1.26 and 1.27. Both get the same changes: hashes are computed in Go, not by the processor's AES
+// instructions, and take a pointer's number for its address.
+var (
+	hashes126 = map[string][]edit{
+		"runtime/alg.go": {
+			{"	useAeshash = true\n", "	for i := range hashkey {\n		hashkey[i] = uintptr(bootstrapRand())\n	}\n"},
+		},
+		"runtime/hash64.go": {
+			{"import (\n", "import (\n	\"internal/runtime/maps\"\n"},
+			{"	var a, b uintptr\n", "	if h, ok := maps.ReplayHash(p, seed, s); ok {\n		return h\n	}\n	var a, b uintptr\n"},
+			{"	a := r8(p)\n", "	a := uintptr(maps.ReplayWord(uint64(r8(p))))\n"},
+		},
+	}
+	hashes127 = map[string][]edit{
+		"internal/runtime/maps/runtime_alg.go": {
+			{"	// Install AES hash algorithms", "	return\n	// Install AES hash algorithms"},
+		},
+		"internal/runtime/maps/runtime_hash64.go": {
+			{"	var a, b uintptr\n", "	if h, ok := ReplayHash(p, seed, s); ok {\n		return h\n	}\n	var a, b uintptr\n"},
+			{"func memHash64Fallback(k uint64, seed uintptr) uintptr {\n", "func memHash64Fallback(k uint64, seed uintptr) uintptr {\n	k = ReplayWord(k)\n"},
+		},
+	}
+)
+
+// editsOf are all changes to a version of Go.
+func editsOf(version string) map[string][]edit {
+	all := maps.Clone(hashes127)
+	if strings.HasPrefix(version, "go1.26") {
+		all = maps.Clone(hashes126)
+	}
+	maps.Copy(all, edits)
+	return all
 }

@@ -4,6 +4,7 @@ import (
 	"embed"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -11,21 +12,14 @@ import (
 //go:embed _std
 var added embed.FS
 
-// Files returns the files of the standard library that Patch changes, as paths below GOROOT/src.
-func Files() []string {
-	names := make([]string, 0, len(edits))
-	for name := range edits {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+// Files returns the files of the standard library that Patch changes in a version of Go, as paths below GOROOT/src.
+func Files(version string) []string { return slices.Sorted(maps.Keys(editsOf(version))) }
 
 // Patch returns the new texts of all files that change or are added, by their paths below GOROOT/src. It takes the texts that these files
 // have in the given version of Go. A text that it does not know is an *UnknownError.
 func Patch(version string, sources map[string]string) (map[string]string, error) {
-	out := map[string]string{}
-	for _, name := range Files() {
+	out, edits := map[string]string{}, editsOf(version)
+	for _, name := range Files(version) {
 		text := sources[name]
 		for _, e := range edits[name] {
 			if strings.Count(text, e.old) != 1 {

@@ -20,7 +20,7 @@ func standard(t *testing.T) map[string]string {
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	require.NoError(t, err)
 	sources := map[string]string{}
-	for _, name := range Files() {
+	for _, name := range Files(runtime.Version()) {
 		text, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "src", name))
 		require.NoError(t, err)
 		sources[name] = string(text)
@@ -66,7 +66,7 @@ func TestPatchRefusesAnUnknownRuntime(t *testing.T) {
 	for _, instead := range []string{"", text + text} {
 		sources := standard(t)
 		sources["runtime/select.go"] = strings.Replace(sources["runtime/select.go"], text, instead, 1)
-		_, err := Patch("go1.99", sources)
-		require.EqualError(t, err, "seeds work with Go 1.26 and 1.27, not with go1.99 (runtime/select.go differs). Tests in virtual time work without seeds: use go test")
+		_, err := Patch(runtime.Version(), sources)
+		require.EqualError(t, err, "seeds work with Go 1.26 and 1.27, not with "+runtime.Version()+" (runtime/select.go differs). Tests in virtual time work without seeds: use go test")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -28,12 +29,15 @@ func TestMain(m *testing.M) {
 
 // The trials of fakebroker/harness print all that happens in half a minute with a broker, five kinds of clients, faults and crashes. A seed
 // prints the same each time, and each seed something else.
-func TestSameSeedSameRun(t *testing.T) { twice(t, "TestTrials") }
+func TestSameSeedSameRun(t *testing.T) { twice(t, "../../../harness", "TestTrials") }
 
 // The same with three to five brokers and their outages.
-func TestSameSeedSameRunOfACluster(t *testing.T) { twice(t, "TestClusterTrials") }
+func TestSameSeedSameRunOfACluster(t *testing.T) { twice(t, "../../../harness", "TestClusterTrials") }
 
-func twice(t *testing.T, test string) {
+func TestSameSeedSameOrderOfPointers(t *testing.T) { twice(t, "./testdata/pointers", "TestOrder") }
+
+// twice runs each seed in two environments, as a CI job and the developer who looks into its failure do.
+func twice(t *testing.T, dir, test string) {
 	if *replays == 0 {
 		t.Skip("-replay 20 runs it")
 	}
@@ -42,7 +46,7 @@ func twice(t *testing.T, test string) {
 	cache = filepath.Join(cache, "ottla", "test")
 	tools, err := Prepare(t.Context(), ".", cache)
 	require.NoError(t, err)
-	packages, err := tools.Build(t.Context(), []string{"-run=^" + test + "$", "github.com/ottla-kafka/ottla/fakebroker/harness"}, cache, os.Stderr)
+	packages, err := tools.Build(t.Context(), []string{"-run=^" + test + "$", dir}, cache, os.Stderr)
 	require.NoError(t, err)
 	require.Len(t, packages, 1)
 	tests, err := packages[0].Tests(t.Context())
@@ -51,6 +55,10 @@ func twice(t *testing.T, test string) {
 
 	first, stories, differ := map[uint64]Result{}, map[string]uint64{}, []uint64{}
 	for pass := range 2 {
+		for i := range 100 * pass { // they take memory, so all that follows has other addresses
+			t.Setenv(fmt.Sprint("BALLAST", i), strings.Repeat("x", 7*i))
+		}
+		tests[0].Package.Args = append(tests[0].Package.Args, fmt.Sprintf("-test.timeout=%dm", 20*pass))
 		err := Explore(t.Context(), tests, 1, *replays, runtime.NumCPU(), func(r Run) bool {
 			require.True(t, r.Bubble)
 			if pass == 0 {

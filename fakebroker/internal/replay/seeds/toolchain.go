@@ -75,7 +75,7 @@ func alias(root, folder string) (string, error) {
 // writeOverlay writes what `go test -overlay` needs. The folder's name follows from everything in it, so it never changes.
 func (t *Toolchain) writeOverlay(root, cache string) error {
 	sources := map[string]string{}
-	for _, name := range replay.Files() {
+	for _, name := range replay.Files(t.version) {
 		text, err := os.ReadFile(filepath.Join(root, "src", filepath.FromSlash(name)))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err

@@ -1,6 +1,9 @@
 package runtime
 
-import _ "unsafe" // for linkname
+import (
+	"internal/runtime/maps"
+	_ "unsafe" // for linkname
+)
 
 // replay is the state of a seeded run: inside testing/synctest, what the runtime leaves to chance follows OTTLA_SEED.
 var replay struct {
@@ -27,7 +30,9 @@ func replayInit() {
 		replay.seed = replay.seed*10 + uint64(text[i]-'0')
 	}
 	replay.outside = ^replay.seed
-	replay.seeded = text != ""
+	if replay.seeded = text != ""; replay.seeded {
+		maps.ReplayInit(uintptr(mallocgc(8, nil, true)))
+	}
 }
 
 // replayEnter starts a bubble. The first one begins with the state of the seed, whatever ran before it.
@@ -37,6 +42,7 @@ func replayEnter() {
 	}
 	if replay.bubbles == 0 {
 		replay.inside = replay.seed
+		maps.ReplayEnter()
 		style := replayNext()
 		replay.yield = [4]uint32{1<<31 - 1, 63, 15, 3}[style&3]
 		replay.anyNext = style&4 != 0
