@@ -4,7 +4,7 @@
 // testing/synctest already gives a test its own time. What remains to chance is decided by a random number of the seed:
 //
 //	runtime/proc.go      which goroutine runs next
-//	runtime/chan.go      whether a goroutine goes on at a channel, mutex or go statement, or lets another one go first
+//	runtime/chan.go      whether a goroutine goes on at a channel, mutex or go statement, or lets others go first, and for how long
 //	runtime/select.go    which case of a select
 //	runtime/time.go      which of several timers with the same time
 //	runtime/rand.go      the order of maps, math/rand, maphash

@@ -14,6 +14,7 @@ var replay struct {
 	outside uint64 // of all others
 	yield   uint32 // at a mutex, channel or go statement, one goroutine in yield+1 lets another one go first; a power of 2, less 1
 	anyNext bool   // the next goroutine is any of those that can run, not the one that has waited for longest
+	lags    bool   // some of those that let others go first do so for long, like a thread on a busy machine
 	looked  int64  // when the monitor thread looked last
 	ticks   uint32 // of the scheduler at that time
 	still   int64  // for how long they have been the same, in ns
@@ -45,7 +46,7 @@ func replayEnter() {
 		maps.ReplayEnter()
 		style := replayNext()
 		replay.yield = [4]uint32{1<<31 - 1, 63, 15, 3}[style&3]
-		replay.anyNext = style&4 != 0
+		replay.anyNext, replay.lags = style&4 != 0, style&8 != 0
 		getg().m.p.ptr().schedtick = 0
 		print("\x00ottla:bubble\x00")
 	}
@@ -171,6 +172,12 @@ func replayYield() {
 		return
 	}
 	Gosched()
+	if replay.lags && uint32(replayNext())&63 <= replay.yield {
+		// Up to 512 turns: enough for the others to send a request, answer it, and send the next.
+		for turns := 1 << (replayNext() % 10); turns > 0 && gp.bubble.running > 1; turns-- {
+			Gosched()
+		}
+	}
 }
 
 // replayHold tells the monitor thread to leave the running goroutine alone. Real time must not decide when a goroutine stops, unless
