@@ -234,6 +234,37 @@ func TestAReaderThatIsOvertakenGoesOnWithTheCheckpoint(t *testing.T) {
 	require.Equal(t, collected{"checkpoint 00000000000000000005-0000000001 ab"}, got)
 }
 
+// interrupted runs a function before the next file is opened.
+type interrupted struct {
+	vfs.FS
+	by func()
+}
+
+func (i *interrupted) Open(name string, flag vfs.Flag) (vfs.File, error) {
+	if by := i.by; by != nil {
+		i.by = nil
+		by()
+	}
+	return i.FS.Open(name, flag)
+}
+
+func TestAReaderWhoseCheckpointIsRemovedTakesTheNewOne(t *testing.T) {
+	fsys := &interrupted{FS: vfs.NewMem()}
+	o := options(t, newLog(t), fsys)
+	o.Retention.Bytes = 1
+	require.NoError(t, Format(at, o, values("level")))
+	q, _, err := start(o, new(collected).load)
+	require.NoError(t, err)
+	fsys.by = func() {
+		require.NoError(t, q.WriteCheckpoint(at, CheckpointID{Offset: 3, Epoch: 1}, at.UnixMilli(), list("new")))
+	}
+	var got collected
+	next, err := q.Read(0, got.load)
+	require.NoError(t, err)
+	require.EqualValues(t, 3, next)
+	require.Equal(t, collected{"checkpoint 00000000000000000003-0000000001 new"}, got)
+}
+
 func list(texts ...string) func() ([]byte, bool, error) {
 	return func() ([]byte, bool, error) {
 		if len(texts) == 0 {

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
@@ -21,6 +22,9 @@ func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error)
 			b.Checkpoint = &id
 			return yield(b)
 		}); err != nil {
+			if newer, ok := n.checkpointFor(from); ok && newer != id && errors.Is(err, fs.ErrNotExist) {
+				return n.Read(from, yield) // a fetched one has replaced it
+			}
 			return from, err
 		}
 		from = id.Offset
@@ -38,7 +42,7 @@ func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error)
 		next = h.NextOffset()
 		return nil
 	})
-	if errors.Is(err, errcode.OffsetOutOfRange) {
+	if errors.Is(err, errcode.OffsetOutOfRange) || errors.Is(err, errcode.KafkaStorageError) { // the offset is gone, or its file
 		if id, ok := n.checkpointFor(next); ok && id.Offset > next {
 			return next, nil // a fetched checkpoint has replaced the log meanwhile: the next Read begins with it
 		}

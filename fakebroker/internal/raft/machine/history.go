@@ -94,7 +94,7 @@ func (h *History) compare(offset int64, epoch int32) (match, CheckpointID) {
 		return matches, CheckpointID{}
 	}
 	if n > 0 {
-		oldest := h.Checkpoints[0].ID
+		oldest := h.oldest()
 		if offset < h.Start || offset == h.Start && epoch != oldest.Epoch || epoch < oldest.Epoch {
 			return lacks, h.Checkpoints[n-1].ID
 		}
@@ -103,6 +103,15 @@ func (h *History) compare(offset int64, epoch int32) (match, CheckpointID) {
 		return diverges, end
 	}
 	return matches, CheckpointID{}
+}
+
+// oldest is the first checkpoint that the log reaches back to. One that a fetched checkpoint has overtaken can still lie beside it.
+func (h *History) oldest() CheckpointID {
+	list := h.Checkpoints
+	for len(list) > 1 && list[0].ID.Offset < h.Start {
+		list = list[1:]
+	}
+	return list[0].ID
 }
 
 // grow takes batches that are appended.

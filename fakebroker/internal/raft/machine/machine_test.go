@@ -111,3 +111,14 @@ func TestAWarningThatRepeatsComesOnceASecond(t *testing.T) {
 		require.Len(t, m.finish().Notes, want)
 	}
 }
+
+// A checkpoint can be older than the log: the process ended while a fetched one replaced it, or it was being written meanwhile.
+func TestACheckpointBelowTheLogSaysNothingOfItsStart(t *testing.T) {
+	h := History{Start: 50, End: 60, Epochs: []EpochStart{{4, 50}}, Checkpoints: []Checkpoint{{ID: CheckpointID{20, 1}}, {ID: CheckpointID{50, 3}}}}
+	got, _ := h.compare(50, 3)
+	require.Equal(t, matches, got, "a follower that has the checkpoint would fetch it for ever")
+	for _, end := range []CheckpointID{{50, 1}, {55, 2}} {
+		got, _ = h.compare(end.Offset, end.Epoch)
+		require.Equal(t, lacks, got, "a follower at %s has records that were never committed", end)
+	}
+}
