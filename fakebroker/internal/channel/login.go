@@ -53,7 +53,8 @@ func (o *Login) denied(resp response, by Node) error {
 	if who == "" {
 		who = "User:ANONYMOUS"
 	}
-	return fmt.Errorf("%w at %s: this node is %s there, which may not do CLUSTER_ACTION on the cluster: add it to super.users of that node", ErrLogin, by, who)
+	return fmt.Errorf("%w at %s: this node is %s there, which may not do CLUSTER_ACTION on the cluster: add it to super.users of that node. "+
+		"If that cluster is one process, it takes no other node: see its log", ErrLogin, by, who)
 }
 
 // enter makes a connection ready for requests: TLS, then the login. Requests may be sent until ends, if that is not zero. After an error
