@@ -32,6 +32,7 @@ type Event struct {
 	Broker    int32
 	Topic     string // empty unless the event is about a partition
 	Partition int32
+	Err       error // with BrokerEnded: why the broker has stopped by itself; nil if it was told to
 }
 
 var eventTexts = map[EventKind]string{
@@ -43,6 +44,9 @@ var eventTexts = map[EventKind]string{
 // String returns the event in words, without its time: "orders-0: broker 2 is the leader".
 func (e Event) String() string {
 	text := fmt.Sprintf("broker %d %s", e.Broker, eventTexts[e.Kind])
+	if e.Err != nil {
+		text += ": " + e.Err.Error()
+	}
 	if e.Topic == "" {
 		return text
 	}

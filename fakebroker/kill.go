@@ -54,10 +54,18 @@ func (b *broker) halt(p *vfs.Process, why error) {
 		release, _ := hold(context.Background(), all)
 		defer release()
 		if _, err := b.running(); !errors.Is(err, ErrStopped) && b.process == p {
-			_ = b.k.kill(context.Background(), all, fmt.Errorf("%w: it has stopped by itself: %w", ErrStopped, why))
+			_ = b.k.kill(context.Background(), all, haltError{why})
 		}
 	}()
 }
+
+// haltError is ErrStopped of a broker that could not go on.
+type haltError struct{ why error }
+
+func (e haltError) Error() string {
+	return fmt.Sprintf("%v: it has stopped by itself: %v", ErrStopped, e.why)
+}
+func (e haltError) Unwrap() []error { return []error{ErrStopped, e.why} }
 
 // muzzled is a log handler that can be silenced.
 type muzzled struct {

@@ -147,7 +147,8 @@ func (b *broker) end(why error) *node.Node {
 	if b.node = nil; n != nil {
 		b.down(why)
 		b.metadata.Store(nil)
-		b.k.journal.add(Event{Kind: BrokerEnded, Broker: b.id})
+		halted, _ := why.(haltError)
+		b.k.journal.add(Event{Kind: BrokerEnded, Broker: b.id, Err: halted.why})
 	}
 	return n
 }

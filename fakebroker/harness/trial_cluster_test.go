@@ -3,11 +3,13 @@ package harness_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -108,6 +110,13 @@ func (c *several) run(stop func()) {
 	stop()
 	tr.running.Wait()
 	tr.await(c.unhealthy)
+	for _, e := range tr.k.Events() { // a later outage may have started it again
+		if e.Err != nil && !errors.Is(e.Err, syscall.EIO) && !errors.Is(e.Err, syscall.ENOSPC) {
+			tr.find("its disk works, but at %s %s", e.At.Format("04:05.000"), e)
+		} else if e.Err != nil {
+			c.reach("a broker stops by itself")
+		}
+	}
 	if c.budget != anyPowerCut {
 		tr.judge()
 		c.sameAfterReload()
@@ -188,6 +197,6 @@ func TestClusterTrials(t *testing.T) {
 // reachPoints are situations without which the trials prove little. A few seeds reach the first two.
 var reachPoints = []string{"another leader", "a replica is in sync again", "another controller", "no leader", "an eligible replica leads",
 	"the last known leader leads", "too few replicas in sync", "a replica has moved", "a log is truncated", "a log has lost records",
-	"the metadata log is truncated", "a snapshot of the metadata is fetched", "a log dir fails",
+	"the metadata log is truncated", "a snapshot of the metadata is fetched", "a log dir fails", "a broker stops by itself",
 	"another leader of __consumer_offsets", "another leader of __transaction_state",
 	"a leader inherits an open transaction", "an old leader appends", "budget A", "budget B", "budget C"}
