@@ -103,9 +103,11 @@ func (in *intake) Portion() (door.Portion, error) {
 			}
 			continue
 		}
-		at := c.cell.Position()
+		at := c.taken().to
 		c.seen = at.Offset
-		if at.Offset < 0 || at.Offset == c.committed.Offset || !held && at.Offset == 0 {
+		// Records in hand always bring their offset, even if the group has it already: only with offsets does the coordinator check that
+		// the partition is still this member's.
+		if at.Offset < 0 || !held && (at.Offset == c.committed.Offset || at.Offset == 0) {
 			continue
 		}
 		c.tried = at
@@ -130,6 +132,18 @@ func (in *intake) Err() error {
 		}
 	}
 	return nil
+}
+
+// span is the records from one position up to another.
+type span struct{ from, to position }
+
+// taken is what is in hand. While the place of a Seek is looked up there is no position, and it is what was in hand before. g.mu is held.
+func (c *claim) taken() span {
+	s := span{c.cell.Done(), c.cell.Position()}
+	if min(s.from.Offset, s.to.Offset) < 0 && c.sought != nil {
+		return *c.sought
+	}
+	return s
 }
 
 // inTime tells whether a transaction may still commit what is in hand: the claim is read, or its drain waits for just that.
@@ -189,8 +203,10 @@ func (c *claim) settle() {
 	case c.cell == nil || !c.cell.Held() || c.seen < 0:
 	case c.seen >= c.cell.Position().Offset:
 		c.cell.Unhold()
+		c.sought = nil
 	case c.seen > c.cell.Done().Offset:
 		c.cell.Hold(c.seen)
+		c.sought = nil
 	}
 	c.tried, c.seen = nowhere, -1
 }
@@ -234,7 +250,7 @@ func (in *intake) Rewind(ctx context.Context) error {
 			g.c.driver.Step(machine.Sought{TopicPartition: tp, To: machine.AtPosition(to)})
 		}
 		c.cell.Unhold()
-		c.tried, c.seen = nowhere, -1
+		c.tried, c.seen, c.sought = nowhere, -1, nil
 	}
 	in.broken = nil
 	g.poke()
@@ -244,7 +260,7 @@ func (in *intake) Rewind(ctx context.Context) error {
 // rewound is where a claim goes on: at the first record in hand, unless the coordinator has another offset than it had before.
 // That is so when the commit came through, although nobody heard of it. g.mu is held.
 func (c *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
-	to := c.cell.Done()
+	to := c.taken().from
 	if _, ok := have[c.TopicPartition]; !ok {
 		return to
 	}
@@ -324,11 +340,11 @@ func (in *intake) Release() {
 		if c.cell == nil {
 			continue
 		}
-		if to := c.cell.Done(); c.cell.Held() && c.reading() && to.Offset != c.cell.Position().Offset {
+		if to := c.taken().from; c.cell.Held() && c.reading() && to.Offset != c.cell.Position().Offset {
 			g.c.driver.Step(machine.Sought{TopicPartition: tp, To: machine.AtPosition(to)})
 		}
 		c.cell.Unhold()
-		c.tried, c.seen = nowhere, -1
+		c.tried, c.seen, c.sought = nowhere, -1, nil
 	}
 	g.intake = nil
 	g.keep.Store(false)

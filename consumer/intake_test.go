@@ -12,6 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -98,6 +100,27 @@ func TestIntakeHandsOutAgainWhatWasNotSettled(t *testing.T) {
 		require.Equal(t, []int64{4, 5}, fl.poll(c, 2), "after Release too")
 		require.NoError(t, c.Commit(within(t, time.Minute)))
 		require.Equal(t, map[int32]int64{0: 6}, fl.committed(0))
+	})
+}
+
+// A place such as Latest is looked up later. Meanwhile the records in hand are committed with their offset, or come again.
+func TestIntakeKeepsWhatIsInHandDuringASeek(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		c, in := fl.intake()
+		require.Equal(t, []int64{0, 1, 2}, fl.poll(c, 3))
+		fl.k.Inject(fault.On(wire.KeyListOffsets).Delay(time.Second))
+		require.NoError(t, c.SeekToEnd())
+		require.NoError(t, in.Rewind(within(t, time.Minute)))
+		require.Equal(t, []int64{0, 1}, fl.poll(c, 2))
+
+		require.NoError(t, c.SeekToEnd())
+		require.NoError(t, c.SeekToEnd())
+		p, err := in.Portion()
+		require.NoError(t, err)
+		require.EqualValues(t, 2, p.Offsets[tp("orders", 0)].At)
+		in.Settle(p)
+		require.False(t, in.Pending())
 	})
 }
 

@@ -107,6 +107,10 @@ func (g *group) each(list []TopicPartition, event func(TopicPartition) machine.E
 		switch ev := ev.(type) {
 		case machine.Sought:
 			c.start = ev.To
+			if g.intake != nil && c.cell != nil && c.cell.Held() {
+				before := c.taken()
+				c.sought = &before
+			}
 			if c.work != nil {
 				c.work.Restart()
 				g.engine.charge(c, 0)

@@ -9,7 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // A consumer loses its partitions and joins again in the background. Neither "no member" nor the new membership may vouch for the
@@ -36,6 +40,42 @@ func TestOffsetsOfRecordsFromALostPartitionAreRefused(t *testing.T) {
 			require.NoError(t, err)
 			require.Zero(t, again[0].Offset)
 			require.NoError(t, s.Do(t.Context(), done))
+		})
+	}
+}
+
+// A member that was dropped, and has not heard of it, reads up to the very offset that its successor has committed. Its offsets are no news
+// then, but without them nobody would check who commits.
+func TestAZombieThatCatchesUpWithTheCommittedOffsetIsRefused(t *testing.T) {
+	for _, protocol := range []string{"classic", "consumer"} {
+		synctest.Test(t, func(t *testing.T) {
+			k, cl := cluster(t, 2)
+			s := open(t, cl, "worker")
+			require.NoError(t, s.Do(t.Context(), func(_ context.Context, tx *txn.Tx) error { submit(t, tx, "orders", "a", "b", "c"); return nil }))
+			c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+				func(cfg *consumer.Config) { cfg.Group.Protocol = protocol })
+			require.NoError(t, err)
+			defer c.Close()
+			stop, err := s.Consume(c)
+			require.NoError(t, err)
+			defer stop()
+			result := func(_ context.Context, tx *txn.Tx) error { submit(t, tx, "audit", "done"); return nil }
+
+			_, err = c.Poll(t.Context(), 1)
+			require.NoError(t, err)
+			k.Inject(fault.On(wire.KeyHeartbeat, wire.KeyConsumerGroupHeartbeat).Delay(5 * time.Second))
+			require.NoError(t, k.ExpireSession(t.Context(), "g", c.Generation().MemberID))
+			require.NoError(t, open(t, cl, "successor").Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
+				return tx.SendOffsets(ctx, "g", groupmember.Generation{}, at(2))
+			}))
+			require.ErrorIs(t, s.Do(t.Context(), result), errcode.UnknownMemberId, protocol)
+
+			for next := int64(0); next < 2; next++ {
+				again, err := c.Poll(t.Context(), 1)
+				require.NoError(t, err)
+				require.Equal(t, next, again[0].Offset)
+			}
+			require.ErrorIs(t, s.Do(t.Context(), result), errcode.UnknownMemberId, protocol)
 		})
 	}
 }
