@@ -11,8 +11,8 @@
 //	crypto/...           crypto/rand, and so UUIDs
 //
 // And some things are made independent of real time and of memory addresses: how long a goroutine may run, when a mutex or the garbage
-// collector loses its patience, and the order of maps with pointers or channels in their keys. Addresses change with every environment
-// variable, so a seed of one shell would otherwise do something else in the next.
+// collector loses its patience, in which order a select starts its timers, and the order of maps with pointers or channels in their keys.
+// Addresses change with every environment variable, so a seed of one shell would otherwise do something else in the next.
 //
 // Two weaknesses are known. The collector comes after 256 MB, and the order of goroutines behind it can differ. And a pointer in a key still
 // counts by its address if it leads to a global variable, on 32-bit processors, and after about 100,000 others.

@@ -18,6 +18,8 @@ var edits = map[string][]edit{
 	},
 	"runtime/select.go": {
 		{"cheaprandn(uint32(norder + 1))", "replayRandn(uint32(norder + 1))"},
+		// A select starts the timers of its channels in this order.
+		{"	return uintptr(unsafe.Pointer(c))\n", "	return c.born\n"},
 	},
 	"runtime/time.go": {
 		{"t.rand = cheaprand()", "t.rand = replayTimer()"},
@@ -42,6 +44,8 @@ var edits = map[string][]edit{
 		{"func newproc(fn *funcval) {\n", "func newproc(fn *funcval) {\n	replayYield()\n"},
 	},
 	"runtime/chan.go": {
+		{"	lock mutex\n", "	lock mutex\n	born uintptr\n"},
+		{"	c.dataqsiz = uint(size)\n", "	c.dataqsiz = uint(size)\n	c.born = atomic.Xadduintptr(&replayChannels, 1)\n"},
 		{"func chansend(c *hchan, ep unsafe.Pointer, block bool, callerpc uintptr) bool {\n", "func chansend(c *hchan, ep unsafe.Pointer, block bool, callerpc uintptr) bool {\n	replayYield()\n"},
 		{"func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool) {\n", "func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool) {\n	replayYield()\n"},
 		{"func closechan(c *hchan) {\n", "func closechan(c *hchan) {\n	replayYield()\n"},

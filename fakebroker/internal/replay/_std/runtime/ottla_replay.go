@@ -21,6 +21,9 @@ var replay struct {
 	stuck   bool   // a goroutine ran for seconds without a pause: the clock has taken over
 }
 
+// replayChannels counts the channels that were made.
+var replayChannels uintptr
+
 // replayHeap is how many bytes a seeded run allocates between two garbage collections.
 const replayHeap = 256 << 20
 
