@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -34,6 +35,8 @@ func (m *Member) step(ev machine.Event) {
 // apply does what has to be done within the step, in the order of Effects. m.mu is held.
 func (m *Member) apply(eff *machine.Effects) {
 	for _, l := range eff.Lost {
+		m.loss.Store(true)
+		m.loss = new(atomic.Bool)
 		m.lost(l)
 		m.tell(func(to RebalanceListener) { to.Lost(l.Parts, l.Cause) })
 	}
@@ -53,9 +56,8 @@ func (m *Member) apply(eff *machine.Effects) {
 	if a := eff.Assigned; a != nil {
 		m.claimed(a.Added)
 		m.rounds++
-		m.tell(func(to RebalanceListener) {
-			to.Assigned(Assignment{Generation: generationOf(a.Generation), Added: a.Added, All: a.All})
-		})
+		given := Assignment{Generation: m.generationOf(a.Generation), Added: a.Added, All: a.All}
+		m.tell(func(to RebalanceListener) { to.Assigned(given) })
 		if m.rounds == 1 {
 			m.told.add(m.introduce)
 		}

@@ -56,7 +56,7 @@ func (m *Member) Generations(ctx context.Context) iter.Seq2[*Lifetime, error] {
 // lifetime gathers the claims that no Lifetime had yet. m.mu is held.
 func (m *Member) lifetime() *Lifetime {
 	l := &Lifetime{m: m, claims: map[TopicPartition]*claim{}}
-	l.Generation, l.All = generationOf(m.machine.Generation()), slices.Clone(m.machine.Owned())
+	l.Generation, l.All = m.generationOf(m.machine.Generation()), slices.Clone(m.machine.Owned())
 	for tp, c := range m.claims {
 		if !c.shown && c.giving == nil {
 			c.shown = true

@@ -33,9 +33,10 @@ type Member struct {
 	machine    *machine.Member
 	todo       []machine.Effects // for the run goroutine, in order
 	claims     map[TopicPartition]*claim
-	revoked    *revocation // waits for the owner
-	commits    inbox       // for the goroutine that commits
-	pending    []*commit   // for it
+	loss       *atomic.Bool // of the Generations given out; set and replaced when partitions are lost
+	revoked    *revocation  // waits for the owner
+	commits    inbox        // for the goroutine that commits
+	pending    []*commit    // for it
 	changed    chan struct{}
 	rounds     int  // assignments so far
 	introduced bool // the Listener knows of the first
@@ -101,7 +102,7 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 	m := &Member{
 		cfg: cfg, cl: cl, called: make(chan struct{}), wake: make(chan struct{}, 1), look: make(chan struct{}, 1), changed: make(chan struct{}),
 		machine: machine.New(cfg.machine(cl.Config())), claims: map[TopicPartition]*claim{}, tracked: map[string]bool{},
-		detach: func() {},
+		detach: func() {}, loss: new(atomic.Bool),
 	}
 	if cfg.Pattern != "" {
 		m.pattern = whole(cfg.Pattern)
@@ -201,7 +202,7 @@ func (m *Member) State() State {
 func (m *Member) Generation() Generation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return generationOf(m.machine.Generation())
+	return m.generationOf(m.machine.Generation())
 }
 
 // Coordinator returns the id of the broker that coordinates the group, or -1 while it is not known.

@@ -1,6 +1,10 @@
 package groupmember
 
-import "github.com/ottla-kafka/ottla/groupmember/machine"
+import (
+	"sync/atomic"
+
+	"github.com/ottla-kafka/ottla/groupmember/machine"
+)
 
 // State is what a member is doing, in one word for logs and status pages: Stable, Unknown, FindingCoordinator, Joining,
 // Syncing, Revoking, Reconciling, Stalled, Leaving or Ended.
@@ -43,10 +47,17 @@ type Generation struct {
 	MemberID   string        // empty while there is none
 	InstanceID string        // group.instance.id
 	Protocol   GroupProtocol // the one in use
+
+	lost *atomic.Bool // see Member.loss
 }
 
-func generationOf(g machine.Generation) Generation {
-	return Generation{ID: g.ID, MemberID: g.MemberID, InstanceID: g.InstanceID, Protocol: GroupProtocol(g.Protocol.String())}
+// Lost reports whether the member has lost partitions since it had this generation. Their records are read again, so offsets from before
+// must not be committed. The coordinator cannot always tell: with KIP-848 the member comes back under the same id.
+func (g Generation) Lost() bool { return g.lost != nil && g.lost.Load() }
+
+// generationOf is g as users see it. m.mu is held.
+func (m *Member) generationOf(g machine.Generation) Generation {
+	return Generation{ID: g.ID, MemberID: g.MemberID, InstanceID: g.InstanceID, Protocol: GroupProtocol(g.Protocol.String()), lost: m.loss}
 }
 
 // GroupError ends a member: the group has refused it, and a retry cannot help.

@@ -6,8 +6,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -76,6 +78,41 @@ func TestAZombieThatCatchesUpWithTheCommittedOffsetIsRefused(t *testing.T) {
 				require.Equal(t, next, again[0].Offset)
 			}
 			require.ErrorIs(t, s.Do(t.Context(), result), errcode.UnknownMemberId, protocol)
+		})
+	}
+}
+
+// With KIP-848 a member that was fenced comes back under the same id, and the coordinator may take its old epoch. But the consumer has gone
+// back to the committed offsets by then.
+func TestAGenerationFromBeforeALossIsRefused(t *testing.T) {
+	for _, underWay := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			k, _ := cluster(t, 2)
+			cl := connect(t, k, client.RequestTimeout(time.Minute))
+			s := open(t, connect(t, k, client.RequestTimeout(time.Minute)), "worker")
+			require.NoError(t, s.Do(t.Context(), func(_ context.Context, tx *txn.Tx) error { submit(t, tx, "orders", "a"); return nil }))
+			c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.ManualCommit(),
+				func(cfg *consumer.Config) { cfg.Group.Protocol = "consumer" })
+			require.NoError(t, err)
+			defer c.Close()
+			_, err = c.Poll(t.Context(), 1)
+			require.NoError(t, err)
+			g := c.Generation()
+			done := func(ctx context.Context, tx *txn.Tx) error { return tx.SendOffsets(ctx, "g", g, at(1)) }
+
+			k.Inject(fault.On(wire.KeyConsumerGroupHeartbeat).Error(errcode.FencedMemberEpoch).Times(1))
+			if underWay {
+				k.Inject(fault.On(wire.KeyTxnOffsetCommit).Delay(8 * time.Second).Times(1))
+			} else {
+				time.Sleep(8 * time.Second)
+			}
+			assert.ErrorIs(t, s.Do(t.Context(), done), consumer.ErrLost, "under way: %t", underWay)
+
+			again, err := c.Poll(t.Context(), 1)
+			require.NoError(t, err)
+			require.Zero(t, again[0].Offset)
+			g = c.Generation()
+			require.NoError(t, s.Do(t.Context(), done))
 		})
 	}
 }

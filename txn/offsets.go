@@ -12,18 +12,31 @@ import (
 // SendOffsets adds offsets of a consumer group to the transaction. They are committed when the transaction is. An offset is
 // that of the next record to read. Session.Pipe and Session.Consume call SendOffsets for you.
 //
-// g is the membership that has read the records; call consumer.Consumer.Generation before you ask for more. If the group has given the
-// partitions to another member since, the transaction can only be aborted (KIP-447, brokers from 2.5 on). The zero Generation is for
+// g is the membership that has read the records; call consumer.Consumer.Generation before you ask for more. If the member has lost
+// partitions since, the transaction can only be aborted (KIP-447, brokers from 2.5 on). The zero Generation is for
 // consumers that are in no group, and has no such check.
 //
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
-	return tx.sendOffsets(ctx, func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
-		if g.ID < 0 && g.Protocol != "" && len(offsets) > 0 { // a broker would take it for a consumer in no group, and check nothing
-			return group, g, nil, fmt.Errorf("a partition of group %q was lost after its records were read; abort, and go back to the committed offsets (Session.Consume does that): %w", group, groupmember.ErrLost)
+	lost := func() error {
+		// Without an ID a broker would take it for a consumer in no group, and check nothing.
+		if len(offsets) > 0 && (g.Lost() || g.ID < 0 && g.Protocol != "") {
+			return fmt.Errorf("a partition of group %q was lost after its records were read; abort, and go back to the committed offsets (Session.Consume does that): %w", group, groupmember.ErrLost)
 		}
-		return group, g, offsets, nil
+		return nil
+	}
+	err := tx.sendOffsets(ctx, func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
+		return group, g, offsets, lost()
 	})
+	if err != nil {
+		return err
+	}
+	// The member may have come back, and fetched the older offsets, while these were on their way.
+	if err = lost(); err != nil {
+		err = tx.s.failed("SendOffsets", Abortable, err)
+		tx.s.step(machine.Spoiled{Err: err})
+	}
+	return err
 }
 
 // staleTries is how often a generation that the group does not know is offered again, in case that the member has not
