@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // The aims of the design: at most 5 ms from New to the answer of the first produce, 20 ms for 1,000 partitions, and
@@ -95,6 +96,29 @@ func BenchmarkHeap64MB(b *testing.B) {
 				require.NoError(b, k.Shutdown(b.Context()))
 			}
 			b.ReportMetric(float64(used)/float64(stored), "heap/stored")
+		})
+	}
+}
+
+// BenchmarkProduceToManyReplicated writes one batch to each partition of a leader with one request, and waits for all replicas. The time for
+// a partition should not grow with their number.
+func BenchmarkProduceToManyReplicated(b *testing.B) {
+	for _, n := range []int{100, 3000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			k := fakebroker.Start(b, fakebroker.Brokers(3), fakebroker.Topic("orders", 3*n))
+			req := produceRequest("orders", 0, -1, nil)
+			req.TopicData[0].PartitionData = nil
+			for p := range int32(3 * n) {
+				if k.Leader("orders", p) == 1 {
+					req.TopicData[0].PartitionData = append(req.TopicData[0].PartitionData, message.PartitionProduceData{Index: p, Records: batch(b, "x")})
+				}
+			}
+			c := connectTo(b, k, k.Addrs()[0])
+			call[*message.ProduceResponse](c, 12, req)
+			for b.Loop() {
+				require.Zero(b, call[*message.ProduceResponse](c, 12, req).Responses[0].PartitionResponses[0].ErrorCode)
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*n), "ns/partition")
 		})
 	}
 }

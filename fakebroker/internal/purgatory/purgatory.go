@@ -23,6 +23,9 @@ type Operation struct {
 	// Try looks whether the wait is over. It is called by one goroutine at a time and never after it returned true or
 	// the operation ended.
 	Try func() bool
+	// TryKey, if set, is what Check calls instead of Try. It looks only at one key, the i-th of Watch. Without it, an operation with
+	// thousands of keys looks at all of them whenever one changes.
+	TryKey func(i int) bool
 	// Done runs exactly once, without any lock held.
 	Done func(Outcome)
 
@@ -36,21 +39,30 @@ type Operation struct {
 // A Purgatory holds operations by key. Methods may be called from any goroutine.
 type Purgatory[K comparable] struct {
 	mu      sync.Mutex
-	waiting map[K][]*Operation
+	waiting map[K][]watcher
 	all     map[*Operation][]K
 	taken   uint64 // operations so far
 	closed  bool
 }
 
+// watcher is an operation that waits for its i-th key.
+type watcher struct {
+	op *Operation
+	i  int
+}
+
+// allKeys is the i of a look at everything.
+const allKeys = -1
+
 // New returns an empty Purgatory.
 func New[K comparable]() *Purgatory[K] {
-	return &Purgatory[K]{waiting: make(map[K][]*Operation), all: make(map[*Operation][]K)}
+	return &Purgatory[K]{waiting: make(map[K][]watcher), all: make(map[*Operation][]K)}
 }
 
 // Watch completes op at once if it can, and otherwise keeps it until a Check of one of keys satisfies it or wait has
 // passed. A wait of zero or less expires at once. keys must not be changed afterwards.
 func (p *Purgatory[K]) Watch(op *Operation, wait time.Duration, keys ...K) {
-	if op.attempt() {
+	if op.attempt(allKeys) {
 		return
 	}
 	if wait <= 0 {
@@ -66,12 +78,12 @@ func (p *Purgatory[K]) Watch(op *Operation, wait time.Duration, keys ...K) {
 	p.all[op] = keys
 	op.place = p.taken
 	p.taken++
-	for _, k := range keys {
-		p.waiting[k] = append(p.waiting[k], op)
+	for i, k := range keys {
+		p.waiting[k] = append(p.waiting[k], watcher{op, i})
 	}
 	p.mu.Unlock()
 	// What was waited for may have come between the first try and the registration.
-	if op.attempt() {
+	if op.attempt(allKeys) {
 		p.remove(op)
 		return
 	}
@@ -93,13 +105,13 @@ func (p *Purgatory[K]) Check(key K) int {
 		p.mu.Unlock()
 		return 0
 	}
-	var few [8]*Operation
+	var few [8]watcher
 	look := append(few[:0], ops...)
 	p.mu.Unlock()
 	satisfied := 0
-	for _, op := range look {
-		if op.attempt() {
-			p.remove(op)
+	for _, w := range look {
+		if w.op.attempt(w.i) {
+			p.remove(w.op)
 			satisfied++
 		}
 	}
@@ -143,10 +155,10 @@ func (p *Purgatory[K]) remove(op *Operation) {
 	defer p.mu.Unlock()
 	for _, k := range p.all[op] {
 		ops := p.waiting[k]
-		for i, o := range ops {
-			if o == op {
+		for i, w := range ops {
+			if w.op == op {
 				last := len(ops) - 1
-				ops[i], ops[last] = ops[last], nil
+				ops[i], ops[last] = ops[last], watcher{}
 				ops = ops[:last]
 				break
 			}
@@ -161,9 +173,9 @@ func (p *Purgatory[K]) remove(op *Operation) {
 }
 
 // attempt tries once and ends the operation if it is satisfied. False also means that it had ended before.
-func (op *Operation) attempt() bool {
+func (op *Operation) attempt(i int) bool {
 	op.mu.Lock()
-	if op.ended || !op.Try() {
+	if op.ended || !op.try(i) {
 		op.mu.Unlock()
 		return false
 	}
@@ -171,6 +183,13 @@ func (op *Operation) attempt() bool {
 	op.mu.Unlock()
 	op.Done(Satisfied)
 	return true
+}
+
+func (op *Operation) try(i int) bool {
+	if i == allKeys || op.TryKey == nil {
+		return op.Try()
+	}
+	return op.TryKey(i)
 }
 
 // end ends the operation unless it has ended.

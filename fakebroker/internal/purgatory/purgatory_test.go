@@ -50,6 +50,19 @@ func TestCheckOfAnyKeyCompletesOnce(t *testing.T) {
 	require.Empty(t, p.waiting)
 }
 
+func TestACheckLooksOnlyAtItsKey(t *testing.T) {
+	p := New[string]()
+	w := newWaiter()
+	var seen []int
+	w.op.TryKey = func(i int) bool { seen = append(seen, i); return i == 0 }
+	p.Watch(&w.op, time.Hour, "a", "b", "c")
+	w.ready.Store(true) // Try is not asked again
+	require.Zero(t, p.Check("c"))
+	require.Equal(t, 1, p.Check("a"))
+	require.Equal(t, []int{2, 0}, seen)
+	require.Empty(t, p.waiting)
+}
+
 func TestDeadlineEndsTheWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New[int]()

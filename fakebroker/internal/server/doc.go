@@ -80,6 +80,7 @@
 //   - broker_loggers.go                      loggers have configs, too: their levels
 //   - alter_resources.go                     what the broker refuses itself of a request that alters configs
 //   - fetch_session.go fetch_answer.go       KIP-227, and records that are never copied
+//   - fetch_wait.go                          a fetch in purgatory
 //   - coordinators.go coordinator_log.go     coordinators of either kind: who leads what, their log, waits
 //   - groups.go group_failed.go              the group coordinators, and what tests ask of them
 //   - shares.go share_remote.go              the share coordinators: how they are asked, here and at other brokers

@@ -3,9 +3,7 @@ package server
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire"
@@ -320,45 +318,6 @@ func (f *fetch) enough() bool {
 	return f.readers == 0 || f.urgent || f.bytes >= f.minBytes
 }
 
-// arrived is the purgatory's question: has enough been appended since the read, or has anything gone wrong? It only
-// looks at counters.
-func (f *fetch) arrived() bool {
-	if f.called != nil && f.called.count.Load() != f.calls {
-		f.lost = true
-		return true
-	}
-	total := 0
-	for i := range f.ctx.parts {
-		fp := &f.ctx.parts[i]
-		p := fp.p
-		if p == nil || fp.result.code != errcode.None || fp.withheld {
-			continue
-		}
-		if p.mayRead(fp.currentEpoch, f.leaderOnly()) != errcode.None {
-			f.lost = true
-			return true
-		}
-		total += min(fp.result.size+int(p.log.Readable(f.bound)-fp.readable), int(fp.maxBytes))
-		if total > 0 && total >= f.minBytes {
-			return true // a follower may have asked for thousands of partitions
-		}
-	}
-	return false
-}
-
-func (f *fetch) keys() []*replica.Partition {
-	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+1)
-	if f.called != nil {
-		keys = append(keys, &f.called.key)
-	}
-	for i := range f.ctx.parts {
-		if p := f.ctx.parts[i].p; p != nil && p.replica != nil {
-			keys = append(keys, p.replica)
-		}
-	}
-	return keys
-}
-
 // readAndAnswer answers unless the fetch has to wait, after which it comes here again: what woke it only counted. A partition that
 // was lost ends the wait for all.
 func (f *fetch) readAndAnswer() {
@@ -371,17 +330,6 @@ func (f *fetch) readAndAnswer() {
 		}
 	}
 	f.answer()
-}
-
-func (f *fetch) wait(left time.Duration) {
-	f.release() // files are not held open over a wait: it ends with another read
-	op := &purgatory.Operation{Try: f.arrived, Done: func(o purgatory.Outcome) {
-		if o != purgatory.Satisfied {
-			f.maxWait = 0
-		}
-		f.request.x.Resume(f.readAndAnswer)
-	}}
-	f.broker.waiting.Watch(op, left, f.keys()...)
 }
 
 // release lets go of files that the last read holds.

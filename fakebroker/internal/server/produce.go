@@ -240,14 +240,14 @@ func (w *produceWait) reached() (bool, errcode.Code) {
 	return w.p.replica.Acknowledged(w.epoch, w.offset)
 }
 
-// reached reports whether every wait is over.
-func reached(waits []produceWait) bool {
+// skipReached returns the waits from the first one on that is not over.
+func skipReached(waits []produceWait) []produceWait {
 	for i := range waits {
 		if over, _ := waits[i].reached(); !over {
-			return false
+			return waits[i:]
 		}
 	}
-	return true
+	return nil
 }
 
 // awaitReplicas calls then, once, when every wait is over or the timeout has passed.
@@ -260,7 +260,9 @@ func (b *Broker) awaitReplicas(waits []produceWait, timeout time.Duration, then 
 	for i := range waits {
 		keys[i] = waits[i].p.replica
 	}
-	b.waiting.Watch(&purgatory.Operation{Try: func() bool { return reached(waits) }, Done: func(purgatory.Outcome) {
+	open := waits // a wait that is over stays so
+	over := func() bool { open = skipReached(open); return len(open) == 0 }
+	b.waiting.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
 		settle(waits)
 		then()
 	}}, timeout, keys...)

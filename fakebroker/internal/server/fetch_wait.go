@@ -1,0 +1,80 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// A fetchWait is a fetch in purgatory. It only looks at counters, and after a change only at those of the partition that has
+// changed: a follower may have asked for thousands.
+type fetchWait struct {
+	f     *fetch
+	op    purgatory.Operation
+	parts []awaitedPartition // in the order of the keys; the key of a follower's call comes behind them
+	bytes int                // the sum over parts
+	few   [4]awaitedPartition
+}
+
+type awaitedPartition struct {
+	*fetchPartition
+	bytes int // what a read would have returned at the last look
+}
+
+// wait has readAndAnswer called again when enough has been appended, something has gone wrong, or the time is over.
+func (f *fetch) wait(left time.Duration) {
+	f.release() // files are not held open over a wait: it ends with another read
+	w := &fetchWait{f: f}
+	w.parts = slices.Grow(w.few[:0], len(f.ctx.parts))
+	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+1)
+	for i := range f.ctx.parts {
+		if fp := &f.ctx.parts[i]; fp.p != nil && fp.result.code == errcode.None && !fp.withheld {
+			w.parts, keys = append(w.parts, awaitedPartition{fetchPartition: fp}), append(keys, fp.p.replica)
+		}
+	}
+	if f.called != nil {
+		keys = append(keys, &f.called.key)
+	}
+	w.op.Try, w.op.TryKey = w.arrived, w.arrivedAt
+	w.op.Done = func(o purgatory.Outcome) {
+		if o != purgatory.Satisfied {
+			f.maxWait = 0
+		}
+		f.request.x.Resume(f.readAndAnswer)
+	}
+	f.broker.waiting.Watch(&w.op, left, keys...)
+}
+
+// arrived reports whether the wait is over.
+func (w *fetchWait) arrived() bool {
+	for i := range len(w.parts) + 1 {
+		if w.arrivedAt(i) {
+			return true
+		}
+	}
+	return false
+}
+
+// arrivedAt is arrived when only the i-th key has changed.
+func (w *fetchWait) arrivedAt(i int) bool {
+	f := w.f
+	if f.called != nil && f.called.count.Load() != f.calls {
+		f.lost = true
+		return true
+	}
+	if i == len(w.parts) {
+		return false
+	}
+	a := &w.parts[i]
+	if a.p.mayRead(a.currentEpoch, f.leaderOnly()) != errcode.None {
+		f.lost = true
+		return true
+	}
+	now := min(a.result.size+int(a.p.log.Readable(f.bound)-a.readable), int(a.maxBytes))
+	w.bytes += now - a.bytes
+	a.bytes = now
+	return w.bytes > 0 && w.bytes >= f.minBytes
+}
