@@ -287,10 +287,11 @@ func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 		d.schedule.busy <- struct{}{}
 		defer func() { <-d.schedule.busy }()
 		failed := m.dirFailed(d)
-		var err error
+		var errs []error // joined once: the text of an error that was joined again for each log takes seconds
 		for _, l := range m.logsIn(d) {
-			err = errors.Join(err, l.Close(now))
+			errs = append(errs, l.Close(now))
 		}
+		err := errors.Join(errs...)
 		if failed != nil {
 			err = fmt.Errorf("log dir %s has failed: %w", d.path, failed) // once, not for each log
 		}
