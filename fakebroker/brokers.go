@@ -1,7 +1,7 @@
 package fakebroker
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -14,8 +14,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 // Brokers makes a cluster of n brokers, with the ids 1 to n. They replicate topics and take over from each other, as those of Apache Kafka
@@ -150,8 +148,8 @@ func (b *broker) peers() *node.Peers {
 }
 
 func (s *Settings) validateBrokers() (errs []error) {
-	if s.Brokers < 0 || s.Brokers > 100 {
-		return []error{fmt.Errorf("%d brokers: there can be 1 to 100", s.Brokers)}
+	if s.Brokers < 0 || s.Brokers > node.MostBrokers {
+		return []error{fmt.Errorf("%d brokers: there can be 1 to %d", s.Brokers, node.MostBrokers)}
 	}
 	for id, own := range s.BrokerProperties {
 		if !s.several() && s.Properties["node.id"] == "" && id != 1 || s.several() && (id < 1 || int(id) > s.Brokers) {
@@ -177,16 +175,13 @@ func (s *Settings) validateBrokers() (errs []error) {
 	return errs
 }
 
-// brokerDir is where a broker of several has a log dir.
-func brokerDir(dir string, id int32) string { return filepath.Join(dir, fmt.Sprintf("broker-%d", id)) }
-
 // dirsIn returns the log dirs of the broker in the folders of a cluster.
 func (b *broker) dirsIn(folders []string) (dirs []string) {
 	if !b.k.settings.several() {
 		return folders
 	}
 	for _, dir := range folders {
-		dirs = append(dirs, brokerDir(dir, b.id))
+		dirs = append(dirs, node.DirOf(dir, b.id))
 	}
 	return dirs
 }
@@ -199,26 +194,14 @@ func (s *Settings) layout() (clusterID string, err error) {
 	clusterID = s.ClusterID
 	if s.Dir != "" {
 		dir := s.path(s.Dir)
-		found := 0
-		for id := int32(1); ; id++ {
-			p, err := storage.ReadMetaProperties(vfs.OSFS{}, brokerDir(dir, id))
-			if errors.Is(err, os.ErrNotExist) {
-				break
-			}
-			if err != nil {
-				return "", fmt.Errorf("data of broker %d: %w", id, err)
-			}
-			if found++; clusterID == "" {
-				clusterID = p.ClusterID
-			}
-		}
-		_, err := os.Stat(filepath.Join(dir, "meta.properties"))
-		switch {
-		case found > 0 && found != max(1, s.Brokers):
-			return "", fmt.Errorf("the folder %s has the data of %d brokers, not of %d: start as many, or use another folder", dir, found, max(1, s.Brokers))
-		case s.several() && err == nil:
+		if _, err := os.Stat(filepath.Join(dir, "meta.properties")); s.several() && err == nil {
 			return "", fmt.Errorf("the folder %s has the data of a single broker, not of %d: start one, or use another folder", dir, s.Brokers)
 		}
+		found, err := node.Survey(dir, int32(max(1, s.Brokers)), int32(s.controllers()))
+		if err != nil {
+			return "", err
+		}
+		clusterID = cmp.Or(clusterID, found)
 	}
 	if clusterID == "" && s.several() {
 		clusterID = newUUID().String()

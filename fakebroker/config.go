@@ -123,6 +123,8 @@ func TopicWith(t TopicSpec) Option {
 }
 
 // Dir keeps the data in a folder, in Apache Kafka's format. The next cluster with the same Dir has the same data.
+//
+// Several brokers have the folders broker-1, broker-2 and so on in it. If one is empty, as after a lost disk, that broker copies from the others.
 func Dir(path string) Option {
 	return func(s *Settings) { s.Dir = path }
 }

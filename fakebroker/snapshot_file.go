@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
@@ -51,7 +52,7 @@ func (s *Snapshot) write(w io.Writer) error {
 	for i, d := range s.brokers {
 		folder := ""
 		if len(s.brokers) > 1 {
-			folder = brokerDir("", int32(i+1))
+			folder = node.DirOf("", int32(i+1))
 		}
 		err = errors.Join(err, d.write(archive, folder))
 	}
@@ -129,7 +130,7 @@ func snapshotOf(files *vfs.MemFS) (*Snapshot, error) {
 	}
 	s := new(Snapshot)
 	for id := int32(1); ; id++ {
-		dir := brokerDir(memoryDir, id)
+		dir := node.DirOf(memoryDir, id)
 		if _, err := files.Stat(dir); err != nil {
 			break
 		}

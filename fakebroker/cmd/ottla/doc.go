@@ -79,6 +79,8 @@
 // line of each node. Kill a node, watch your clients, and start it again with that line. Ctrl-C stops the nodes that the command has started.
 // As at Apache Kafka, a node that starts again waits up to 9 s for its old session to end (broker.session.timeout.ms).
 //
+// To lose a disk, stop a node and empty its folder. It then copies everything from the others.
+//
 // On several machines, start each node yourself. All get the same --voters. A node that is not in the list is only a broker, and
 // --roles controller makes one that is only a controller:
 //

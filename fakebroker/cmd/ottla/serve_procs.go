@@ -16,6 +16,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -106,18 +107,9 @@ func (c *serveCmd) adoptData() error {
 	if _, err := storage.ReadMetaProperties(vfs.OSFS{}, dir); err == nil {
 		return fmt.Errorf("the folder %s has the data of a single broker: leave out --procs, or use another folder", dir)
 	}
-	if _, err := os.Stat(nodeDir(dir, c.Brokers+1)); err == nil {
-		return fmt.Errorf("the folder %s has the data of more than %d brokers: start as many, or use another folder", dir, c.Brokers)
-	}
-	for id := 1; id <= c.Brokers && c.ClusterID == ""; id++ {
-		p, _ := storage.ReadMetaProperties(vfs.OSFS{}, nodeDir(dir, id)) // the node reports errors
-		c.ClusterID = p.ClusterID
-	}
-	return nil
-}
-
-func nodeDir(dir string, id int) string {
-	return filepath.Join(absolute(dir), fmt.Sprint("broker-", id))
+	found, err := node.Survey(absolute(dir), int32(c.Brokers), int32(c.controllers()))
+	c.ClusterID = cmp.Or(c.ClusterID, found)
+	return err
 }
 
 // absolute returns a path that works in any folder, if there is one.
@@ -135,7 +127,7 @@ func (c *serveCmd) nodeArgs(id int) []string {
 		voters = append(voters, fmt.Sprint(i+1, "@", loopback(c.Port+c.Brokers+i)))
 	}
 	for dir := range strings.SplitSeq(*c.Data, ",") {
-		dirs = append(dirs, nodeDir(dir, id))
+		dirs = append(dirs, node.DirOf(absolute(dir), int32(id)))
 	}
 	args := []string{"serve", "--node-id", fmt.Sprint(id), "--port", fmt.Sprint(c.Port + id - 1), "--data", strings.Join(dirs, ","), "--voters", strings.Join(voters, ",")}
 	add := func(wanted bool, more ...string) {

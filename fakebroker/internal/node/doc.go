@@ -17,6 +17,7 @@
 //   - node.go      its life: Open, Cut, Close
 //   - join.go      its place in the cluster: quorum, controller, the ways to the others
 //   - folder.go    where its metadata is
+//   - survey.go    whether a whole cluster can start in a folder
 //   - meet.go      how a new node learns the cluster id
 //   - part.go      how it stops when the other processes have stopped already
 //   - secure.go    how nodes show each other who they are

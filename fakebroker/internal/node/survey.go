@@ -1,0 +1,56 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+)
+
+// MostBrokers is the size of the largest cluster in one folder.
+const MostBrokers = 100
+
+// DirOf is where one broker has its data in the folder of a whole cluster.
+func DirOf(dir string, id int32) string { return filepath.Join(dir, fmt.Sprintf("broker-%d", id)) }
+
+// Survey checks that a cluster of this size can start in a folder, and returns the cluster id of the data; none if there is no data. The
+// first brokers are controllers, too.
+//
+// An empty folder of a broker stands for a new disk. Most of the controllers need their data: new ones would elect each other, and the
+// others would give up their metadata, and then their topics.
+func Survey(dir string, brokers, controllers int32) (clusterID string, err error) {
+	var last, missing, informed int32
+	for id := int32(1); id <= MostBrokers; id++ {
+		if _, err := os.Stat(DirOf(dir, id)); errors.Is(err, os.ErrNotExist) {
+			if missing == 0 && id <= brokers {
+				missing = id
+			}
+			continue
+		}
+		p, err := storage.ReadMetaProperties(vfs.OSFS{}, DirOf(dir, id))
+		if errors.Is(err, os.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return "", fmt.Errorf("data of broker %d: %w", id, err)
+		}
+		if last, clusterID = id, p.ClusterID; id <= controllers {
+			informed++
+		}
+	}
+	switch {
+	case last == 0:
+	case last > brokers:
+		return "", fmt.Errorf("the folder %s has the data of %d brokers, not of %d: start as many, or use another folder", dir, last, brokers)
+	case informed <= controllers/2:
+		return "", fmt.Errorf("the folder %s has the data of %d of the %d controllers, and a start could lose all topics: "+
+			"start as many brokers as before, restore their folders, or use another folder", dir, informed, controllers)
+	case missing != 0:
+		return "", fmt.Errorf("the folder %s has no data of broker %d: start as many brokers as before, or use another folder; "+
+			"if its data is lost, make the empty folder %s, and it copies from the others", dir, missing, DirOf(dir, missing))
+	}
+	return clusterID, nil
+}
