@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 
 // The methods of a Cluster find the broker that they are about here:
 //
-//	any       what every broker can answer: asks the active controller's, which other brokers reach
+//	any       what every broker can answer: asks the active controller's, and the next one if that changes
 //	each      what is about all of them
 //	atLeader  a partition, a group, a transaction: asks the leader, and the next one if that changes
 //	race      waits for something that may happen at any of them
@@ -123,20 +124,13 @@ func (k *Cluster) agree(ctx context.Context) error {
 	})
 }
 
-// any runs f at a broker.
+// any runs f at a broker. That one may be paused or split off, so f runs again where a new controller is elected.
 func (k *Cluster) any(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
-	if err := begun(ctx); err != nil {
-		return err
-	}
-	b, err := k.running()
-	if err != nil {
-		return err
-	}
-	return b.with(ctx, f)
+	return k.atLeader(ctx, func() *broker { b, _ := k.running(); return b }, f)
 }
 
-// all runs f at each running broker, one after the other.
-func (k *Cluster) all(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
+// all runs f at each running broker but the named ones, one after the other.
+func (k *Cluster) all(ctx context.Context, f func(ctx context.Context, s *server.Broker) error, but ...int32) error {
 	if err := begun(ctx); err != nil {
 		return err
 	}
@@ -144,6 +138,9 @@ func (k *Cluster) all(ctx context.Context, f func(ctx context.Context, s *server
 		return err
 	}
 	for _, b := range k.brokers {
+		if slices.Contains(but, b.id) {
+			continue
+		}
 		if err := b.with(ctx, f); err != nil && (len(k.brokers) == 1 || !errors.Is(err, ErrStopped)) {
 			return err
 		}
@@ -158,6 +155,23 @@ func (k *Cluster) each(ids []int32, f func(s *server.Broker)) {
 		if s, err := b.running(); err == nil {
 			f(s)
 		}
+	}
+}
+
+// fromDisk returns what f returns, or the cause of ctx. f uses a disk, which may hang or be paused: then f goes on alone.
+func fromDisk[T any](ctx context.Context, f func() (T, error)) (none T, err error) {
+	var result T
+	done := make(chan error, 1)
+	go func() { // ends with the trouble of the disk, or with the broker
+		var err error
+		result, err = f()
+		done <- err
+	}()
+	select {
+	case err = <-done:
+		return result, err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
 	}
 }
 

@@ -23,7 +23,11 @@ func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error
 	left, open := "", false // the last reason to wait
 	for {
 		_, err := k.AwaitGroup(ctx, group, func(g *Group) bool {
-			left, open = k.uncommitted(g, topic)
+			why, isOpen := k.uncommitted(ctx, g, topic)
+			if ctx.Err() != nil { // it may have cut the look short
+				return false
+			}
+			left, open = why, isOpen
 			return left == "" || open
 		})
 		switch {
@@ -42,7 +46,7 @@ func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error
 
 // uncommitted names a partition with records that the group has not committed. It is empty if there is none. open means that only
 // the end of a transaction is missing.
-func (k *Cluster) uncommitted(g *Group, topic string) (left string, open bool) {
+func (k *Cluster) uncommitted(ctx context.Context, g *Group, topic string) (left string, open bool) {
 	for p := int32(0); ; p++ {
 		log, err := k.log(topic, p)
 		switch {
@@ -60,23 +64,37 @@ func (k *Cluster) uncommitted(g *Group, topic string) (left string, open bool) {
 				from = max(from, o.Offset)
 			}
 		}
-		next, err := nextRecord(log, from)
+		pending := unsettled(log)
+		next, err := nextRecord(ctx, log, from)
 		if err != nil {
 			return err.Error(), false
 		}
 		if next >= 0 {
 			return fmt.Sprintf("%s-%d has a record at offset %d that the group has not committed", topic, p, next), false
 		}
-		if _, stable, high, end := log.Offsets(); stable < high {
-			left, open = fmt.Sprintf("%s-%d has an open transaction at offset %d", topic, p, stable), true
-		} else if high < end { // a new leader does not know yet that they were acknowledged
-			left, open = fmt.Sprintf("%s-%d has records from offset %d on that wait for its followers", topic, p, high), true
+		if pending != "" {
+			left, open = fmt.Sprintf("%s-%d has %s", topic, p, pending), true
 		}
 	}
 }
 
+// unsettled names records that nextRecord does not find yet. Ask it first: they may be settled in between.
+func unsettled(log *storage.Log) string {
+	switch _, stable, high, end := log.Offsets(); {
+	case stable < high:
+		return fmt.Sprint("an open transaction at offset ", stable)
+	case high < end: // a new leader does not know yet that they were acknowledged
+		return fmt.Sprintf("records from offset %d on that wait for its followers", high)
+	}
+	return ""
+}
+
 // nextRecord returns the offset of the first record that a read_committed consumer gets from an offset on, or -1.
-func nextRecord(log *storage.Log, from int64) (int64, error) {
+func nextRecord(ctx context.Context, log *storage.Log, from int64) (int64, error) {
+	return fromDisk(ctx, func() (int64, error) { return findRecord(log, from) })
+}
+
+func findRecord(log *storage.Log, from int64) (int64, error) {
 	for next := from; ; {
 		data, err := log.Read(next, 1<<16, storage.BoundStable, true)
 		if err != nil || data.Records.Len == 0 {

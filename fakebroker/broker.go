@@ -41,7 +41,7 @@ type broker struct {
 
 	life    chan struct{} // one slot: what starts and stops the broker runs one at a time. Its holder uses the fields below.
 	process *vfs.Process  // the broker's access to fs
-	muzzle  *atomic.Bool  // silences the broker's log
+	killed  *atomic.Bool  // the process was: its writes fail, which is no news for its log or for Close
 	ending  *ending       // of the last node, until it has ended
 	copied  bool          // the data is another cluster's, and no broker has run on it here
 	resumes bool          // and it was copied from a running broker among others
@@ -176,8 +176,8 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		b.fs = d(b.fs)
 	}
 	process := vfs.NewProcess(b.fs)
-	b.process, b.muzzle = process, new(atomic.Bool)
-	log := slog.New(muzzled{s.Logger.Handler(), b.muzzle})
+	b.process, b.killed = process, new(atomic.Bool)
+	log := slog.New(muzzled{s.Logger.Handler(), b.killed})
 	if s.several() {
 		log = log.With("broker", b.id)
 	}

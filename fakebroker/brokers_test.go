@@ -2,6 +2,9 @@ package fakebroker_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -124,8 +127,10 @@ func TestNetFaults(t *testing.T) {
 				require.ErrorIs(t, err, context.DeadlineExceeded)
 				k.Net().Heal()
 			}
-			k.Net().Drop(2, fakebroker.Clients)
-			k.Net().OneWay(2, 3)
+			if brokers == 3 {
+				k.Net().Drop(2, fakebroker.Clients)
+				k.Net().OneWay(2, 3)
+			}
 			require.Zero(t, took())
 		})
 	}
@@ -200,6 +205,35 @@ func TestBrokersKeepTheirDataInFolders(t *testing.T) {
 	fakebroker.Start(t, opts...)
 	_, err = fakebroker.New(append(opts, fakebroker.Brokers(2))...)
 	require.ErrorContains(t, err, "has the data of a single broker, not of 2")
+}
+
+func TestABrokerStartsOnANewDisk(t *testing.T) { synctest.Test(t, startOnNewDisks) }
+
+func startOnNewDisks(t *testing.T) {
+	dir := t.TempDir()
+	opts := []fakebroker.Option{fakebroker.Dir(dir), fakebroker.Brokers(3), fakebroker.Topic("orders", 3)}
+	folder := func(id int32) string { return filepath.Join(dir, fmt.Sprint("broker-", id)) }
+	for id := int32(1); id <= 4; id++ { // each one loses its disk, and then leads
+		k := fakebroker.Start(t, opts...)
+		leader := max(1, id-1)
+		for p := range int32(3) {
+			require.NoError(t, k.AwaitISR(within(t, time.Minute), "orders", p))
+			require.NoError(t, k.MoveLeader(within(t, time.Minute), "orders", p, leader))
+			require.EqualValues(t, id-1, produce(connectTo(t, k, k.Addrs()[leader-1]), "orders", p, batch(t, "x")).BaseOffset)
+		}
+		require.NoError(t, k.Close())
+		if id <= 3 {
+			require.NoError(t, os.RemoveAll(folder(id)))
+			_, err := fakebroker.New(opts...)
+			require.ErrorContains(t, err, "make the empty folder "+folder(id))
+			require.NoError(t, os.Mkdir(folder(id), 0o755))
+		}
+	}
+	for id := range int32(2) {
+		require.NoError(t, errors.Join(os.RemoveAll(folder(id+1)), os.Mkdir(folder(id+1), 0o755)))
+	}
+	_, err := fakebroker.New(opts...)
+	require.ErrorContains(t, err, "has the data of 1 of the 3 controllers, and a start could lose all topics")
 }
 
 func TestSettingsOfBrokersAreChecked(t *testing.T) {

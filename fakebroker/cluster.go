@@ -22,6 +22,8 @@ const memoryDir = "/kafka-logs"
 // If ctx has ended, a method returns the cause and does nothing; only Shutdown closes the cluster all the same. If the
 // broker is stopped, or stops during the call, the error matches ErrStopped. With several brokers, methods about topics, groups and
 // transactions go on as long as one of them runs.
+//
+// The id of a broker that does not exist is an error. Methods that return no error panic then, and so do those of Net.
 type Cluster struct {
 	settings  *Settings
 	clusterID string    // empty: the data of the single broker says
@@ -187,9 +189,15 @@ func (k *Cluster) Shutdown(ctx context.Context) error {
 // Inject adds a fault rule, such as fault.Produce().LoseResponse().Times(1). See package fault. The Injection counts the
 // requests that the rule has changed, and removes the rule. With several brokers it counts the requests of clients to all of them;
 // fault.Rule.Broker selects one.
-func (k *Cluster) Inject(r fault.Rule) *fault.Injection { return k.faults.Add(r) }
+func (k *Cluster) Inject(r fault.Rule) *fault.Injection {
+	if id := r.OnlyAt(); id != 0 {
+		k.mustHave("Inject", id)
+	}
+	return k.faults.Add(r)
+}
 
 // Disconnect closes the connections of clients to the named brokers, or to all. The brokers continue to accept new ones.
 func (k *Cluster) Disconnect(brokers ...int32) {
+	k.mustHave("Disconnect", brokers...)
 	k.each(brokers, func(s *server.Broker) { s.Disconnect() })
 }

@@ -99,6 +99,9 @@ func (f *DiskFault) matches(op vfs.Op) bool {
 // InjectDisk makes the disk slow, full or broken from now on, until DiskInjection.Heal or Cluster.Close. Restart and Kill leave it
 // as it is, so a test can start a broker on a bad disk. It works in memory, too. If several faults match a call, the first one applies.
 func (k *Cluster) InjectDisk(f DiskFault) *DiskInjection {
+	if f.Broker != 0 {
+		k.mustHave("InjectDisk", f.Broker)
+	}
 	if f.Dir != "" {
 		f.Dir = k.settings.path(f.Dir)
 	}

@@ -33,6 +33,7 @@ type APIMetrics struct {
 // Requests returns the number of requests of this kind that the named brokers, or all, have answered since they started. Requests of
 // other brokers do not count, and a broker that is stopped has none.
 func (k *Cluster) Requests(key wire.Key, brokers ...int32) (n int64) {
+	k.mustHave("Requests", brokers...)
 	k.each(brokers, func(b *server.Broker) { n += b.Metrics().API(key).Requests })
 	return n
 }
@@ -67,6 +68,7 @@ func (a *APIMetrics) add(m APIMetrics) {
 
 // Connections returns the number of open connections to the named brokers, or to all. Those of other brokers count, too.
 func (k *Cluster) Connections(brokers ...int32) (n int) {
+	k.mustHave("Connections", brokers...)
 	k.each(brokers, func(b *server.Broker) { n += b.Connections() })
 	return n
 }
@@ -129,22 +131,32 @@ func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []
 	}
 	for {
 		seen := make(map[*server.Broker]int64)
-		k.each(nil, func(b *server.Broker) { seen[b] = b.Extent(topic) })
-		all = nil
-		for p := range k.newest().Topic(topic).Count() {
-			some, err := k.Records(topic, p, 0)
-			if err != nil && !errors.Is(err, errNoLeader) {
-				return nil, err
+		found, err := fromDisk(ctx, func() ([]record.Record, error) {
+			k.each(nil, func(b *server.Broker) { seen[b] = b.Extent(topic) })
+			return k.ledRecords(topic)
+		})
+		if err == nil {
+			if all = found; len(all) >= n {
+				return all, nil
 			}
-			all = append(all, some...)
+			err = k.race(ctx, func(ctx context.Context, b *server.Broker) error { return b.AwaitGrowth(ctx, topic, seen[b]) })
 		}
-		if len(all) >= n {
-			return all, nil
-		}
-		if err := k.race(ctx, func(ctx context.Context, b *server.Broker) error { return b.AwaitGrowth(ctx, topic, seen[b]) }); err != nil {
+		if err != nil {
 			return all, fmt.Errorf("fakebroker: topic %s has %d of %d records: %w", topic, len(all), n, err)
 		}
 	}
+}
+
+// ledRecords returns the records of those partitions of a topic that have a leader.
+func (k *Cluster) ledRecords(topic string) (all []record.Record, err error) {
+	for p := range k.newest().Topic(topic).Count() {
+		some, err := k.Records(topic, p, 0)
+		if err != nil && !errors.Is(err, errNoLeader) {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
 }
 
 // errNoLeader means that a partition exists, and no running broker leads it.

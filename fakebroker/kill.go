@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -31,20 +30,19 @@ func (k *Cluster) kill(ctx context.Context, all []*broker, why error) error {
 			n = b.ending.node // a Stop that takes too long
 		}
 		if n != nil {
-			b.muzzle.Store(true) // its writes fail from here on, which is no news
-			b.wake()             // else nothing of it could end
+			b.killed.Store(true)
+			b.wakeDisk() // else nothing of it could end
 			b.process.Kill(n.Cut)
+			k.net.pause(b.id, false) // only now: it must not read what came during a Pause
 			k.disk.kill(b.id)
 			n.Metadata().EndsWithAll() // it cannot say goodbye
 			if k.settings.several() {
+				n.Metadata().Quorum().GiveUp() // a Stop may wait for the next controller
 				n.Broker().Abandon()
 			}
 		}
 	}
-	if err := k.stop(ctx, all, why); slices.ContainsFunc(all, func(b *broker) bool { return b.ending != nil }) {
-		return err
-	}
-	return nil // the error of stop is about the writes that failed
+	return k.stop(ctx, all, why)
 }
 
 // halt kills a broker that cannot go on, as Apache Kafka does itself. It does not wait.

@@ -52,8 +52,12 @@ type BrokerMetrics struct {
 // Metrics returns the state of the cluster in numbers: elections, replicas that are out of sync, the controllers, queues and requests.
 // If brokers are named, Brokers and Requests are only about those.
 func (k *Cluster) Metrics(ctx context.Context, brokers ...int32) (Metrics, error) {
+	if _, err := k.named(brokers); err != nil {
+		return Metrics{}, err
+	}
 	h := k.journal.counted()
 	err := k.any(ctx, func(ctx context.Context, s *server.Broker) error {
+		h.Voters = nil
 		for _, v := range s.Voters(ctx) {
 			h.Voters = append(h.Voters, VoterMetrics(v))
 		}

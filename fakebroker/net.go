@@ -102,6 +102,7 @@ func (n *Net) Heal() {
 func (n *Net) add(method string, nodes []int32, does func(from, to int32) network.Condition, args ...string) *NetFault {
 	for _, id := range nodes {
 		if name := fmt.Sprint(id); id != Clients {
+			n.k.mustHave(method, id)
 			args = append(args, name)
 		} else {
 			args = append(args, "fakebroker.Clients")

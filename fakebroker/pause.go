@@ -43,9 +43,16 @@ func (k *Cluster) Resume(ctx context.Context, brokers ...int32) error {
 // wake ends a Pause. The life slot is held.
 func (b *broker) wake() {
 	if b.asleep != nil {
+		b.wakeDisk()
+		b.k.net.pause(b.id, false)
+	}
+}
+
+// wakeDisk is the first half of wake.
+func (b *broker) wakeDisk() {
+	if b.asleep != nil {
 		close(b.asleep)
 		b.asleep = nil
-		b.k.net.pause(b.id, false)
 	}
 }
 

@@ -137,46 +137,57 @@ func (k *Cluster) ExpireLocks(ctx context.Context, group string) error {
 }
 
 // AwaitAccepted waits until a share group has finished all records of a topic, and the broker has stored that. A record is finished
-// when it is accepted or given up; DeadLetters has those that were given up. Records of open and aborted transactions do not count.
+// when it is accepted or given up; DeadLetters has those that were given up. AwaitAccepted also waits for the end of open transactions.
+// Records of aborted ones do not count.
 func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error {
 	if err := k.AwaitTopic(ctx, topic); err != nil {
 		return err
 	}
 	t := k.newest().Topic(topic)
 	for index := int32(0); t.Partition(index) != nil; index++ {
-		left := errors.New("no member has joined")
-		err := k.awaitShare(ctx, share.Key{Group: group, Topic: t.ID, Partition: index}, func(s *sharepartition.Partition) bool {
-			left = k.unfinished(s, topic, index)
-			return left == nil || errors.Is(left, errNoLeader)
-		})
-		if err == nil && left != nil { // a new leader is no event of the group
-			index, err = index-1, k.AwaitTopic(ctx, topic)
-			time.Sleep(time.Millisecond)
-		}
-		if err != nil {
-			return fmt.Errorf("fakebroker: await share group %s: %w: %v", group, err, left)
+		for left, open := "no member has joined", false; left != ""; {
+			err := k.awaitShare(ctx, share.Key{Group: group, Topic: t.ID, Partition: index}, func(s *sharepartition.Partition) bool {
+				why, isOpen := k.unfinished(ctx, s, topic, index)
+				if ctx.Err() != nil { // it may have cut the look short
+					return false
+				}
+				left, open = why, isOpen
+				return left == "" || open
+			})
+			if err == nil && open {
+				err = sleep(ctx, time.Millisecond)
+			}
+			if err != nil {
+				return fmt.Errorf("fakebroker: await share group %s: %w: %s", group, err, left)
+			}
 		}
 	}
 	return nil
 }
 
-// unfinished names the first record that a share group has not finished, if there is one.
-func (k *Cluster) unfinished(s *sharepartition.Partition, topic string, index int32) error {
+// unfinished names the first record that a share group has not finished, if there is one. open means that something else is missing,
+// which is no event of the group: a leader, or the end of a transaction.
+func (k *Cluster) unfinished(ctx context.Context, s *sharepartition.Partition, topic string, index int32) (left string, open bool) {
 	log, err := k.log(topic, index)
 	if err != nil {
-		return err
+		return err.Error(), errors.Is(err, errNoLeader)
 	}
-	next, err := nextRecord(log, min(max(s.Start(), log.LogStartOffset()), log.HighWatermark()))
+	pending := unsettled(log)
+	next, err := nextRecord(ctx, log, min(max(s.Start(), log.LogStartOffset()), log.HighWatermark()))
 	for _, r := range s.Ranges() {
 		if err == nil && r.First <= next && next <= r.Last && (r.State == sharepartition.Acknowledged || r.State == sharepartition.Archived) {
-			next, err = nextRecord(log, r.Last+1)
+			next, err = nextRecord(ctx, log, r.Last+1)
 		}
 	}
 	switch {
-	case err != nil || next < 0:
-		return err
+	case err != nil:
+		return err.Error(), false
+	case next < 0 && pending != "":
+		return fmt.Sprintf("%s-%d has %s", topic, index, pending), true
+	case next < 0:
+		return "", false
 	case s.Start() < 0:
-		return fmt.Errorf("no record of %s-%d has an answer; a new group starts at the end, unless its share.auto.offset.reset is earliest (GroupConfig)", topic, index)
+		return fmt.Sprintf("no record of %s-%d has an answer; a new group starts at the end, unless its share.auto.offset.reset is earliest (GroupConfig)", topic, index), false
 	}
-	return fmt.Errorf("the record at offset %d of %s-%d is not finished", next, topic, index)
+	return fmt.Sprintf("the record at offset %d of %s-%d is not finished", next, topic, index), false
 }

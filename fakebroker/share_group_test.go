@@ -68,6 +68,19 @@ func (b *borrower) answer(first int64, kinds ...int8) error {
 	return errcode.Code(call[*message.ShareAcknowledgeResponse](b.rawClient, 2, b.answering(first, kinds...)).Responses[0].Partitions[0].ErrorCode).Err()
 }
 
+// A commit is answered before its markers are written. Until then its records look like those of an open transaction.
+func TestAwaitAcceptedWaitsForTheEndOfATransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, ann := startQueue(t)
+		require.Len(t, ann.fetch(6), 1)
+		require.NoError(t, ann.answer(0, accept, accept, accept, accept, accept, accept))
+		require.NoError(t, k.AwaitAccepted(t.Context(), "q", "jobs"))
+		_, err := k.HangTransaction(t.Context(), "jobs", 0, time.Now())
+		require.NoError(t, err)
+		require.ErrorContains(t, k.AwaitAccepted(within(t, 50*time.Millisecond), "q", "jobs"), "jobs-0 has an open transaction at offset 6")
+	})
+}
+
 func TestShareGroupTellsOfEachRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, ann := startQueue(t)

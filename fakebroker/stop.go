@@ -57,10 +57,8 @@ func (k *Cluster) named(ids []int32) (all []*broker, err error) {
 	if len(ids) == 0 {
 		return k.brokers, nil
 	}
-	for _, id := range ids {
-		if !slices.ContainsFunc(k.brokers, func(b *broker) bool { return b.id == id }) {
-			return nil, fmt.Errorf("fakebroker: there is no broker %d: the brokers are %d to %d", id, k.brokers[0].id, k.brokers[len(k.brokers)-1].id)
-		}
+	if err := k.lacks(ids); err != nil {
+		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
 	for _, b := range k.brokers {
 		if slices.Contains(ids, b.id) {
@@ -68,6 +66,23 @@ func (k *Cluster) named(ids []int32) (all []*broker, err error) {
 		}
 	}
 	return all, nil
+}
+
+// lacks returns an error if one of the ids is not that of a broker.
+func (k *Cluster) lacks(ids []int32) error {
+	for _, id := range ids {
+		if first, last := k.brokers[0].id, k.brokers[len(k.brokers)-1].id; id < first || id > last {
+			return fmt.Errorf("there is no broker %d: the brokers are %d to %d", id, first, last)
+		}
+	}
+	return nil
+}
+
+// mustHave is lacks for methods without an error. A fault of no broker would do nothing, and a test would pass without it.
+func (k *Cluster) mustHave(method string, ids ...int32) {
+	if err := k.lacks(ids); err != nil {
+		panic(fmt.Sprintf("fakebroker: %s: %v", method, err))
+	}
 }
 
 // hold lets one of Stop, Kill, Restart and Shutdown at a time use a broker. If it need not wait, it succeeds even if ctx has ended. All
@@ -133,7 +148,9 @@ func (k *Cluster) stop(ctx context.Context, all []*broker, why error) error {
 				return fmt.Errorf("fakebroker: the broker is still closing its logs: %w", context.Cause(ctx))
 			}
 		}
-		errs = append(errs, b.named(b.ending.err))
+		if !b.killed.Load() {
+			errs = append(errs, b.named(b.ending.err))
+		}
 		b.ending = nil
 	}
 	return errors.Join(errs...)
@@ -203,11 +220,11 @@ func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 	if len(all) == 1 {
 		return all[0].start(ctx, open[0])
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
+	starting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	errs := make(chan error, len(all))
 	for i, b := range all {
-		go func() { errs <- b.start(ctx, open[i]) }() // ends with the start
+		go func() { errs <- b.start(starting, open[i]) }() // ends with the start
 	}
 	var first error
 	for range all {
@@ -216,8 +233,11 @@ func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 			cancel(err) // the others may wait for this one
 		}
 	}
-	if first != nil {
-		return errors.Join(first, k.stop(context.WithoutCancel(ctx), all, ErrStopped))
+	if first == nil {
+		return nil
 	}
-	return nil
+	if err := k.stop(ctx, all, ErrStopped); ctx.Err() == nil { // else they continue to stop, as after Stop
+		return errors.Join(first, err)
+	}
+	return first
 }

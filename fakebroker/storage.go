@@ -11,23 +11,31 @@ import (
 //
 // A record without a value deletes its key. It stays for delete.retention.ms after the first compaction, and the next one after that
 // removes it. The topic needs cleanup.policy=compact. Use it to test that a program can rebuild its state from a compacted topic.
+//
+// Among several brokers, Compact, Roll and ApplyRetention leave out those that are stopped or paused.
 func (k *Cluster) Compact(ctx context.Context, topic string) error {
-	return k.all(ctx, func(ctx context.Context, b *server.Broker) error {
-		return about("compact topic", topic, b.Compact(ctx, topic))
-	})
+	return k.tend(ctx, "compact topic", topic, (*server.Broker).Compact)
 }
 
 // Roll starts a new segment in each partition of a topic. The broker compacts only finished segments.
 func (k *Cluster) Roll(ctx context.Context, topic string) error {
-	return k.all(ctx, func(ctx context.Context, b *server.Broker) error {
-		return about("roll topic", topic, b.Roll(ctx, topic))
-	})
+	return k.tend(ctx, "roll topic", topic, (*server.Broker).Roll)
 }
 
 // ApplyRetention deletes old records of a topic now, as retention.ms and retention.bytes say. The broker also does it every five
 // minutes (log.retention.check.interval.ms). It deletes whole segments: call Roll where newer records must stay.
 func (k *Cluster) ApplyRetention(ctx context.Context, topic string) error {
+	return k.tend(ctx, "apply retention to topic", topic, (*server.Broker).ApplyRetention)
+}
+
+// tend has each broker work on its logs of a topic. Among several, paused ones are left out, as stopped ones are.
+func (k *Cluster) tend(ctx context.Context, what, topic string, work func(*server.Broker, context.Context, string) error) error {
+	var paused []int32
+	if k.settings.several() {
+		paused = k.Paused()
+	}
 	return k.all(ctx, func(ctx context.Context, b *server.Broker) error {
-		return about("apply retention to topic", topic, b.ApplyRetention(ctx, topic))
-	})
+		_, err := fromDisk(ctx, func() (struct{}, error) { return struct{}{}, work(b, ctx, topic) })
+		return about(what, topic, err)
+	}, paused...)
 }

@@ -33,7 +33,9 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 		req.Topics = append(req.Topics, ct)
 	}
 	var resp message.Response
+	before, attempts := k.newest(), 0
 	err := k.any(ctx, func(ctx context.Context, b *server.Broker) (err error) {
+		attempts++
 		resp, err = b.Propose(ctx, req)
 		return err
 	})
@@ -48,7 +50,8 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 	for i := range created.Topics {
 		t := &created.Topics[i]
 		code := errcode.Code(t.ErrorCode)
-		if code == errcode.None || mayExist && code == errcode.TopicAlreadyExists {
+		ours := attempts > 1 && before.Topic(t.Name) == nil // the last controller has made it, and did not answer
+		if code == errcode.None || code == errcode.TopicAlreadyExists && (mayExist || ours) {
 			continue
 		}
 		text := ""

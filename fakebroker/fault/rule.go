@@ -102,6 +102,9 @@ func (r Rule) Broker(id int32) Rule {
 	return r
 }
 
+// OnlyAt returns the broker that Broker has selected, or 0. The cluster uses it.
+func (r Rule) OnlyAt() int32 { return r.broker }
+
 // After ignores the first n matching requests.
 func (r Rule) After(n int) Rule {
 	r.after = n

@@ -2,7 +2,6 @@ package server
 
 import (
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -87,8 +86,7 @@ type Broker struct {
 	opts      Options
 	member    Membership
 	driver    *driver.Driver // of member
-	left      sync.Once
-	leftWith  error // of Leave
+	departure departure
 	firstRead int64 // how far the metadata was read at the start
 	pulse     pulse // not if it is alone
 	front     *network.Front

@@ -67,6 +67,7 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 		waiting:  purgatory.New[*replica.Partition](),
 		awaiting: purgatory.New[string](),
 	}
+	b.departure.init()
 	b.base.init(b, &brokerAPIs, Common{NodeID: opts.NodeID, Config: opts.Config, Users: opts.Users, Faults: opts.Faults, Logger: opts.Logger,
 		FailedAuthDelay: opts.FailedAuthDelay})
 	if err := b.open(ctx); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
@@ -216,29 +217,44 @@ func (b *Broker) millis(name string) time.Duration {
 	return time.Duration(b.Config().Int(name)) * time.Millisecond
 }
 
+// departure is how a broker leaves the cluster, once. It is no sync.Once: leaving takes seconds, and nobody waits that long for a mutex.
+type departure struct {
+	begun   atomic.Bool
+	over    chan struct{}
+	err     error           // set before over is closed
+	asking  context.Context // ends by abandon
+	abandon context.CancelFunc
+}
+
+func (d *departure) init() {
+	d.over = make(chan struct{})
+	d.asking, d.abandon = context.WithCancel(context.Background())
+}
+
 // Leave takes the broker out of the cluster: the log then says that it stopped on purpose, which the next start builds on. Close does
-// the same first; more calls do nothing. Whoever stops several nodes has all of them leave before the first one is closed.
+// the same first; more calls wait for the first one. Whoever stops several nodes has all of them leave before the first one is closed.
 func (b *Broker) Leave() error {
-	b.left.Do(func() { b.leftWith = b.leave() })
-	return b.leftWith
+	d := &b.departure
+	if d.begun.CompareAndSwap(false, true) {
+		d.err = b.leave(d.asking)
+		close(d.over)
+	}
+	<-d.over
+	return d.err
 }
 
-// Abandon is Leave when there is no controller to ask, and none will come.
+// Abandon is Leave without asking a controller: there is none, or the broker is killed. It ends a Leave that waits for one.
 func (b *Broker) Abandon() {
-	b.left.Do(func() {
-		if b.epoch.Load() != 0 && !b.member.Alone {
-			b.pulse.stop()
-			<-b.pulse.done
-		}
-	})
+	b.departure.abandon()
+	_ = b.Leave() // Close returns the error
 }
 
-func (b *Broker) leave() error {
+func (b *Broker) leave(asking context.Context) error {
 	epoch := b.epoch.Load()
 	if epoch == 0 { // it has never been a part of it
 		return nil
 	}
-	ctx := context.Background()
+	ctx := asking
 	if b.member.Alone {
 		b.leaving.Store(true) // there is nothing to follow any more
 	} else {
@@ -248,15 +264,15 @@ func (b *Broker) leave() error {
 		ctx, cancel = context.WithTimeout(ctx, 2*b.millis("broker.session.timeout.ms")) // another one may have to be taken for dead first
 		defer cancel()
 	}
-	for round := 1; ; round++ {
+	for round := 1; asking.Err() == nil; round++ {
 		read, beat := b.driver.Read(), b.heartbeat(epoch)
 		beat.WantShutDown = true
 		resp, err := b.Propose(ctx, beat)
-		if ctx.Err() != nil {
-			b.log.Warn("no controller has let this broker go: others take over when they miss its heartbeats (broker.session.timeout.ms)")
+		if asking.Err() != nil || errors.Is(err, channel.ErrClosed) { // or the node knows that no controller is left
 			return nil
 		}
-		if errors.Is(err, channel.ErrClosed) { // the node knows that no controller is left
+		if ctx.Err() != nil {
+			b.log.Warn("no controller has let this broker go: others take over when they miss its heartbeats (broker.session.timeout.ms)")
 			return nil
 		}
 		if err != nil {
@@ -273,4 +289,5 @@ func (b *Broker) leave() error {
 		}
 		_ = b.pauseForNews(ctx, read) // others have to take over first
 	}
+	return nil
 }
