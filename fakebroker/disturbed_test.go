@@ -2,6 +2,7 @@ package fakebroker_test
 
 import (
 	"context"
+	"io"
 	"maps"
 	"slices"
 	"sync"
@@ -59,6 +60,28 @@ func TestEveryMethodEndsWithItsContext(t *testing.T) {
 			})
 		})
 	}
+}
+
+// After a start, logs and their older segments are opened when they are first used.
+func TestAPausedBrokerCanBeLookedAt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
+		for range 3 {
+			require.Zero(t, produce(connect(t, k), "orders", 0, batch(t, "book")).ErrorCode)
+			require.NoError(t, k.Roll(t.Context(), "orders"))
+		}
+		require.NoError(t, k.Restart(t.Context()))
+		require.NoError(t, k.Pause(t.Context()))
+		defer time.AfterFunc(time.Hour, func() { _ = k.Resume(context.Background()) }).Stop()
+		began := time.Now()
+		require.NoError(t, k.WriteMetrics(t.Context(), io.Discard))
+		require.NoError(t, k.AwaitRecords(t.Context(), "orders", 0, 3))
+		require.Zero(t, time.Since(began))
+		records, err := k.Records("orders", 0, 0)
+		require.NoError(t, err)
+		require.Len(t, records, 3)
+		require.Zero(t, time.Since(began))
+	})
 }
 
 func TestMethodsGoOnWithoutTheController(t *testing.T) {

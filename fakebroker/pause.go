@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 // Pause stops the named brokers, or all, where they are, as SIGSTOP does, or a long garbage collection. Connections stay open, and nobody gets
@@ -12,13 +14,19 @@ import (
 func (k *Cluster) Pause(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error {
 		for _, b := range all {
-			if _, err := b.running(); err != nil || b.asleep != nil {
+			s, err := b.running()
+			if err != nil || b.asleep != nil {
 				continue
 			}
 			k.net.pause(b.id, true)
 			asleep, stands := make(chan struct{}), make(chan struct{})
 			b.asleep = asleep
-			go b.process.Pause(func() { close(stands); <-asleep }) // ends by wake
+			go func(p *vfs.Process) { // ends by wake
+				for log := range s.Storage().Logs() {
+					log.LogEndOffset() // opens it, which may write: later a test could not look at it
+				}
+				p.Pause(func() { close(stands); <-asleep })
+			}(b.process)
 			select {
 			case <-stands:
 			case <-ctx.Done():

@@ -67,8 +67,8 @@ func (p *Process) Kill(atThatMoment func()) {
 	clear(p.open)
 }
 
-// Pause runs f between two calls: those under way are done, and no other begins
-// before f has returned. f must not use the process.
+// Pause runs f between two calls: those under way are done, and none that changes
+// the FS begins before f has returned. f must not use the process.
 func (p *Process) Pause(f func()) {
 	p.gate <- struct{}{}
 	defer func() { <-p.gate }()
@@ -97,17 +97,17 @@ func (p *Process) halt(why int64) bool {
 	return true
 }
 
-// begin lets one call begin, unless the process is dead; leave ends it. No
+// enter lets one call begin, unless the process is dead; leave ends it. No
 // closures: Append is on the way of every produced batch.
-func (p *Process) begin() bool {
+func (p *Process) enter(op, name string) error {
 	for {
 		n := p.calls.Add(1)
 		if n < paused {
-			return true
+			return nil
 		}
 		p.leave()
 		if n >= dead {
-			return false
+			return fmt.Errorf("%s %s: %w", op, name, ErrKilled)
 		}
 		p.mu.Lock()
 		resumed := p.resumed
@@ -126,10 +126,13 @@ func (p *Process) leave() {
 	}
 }
 
-func (p *Process) enter(op, name string) error {
-	if p.begin() {
+// look is enter for a call that changes nothing. It does not wait for a pause, so
+// a test can read the logs of a paused broker.
+func (p *Process) look(op, name string) error {
+	if p.calls.Add(1) < dead {
 		return nil
 	}
+	p.leave()
 	return fmt.Errorf("%s %s: %w", op, name, ErrKilled)
 }
 
@@ -151,7 +154,7 @@ func (p *Process) hold(c io.Closer) *handle {
 // Close gives it back, unless Kill does.
 func (h *handle) Close() error {
 	p := h.process
-	if !p.begin() {
+	if p.look("close", "") != nil {
 		return nil
 	}
 	defer p.leave()
@@ -163,7 +166,11 @@ func (h *handle) Close() error {
 
 // Open implements FS.
 func (p *Process) Open(name string, flag Flag) (File, error) {
-	if err := p.enter("open", name); err != nil {
+	enter := p.look
+	if flag&(Create|Truncated) != 0 {
+		enter = p.enter
+	}
+	if err := enter("open", name); err != nil {
 		return nil, err
 	}
 	defer p.leave()
@@ -189,7 +196,7 @@ func (p *Process) Lock(name string) (io.Closer, error) {
 
 // List implements FS.
 func (p *Process) List(dir string) ([]Info, error) {
-	if err := p.enter("list", dir); err != nil {
+	if err := p.look("list", dir); err != nil {
 		return nil, err
 	}
 	defer p.leave()
@@ -198,7 +205,7 @@ func (p *Process) List(dir string) ([]Info, error) {
 
 // Stat implements FS.
 func (p *Process) Stat(name string) (Info, error) {
-	if err := p.enter("stat", name); err != nil {
+	if err := p.look("stat", name); err != nil {
 		return Info{}, err
 	}
 	defer p.leave()
