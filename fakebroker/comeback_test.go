@@ -1,8 +1,10 @@
 package fakebroker_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"log/slog"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -47,6 +49,25 @@ func TestABrokerMissesThatATopicIsMadeAgain(t *testing.T) {
 			require.Equal(t, []string{"a", "b"}, texts(t, k, "orders", 0), "after %d ms", after)
 		})
 	}
+}
+
+// Apache Kafka does the same, without a warning: see TestClusterForgetsEligibleLeaders in interop.
+func TestABrokerMissesAChangeOfMinInSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1),
+			fakebroker.Logger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		require.NoError(t, errors.Join(k.Reassign(t.Context(), "orders", 0, 3), k.Stop(t.Context(), 3)))
+		_, err = admin.New(cl).AlterConfigs(t.Context(), admin.ConfigChange{Resource: admin.TopicConfigs("orders"), Name: "min.insync.replicas", Value: "1"})
+		require.NoError(t, errors.Join(err, k.Restart(t.Context(), 3)))
+		require.Zero(t, k.Leader("orders", 0))
+		_, err = admin.New(cl).ElectLeaders(t.Context(), admin.UncleanElection, admin.TopicPartition{Topic: "orders"})
+		require.NoError(t, errors.Join(err, k.AwaitISR(t.Context(), "orders", 0), k.Close()))
+		require.Regexp(t, `partitions stay offline.* topic=orders partitions=\[0\].*elect-leaders --unclean`, log.String())
+	})
 }
 
 func TestABrokerMissesThatItsReplicaHasMoved(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // TestClusterIsReplacedAndBack replaces three nodes of Apache Kafka by ours, one by one on the same folders, and then the other way.
@@ -154,6 +155,31 @@ func TestClusterNodeComesBack(t *testing.T) {
 			}
 			require.Len(t, left, 1)
 			require.Regexp(t, `/moves-0\.[0-9a-f]{32}-stray$`, left[0])
+		})
+	}
+}
+
+// TestClusterForgetsEligibleLeaders: min.insync.replicas changes while a partition has no leader. Both makes then forget who may lead, and
+// the partition stays offline until somebody asks for an unclean election.
+func TestClusterForgetsEligibleLeaders(t *testing.T) {
+	for _, by := range []string{byKafka, byOttla} {
+		t.Run(by, func(t *testing.T) {
+			c := startTrio(t, by)
+			id := c.active()%3 + 1
+			_, err := c.adm.CreateTopics(t.Context(), admin.NewTopic{Name: "lone", Assignment: map[int32][]int32{0: {int32(id)}}})
+			require.NoError(t, err)
+			awaitLeaders(t, c.adm, "lone", 1)
+			require.NoError(t, ended(c.nodes[id]))
+			_, err = c.adm.AlterConfigs(t.Context(), admin.ConfigChange{Resource: admin.TopicConfigs("lone"), Name: "min.insync.replicas", Value: "1"})
+			require.NoError(t, err)
+			c.start(by, id)
+			_, err = c.adm.ElectLeaders(t.Context(), admin.PreferredElection, admin.TopicPartition{Topic: "lone"})
+			require.ErrorIs(t, err, errcode.PreferredLeaderNotAvailable)
+			eventually(t, "an unclean election succeeds", func() bool {
+				_, err = c.adm.ElectLeaders(t.Context(), admin.UncleanElection, admin.TopicPartition{Topic: "lone"})
+				return err == nil
+			})
+			awaitLeaders(t, c.adm, "lone", 1)
 		})
 	}
 }

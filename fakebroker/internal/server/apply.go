@@ -142,8 +142,12 @@ func (b *Broker) followTopic(img *image.Image, now *image.Topic, changed []int32
 		t = t.grown(max(len(t.partitions), len(now.Partitions)))
 	}
 	var moved []*partition
+	var stranded []int32
 	for _, i := range changed {
 		if want := now.Partition(i); want != nil {
+			if len(want.ISR)+len(want.ELR)+len(want.LastKnownELR) == 0 && want.HasReplica(b.opts.NodeID) {
+				stranded = append(stranded, i)
+			}
 			if p := t.partitions[i]; p != nil && p.log != nil && !want.HasReplica(b.opts.NodeID) {
 				moved = append(moved, p)
 			}
@@ -151,6 +155,10 @@ func (b *Broker) followTopic(img *image.Image, now *image.Topic, changed []int32
 		}
 	}
 	b.table.put(t)
+	if len(stranded) > 0 {
+		b.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so nobody knows which replica has all records",
+			"topic", t.name, "partitions", stranded, "hint", "start the broker that led last, and run: ottla topics elect-leaders --unclean")
+	}
 	for _, p := range moved {
 		b.log.Info("partition has moved to other brokers", "topic", t.name, "partition", p.index)
 		b.deleteReplica(p, at)
