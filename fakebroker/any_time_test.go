@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -19,13 +20,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 var anyTimeSeeds = flag.Int("seeds", 7, "seeds of TestAnyMethodAtAnyTime")
 
-// TestAnyMethodAtAnyTime has three goroutines start, stop, disturb and copy brokers at random. No call outlasts its context. At the end the
-// cluster closes or becomes healthy again, and so does each copy.
+// TestAnyMethodAtAnyTime has three goroutines start, stop, disturb, administer and copy brokers at random. No call outlasts its context.
+// At the end the cluster closes or becomes healthy again, and so does each copy. Without power cuts they have what was acknowledged.
 //
 //	go test ./fakebroker -run TestAnyMethodAtAnyTime -seeds 500
 //	ottla test --seeds 500 ./fakebroker -run TestAnyMethodAtAnyTime    a failure repeats
@@ -41,46 +46,107 @@ func TestAnyMethodAtAnyTime(t *testing.T) {
 	}
 }
 
-// A meddler calls methods of a cluster.
+// A meddler calls methods of a cluster, and of an administrator.
 type meddler struct {
+	*scribe
 	k      *fakebroker.Cluster
+	adm    *admin.Admin
 	n      int32 // brokers
+	lossy  bool  // with power cuts, which lose records
 	r      *rand.Rand
-	copies []*fakebroker.Snapshot
+	copies map[*fakebroker.Snapshot]int // and how many records were acknowledged before each
 }
 
 func meddle(t *testing.T, seed uint64) {
-	n := []int32{2, 3, 3, 3, 4, 5, 6}[seed%7]
-	k := fakebroker.Start(t, fakebroker.Brokers(int(n)), fakebroker.Topic("orders", 3), fakebroker.PowerCuts())
+	n, lossy := []int32{2, 3, 3, 3, 4, 5, 6}[seed%7], seed%3 == 0
+	k := fakebroker.Start(t, fakebroker.Brokers(int(n)), fakebroker.Topic("orders", 3), fakebroker.PowerCuts(), fakebroker.AddLogDir("second"))
+	cl, err := client.New(client.Cluster(k), client.Logger(slog.New(slog.DiscardHandler)))
+	require.NoError(t, err)
+	s := startScribe(t, cl)
 	var all []*meddler
 	var running sync.WaitGroup
 	for i := range uint64(3) {
-		m := &meddler{k: k, n: n, r: rand.New(rand.NewPCG(seed, i))}
+		m := &meddler{s, k, admin.New(cl), n, lossy, rand.New(rand.NewPCG(seed, i)), map[*fakebroker.Snapshot]int{}}
 		all = append(all, m)
 		running.Go(func() {
-			for range 12 {
+			for range 15 {
 				m.call(t)
 				time.Sleep(time.Duration(m.r.IntN(3)*m.r.IntN(2000)) * time.Millisecond)
 			}
 		})
 	}
 	running.Wait()
-	if seed%2 == 1 {
+	s.stop()
+	require.NoError(t, cl.Close())
+	judge := func(k *fakebroker.Cluster, acknowledged int) {
+		if awaitHealth(t, k, n); !lossy {
+			s.check(t, k, acknowledged)
+		}
+	}
+	if seed%4 != 0 { // else it closes as it is
 		k.Net().Heal()
 		require.NoError(t, k.Resume(t.Context()))
 		if stopped := k.Stopped(); len(stopped) > 0 {
 			require.NoError(t, k.Restart(t.Context(), stopped...))
 		}
-		awaitHealth(t, k, n)
+		judge(k, s.count())
 	}
 	require.NoError(t, k.Close())
 	for _, m := range all {
-		for _, s := range m.copies {
+		for snapshot, acknowledged := range m.copies {
 			t.Log("a copy starts")
-			copied := fakebroker.Start(t, fakebroker.From(s))
-			awaitHealth(t, copied, n)
+			copied := fakebroker.Start(t, fakebroker.From(snapshot))
+			judge(copied, acknowledged)
 			require.NoError(t, copied.Close())
 		}
+	}
+}
+
+// A scribe writes numbers to orders, and notes those that are acknowledged.
+type scribe struct {
+	stop func()
+
+	mu    sync.Mutex
+	acked []string
+}
+
+func startScribe(t *testing.T, cl *client.Client) *scribe {
+	p, err := producer.New(cl)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	s := &scribe{stop: func() { cancel(); running.Wait(); _ = p.Shutdown(ctx) }}
+	running.Go(func() { // until stop
+		for i := int32(0); ctx.Err() == nil; i++ {
+			_ = p.Submit(ctx, producer.Record{Topic: "orders", Value: fmt.Append(nil, i)}.To(i%3), func(_ producer.Ack, err error) {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				if err == nil {
+					s.acked = append(s.acked, fmt.Sprint(i))
+				}
+			})
+			time.Sleep(300 * time.Millisecond)
+		}
+	})
+	return s
+}
+
+func (s *scribe) count() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.acked)
+}
+
+// check looks for the first n acknowledged records. Each is there once.
+func (s *scribe) check(t *testing.T, k *fakebroker.Cluster, n int) {
+	time.Sleep(time.Second) // new leaders learn their high watermarks
+	records, err := k.TopicRecords(within(t, time.Minute), "orders", n)
+	times := map[string]int{}
+	for _, r := range records {
+		times[string(r.Value)]++
+	}
+	for _, value := range s.acked[:n] {
+		require.Equal(t, 1, times[value], "record %s: %v\n%v", value, err, k.Events())
 	}
 }
 
@@ -113,12 +179,16 @@ func (m *meddler) call(t *testing.T) {
 			return err
 		},
 		"Snapshot": func() error {
+			acknowledged := m.count()
 			s, err := k.Snapshot(ctx)
 			if err == nil {
-				m.copies = append(m.copies, s)
+				m.copies[s] = acknowledged
 			}
 			return err
 		},
+	}
+	if maps.Copy(methods, m.administer(ctx, id, admin.TopicPartition{Topic: "orders", Partition: partition})); !m.lossy {
+		delete(methods, "PowerOff")
 	}
 	name, began := slices.Sorted(maps.Keys(methods))[m.r.IntN(len(methods))], time.Now()
 	err := methods[name]()
@@ -127,6 +197,32 @@ func (m *meddler) call(t *testing.T) {
 	assert.LessOrEqual(t, time.Since(began), limit+handOver, name)
 }
 
+// administer is what an operator may ask for at the same time. A change of min.insync.replicas is not among it: see
+// TestABrokerMissesAChangeOfMinInSync.
+func (m *meddler) administer(ctx context.Context, id int32, p admin.TopicPartition) map[string]func() error {
+	reassign := func() error {
+		var to []int32
+		for _, i := range m.r.Perm(int(m.n))[:1+m.r.Int32N(min(m.n, 4))] {
+			to = append(to, int32(i+1))
+		}
+		return only(m.adm.Reassign(ctx, map[admin.TopicPartition][]int32{p: to}))
+	}
+	return map[string]func() error{
+		"admin Reassign":     reassign,
+		"admin Cancel":       func() error { return cmp.Or(reassign(), only(m.adm.CancelReassignments(ctx, p))) },
+		"admin ElectLeaders": func() error { return only(m.adm.ElectLeaders(ctx, admin.PreferredElection, p)) },
+		"admin DeleteTopics": func() error { return only(m.adm.DeleteTopics(ctx, fmt.Sprint("new-", id))) },
+		"admin CreatePartitions": func() error {
+			return only(m.adm.CreatePartitions(ctx, admin.MorePartitions{Topic: "orders", Total: 3 + int(id)}))
+		},
+		"admin AlterReplicaLogDirs": func() error {
+			return only(m.adm.AlterReplicaLogDirs(ctx, id, map[admin.TopicPartition]string{p: []string{"/kafka-logs", "/second"}[m.r.IntN(2)]}))
+		},
+	}
+}
+
+func only[T any](_ T, err error) error { return err }
+
 func awaitHealth(t *testing.T, k *fakebroker.Cluster, brokers int32) {
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
 		m, err := k.Metrics(t.Context())
@@ -134,7 +230,10 @@ func awaitHealth(t *testing.T, k *fakebroker.Cluster, brokers int32) {
 		if m.Controller != 0 && m.Offline+m.UnderReplicated == 0 && len(m.Brokers) == int(brokers) {
 			return
 		}
-		require.True(t, time.Now().Before(end), "controller %d, %d brokers, %d partitions offline, %d under-replicated\n%v",
-			m.Controller, len(m.Brokers), m.Offline, m.UnderReplicated, k.Events())
+		if time.Now().After(end) {
+			topics := call[*message.DescribeTopicPartitionsResponse](connect(t, k), 0, message.NewDescribeTopicPartitionsRequest())
+			t.Fatalf("controller %d, %d brokers, %d partitions offline, %d under-replicated\n%v\n%+v",
+				m.Controller, len(m.Brokers), m.Offline, m.UnderReplicated, k.Events(), topics)
+		}
 	}
 }
