@@ -2,6 +2,7 @@ package fakebroker_test
 
 import (
 	"context"
+	"errors"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -78,6 +79,15 @@ func TestABrokerStartsWhenTheControllerHasRoomAgain(t *testing.T) {
 		wait := k.Play(t.Context(), fakebroker.Schedule{{For: time.Second, Broker: k.Controller(), Is: fakebroker.FullDisk}})
 		require.NoError(t, k.Restart(t.Context(), 3))
 		require.NoError(t, wait())
+	})
+}
+
+func TestABrokerStopsInGoodOrderWhenTheControllerHasRoomAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 3))
+		wait := k.Play(t.Context(), fakebroker.Schedule{{For: time.Second, Broker: k.Controller(), Is: fakebroker.FullDisk}})
+		require.NoError(t, errors.Join(k.Stop(t.Context(), 2), wait()))
+		require.Equal(t, []int32{1, 3}, k.InSync("orders", 0))
 	})
 }
 

@@ -104,29 +104,28 @@ func CloseAll(nodes []*Node) error { return errors.Join(CloseTogether(nodes, tru
 // already: nobody can be told that the brokers leave.
 func CloseTogether(nodes []*Node, done, lost bool) []error {
 	errs := make([]error, len(nodes))
-	each := func(f func(*Node) error) {
+	each := func(f func(i int, n *Node)) {
 		var all sync.WaitGroup
 		for i, n := range nodes {
-			all.Go(func() { errs[i] = errors.Join(errs[i], f(n)) }) // ends with f
+			all.Go(func() { f(i, n) }) // ends with f
 		}
 		all.Wait()
 	}
-	each(func(n *Node) error {
+	each(func(_ int, n *Node) {
 		switch {
 		case n.broker == nil:
 		case lost:
 			n.broker.Abandon()
 		case len(nodes) > 1: // while there is a controller
-			return n.broker.Leave()
+			_ = n.broker.Leave() // Close returns the error
 		}
-		return nil
 	})
 	if done {
 		for _, n := range nodes {
 			n.metadata.EndsWithAll()
 		}
 	}
-	each((*Node).Close)
+	each(func(i int, n *Node) { errs[i] = n.Close() })
 	return errs
 }
 

@@ -157,7 +157,7 @@ func (b *Broker) followTopic(img *image.Image, now *image.Topic, changed []int32
 	b.table.put(t)
 	if len(stranded) > 0 {
 		b.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so nobody knows which replica has all records",
-			"topic", t.name, "partitions", stranded, "hint", "start the broker that led last, and run: ottla topics elect-leaders --unclean")
+			"topic", t.name, "partitions", stranded, "hint", "ottla topics elect-leaders --unclean lets the first running replica lead; records that it lacks are lost")
 	}
 	for _, p := range moved {
 		b.log.Info("partition has moved to other brokers", "topic", t.name, "partition", p.index)

@@ -121,7 +121,7 @@ func (b *Broker) awaitUnfenced(ctx context.Context, epoch int64) error {
 	})
 }
 
-// passes reports whether a start waits for the end of a refusal: another node is the active controller, and its disk is full.
+// passes reports whether a start or a stop waits for the end of a refusal: another node is the active controller, and cannot write.
 func (b *Broker) passes(code errcode.Code) bool {
 	return code == errcode.KafkaStorageError && b.driver.Quorum().Leader().LeaderID != b.opts.NodeID
 }
@@ -278,8 +278,9 @@ func (b *Broker) leave(asking context.Context) error {
 		if err != nil {
 			return fmt.Errorf("leave the cluster: %w", err)
 		}
-		if answer := resp.(*message.BrokerHeartbeatResponse); answer.ShouldShutDown || answer.ErrorCode != 0 {
-			return errcode.Code(answer.ErrorCode).Err()
+		answer := resp.(*message.BrokerHeartbeatResponse)
+		if code := errcode.Code(answer.ErrorCode); !b.passes(code) && (answer.ShouldShutDown || code != errcode.None) {
+			return code.Err()
 		}
 		if b.member.Alone {
 			if round == 1 {
