@@ -99,8 +99,12 @@ func TestMethodsGoOnWithoutTheController(t *testing.T) {
 				calls.Go(func() { assert.NoError(t, k.Roll(ctx, "orders")) })
 				calls.Wait()
 				require.ErrorContains(t, k.CreateTopic(ctx, fakebroker.TopicSpec{Name: "new", Partitions: 1}), "exists")
+				require.NoError(t, k.MoveLeader(ctx, "orders", 0, 4))
 				end()
 				require.ErrorIs(t, wait(), context.Canceled)
+				time.Sleep(15 * time.Second)
+				replicas := metadata(connectTo(t, k, k.Addrs()[3]), "orders").Topics[0].Partitions[0].ReplicaNodes
+				require.Equal(t, []int32{4, 2, 3}, replicas, "the old controller is back, and does not repeat the first Reassign")
 			})
 		})
 	}

@@ -1,6 +1,7 @@
 package channel
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -68,6 +69,7 @@ type quest struct {
 	frame   message.Request // for others: req itself, or the envelope around it
 	through *Channel
 	end     time.Time
+	gone    func() error // why nobody waits for it any more, or nil; may be nil itself
 	done    func(message.Response, error)
 	asked   Node  // last
 	why     error // it came to nothing
@@ -87,6 +89,16 @@ func NewController(o ControllerOptions) *Controller {
 // Submit is Ask with the usual patience.
 func (c *Controller) Submit(req message.Request, done func(message.Response, error)) {
 	c.Ask(req, Patience, done)
+}
+
+// SubmitUntil is Submit, but the request is not sent again after ctx has ended. A node that comes back from a split does not repeat
+// what its caller has given up long ago.
+func (c *Controller) SubmitUntil(ctx context.Context, req message.Request, done func(message.Response, error)) {
+	if c.o.Active == nil {
+		c.o.Local.Submit(req, done)
+		return
+	}
+	c.begin(&quest{req: req, frame: req, through: c.own, end: time.Now().Add(Patience), gone: ctx.Err, done: done})
 }
 
 // Ask takes a request of this node to the active controller. done runs once and must not block: with the answer, with
@@ -148,6 +160,8 @@ func (c *Controller) try(q *quest) {
 	to, known := c.o.Active()
 	q.asked = to
 	switch {
+	case q.gone != nil && q.gone() != nil:
+		c.finish(q, nil, q.gone())
 	case left <= 0:
 		c.finish(q, nil, fmt.Errorf("%w: no answer from an active controller: %w", errcode.RequestTimedOut, q.why))
 	case !known:

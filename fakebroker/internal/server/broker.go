@@ -68,7 +68,7 @@ type Membership struct {
 	// Metadata is this node's copy.
 	Metadata *driver.Driver
 	// Controller is the way to the active controller.
-	Controller Controller
+	Controller *channel.Controller
 	// Alone says that there is no other node. So nobody misses heartbeats of this one, or takes over from it.
 	Alone bool
 	// Close ends all of it. The Broker has left the cluster by then, if it could.

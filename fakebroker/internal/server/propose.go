@@ -14,10 +14,10 @@ func (b *Broker) Propose(ctx context.Context, req message.Request) (message.Resp
 		err  error
 	}
 	a, err := wait(ctx, func(done func(answer)) {
-		b.controller.Submit(req, func(resp message.Response, err error) { done(answer{resp, err}) })
+		b.member.Controller.SubmitUntil(ctx, req, func(resp message.Response, err error) { done(answer{resp, err}) })
 	})
-	if err != nil {
-		return nil, err
+	if err != nil || a.err != nil && ctx.Err() != nil {
+		return nil, context.Cause(ctx)
 	}
 	return a.resp, a.err
 }
