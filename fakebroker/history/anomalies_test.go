@@ -248,6 +248,18 @@ func TestAnomaliesAreFound(t *testing.T) {
 			r: commit-offsets g 0@1 = ok
 			q: commit-offsets g 0@1 = ok
 			q: lost g 0`},
+		{name: "the last one to get it commits late, and the one before has lost it", text: `
+			r: assigned g 0@0
+			q: assigned g 0@0
+			r: lost g 0
+			q: lost g 0
+			q: commit-offsets g 0@1 = ok`},
+		{name: "but not while the one before has it and commits", want: []Finding{TwoOwners}, text: `
+			r: assigned g 0@0
+			q: assigned g 0@0
+			q: lost g 0
+			q: commit-offsets g 0@1 = ok
+			r: commit-offsets g 0@2 = ok`},
 		{name: "likewise in a transaction", want: []Finding{TwoOwners}, text: `
 			r: assigned g 0@0
 			r: begin T1

@@ -136,7 +136,8 @@ func (f *facts) checkBeyond(g groupPartition, p *progress, r *register) {
 // it. That two believe at the same time that they have it is no anomaly: a member that was dropped hears of it late, and
 // may even think that it gives up in good order. But the group must know better.
 func (f *facts) checkOwners() {
-	owners := map[groupPartition]*Op{}            // who was given it last
+	owners := map[groupPartition]*Op{}            // who was given it last, and perhaps not in vain
+	newest := map[groupPartition]string{}         // who was given it last
 	holds := map[groupPartition]map[string]bool{} // who has ever been, and whether it thinks that it still has it
 	for i := range f.ops {
 		o := &f.ops[i]
@@ -150,7 +151,7 @@ func (f *facts) checkOwners() {
 				if holds[g] == nil {
 					holds[g] = map[string]bool{}
 				}
-				holds[g][o.Process] = true
+				holds[g][o.Process], newest[g] = true, o.Process
 			case KindRevoked, KindLost:
 				if holds[g][o.Process] {
 					holds[g][o.Process] = false
@@ -159,6 +160,9 @@ func (f *facts) checkOwners() {
 				owner := owners[g]
 				if _, member := holds[g][o.Process]; !member || owner.Process == o.Process || o.Outcome != OutcomeOK {
 					continue // others, such as tools, commit without being members
+				}
+				if newest[g] == o.Process && !holds[g][owner.Process] {
+					continue // its assignment was not in vain after all: the other one has given the partition up
 				}
 				if regained(o, g, f.ops[i+1:]) {
 					continue
