@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -173,6 +174,24 @@ func checkConcurrent(t *testing.T, d *FetchData, err error) bool {
 }
 
 // A follower may be killed, or lose its disk, at any step of a truncation.
+// A follower whose leader has deleted what it lacks starts over. Seed 16315 of the cluster's trials lost a log dir there.
+func TestALogStartsOverWhenThereIsRoom(t *testing.T) {
+	fs := vfs.NewFault(vfs.NewMem())
+	l := openTest(t, fs, DefaultLogConfig())
+	appendOK(t, l, batchOf("a"))
+	fs.Set(func(op vfs.Op) error {
+		if op.Kind == vfs.OpOpen && op.Flag&vfs.Create != 0 {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	require.ErrorIs(t, l.TruncateFullyAndStartAt(7, t0), syscall.ENOSPC)
+	require.Equal(t, []string{"a"}, values(t, readBatches(t, l, 0, 1000, BoundLogEnd)))
+	fs.Set(nil)
+	require.NoError(t, l.TruncateFullyAndStartAt(7, t0))
+	require.EqualValues(t, 7, appendOK(t, l, batchOf("b")).FirstOffset)
+}
+
 func TestALogClosesAfterATruncationThatFailed(t *testing.T) {
 	for _, truncate := range []func(*Log, int64, time.Time) error{(*Log).TruncateTo, (*Log).TruncateFullyAndStartAt} {
 		for good, done := 0, false; !done; good++ {

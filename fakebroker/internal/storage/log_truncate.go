@@ -168,6 +168,9 @@ func (l *Log) TruncateFullyAndStartAt(offset int64, now time.Time) error {
 }
 
 func (l *Log) restartAt(offset int64, now time.Time) error {
+	if err := l.roomForSegment(offset); err != nil {
+		return l.failWrite("new start", 0, err)
+	}
 	if err := l.dirtyFrom(0); err != nil {
 		return l.fail("truncate", err)
 	}
@@ -200,6 +203,16 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 	l.mu.Unlock()
 	release(old)
 	return nil
+}
+
+// roomForSegment tries whether a file can be made. When the old segments are gone, a log without a new one can only fail.
+func (l *Log) roomForSegment(base int64) error {
+	name := segmentFile(l.dir, base, logSuffix) + ".tmp" // a start removes it, if need be
+	f, err := l.fs.Open(name, vfs.Create)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), l.fs.Remove(name))
 }
 
 // forget removes what was known of all segments, before there is a new one that would find it.

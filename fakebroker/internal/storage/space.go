@@ -17,6 +17,7 @@ import (
 //	checkpoint                 scans what the files do not say yet
 //	producer snapshot          left out: a start reads more of the log
 //	name of a deleted file     the file is removed at once
+//	a log that starts over     stays as it is, and its follower tries again
 //
 // Any other error of the disk, and every failed Sync, ends the log dir: see Log.fail.
 
