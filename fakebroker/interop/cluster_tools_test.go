@@ -175,6 +175,10 @@ func normalCluster(s string) string {
 	return strings.TrimSpace(strings.Join(lines, "\n"))
 }
 
+// laterStart is what the tool says of each segment that does not begin at 0, also of Apache Kafka's. A node that comes late fetches a
+// snapshot, and has such a segment.
+var laterStart = regexp.MustCompile(`Non-consecutive offsets in .*\n  -1 is followed by \d+\n`)
+
 // TestDumpLogSegmentsReadsTheMetadataOfAQuorum has Apache Kafka decode the metadata log and the snapshots of three processes.
 func TestDumpLogSegmentsReadsTheMetadataOfAQuorum(t *testing.T) {
 	t.Parallel()
@@ -194,7 +198,7 @@ func TestDumpLogSegmentsReadsTheMetadataOfAQuorum(t *testing.T) {
 		require.NoError(t, err)
 		r, err := jvm.run(dumpLog, "--cluster-metadata-decoder", "--files", strings.Join(files, ","))
 		require.NoError(t, err)
-		require.Equal(t, result{stdout: r.stdout}, r)
+		require.Equal(t, result{}, result{code: r.code, stderr: laterStart.ReplaceAllString(r.stderr, "")})
 		require.NotRegexp(t, `isvalid: false|Error at|invalid bytes`, r.stdout)
 		for _, name := range []string{only, "KRaftVoters", "REGISTER_BROKER_RECORD", "REGISTER_CONTROLLER_RECORD", "PARTITION_RECORD"} {
 			require.Contains(t, r.stdout, name, kind)
