@@ -1,0 +1,49 @@
+name: nightly
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  # The stages that .ci/run runs only by name.
+  stage:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 350 # GitHub ends a job after 360
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [windows, seeds, flaky, bank, cluster, mixed, logins, journal, old, queues, console, dev]
+    steps:
+      - uses: actions/checkout@v4
+        with: { persist-credentials: false }
+      - uses: actions/setup-go@v5
+        with: { go-version-file: go.mod }
+      - uses: actions/setup-java@v4
+        with: { distribution: temurin, java-version: '17' }
+      - run: bash .ci/run ${{ matrix.stage }}
+        env:
+          OTTLA_CHROMIUM: google-chrome # the runner has it
+          COUNT: 3 # for flaky, so that it ends within the limit
+      - uses: actions/upload-artifact@v4
+        if: always() && matrix.stage == 'console'
+        with: { name: console-pictures, path: fakebroker/interop/console/pictures }
+
+  govulncheck:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with: { persist-credentials: false }
+      - uses: actions/setup-go@v5
+        with: { go-version: stable } # go.mod names the oldest Go, whose own flaws would be reported
+      - run: go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
+      - name: Check all modules
+        run: |
+          status=0
+          for file in $(git ls-files go.mod '*/go.mod' ':!*/testdata/*'); do
+            echo "== $file"
+            govulncheck -C "$(dirname "$file")" -test ./... || status=1
+          done
+          exit "$status"
