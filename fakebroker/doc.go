@@ -46,6 +46,8 @@
 //   - [Cluster.ForceRebalance], [Cluster.FenceMember] and [Cluster.ExpireSession] disturb a consumer group.
 //   - [Cluster.ExpireTransaction] and [Cluster.HangTransaction] disturb transactions.
 //
+// A method that cannot return an error, such as Inject, panics if it names a broker that does not exist.
+//
 // # Several brokers
 //
 // With [Brokers] the cluster has as many brokers as you like, and the same methods disturb one of them:

@@ -80,6 +80,7 @@
 // As at Apache Kafka, a node that starts again waits up to 9 s for its old session to end (broker.session.timeout.ms).
 //
 // To lose a disk, stop a node and empty its folder. It then copies everything from the others.
+// With --brokers, a start is refused unless most controllers still have their data.
 //
 // On several machines, start each node yourself. All get the same --voters. A node that is not in the list is only a broker, and
 // --roles controller makes one that is only a controller:
