@@ -8,6 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -218,9 +221,34 @@ func TestConversionFollowsThePolicy(t *testing.T) {
 }
 
 func TestAGroupsOwnSettingsAreKeptWithinTheBrokers(t *testing.T) {
-	b := newBench(t, nil)
-	require.Equal(t, 45*time.Second, b.m.consumerSettings("g").session)
-	require.Equal(t, int32(5000), b.m.consumerSettings("g").heartbeatMs)
+	for _, c := range []struct {
+		ownSessionMs, ownHeartbeatMs string
+		session                      time.Duration
+		heartbeatMs                  int32
+	}{
+		{"50000", "7000", 50 * time.Second, 7000},
+		{"1000", "100", 40 * time.Second, 4000},
+		{"600000", "30000", 60 * time.Second, 15000},
+	} {
+		b := newBench(t, map[string]string{
+			"group.consumer.min.session.timeout.ms": "40000", "group.consumer.min.heartbeat.interval.ms": "4000"})
+		d := image.NewDelta(b.m.env.Image)
+		offset, _ := b.m.env.Image.Offset()
+		for name, value := range map[string]string{
+			"consumer.session.timeout.ms": c.ownSessionMs, "consumer.heartbeat.interval.ms": c.ownHeartbeatMs} {
+			offset++
+			require.NoError(t, d.Apply(offset, 1, image.Record{Record: &logrecord.ConfigRecord{
+				ResourceType: int8(config.GroupResource), ResourceName: "g", Name: name, Value: &value}}))
+		}
+		b.ask(0, Environment{Image: d.Image(), Config: b.m.env.Config})
+
+		require.Equal(t, c.heartbeatMs, b.beat(joinConsumerRequest("g", "A", "orders")).HeartbeatIntervalMs)
+		require.Equal(t, int32(5000), b.beat(joinConsumerRequest("other", "B", "orders")).HeartbeatIntervalMs)
+		b.pass(c.session - time.Millisecond)
+		require.Len(t, b.view("g").Members, 1, "before the session timeout of %v", c.session)
+		b.pass(2 * time.Millisecond)
+		require.Empty(t, b.view("g").Members, "after the session timeout of %v", c.session)
+	}
 }
 
 // TestTheSameRequestsWriteTheSameBytes: nothing depends on the order of a map.
