@@ -1,0 +1,81 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// checks are the tests that hold the promises. Each must run and pass, so a move of packages cannot lose one.
+var checks = []string{
+	"TestReleasedCommandsStay",
+	"TestReleasedRegistryRoutesStay",
+	"TestReleasedConsoleRoutesStay",
+	"TestReleasedMetricsRoutesStay",
+}
+
+// writers are the tests that write golden files and samples to the directory in writeEnv.
+var writers = []string{"TestWriteReleasedCommands"}
+
+const writeEnv = "OTTLA_WRITE_RELEASED"
+
+// testFiles returns the files with these tests, wherever they are now.
+func testFiles(root string) (files []string, err error) {
+	err = walk(root, func(path string, d fs.DirEntry) error {
+		if strings.HasPrefix(d.Name(), "released") && strings.HasSuffix(d.Name(), "_test.go") {
+			files = append(files, path)
+		}
+		return nil
+	})
+	return files, err
+}
+
+// runTests runs the named tests. A test that is missing or skipped is an error.
+func runTests(w io.Writer, root string, names, env []string) error {
+	files, err := testFiles(root)
+	if err != nil {
+		return err
+	}
+	modules := map[string][]string{}
+	for _, file := range files {
+		dir := filepath.Dir(file)
+		if module := moduleOf(dir); !slices.Contains(modules[module], dir) {
+			modules[module] = append(modules[module], dir)
+		}
+	}
+	var log string
+	var errs []error
+	for module, dirs := range modules {
+		args := []string{"test", "-vet=off", "-count=1", "-v", "-run", "^(" + strings.Join(names, "|") + ")$"}
+		cmd := exec.Command("go", append(args, dirs...)...)
+		cmd.Dir = module
+		cmd.Env = append(append(cmd.Environ(), writeEnv+"="), env...)
+		out, err := cmd.CombinedOutput()
+		if log += "\n" + string(out); err != nil {
+			errs = append(errs, fmt.Errorf("go test: %w\n%s", err, withoutProgress(string(out))))
+		}
+	}
+	for _, name := range names {
+		if strings.Contains(log, "\n--- PASS: "+name+" ") {
+			fmt.Fprintln(w, "ok ", name)
+		} else if errs == nil {
+			return fmt.Errorf("%s did not run: keep it in a file released*_test.go, and do not skip it", name)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// withoutProgress drops the lines that only go test -v prints.
+func withoutProgress(out string) (rest string) {
+	for line := range strings.Lines(out) {
+		if text := strings.TrimSpace(line); !strings.HasPrefix(text, "=== ") && !strings.HasPrefix(text, "--- PASS") {
+			rest += line
+		}
+	}
+	return rest
+}
