@@ -142,16 +142,34 @@ func TestWrongPasswordsAndUnknownUsersGetTheSameWords(t *testing.T) {
 	require.Equal(t, said("alice"), said("carol"))
 }
 
+// The broker lists the APIs of Apache Kafka 4.4, and the client knows the broker's range of each.
 func TestEveryAPIOfTheBrokerIsNegotiated(t *testing.T) {
-	k := fakebroker.Start(t)
-	c, err := client.New(client.Cluster(k))
-	require.NoError(t, err)
-	defer c.Close()
-	req := message.NewApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "test", "1" // as Apache Kafka, it refuses empty ones
-	resp, err := c.Request(t.Context(), client.AnyBroker(), req)
-	require.NoError(t, err)
-	for _, v := range resp.(*message.ApiVersionsResponse).ApiKeys {
-		require.True(t, wire.Key(v.ApiKey).Valid(), v.ApiKey)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, err := client.New(client.Cluster(fakebroker.Start(t)))
+		require.NoError(t, err)
+		defer c.Close()
+		req := message.NewApiVersionsRequest()
+		req.ClientSoftwareName, req.ClientSoftwareVersion = "test", "1" // as Apache Kafka, it refuses empty ones
+		resp, err := c.Request(t.Context(), client.AnyBroker(), req)
+		require.NoError(t, err)
+		want, listed := map[wire.Key][2]int16{}, map[wire.Key][2]int16{}
+		for key := range wire.Key(wire.Keys) {
+			if low, high, ok := wire.BrokerVersions(key); ok && high >= 0 {
+				want[key] = [2]int16{low, high}
+			}
+		}
+		for _, v := range resp.(*message.ApiVersionsResponse).ApiKeys {
+			listed[wire.Key(v.ApiKey)] = [2]int16{v.MinVersion, v.MaxVersion}
+		}
+		require.Contains(t, listed, wire.KeyProduce)
+		require.Equal(t, want, listed)
+
+		for key, versions := range listed { // a version that is too new is not sent, and the error has the range
+			tooNew := versions[1] + 1
+			_, err := c.Request(t.Context(), client.AnyBroker().Versions(tooNew, tooNew), message.NewRequest(key))
+			var refused *client.VersionError
+			require.ErrorAs(t, err, &refused, "%v", key)
+			require.Equal(t, versions, [2]int16{refused.BrokerMin, refused.BrokerMax}, "%v", key)
+		}
+	})
 }
