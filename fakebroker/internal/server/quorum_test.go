@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -41,6 +42,7 @@ func TestTheQuorumAnswersInEveryVersion(t *testing.T) {
 	vote := message.NewVoteRequest()
 	vote.ClusterId, vote.VoterId = &cluster, -1
 	vote.Topics = []message.VoteRequestTopicData{{TopicName: topic, Partitions: []message.VoteRequestPartitionData{{ReplicaId: 9}}}}
+	vote.Topics[0].Partitions[0].ReplicaEpoch = 1
 	begin := message.NewBeginQuorumEpochRequest()
 	begin.ClusterId, begin.VoterId = &cluster, -1
 	begin.Topics = []message.BeginQuorumEpochRequestTopicData{{TopicName: topic, Partitions: []message.BeginQuorumEpochRequestPartitionData{{LeaderId: 9}}}}
@@ -51,7 +53,7 @@ func TestTheQuorumAnswersInEveryVersion(t *testing.T) {
 	fetch.ClusterId, fetch.MaxBytes = &cluster, 1000
 	p := message.FetchRequestFetchPartition{}
 	p.SetDefaults()
-	p.LastFetchedEpoch = 7
+	p.CurrentLeaderEpoch, p.LastFetchedEpoch = 0, 0
 	fetch.Topics = []message.FetchRequestFetchTopic{{TopicId: wire.MetadataTopicID, Partitions: []message.FetchRequestFetchPartition{p}}}
 	describe := message.NewDescribeQuorumRequest()
 	describe.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: topic, Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
@@ -64,10 +66,49 @@ func TestTheQuorumAnswersInEveryVersion(t *testing.T) {
 			low = 13 // replicas of the metadata log know topics by id
 		}
 		for version := low; version <= high; version++ {
-			if _, err := req.AppendTo(nil, version); err != nil {
-				continue
+			got, endpointsSince := quorumResultOf(ask[message.Response](c, version, req))
+			want := quorumResult{code: errcode.FencedLeaderEpoch, leader: 1, epoch: node.Leader().Epoch}
+			if req == describe || req == vote { // the others have epoch 0, which is over
+				want.code = errcode.None
 			}
-			ask[message.Response](c, version, req)
+			if version >= endpointsSince {
+				want.endpoints = 1
+			}
+			require.Equal(t, want, got, "%v v%d", req.Key(), version)
 		}
 	}
+}
+
+// quorumResult is what all responses of the quorum have in common.
+type quorumResult struct {
+	code          errcode.Code
+	leader, epoch int32
+	endpoints     int
+}
+
+// quorumResultOf also returns the first version of the response that has endpoints (KIP-853).
+func quorumResultOf(resp message.Response) (result quorumResult, endpointsSince int16) {
+	switch r := resp.(type) {
+	case *message.VoteResponse:
+		p := r.Topics[0].Partitions[0]
+		return quorumResult{errcode.Code(p.ErrorCode), p.LeaderId, p.LeaderEpoch, len(r.NodeEndpoints)}, 1
+	case *message.BeginQuorumEpochResponse:
+		p := r.Topics[0].Partitions[0]
+		return quorumResult{errcode.Code(p.ErrorCode), p.LeaderId, p.LeaderEpoch, len(r.NodeEndpoints)}, 1
+	case *message.EndQuorumEpochResponse:
+		p := r.Topics[0].Partitions[0]
+		return quorumResult{errcode.Code(p.ErrorCode), p.LeaderId, p.LeaderEpoch, len(r.NodeEndpoints)}, 1
+	case *message.DescribeQuorumResponse:
+		p := r.Topics[0].Partitions[0]
+		return quorumResult{errcode.Code(p.ErrorCode), p.LeaderId, p.LeaderEpoch, len(r.Nodes)}, 2
+	case *message.FetchSnapshotResponse:
+		p := r.Topics[0].Partitions[0]
+		l := p.CurrentLeader
+		return quorumResult{errcode.Code(p.ErrorCode), l.LeaderId, l.LeaderEpoch, len(r.NodeEndpoints)}, 1
+	case *message.FetchResponse:
+		p := r.Responses[0].Partitions[0]
+		l := p.CurrentLeader
+		return quorumResult{errcode.Code(p.ErrorCode), l.LeaderId, l.LeaderEpoch, len(r.NodeEndpoints)}, 16
+	}
+	return quorumResult{}, 0
 }
