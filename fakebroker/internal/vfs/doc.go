@@ -5,7 +5,9 @@
 // # Map
 //
 //   - fs.go      FS and File: the contract, method by method
-//   - os.go, osopen_*.go, oslock_*.go   OSFS: the real disk
+//   - path.go    paths that keep their kind of separator
+//   - os*.go     OSFS: the real disk, and what differs between systems
+//   - reopen*.go renaming and removing open files on Windows
 //   - mem.go, memfile.go   MemFS: the same semantics in memory; default of tests
 //   - clone.go   a second MemFS with the same content, at no cost
 //   - os_copy.go the same for a folder of the real disk, with few bytes copied

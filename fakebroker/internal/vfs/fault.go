@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"io"
+	"path/filepath"
 	"sync/atomic"
 )
 
@@ -33,7 +34,7 @@ func (k OpKind) String() string { return opNames[k] }
 // Op is one call about to be made.
 type Op struct {
 	Kind OpKind
-	Name string // of the file; for a rename the old name
+	Name string // of the file, with slashes on all systems; for a rename the old name
 	Off  int64  // of reads and writes; the present size for an append
 	Len  int    // bytes to read or write
 	Flag Flag   // of an open
@@ -78,6 +79,7 @@ func (f *FaultFS) Set(fault Fault) {
 
 func (f *FaultFS) ask(op Op) error {
 	if p := f.fault.Load(); p != nil {
+		op.Name = filepath.ToSlash(op.Name)
 		return (*p)(op)
 	}
 	return nil

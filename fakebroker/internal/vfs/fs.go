@@ -193,7 +193,7 @@ func WriteFileAtomic(fsys FS, name string, data []byte, durable bool) error {
 		return err
 	}
 	if durable {
-		return fsys.SyncDir(parent(name))
+		return fsys.SyncDir(Dir(name))
 	}
 	return nil
 }

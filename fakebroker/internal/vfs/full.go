@@ -3,18 +3,22 @@ package vfs
 import (
 	"errors"
 	"reflect"
-	"syscall"
+	"slices"
 )
 
 // IsFull reports that a call failed for lack of room on the disk and for nothing else. What was written before is still
 // there, and the same call may succeed later. A failed Sync is never of this kind, whatever its cause: what it was to make
 // durable may be lost.
 func IsFull(err error) bool {
-	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+	if !isAny(err, fullCodes...) {
 		return false
 	}
 	var failed *syncError
 	return !errors.As(err, &failed)
+}
+
+func isAny(err error, targets ...error) bool {
+	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
 // syncError is the error of a failed Sync or SyncDir.

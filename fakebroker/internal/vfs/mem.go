@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -109,7 +110,7 @@ func clean(name string) string {
 	if tidy(name) {
 		return name
 	}
-	name = filepath.ToSlash(filepath.Clean(name))
+	name = path.Clean(filepath.ToSlash(name))
 	if name = strings.TrimPrefix(name, "/"); name == "" {
 		return "."
 	}

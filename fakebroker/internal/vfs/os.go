@@ -7,14 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
-	"syscall"
 )
 
 // OSFS is the real disk. The zero value is ready.
 type OSFS struct{}
-
-// parent returns the folder that holds name.
-func parent(name string) string { return filepath.Dir(name) }
 
 // Open implements FS.
 func (OSFS) Open(name string, flag Flag) (File, error) {
@@ -47,17 +43,17 @@ func (OSFS) Open(name string, flag Flag) (File, error) {
 }
 
 // Rename implements FS.
-func (OSFS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
+func (OSFS) Rename(oldName, newName string) error { return rename(oldName, newName) }
 
 // Remove implements FS.
-func (OSFS) Remove(name string) error { return os.Remove(name) }
+func (OSFS) Remove(name string) error { return remove(name) }
 
 // RemoveAll implements FS.
-func (OSFS) RemoveAll(name string) error { return os.RemoveAll(name) }
+func (OSFS) RemoveAll(name string) error { return removeAll(name) }
 
 // List implements FS.
 func (OSFS) List(dir string) ([]Info, error) {
-	entries, err := os.ReadDir(dir)
+	entries, err := readDir(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +63,7 @@ func (OSFS) List(dir string) ([]Info, error) {
 			infos = append(infos, Info{Name: e.Name(), Dir: true})
 			continue
 		}
-		st, err := e.Info()
+		st, err := os.Lstat(filepath.Join(dir, e.Name())) // on Windows e.Info has an old size of an open file
 		if errors.Is(err, ErrNotExist) {
 			continue // removed while we were listing
 		}
@@ -108,17 +104,10 @@ func (OSFS) MkdirAll(dir string) error {
 }
 
 // SyncDir implements FS.
-func (OSFS) SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(syncFailed(d.Sync()), d.Close())
-}
+func (OSFS) SyncDir(dir string) error { return syncDir(dir) }
 
-// Lock implements FS. The lock is one that Java's FileChannel.tryLock meets (a
-// POSIX record lock), so that a running Apache Kafka and we keep each other out
-// of a folder.
+// Lock implements FS. The lock is one that Java's FileChannel.tryLock meets, so that
+// a running Apache Kafka and we keep each other out of a directory.
 func (OSFS) Lock(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
@@ -126,7 +115,7 @@ func (OSFS) Lock(name string) (io.Closer, error) {
 	}
 	if err := lockFile(f); err != nil {
 		_ = f.Close()
-		if errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EACCES) {
+		if isLocked(err) {
 			err = ErrLocked
 		}
 		return nil, fmt.Errorf("lock %s: %w", name, err)
@@ -137,7 +126,7 @@ func (OSFS) Lock(name string) (io.Closer, error) {
 // osFile keeps its size, so that Append needs one system call (pwrite) and
 // Size none.
 type osFile struct {
-	f    *os.File
+	f    systemFile
 	size atomic.Int64
 }
 
@@ -176,6 +165,3 @@ func (o *osFile) Reserve(size int64) error {
 func (o *osFile) Sync() error  { return syncFailed(o.f.Sync()) }
 func (o *osFile) Size() int64  { return o.size.Load() }
 func (o *osFile) Close() error { return o.f.Close() }
-
-// SyscallConn implements Descriptor.
-func (o *osFile) SyscallConn() (syscall.RawConn, error) { return o.f.SyscallConn() }

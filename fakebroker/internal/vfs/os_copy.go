@@ -45,14 +45,14 @@ func CopyFolder(from, to string, pause func(func()), kind func(name string) Copy
 			case e.IsDir():
 				return os.MkdirAll(target, 0o755)
 			}
-			info, err := e.Info()
+			info, err := os.Lstat(name) // on Windows e.Info has an old size of an open file
 			if err != nil {
 				return err
 			}
 			if k != CopyLog {
 				return copyFile(name, target, info.Size())
 			}
-			if os.Link(name, target) != nil {
+			if link(name, target) != nil {
 				size, err := length(name, info.Size())
 				if err != nil {
 					return err
@@ -65,15 +65,15 @@ func CopyFolder(from, to string, pause func(func()), kind func(name string) Copy
 			last, growing[target] = target, info.Size()
 			return nil
 		})
-		for link, size := range growing {
+		for name, size := range growing {
 			if err == nil {
-				growing[link], err = length(link, size)
+				growing[name], err = length(name, size)
 			}
 		}
 	})
-	for link, size := range growing {
+	for name, size := range growing {
 		if err == nil {
-			err = replaceLink(link, size)
+			err = replaceLink(name, size)
 		}
 	}
 	return err

@@ -27,7 +27,7 @@ func TestACopiedFolderIsOfOneMomentAndItsOwn(t *testing.T) {
 		return CopyBytes
 	}
 	written := func(name string, size int64) (int64, error) {
-		if strings.HasSuffix(name, "b/1.log") {
+		if strings.HasSuffix(filepath.ToSlash(name), "b/1.log") {
 			return size - int64(len("000")), nil
 		}
 		return size, nil

@@ -1,9 +1,6 @@
 package vfs
 
-import (
-	"path"
-	"path/filepath"
-)
+import "path"
 
 // Walk calls f for each file below a folder, in the order of names, with its path from there.
 func Walk(fsys FS, dir string, f func(name string, i Info) error) error {
@@ -11,7 +8,7 @@ func Walk(fsys FS, dir string, f func(name string, i Info) error) error {
 }
 
 func walk(fsys FS, dir, below string, f func(name string, i Info) error) error {
-	infos, err := fsys.List(filepath.Join(dir, below))
+	infos, err := fsys.List(Join(dir, below))
 	if err != nil {
 		return err
 	}
@@ -32,12 +29,12 @@ func walk(fsys FS, dir, below string, f func(name string, i Info) error) error {
 // CopyTree copies all files below a folder to a folder of another file system. Nobody may write to them meanwhile.
 func CopyTree(to FS, toDir string, from FS, fromDir string) error {
 	return Walk(from, fromDir, func(name string, _ Info) error {
-		content, err := ReadFile(from, filepath.Join(fromDir, name))
+		content, err := ReadFile(from, Join(fromDir, name))
 		if err != nil {
 			return err
 		}
-		target := filepath.Join(toDir, name)
-		if err := to.MkdirAll(filepath.Dir(target)); err != nil {
+		target := Join(toDir, name)
+		if err := to.MkdirAll(Dir(target)); err != nil {
 			return err
 		}
 		return WriteFile(to, target, content)

@@ -21,7 +21,8 @@ var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry
 // floors are the packages below fakebroker/internal by height: each may import those of lower floors only, and what lies
 // below its own folder.
 var floors = [][]string{
-	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "bug", "replay", "loggers", "prometheus", "when"},
+	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "bug", "replay", "loggers", "prometheus", "when",
+		"errno"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"}, // it speaks of a record's state in the words of share
@@ -44,7 +45,7 @@ var never = map[string][]string{
 var vocabulary = []string{"fakebroker/fault", "fakebroker/history"}
 
 // topLevel is everything that the root folder may hold.
-var topLevel = []string{"README.md", "LICENSE", "go.mod", "go.sum", ".gitignore", ".ci", ".github",
+var topLevel = []string{"README.md", "LICENSE", "go.mod", "go.sum", ".gitignore", ".gitattributes", ".ci", ".github",
 	"wire", "client", "producer", "groupmember", "consumer", "txn", "admin", "fakebroker", "examples"}
 
 // modules are the direct requirements that the root go.mod may have, and the folders that may import each; no folder
@@ -60,6 +61,7 @@ var modules = map[string][]string{
 	"github.com/pavlo-v-chernykh/keystore-go/v4": {"wire/keystore"},
 	"software.sslmate.com/src/go-pkcs12":         {"wire/keystore"},
 	"github.com/jcmturner/gokrb5/v8":             {"client/sasl/gssapi", "fakebroker/internal/security"},
+	"golang.org/x/sys":                           {"fakebroker/internal/vfs", testFiles}, // calls of Windows
 	"github.com/stretchr/testify":                {testFiles},
 	"github.com/alecthomas/kong":                 {"fakebroker/cmd"},
 	"github.com/schollz/progressbar/v3":          {"fakebroker/cmd", "examples"},
