@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -263,8 +264,8 @@ func (s *Settings) dirs() []string {
 
 // path returns the name by which the broker knows a file or a folder.
 func (s *Settings) path(name string) string {
-	if s.Dir == "" && !filepath.IsAbs(name) {
-		name = string(filepath.Separator) + name // memory has no working folder
+	if s.Dir == "" { // memory has no working directory, and the same paths on all systems
+		return path.Clean("/" + filepath.ToSlash(name))
 	}
 	if whole, err := filepath.Abs(name); err == nil {
 		return whole

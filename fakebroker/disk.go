@@ -80,7 +80,7 @@ func (f DiskFault) String() string {
 }
 
 func (f *DiskFault) matches(op vfs.Op) bool {
-	if f.Dir != "" && op.Name != f.Dir && !strings.HasPrefix(op.Name, f.Dir+string(filepath.Separator)) {
+	if dir := filepath.ToSlash(f.Dir); dir != "" && op.Name != dir && !strings.HasPrefix(op.Name, dir+"/") {
 		return false
 	}
 	switch op.Kind {

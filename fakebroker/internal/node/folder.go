@@ -3,11 +3,11 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 // metadataPath is metadata.log.dir, or the first log dir.
@@ -30,7 +30,7 @@ func (n *Node) metadataDir(logs *storage.Manager) (storage.DirState, error) {
 		if other == path || n.o.Peers == nil {
 			continue
 		}
-		log := filepath.Join(other, storage.TopicPartition{Topic: storage.MetadataTopic}.String())
+		log := vfs.Join(other, storage.TopicPartition{Topic: storage.MetadataTopic}.String())
 		if _, err := n.o.FS.Stat(log); err == nil { // a voter would begin again, and forget what it has promised
 			return storage.DirState{}, fmt.Errorf("the metadata log is %s, and is expected in %s: set metadata.log.dir=%s", log, path, other)
 		}

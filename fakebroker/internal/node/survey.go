@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -14,7 +13,7 @@ import (
 const MostBrokers = 100
 
 // DirOf is where one broker has its data in the folder of a whole cluster.
-func DirOf(dir string, id int32) string { return filepath.Join(dir, fmt.Sprintf("broker-%d", id)) }
+func DirOf(dir string, id int32) string { return vfs.Join(dir, fmt.Sprintf("broker-%d", id)) }
 
 // Survey checks that a cluster of this size can start in a folder, and returns the cluster id of the data; none if there is no data. The
 // first brokers are controllers, too.

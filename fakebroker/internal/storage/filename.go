@@ -1,9 +1,10 @@
 package storage
 
 import (
-	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 // Suffixes of the files of a segment. The name before the suffix is the
@@ -40,7 +41,7 @@ func offsetName(offset int64) string {
 }
 
 func segmentFile(dir string, base int64, suffix string) string {
-	return dir + string(filepath.Separator) + offsetName(base) + suffix
+	return dir + vfs.Separator(dir) + offsetName(base) + suffix
 }
 
 // parseFileName splits a file name into its offset and its suffix. The names

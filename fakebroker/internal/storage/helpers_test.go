@@ -188,10 +188,15 @@ func tree(tb testing.TB, fs vfs.FS, dir string) map[string]string {
 // fileSystems runs a test in memory and on a disk, whose folder it changes to.
 func fileSystems(t *testing.T, test func(t *testing.T, fs vfs.FS)) {
 	t.Run("memory", func(t *testing.T) { test(t, vfs.NewMem()) })
-	t.Run("disk", func(t *testing.T) {
-		t.Chdir(t.TempDir())
-		test(t, vfs.OSFS{})
-	})
+	t.Run("disk", func(t *testing.T) { test(t, realDisk(t)) })
+}
+
+// realDisk changes to a new directory. Files that the test leaves open are closed, else Windows would not remove them.
+func realDisk(t *testing.T) vfs.FS {
+	t.Chdir(t.TempDir())
+	disk := vfs.NewProcess(vfs.OSFS{})
+	t.Cleanup(func() { disk.Kill(func() {}) })
+	return disk
 }
 
 func joined(parts ...[]byte) []byte { return bytes.Join(parts, nil) }

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"sort"
 	"sync"
@@ -111,7 +110,7 @@ func (l *Log) Dir() string {
 }
 
 // LogDir returns the log dir that the log's folder is in.
-func (l *Log) LogDir() string { return filepath.Dir(l.Dir()) }
+func (l *Log) LogDir() string { return vfs.Dir(l.Dir()) }
 
 // Config returns the configs in force.
 func (l *Log) Config() LogConfig { return *l.config.Load() }

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"path/filepath"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -78,7 +77,7 @@ func (l *Log) saveEpochs() error {
 	l.mu.Lock()
 	entries, dir, state := l.epochs.entries, l.dir, l.epochsFile.changes.Load()
 	l.mu.Unlock()
-	err := vfs.WriteFileAtomic(l.fs, filepath.Join(dir, epochCheckpointFile), AppendEpochCheckpoint(nil, entries), true)
+	err := vfs.WriteFileAtomic(l.fs, vfs.Join(dir, epochCheckpointFile), AppendEpochCheckpoint(nil, entries), true)
 	if err == nil {
 		l.epochsFile.written.Store(state)
 	}

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"path/filepath"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -94,14 +93,14 @@ func (l *Log) syncNames(dir string) error {
 	var full error
 	if l.unsyncedID && !l.topicID.IsZero() {
 		l.owesID.Store(false)
-		name := filepath.Join(dir, partitionMetadataFile)
+		name := vfs.Join(dir, partitionMetadataFile)
 		err := vfs.WriteFileAtomic(l.fs, name, AppendPartitionMetadata(nil, l.topicID), true)
 		if err := unlessFull(err, &full); err != nil {
 			return err
 		}
 	}
 	if l.unsyncedID || l.topicID.IsZero() {
-		if err := l.fs.SyncDir(filepath.Dir(dir)); err != nil {
+		if err := l.fs.SyncDir(vfs.Dir(dir)); err != nil {
 			return err
 		}
 	}

@@ -143,7 +143,7 @@ func (c *mover) take(open LogOptions, now time.Time) (old string, err error) {
 	if err := c.copyRest(); err != nil {
 		return "", err
 	}
-	final := filepath.Join(c.to.path, l.partition.String())
+	final := vfs.Join(c.to.path, l.partition.String())
 	if err := errors.Join(l.fs.SyncDir(c.dir), l.fs.Rename(c.dir, final), l.fs.SyncDir(c.to.path)); err != nil {
 		return "", c.failed(err)
 	}
@@ -157,8 +157,8 @@ func (c *mover) take(open LogOptions, now time.Time) (old string, err error) {
 		moved.releaseFiles()
 		return "", c.failed(fmt.Errorf("the copy ends at offset %d, the log at %d", moved.end, l.end))
 	}
-	old, c.dir = filepath.Join(filepath.Dir(l.dir), deleteDirName(l.partition, c.unique)), ""
-	if err := errors.Join(l.fs.Rename(l.dir, old), l.fs.SyncDir(filepath.Dir(l.dir))); err != nil {
+	old, c.dir = vfs.Join(vfs.Dir(l.dir), deleteDirName(l.partition, c.unique)), ""
+	if err := errors.Join(l.fs.Rename(l.dir, old), l.fs.SyncDir(vfs.Dir(l.dir))); err != nil {
 		moved.releaseFiles()
 		return "", l.fail("move", err)
 	}
@@ -184,7 +184,7 @@ func (c *mover) copyRest() error {
 		if filepath.Ext(info.Name) == logSuffix {
 			continue
 		}
-		b, err := vfs.ReadFile(l.fs, filepath.Join(l.dir, info.Name))
+		b, err := vfs.ReadFile(l.fs, vfs.Join(l.dir, info.Name))
 		if err != nil {
 			return l.fail("move", err)
 		}
@@ -195,7 +195,7 @@ func (c *mover) copyRest() error {
 	there, err := l.fs.List(c.dir)
 	for _, info := range there { // segments that retention or compaction has removed since
 		if !slices.Contains(names, info.Name) {
-			err = errors.Join(err, l.fs.Remove(filepath.Join(c.dir, info.Name)))
+			err = errors.Join(err, l.fs.Remove(vfs.Join(c.dir, info.Name)))
 		}
 	}
 	if err != nil {
@@ -205,7 +205,7 @@ func (c *mover) copyRest() error {
 }
 
 func (c *mover) write(name string, b []byte) error {
-	f, err := c.log.fs.Open(filepath.Join(c.dir, name), vfs.Create|vfs.Truncated)
+	f, err := c.log.fs.Open(vfs.Join(c.dir, name), vfs.Create|vfs.Truncated)
 	if err != nil {
 		return err
 	}

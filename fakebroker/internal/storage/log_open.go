@@ -82,7 +82,7 @@ func newLog(opts LogOptions) *Log {
 		producers:  newProducerState(opts.Partition, opts.Bugs),
 	}
 	l.checkpoint, l.syncsID = opts.checkpoint, opts.amongOthers && !opts.Clean && opts.RecoveryPoint == 0
-	l.dir, l.firstUnstable = filepath.Clean(opts.Dir), noOffset
+	l.dir, l.firstUnstable = vfs.Clean(opts.Dir), noOffset
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
@@ -101,8 +101,15 @@ func newLog(opts LogOptions) *Log {
 
 // open finds the segments; fresh says that there was no folder.
 func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
-	if opts.probablyNew && l.fs.Mkdir(l.dir) == nil {
-		return true, l.begin(opts.LogStartOffset, now)
+	if opts.probablyNew {
+		switch err := l.fs.Mkdir(l.dir); {
+		case err == nil:
+			return true, l.begin(opts.LogStartOffset, now)
+		case errors.Is(err, vfs.ErrExist):
+			if err := checkCase(l.fs, l.dir); err != nil {
+				return false, err
+			}
+		}
 	}
 	infos, err := l.fs.List(l.dir)
 	if errors.Is(err, vfs.ErrNotExist) {
@@ -268,13 +275,13 @@ func (l *Log) finishSwaps(names []string, logs map[int64]bool) error {
 }
 
 func (l *Log) nameSwap(name string) error {
-	from := filepath.Join(l.dir, name)
+	from := vfs.Join(l.dir, name)
 	return l.fs.Rename(from, strings.TrimSuffix(from, swapSuffix))
 }
 
 // endOfSwap returns the offset behind the last batch of a .log.swap file.
 func (l *Log) endOfSwap(name string, base int64) (int64, error) {
-	f, err := l.fs.Open(filepath.Join(l.dir, name), vfs.ReadOnly)
+	f, err := l.fs.Open(vfs.Join(l.dir, name), vfs.ReadOnly)
 	if err != nil {
 		return 0, err
 	}
@@ -295,7 +302,7 @@ func (l *Log) endOfSwap(name string, base int64) (int64, error) {
 
 func (l *Log) removeNames(names []string) error {
 	for _, name := range names {
-		if err := l.fs.Remove(filepath.Join(l.dir, name)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+		if err := l.fs.Remove(vfs.Join(l.dir, name)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 			return err
 		}
 	}
@@ -310,7 +317,7 @@ func (l *Log) removeNames(names []string) error {
 // before that counts as missing.
 func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 	want := opts.TopicID
-	name := l.dir + string(filepath.Separator) + partitionMetadataFile
+	name := l.dir + vfs.Separator(l.dir) + partitionMetadataFile
 	if !fresh {
 		b, err := vfs.ReadFile(l.fs, name)
 		if err != nil && !errors.Is(err, vfs.ErrNotExist) {
@@ -349,7 +356,7 @@ func (l *Log) writeTopicID() error {
 	if !l.owesID.Load() || !l.owesID.Swap(false) {
 		return nil
 	}
-	f, err := l.fs.Open(l.dir+string(filepath.Separator)+partitionMetadataFile, vfs.Create|vfs.Exclusive)
+	f, err := l.fs.Open(l.dir+vfs.Separator(l.dir)+partitionMetadataFile, vfs.Create|vfs.Exclusive)
 	if errors.Is(err, vfs.ErrExist) {
 		return nil
 	}
@@ -366,7 +373,7 @@ func (l *Log) syncTopicID() error {
 	if !l.syncsID {
 		return nil
 	}
-	f, err := l.fs.Open(filepath.Join(l.dir, partitionMetadataFile), vfs.ReadWrite)
+	f, err := l.fs.Open(vfs.Join(l.dir, partitionMetadataFile), vfs.ReadWrite)
 	if errors.Is(err, vfs.ErrNotExist) { // the disk was full, or a flush writes it now
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -82,7 +81,7 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 }
 
 func (l *Log) loadEpochs() error {
-	b, err := vfs.ReadFile(l.fs, filepath.Join(l.dir, epochCheckpointFile))
+	b, err := vfs.ReadFile(l.fs, vfs.Join(l.dir, epochCheckpointFile))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}

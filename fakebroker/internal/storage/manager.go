@@ -6,7 +6,6 @@ import (
 	"iter"
 	"log/slog"
 	"maps"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -156,7 +155,7 @@ func (m *Manager) unlock() {
 // broker that has to learn its cluster id before it makes a Manager; the error
 // is vfs.ErrNotExist for a log dir that is new.
 func ReadMetaProperties(fs vfs.FS, dir string) (MetaProperties, error) {
-	b, err := vfs.ReadFile(fs, filepath.Join(dir, MetaPropertiesFile))
+	b, err := vfs.ReadFile(fs, vfs.Join(dir, MetaPropertiesFile))
 	if err != nil {
 		return MetaProperties{}, err
 	}
@@ -166,11 +165,11 @@ func ReadMetaProperties(fs vfs.FS, dir string) (MetaProperties, error) {
 // OfZooKeeper reports whether a log dir is that of a broker with ZooKeeper. One that was migrated to KRaft may still have the old
 // meta.properties, but it has a metadata log.
 func OfZooKeeper(fs vfs.FS, dir string) bool {
-	text, _ := vfs.ReadFile(fs, filepath.Join(dir, MetaPropertiesFile)) // NewManager reports errors
+	text, _ := vfs.ReadFile(fs, vfs.Join(dir, MetaPropertiesFile)) // NewManager reports errors
 	if values, _ := parseProperties(text); values["version"] != "0" {
 		return false
 	}
-	_, err := fs.Stat(filepath.Join(dir, TopicPartition{Topic: MetadataTopic}.String()))
+	_, err := fs.Stat(vfs.Join(dir, TopicPartition{Topic: MetadataTopic}.String()))
 	return errors.Is(err, vfs.ErrNotExist)
 }
 
@@ -242,11 +241,13 @@ func (m *Manager) CreateIn(dir wire.UUID, p TopicPartition, topicID wire.UUID, c
 	if err != nil {
 		return nil, err
 	}
-	opts := m.logOptions(d, filepath.Join(d.path, p.String()), p, topicID, cfg)
+	opts := m.logOptions(d, vfs.Join(d.path, p.String()), p, topicID, cfg)
 	opts.probablyNew = true
 	l, err := m.openNew(opts, now)
 	if err != nil {
-		m.failWrite(d, "new log of "+p.String(), err)
+		if !errors.Is(err, errOtherCase) { // the disk is fine
+			m.failWrite(d, "new log of "+p.String(), err)
+		}
 		return nil, err
 	}
 	m.mu.Lock()
@@ -331,7 +332,7 @@ func (m *Manager) retire(p TopicPartition, suffix string, renamed func(d *logDir
 
 // retire ends the log and renames its folder.
 func (l *Log) retire(unique wire.UUID, suffix string) (path string, err error) {
-	path = filepath.Join(l.LogDir(), retiredDirName(l.partition, unique, suffix))
+	path = vfs.Join(l.LogDir(), retiredDirName(l.partition, unique, suffix))
 	rename := func() error {
 		l.finish(errDeleted(l.partition))
 		if err := l.dirtyFrom(0); err != nil { // the next topic of that name is another one

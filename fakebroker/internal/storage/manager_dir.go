@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -84,11 +83,11 @@ func (m *Manager) openDir(d *logDir) error {
 		if err := fs.MkdirAll(d.path); err != nil {
 			return err
 		}
-		if err := fs.SyncDir(filepath.Dir(d.path)); err != nil {
+		if err := fs.SyncDir(vfs.Dir(d.path)); err != nil {
 			return err
 		}
 	}
-	lock, err := fs.Lock(filepath.Join(d.path, LockFile))
+	lock, err := fs.Lock(vfs.Join(d.path, LockFile))
 	if err != nil {
 		return err
 	}
@@ -98,7 +97,7 @@ func (m *Manager) openDir(d *logDir) error {
 	}
 	// The file says that nothing was written after a clean stop. From now on
 	// something may be.
-	b, err := vfs.ReadFile(fs, filepath.Join(d.path, CleanShutdownFile))
+	b, err := vfs.ReadFile(fs, vfs.Join(d.path, CleanShutdownFile))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}
@@ -140,7 +139,7 @@ func (m *Manager) identify(d *logDir) error {
 func (m *Manager) brand(d *logDir, now time.Time) error {
 	id := m.newDirectoryID()
 	p := MetaProperties{NodeID: m.opts.NodeID, ClusterID: m.opts.ClusterID, DirectoryID: id}
-	err := vfs.WriteFileAtomic(m.opts.FS, filepath.Join(d.path, MetaPropertiesFile), AppendMetaProperties(nil, p, now), true)
+	err := vfs.WriteFileAtomic(m.opts.FS, vfs.Join(d.path, MetaPropertiesFile), AppendMetaProperties(nil, p, now), true)
 	if err == nil {
 		d.id = id
 	}

@@ -3,7 +3,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -28,7 +27,7 @@ func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) e
 			err = m.correctRecoveryPoints(d)
 		}
 		if err == nil && d.clean { // only now: a crash during recovery has to lead to recovery again
-			err = errors.Join(m.opts.FS.Remove(filepath.Join(d.path, CleanShutdownFile)), m.opts.FS.SyncDir(d.path))
+			err = errors.Join(m.opts.FS.Remove(vfs.Join(d.path, CleanShutdownFile)), m.opts.FS.SyncDir(d.path))
 		}
 		var wrong misuse
 		if err != nil && (i == 0 || errors.As(err, &wrong)) {
@@ -58,7 +57,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 		if !info.Dir {
 			continue
 		}
-		dir := filepath.Join(d.path, info.Name)
+		dir := vfs.Join(d.path, info.Name)
 		if strings.HasSuffix(info.Name, deleteDirSuffix) {
 			d.doomed = append(d.doomed, doomedDir{due: millis(now), path: dir})
 			continue
@@ -141,7 +140,7 @@ func (m *Manager) correctRecoveryPoints(d *logDir) error {
 // readCheckpoint reads a checkpoint file. A corrupt one counts as empty: the
 // log is scanned from further back, nothing is lost.
 func (m *Manager) readCheckpoint(d *logDir, name string) map[TopicPartition]int64 {
-	b, err := vfs.ReadFile(m.opts.FS, filepath.Join(d.path, name))
+	b, err := vfs.ReadFile(m.opts.FS, vfs.Join(d.path, name))
 	if err == nil {
 		var offsets map[TopicPartition]int64
 		if offsets, err = ParseOffsetCheckpoint(b); err == nil {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -43,7 +43,7 @@ func (m *Manager) Move(p TopicPartition, path string, now time.Time) error {
 	if m.cordoned(to) {
 		return refuse(errcode.InvalidReplicaAssignment, "log dir %s takes no new logs: see cordoned.log.dirs", path)
 	}
-	return m.startMove(&mover{log: l, to: to, pace: &m.pace, dir: filepath.Join(path, folder), unique: unique, done: make(chan struct{}), copied: make(map[*segment]int64)}, now)
+	return m.startMove(&mover{log: l, to: to, pace: &m.pace, dir: vfs.Join(path, folder), unique: unique, done: make(chan struct{}), copied: make(map[*segment]int64)}, now)
 }
 
 // stopMove ends the move of a log, unless it goes to a log dir where it may go.

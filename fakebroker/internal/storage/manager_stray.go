@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"path/filepath"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -24,7 +23,7 @@ func (m *Manager) belongs(p TopicPartition) (id wire.UUID, ok bool) {
 
 // foreign reports whether a folder says that it holds the log of another topic with the same name.
 func (m *Manager) foreign(dir string, id wire.UUID) bool {
-	text, _ := vfs.ReadFile(m.opts.FS, filepath.Join(dir, partitionMetadataFile)) // opening the log meets an error again
+	text, _ := vfs.ReadFile(m.opts.FS, vfs.Join(dir, partitionMetadataFile)) // opening the log meets an error again
 	have, err := ParsePartitionMetadata(text)
 	return err == nil && have != id
 }
@@ -43,12 +42,12 @@ func (m *Manager) setAside(dir string, p TopicPartition) error {
 }
 
 func (m *Manager) setAsideAs(dir string, p TopicPartition, why string) error {
-	path := filepath.Join(filepath.Dir(dir), retiredDirName(p, m.opts.NewUUID(), strayDirSuffix))
+	path := vfs.Join(vfs.Dir(dir), retiredDirName(p, m.opts.NewUUID(), strayDirSuffix))
 	if err := m.opts.FS.Rename(dir, path); err != nil {
 		return err
 	}
 	m.opts.Logger.Warn(why, "partition", p.String(), "dir", path)
-	return m.opts.FS.SyncDir(filepath.Dir(dir))
+	return m.opts.FS.SyncDir(vfs.Dir(dir))
 }
 
 // openNew opens the log of a new partition. What an older topic has left in its folder is set aside.

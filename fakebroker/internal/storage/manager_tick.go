@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path/filepath"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -237,7 +236,7 @@ func (m *Manager) writeCheckpoint(d *logDir, name string, offset func(*Log) (int
 }
 
 func (m *Manager) writeIfNew(d *logDir, name string, content []byte) error {
-	path := filepath.Join(d.path, name)
+	path := vfs.Join(d.path, name)
 	if d.written[name] == string(content) {
 		if _, err := m.opts.FS.Stat(path); err == nil {
 			return nil
@@ -309,6 +308,6 @@ func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 }
 
 func (m *Manager) markClean(d *logDir, brokerEpoch int64) error {
-	name := filepath.Join(d.path, CleanShutdownFile)
+	name := vfs.Join(d.path, CleanShutdownFile)
 	return vfs.WriteFileAtomic(m.opts.FS, name, appendCleanShutdown(nil, brokerEpoch), true)
 }

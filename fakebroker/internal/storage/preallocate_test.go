@@ -99,10 +99,10 @@ func TestZerosBehindAFinishedSegmentAreCutAtTheStart(t *testing.T) {
 }
 
 func TestACopyHasWhatWasWrittenAtItsMomentOfAPreallocatedFile(t *testing.T) {
-	t.Chdir(t.TempDir())
+	disk := realDisk(t)
 	cfg := DefaultLogConfig()
 	cfg.Preallocate = true
-	l := openTest(t, vfs.OSFS{}, cfg)
+	l := openTest(t, disk, cfg)
 	for _, v := range []string{"a", "b"} {
 		appendOK(t, l, batchOf(v))
 	}

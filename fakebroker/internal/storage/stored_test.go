@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 var storedMB = flag.Int("stored-mb", 40, "MB that TestMemoryDoesNotGrowWithTheLog stores in one partition")
@@ -17,11 +16,11 @@ var storedMB = flag.Int("stored-mb", 40, "MB that TestMemoryDoesNotGrowWithTheLo
 // What a log on a disk needs in memory is the same whether it holds a little or 2 GB (-stored-mb=2000): its indexes are looked up
 // in their files.
 func TestMemoryDoesNotGrowWithTheLog(t *testing.T) {
-	t.Chdir(t.TempDir())
+	disk := realDisk(t)
 	cfg := DefaultLogConfig()
 	cfg.IndexIntervalBytes = 500 // one entry for each batch
 	cfg.SegmentBytes = 512 << 20
-	l := openTest(t, vfs.OSFS{}, cfg)
+	l := openTest(t, disk, cfg)
 	batch := produced{values: []string{strings.Repeat("x", 600)}}.bytes()
 	rnd := rand.New(rand.NewPCG(1, 2))
 	used := func(mb int) int64 {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -60,7 +60,7 @@ func Open(o Options) (*Driver, error) {
 }
 
 func (d *Driver) open(now time.Time) error {
-	dir := filepath.Join(d.o.Dir, storage.TopicPartition{Topic: storage.MetadataTopic}.String())
+	dir := vfs.Join(d.o.Dir, storage.TopicPartition{Topic: storage.MetadataTopic}.String())
 	if err := d.o.FS.MkdirAll(dir); err != nil {
 		return fmt.Errorf("controller: metadata log: %w", err)
 	}
