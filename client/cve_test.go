@@ -3,6 +3,7 @@ package client_test
 import (
 	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"testing"
 
@@ -57,7 +58,7 @@ func TestAFileThatIsNoTokenIsNotSent(t *testing.T) {
 	})
 	defer peer.Close()
 	err := failure(t, "", client.Properties(map[string]string{"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER",
-		"sasl.oauthbearer.token.endpoint.url": (&url.URL{Scheme: "file", Path: file}).String()}), client.Cluster(peer))
+		"sasl.oauthbearer.token.endpoint.url": (&url.URL{Scheme: "file", Path: path.Join("/", filepath.ToSlash(file))}).String()}), client.Cluster(peer))
 	require.NotContains(t, err.Error(), "canary")
 	require.Empty(t, peer.Requests(wire.KeySaslAuthenticate))
 }

@@ -130,9 +130,14 @@ func (c *Client) encrypt(ctx context.Context, nc net.Conn, addr string) (*tls.Co
 	if conf.ServerName == "" {
 		conf.ServerName = host
 	}
-	secure := tls.Client(nc, conf)
+	socket := &watchedConn{Conn: nc}
+	secure := tls.Client(socket, conf)
 	err := secure.HandshakeContext(ctx)
-	if err != nil && !hangUp(err) && ctx.Err() == nil {
+	switch {
+	case err == nil || hangUp(err) || ctx.Err() != nil:
+	case socket.caused(err): // the network has failed, which is temporary
+		err = fmt.Errorf("%w: %w", ErrDisconnected, err)
+	default:
 		err = fmt.Errorf("%w: %w", ErrTLS, err)
 	}
 	return secure, err

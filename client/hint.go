@@ -75,9 +75,9 @@ func (c *Client) dialHint(ctx context.Context, e *dialError, broker int32) strin
 	switch {
 	case errors.As(e.err, &dns):
 		return "the name does not resolve here" + advertised(broker)
-	case errors.Is(e.err, syscall.ECONNREFUSED):
+	case isErrno(e.err, syscall.ECONNREFUSED):
 		return "nothing listens on that port: the broker is not running, or the address is wrong" + advertised(broker)
-	case errors.Is(e.err, syscall.EHOSTUNREACH), errors.Is(e.err, syscall.ENETUNREACH):
+	case isErrno(e.err, syscall.EHOSTUNREACH), isErrno(e.err, syscall.ENETUNREACH):
 		return "there is no route to that host from here" + advertised(broker)
 	case errors.As(e.err, &login):
 		return login.hint

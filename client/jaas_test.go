@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -92,7 +93,7 @@ func TestTokenFileByProperties(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "a token")
 	require.NoError(t, os.WriteFile(file, []byte("abc\n"), 0o600))
 	const handler = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
-	address := (&url.URL{Scheme: "file", Path: file}).String()
+	address := (&url.URL{Scheme: "file", Path: path.Join("/", filepath.ToSlash(file))}).String()
 	for jaas, sent := range map[string]string{
 		"":           "n,,\x01auth=Bearer abc\x01\x01",
 		module + ";": "n,,\x01auth=Bearer abc\x01\x01",

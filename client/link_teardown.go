@@ -99,12 +99,12 @@ func isOrderly(err error) bool {
 
 // hangUp tells whether the other side ended the connection, as brokers do with idle ones.
 func hangUp(err error) bool {
-	for _, e := range []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, syscall.ECONNRESET, syscall.EPIPE} {
+	for _, e := range []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe} {
 		if errors.Is(err, e) {
 			return true
 		}
 	}
-	return false
+	return isErrno(err, syscall.ECONNRESET) || isErrno(err, syscall.EPIPE)
 }
 
 func (l *link) report(c *conn, broker int32, cause error, normal bool) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,7 +71,7 @@ func tokenFile(address string) (name string, isFile bool, err error) {
 	case u.Path == "" || u.Host != "" && u.Host != "localhost":
 		return "", true, errors.New("must be a file of this machine, as in file:///run/secrets/token")
 	}
-	return u.Path, true, nil
+	return pathOf(u), true, nil
 }
 
 // takeOptions takes the options of OAuthBearerLoginModule. Those of Kafka's older versions have keys now, which come first.
@@ -233,4 +234,12 @@ func applyRetriever(o *logins.OAuth, value string) error {
 		return nil
 	}
 	return errors.New("names a Java class that this client does not know; give tokens of your own by client.SASL(sasl.Bearer(source))")
+}
+
+// pathOf returns the file of a file URL. On Windows file:///C:/keys is C:/keys.
+func pathOf(u *url.URL) string {
+	if rest := strings.TrimPrefix(u.Path, "/"); filepath.VolumeName(rest) != "" {
+		return rest
+	}
+	return u.Path
 }

@@ -55,6 +55,9 @@ func (w *Watched) look() []os.FileInfo {
 	for i, name := range w.files {
 		if name != "" {
 			stamp[i], _ = os.Stat(name) // nil: reading it will say why
+			if stamp[i] != nil {
+				os.SameFile(stamp[i], stamp[i]) // Windows reads the file's id at the first comparison, by its name
+			}
 		}
 	}
 	return stamp

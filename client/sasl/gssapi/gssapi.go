@@ -38,7 +38,8 @@ type Config struct {
 // New reads the files that Config names, and makes the mechanism for client.SASL. It sends nothing.
 func New(c Config) (sasl.Mechanism, error) {
 	c.Service = cmp.Or(c.Service, "kafka")
-	file := cmp.Or(c.Krb5Conf, strings.Split(os.Getenv("KRB5_CONFIG"), ":")[0], "/etc/krb5.conf")
+	first, _, _ := strings.Cut(os.Getenv("KRB5_CONFIG"), string(os.PathListSeparator))
+	file := cmp.Or(c.Krb5Conf, first, "/etc/krb5.conf")
 	conf, err := config.Load(file)
 	if unsupported := new(config.UnsupportedDirective); err != nil && !errors.As(err, unsupported) && !errors.As(err, &unsupported) {
 		return nil, fmt.Errorf("the configuration of Kerberos cannot be read: %w", err)
