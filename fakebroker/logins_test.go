@@ -16,6 +16,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -138,6 +139,7 @@ func (p provider) again(t testing.TB, name, token string) string {
 // TestLoginsEndAsAtApacheKafka replays the recorded connections: each answer, and whether the connection stays open.
 func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 	keys, file := newProvider(t)
+	address := "file://" + path.Join("/", filepath.ToSlash(file))
 	all := stories(t)
 	const plain = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 	synctest.Test(t, func(t *testing.T) {
@@ -147,7 +149,7 @@ func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 			fakebroker.Properties(map[string]string{
 				"listener.name.sasl.sasl.enabled.mechanisms":                        "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
 				"listener.name.oidc.sasl.enabled.mechanisms":                        "OAUTHBEARER",
-				"listener.name.oidc.oauthbearer.sasl.oauthbearer.jwks.endpoint.url": "file://" + file,
+				"listener.name.oidc.oauthbearer.sasl.oauthbearer.jwks.endpoint.url": address,
 				"listener.name.oidc.oauthbearer.sasl.oauthbearer.expected.audience": "kafka",
 				"listener.name.oidc.oauthbearer.sasl.oauthbearer.expected.issuer":   "http://127.0.0.1:21101",
 				"listener.name.reauth.sasl.enabled.mechanisms":                      "PLAIN,SCRAM-SHA-256,OAUTHBEARER",

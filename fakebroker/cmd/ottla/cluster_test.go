@@ -166,5 +166,5 @@ func TestPropertiesComeFromAFileAndTheCommandLine(t *testing.T) {
 	require.NotContains(t, errs, "wrong\"")
 	require.Contains(t, fails(t, exitUsage, "topics", "list", "-X", "boostrap.servers=x"), "did you mean bootstrap.servers?")
 	require.Contains(t, fails(t, exitUsage, "topics", "list", "--command-config", file, "-X", "linger.msx=1"), "ottla: the properties come from "+file+" and -X")
-	require.Contains(t, fails(t, exitUsage, "topics", "list", "--command-config", file+".missing"), "no such file")
+	require.Contains(t, fails(t, exitUsage, "topics", "list", "--command-config", file+".missing"), saysNoSuchFile)
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/console"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
 // consoleCmd serves the web console for any cluster.
@@ -29,7 +30,7 @@ type consoleCmd struct {
 // Run serves until ctx ends. Each change is logged to stderr.
 func (c *consoleCmd) Run(ctx context.Context, io streams) error {
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Listen, strconv.Itoa(int(c.Port))))
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errno.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("port %d for the console is taken: use another --port (0 takes a free one)", c.Port)
 	} else if err != nil {
 		return &exitError{exitUsage, fmt.Errorf("--listen takes a host of this machine, and --port its port: %w", err)}

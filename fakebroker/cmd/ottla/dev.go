@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
 // devCmd is 'ottla serve' with a schema registry and a console. dev_settings.go reads flags and variables, dev_parts.go starts what runs
@@ -63,9 +64,9 @@ func (c *devCmd) Run(ctx context.Context, io streams) error {
 		return cannotListen(err, "the console", "--console-port 0 or --no-console")
 	}
 	switch err := c.serveCmd.Run(ctx, io); {
-	case errors.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(err.Error(), "--metrics"):
+	case errno.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(err.Error(), "--metrics"):
 		return cannotListen(err, "the metrics", "another --metrics")
-	case errors.Is(err, syscall.EADDRINUSE):
+	case errno.Is(err, syscall.EADDRINUSE):
 		return cannotListen(err, "Kafka", "another --port, or --port 0")
 	case err != nil:
 		return c.withSources(err)
@@ -75,7 +76,7 @@ func (c *devCmd) Run(ctx context.Context, io streams) error {
 
 // cannotListen is the error for a port that a part cannot have.
 func cannotListen(err error, part, flags string) error {
-	if op, ok := errors.AsType[*net.OpError](err); ok && errors.Is(err, syscall.EADDRINUSE) {
+	if op, ok := errors.AsType[*net.OpError](err); ok && errno.Is(err, syscall.EADDRINUSE) {
 		_, port, _ := net.SplitHostPort(op.Addr.String())
 		return fmt.Errorf("port %s for %s is taken: stop the program that has it, or use %s", port, part, flags)
 	}

@@ -39,7 +39,8 @@ func startDev(t testing.TB, exe string, environ []string, args ...string) *platf
 	d := &platform{at: map[string]string{}}
 	d.cmd = exec.Command(exe, append([]string{"dev", "--port", "0"}, args...)...)
 	d.cmd.Dir, d.cmd.Stderr = t.TempDir(), &d.errs
-	d.cmd.Env = append(environ, "HOME="+d.cmd.Dir, "TMPDIR="+d.cmd.Dir)
+	d.cmd.Env = append(environ, "HOME="+d.cmd.Dir, "TMPDIR="+d.cmd.Dir, "TMP="+d.cmd.Dir)
+	d.signal = signalsTo(t, d.cmd)
 	out, err := d.cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, d.cmd.Start())
@@ -57,7 +58,7 @@ func startDev(t testing.TB, exe string, environ []string, args ...string) *platf
 
 // interrupt presses Ctrl-C, and demands a clean end that leaves no file.
 func (d *platform) interrupt(t testing.TB) {
-	require.NoError(t, d.cmd.Process.Signal(os.Interrupt))
+	require.NoError(t, d.signal(os.Interrupt))
 	require.NoError(t, d.cmd.Wait(), "%s", &d.errs)
 	files, err := os.ReadDir(d.cmd.Dir)
 	require.NoError(t, err)

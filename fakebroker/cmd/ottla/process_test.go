@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -54,11 +55,12 @@ func (s *said) String() string {
 
 // served is `ottla serve` as a process.
 type served struct {
-	cmd  *exec.Cmd
-	out  *bufio.Reader
-	errs said
-	addr string
-	more string // of the ready line
+	cmd    *exec.Cmd
+	out    *bufio.Reader
+	signal func(os.Signal) error
+	errs   said
+	addr   string
+	more   string // of the ready line
 }
 
 func serve(t *testing.T, args ...string) *served {
@@ -73,7 +75,7 @@ func launch(t *testing.T, args ...string) *served {
 	require.NoError(t, err)
 	s := &served{cmd: exec.Command(exe, args...)}
 	s.cmd.Env = append(os.Environ(), "OTTLA_TEST_COMMAND=1")
-	s.cmd.Stderr = &s.errs
+	s.cmd.Stderr, s.signal = &s.errs, signalsTo(t, s.cmd)
 	out, err := s.cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, s.cmd.Start())
@@ -97,7 +99,7 @@ func (s *served) ready(t *testing.T) *served {
 // terminate sends SIGTERM and demands a clean end that printed nothing more.
 func (s *served) terminate(t *testing.T) {
 	t.Helper()
-	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, s.signal(syscall.SIGTERM))
 	rest, err := io.ReadAll(s.out)
 	require.NoError(t, err)
 	require.NoError(t, s.cmd.Wait(), "exit code; stderr: %s", &s.errs)
@@ -152,8 +154,8 @@ func TestServeSaysWhichPortIsTaken(t *testing.T) {
 	port := other.Addr().(*net.TCPAddr).Port
 	code, _, errs := command(t, "serve", "--brokers", "2", "--port", fmt.Sprint(port))
 	require.Equal(t, exitConnect, code)
-	require.Contains(t, errs, fmt.Sprintf("broker 1: listener PLAINTEXT: listen tcp 127.0.0.1:%d: bind: address already in use\nottla: another program uses this port: "+
-		"stop it, or use another --port with 2 free ones from there on", port))
+	require.Contains(t, errs, fmt.Sprintf("broker 1: listener PLAINTEXT: listen tcp 127.0.0.1:%d: bind: %s\nottla: another program uses this port: "+
+		"stop it, or use another --port with 2 free ones from there on", port, saysInUse))
 }
 
 func TestServeInMemoryForgets(t *testing.T) {
@@ -217,7 +219,8 @@ func TestWrongUsageEndsWithTwoAndSaysWhatToWrite(t *testing.T) {
 		{[]string{"consume", "t", "-n", "-3"}, `-n -3: expected a number of records`},
 		{[]string{"groups", "list", "--state", "Stabel"}, `--state Stabel: expected one of PreparingRebalance,`},
 		{[]string{"groups", "list", "--type", "classical"}, `--type classical: expected one of Classic,`},
-		{[]string{"serve", "--tls", "testdata"}, `testdata/tls.crt: no such file or directory; name an empty folder`},
+		{[]string{"serve", "--tls", "testdata"},
+			filepath.Join("testdata", "tls.crt") + ": " + saysNoSuchFile + "; name an empty folder"},
 		{[]string{"serve", "--sasl", "@no-such-file"}, `--sasl @no-such-file: open no-such-file`},
 		{[]string{"serve", "--acl"}, `--acl needs a --superuser`},
 		{[]string{"serve", "--superuser", "ann"}, `--superuser needs --acl`},
@@ -241,7 +244,7 @@ func TestAddressInUseEndsWithThree(t *testing.T) {
 	defer l.Close()
 	code, out, errs := command(t, "serve", "--port", fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
 	require.Equal(t, exitConnect, code, errs)
-	require.Contains(t, errs, "address already in use")
+	require.Contains(t, errs, saysInUse)
 	require.Contains(t, errs, "\nottla: another program uses this port")
 	require.Empty(t, out)
 }
@@ -265,8 +268,8 @@ func TestADataFolderThatIsNoneEndsWithOne(t *testing.T) {
 	require.Contains(t, errs, file)
 	require.Contains(t, errs, "\nottla: --data needs a folder")
 
-	if os.Getuid() == 0 {
-		return // who may do anything
+	if os.Getuid() == 0 || runtime.GOOS == "windows" {
+		return // root may do anything, and Windows has no modes
 	}
 	locked := t.TempDir()
 	require.NoError(t, os.Chmod(locked, 0))

@@ -58,7 +58,7 @@ func TestWhatCannotBeProducedIsNamed(t *testing.T) {
 	code, _, errs = typed(t, `{"value":"v"}{"value":"w"}`, "produce", "orders", "--input", "jsonl")
 	require.Equal(t, exitFailed, code)
 	require.Contains(t, errs, "one record per line")
-	require.Contains(t, fails(t, exitFailed, "produce", "orders", "no-such-file"), "no such file")
+	require.Contains(t, fails(t, exitFailed, "produce", "orders", "no-such-file"), saysNoSuchFile)
 	require.Contains(t, fails(t, exitUsage, "produce", "orders", "-H", "x"), "expected NAME=VALUE")
 	require.Contains(t, fails(t, exitUsage, "produce", "orders", "-z", "rar"), "rar")
 	require.Contains(t, fails(t, exitUsage, "produce", "orders", "--acks", "2"), "--acks")

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
@@ -32,7 +33,7 @@ func (c *registryServeCmd) Run(ctx context.Context, io streams) error {
 	}
 	c.logger = slog.New(slog.NewTextHandler(io.err, &slog.HandlerOptions{Level: level}))
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Host, strconv.Itoa(c.Port)))
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errno.Is(err, syscall.EADDRINUSE) {
 		return &exitError{exitConnect, fmt.Errorf("registry serve: port %d is taken: stop the program that uses it, or use another --port (0 takes a free one)", c.Port)}
 	} else if err != nil {
 		return &exitError{exitConnect, fmt.Errorf("registry serve: %w", err)}

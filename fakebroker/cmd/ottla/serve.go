@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -106,11 +108,13 @@ func startCode(err error) int {
 func (c *serveCmd) advice(err error) string {
 	line := ""
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
+	case errno.Is(err, syscall.EADDRINUSE):
 		line = "another program uses this port: stop it, or use another --port (0 takes a free one)"
 		if c.Brokers > 1 {
 			line = fmt.Sprintf("another program uses this port: stop it, or use another --port with %d free ones from there on (0 takes any)", c.Brokers)
 		}
+	case runtime.GOOS == "windows" && errno.Is(err, syscall.EACCES):
+		line = "Windows or another program has reserved this port: use another --port (0 takes a free one)"
 	case errors.Is(err, vfs.ErrLocked):
 		line = "a broker is running on this data folder: stop it, or use another folder with --data"
 	case c.Data != nil && errors.Is(err, fs.ErrPermission):

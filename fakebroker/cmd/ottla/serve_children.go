@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"regexp"
+	"runtime"
 	"strings"
 	"syscall"
 )
@@ -145,10 +146,18 @@ var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 func (c *child) commandLine() string {
 	var words []string
 	for _, word := range c.cmd.Args {
-		if !plainWord.MatchString(word) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		words = append(words, word)
+		words = append(words, quoteWord(word))
 	}
 	return strings.Join(words, " ")
+}
+
+// quoteWord quotes a word for a POSIX shell, or on Windows for cmd.exe.
+func quoteWord(word string) string {
+	switch {
+	case runtime.GOOS == "windows" && !plainWord.MatchString(strings.NewReplacer(`\`, "/", "~", "/").Replace(word)):
+		return `"` + strings.ReplaceAll(word, `"`, `""`) + `"`
+	case runtime.GOOS != "windows" && !plainWord.MatchString(word):
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	return word
 }

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -53,9 +52,11 @@ func TestProcsSurviveAKilledNode(t *testing.T) {
 
 	pid, err := strconv.Atoi(strings.Split(s.more, ",")[1])
 	require.NoError(t, err)
-	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
+	node, err := os.FindProcess(pid)
+	require.NoError(t, err)
+	require.NoError(t, node.Kill())
 	write("two")
-	again := regexp.MustCompile(`node 2 has ended \(signal: killed\). To start it again: \S+ (.*)\n`)
+	again := regexp.MustCompile(`node 2 has ended \(` + saysKilled + `\). To start it again: \S+ (.*)\n`)
 	require.Eventually(t, func() bool { return again.MatchString(s.errs.String()) }, time.Minute, 10*time.Millisecond)
 	second := launch(t, strings.Fields(again.FindStringSubmatch(s.errs.String())[1])...).ready(t)
 	soon(t, `"isr":\[\d,\d,\d\]`, "topics", "describe", "orders", "-o", "jsonl", "-b", second.addr)
@@ -94,7 +95,7 @@ func TestProcsSayWhichNodeDidNotStart(t *testing.T) {
 	s := launch(t, "serve", "--procs", "--brokers", "2", "--port", fmt.Sprint(port))
 	require.Error(t, s.cmd.Wait())
 	require.Equal(t, exitConnect, s.cmd.ProcessState.ExitCode())
-	require.Regexp(t, `(?s)node 2: .*address already in use.*node 2 did not start`, s.errs.String())
+	require.Regexp(t, `(?s)node 2: .*`+regexp.QuoteMeta(saysInUse)+`.*node 2 did not start`, s.errs.String())
 }
 
 // The commands of the documentation are run as they stand there, on other ports.

@@ -154,7 +154,7 @@ func (s *seedReport) describe(ctx context.Context, f *seedFailure) {
 func (s *seedReport) folder(dir string) string {
 	if here, err := os.Getwd(); err == nil {
 		if rel, err := filepath.Rel(here, dir); err == nil && !strings.HasPrefix(rel, "..") {
-			return "." + strings.TrimPrefix(string(filepath.Separator)+rel, string(filepath.Separator)+".")
+			return "." + strings.TrimPrefix("/"+filepath.ToSlash(rel), "/.")
 		}
 	}
 	return dir

@@ -2,11 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"syscall"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
@@ -68,7 +68,7 @@ func (n *Node) majorityRuns(stays bool) bool {
 		cancel()
 		if err == nil {
 			_ = conn.Close()
-		} else if errors.Is(err, syscall.ECONNREFUSED) {
+		} else if errno.Is(err, syscall.ECONNREFUSED) {
 			running--
 		}
 	}

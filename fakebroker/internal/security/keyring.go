@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -62,7 +63,7 @@ func readAddress(ctx context.Context, address string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case u.Scheme == "file" && (u.Host == "" || u.Host == "localhost"):
-		return os.ReadFile(u.Path)
+		return os.ReadFile(pathOf(u))
 	case u.Scheme != "http" && u.Scheme != "https":
 		return nil, fmt.Errorf("%q is neither file:///PATH nor https://HOST/PATH", address)
 	case FetchURL == nil:
@@ -98,4 +99,12 @@ func (k *keyring) again(now time.Time) {
 	if k.busy = false; err == nil {
 		k.keys, k.fetched = keys, now
 	}
+}
+
+// pathOf returns the file of a file URL. On Windows file:///C:/keys is C:/keys.
+func pathOf(u *url.URL) string {
+	if rest := strings.TrimPrefix(u.Path, "/"); filepath.VolumeName(rest) != "" {
+		return rest
+	}
+	return u.Path
 }

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"math/big"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -48,7 +49,8 @@ func TestNewKeysOfAProviderAreFound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := NewAuthenticators(&Accounts{}, slog.New(slog.DiscardHandler))
 		defer all.Close()
-		k := &keyring{address: "file://" + file, refresh: time.Hour, log: all.log, life: all.life, running: &all.running}
+		address := "file://" + path.Join("/", filepath.ToSlash(file))
+		k := &keyring{address: address, refresh: time.Hour, log: all.log, life: all.life, running: &all.running}
 		require.NoError(t, k.load(time.Now()))
 		rules := &TokenRules{SubjectClaim: "sub", ScopeClaim: "scope", Keys: k.find}
 		check := func(token string) error {

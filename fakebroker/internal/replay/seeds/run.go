@@ -42,7 +42,8 @@ func (t Test) Run(ctx context.Context, seed uint64, live io.Writer) (Result, err
 	cmd := exec.CommandContext(ctx, t.Package.Binary, append([]string{"-test.run=" + t.run, "-test.v=true", "-test.parallel=1"}, t.Package.Args...)...)
 	cmd.Dir = t.Package.Dir
 	cmd.WaitDelay = time.Second
-	cmd.Env = append(os.Environ(), "PWD="+cmd.Dir, "TMPDIR="+dir, "OTTLA_SEED="+strconv.FormatUint(seed, 10),
+	cmd.Env = append(os.Environ(), "PWD="+cmd.Dir, "OTTLA_SEED="+strconv.FormatUint(seed, 10),
+		"TMPDIR="+dir, "TMP="+dir, // Windows reads TMP
 		"GOMAXPROCS=1", "GOGC=off", "GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",gcstoptheworld=2", ","), // see package replay
 		"GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE")) // with -race, each process would sleep for a second at its end
 	out := &output{live: live}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay"
@@ -52,6 +53,9 @@ func Prepare(ctx context.Context, dir, cache string) (*Toolchain, error) {
 // it keeps downloads.
 func alias(root, folder string) (string, error) {
 	other := filepath.Join(folder, filepath.Base(root))
+	if runtime.GOOS == "windows" { // a symbolic link takes a privilege there
+		return other, copyOnce(root, other)
+	}
 	entries, err := os.ReadDir(root)
 	if err != nil {
 		return "", err
@@ -70,6 +74,23 @@ func alias(root, folder string) (string, error) {
 		}
 	}
 	return other, nil
+}
+
+// copyOnce copies a directory, unless the copy is there. The copy gets its name when it is whole.
+func copyOnce(from, to string) error {
+	if _, err := os.Stat(to); err == nil {
+		return nil
+	}
+	part := fmt.Sprintf("%s.part-%d", to, os.Getpid())
+	defer os.RemoveAll(part)
+	if err := os.CopyFS(part, os.DirFS(from)); err != nil {
+		return err
+	}
+	err := os.Rename(part, to)
+	if _, missing := os.Stat(to); missing == nil { // another process may have been first
+		return nil
+	}
+	return err
 }
 
 // writeOverlay writes what `go test -overlay` needs. The folder's name follows from everything in it, so it never changes.
