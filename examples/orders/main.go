@@ -92,7 +92,11 @@ func run(n int64, every time.Duration) error {
 			kills++
 		case <-done:
 			defer cmd.Wait()
-			defer cmd.Process.Signal(syscall.SIGTERM)
+			defer func() {
+				if cmd.Process.Signal(syscall.SIGTERM) != nil { // Windows cannot send it
+					cmd.Process.Kill()
+				}
+			}()
 			fmt.Printf("killed the service %d times\n", kills)
 			return compare(ctx, broker, file)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"os"
 	"os/signal"
 	"syscall"
 	"time"
@@ -19,9 +20,9 @@ import (
 
 const schema = journal.SQLiteSchema + `CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, item TEXT NOT NULL);`
 
-// service takes orders at addr until SIGTERM. An order is in the database and in Kafka, or in neither.
+// service takes orders at addr until Ctrl-C or SIGTERM. An order is in the database and in Kafka, or in neither.
 func service(addr, kafka, file string) error {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	cl, err := client.New(client.Seeds(kafka))
 	if err != nil {
