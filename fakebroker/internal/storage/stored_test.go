@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
 )
 
 var storedMB = flag.Int("stored-mb", 40, "MB that TestMemoryDoesNotGrowWithTheLog stores in one partition")
