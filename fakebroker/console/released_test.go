@@ -20,7 +20,8 @@ func TestReleasedConsoleRoutesStay(t *testing.T) {
 		method, path, _ := strings.Cut(strings.NewReplacer("{}", "1", "{$}", "").Replace(route), " ")
 		_, pattern := mux.Handler(httptest.NewRequest(method, path, nil))
 		if wildcard.ReplaceAllString(pattern, "{}") != route {
-			t.Errorf("the console's route '%s' was released and is gone: restore it; see client/docs/compatibility.md", route)
+			t.Errorf("the console's route '%s' was released and is gone: "+
+				"restore it; see client/docs/compatibility.md", route)
 		}
 	}
 }

@@ -17,7 +17,8 @@ import (
 // with the function that registers it. The tests need no such change: they send a request for each pattern.
 const (
 	registerFunc = "func (mux *ServeMux) register(pattern string, handler Handler) {"
-	printRoute   = `pc, _, _, _ := runtime.Caller(2); print("route\t", runtime.FuncForPC(pc).Name(), "\t", pattern, "\n")`
+	printRoute   = `pc, _, _, _ := runtime.Caller(2); ` +
+		`print("route\t", runtime.FuncForPC(pc).Name(), "\t", pattern, "\n")`
 )
 
 // writeRoutes lists the routes that 'ottla dev' registers.
@@ -75,7 +76,8 @@ func buildPrintingRoutes(tree, scratch string) (binary string, err error) {
 	}
 	changed, overlay := filepath.Join(scratch, "server.go"), filepath.Join(scratch, "overlay.json")
 	replace, err := json.Marshal(map[string]any{"Replace": map[string]string{original: changed}})
-	err = errors.Join(err, writeFile(overlay, replace), writeFile(changed, []byte(before+registerFunc+printRoute+after)))
+	source = []byte(before + registerFunc + printRoute + after)
+	err = errors.Join(err, writeFile(overlay, replace), writeFile(changed, source))
 	if err != nil {
 		return "", err
 	}
