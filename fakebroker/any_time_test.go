@@ -27,7 +27,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-var anyTimeSeeds = flag.Int("seeds", 7, "seeds of TestAnyMethodAtAnyTime")
+var anyTimeSeeds = flag.Int("seeds", 0, "seeds of TestAnyMethodAtAnyTime; 0: by OTTLA_EFFORT")
 
 // TestAnyMethodAtAnyTime has three goroutines start, stop, disturb, administer and copy brokers at random. No call outlasts its context.
 // At the end the cluster closes or becomes healthy again, and so does each copy. Without power cuts they have what was acknowledged.
@@ -35,7 +35,7 @@ var anyTimeSeeds = flag.Int("seeds", 7, "seeds of TestAnyMethodAtAnyTime")
 //	go test ./fakebroker -run TestAnyMethodAtAnyTime -seeds 500
 //	ottla test --seeds 500 ./fakebroker -run TestAnyMethodAtAnyTime    a failure repeats
 func TestAnyMethodAtAnyTime(t *testing.T) {
-	first, n := 0, *anyTimeSeeds
+	first, n := 0, cmp.Or(*anyTimeSeeds, effort(2, 7))
 	if seed, err := strconv.Atoi(os.Getenv("OTTLA_SEED")); err == nil {
 		first, n = seed, 1
 	}

@@ -69,10 +69,7 @@ func (f *fleet) grow(cl *client.Client) {
 
 // TestChurn lets fleets go through everything at once; afterwards every partition has one owner again.
 func TestChurn(t *testing.T) {
-	seeds := uint64(18)
-	if testing.Short() {
-		seeds = 3
-	}
+	seeds := effort[uint64](3, 18)
 	names := []string{"eager", "cooperative", "consumer"}
 	for seed := range seeds {
 		name := names[seed%3]

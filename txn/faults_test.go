@@ -69,7 +69,7 @@ func TestWhatPassesNeverSurfaces(t *testing.T) {
 			})
 		}
 		for _, key := range apis {
-			for _, nth := range []int{1, 2} {
+			for _, nth := range effort([]int{1}, []int{1, 2}) {
 				try(key, "lost request", nth, fault.Rule.DropConnection)
 				try(key, "lost response", nth, fault.Rule.LoseResponse)
 				try(key, "hang", nth, fault.Rule.Hang)
@@ -83,7 +83,7 @@ func TestWhatPassesNeverSurfaces(t *testing.T) {
 				}
 			}
 		}
-		require.Greater(t, hits, 40)
+		require.Greater(t, hits, effort(25, 40))
 	})
 }
 

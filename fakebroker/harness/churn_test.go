@@ -1,6 +1,7 @@
 package harness_test
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-var churnSeeds = flag.Uint64("churn-seeds", 20, "how many seeds TestChurn runs")
+var churnSeeds = flag.Uint64("churn-seeds", 0, "how many seeds TestChurn runs; 0: by OTTLA_EFFORT")
 
 // what can happen. Of a clean seed only the first ones do, and nothing crashes.
 var happenings = []struct {
@@ -69,7 +70,7 @@ var groupKeys = []wire.Key{wire.KeyJoinGroup, wire.KeySyncGroup, wire.KeyHeartbe
 
 // TestChurn has whole consumers bear what a seed has for them. Every record is processed; exactly once if nothing crashed.
 func TestChurn(t *testing.T) {
-	first, last := uint64(0), *churnSeeds
+	first, last := uint64(0), cmp.Or(*churnSeeds, effort[uint64](6, 20))
 	if seed, ok := oneSeed(t); ok {
 		first, last = seed, seed+1
 	}

@@ -186,6 +186,9 @@ func (pl *pipeline) restart(kill bool) {
 func TestEveryCrashPoint(t *testing.T) {
 	total, missed := 0, 0
 	for i := range setups {
+		if !sampled(i) {
+			continue
+		}
 		s := &setups[i]
 		t.Run(s.name, func(t *testing.T) {
 			points := steps(t, s)
@@ -217,6 +220,9 @@ func TestEveryCrashPoint(t *testing.T) {
 	t.Logf("%d crash points, %d of them where the exchange took another course", total, missed)
 	require.LessOrEqual(t, missed, total/4, "faults that never happen prove nothing")
 }
+
+// sampled reports whether set-up i is tested. The quick sample is the first and the last, which differ in everything.
+func sampled(i int) bool { return *pointsPerColumn != 1 || i%effort(len(setups)-1, 1) == 0 }
 
 // steps runs the pipeline undisturbed and returns its requests in order, but for those that open connections.
 func steps(t *testing.T, s *setup) (points []point) {

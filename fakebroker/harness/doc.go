@@ -69,18 +69,18 @@
 //
 // Their flags:
 //
-//	-seeds N          TestTrials runs seeds 0 to N-1 (default: 16, with -race 3); TestMutants tries so many for each mistake,
+//	-seeds N          TestTrials runs seeds 0 to N-1 (default: 3, with OTTLA_EFFORT=full 16); TestMutants tries so many for each mistake,
 //	                  from 0 on, and leaves out no mistake (default: up to 500 from the seed that is known to find it, without
-//	                  those that take dozens; with -race one in twelve)
+//	                  those that take dozens; one in twelve unless OTTLA_EFFORT=full)
 //	-mutant TEXT      TestMutants tries the mistakes that have TEXT in their names; with OTTLA_SEED, TestTrials makes the one that
 //	                  is called TEXT or alone has it in its name. TEXT that no name has is an error, which lists them
 //	-log              with OTTLA_SEED, a trial prints the logs of brokers and clients
 //	-level N          transaction.version 1 or 2 in all trials (default: drawn by the seed)
 //	-points N         TestEveryCrashPoint and TestEveryCrashOfEachSetup go through about N points of each kind in each set-up
-//	                  (default 2); 0: all, about a minute
+//	                  (default 1, and two set-ups unless OTTLA_EFFORT=full); 0: all, about a minute
 //	-points-bug TEXT  ... with a broker that makes this mistake: they have to fail
 //	-points-log       TestEveryCrashPoint shows requests and the broker's log
-//	-churn-seeds N    TestChurn runs seeds 0 to N-1 (default 20)
+//	-churn-seeds N    TestChurn runs seeds 0 to N-1 (default: 6, with OTTLA_EFFORT=full 20)
 //	-session-records N, -token-hour D    how much, and how long, TestAPipelineOverManyLogins and TestADayWithoutTokensForHours work
 //
 // One seed is named in one way. `ottla test` also lets it decide the schedule, so that it does the same each time:

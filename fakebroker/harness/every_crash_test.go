@@ -56,6 +56,9 @@ func copying(ctx context.Context, k *fakebroker.Cluster) error {
 // for this test, too.
 func TestEveryCrashOfEachSetup(t *testing.T) {
 	for i := range len(setups) + 1 {
+		if i < len(setups) && !sampled(i) {
+			continue
+		}
 		s, brokers := &setups[i%len(setups)], 1+2*(i/len(setups))
 		t.Run(fmt.Sprintf("%s,brokers=%d", s.name, brokers), func(t *testing.T) {
 			k := fakebroker.Start(t, append([]fakebroker.Option{planted(t), fakebroker.Brokers(brokers), fakebroker.Topic("in", 2), fakebroker.Topic("out", 2)}, s.opts...)...)

@@ -1,6 +1,7 @@
 package harness_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math"
@@ -17,7 +18,7 @@ import (
 
 var (
 	trialSeeds = flag.Uint64("seeds", 0, "how many seeds TestTrials runs and TestMutantsAreFound tries per mistake, from 0 on; 0: a few, and of the mistakes some that are found soon")
-	every      = flag.Int("every", 4, "TestMutantsAreFound tries every so many-th of the mistakes that are found soon")
+	every      = flag.Int("every", 0, "TestMutantsAreFound tries every Nth mutant that is found soon; 0: by OTTLA_EFFORT")
 	trialLevel = flag.Int("level", 0, "the transaction.version of all trials; 0: drawn by the seed")
 	onlyMutant = flag.String("mutant", "", "the only mistakes that TestMutantsAreFound tries: a part of their names; with OTTLA_SEED, the one that TestTrials makes, whole or the only one that has this part")
 )
@@ -215,7 +216,7 @@ func TestMutantsAreFound(t *testing.T) {
 	chosen, err := named(*onlyMutant)
 	require.NoError(t, err)
 	for i, m := range chosen {
-		if *trialSeeds == 0 && *onlyMutant == "" && (m.rare || i%*every > 0 || raceEnabled && i%12 > 0) {
+		if *trialSeeds == 0 && *onlyMutant == "" && (m.rare || i%cmp.Or(*every, effort(12, 1)) > 0) {
 			continue
 		}
 		t.Run(m.name, func(t *testing.T) {
@@ -262,13 +263,7 @@ func TestTrials(t *testing.T) {
 		require.Empty(t, tr.findings)
 		return
 	}
-	n := *trialSeeds
-	switch {
-	case n == 0 && raceEnabled:
-		n = 3
-	case n == 0:
-		n = 16
-	}
+	n := cmp.Or(*trialSeeds, effort[uint64](3, 16))
 	began := time.Now()
 	for seed := range n {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

@@ -171,7 +171,7 @@ func TestClusterTrials(t *testing.T) {
 		return
 	}
 	reached := map[string]int{}
-	n := cmp.Or(*trialSeeds, 3)
+	n := cmp.Or(*trialSeeds, effort[uint64](1, 3))
 	for seed := range n {
 		tr := runTrial(t, seed, mutant{several: true})
 		if len(tr.findings) > 0 {

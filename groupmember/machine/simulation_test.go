@@ -486,10 +486,7 @@ func scenario(t *testing.T, seed uint64) (trace uint64, steps int) {
 }
 
 func TestSimulation(t *testing.T) {
-	seeds := uint64(120)
-	if testing.Short() {
-		seeds = 40
-	}
+	seeds := effort[uint64](24, 120)
 	total := 0
 	for seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

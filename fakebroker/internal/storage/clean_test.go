@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"flag"
 	"testing"
 
@@ -8,7 +9,7 @@ import (
 )
 
 var (
-	compactSeeds = flag.Int("compact-seeds", 15, "how many workloads TestCompactionSurvivesAPowerCutAtAnyCall compacts")
+	compactSeeds = flag.Int("compact-seeds", 0, "workloads of TestCompactionSurvivesAPowerCutAtAnyCall; 0: by OTTLA_EFFORT")
 	compactSeed  = flag.Uint64("compact-seed", 0, "the first of them")
 )
 
@@ -18,7 +19,8 @@ var (
 //	go test ./fakebroker/internal/storage -run TestCompactionSurvives -compact-seeds 1000
 func TestCompactionSurvivesAPowerCutAtAnyCall(t *testing.T) {
 	coders, cuts := newCodecs(), 0
-	for seed := *compactSeed; seed < *compactSeed+uint64(*compactSeeds); seed++ {
+	workloads := cmp.Or(*compactSeeds, effort(4, 15))
+	for seed := *compactSeed; seed < *compactSeed+uint64(workloads); seed++ {
 		h := newHistory(seed, coders)
 		n, err := h.playCompaction()
 		if err != nil {
@@ -26,7 +28,7 @@ func TestCompactionSurvivesAPowerCutAtAnyCall(t *testing.T) {
 		}
 		cuts += n
 	}
-	t.Logf("%d workloads from seed %d on, %d power cuts", *compactSeeds, *compactSeed, cuts)
+	t.Logf("%d workloads from seed %d on, %d power cuts", workloads, *compactSeed, cuts)
 }
 
 // playCompaction returns how often the power was cut.

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -14,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var damageEvery = flag.Int("damage-every", 16, "damage one of so many bytes of the files beside a log")
+var damageEvery = flag.Int("damage-every", 0, "damage one in N bytes of the files beside a log; 0: by OTTLA_EFFORT")
 
 // settledLog is a cleanly closed log of several segments with transactions, committed and aborted, over their borders.
 func settledLog(t *testing.T) (files map[string]string, cfg LogConfig) {
@@ -115,7 +116,7 @@ func TestDamagedFilesBesideTheLogAreNotBelieved(t *testing.T) {
 		switch filepath.Ext(name) {
 		case indexSuffix, timeIndexSuffix, txnIndexSuffix, snapshotSuffix:
 			for at := range len(whole) {
-				if rnd.IntN(*damageEvery) > 0 {
+				if rnd.IntN(cmp.Or(*damageEvery, effort(64, 16))) > 0 {
 					continue
 				}
 				if filepath.Ext(name) == timeIndexSuffix && at >= len(whole)-timeEntrySize {
