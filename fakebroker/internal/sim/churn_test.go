@@ -1,3 +1,5 @@
+//go:build explore
+
 package sim
 
 import (
@@ -172,7 +174,7 @@ func TestChurn(t *testing.T) {
 			}
 			if out.err != "" {
 				failed++
-				t.Errorf("fleet %s seed %d: %s\nreplay: go test ./fakebroker/internal/sim -run TestChurn -fleet %s -seed %d -v", f.name, seed, out.err, f.name, seed)
+				t.Errorf("fleet %s seed %d: %s\nreplay: go test -tags explore ./fakebroker/internal/sim -run TestChurn -fleet %s -seed %d -v", f.name, seed, out.err, f.name, seed)
 				continue
 			}
 			if seed%20 == 0 {

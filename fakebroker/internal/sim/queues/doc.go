@@ -1,8 +1,8 @@
 // Package queues runs the machines of a share group against each other: the loans of members, the leaders of one partition, and the
 // share coordinator. One seed decides everything. All of it is test files.
 //
-//	go test ./fakebroker/internal/sim/queues -seeds 10000
-//	go test ./fakebroker/internal/sim/queues -run 'TestQueues$' -seed 17
+//	go test -tags explore ./fakebroker/internal/sim/queues -seeds 10000
+//	go test -tags explore ./fakebroker/internal/sim/queues -run 'TestQueues$' -seed 17
 //
 // Messages arrive in any order, late or never. Members crash, stall and answer late. Leaders move, and the old ones go on until
 // they are fenced. The coordinator restarts from its log. An administrator moves the start.

@@ -1,3 +1,5 @@
+//go:build explore
+
 package queues
 
 import (
@@ -34,7 +36,7 @@ func TestQueues(t *testing.T) {
 		return
 	}
 	for seed := range *seeds {
-		require.Empty(t, simulate(env, seed, "", reached), "go test ./fakebroker/internal/sim/queues -run 'TestQueues$' -seed %d", seed)
+		require.Empty(t, simulate(env, seed, "", reached), "go test -tags explore ./fakebroker/internal/sim/queues -run 'TestQueues$' -seed %d", seed)
 	}
 	t.Log(reached)
 	for _, place := range []string{"FENCED_LEADER_EPOCH", "FENCED_STATE_EPOCH", "late answer", "renewal", "dead letter", "last delivery", "pruned log"} {

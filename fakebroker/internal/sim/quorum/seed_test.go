@@ -1,3 +1,5 @@
+//go:build explore
+
 package quorum
 
 import (
@@ -115,7 +117,7 @@ func runSeeds(t *testing.T, prepare func(*world), wanted []string) {
 		}
 		if out.broken != nil {
 			failed++
-			t.Errorf("seed %d: %s: %s\nreplay: go test ./fakebroker/internal/sim/quorum -run %s$ -seed %d -v", seed, name(out.broken.promise), out.broken.text, t.Name(), seed)
+			t.Errorf("seed %d: %s: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/quorum -run %s$ -seed %d -v", seed, name(out.broken.promise), out.broken.text, t.Name(), seed)
 			continue
 		}
 		if seed%20 == 0 {

@@ -1,3 +1,5 @@
+//go:build explore
+
 package replication
 
 import (
@@ -108,7 +110,7 @@ func TestReplication(t *testing.T) {
 		}
 		if out.broken != nil {
 			failed++
-			t.Errorf("seed %d: %s: %s\nreplay: go test ./fakebroker/internal/sim/replication -run TestReplication$ -seed %d -v", seed, name(out.broken.promise), out.broken.text, seed)
+			t.Errorf("seed %d: %s: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/replication -run TestReplication$ -seed %d -v", seed, name(out.broken.promise), out.broken.text, seed)
 			continue
 		}
 		if seed%50 == 0 {

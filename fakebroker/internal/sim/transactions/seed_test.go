@@ -1,3 +1,5 @@
+//go:build explore
+
 package transactions
 
 import (
@@ -135,7 +137,7 @@ func TestTransactions(t *testing.T) {
 			}
 			if out.err != "" {
 				failed++
-				t.Errorf("transaction.version %d seed %d: %s\nreplay: go test ./fakebroker/internal/sim/transactions -run TestTransactions$ -version %d -seed %d -v", level, seed, out.err, level, seed)
+				t.Errorf("transaction.version %d seed %d: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/transactions -run TestTransactions$ -version %d -seed %d -v", level, seed, out.err, level, seed)
 				continue
 			}
 			if seed%20 == 0 {
