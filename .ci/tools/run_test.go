@@ -4,96 +4,104 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
 
-// flaky has a test that fails once: its first run leaves a file behind, and the second finds it. The other test must run once.
-const flaky = `package flaky
+// flaky has a test that fails only at its first run.
+const flaky = `package m
 import ("os"; "testing")
 func TestFirstTimeUnlucky(t *testing.T) {
-	if _, err := os.Stat("ran"); err != nil {
-		os.WriteFile("ran", nil, 0o600)
+	if os.Mkdir("ran", 0o700) == nil {
 		t.Fatal("bad luck")
 	}
 }
-func TestLucky(t *testing.T) {
-	if err := os.Mkdir("lucky", 0o700); err != nil {
-		t.Fatal(err)
+`
+
+// stranger has a test that passes only on a machine with nothing but Go. It leaves a file in the module cache.
+const stranger = `package m
+import ("os"; "os/exec"; "testing")
+func TestStranger(t *testing.T) {
+	cache := os.Getenv("GOMODCACHE")
+	if entries, _ := os.ReadDir(cache); len(entries) > 0 {
+		t.Error("the module cache has", entries)
+	}
+	if path, err := exec.LookPath("bash"); err == nil {
+		t.Error("found", path)
+	}
+	os.MkdirAll(cache, 0o700)
+	if err := os.WriteFile(cache+"/left", nil, 0o600); err != nil {
+		t.Error(err)
 	}
 }
 `
 
 const (
-	good    = "package good\nimport \"testing\"\nfunc TestGood(t *testing.T) {}\n"
-	broken  = "package broken\nimport \"testing\"\nfunc TestBroken(t *testing.T) { t.Fatal(\"always\") }\n"
-	noBuild = "package nobuild\nimport \"testing\"\nfunc TestNoBuild(t *testing.T) { missing() }\n"
-	panics  = `package panics
-import ("os"; "testing")
-func init() {
-	if _, err := os.Stat("ran"); err != nil {
-		os.WriteFile("ran", nil, 0o600)
-		panic("no test has begun")
-	}
-}
-func TestPanics(t *testing.T) {}
-`
+	readme  = "$ go run ./examples/eos\n$ go test ./...\n"
+	example = "package main\nimport \"os\"\nfunc main() { os.Stdout.WriteString(\"duplicates 0 · lost 0\\n\") }\n"
 )
 
-// runInterop runs the interop stage of .ci/run over packages with these test files, and returns its output and whether it was green.
-func runInterop(t *testing.T, ci string, files ...string) (string, bool) {
+// project returns a directory with .ci/run, a README, the example and these files.
+func project(t *testing.T, files map[string]string) string {
 	t.Helper()
-	root := t.TempDir()
-	write := func(name, text string) {
-		name = filepath.Join(root, name)
-		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
 	script, err := os.ReadFile("../run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(".ci/run", string(script))
-	write(".ci/install", "echo OTTLA_NOTHING=needed")
-	write("fakebroker/interop/go.mod", "module m\n\ngo 1.26.0\n")
-	for _, text := range files {
-		name := strings.Fields(text)[1]
-		write("fakebroker/interop/"+name+"/"+name+"_test.go", text)
+	root := t.TempDir()
+	base := map[string]string{
+		".ci/run":                   string(script),
+		".ci/install":               "echo OTTLA_NOTHING=needed",
+		"README.md":                 readme,
+		"go.mod":                    "module m\n\ngo 1.26.0\n",
+		"examples/eos/main.go":      example,
+		"fakebroker/interop/go.mod": "module m\n\ngo 1.26.0\n",
 	}
-	cmd := exec.Command("bash", filepath.Join(root, ".ci/run"), "interop")
-	cmd.Env = append(os.Environ(), "CI="+ci)
+	for _, some := range []map[string]string{base, files} {
+		for name, text := range some {
+			name = filepath.Join(root, name)
+			if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	return root
+}
+
+// run returns the output of a stage, and whether it was green.
+func run(root, stage string) (string, bool) {
+	cmd := exec.Command("bash", filepath.Join(root, ".ci/run"), stage)
+	cmd.Env = append(os.Environ(), "CI=true", "OTTLA_CACHE="+filepath.Join(root, ".cache"))
 	out, err := cmd.CombinedOutput()
 	return string(out), err == nil
 }
 
-func TestFlakyPackagePassesAndIsNamedAtTheEnd(t *testing.T) {
-	out, green := runInterop(t, "true", flaky, good, panics)
-	if !green || !strings.Contains(out, "FAIL\tm/flaky\t") || !strings.Contains(out, "ok  \tm/flaky\t") {
-		t.Errorf("not run once more, or not with go test's own lines:\n%s", out)
-	}
-	if _, end, _ := strings.Cut(out, "all stages green"); strings.Contains(end, "m/good") ||
-		!strings.HasSuffix(end, ")\nflaky: m/flaky: TestFirstTimeUnlucky\nflaky: m/panics: panic: no test has begun\n") {
-		t.Errorf("not named at the end:\n%s", out)
+func TestFreshAlwaysStartsWithAnEmptyModuleCache(t *testing.T) {
+	root := project(t, map[string]string{"m_test.go": stranger})
+	times := regexp.MustCompile(`stage +wall s +CPU s\nfresh +\d+ +\d+\n`)
+	for range 2 {
+		if out, green := run(root, "fresh"); !green || strings.Contains(out, "(cached)") || !times.MatchString(out) {
+			t.Fatalf("not green, not run, or no times:\n%s", out)
+		}
 	}
 }
 
-func TestFailuresThatCount(t *testing.T) {
-	for name, c := range map[string]struct {
-		ci    string
-		files []string
-	}{
-		"twice":             {"true", []string{flaky, broken}},
-		"does not build":    {"true", []string{flaky, noBuild}},
-		"not on CI":         {"", []string{flaky}},
-		"CI is not exactly": {"false", []string{flaky}},
+func TestFailuresEndTheRun(t *testing.T) {
+	for _, c := range []struct{ name, stage, file, text, want string }{
+		{"a flaky test", "fresh", "m_test.go", flaky, "bad luck"},
+		{"a flaky interop test", "interop", "fakebroker/interop/m_test.go", flaky, "bad luck"},
+		{"another command", "fresh", "README.md", "$ go run ./examples/eos\n$ make\n", "lacks the command: go test"},
+		{"a loss", "fresh", "examples/eos/main.go", strings.Replace(example, "lost 0", "lost 1", 1), "fresh failed"},
+		{"an unknown stage", "frsh", "empty", "", "no stage frsh; there are: bank"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			if out, green := runInterop(t, c.ci, c.files...); green || strings.Contains(out, "all stages green") {
-				t.Errorf("green:\n%s", out)
+		t.Run(c.name, func(t *testing.T) {
+			out, green := run(project(t, map[string]string{c.file: c.text}), c.stage)
+			if green || strings.Contains(out, "all stages green") || !strings.Contains(out, c.want) {
+				t.Errorf("green, or without %q:\n%s", c.want, out)
 			}
 		})
 	}
