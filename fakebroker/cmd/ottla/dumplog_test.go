@@ -105,5 +105,5 @@ func TestDumpLogGoesOnBehindAFileThatItCannotRead(t *testing.T) {
 
 	code, _, errs = command(t, "dump-log", filepath.Join(dir, "nothing"))
 	require.Equal(t, exitFailed, code)
-	require.Contains(t, errs, saysNoSuchFile)
+	require.Contains(t, errs, "no such file")
 }

@@ -27,8 +27,12 @@ import (
 // TestMain is the command itself when a test asks for a process of its own.
 func TestMain(m *testing.M) {
 	if os.Getenv("OTTLA_TEST_COMMAND") == "1" || os.Getenv(childEnv) != "" {
-		// The hosts of compose files must not go to a name server.
-		net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }}
+		// The hosts of compose files must not go to a name server. On Windows only the system's resolver knows
+		// localhost, which tests of serve use.
+		if runtime.GOOS != "windows" || os.Args[1] != "serve" || os.Getenv(childEnv) != "" {
+			refuse := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+			net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: refuse}
+		}
 		main()
 		return
 	}

@@ -142,7 +142,8 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 			"listener.name.quorum.sasl.enabled.mechanisms=PLAIN",
 			`listener.name.quorum.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="n" password="pw" user_n="pw";`)
 		file := filepath.Join(dir, name+".properties")
-		require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
+		text := filepath.ToSlash(strings.Join(lines, "\n")) // in properties a backslash is an escape
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		return file
 	}
 	b := launch(t, "serve", "--topic", "orders", properties("broker", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://"+loopback(port), "metadata.log.dir="+dir+"/metadata"))
@@ -166,7 +167,8 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 	require.DirExists(t, dir+"/metadata/__cluster_metadata-0")
 	require.NoDirExists(t, dir+"/broker/__cluster_metadata-0")
 	require.DirExists(t, dir+"/broker/orders-0")
-	require.Contains(t, fails(t, exitFailed, "serve", file, "--config", "metadata.log.dir="+dir+"/other"), "set metadata.log.dir="+dir+"/controller")
+	require.Contains(t, fails(t, exitFailed, "serve", file, "--config", "metadata.log.dir="+dir+"/other"),
+		"set metadata.log.dir="+filepath.Join(dir, "controller"))
 }
 
 func TestTheFirstNodeOfADynamicQuorumKeepsItsHostName(t *testing.T) {

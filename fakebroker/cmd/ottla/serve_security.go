@@ -194,8 +194,8 @@ func (s *security) explain(w io.Writer) {
 // clientProperties are the keys and values with which the first user connects.
 func (s *security) clientProperties(password string) [][2]string {
 	all := [][2]string{{"security.protocol", s.protocol()}}
-	ca := absolute(filepath.Join(s.TLS, "ca.pem"))
-	if _, err := os.Stat(ca); s.TLS != "" && err == nil { // else the certificates are the user's own, and so is the authority
+	ca := filepath.ToSlash(absolute(filepath.Join(s.TLS, "ca.pem"))) // in properties a backslash is an escape
+	if _, err := os.Stat(ca); s.TLS != "" && err == nil {            // else the certificates are the user's own, and so is the authority
 		all = append(all, [2]string{"ssl.truststore.type", "PEM"}, [2]string{"ssl.truststore.location", ca})
 	}
 	if len(s.accounts) == 0 {

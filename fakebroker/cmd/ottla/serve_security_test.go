@@ -26,7 +26,8 @@ func TestServeSaysHowToConnect(t *testing.T) {
 	_, text, ok := strings.Cut(said, "'ottla doctor --config FILE':\n")
 	require.True(t, ok, said)
 	text, _, _ = strings.Cut(text, "time=")
-	require.Equal(t, "security.protocol=SASL_SSL\nssl.truststore.type=PEM\nssl.truststore.location="+filepath.Join(certificates, "ca.pem")+
+	ca := filepath.ToSlash(filepath.Join(certificates, "ca.pem"))
+	require.Equal(t, "security.protocol=SASL_SSL\nssl.truststore.type=PEM\nssl.truststore.location="+ca+
 		"\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"ann\" password=\"...\";\n", text)
 	require.NoError(t, os.WriteFile(properties, []byte(strings.Replace(text, "...", "can:ary", 1)), 0o600))
 
