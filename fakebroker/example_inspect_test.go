@@ -94,6 +94,7 @@ func ExampleCluster_Offsets() {
 func ExampleCluster_Metrics() {
 	ctx, k, end := started(fakebroker.Topic("orders", 1))
 	defer end()
+	k.InjectDisk(fakebroker.DiskFault{Op: fakebroker.DiskWrite, Delay: 20 * time.Millisecond}) // shows in Local
 	send(k, "orders", 0, "one")
 	send(k, "orders", 0, "two")
 	k.AwaitRequests(ctx, wire.KeyProduce, 2) // an answer is counted when it has been written

@@ -25,7 +25,7 @@ func keyTab(t *testing.T, realm string, name ...string) string {
 	}
 	entry = append(entry, 0, 0, 0, 1, 0, 0, 0, 1, 1, 0, 18) // type of name, time, version, AES-256
 	entry = text(entry, "0123456789abcdef0123456789abcdef")
-	file := filepath.Join(t.TempDir(), "broker.keytab")
+	file := filepath.ToSlash(filepath.Join(t.TempDir(), "broker.keytab")) // in JAAS a backslash is an escape
 	require.NoError(t, os.WriteFile(file, append(binary.BigEndian.AppendUint32([]byte{5, 2}, uint32(len(entry))), entry...), 0o600))
 	return file
 }

@@ -166,7 +166,7 @@ func TestConfigurationsThatCannotWork(t *testing.T) {
 func TestPropertiesOfJava(t *testing.T) {
 	k := newKDC(t)
 	t.Setenv("KRB5_CONFIG", k.config(t).Krb5Conf)
-	file := filepath.Join(t.TempDir(), "keytab")
+	file := filepath.ToSlash(filepath.Join(t.TempDir(), "keytab")) // in JAAS a backslash is an escape
 	b, err := k.keys.Marshal()
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(file, b, 0o600))

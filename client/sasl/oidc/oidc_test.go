@@ -119,7 +119,7 @@ func TestProvidersThatGiveNoToken(t *testing.T) {
 	conf := config("http://127.0.0.1:1/token") // nobody listens there
 	conf.RetryBackoffMax = 10 * time.Millisecond
 	_, err := get(t, oidc.ClientCredentials(conf))
-	require.ErrorContains(t, err, "connection refused")
+	require.Regexp(t, "(?i)connection refused|actively refused", err) // the second is how Windows says it
 }
 
 func TestShortFailuresAreTriedAgain(t *testing.T) {
