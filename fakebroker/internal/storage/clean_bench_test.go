@@ -31,10 +31,10 @@ func keyed(tb testing.TB, l *Log, records, keys, value int) {
 
 // What a pass takes is the map of keys and the buffers, whatever the size of the log.
 func TestMemoryOfAPassIsBounded(t *testing.T) {
-	t.Chdir(t.TempDir())
+	disk := realDisk(t)
 	cfg := compactConfig()
 	cfg.SegmentBytes = 4 << 20
-	l := openTest(t, vfs.OSFS{}, cfg)
+	l := openTest(t, disk, cfg)
 	keyed(t, l, 60_000, 30_000, 200)
 	require.Greater(t, l.Size(), int64(12<<20))
 	c := DefaultCleanerConfig()
