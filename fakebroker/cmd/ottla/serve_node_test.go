@@ -29,9 +29,20 @@ func soon(t *testing.T, pattern string, args ...string) {
 }
 
 func ports(t *testing.T, n int) int {
-	first, err := freePorts(n)
+	r, err := reservePorts(n)
 	require.NoError(t, err)
-	return first
+	t.Cleanup(r.release)
+	return r.first
+}
+
+// Two clusters that start at the same time must not choose the same ports, although no node listens there yet.
+func TestReservedPortsAreNotChosenAgain(t *testing.T) {
+	first := ports(t, 3)
+	require.Nil(t, reservePortsAt(first+2, 2))
+	require.Nil(t, reservePortsAt(first-1, 2))
+	l, err := net.Listen("tcp", loopback(first))
+	require.NoError(t, err, "a node can listen there")
+	require.NoError(t, l.Close())
 }
 
 // A node is killed, and started again by the printed line. Then the same folder runs in one process.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -44,9 +43,12 @@ func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 		return fmt.Errorf("serve: %w", err)
 	}
 	if c.Port == 0 {
-		if c.Port, err = freePorts(c.Brokers + c.controllers()); err != nil {
+		ports, err := reservePorts(c.Brokers + c.controllers())
+		if err != nil {
 			return &exitError{exitConnect, err}
 		}
+		defer ports.release()
+		c.Port = ports.first
 	}
 	if err := c.adoptData(); err != nil {
 		return fmt.Errorf("serve: %w", err)
@@ -169,25 +171,6 @@ func (c *serveCmd) createTopics(ctx context.Context, addrs []string) error {
 		}
 	}
 	return nil
-}
-
-// freePorts returns the first of n adjacent free ports. They are below those that the system gives to connections, so the port of a killed
-// node stays free.
-func freePorts(n int) (int, error) {
-	const lowest, highest = 20000, 32000
-	for range 100 {
-		first, free := lowest+rand.IntN(highest-lowest), 0
-		for ; free < n; free++ {
-			l, err := net.Listen("tcp", loopback(first+free))
-			if err != nil || l.Close() != nil {
-				break
-			}
-		}
-		if free == n {
-			return first, nil
-		}
-	}
-	return 0, fmt.Errorf("no %d adjacent ports between %d and %d are free: name the first one with --port", n, lowest, highest)
 }
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
