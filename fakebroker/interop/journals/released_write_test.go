@@ -1,0 +1,119 @@
+//go:build unix
+
+package journals
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal"
+)
+
+func TestWriteReleasedJournals(t *testing.T) {
+	to := os.Getenv("OTTLA_WRITE_RELEASED")
+	if to == "" {
+		t.Skip("'.ci/compat baseline' runs it")
+	}
+	to = filepath.Join(to, "samples")
+	require.NoError(t, os.MkdirAll(to, 0o755))
+	for _, d := range []dialect{sqlite, postgres} {
+		t.Run(d.name, func(t *testing.T) { d.write(t, filepath.Join(to, d.name)) })
+	}
+}
+
+// write stores what a crash leaves: positions, a row that is sent but not deleted, and rows that are not sent.
+func (d dialect) write(t *testing.T, sample string) {
+	ctx, db := t.Context(), d.open(t)
+	for _, statement := range []string{d.schema, d.keepRows} {
+		_, err := db.ExecContext(ctx, statement)
+		require.NoError(t, err)
+	}
+	k, cl := startCluster(t,
+		fakebroker.Topic("orders", 2), fakebroker.Topic("invoices", 1), fakebroker.Topic("input", 2))
+	j, err := journal.Open(ctx, cl, d.with(db), "shop")
+	require.NoError(t, err)
+	sendInput(t, cl, 0, "a", "b", "c")
+	sendInput(t, cl, 1, "d")
+	require.Len(t, pipeInput(ctx, t, cl, j, "old-group"), 4)
+
+	var submitted string
+	do := func(records []producer.Record, opts ...journal.DoOption) {
+		for i := range records {
+			records[i].Timestamp = moment
+			submitted += lineOf(records[i])
+		}
+		require.NoError(t, j.Do(ctx, submit(records...), opts...))
+	}
+	do([]producer.Record{producer.Record{Topic: "orders", Key: []byte("sent"), Value: []byte("book")}.To(1)})
+	snapshot, err := k.Snapshot(ctx)
+	require.NoError(t, err)
+	require.NoError(t, snapshot.Save(sample+".snapshot.tar.gz"))
+	require.NoError(t, k.Stop(ctx))
+	do([]producer.Record{
+		producer.Record{Topic: "orders", Key: []byte("unsent"), Value: []byte("pen"),
+			Headers: []producer.Header{{Key: "trace", Value: []byte{0, 255}}, {Key: "null"}}}.To(1),
+		producer.Record{Topic: "orders", Key: []byte("unsent"), Value: []byte{}}.To(0),
+		{Topic: "invoices", Key: []byte("tombstone")},
+	}, journal.NoWait())
+	do([]producer.Record{{Topic: "invoices", Value: []byte("no key")}}, journal.NoWait())
+
+	require.NoError(t, os.WriteFile(sample+".sql", []byte(d.dump(t, db)), 0o644))
+	require.NoError(t, os.WriteFile(sample+".txt", []byte(submitted), 0o644))
+	ended, cancel := context.WithCancel(ctx)
+	cancel()
+	_ = j.Shutdown(ended) // it cannot send its rows
+}
+
+// dump returns statements that make the tables again.
+func (d dialect) dump(t *testing.T, db *sql.DB) string {
+	text := strings.TrimLeft(d.schema, "\n")
+	for _, table := range []string{"_name", "_member", "", "_position"} {
+		rows, err := db.Query(`SELECT * FROM ottla_journal` + table)
+		require.NoError(t, err)
+		columns, err := rows.Columns()
+		require.NoError(t, err)
+		for rows.Next() {
+			values, literals := make([]any, len(columns)), make([]string, len(columns))
+			for i := range values {
+				values[i] = new(any)
+			}
+			require.NoError(t, rows.Scan(values...))
+			for i, column := range columns {
+				literals[i] = d.literal(column, *values[i].(*any))
+			}
+			text += fmt.Sprintf("INSERT INTO ottla_journal%s (%s) VALUES (%s);\n",
+				table, strings.Join(columns, ", "), strings.Join(literals, ", "))
+		}
+		require.NoError(t, rows.Err())
+	}
+	var counter string
+	require.NoError(t, db.QueryRow(d.counter).Scan(&counter))
+	return text + counter + ";\n"
+}
+
+func (d dialect) literal(column string, value any) string {
+	switch column {
+	case "holder": // it has a host name and a pid
+		return "'writer'"
+	case "expires": // the lease has ended, whatever the reader's clock says
+		return "1"
+	}
+	switch v := value.(type) {
+	case nil:
+		return "NULL"
+	case []byte:
+		return fmt.Sprintf(d.bytes, v)
+	case string:
+		return "'" + strings.ReplaceAll(v, "'", "''") + "'"
+	}
+	return fmt.Sprint(value)
+}
