@@ -31,6 +31,9 @@ func moveBaseline(w io.Writer, root, revision string) error {
 			return fmt.Errorf("%w\n%.7s breaks the present baseline, which stays as it is", err, commit)
 		}
 	}
+	if !havePostgres() {
+		return errors.New("the samples of the journal need PostgreSQL: .ci/install installs it")
+	}
 	a, err := readAPI(tree)
 	if err != nil {
 		return err
@@ -89,7 +92,7 @@ func export(root, commit, tree string) error {
 // install replaces the lists, and adds the samples. It never replaces or removes a sample.
 func install(root, commit, written string, api []byte) error {
 	samples := filepath.Join(root, releasedDir, commit[:7])
-	if exists(filepath.Join(written, "samples")) && !exists(samples) {
+	if !exists(samples) {
 		if err := copyAll(samples, filepath.Join(written, "samples")); err != nil {
 			return err
 		}

@@ -1,8 +1,8 @@
-// Compat checks that programs keep working. Run it with .ci/compat.
+// Compat checks that programs keep working and that stored data opens. Run it with .ci/compat.
 // client/docs/compatibility.md has the promises.
 //
 //	api.go declarations.go   exported names, with apidiff
-//	tests.go                 runs the tests for commands and routes
+//	tests.go                 runs the tests for commands, routes and stored data
 //	baseline.go routes.go    makes a commit write the golden files and samples
 package main
 
@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -52,7 +53,13 @@ func check(w io.Writer, root string) error {
 		return err
 	}
 	fmt.Fprintf(w, "baseline %.7s\n", commit)
-	return errors.Join(checkAPI(w, root), runTests(w, root, checks, nil))
+	names := checks
+	if havePostgres() {
+		names = append(slices.Clip(names), postgresCheck)
+	} else {
+		fmt.Fprintf(w, "not run: %s needs PostgreSQL; '.ci/run interop' runs it\n", postgresCheck)
+	}
+	return errors.Join(checkAPI(w, root), runTests(w, root, names, nil))
 }
 
 // output runs a program in dir and returns its standard output.

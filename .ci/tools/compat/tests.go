@@ -17,12 +17,25 @@ var checks = []string{
 	"TestReleasedRegistryRoutesStay",
 	"TestReleasedConsoleRoutesStay",
 	"TestReleasedMetricsRoutesStay",
+	"TestReleasedDataDirectoriesOpen",
+	"TestReleasedSnapshotsOpen",
+	"TestReleasedDeadLetterHeadersStay",
+	"TestReleasedDeadLettersGoBack",
+	"TestReleasedSQLiteJournalsOpen",
 }
 
+// postgresCheck needs a PostgreSQL. The stage interop installs one and always runs this test.
+const postgresCheck = "TestReleasedPostgresJournalsOpen"
+
 // writers are the tests that write golden files and samples to the directory in writeEnv.
-var writers = []string{"TestWriteReleasedCommands"}
+var writers = []string{"TestWriteReleasedCommands", "TestWriteReleasedData", "TestWriteReleasedJournals"}
 
 const writeEnv = "OTTLA_WRITE_RELEASED"
+
+func havePostgres() bool {
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres") // the pattern is valid
+	return found != nil
+}
 
 // testFiles returns the files with these tests, wherever they are now.
 func testFiles(root string) (files []string, err error) {
