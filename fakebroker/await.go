@@ -24,12 +24,16 @@ func (k *Cluster) AwaitTopic(ctx context.Context, name string) error {
 // knownEverywhere reports whether all brokers that take part in the cluster know a topic and its leaders.
 func (k *Cluster) knownEverywhere(topic string) bool {
 	newest := k.newest()
-	for _, b := range k.runners() {
-		if s, err := b.running(); err == nil && newest.Alive(b.id) && !s.Image().Topic(topic).Led() {
+	want := newest.Topic(topic)
+	if !want.Led() {
+		return false
+	}
+	for _, b := range k.runners() { // by id: a broker may still know a deleted topic of that name
+		if s, err := b.running(); err == nil && newest.Alive(b.id) && !s.Image().TopicByID(want.ID).Led() {
 			return false
 		}
 	}
-	return newest.Topic(topic).Led()
+	return true
 }
 
 // AwaitStopped waits until the named brokers, or all, are stopped. If one has stopped by itself, the error says why: the disk with its

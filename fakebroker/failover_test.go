@@ -224,3 +224,33 @@ func TestWaitsDoNotEndEarlyInAFailover(t *testing.T) {
 		require.ErrorIs(t, k.AwaitCommitted(ctx, "billing", "orders"), context.DeadlineExceeded)
 	})
 }
+
+// A slow broker has metadata from before two changes, which look the same as the state after them.
+func TestWaitsDoNotBelieveStaleMetadata(t *testing.T) {
+	for name, thereAndBack := range map[string]func(t *testing.T, k *fakebroker.Cluster, slow int32){
+		"the leader moves away and back": func(t *testing.T, k *fakebroker.Cluster, slow int32) {
+			require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, k.Controller()))
+			require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, slow))
+		},
+		"the topic is created again": func(t *testing.T, k *fakebroker.Cluster, _ int32) {
+			c := connectTo(t, k, k.Addrs()[k.Controller()-1])
+			req := &message.DeleteTopicsRequest{TopicNames: []string{"orders"}, TimeoutMs: 1000}
+			require.Zero(t, call[*message.DeleteTopicsResponse](c, 5, req).Responses[0].ErrorCode)
+			synctest.Wait()
+			require.NoError(t, k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "orders", Partitions: 1}))
+			require.NoError(t, k.AwaitTopic(t.Context(), "orders"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
+				slow := k.Controller()%3 + 1
+				require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, slow))
+				k.Net().Delay(100*time.Millisecond, slow)
+				began := time.Now()
+				thereAndBack(t, k, slow)
+				require.GreaterOrEqual(t, time.Since(began), 100*time.Millisecond)
+			})
+		})
+	}
+}

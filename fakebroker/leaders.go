@@ -70,8 +70,11 @@ func (k *Cluster) readyLeader(topic string, partition int32) int32 {
 	}
 	if s, err := b.running(); err == nil {
 		t := s.Image().Topic(topic)
-		if p := t.Partition(partition); p != nil && p.Leader == b.id && k.newest().TopicByID(t.ID) != nil {
-			return b.id
+		if p := t.Partition(partition); p != nil && p.Leader == b.id {
+			// The epoch tells this leadership from an earlier one of the same broker.
+			if now := k.newest().TopicByID(t.ID).Partition(partition); now != nil && now.LeaderEpoch == p.LeaderEpoch {
+				return b.id
+			}
 		}
 	}
 	return 0
