@@ -51,6 +51,7 @@ func TestWriteReleasedData(t *testing.T) {
 			c.addData(t, k, cl)
 			c.addSecurity(t, k, cl)
 			c.addQueues(t, k, cl)
+			c.addLeaders(t, cl)
 			require.NoError(t, os.WriteFile(name+".txt", c.text(), 0o644))
 			letters, err := json.MarshalIndent(sampleLetters(t, k), "", "\t")
 			require.NoError(t, err)
@@ -103,6 +104,11 @@ func requireOpensWhole(t *testing.T, file string, opts ...fakebroker.Option) {
 	for _, line := range want {
 		kinds[kind(line)] = true
 	}
+	if filepath.Base(file) != "brokers-3.snapshot.tar.gz" {
+		delete(kinds, "leader")
+	}
+	ignored := func(line string) bool { return !kinds[kind(line)] }
+	want = slices.DeleteFunc(want, ignored)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(sampleAge)
 		k, cl := startSample(t, opts...)
@@ -110,17 +116,30 @@ func requireOpensWhole(t *testing.T, file string, opts ...fakebroker.Option) {
 		var got sampleContents
 		got.addData(t, k, cl)
 		got.addSecurity(t, k, cl)
+		got.addLeaders(t, cl)
 		if kinds["share-offset"] { // 3a6d761 had neither share groups nor a registry
 			got.addQueues(t, k, cl)
 			got.addSchemas(t, cl) // last, since a registry writes to its topic
 		}
-		got = slices.DeleteFunc(got, func(line string) bool { return !kinds[kind(line)] })
+		got = slices.DeleteFunc(got, ignored)
 		require.Equal(t, string(sampleContents(want).text()), string(got.text()), restoreIt)
 		requireTransactionsGoOn(t, k, cl)
 		if kinds["share-offset"] {
 			requireQueueGoesOn(t, cl)
 		}
 	})
+}
+
+// addLeaders adds what only a snapshot of several running brokers keeps. After any other start there is an election.
+func (c *sampleContents) addLeaders(t *testing.T, cl *client.Client) {
+	topics, err := admin.New(cl).ListTopics(t.Context())
+	require.NoError(t, err)
+	for _, topic := range topics {
+		for _, p := range topic.Partitions {
+			c.add("leader %s-%d broker=%d epoch=%d isr=%v",
+				topic.Name, p.ID, p.Leader, p.LeaderEpoch, slices.Sorted(slices.Values(p.ISR)))
+		}
+	}
 }
 
 // requireTransactionsGoOn checks that the open transaction can end, and that no producer id is given out twice.
