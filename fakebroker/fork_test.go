@@ -242,3 +242,22 @@ func TestAForkHasItsOwnSettings(t *testing.T) {
 	require.ErrorContains(t, err, "use Snapshot or Fork before Close")
 	require.NoError(t, fakebroker.Start(t, fakebroker.From(s)).AwaitTopic(context.Background(), "orders"), "it outlives its cluster")
 }
+
+// A broker writes its log start offsets only once a minute.
+func TestDeletedRecordsDoNotComeBackInAFork(t *testing.T) {
+	for name, opts := range map[string][]fakebroker.Option{"memory": nil, "disk": {fakebroker.Dir(t.TempDir())}} {
+		t.Run(name, func(t *testing.T) {
+			k := fakebroker.Start(t, append(opts, fakebroker.Topic("orders", 1))...)
+			for _, value := range []string{"one", "two", "three"} {
+				require.NoError(t, toLeader(t, k, "orders", 0, value))
+			}
+			req := &message.DeleteRecordsRequest{TimeoutMs: 60_000, Topics: []message.DeleteRecordsTopic{{
+				Name: "orders", Partitions: []message.DeleteRecordsPartition{{Offset: 2}}}}}
+			resp := call[*message.DeleteRecordsResponse](connectTo(t, k, k.Addrs()[0]), 2, req)
+			require.EqualValues(t, 2, resp.Topics[0].Partitions[0].LowWatermark)
+			left, err := k.Fork(t).Records("orders", 0, 0)
+			require.NoError(t, err)
+			require.Len(t, left, 1)
+		})
+	}
+}

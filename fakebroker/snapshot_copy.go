@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
@@ -52,12 +53,17 @@ func atOneMoment(all []*broker, f func()) {
 	}
 }
 
-func (k *Cluster) copyMemory(s *Snapshot) (err error) {
+// beforeCopy calls f for each broker that can write to its disk now. The copies of the others start as after a crash.
+func (k *Cluster) beforeCopy(f func(*server.Broker)) {
 	for _, b := range k.brokers {
 		if running, err := b.running(); err == nil && b.asleep == nil && k.disk.healthy() {
-			running.Settle() // the copy starts quickly; else it starts as after a crash
+			f(running)
 		}
 	}
+}
+
+func (k *Cluster) copyMemory(s *Snapshot) (err error) {
+	k.beforeCopy((*server.Broker).Settle)
 	atOneMoment(k.brokers[1:], func() { // a clone is of one moment by itself, so one broker need not wait
 		for i, b := range k.brokers {
 			s.brokers[i].disk = b.fs.(*vfs.MemFS).Clone()
@@ -91,6 +97,7 @@ func (k *Cluster) copyFolders(s *Snapshot, dir string) (err error) {
 	for _, b := range k.brokers {
 		from, to = append(from, b.dirs...), append(to, b.dirsIn(s.folders)...)
 	}
+	k.beforeCopy((*server.Broker).Checkpoint)
 	err = copyDirs(from, to, func(f func()) { atOneMoment(k.brokers, f) })
 	for i := 0; i < len(s.brokers) && err == nil; i++ {
 		s.brokers[i].of, err = storage.ReadMetaProperties(vfs.OSFS{}, to[i*len(own)])

@@ -253,6 +253,9 @@ func (b *Broker) Connections() int { return b.front.Connections() }
 // Settle makes a broker start quickly on a copy of the disk that is made now.
 func (b *Broker) Settle() { b.storage.Settle(time.Now()) }
 
+// Checkpoint writes the checkpoint files now, so that a copy of the disk has the present log start offsets.
+func (b *Broker) Checkpoint() { b.storage.Checkpoint() }
+
 // Close stops serving, ends all waits, and closes controller and logs as a clean stop does. Nothing acknowledged is
 // lost, and every goroutine has ended.
 func (b *Broker) Close() error { return b.shut(time.Now()) }
