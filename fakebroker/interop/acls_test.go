@@ -57,7 +57,9 @@ func TestAccessControlIsAdministeredLikeApacheKafkas(t *testing.T) {
 	names := map[string]string{aclCommand: "kafka-acls", configCommand: "kafka-configs"}
 	for _, s := range aclSteps {
 		t.Run(s.name, func(t *testing.T) {
-			theirs, ours := askBoth(t, func(i int) (result, error) { return runners[i].run(s.class, s.words(addrs[i], "")...) })
+			ask := func(i int) (result, error) { return runners[i].run(s.class, s.words(addrs[i], "")...) }
+			theirs, ours := askBoth(t, ask)
+			theirs = s.catchUp(t, ask, theirs, ours, sortedLines)
 			t.Logf("exit %d: %.300s", theirs.code, normal(theirs.stdout))
 			require.Equal(t, sortedLines(normal(theirs.stdout)), sortedLines(normal(ours.stdout)))
 			require.Equal(t, normal(theirs.stderr), normal(ours.stderr))

@@ -97,6 +97,7 @@ func TestSubscriptionsAreAdministeredLikeApacheKafkas(t *testing.T) {
 				return runners[i].run(clientMetricsCommand, w...)
 			}
 			theirs, ours := askBoth(t, ask)
+			theirs = step{args: args}.catchUp(t, ask, theirs, ours, normal)
 			require.Equal(t, normal(theirs.stdout), normal(ours.stdout), ours.stderr)
 			require.Equal(t, theirs.code, ours.code)
 			words[1] = third.addr

@@ -145,12 +145,7 @@ func TestKafkaToolsSeeNoDifference(t *testing.T) {
 			if theirs.code == 0 {
 				s.settle(t, kafkaAddr)
 			}
-			for try := 0; try < 20 && s.reads() && normal(theirs.stdout) != normal(ours.stdout); try++ {
-				time.Sleep(time.Second) // Apache Kafka's broker hears late of what its controller has done; ottla may not
-				var err error
-				theirs, err = ask(0)
-				require.NoError(t, err)
-			}
+			theirs = s.catchUp(t, ask, theirs, ours, normal)
 			t.Logf("exit %d: %.300s", theirs.code, normal(theirs.stdout))
 			require.Equal(t, normal(theirs.stdout), normal(ours.stdout), "stdout of %s %s\nstderr with Apache Kafka: %s\nstderr with ottla: %s", s.class, s.args, theirs.stderr, ours.stderr)
 			require.Equal(t, normal(theirs.stderr), normal(ours.stderr), "stderr of %s %s", s.class, s.args)
@@ -175,6 +170,18 @@ func (s step) alone() bool {
 // reads tells whether the step changes nothing, so that it can be repeated.
 func (s step) reads() bool {
 	return s.class == getOffsets || strings.Contains(s.args, "--describe") || strings.Contains(s.args, "--list")
+}
+
+// catchUp repeats a step that only reads at Apache Kafka, while it prints something else than ours. Its broker applies
+// a change some time after its controller has acknowledged it. Ours gets no second try.
+func (s step) catchUp(t testing.TB, ask func(int) (result, error), theirs, ours result, norm func(string) string) result {
+	for try := 0; try < 20 && s.reads() && norm(theirs.stdout) != norm(ours.stdout); try++ {
+		time.Sleep(time.Second)
+		var err error
+		theirs, err = ask(0)
+		require.NoError(t, err)
+	}
+	return theirs
 }
 
 // settle waits, when the step has created or deleted a topic, until Apache Kafka's broker knows: VerifiableProducer tries only
