@@ -42,7 +42,7 @@ type line struct {
 // run is the line's life.
 func (l *line) run() {
 	err := l.open()
-	if errors.Is(err, ErrLogin) {
+	if errors.Is(err, ErrLogin) && l.c.ctx.Err() == nil { // a login that our own stop has ended was not refused
 		l.c.bar(err)
 	}
 	l.c.mu.Lock()

@@ -63,7 +63,8 @@ func (o *Login) enter(ctx context.Context, conn net.Conn, addr string) (_ net.Co
 	if o.TLS == nil && o.Mechanism == "" {
 		return conn, ends, nil
 	}
-	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) }) // ends what waits
+	socket := conn // conn changes while the function below may run
+	stop := context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) }) // ends what waits
 	if o.TLS != nil {
 		conf := o.TLS().Clone()
 		if conf.ServerName == "" {
