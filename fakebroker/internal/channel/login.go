@@ -64,7 +64,7 @@ func (o *Login) enter(ctx context.Context, conn net.Conn, addr string) (_ net.Co
 		return conn, ends, nil
 	}
 	socket := conn // conn changes while the function below may run
-	stop := context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) }) // ends what waits
+	stop := context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) })
 	if o.TLS != nil {
 		conf := o.TLS().Clone()
 		if conf.ServerName == "" {
