@@ -39,6 +39,7 @@ func TestPartitionsYoungerThanTheirGroupAreReadFromTheirStart(t *testing.T) {
 				grow := func(total int) {
 					_, err := admin.New(writer).CreatePartitions(ctx, admin.MorePartitions{Topic: topic, Total: total})
 					require.NoError(t, err)
+					awaitLeaders(t, admin.New(newClient(t, addr)), topic, total) // the broker lags behind its controller
 					write(int32(total-1), 20)
 				}
 				member := func() *consumer.Consumer {

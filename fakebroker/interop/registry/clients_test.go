@@ -168,7 +168,10 @@ func goReads(t *testing.T, cl *sr.Client, one record, writer string) {
 		require.NoError(t, err)
 		require.Equal(t, []int{0}, index)
 		require.Contains(t, s.Schema.Schema, "int64 cents = 2;")
-		require.Equal(t, inProtobuf("from "+writer), rest)
+		// Protobuf allows any order of fields, and Go writes those of a dynamic message in a random one.
+		want := inProtobuf("from " + writer)
+		cents := 2 + len("from "+writer) // after the tag, length and text of the id
+		require.Contains(t, [][]byte{want, slices.Concat(want[cents:], want[:cents])}, rest)
 	}
 }
 
