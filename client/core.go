@@ -36,12 +36,12 @@ func (c core) OnTopology(f func(topology any)) (stop func()) {
 	return c.onTopology(func(t *Topology) { f(t) })
 }
 
-func (c core) LearnLeader(topicID wire.UUID, partition, leader, epoch int32, brokers []door.Node) {
+func (c core) LearnLeaders(hints []door.LeaderHint, brokers []door.Node) {
 	nodes := make([]Node, len(brokers))
 	for i, n := range brokers {
 		nodes[i] = Node(n)
 	}
-	c.learnLeader(topicID, partition, leader, epoch, nodes)
+	c.learnLeaders(hints, nodes)
 }
 
 func (c core) ForgetCoordinator(kind int8, key string) {

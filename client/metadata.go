@@ -7,7 +7,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/internal/door"
 	"github.com/ottla-kafka/ottla/client/machine"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // metadata keeps the topology up to date. Its goroutine is started by the first wish and stopped by Close; it
@@ -94,13 +93,13 @@ func (c *Client) onTopology(f func(*Topology)) (stop func()) {
 	}
 }
 
-// learnLeader takes the hint of a produce or fetch answer (KIP-951): the leader and epoch of a partition, and
-// where the brokers named in the hint are. Older epochs than the known one are ignored.
-func (c *Client) learnLeader(topicID wire.UUID, partition, leader, epoch int32, endpoints []Node) {
+// learnLeaders takes the hints of a produce or fetch response (KIP-951): leaders and epochs of partitions, and where
+// those leaders are. Older epochs than the known ones are ignored.
+func (c *Client) learnLeaders(hints []door.LeaderHint, endpoints []Node) {
 	m := &c.meta
 	m.mu.Lock()
 	old := m.top.Load()
-	next := old.withLeader(topicID, partition, leader, epoch, endpoints)
+	next := old.withLeaders(hints, endpoints)
 	if next != old {
 		m.publish(next)
 	}

@@ -31,6 +31,10 @@ type Partition struct {
 	ISR         []int32
 	Offline     []int32
 	Err         errcode.Code // LEADER_NOT_AVAILABLE and such; None when fine
+
+	// tentative: no metadata with a topic id has named LeaderEpoch, so it may be that of a deleted topic of this name.
+	tentative bool
+	disputes  uint8 // responses in a row that named a lower epoch
 }
 
 // Topic is what metadata says of one topic. ID is zero when the broker is too old for topic ids (before 2.8).

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/door"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -16,7 +17,7 @@ const maxPartition = 1 << 24
 
 // merge makes the topology that follows from a metadata answer. Brokers, cluster and controller are the answer's.
 // A topic the answer names is replaced, with two exceptions that keep what is known: partitions whose leader
-// epoch in the answer is older than the known one (the answering broker is behind), and all partitions when the
+// epoch in the answer is older than the known one (see mergePartition), and all partitions when the
 // answer has but a passing error for the topic. A topic whose id changed was deleted and created again; nothing
 // of the old one is kept. A topic the answer does not name stays, if keep says so.
 func (t *Topology) merge(now time.Time, resp *message.MetadataResponse, keep func(topic string) bool) *Topology {
@@ -83,11 +84,10 @@ func mergeTopic(old *Topic, name string, answer *message.MetadataResponseTopic) 
 			continue
 		}
 		fresh := Partition{ID: p.PartitionIndex, Leader: p.LeaderId, LeaderEpoch: p.LeaderEpoch,
-			Replicas: p.ReplicaNodes, ISR: p.IsrNodes, Offline: p.OfflineReplicas, Err: errcode.Code(p.ErrorCode)}
+			Replicas: p.ReplicaNodes, ISR: p.IsrNodes, Offline: p.OfflineReplicas, Err: errcode.Code(p.ErrorCode),
+			tentative: topic.ID.IsZero()}
 		if same {
-			if known := old.Partition(fresh.ID); known != nil && fresh.LeaderEpoch >= 0 && fresh.LeaderEpoch < known.LeaderEpoch {
-				fresh = *known
-			}
+			fresh = mergePartition(old.Partition(fresh.ID), fresh)
 		}
 		topic.Partitions = append(topic.Partitions, fresh)
 	}
@@ -95,32 +95,61 @@ func mergeTopic(old *Topic, name string, answer *message.MetadataResponseTopic) 
 	return topic
 }
 
-// withLeader is the topology after a hint in a produce or fetch answer (KIP-951), or t itself when the hint is
-// not newer than what is known or is about a topic that is not.
-func (t *Topology) withLeader(topicID wire.UUID, partition, leader, epoch int32, endpoints []Node) *Topology {
-	topic := t.ids[topicID]
-	known := topic.Partition(partition)
-	if known == nil || leader < 0 || epoch <= known.LeaderEpoch {
-		return t
+// disputesToYield is how many responses in a row must name a lower epoch before a tentative one is given up. Repeated
+// refreshes go to different brokers (machine.Refresh.Doubts).
+const disputesToYield = 3
+
+// mergePartition chooses between what is known of a partition and what a response says. A lower leader epoch usually
+// means that the broker is behind. But epochs start at 0 in a topic that was created again, and without a topic id only
+// repetition tells the two apart.
+func mergePartition(known *Partition, fresh Partition) Partition {
+	if known == nil || fresh.LeaderEpoch < 0 || fresh.LeaderEpoch >= known.LeaderEpoch {
+		return fresh
 	}
-	next := *t
-	next.Version++
-	for _, n := range endpoints {
-		if n.ID == leader && next.Brokers[n.ID] != n {
-			next.Brokers = maps.Clone(next.Brokers)
-			next.Brokers[n.ID] = n
+	kept := *known
+	if kept.tentative {
+		if kept.disputes++; kept.disputes == disputesToYield {
+			return fresh
 		}
 	}
-	if _, ok := next.Brokers[leader]; !ok {
-		return t // nowhere to send to: a refresh has to find out
+	return kept
+}
+
+// withLeaders is the topology after the hints of a produce or fetch response (KIP-951), or t itself when no hint is
+// newer than what is known. It copies each topic once, however many hints name it.
+func (t *Topology) withLeaders(hints []door.LeaderHint, endpoints []Node) *Topology {
+	next := t
+	for _, h := range hints {
+		known := next.ids[h.TopicID].Partition(h.Partition)
+		if known == nil || h.Leader < 0 || h.Epoch <= known.LeaderEpoch {
+			continue
+		}
+		node, ok := next.Brokers[h.Leader]
+		if i := slices.IndexFunc(endpoints, func(n Node) bool { return n.ID == h.Leader }); i >= 0 {
+			node, ok = endpoints[i], true
+		}
+		if !ok {
+			continue // nowhere to send to: a refresh has to find out
+		}
+		if next == t {
+			changed := *t
+			changed.Version++
+			changed.Brokers, changed.topics, changed.ids = maps.Clone(t.Brokers), maps.Clone(t.topics), maps.Clone(t.ids)
+			next = &changed
+		}
+		next.Brokers[node.ID] = node
+		topic := next.ids[h.TopicID]
+		if topic == t.ids[h.TopicID] {
+			changed := *topic
+			changed.Partitions = slices.Clone(topic.Partitions)
+			topic = &changed
+			next.topics[topic.Name], next.ids[h.TopicID] = topic, topic
+		}
+		p := topic.Partition(h.Partition)
+		p.Leader, p.LeaderEpoch, p.Err = h.Leader, h.Epoch, errcode.None
+		p.tentative, p.disputes = true, 0 // older versions of a response name the topic, and not its id
 	}
-	changed := *topic
-	changed.Partitions = slices.Clone(topic.Partitions)
-	p := changed.Partition(partition)
-	p.Leader, p.LeaderEpoch, p.Err = leader, epoch, errcode.None
-	next.topics, next.ids = maps.Clone(t.topics), maps.Clone(t.ids)
-	next.topics[topic.Name], next.ids[topicID] = &changed, &changed
-	return &next
+	return next
 }
 
 // missing tells what keeps a topic from being usable: waitable is true when asking again may help. Both are

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client/internal/door"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -31,6 +32,10 @@ func topicOf(name string, id byte, code errcode.Code, epochs ...int32) message.M
 	return out
 }
 
+func hintOfLeader(topicID byte, partition, leader, epoch int32) []door.LeaderHint {
+	return []door.LeaderHint{{TopicID: wire.UUID{topicID}, Partition: partition, Leader: leader, Epoch: epoch}}
+}
+
 func every(string) bool { return true }
 
 func TestLeaderEpochsNeverGoBack(t *testing.T) {
@@ -51,6 +56,26 @@ func TestLeaderEpochsNeverGoBack(t *testing.T) {
 	require.Len(t, again.Brokers, 1)
 }
 
+func TestRepeatedLowerEpochCountsOnlyIfNoTopicIDVouchesForTheHigher(t *testing.T) {
+	// epochsAfter returns the known epoch after each response.
+	epochsAfter := func(top *Topology, id byte, responses ...int32) (epochs []int32) {
+		for _, said := range responses {
+			top = top.merge(t0, answerOf([]int32{1}, topicOf("a", id, 0, said)), every)
+			_, epoch, _ := top.Leader("a", 0)
+			epochs = append(epochs, epoch)
+		}
+		return epochs
+	}
+	require.Equal(t, []int32{7, 7, 7, 7, 7}, epochsAfter(newTopology(), 1, 7, 1, 1, 1, 1), "with an id")
+	require.Equal(t, []int32{7, 7, 7, 1, 1}, epochsAfter(newTopology(), 0, 7, 1, 1, 1, 1), "without an id")
+	require.Equal(t, []int32{7, 7, 7, 7, 7, 7}, epochsAfter(newTopology(), 0, 7, 1, 1, 7, 1, 1), "not in a row")
+
+	hinted := newTopology().merge(t0, answerOf([]int32{1}, topicOf("a", 1, 0, 1)), every).
+		withLeaders(hintOfLeader(1, 0, 1, 7), nil)
+	require.Equal(t, []int32{7, 7, 1}, epochsAfter(hinted, 1, 1, 1, 1), "a hint alone")
+	require.Equal(t, []int32{7, 7, 7, 7}, epochsAfter(hinted, 1, 7, 1, 1, 1), "a hint that metadata has confirmed")
+}
+
 func TestPassingTopicErrorsKeepWhatIsKnown(t *testing.T) {
 	top := newTopology().merge(t0, answerOf([]int32{1}, topicOf("a", 1, 0, 1)), every)
 	next := top.merge(t0, answerOf([]int32{1}, topicOf("a", 0, errcode.LeaderNotAvailable)), every)
@@ -69,11 +94,11 @@ func TestPassingTopicErrorsKeepWhatIsKnown(t *testing.T) {
 
 func TestLeaderHintsAreTakenWhenNewer(t *testing.T) {
 	top := newTopology().merge(t0, answerOf([]int32{1}, topicOf("a", 1, 0, 5)), every)
-	require.Same(t, top, top.withLeader(wire.UUID{1}, 0, 2, 5, nil), "not newer")
-	require.Same(t, top, top.withLeader(wire.UUID{1}, 7, 2, 6, nil), "no such partition")
-	require.Same(t, top, top.withLeader(wire.UUID{7}, 0, 2, 6, nil), "no such topic")
-	require.Same(t, top, top.withLeader(wire.UUID{1}, 0, 2, 6, nil), "nobody said where broker 2 is")
-	next := top.withLeader(wire.UUID{1}, 0, 2, 6, []Node{{ID: 2, Host: "new", Port: 1}})
+	require.Same(t, top, top.withLeaders(hintOfLeader(1, 0, 2, 5), nil), "not newer")
+	require.Same(t, top, top.withLeaders(hintOfLeader(1, 7, 2, 6), nil), "no such partition")
+	require.Same(t, top, top.withLeaders(hintOfLeader(7, 0, 2, 6), nil), "no such topic")
+	require.Same(t, top, top.withLeaders(hintOfLeader(1, 0, 2, 6), nil), "nobody said where broker 2 is")
+	next := top.withLeaders(hintOfLeader(1, 0, 2, 6), []Node{{ID: 2, Host: "new", Port: 1}})
 	leader, epoch, _ := next.Leader("a", 0)
 	require.EqualValues(t, []int32{2, 6}, []int32{leader, epoch})
 	require.Equal(t, "new:1", next.Brokers[2].Addr())

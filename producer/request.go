@@ -214,6 +214,7 @@ func (l *loop) landed(r *request) {
 type response struct {
 	msg    message.ProduceResponse
 	reader wire.Reader
+	hints  []seam.LeaderHint
 }
 
 // decode fills in what the machine wants to know, and passes hints of new leaders on to the client.
@@ -240,6 +241,7 @@ func (r *request) decode(s *response) {
 		m.Results[i] = machine.Result{Missing: true, BaseOffset: -1, AppendTime: -1}
 		mb.Owner.(*batch).part.slot = i
 	}
+	s.hints = s.hints[:0]
 	for i := range s.msg.Responses {
 		tr := &s.msg.Responses[i]
 		t := r.topic(tr)
@@ -257,10 +259,14 @@ func (r *request) decode(s *response) {
 				continue // a partition we did not ask about
 			}
 			m.Results[at] = resultOf(pr)
-			if hint := pr.CurrentLeader; hint.LeaderId >= 0 {
-				r.learn(topicOf(m.Batches[at]), pr, s.msg.NodeEndpoints)
+			if now := pr.CurrentLeader; now.LeaderId >= 0 {
+				s.hints = append(s.hints,
+					seam.LeaderHint{TopicID: *t.id.Load(), Partition: pr.Index, Leader: now.LeaderId, Epoch: now.LeaderEpoch})
 			}
 		}
+	}
+	if len(s.hints) > 0 {
+		seam.LearnLeaders(r.p.cl, s.hints, nodesOf(s.msg.NodeEndpoints))
 	}
 	if wait := time.Duration(s.msg.ThrottleTimeMs)*time.Millisecond - r.reply.Held; s.msg.ThrottleTimeMs > 0 && wait > 0 {
 		seam.Throttle(r.p.cl, m.Broker, seam.Produce, wire.KeyProduce, wait)
@@ -298,12 +304,12 @@ func resultOf(pr *message.PartitionProduceResponse) machine.Result {
 	return res
 }
 
-func (r *request) learn(t *topic, pr *message.PartitionProduceResponse, endpoints []message.ProduceResponseNodeEndpoint) {
+func nodesOf(endpoints []message.ProduceResponseNodeEndpoint) []client.Node {
 	nodes := make([]client.Node, 0, len(endpoints))
 	for _, e := range endpoints {
 		nodes = append(nodes, client.Node{ID: e.NodeId, Host: e.Host, Port: e.Port, Rack: text(e.Rack)})
 	}
-	seam.LearnLeader(r.p.cl, *t.id.Load(), pr.Index, pr.CurrentLeader.LeaderId, pr.CurrentLeader.LeaderEpoch, nodes)
+	return nodes
 }
 
 func text(s *string) string {

@@ -23,6 +23,8 @@ type (
 	Lag = door.Lag
 	// Budget is an accountant for memory.
 	Budget = door.Budget
+	// LeaderHint names the leader of a partition and its epoch, as a produce or fetch response does (KIP-951).
+	LeaderHint = door.LeaderHint
 )
 
 // The purposes that all roles of a client share.
@@ -77,13 +79,21 @@ func OnTopology(cl *client.Client, f func(*client.Topology)) (stop func()) {
 }
 
 // LearnLeader takes the hint of a produce or fetch answer (KIP-951): the leader and epoch of a partition, and the addresses
-// of the brokers in the hint. It ignores epochs that are not newer.
+// of the brokers in the hint. It ignores epochs that are not newer. For several hints use LearnLeaders.
 func LearnLeader(cl *client.Client, topicID wire.UUID, partition, leader, epoch int32, brokers []client.Node) {
+	LearnLeaders(cl, []LeaderHint{{TopicID: topicID, Partition: partition, Leader: leader, Epoch: epoch}}, brokers)
+}
+
+// LearnLeaders is LearnLeader for all hints of a response. Each call copies the partitions of the topics that it changes.
+func LearnLeaders(cl *client.Client, hints []LeaderHint, brokers []client.Node) {
+	if len(hints) == 0 {
+		return
+	}
 	nodes := make([]door.Node, len(brokers))
 	for i, n := range brokers {
 		nodes[i] = door.Node(n)
 	}
-	door.Of(cl).LearnLeader(topicID, partition, leader, epoch, nodes)
+	door.Of(cl).LearnLeaders(hints, nodes)
 }
 
 // ForgetCoordinator makes the client look a coordinator up again, after an answer that says it moved.

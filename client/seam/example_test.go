@@ -149,6 +149,24 @@ func ExampleLearnLeader() {
 	// 2 5 true
 }
 
+// A failover moves many leaders. All hints of one response make one new topology.
+func ExampleLearnLeaders() {
+	ctx, peer, c, end := connected(2, nil)
+	defer end()
+	peer.SetTopic("orders", 4, 1, 1)
+	top, _ := c.AwaitTopics(ctx, "orders")
+	id := top.Topic("orders").ID
+	seam.LearnLeaders(c, []seam.LeaderHint{
+		{TopicID: id, Partition: 0, Leader: 2, Epoch: 5},
+		{TopicID: id, Partition: 1, Leader: 2, Epoch: 6},
+	}, nil)
+	fmt.Println(c.Topology().Leader("orders", 0))
+	fmt.Println(c.Topology().Leader("orders", 1))
+	// Output:
+	// 2 5 true
+	// 2 6 true
+}
+
 // Producers and consumers add the topics they use, and remove them when they have done.
 func ExampleAddTopics() {
 	ctx, peer, c, end := connected(1, nil)

@@ -53,7 +53,7 @@ func (m *Machine) broker(id int32) *broker {
 
 func (b *broker) activate(p *Partition) {
 	if !p.active {
-		p.active = true
+		p.active, p.activeAt = true, len(b.active)
 		b.active = append(b.active, p)
 	}
 }
@@ -63,18 +63,14 @@ func (b *broker) deactivate(p *Partition) {
 		return
 	}
 	p.active = false
-	for i, x := range b.active {
-		if x == p {
-			b.remove(i)
-			return
-		}
-	}
+	b.remove(p.activeAt)
 }
 
 // remove takes active[i] out; the order of the others does not matter much.
 func (b *broker) remove(i int) {
 	last := len(b.active) - 1
 	b.active[i] = b.active[last]
+	b.active[i].activeAt = i
 	b.active[last] = nil
 	b.active = b.active[:last]
 }

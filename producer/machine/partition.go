@@ -12,6 +12,7 @@ type Partition struct {
 	leaderEpoch int32
 	broker      *broker
 	active      bool // is in broker.active
+	activeAt    int  // where
 
 	queue    []*Batch
 	inFlight int

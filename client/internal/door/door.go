@@ -25,7 +25,7 @@ type Core interface {
 	RemoveTopics(names ...string)
 	NeedTopics(names ...string)
 	OnTopology(f func(topology any)) (stop func())
-	LearnLeader(topicID wire.UUID, partition, leader, epoch int32, brokers []Node)
+	LearnLeaders(hints []LeaderHint, brokers []Node)
 	ForgetCoordinator(kind int8, key string)
 	Note(e Note)
 }
@@ -51,6 +51,14 @@ type Node struct {
 	Host string
 	Port int32
 	Rack string
+}
+
+// LeaderHint is seam.LeaderHint.
+type LeaderHint struct {
+	TopicID   wire.UUID
+	Partition int32
+	Leader    int32
+	Epoch     int32
 }
 
 // Note is client.NoteEvent.

@@ -47,9 +47,11 @@ func (d *Driver) carryOut(e *machine.Effects) {
 	if len(e.Untrack) > 0 {
 		seam.RemoveTopics(d.cl, e.Untrack...)
 	}
+	var hints []seam.LeaderHint
 	for _, l := range e.Leaders {
-		seam.LearnLeader(d.cl, l.TopicID, l.Partition, l.Leader.Broker, l.Leader.Epoch, nil)
+		hints = append(hints, seam.LeaderHint{TopicID: l.TopicID, Partition: l.Partition, Leader: l.Leader.Broker, Epoch: l.Leader.Epoch})
 	}
+	seam.LearnLeaders(d.cl, hints, nil)
 	if e.Refresh {
 		d.cl.RefreshMetadata()
 	}
@@ -139,11 +141,13 @@ func (d *Driver) learn(parts []machine.FetchedPart, nodes []client.Node) {
 	if len(nodes) == 0 {
 		return
 	}
+	var hints []seam.LeaderHint
 	for _, p := range parts {
 		if p.Leader.Broker >= 0 {
-			seam.LearnLeader(d.cl, p.TopicID, p.Partition, p.Leader.Broker, p.Leader.Epoch, nodes)
+			hints = append(hints, seam.LeaderHint{TopicID: p.TopicID, Partition: p.Partition, Leader: p.Leader.Broker, Epoch: p.Leader.Epoch})
 		}
 	}
+	seam.LearnLeaders(d.cl, hints, nodes)
 }
 
 // lookUp sends a ListOffsets or OffsetForLeaderEpoch request.
