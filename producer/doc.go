@@ -22,6 +22,7 @@
 //   - The producer retries by itself, for up to two minutes (DeliveryTimeout). Retries neither duplicate records nor change
 //     their order.
 //   - Records with the same key go to the same partition and keep their order. Record.To chooses a partition by number.
+//   - If a topic is deleted and created again, the producer goes on with the new one.
 //   - Submitted records wait up to 5 ms (Linger) to share a request. LowLatency and HighThroughput are other balances.
 //   - Close sends everything that was submitted, also when all contexts of the program have ended. Its error counts the
 //     records that were lost.

@@ -15,9 +15,9 @@ import (
 // The rest of what the runner does: it follows the topology, gets producer ids, flushes and aborts.
 
 // follow takes over a new topology.
-func (l *loop) follow(top *client.Topology) {
+func (l *loop) follow() {
 	for _, t := range *l.p.topics.Load() {
-		l.learn(t, top)
+		l.learn(t)
 	}
 	l.forgetIdle()
 }
@@ -33,8 +33,10 @@ func (l *loop) refresh() {
 	l.p.cl.RefreshMetadata()
 }
 
-// learn brings one topic up to date and tells the machine of leaders that changed.
-func (l *loop) learn(t *topic, top *client.Topology) {
+// learn brings one topic up to date and tells the machine of leaders that changed. It reads the newest topology
+// itself: an older one would look like a replaced topic.
+func (l *loop) learn(t *topic) {
+	top := l.p.cl.Topology()
 	known := top.Topic(t.name)
 	if known == nil || len(known.Partitions) == 0 {
 		for _, pt := range *t.parts.Load() { // deleted, or nobody knows at present
@@ -42,7 +44,11 @@ func (l *loop) learn(t *topic, top *client.Topology) {
 		}
 		return
 	}
-	t.grow(l.p, known)
+	replaced := t.detectReplacement(known, top.Version)
+	if replaced {
+		l.restart(t)
+	}
+	t.grow(l.p, known, replaced)
 	parts := *t.parts.Load()
 	for i := range known.Partitions {
 		kp := &known.Partitions[i]
@@ -107,7 +113,7 @@ func (l *loop) noteBumps(bumped []*machine.Partition) {
 	}
 	if len(bumped) > 0 {
 		first := bumped[0].Owner.(*part)
-		l.p.cl.Logger().Info("kafka: the producer begins a new epoch after records that were not written",
+		l.p.cl.Logger().Info("kafka: the producer begins a new epoch after unwritten records or a replaced topic",
 			"topic", first.topic.name, "partition", first.index, "partitions", len(bumped))
 	}
 }

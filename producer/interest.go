@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
@@ -130,8 +129,8 @@ func (l *loop) remember(t *topic) {
 }
 
 // relearn brings a forgotten topic up to date. Other submitters may use it then.
-func (l *loop) relearn(t *topic, top *client.Topology) {
+func (l *loop) relearn(t *topic) {
 	t.used = time.Now()
-	l.learn(t, top)
+	l.learn(t)
 	t.forgotten.Store(false)
 }

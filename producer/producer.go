@@ -137,9 +137,7 @@ func start(cl *client.Client, cfg Config, txnID *string, hooks door.Hooks) (*Pro
 	p.life.Add(1)
 	go p.loop.main()   // until Close
 	go p.teller.main() // until Close
-	p.stopTopology = seam.OnTopology(cl, func(top *client.Topology) {
-		p.loop.control(func() { p.loop.follow(top) })
-	})
+	p.stopTopology = seam.OnTopology(cl, func(*client.Topology) { p.loop.control(p.loop.follow) })
 	return p, nil
 }
 

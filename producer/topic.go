@@ -24,6 +24,10 @@ type topic struct {
 	view   atomic.Pointer[partition.Topic]
 	sticky atomic.Pointer[part]
 
+	// See topic_replaced.go; the loop's own.
+	fewer   int   // topologies in a row that had fewer partitions than view
+	fewerAt int64 // the version of the last of them
+
 	// See interest.go.
 	used      time.Time   // when it had its last record, about; the loop's own
 	forgotten atomic.Bool // the client does not keep track of it for us
@@ -84,7 +88,7 @@ func (p *Producer) addTopic(name string, top *client.Topology) (*topic, error) {
 	t, err := p.newTopic(name, top)
 	if err == nil && t.forgotten.Load() {
 		done := make(chan struct{})
-		p.loop.control(func() { p.loop.relearn(t, top); close(done) })
+		p.loop.control(func() { p.loop.relearn(t); close(done) })
 		select {
 		case <-done: // at once: the runner does not block
 		case <-p.dead: // there is no runner any more
@@ -101,32 +105,31 @@ func (p *Producer) newTopic(name string, top *client.Topology) (*topic, error) {
 		return nil, notWritten(ErrClosed)
 	}
 	p.interestIn(name).used = true
+	delete(p.missing, name) // if it is deleted, that is worth another warning
 	old := *p.topics.Load()
 	if t := old[name]; t != nil {
 		return t, nil
 	}
 	t := &topic{name: name, number: len(old), used: time.Now()}
-	t.grow(p, top.Topic(name))
+	t.grow(p, top.Topic(name), false)
 	topics := make(map[string]*topic, len(old)+1)
 	for k, v := range old {
 		topics[k] = v
 	}
 	topics[name] = t
 	p.topics.Store(&topics)
-	p.loop.control(func() { p.loop.learn(t, top) })
+	p.loop.control(func() { p.loop.learn(t) })
 	return t, nil
 }
 
-// grow makes room for partitions that metadata names and the topic does not have yet, and takes over its view.
-func (t *topic) grow(p *Producer, known *client.Topic) {
+// grow makes room for partitions that metadata names and the topic does not have yet, and takes over its view. Only a
+// replaced topic can have fewer partitions than before.
+func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 	var parts []*part
 	if now := t.parts.Load(); now != nil {
 		parts = *now
 	}
-	n := 0
-	for _, kp := range known.Partitions {
-		n = max(n, int(kp.ID)+1)
-	}
+	n := int(partitionCount(known))
 	if n > len(parts) {
 		parts = append([]*part(nil), parts...)
 		for len(parts) < n {
@@ -138,11 +141,9 @@ func (t *topic) grow(p *Producer, known *client.Topic) {
 		t.parts.Store(&parts)
 	}
 	id := known.ID
-	count := int32(len(parts))
-	if before := t.id.Load(); before != nil && !id.IsZero() && *before != id {
-		count = int32(n) // another topic of the same name, perhaps with fewer partitions
-	} else if view := t.view.Load(); view != nil {
-		count = max(int32(n), view.Partitions)
+	count := int32(n)
+	if view := t.view.Load(); view != nil && !replaced {
+		count = max(count, view.Partitions)
 	}
 	view := &partition.Topic{Name: t.name, Partitions: count}
 	for _, kp := range known.Partitions {
@@ -155,6 +156,11 @@ func (t *topic) grow(p *Producer, known *client.Topic) {
 	if t.sticky.Load() == nil {
 		t.moveOn(p, nil)
 	}
+}
+
+// partitionCount includes partitions that metadata left out. known has at least one.
+func partitionCount(known *client.Topic) int32 {
+	return known.Partitions[len(known.Partitions)-1].ID + 1
 }
 
 // place chooses the partition of a record.
@@ -182,12 +188,12 @@ func (t *topic) moveOn(p *Producer, old *part) {
 	if t.sticky.Load() != old {
 		return
 	}
-	parts := *t.parts.Load()
+	view := t.view.Load() // before parts, which grow stores first
+	parts := (*t.parts.Load())[:view.Partitions]
 	if len(parts) == 1 {
 		t.sticky.CompareAndSwap(old, parts[0])
 		return
 	}
-	view := t.view.Load()
 	loads := make([]sticky.Load, 0, len(parts))
 	add := func(pt *part) {
 		l := sticky.Load{Partition: pt.index, Queued: int(pt.queued.Load())}

@@ -44,6 +44,8 @@ const (
 	// Dropped: the transaction is given up because of Err: what was not sent ends as not
 	// written, what is on its way is waited for.
 	Dropped
+	// TopicReplaced: the topic of Partition was deleted and created again. A LeaderChanged follows, with any epoch.
+	TopicReplaced
 )
 
 // Event is one thing that happened. It is a plain struct, not an interface, so

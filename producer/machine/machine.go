@@ -80,6 +80,7 @@ var handlers = [...]func(*Machine, time.Time, *Event){
 	Begun:              (*Machine).onBegun,
 	Enlisted:           (*Machine).onEnlisted,
 	Dropped:            (*Machine).onDropped,
+	TopicReplaced:      (*Machine).onTopicReplaced,
 }
 
 // Step takes events in order and returns what to do about them. The effects are
@@ -239,4 +240,22 @@ func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
 		p.broker.activate(p)
 	}
 	p.broker.dirty = true
+}
+
+// onTopicReplaced forgets what held for the old log. The new one has its own leader epochs and knows no producer, so it
+// may take any sequence: an acknowledged batch says nothing about those before it.
+func (m *Machine) onTopicReplaced(now time.Time, e *Event) {
+	p := e.Partition
+	p.leaderEpoch, p.failures, p.retryAt, p.ackedAt = -1, 0, time.Time{}, time.Time{}
+	sequenced := false
+	for _, b := range p.queue {
+		b.chained = false
+		sequenced = sequenced || b.sequenced
+	}
+	switch {
+	case m.cfg.Transactional: // the epoch is the session's. Batches in doubt need to go together; see forgotten.
+		p.known = p.known && sequenced
+	case p.producerID >= 0:
+		p.gap = true
+	}
 }

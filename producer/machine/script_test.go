@@ -20,6 +20,7 @@ import (
 //
 //	config key=value...            before anything else
 //	leader P BROKER EPOCH          LeaderChanged
+//	replaced P                     TopicReplaced
 //	open P [urgent]                Gathered with an open batch, opened now
 //	batch P NAME RECORDS [SIZE]    Gathered with a sealed batch
 //	id ID EPOCH | id CODE          ProducerIDReceived
@@ -108,6 +109,8 @@ func (p *player) command(name string, a []string) {
 	switch name {
 	case "leader":
 		p.step(machine.Event{Kind: machine.LeaderChanged, Partition: p.part(a[0]), Leader: number(a[1]), LeaderEpoch: number(a[2])})
+	case "replaced":
+		p.step(machine.Event{Kind: machine.TopicReplaced, Partition: p.part(a[0])})
 	case "open":
 		p.opened[a[0]] = p.now
 		p.step(machine.Event{Kind: machine.Gathered, Partition: p.part(a[0]), Opened: p.now, Urgent: len(a) > 1})
