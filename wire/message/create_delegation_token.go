@@ -248,7 +248,7 @@ func (m *CreateDelegationTokenResponse) read(r *wire.Reader, version int16) {
 	m.ExpiryTimestampMs = r.Int64()
 	m.MaxTimestampMs = r.Int64()
 	m.TokenId = r.StringIn(flexible)
-	m.Hmac = r.BytesIn(flexible, false)
+	m.Hmac = r.BytesIn(flexible, true)
 	m.ThrottleTimeMs = r.Int32()
 	if flexible {
 		m.UnknownTags = r.UnknownTags(m.UnknownTags)

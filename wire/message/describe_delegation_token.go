@@ -263,7 +263,7 @@ func (m *DescribedDelegationToken) read(r *wire.Reader, version int16) {
 	m.ExpiryTimestamp = r.Int64()
 	m.MaxTimestamp = r.Int64()
 	m.TokenId = r.StringIn(flexible)
-	m.Hmac = r.BytesIn(flexible, false)
+	m.Hmac = r.BytesIn(flexible, true)
 	m.Renewers = wire.ReadArray(r, m.Renewers, flexible, false, 3)
 	for i := range m.Renewers {
 		m.Renewers[i].read(r, version)

@@ -286,8 +286,8 @@ func (m *DescribedGroupMember) read(r *wire.Reader, version int16) {
 	}
 	m.ClientId = r.StringIn(flexible)
 	m.ClientHost = r.StringIn(flexible)
-	m.MemberMetadata = r.BytesIn(flexible, false)
-	m.MemberAssignment = r.BytesIn(flexible, false)
+	m.MemberMetadata = r.BytesIn(flexible, true)
+	m.MemberAssignment = r.BytesIn(flexible, true)
 	if flexible {
 		m.UnknownTags = r.UnknownTags(m.UnknownTags)
 	} else {

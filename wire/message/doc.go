@@ -9,7 +9,8 @@
 // # Null and empty
 //
 // Nullable strings and structs are pointers. In a field that can be null, a nil array is null and an empty one is empty. In other
-// fields nil is written as empty. Null is an error in a version that does not allow it.
+// fields nil is written as empty. Null is an error in a version that does not allow it. The exception is bytes in
+// a response: some services write null for empty bytes, so both are read as empty.
 //
 // # Defaults
 //

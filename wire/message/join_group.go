@@ -311,7 +311,7 @@ func (m *JoinGroupResponseMember) read(r *wire.Reader, version int16) {
 	} else {
 		m.GroupInstanceId = nil
 	}
-	m.Metadata = r.BytesIn(flexible, false)
+	m.Metadata = r.BytesIn(flexible, true)
 	if flexible {
 		m.UnknownTags = r.UnknownTags(m.UnknownTags)
 	} else {

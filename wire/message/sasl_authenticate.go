@@ -137,7 +137,7 @@ func (m *SaslAuthenticateResponse) read(r *wire.Reader, version int16) {
 	flexible := version >= 2
 	m.ErrorCode = r.Int16()
 	m.ErrorMessage = r.NullableStringIn(flexible, true)
-	m.AuthBytes = r.BytesIn(flexible, false)
+	m.AuthBytes = r.BytesIn(flexible, true)
 	if version >= 1 {
 		m.SessionLifetimeMs = r.Int64()
 	} else {

@@ -238,7 +238,7 @@ func (m *SyncGroupResponse) read(r *wire.Reader, version int16) {
 	} else {
 		m.ProtocolName = nil
 	}
-	m.Assignment = r.BytesIn(flexible, false)
+	m.Assignment = r.BytesIn(flexible, true)
 	if flexible {
 		m.UnknownTags = r.UnknownTags(m.UnknownTags)
 	} else {

@@ -56,6 +56,9 @@ func (p *printer) readField(m *message, f *field) {
 	case f.structure != nil:
 		p.line("%s.read(r, version)", x)
 	case f.isBytes():
+		if m.kind == "response" && f.typ == "bytes" {
+			nullable = "true" // Azure Event Hubs writes null for empty bytes
+		}
 		p.line("%s = r.BytesIn(%s, %s)", x, flexible, nullable)
 	case f.isPointer(m):
 		p.line("%s = r.NullableStringIn(%s, %s)", x, flexible, nullable)
