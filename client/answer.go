@@ -34,6 +34,17 @@ var throttleSince = map[wire.Key]int16{
 	wire.KeyOffsetForLeaderEpoch: 2,
 }
 
+// clientWaitsSince has the version from which the client has to wait for throttle_time_ms (KIP-219). In older versions the broker has
+// delayed the response already. Requests that are not listed are newer than that rule.
+var clientWaitsSince = map[wire.Key]int16{
+	wire.KeyFetch: 8, wire.KeyListOffsets: 3, wire.KeyMetadata: 6, wire.KeyOffsetCommit: 4, wire.KeyOffsetFetch: 4,
+	wire.KeyFindCoordinator: 2, wire.KeyJoinGroup: 3, wire.KeyHeartbeat: 2, wire.KeyLeaveGroup: 2, wire.KeySyncGroup: 2,
+	wire.KeyDescribeGroups: 2, wire.KeyListGroups: 2, wire.KeyCreateTopics: 3, wire.KeyDeleteTopics: 2, wire.KeyDeleteRecords: 1,
+	wire.KeyInitProducerId: 1, wire.KeyAddPartitionsToTxn: 1, wire.KeyAddOffsetsToTxn: 1, wire.KeyEndTxn: 1,
+	wire.KeyTxnOffsetCommit: 1, wire.KeyDescribeConfigs: 2, wire.KeyAlterConfigs: 1, wire.KeyCreatePartitions: 1,
+	wire.KeyDeleteGroups: 1,
+}
+
 // notThrottleFirst lists the answers that begin with something else: the field comes later or not at all.
 var notThrottleFirst = map[wire.Key]bool{
 	wire.KeyProduce: true, wire.KeyApiVersions: true, wire.KeySaslHandshake: true, wire.KeySaslAuthenticate: true,

@@ -36,6 +36,7 @@ type Client struct {
 	roles   roles
 	outages outages
 	probes  probes
+	hellos  hellos
 	life    lifetime
 	ctx     context.Context // of the client's own goroutines; ends with Close
 	cancel  context.CancelFunc
@@ -45,6 +46,7 @@ type Client struct {
 	telemetry telemetry
 
 	features atomic.Pointer[machine.Features] // nil until a broker has told of any
+	loggedIn atomic.Bool                      // a broker has accepted a login
 
 	linksMu sync.RWMutex
 	links   map[linkKey]*link

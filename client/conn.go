@@ -34,6 +34,7 @@ type conn struct {
 	stopped bool   // the writer writes no more: all buffers are free
 	waiting bool   // the reader waits for one of the two
 	answers int64
+	unasked unasked
 	again   *relogin // the next login, from its preparation to its end; nil otherwise
 
 	progress chan struct{} // holds one token: look at written and stopped again
@@ -144,6 +145,12 @@ func (c *conn) answer(frame []byte) error {
 	l, now := c.l, time.Now()
 	corr := int32(uint32(frame[0])<<24 | uint32(frame[1])<<16 | uint32(frame[2])<<8 | uint32(frame[3]))
 	l.mu.Lock()
+	if c.unasked.possible {
+		if oldest, waits := l.inflight.Oldest(); c.unasked.discards(corr, oldest.CorrelationID, waits) {
+			l.mu.Unlock()
+			return nil
+		}
+	}
 	if c.again != nil && c.again.hasTurn {
 		defer l.mu.Unlock()
 		return c.again.answer(frame)
@@ -180,8 +187,10 @@ func (c *conn) answer(frame []byte) error {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	r.Body = body
-	if d := throttleOf(sent.Key, sent.Version, body); d > 0 {
+	if d := throttleOf(sent.Key, sent.Version, body); d > 0 && sent.Version >= clientWaitsSince[sent.Key] {
 		l.throttled(now, sent.Key, d)
+	} else if d > 0 {
+		l.reportThrottle(now, sent.Key, d)
 	}
 	l.finish(call, r)
 	return nil

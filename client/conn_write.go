@@ -252,10 +252,12 @@ func (w *writer) flush() error {
 	l.mu.Lock()
 	for _, call := range w.batch {
 		call.State.Write = w.writes
-		if !call.NoResponse {
-			l.inflight.Send(machine.Sent[*door.Call]{CorrelationID: call.State.Correlation, Key: call.Key, Version: call.State.Version,
-				At: now, Deadline: call.State.Deadline, Value: call})
+		if call.NoResponse {
+			c.unasked.sent(call.State.Correlation)
+			continue
 		}
+		l.inflight.Send(machine.Sent[*door.Call]{CorrelationID: call.State.Correlation, Key: call.Key, Version: call.State.Version,
+			At: now, Deadline: call.State.Deadline, Value: call})
 	}
 	l.mu.Unlock()
 	w.limit(now)

@@ -54,7 +54,10 @@ func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) 
 	limit := c.cfg.SetupTimeout
 	bounded, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w: connecting took more than %s (socket.connection.setup.timeout.ms)", ErrTimeout, limit))
 	defer cancel()
-	stage, err := c.diagnose(bounded, broker, &d)
+	stage, err := c.greet(d.Addr, func(version int16) (*machine.Handshake, string, error) {
+		d = Diagnosis{Addr: d.Addr}
+		return c.diagnose(bounded, broker, version, &d)
+	})
 	switch {
 	case err == nil:
 		return d, nil
@@ -67,7 +70,7 @@ func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) 
 // firstRequest is the stage of Diagnose after the login.
 const firstRequest = "first request"
 
-func (c *Client) diagnose(ctx context.Context, broker int32, d *Diagnosis) (stage string, err error) {
+func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *Diagnosis) (h *machine.Handshake, stage string, err error) {
 	last := time.Now()
 	lap := func() time.Duration {
 		before := last
@@ -76,34 +79,34 @@ func (c *Client) diagnose(ctx context.Context, broker int32, d *Diagnosis) (stag
 	}
 	nc, addr, err := c.openPlain(ctx, d.Addr, broker < 0)
 	if err != nil {
-		return "connect", err
+		return nil, "connect", err
 	}
 	defer func() { nc.Close() }()
 	d.Connect = lap()
 	if c.cfg.Security.UsesTLS() {
 		secure, err := c.encrypt(ctx, nc, addr)
 		if err != nil {
-			return "TLS handshake", err
+			return nil, "TLS handshake", err
 		}
 		state := secure.ConnectionState()
 		nc, d.TLS, d.Encrypt = secure, &state, lap()
 	}
 	conn := &conn{l: &link{c: c, broker: broker}, nc: nc, addr: d.Addr, br: bufio.NewReader(nc)}
-	h, stage, err := conn.bringUp(ctx, broker)
+	h, stage, err = conn.bringUp(ctx, broker, version)
 	d.Mechanisms = h.Mechanisms()
 	if err != nil {
-		return stage, err
+		return h, stage, err
 	}
 	d.Release, d.User, d.Lifetime, d.Login = releaseOf(h), conn.login.user(), h.SessionLifetime(), lap()
 	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })()
 	resp, err := conn.askBrokers()
 	if err != nil {
-		return firstRequest, err
+		return h, firstRequest, err
 	}
 	d.Metadata = lap()
 	top := new(Topology).merge(last, resp, func(string) bool { return false })
 	d.ClusterID, d.Brokers = top.ClusterID, top.Nodes()
-	return "", nil
+	return h, "", nil
 }
 
 // askBrokers asks for metadata without topics, on a connection that nobody else uses.

@@ -74,18 +74,27 @@ func (l *link) dial(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	nc, stage, err := l.c.open(ctx, addr, id < 0)
+	var c *conn
+	drop := func() {
+		if c != nil {
+			c.nc.Close()
+		}
+	}
+	stage, err := l.c.greet(addr, func(version int16) (*machine.Handshake, string, error) {
+		drop()
+		nc, stage, err := l.c.open(ctx, addr, id < 0)
+		if err != nil {
+			return nil, stage, err
+		}
+		c = &conn{l: l, nc: nc, addr: addr, br: bufio.NewReaderSize(nc, readBuffer)}
+		_, c.vectored = nc.(*net.TCPConn)
+		return c.bringUp(ctx, id, version)
+	})
 	if err != nil {
+		drop()
 		return nil, l.c.explain(ctx, stage, addr, id, err)
 	}
-	c := &conn{l: l, nc: nc, addr: addr, br: bufio.NewReaderSize(nc, readBuffer)}
-	_, c.vectored = nc.(*net.TCPConn)
-	_, stage, err = c.bringUp(ctx, id)
-	if err != nil {
-		nc.Close()
-		return nil, l.c.explain(ctx, stage, addr, id, err)
-	}
-	nc.SetDeadline(time.Time{})
+	c.nc.SetDeadline(time.Time{})
 	return c, nil
 }
 
@@ -217,8 +226,8 @@ func (c *Client) hello(broker int32) machine.Hello {
 	return hello
 }
 
-// bringUp negotiates versions and logs in: it carries out what machine.Handshake says.
-func (c *conn) bringUp(ctx context.Context, broker int32) (h *machine.Handshake, stage string, err error) {
+// bringUp negotiates versions and logs in: it carries out what machine.Handshake says. version is that of ApiVersions.
+func (c *conn) bringUp(ctx context.Context, broker int32, version int16) (h *machine.Handshake, stage string, err error) {
 	cl := c.l.c
 	if d, ok := ctx.Deadline(); ok {
 		c.nc.SetDeadline(d)
@@ -226,6 +235,7 @@ func (c *conn) bringUp(ctx context.Context, broker int32) (h *machine.Handshake,
 	stop := context.AfterFunc(ctx, func() { c.nc.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	hello := cl.hello(broker)
+	hello.APIVersionsBelow = version + 1
 	h = machine.NewHandshake(hello)
 	unmasked := c.unmask(ctx, broker < 0)
 	defer unmasked()
@@ -243,6 +253,9 @@ func (c *conn) bringUp(ctx context.Context, broker int32) (h *machine.Handshake,
 	c.versions, c.nextCorr = h.Versions(), h.NextCorrelation()
 	c.session = machine.NewSession(sent, time.Now(), h.SessionLifetime(), false, cl.varied())
 	cl.learnFeatures(h.Features())
+	if hello.Mechanism != "" {
+		cl.loggedIn.Store(true)
+	}
 	return h, "", nil
 }
 
@@ -275,7 +288,7 @@ func (c *conn) shakeHands(ctx context.Context, h *machine.Handshake, login *logi
 	}
 	var refusal *machine.LoginError
 	if errors.As(effects.Err, &refusal) {
-		return "login", sent, login.refused(refusal, c.l.c.cfg.Security.UsesTLS())
+		return "login", sent, login.refused(refusal, c.l.c.cfg.Security.UsesTLS(), c.l.c.loggedIn.Load())
 	}
 	if effects.Err != nil {
 		return stage, sent, handshakeError(effects.Err)

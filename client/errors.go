@@ -35,7 +35,9 @@ var (
 	ErrUnknownBroker = errors.New("broker is not in the metadata")
 	// ErrTLS means that the TLS handshake failed: a certificate, a name, a version, or a port without TLS.
 	ErrTLS = errors.New("TLS handshake failed")
-	// ErrAuth means that the login failed: wrong credentials, or a mechanism that the broker does not offer.
+	// ErrAuth means that the login failed: wrong credentials, or a mechanism that the broker does not offer. Calls fail
+	// with it at once if no login of this client has worked yet. Later they retry within their time limit, and the client logs a
+	// warning. They always retry when a broker only limits the rate of logins.
 	ErrAuth = errors.New("login failed")
 	// ErrProtocol means that an answer is not a valid Kafka answer.
 	ErrProtocol = errors.New("not the Kafka protocol")
@@ -89,7 +91,7 @@ func (e *OpError) Error() string {
 func (e *OpError) Unwrap() error { return e.Err }
 
 // Retriable tells whether the same request may succeed later. That is so for a lost connection, a time-out of one attempt and
-// Kafka's retriable codes. It is not so for a refused login, a closed client and the end of your ctx.
+// Kafka's retriable codes. It is not so for a closed client, the end of your ctx, and a refused first login (see ErrAuth).
 func Retriable(err error) bool {
 	if err == nil {
 		return false
@@ -99,8 +101,12 @@ func Retriable(err error) bool {
 	var nobody *noBrokerError
 	var dial *dialError
 	var credentials *credentialsError
+	var login *loginError
 	if errors.As(err, &credentials) {
 		return !errors.Is(err, ErrClosed)
+	}
+	if errors.As(err, &login) && login.temporary {
+		return !errors.Is(err, ErrClosed) && !errors.Is(err, context.Canceled)
 	}
 	if errors.As(err, &nobody) || errors.As(err, &unresolved) {
 		return false

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/door"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -94,6 +95,22 @@ func (c *Client) dialHint(ctx context.Context, e *dialError, broker int32) strin
 		return "the broker at that address is not the one metadata named; the client starts over from its seeds"
 	}
 	return ""
+}
+
+// largeRequest is a size that every known service accepts, in bytes.
+const largeRequest = 1_000_000
+
+// sizeHint explains a hang-up while a large request was under way. A broker does not say that a request is too large.
+func sizeHint(calls []*door.Call, cause error) string {
+	size := 0
+	for _, call := range calls {
+		size = max(size, call.State.Size)
+	}
+	if size <= largeRequest || !hangUp(cause) {
+		return ""
+	}
+	return fmt.Sprintf("the broker hung up at a request of %d bytes; if that repeats, the request is above its limit "+
+		"(socket.request.max.bytes; 1,046,528 at Azure Event Hubs): set producer.MaxRequestSize(1_000_000)", size)
 }
 
 // advertised says where an address came from. If that was metadata, the usual reason is the broker's configuration.

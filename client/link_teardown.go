@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"github.com/ottla-kafka/ottla/client/internal/door"
@@ -56,7 +57,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 	if closed {
 		cause = ErrClosed
 	}
-	hint := l.endHint(c, cause)
+	hint := cmp.Or(sizeHint(calls, cause), l.endHint(c, cause))
 	if !normal && !closed && c.answers == 0 && hangUp(cause) { // connecting was of no use
 		l.cannotConnect(now, cause, hint)
 	}

@@ -60,14 +60,22 @@ func (l *login) next(ctx context.Context, answer []byte) (token []byte, done boo
 }
 
 // refused makes the error of a login that the broker refused. Sessions of sasl.Bearer put the broker's text into words.
-func (l *login) refused(e *machine.LoginError, encrypted bool) error {
+//
+// If a login of this client has worked before, the refusal is temporary: a new password may be on its way, or the broker may be
+// unable to reach its store of users.
+func (l *login) refused(e *machine.LoginError, encrypted, workedBefore bool) error {
+	if strings.Contains(e.Text, tooManyConnects) {
+		e.Text = oneLine(e.Text, 300)
+		return &loginError{err: e, temporary: true,
+			hint: "the broker limits new connections per second, as Amazon MSK does with IAM; share one client, or raise reconnect.backoff.ms"}
+	}
 	user := "the user"
 	if name := l.user(); name != "" {
 		user = oneLine(name, 100)
 	}
 	hint := loginHint(e, user)
 	if errors.Is(e.Code, errcode.IllegalSaslState) {
-		return &loginError{fmt.Errorf("the broker does not want a SASL login here: %w", e), protocolHint(security(encrypted, false), nil)}
+		return &loginError{fmt.Errorf("the broker does not want a SASL login here: %w", e), protocolHint(security(encrypted, false), nil), workedBefore}
 	}
 	if s, ok := l.session.(interface {
 		Refused(text string) (reason, hint string)
@@ -79,8 +87,11 @@ func (l *login) refused(e *machine.LoginError, encrypted bool) error {
 	for i, name := range e.Offered {
 		e.Offered[i] = oneLine(name, 20) // longer names are not allowed (RFC 4422)
 	}
-	return &loginError{e, hint}
+	return &loginError{e, hint, workedBefore}
 }
+
+// tooManyConnects is in the refusal of Amazon MSK when logins come too fast. The error code is that of a wrong password.
+const tooManyConnects = "Too many connects"
 
 // oneLine makes a broker's text fit for a log: one line, no control characters, at most so many characters.
 func oneLine(text string, most int) string {
@@ -97,10 +108,11 @@ func oneLine(text string, most int) string {
 	return text
 }
 
-// loginError is a login that failed for good. It matches ErrAuth.
+// loginError is a login that failed. It matches ErrAuth.
 type loginError struct {
-	err  error
-	hint string // what to do; empty if err says it
+	err       error
+	hint      string // what to do; empty if err says it
+	temporary bool   // the next login may work
 }
 
 func (e *loginError) Error() string   { return e.err.Error() }

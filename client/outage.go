@@ -39,7 +39,7 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 	}
 	o.down[broker], o.last = true, now
 	kind := ""
-	if !Retriable(err) { // the next attempt will fail too: there is nothing to wait for
+	if !Retriable(err) || errors.Is(err, ErrAuth) { // the next attempt will fail too, or an operator may have to act
 		kind = kindOf(err)
 	}
 	if now.Before(o.next) && (kind == "" || kind == o.kind) {

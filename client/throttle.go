@@ -57,6 +57,11 @@ func (t *throttles) snapshot() (total time.Duration, byQuota map[string]time.Dur
 // throttled mutes the link, and tells the log and the observers.
 func (l *link) throttled(now time.Time, k wire.Key, d time.Duration) {
 	l.mute(now, d)
+	l.reportThrottle(now, k, d)
+}
+
+// reportThrottle tells the log and the observers of a wait, be it the client's or the broker's.
+func (l *link) reportThrottle(now time.Time, k wire.Key, d time.Duration) {
 	e := ThrottleEvent{Broker: l.id(), Purpose: l.label, Key: k, Quota: quotaOf(k), Duration: d}
 	if l.c.traffic.throttles.add(now, e.Quota, d) {
 		l.c.log.Warn("kafka: a broker slows this client down, because it is over a quota", "broker", e.Broker, "request", k, "likely_quota", e.Quota,

@@ -23,6 +23,8 @@ type Hello struct {
 	NodeID    int32
 	// Mechanism is the SASL mechanism to log in with; empty for none.
 	Mechanism string
+	// APIVersionsBelow makes the first request use a version of ApiVersions below this one. Zero: the latest.
+	APIVersionsBelow int16
 }
 
 // handshakeState and what ends it:
@@ -87,6 +89,9 @@ func (h *Handshake) Start() HandshakeEffects {
 		return h.askMechanism()
 	}
 	h.version = wire.LatestStable(wire.KeyApiVersions)
+	if below := h.hello.APIVersionsBelow; below > 0 {
+		h.version = min(h.version, below-1)
+	}
 	return h.askVersions()
 }
 

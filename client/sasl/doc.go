@@ -26,5 +26,8 @@
 // and again when a broker ends a session. So a new password or token needs no restart. User is the function for a password that
 // does not change, TokenFile for a token in a file. An error of such a function is taken as temporary, unless it is a *FinalError.
 //
+// If a broker refuses the first login of a client, calls fail at once with client.ErrAuth. After one login has worked, the client
+// logs a refusal as a warning and retries within the time limit of each call. So the new password may arrive a little late.
+//
 // Passwords and tokens are of type Secret, which does not show in logs and errors.
 package sasl

@@ -1,0 +1,22 @@
+package client
+
+// unasked recognizes responses to requests that should get none. Azure Event Hubs responds to Produce with acks=0.
+type unasked struct {
+	possible bool  // a request without a response was sent, and no later one has got its response
+	last     int32 // correlation id of the newest such request
+}
+
+// sent notes a request that should get no response.
+func (u *unasked) sent(corr int32) { u.possible, u.last = true, corr }
+
+// discards tells whether a response belongs to such a request. Responses come in order, so its id is before that of the oldest
+// request that waits, if one waits.
+func (u *unasked) discards(corr, oldest int32, waits bool) bool {
+	if u.possible && sentBefore(u.last, corr) {
+		u.possible = false
+	}
+	return u.possible && (!waits || sentBefore(corr, oldest))
+}
+
+// sentBefore compares correlation ids, which wrap at 31 bits.
+func sentBefore(a, b int32) bool { return a != b && (b-a)&0x7fffffff < 1<<30 }
