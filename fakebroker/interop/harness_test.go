@@ -204,7 +204,11 @@ func formatKafka(dir string, format []string, at listeners, settings []string) (
 
 // runKafka starts a node by its configuration and waits until it answers and takes connections everywhere.
 func runKafka(conf, data string, at listeners, env ...string) (*process, error) {
-	cmd := javaCommand(context.Background(), "kafka.Kafka", conf)
+	more, err := caughtUp(conf)
+	if err != nil {
+		return nil, err
+	}
+	cmd := javaCommand(context.Background(), "kafka.Kafka", append([]string{conf}, more...)...)
 	withPeers(cmd) // for plug-ins
 	cmd.Env = append(os.Environ(), env...)
 	p, err := launch(cmd)
