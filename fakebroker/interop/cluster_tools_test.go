@@ -181,6 +181,7 @@ var laterStart = regexp.MustCompile(`Non-consecutive offsets in .*\n  -1 is foll
 
 // TestDumpLogSegmentsReadsTheMetadataOfAQuorum has Apache Kafka decode the metadata log and the snapshots of three processes.
 func TestDumpLogSegmentsReadsTheMetadataOfAQuorum(t *testing.T) {
+	long(t)
 	t.Parallel()
 	data := t.TempDir()
 	p := startOttla(t, "--procs", "--brokers", "3", "--port", fmt.Sprint(reserve(t, 6)), "--data", data, "--topic", "orders:3",

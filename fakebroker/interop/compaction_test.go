@@ -26,6 +26,7 @@ import (
 // their segments: every batch with its header, every record. delete.retention.ms is 0, so tombstones and markers are gone one
 // pass after the first that could drop them.
 func TestCompactionLeavesWhatKafkaLeaves(t *testing.T) {
+	long(t)
 	t.Parallel()
 	topics := []string{"sent", "stamped"}
 	data, port := filepath.Join(t.TempDir(), "data"), reserve(t, 2)

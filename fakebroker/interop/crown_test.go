@@ -22,6 +22,7 @@ var crownBatches = flag.Int("crown-batches", 10, "how many batches each broker w
 // of it, and goes on: with the same producers, groups and transactions. Nothing that a broker says may change by the change of brokers,
 // and neither may find anything wrong with the files.
 func TestOneFolderForBothBrokers(t *testing.T) {
+	long(t)
 	t.Parallel()
 	const ottla, kafka = "ottla", "kafka"
 	sequences := map[string][]turn{

@@ -10,6 +10,10 @@
 //
 // and run as  eval "$(bash .ci/install | sed 's/^/export /')"; cd fakebroker/interop && go test ./...
 //
+// With -short, as in the stage interop, the tests that start Java many times are left out; the stage interop-all runs them.
+// Apache Kafka's broker applies a change some time after its controller has acknowledged it, so a plug-in holds requests
+// until then: see caught_up_test.go.
+//
 // processes_test.go starts and stops children and chooses ports, harness_test.go starts brokers and Java's tools,
 // certificates_test.go makes the certificates of a run. What is compared:
 //

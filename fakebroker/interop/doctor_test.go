@@ -63,6 +63,7 @@ func TestDoctorAtApacheKafka(t *testing.T) {
 
 // TestDoctorFindsMistakesInServerProperties has an Apache Kafka whose listeners have one mistake each.
 func TestDoctorFindsMistakesInServerProperties(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ca, dir := fakebroker.NewAuthority(), t.TempDir()
 	file := func(name string, text []byte) string {

@@ -67,6 +67,7 @@ func (r *reconfigured) certificate() string {
 
 // TestSecurityIsChangedWithoutARestart asks both brokers the same, and compares their answers and certificates.
 func TestSecurityIsChangedWithoutARestart(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ca, dir := fakebroker.NewAuthority(), t.TempDir()
 	file := func(name string, text []byte) string {

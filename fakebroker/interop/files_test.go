@@ -47,6 +47,7 @@ func TestQuickstartOnBothBrokers(t *testing.T) {
 // TestDumpLogSegmentsReadsEveryFile lets Apache Kafka's own reader open every file of a data folder that has seen all
 // codecs, rolled segments, deleted records and topics, and a restart.
 func TestDumpLogSegmentsReadsEveryFile(t *testing.T) {
+	long(t)
 	t.Parallel()
 	data := t.TempDir()
 	ottla := startOttla(t, "--data", data, "--config", "log.segment.bytes=1048576", "--config", "log.index.interval.bytes=512", "--topic", "plain:2", "--topic", "gone:1")
@@ -57,7 +58,7 @@ func TestDumpLogSegmentsReadsEveryFile(t *testing.T) {
 	java(t, "", topicCommand, "--bootstrap-server", ottla.addr, "--delete", "--topic", "gone")
 	require.NoError(t, ottla.stop())
 	again := startOttla(t, "--data", data)
-	java(t, "1\n2\n3\n", consoleWriter, "--bootstrap-server", again.addr, "--topic", "plain")
+	java(t, "1\n2\n3\n", consoleWriter, "--bootstrap-server", again.addr, "--topic", "plain", "--request-timeout-ms", "60000")
 	require.NoError(t, again.stop())
 
 	var files []string

@@ -17,6 +17,7 @@ import (
 // TestAssignedConsumersKeepAGroupsOffsets has a consumer that is assigned its partition go on where its group.id has been, and
 // commit for it as one that is no member, as Kafka's consumers with assign do.
 func TestAssignedConsumersKeepAGroupsOffsets(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ottla := startGroups(t, "--data", t.TempDir())
 	for broker, addr := range map[string]string{"ottla": ottla.addr, "kafka": kafkaAddr} {

@@ -15,6 +15,7 @@ import (
 
 // TestGroupConsumersSeeNoDifference runs Apache Kafka's consumers as groups to their end, on both brokers.
 func TestGroupConsumersSeeNoDifference(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ottla := startGroups(t, "--data", t.TempDir())
 	for _, addr := range []string{kafkaAddr, ottla.addr} {

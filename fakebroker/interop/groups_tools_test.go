@@ -190,6 +190,7 @@ func (r *tools) run(class string, args ...string) (result, error) {
 
 // TestGroupToolsSeeNoDifference asks Apache Kafka's tools for groups the same about Apache Kafka and about ottla.
 func TestGroupToolsSeeNoDifference(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ottla := startGroups(t, "--data", t.TempDir())
 	dir := t.TempDir()

@@ -171,6 +171,7 @@ func identitySettings(r realm, idp, trusted, data string, port int) (settings []
 // TestIdentities logs in at Apache Kafka and at ottla, which have the same server.properties, by Kerberos, by client certificates, by
 // tokens of an identity provider, and by delegation tokens.
 func TestIdentities(t *testing.T) {
+	long(t)
 	r, idp := startRealm(t), startProvider(t)
 	t.Setenv("KRB5_CONFIG", r.conf)
 	t.Setenv("JAVA_TOOL_OPTIONS", "-Djava.security.krb5.conf="+r.conf+" -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="+idp+"/jwks,"+idp+"/token")

@@ -149,6 +149,7 @@ func requireBothOrNeither(t *testing.T, j *journal.Journal, db *sql.DB) {
 
 // examples/orders is a module of its own, so its test is here.
 func TestOrdersExample(t *testing.T) {
+	long(t)
 	t.Parallel()
 	bin := filepath.Join(t.TempDir(), "orders")
 	cmd := exec.Command("go", "build", "-o", bin, ".")

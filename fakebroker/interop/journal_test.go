@@ -93,6 +93,7 @@ func takeOrder(ctx context.Context, j *journal.Journal, w job) {
 // Two processes share a journal. They are killed, they stand still for longer than their lease, and the database ends their connections.
 // Answers of Kafka get lost. Afterwards each change of an account is in the topic, once and in order.
 func TestJournalSurvivesItsProcesses(t *testing.T) {
+	long(t)
 	t.Parallel()
 	onBothBrokers(t, journalSurvives)
 }

@@ -28,6 +28,7 @@ func threeDirs(dir string) string {
 
 // TestLogDirs tells both brokers the story of three log dirs: what is in them, a log that moves, and a disk that breaks.
 func TestLogDirs(t *testing.T) {
+	long(t)
 	t.Parallel()
 	theirs, ours := "", t.TempDir()
 	kafka, err := onFreePorts(t.TempDir(), 2, func(dir string, port int) (*process, error) {

@@ -22,6 +22,13 @@ import (
 // busy with much else does not reach it.
 const patience = 4 * time.Minute
 
+// long leaves a test out of go test -short. Such tests start Java many times, or an Apache Kafka of their own.
+func long(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: .ci/run interop-all runs it")
+	}
+}
+
 // eventually asks again and again until something holds.
 func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()

@@ -293,6 +293,7 @@ func oddities(t *testing.T, addr, cluster string, leader machine.Replica, epoch 
 // TestAQuorumWithApacheKafka: our nodes follow a controller of Apache Kafka, become voters beside it, go on when it is gone, and
 // it follows them when it is back.
 func TestAQuorumWithApacheKafka(t *testing.T) {
+	long(t)
 	t.Parallel()
 	kafka := startSmallKafka(t, nil, nil)
 	cluster := clusterOf(kafka.data)

@@ -64,6 +64,7 @@ func asked[R message.Response](t *testing.T, addr string, req message.Request) R
 // TestAFollowerOfApacheKafka: our broker leads a partition that nobody copies, Apache Kafka takes over, and ours follows it. It truncates
 // what only it had, joins the in-sync replicas, and has the same bytes.
 func TestAFollowerOfApacheKafka(t *testing.T) {
+	long(t)
 	t.Parallel()
 	kafka := startSmallKafka(t, nil, []string{"broker.session.timeout.ms=3600000", "replica.lag.time.max.ms=3600000"})
 	host, port, err := net.SplitHostPort(kafka.addr)

@@ -72,6 +72,7 @@ func TestOurClientComesInByTLSAndSASL(t *testing.T) {
 }
 
 func TestOurClientSaysWhyItIsNotLetIn(t *testing.T) {
+	long(t)
 	t.Parallel()
 	onSecureListeners(t, func(t *testing.T, broker, protocol, addr string) {
 		var dialled atomic.Int32

@@ -17,6 +17,7 @@ import (
 // TestQueuesAndStreamsGoOnWithTheOtherBroker lets ottla and Apache Kafka take turns on one data folder. Each leaves a queue with
 // records in every state, and a streams group whose member stays. The other one goes on with both.
 func TestQueuesAndStreamsGoOnWithTheOtherBroker(t *testing.T) {
+	long(t)
 	t.Parallel()
 	c := newCrown(t)
 	c.settings = append(c.settings, "group.streams.max.session.timeout.ms=600000", "group.streams.session.timeout.ms=600000")

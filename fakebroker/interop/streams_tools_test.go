@@ -50,6 +50,7 @@ var streamsSteps = []struct{ name, class, args string }{
 // TestStreamsAndShareToolsSeeNoDifference asks Apache Kafka's tools the same about the groups of Apache Kafka and of ottla. A third
 // broker is for ottla's commands with the same names.
 func TestStreamsAndShareToolsSeeNoDifference(t *testing.T) {
+	long(t)
 	t.Parallel()
 	plugin := "group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
 	long, longest := "group.streams.session.timeout.ms=600000", "group.streams.max.session.timeout.ms=600000" // members are silent while a tool runs

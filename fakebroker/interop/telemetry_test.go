@@ -24,6 +24,7 @@ import (
 
 // Apache Kafka hands what our clients push to a plug-in, which reads it with OpenTelemetry's own classes.
 func TestApacheKafkaReadsOurMetrics(t *testing.T) {
+	long(t)
 	t.Parallel()
 	_, err := peerClasses()
 	require.NoError(t, err)
@@ -81,6 +82,7 @@ const clientMetricsCommand = "org.apache.kafka.tools.ClientMetricsCommand"
 
 // The tool prints the same with both brokers, and so does ottla's of that name.
 func TestSubscriptionsAreAdministeredLikeApacheKafkas(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ottla, third := startOttla(t), startOttla(t)
 	runners, addrs := []*tools{startTools(t), startTools(t)}, []string{kafkaAddr, ottla.addr}
@@ -116,7 +118,8 @@ func TestOurBrokerTakesTheMetricsOfJavaClients(t *testing.T) {
 	page := fmt.Sprintf("127.0.0.1:%d", port)
 	ottla := startOttla(t, "--topic", "orders", "--metrics", page)
 	require.NoError(t, admin.New(newClient(t, ottla.addr)).SetClientMetrics(t.Context(), admin.ClientMetrics{Name: "all", Metrics: []string{"*"}, Interval: time.Second / 2}))
-	cmd := javaCommand(t.Context(), consoleWriter, "--bootstrap-server", ottla.addr, "--topic", "orders")
+	// The tool's own timeout is 1.5 s. A retry is counted as another record, and a push that times out is lost.
+	cmd := javaCommand(t.Context(), consoleWriter, "--bootstrap-server", ottla.addr, "--topic", "orders", "--request-timeout-ms", "60000")
 	lines, err := cmd.StdinPipe()
 	require.NoError(t, err)
 	p, err := launch(cmd)

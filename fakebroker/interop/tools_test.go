@@ -221,6 +221,7 @@ func askBoth(t testing.TB, ask func(i int) (result, error)) (theirs, ours result
 
 // TestApiVersionsCommandSeesKafkasRanges holds every API that ottla lists against what Apache Kafka lists.
 func TestApiVersionsCommandSeesKafkasRanges(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ottla := startOttla(t)
 	line := regexp.MustCompile(`(?m)^\t(\w+)\(\d+\): (.*?),?$`)
@@ -245,6 +246,7 @@ func TestApiVersionsCommandSeesKafkasRanges(t *testing.T) {
 
 // TestProducerPerformance checks that the benchmark tool runs to its end at full speed, with each codec.
 func TestProducerPerformance(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ottla := startOttla(t, "--topic", "perf:3")
 	for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
@@ -257,6 +259,7 @@ func TestProducerPerformance(t *testing.T) {
 
 // TestKafkaToolsFindTheControllers: what DescribeQuorum names works for --bootstrap-controller, with the login of the brokers.
 func TestKafkaToolsFindTheControllers(t *testing.T) {
+	long(t)
 	t.Parallel()
 	jvm, dir := startTools(t), t.TempDir()
 	for _, brokers := range []int{1, 3} {

@@ -65,6 +65,7 @@ func TestTransactionConformance(t *testing.T) {
 // TestTransactionConformanceBefore2 does it with transaction.version 1, where ends do not bump epochs and Produce does not add
 // partitions.
 func TestTransactionConformanceBefore2(t *testing.T) {
+	long(t)
 	t.Parallel()
 	kafka := startSmallKafka(t, []string{"transaction.version=1"}, nil)
 	ottla := startGroups(t, "--data", t.TempDir(), "--feature", "transaction.version=1")
@@ -73,6 +74,7 @@ func TestTransactionConformanceBefore2(t *testing.T) {
 
 // TestEpochsRunOut bumps epochs until a new producer id is due.
 func TestEpochsRunOut(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ottla := startGroups(t, "--data", t.TempDir())
 	converse(t, map[string]func(*txnTalk){"by asking": epochsRunOut, "by ending": epochsRunOutInTransactions}, kafkaAddr, ottla.addr)

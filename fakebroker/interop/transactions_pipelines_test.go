@@ -61,6 +61,9 @@ func TestPipelinesOutliveTheirWorkers(t *testing.T) {
 	for _, p := range pipelines {
 		name := p.kind + "-" + p.protocol
 		t.Run(name+"/ottla", func(t *testing.T) {
+			if p.kind == "streams" || p.kind == "copier" {
+				long(t)
+			}
 			t.Parallel()
 			p.run(t, "pipe-"+name, ottla.addr, nil)
 		})

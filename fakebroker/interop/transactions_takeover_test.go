@@ -22,6 +22,7 @@ import (
 // clean end or a kill of the one before. Each finds transactions that are open, which their producers then end, and one that
 // is decided and whose markers are missing, which it ends itself.
 func TestBrokersFinishEachOthersTransactions(t *testing.T) {
+	long(t)
 	t.Parallel()
 	data, port := t.TempDir(), reserve(t, 2)
 	conf := filepath.Join(t.TempDir(), "server.properties")

@@ -74,6 +74,7 @@ var asksOn = regexp.MustCompile(`^(describe-producers|abort) --topic (tt --parti
 // TestTransactionsCommandSeesNoDifference asks Apache Kafka's tool for transactions the same about Apache Kafka and about
 // ottla. Both have verification of partitions turned off, so that a transaction can hang.
 func TestTransactionsCommandSeesNoDifference(t *testing.T) {
+	long(t)
 	t.Parallel()
 	const unverified = "transaction.partition.verification.enable=false"
 	kafka := startSmallKafka(t, nil, []string{unverified})

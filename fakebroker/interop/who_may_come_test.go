@@ -22,6 +22,7 @@ const tokenCommand = "org.apache.kafka.tools.DelegationTokenCommand"
 // TestAFolderKeepsWhoMayComeIn: a data folder goes from Apache Kafka to ottla and back. Its SCRAM users and delegation tokens log in at both,
 // its ACLs and quotas stay, and Apache Kafka's tools print the same about them.
 func TestAFolderKeepsWhoMayComeIn(t *testing.T) {
+	long(t)
 	t.Parallel()
 	dir, port := t.TempDir(), reserve(t, 3)
 	data, conf := filepath.Join(dir, "data"), filepath.Join(dir, "server.properties")
