@@ -40,7 +40,8 @@ func BatchSize(bytes int) Option { return func(c *Config) { c.BatchSize = bytes 
 func BufferMemory(bytes int64) Option { return func(c *Config) { c.BufferMemory = bytes } }
 
 // MaxRequestSize sets the largest request, and so the largest record, in bytes (max.request.size). The default is 1 MiB. The
-// topic's max.message.bytes limits records too.
+// topic's max.message.bytes limits records too. For Azure Event Hubs use MaxRequestSize(1_000_000): it closes the connection at
+// a request above 1,046,528 bytes.
 func MaxRequestSize(bytes int) Option { return func(c *Config) { c.MaxRequestSize = bytes } }
 
 // DeliveryTimeout sets how long the producer tries to send a record (delivery.timeout.ms). The default is 2 minutes.

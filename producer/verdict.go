@@ -69,6 +69,10 @@ func (p *Producer) explain(b *batch, v *machine.Verdict) (single map[int32]error
 		cause = fmt.Errorf("%w (%s), last attempt: %w", ErrDeliveryTimeout, p.cfg.DeliveryTimeout, cause)
 	case v.Code == errcode.MessageTooLarge || v.Code == errcode.RecordListTooLarge:
 		hint = fmt.Sprintf("the batch of %d record(s) has %d bytes; raise max.message.bytes of the topic (message.max.bytes of the broker)", v.Batch.Count, v.Batch.Size)
+	case v.Code == errcode.UnsupportedForMessageFormat && p.cfg.Compression != None:
+		hint = fmt.Sprintf("the broker may not accept compression.type=%s; Azure Event Hubs accepts only gzip, and its Standard tier only none", p.cfg.Compression)
+	case v.Code == errcode.PolicyViolation:
+		hint = "Azure Event Hubs says this when a producer was throttled for too long: send less, or raise the throughput of the namespace"
 	case v.Code == errcode.TopicAuthorizationFailed:
 		hint = "the principal needs Write on the topic"
 	case errors.Is(cause, errcode.ClusterAuthorizationFailed): // no producer id
