@@ -41,6 +41,10 @@ func (s *Session) checkAge(ctx context.Context, op string, cfg consumer.Config) 
 	}
 	_, newest, _ := wire.Versions(wire.KeyTxnOffsetCommit)
 	old := &client.VersionError{Key: wire.KeyTxnOffsetCommit, WantMin: machine.FencingOffsetCommit, WantMax: newest, BrokerMin: least, BrokerMax: most}
+	if most < 0 {
+		return &Error{Class: Abortable, Op: op, ID: s.cfg.ID, Err: fmt.Errorf("the cluster has no transactions: %w", old),
+			Hint: "use a cluster or a service tier that has them, or use Consumer.Run, which handles each record at least once"}
+	}
 	return &Error{Class: Abortable, Op: op, ID: s.cfg.ID, Hint: machine.TooOldToFence,
 		Err: fmt.Errorf("the coordinator of group %q is too old: %w", cfg.Group.ID, old)}
 }

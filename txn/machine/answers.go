@@ -274,6 +274,8 @@ func (m *Machine) unsupported(r *Request, err error) {
 		return
 	case initProducerID:
 		out.Hint = "transactions need brokers from 0.11 on, another epoch for the same session those from 2.5 on"
+	case addPartitions, addOffsets, endTxn:
+		out.Hint = "the cluster has no transactions; use a cluster or a service tier that has them"
 	}
 	m.over(out)
 }
