@@ -98,6 +98,9 @@ func (b *broker) properties() error {
 		"log.dirs":                  strings.Join(b.dirs, ","),
 	}
 	maps.Copy(b.layers, s.replication())
+	if s.profile != nil {
+		maps.Copy(b.layers, s.profile.Properties)
+	}
 	maps.Copy(b.layers, s.Properties)
 	b.peerProperties()
 	b.memberProperties()
@@ -168,7 +171,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	if err != nil {
 		return fail(err)
 	}
-	levels, err := image.ChosenLevels(s.Features)
+	levels, err := s.levels()
 	if err != nil {
 		return fail(err)
 	}
@@ -217,6 +220,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		Skew:            func() time.Duration { return time.Duration(b.skew.Load()) },
 		ReplicaMistakes: s.lab.ReplicaMistakes,
 		ReplicaObserver: watch.Replicas,
+		Profile:         s.profile,
 		Bugs:            s.lab.Bugs,
 		Audit:           &server.Audit{Asked: b.k.asked.add, Lenient: s.AuditACLs},
 		FailedAuthDelay: time.Duration(layers.Int("connection.failed.authentication.delay.ms")) * time.Millisecond,

@@ -85,7 +85,7 @@ func open(ctx context.Context, s *Settings) (*Cluster, error) {
 
 // newCluster returns a cluster that has not started.
 func newCluster(s *Settings) (*Cluster, error) {
-	if err := s.adopt(); err != nil {
+	if err := errors.Join(s.findProfile(), s.adopt()); err != nil {
 		return nil, err
 	}
 	if s.from != nil && s.Brokers == 0 {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/acl"
@@ -66,6 +67,9 @@ type Settings struct {
 	from   *Snapshot // nil: a new cluster, or what Dir has
 	lab    door.Lab
 	member *member // nil unless Join has started it
+
+	profileName string
+	profile     *profile.Profile // of that name, once New has found it; nil for none
 
 	controller *Listener // of the property listeners; nil if that has none
 }
@@ -209,7 +213,7 @@ func (s *Settings) validate() error {
 			errs = append(errs, fmt.Errorf("property %s cannot be set here: %s", key, reserved[key]))
 		}
 	}
-	if _, err := image.ChosenLevels(s.Features); err != nil {
+	if _, err := s.levels(); err != nil {
 		errs = append(errs, err)
 	}
 	named := make(map[string]bool)

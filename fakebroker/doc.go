@@ -36,6 +36,8 @@
 //
 //	fakebroker.Config("group.initial.rebalance.delay.ms", "0")
 //
+// [Profile] makes the broker behave like an older Apache Kafka, or like a hosted service such as Azure Event Hubs or Amazon MSK.
+//
 // # Make it fail
 //
 //   - [Cluster.Inject] changes single requests: an error, a delay, a broken connection, a lost response. See package fault.
@@ -172,6 +174,7 @@
 //	events.go metrics_values.go   what has changed, and the cluster in numbers
 //	fork.go snapshot.go snapshot_copy.go snapshot_file.go   copies of a cluster
 //	config.go listeners.go Settings, options and listeners; print.go shows them
+//	profile.go             older releases and services; internal/profile has their data
 //	controller_listener.go where tools reach a controller
 //	server_properties.go   the same by Apache Kafka's properties
 //	topics.go storage.go await.go await_committed.go inspect.go leak.go

@@ -16,7 +16,7 @@ func main() {
 		log.Fatal(err)
 	}
 	defer cl.Close()
-	p, err := producer.New(cl, producer.Compression(producer.Zstd))
+	p, err := producer.New(cl)
 	if err != nil {
 		log.Fatal(err)
 	}

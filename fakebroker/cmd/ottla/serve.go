@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -33,6 +34,7 @@ type serveCmd struct {
 	Topic   []string          `placeholder:"NAME:PARTITIONS" help:"Create this topic if it does not exist (may be repeated)."`
 	Config  map[string]string `placeholder:"KEY=VALUE" help:"Set a broker configuration, as in server.properties (may be repeated)." mapsep:"none"`
 	Feature map[string]int16  `placeholder:"NAME=LEVEL" help:"Set the level of a feature in a new cluster, such as transaction.version=1 (may be repeated)." mapsep:"none"`
+	Profile string            `placeholder:"NAME" help:"Behave like an older Apache Kafka (2.1 to 4.3) or like a service: eventhubs, eventhubs-premium, msk, msk-serverless, confluent-cloud, redpanda or warpstream."`
 	security
 	nodeFlags  `group:"A cluster of processes"`
 	properties map[string]string // of the file and --config
@@ -167,6 +169,14 @@ func (c *serveCmd) options(io streams) ([]fakebroker.Option, error) {
 	if _, err := image.ChosenLevels(c.Feature); err != nil {
 		return nil, fmt.Errorf("--feature: %w", err)
 	}
+	p, err := profile.Find(c.Profile)
+	if err == nil {
+		_, err = p.Levels(c.Feature)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--profile: %w", err)
+	}
+	opts = append(opts, fakebroker.Profile(c.Profile))
 	for name, level := range c.Feature {
 		opts = append(opts, fakebroker.Feature(name, level))
 	}

@@ -86,6 +86,17 @@ func TestProcsSurviveAKilledNode(t *testing.T) {
 	}
 }
 
+// The nodes reach each other at the listener for clients. Replication needs newer versions than the profile has.
+func TestProcsReplicateUnderAProfile(t *testing.T) {
+	t.Parallel()
+	s := serve(t, "--procs", "--brokers", "2", "--profile", "2.1", "--topic", "orders", "--config", "min.insync.replicas=2")
+	code, _, errs := typed(t, "one", "produce", "orders", "-b", s.addr)
+	require.Zero(t, code, errs)
+	require.Equal(t, "one\n", succeeds(t, "consume", "orders", "-o", "start", "-n", "1", "-b", s.addr))
+	require.Contains(t, succeeds(t, "doctor", "-b", s.addr), "2.2 or older")
+	s.terminate(t)
+}
+
 func TestProcsEndWithTheirParent(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()

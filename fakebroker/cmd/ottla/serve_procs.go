@@ -22,7 +22,7 @@ import (
 )
 
 // procsFlags are the flags that --procs passes on to its nodes, or uses itself.
-var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config", "feature", "metrics", "log-level", "cluster-id",
+var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config", "feature", "profile", "metrics", "log-level", "cluster-id",
 	"tls", "sasl", "acl", "superuser", "no-registry", "registry-port", "no-console", "console-port", "token"}
 
 // runProcs runs a process for each broker until ctx ends. A node that ends is not started again: that is the user's experiment.
@@ -140,6 +140,7 @@ func (c *serveCmd) nodeArgs(id int) []string {
 	host, port := splitPort(c.Metrics)
 	add(c.Metrics != "", "--metrics", net.JoinHostPort(host, fmt.Sprint(port+id-1)))
 	add(c.Brokers != len(voters), "--brokers", fmt.Sprint(c.Brokers))
+	add(c.Profile != "", "--profile", c.Profile)
 	add(c.ClusterID != "", "--cluster-id="+c.ClusterID)
 	add(slices.Contains(c.given, "log-level"), "--log-level", c.LogLevel)
 	for _, key := range slices.Sorted(maps.Keys(c.Config)) {
@@ -163,6 +164,10 @@ func (c *serveCmd) createTopics(ctx context.Context, addrs []string) error {
 	for _, t := range c.Topic {
 		name, partitions, _ := parseTopic(t) // options has checked it
 		_, err := adm.CreateTopics(ctx, admin.NewTopic{Name: name, Partitions: partitions})
+		if errors.Is(err, client.ErrUnsupportedVersion) { // a profile before 2.4 has no default for replicas
+			replicas, _ := strconv.Atoi(c.properties["default.replication.factor"])
+			_, err = adm.CreateTopics(ctx, admin.NewTopic{Name: name, Partitions: partitions, Replicas: cmp.Or(replicas, min(c.Brokers, 3))})
+		}
 		if err == nil {
 			err = adm.AwaitTopic(ctx, name)
 		}

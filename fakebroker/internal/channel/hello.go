@@ -28,10 +28,13 @@ func (v versions) of(k wire.Key) (int16, error) {
 	return version, nil
 }
 
+// SoftwareName is what a node calls itself in ApiVersions. The SDK has another name.
+const SoftwareName = "ottla"
+
 // hello asks the other side for its versions. One that does not know our version of the question says which it does (KIP-511).
 func (l *line) hello(ctx context.Context) (versions, error) {
 	req := message.NewApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "ottla", "1"
+	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "1"
 	if l.c.o.ClusterID != "" && l.p.node.ID >= 0 {
 		req.ClusterId, req.NodeId = &l.c.o.ClusterID, l.p.node.ID
 	}

@@ -32,7 +32,7 @@ func handleApiVersions(b *base, r *Request) {
 			return
 		}
 	}
-	resp.ApiKeys = b.apis.advertised
+	resp.ApiKeys = b.apisFor(r).advertised
 	b.fillFeatures(r, resp)
 	r.Respond(resp)
 }
@@ -52,10 +52,12 @@ func (b *base) meant(req *message.ApiVersionsRequest) errcode.Code {
 // answerUnknownApiVersions tells a client from the future which versions of ApiVersions there are: version 0 of the
 // body, in any case with response header 0, and that one range alone.
 func (b *base) answerUnknownApiVersions(r *Request) {
-	low, high := b.apis.versions(wire.KeyApiVersions)
+	low, high := b.apisFor(r).versions(wire.KeyApiVersions)
 	resp := message.NewApiVersionsResponse()
 	resp.ErrorCode = int16(errcode.UnsupportedVersion)
-	resp.ApiKeys = []message.ApiVersion{{ApiKey: int16(wire.KeyApiVersions), MinVersion: low, MaxVersion: high}}
+	if high >= 3 { // a profile before 2.4 names none (KIP-511)
+		resp.ApiKeys = []message.ApiVersion{{ApiKey: int16(wire.KeyApiVersions), MinVersion: low, MaxVersion: high}}
+	}
 	r.Version = 0
 	r.Respond(resp)
 }

@@ -20,6 +20,7 @@ import (
 type base struct {
 	role       role
 	apis       *apis
+	imitation  *imitation // nil without a profile
 	nodeID     int32
 	cluster    string // id
 	log        *slog.Logger

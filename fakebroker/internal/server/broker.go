@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
@@ -49,6 +50,8 @@ type Options struct {
 	Halt func(error)
 	// Brokers takes requests to other brokers. Nil if there are none.
 	Brokers *channel.Channel
+	// Profile is what clients see of the broker. Nil: the broker as it is.
+	Profile *profile.Profile
 	// Bugs are the mistakes to be made on purpose; see package bug.
 	Bugs bug.Set
 	// ReplicaMistakes are those of replicas, and ReplicaObserver looks for them.

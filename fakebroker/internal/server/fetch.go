@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
@@ -261,6 +262,10 @@ func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize 
 	res.highWatermark, res.stable, res.logStart = data.HighWatermark, data.LastStableOffset, data.LogStartOffset
 	res.records, res.size = data.Records, data.Records.Len
 	res.aborted, res.abortedSet = data.Aborted, f.committed
+	if m := f.request.imitation; m != nil && m.UnsortedAborts {
+		res.aborted = slices.Clone(res.aborted)
+		slices.Reverse(res.aborted)
+	}
 	end := data.HighWatermark
 	switch f.bound {
 	case storage.BoundStable:

@@ -70,6 +70,7 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 	b.departure.init()
 	b.base.init(b, &brokerAPIs, Common{NodeID: opts.NodeID, Config: opts.Config, Users: opts.Users, Faults: opts.Faults, Logger: opts.Logger,
 		FailedAuthDelay: opts.FailedAuthDelay})
+	b.imitation = newImitation(opts.Profile)
 	if err := b.open(ctx); err != nil {
 		if vfs.IsFull(err) {
 			err = fmt.Errorf("the disk is full%s, and this start has to write up to 100 kB: free some space and start again: %w", b.roomLeft(), err)

@@ -84,6 +84,8 @@ func (b *Broker) produce(r *Request, req *message.ProduceRequest, v *verifying) 
 	}
 	r.consume(quota.ProducerByteRate, float64(len(r.x.Frame)))
 	switch {
+	case req.Acks == 0 && r.imitation != nil && r.imitation.RespondsToAcksZero:
+		r.Respond(resp)
 	case req.Acks == 0 && failed != errcode.None:
 		r.Close(fmt.Errorf("acks=0 and %s: closing is the only way to tell the producer", failed.Name()))
 	case req.Acks == 0:
@@ -149,6 +151,9 @@ func (b *Broker) producePartition(r *Request, acks int16, now time.Time, t *topi
 		}
 		pr.ErrorMessage = uncut(pd.Records) // only then Apache Kafka says why
 		return nil, replica.Appended{}, errcode.CorruptMessage
+	}
+	if r.imitation != nil && r.imitation.refusesCodec(pd.Records) {
+		return nil, replica.Appended{}, errcode.UnsupportedForMessageFormat
 	}
 	if is.code != errcode.None {
 		if is.message != "" {

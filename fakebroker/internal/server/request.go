@@ -29,17 +29,18 @@ type Request struct {
 	RemoteAddr net.Addr  // peer
 	Received   time.Time // when the last byte had come: limits of the request (max.wait, timeout) start here
 
-	x       *network.Exchange
-	session *session
-	outcome fault.Outcome          // what a fault rule wants done with it
-	late    *lateRequests          // to be told of the answer; nil while no request is to come late
-	guard   *guard                 // whom to ask what the client may do; nil: it may do everything
-	quotas  *consumption           // where to count what it uses; nil without quotas
-	silence time.Duration          // for how long the client has used too much
-	amend   func(message.Response) // what the API's gate has to say about the answer
-	barred  []int                  // Produce: the topics, by index, that the client may not write to
-	veto    errcode.Code           // state of share groups: why nothing may be asked
-	answer  messageAnswer
+	x         *network.Exchange
+	session   *session
+	imitation *imitation             // nil unless the client sees a profile
+	outcome   fault.Outcome          // what a fault rule wants done with it
+	late      *lateRequests          // to be told of the answer; nil while no request is to come late
+	guard     *guard                 // whom to ask what the client may do; nil: it may do everything
+	quotas    *consumption           // where to count what it uses; nil without quotas
+	silence   time.Duration          // for how long the client has used too much
+	amend     func(message.Response) // what the API's gate has to say about the answer
+	barred    []int                  // Produce: the topics, by index, that the client may not write to
+	veto      errcode.Code           // state of share groups: why nothing may be asked
+	answer    messageAnswer
 
 	envelope *envelope // what this one came in; nil unless a broker has passed it on
 }
@@ -49,6 +50,9 @@ type Request struct {
 func (r *Request) Respond(resp message.Response) {
 	if r.amend != nil {
 		r.amend(resp)
+	}
+	if r.imitation != nil {
+		r.imitation.amend(resp)
 	}
 	controller.Unquoted(resp)
 	if r.envelope != nil {

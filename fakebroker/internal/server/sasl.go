@@ -48,6 +48,14 @@ func handleSaslAuthenticate(b *base, r *Request) {
 		r.Respond(resp)
 		return
 	}
+	if m := r.imitation; m != nil && !r.session.admitted {
+		if r.session.admitted = m.admitsLogin(r.Received); !r.session.admitted {
+			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects") // as Amazon MSK
+			b.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp},
+				fmt.Errorf("profile %s accepts %d logins a second", m.Name, m.LoginsPerSecond))
+			return
+		}
+	}
 	answer, err := r.session.step(r.x.Conn, req.AuthBytes, r.Received)
 	var refusal security.Refusal
 	switch {

@@ -27,6 +27,9 @@ func (b *base) Handle(x *network.Exchange) {
 		x.Fail(fmt.Errorf("request header: %w", err))
 		return
 	}
+	if s.imitation != nil && isNode(head.Key, head.Version, rd) {
+		s.imitation = nil
+	}
 	r := &s.request
 	*r = Request{
 		Key:           head.Key,
@@ -39,6 +42,7 @@ func (b *base) Handle(x *network.Exchange) {
 		Received:      x.Timing.Received,
 		x:             x,
 		session:       s,
+		imitation:     s.imitation,
 		guard:         b.guard,
 		quotas:        b.quotas.Load(),
 	}
@@ -46,8 +50,8 @@ func (b *base) Handle(x *network.Exchange) {
 		r.guard, r.quotas = nil, nil
 	}
 	x.Tag = r
-	if !b.apis.has(head.Key) {
-		r.Close(notServed(head.Key))
+	if err := b.unserved(r); err != nil {
+		r.Close(err)
 		return
 	}
 	early := s.permits(head.Key, r.Received)
@@ -55,7 +59,7 @@ func (b *base) Handle(x *network.Exchange) {
 		r.Close(early)
 		return
 	}
-	if !b.apis.serve(head.Key, head.Version) {
+	if !b.apisFor(r).serve(head.Key, head.Version) {
 		if head.Key == wire.KeyApiVersions {
 			b.answerUnknownApiVersions(r)
 			return
@@ -77,6 +81,25 @@ func (b *base) Handle(x *network.Exchange) {
 		return
 	}
 	b.admit(r)
+}
+
+// unserved returns why a request is not read at all; nil if it is read.
+func (b *base) unserved(r *Request) error {
+	switch {
+	case !b.apis.has(r.Key):
+		return notServed(r.Key)
+	case r.imitation != nil:
+		return r.imitation.hangUp(r)
+	}
+	return nil
+}
+
+// apisFor returns what is served to the sender of a request.
+func (b *base) apisFor(r *Request) *apis {
+	if r.imitation != nil {
+		return &r.imitation.apis
+	}
+	return b.apis
 }
 
 func notServed(k wire.Key) error {

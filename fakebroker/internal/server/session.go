@@ -31,8 +31,10 @@ const (
 // A session is what the server knows about one connection. The connection's goroutine owns it.
 type session struct {
 	auth      authState
-	peer      bool  // it is another node
-	era       int64 // see base.expired
+	peer      bool       // it is another node
+	era       int64      // see base.expired
+	imitation *imitation // nil without a profile, and for another node
+	admitted  bool       // its first login is within the profile's rate
 	principal string
 	reached   wayIn // never changes
 	refused   error // why nothing is answered: the client's certificate has no principal
@@ -62,6 +64,9 @@ func (b *base) sessionOf(c *network.Conn) *session {
 		return s
 	}
 	s := &session{peer: slices.Contains(b.peers, c.Listener), reached: b.reachedBy(c)}
+	if !s.peer {
+		s.imitation = b.imitation
+	}
 	if c.Auth {
 		s.auth = awaitHandshake
 	} else {

@@ -8,7 +8,7 @@ var metadataHandlers = map[wire.Key]handler{
 	wire.KeyMetadata:                   handleMetadata,
 	wire.KeyDescribeTopicPartitions:    handleDescribeTopicPartitions,
 	wire.KeyDescribeCluster:            handleDescribeCluster,
-	wire.KeyCreateTopics:               either(handleMutation),
+	wire.KeyCreateTopics:               either(handleCreateTopics),
 	wire.KeyDeleteTopics:               either(handleMutation),
 	wire.KeyCreatePartitions:           either(handleMutation),
 	wire.KeyDescribeConfigs:            either(handleDescribeConfigs),

@@ -22,7 +22,7 @@ var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry
 // below its own folder.
 var floors = [][]string{
 	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "bug", "replay", "loggers", "prometheus", "when",
-		"errno"},
+		"errno", "profile"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"}, // it speaks of a record's state in the words of share

@@ -1,0 +1,92 @@
+// Package profile describes older releases of Apache Kafka and hosted services, for a broker that imitates one. It holds only
+// data. Package server acts on it, and fakebroker/docs/profiles.md describes it for users.
+package profile
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/compress"
+)
+
+// A Profile is what clients see of a broker. The zero value of each habit is the behavior of Apache Kafka.
+type Profile struct {
+	Name string
+	// Versions has the highest version of each request that is served. Nil: all that the broker has.
+	Versions map[wire.Key]int16
+	// Features are the supported features, by name. They apply only if Versions is set.
+	Features map[string]Feature
+	// Properties are defaults of server properties.
+	Properties map[string]string
+
+	HangsUpAtNewVersion bool             // closes the connection at an ApiVersions that is too new, instead of refusing it
+	RespondsToAcksZero  bool             // sends a response to Produce with acks=0
+	NoLeaderEpochs      bool             // ListOffsets and OffsetFetch return epoch -1
+	UnsortedAborts      bool             // Fetch lists aborted transactions in reverse order
+	MaxRequestBytes     int              // closes the connection at a larger request
+	LoginsPerSecond     int              // each broker refuses more logins on new connections
+	Replicas            int16            // the only replication factor that CreateTopics accepts
+	Codecs              []compress.Codec // Produce refuses other codecs; nil accepts all
+}
+
+// A Feature is the range of supported levels, and the level of a new cluster.
+type Feature struct{ Min, Max, Level int16 }
+
+// newest is the release that the broker is without a profile.
+const newest = "4.4"
+
+// Names returns the names of all profiles: the releases from the oldest on, then the services.
+func Names() []string {
+	var all []string
+	for _, r := range releases {
+		all = append(all, r.name)
+	}
+	all = append(all, newest)
+	for _, s := range services {
+		all = append(all, s.name)
+	}
+	return all
+}
+
+// Find returns a profile by name. The empty name and the newest release give nil: there is nothing to imitate.
+func Find(name string) (*Profile, error) {
+	if name == "" || name == newest {
+		return nil, nil
+	}
+	p := ofRelease(name)
+	if p == nil {
+		p = ofService(name)
+	}
+	if p == nil {
+		return nil, fmt.Errorf("profile %q is not known: use one of %s", name, strings.Join(Names(), ", "))
+	}
+	p.Name = name
+	return p, nil
+}
+
+// optional are the features whose level a new cluster can choose.
+var optional = []string{"eligible.leader.replicas.version", "group.version", "share.version", "streams.version", "transaction.version"}
+
+// Levels returns the feature levels of a new cluster: those of the profile, overridden by the chosen ones. p may be nil.
+func (p *Profile) Levels(chosen map[string]int16) (map[string]int16, error) {
+	if p == nil || p.Versions == nil {
+		return chosen, nil
+	}
+	levels := map[string]int16{}
+	for _, name := range optional {
+		levels[name] = p.Features[name].Level
+	}
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(chosen)) {
+		if most := p.Features[name].Max; slices.Contains(optional, name) && chosen[name] > most {
+			errs = append(errs, fmt.Errorf("profile %s has feature %s up to level %d, not %d: lower the level, or use a newer profile",
+				p.Name, name, most, chosen[name]))
+		}
+		levels[name] = chosen[name]
+	}
+	return levels, errors.Join(errs...)
+}
