@@ -174,7 +174,7 @@ func (c *conn) answer(frame []byte) error {
 		held = time.Since(now)
 		l.mu.Lock()
 	}
-	idle := l.retired && len(l.queue) == 0 && l.inflight.Len() == 0
+	idle := (l.moved || l.retired && len(l.queue) == 0) && l.inflight.Len() == 0
 	l.mu.Unlock()
 	if idle {
 		l.signal()

@@ -44,6 +44,7 @@ func (l *link) serve(c *conn) (timedOut *door.Call, cause error) {
 	c.readerGone, c.progress = make(chan struct{}), make(chan struct{}, 1)
 	l.mu.Lock()
 	l.conn = c
+	l.checkAddress() // metadata may have changed since the dial
 	l.inflight = machine.Inflight[*door.Call]{MaxIdle: l.c.cfg.MaxIdle}
 	l.inflight.Started(time.Now(), c.nextCorr)
 	closed := l.closed
@@ -84,7 +85,7 @@ func (w *writer) next() (queue []*door.Call, timedOut *door.Call, cause error) {
 			cause = c.readErr
 		case expired != nil:
 			cause = expired
-		case len(l.queue) > 0 && !l.muted.After(now) && !c.heldBack(now) && !w.late(now):
+		case len(l.queue) > 0 && !l.moved && !l.muted.After(now) && !c.heldBack(now) && !w.late(now):
 			queue, l.queue = l.queue, l.spare[:0]
 			l.spare = nil
 			l.muted = time.Time{}
@@ -100,7 +101,7 @@ func (w *writer) next() (queue []*door.Call, timedOut *door.Call, cause error) {
 		if cause != nil || queue != nil {
 			return queue, timedOut, cause
 		}
-		if held { // muted, or there is a login: what waits may run out of time
+		if held { // muted, moved, or there is a login: what waits may run out of time
 			if next := l.expireQueued(now); !next.IsZero() && (wakeAt.IsZero() || next.Before(wakeAt)) {
 				wakeAt = next
 			}
@@ -125,6 +126,8 @@ func (w *writer) overdue(now time.Time) (timedOut *door.Call, cause error) {
 		switch {
 		case l.inflight.Idle(now):
 			return nil, errIdle
+		case l.moved:
+			return nil, errMoved
 		case l.retired:
 			l.retired = false
 			return nil, errRetired
@@ -250,6 +253,7 @@ func (w *writer) flush() error {
 	l, c, now := w.c.l, w.c, time.Now()
 	w.writes++
 	l.mu.Lock()
+	excuse := l.throttleLeft(now) // a throttle may have come since the calls left the queue
 	for _, call := range w.batch {
 		call.State.Write = w.writes
 		if call.NoResponse {
@@ -257,10 +261,10 @@ func (w *writer) flush() error {
 			continue
 		}
 		l.inflight.Send(machine.Sent[*door.Call]{CorrelationID: call.State.Correlation, Key: call.Key, Version: call.State.Version,
-			At: now, Deadline: call.State.Deadline, Value: call})
+			At: now, Deadline: call.State.Deadline.Add(excuse), Value: call})
 	}
 	l.mu.Unlock()
-	w.limit(now)
+	w.limit(now.Add(excuse))
 	l.c.traffic.requests.Add(int64(len(w.batch)))
 	n, err := w.write()
 	l.c.traffic.bytesOut.Add(n)

@@ -39,6 +39,7 @@ type link struct {
 	running  bool  // the goroutine exists
 	closed   bool
 	retired  bool // to be closed when nothing is under way
+	moved    bool // conn leads to an address that the broker has left; it takes no more calls
 	muted    time.Time
 	retryAt  time.Time
 	failures int
@@ -77,9 +78,7 @@ func (l *link) issue(call *door.Call) {
 		l.refuse(call, fmt.Errorf("%w: %d, the limit is Config.MaxQueued", ErrQueueFull, n))
 		return
 	}
-	if wait := l.muted.Sub(now); wait > 0 {
-		call.State.Deadline = call.State.Deadline.Add(min(wait, timeout))
-	}
+	call.State.Deadline = call.State.Deadline.Add(l.throttleLeft(now))
 	l.queue = append(l.queue, call)
 	start := !l.running
 	if start {
@@ -202,7 +201,16 @@ func (l *link) failQueued(err error, hint string) {
 	}
 }
 
-// mute holds writing back for d (KIP-219). What waits gets as much more time, but no more than request.timeout.ms.
+// maxExcuse bounds how much longer a call may take because of one throttle.
+const maxExcuse = 5 * time.Minute
+
+// throttleLeft is the time that a call gets on top of its limit because the link is muted. The lock is held.
+func (l *link) throttleLeft(now time.Time) time.Duration {
+	return min(max(l.muted.Sub(now), 0), maxExcuse)
+}
+
+// mute holds writing back for d (KIP-219). The broker reads nothing meanwhile. So calls that wait, calls that are
+// written and a write that blocks all get as much more time.
 func (l *link) mute(now time.Time, d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -210,9 +218,15 @@ func (l *link) mute(now time.Time, d time.Duration) {
 	if !until.After(l.muted) {
 		return
 	}
+	before := l.throttleLeft(now)
 	l.muted = until
+	more := l.throttleLeft(now) - before
 	for _, call := range l.queue {
-		call.State.Deadline = call.State.Deadline.Add(min(d, l.c.cfg.RequestTimeout))
+		call.State.Deadline = call.State.Deadline.Add(more)
+	}
+	l.inflight.Postpone(more)
+	if l.conn != nil {
+		l.conn.nc.SetWriteDeadline(now.Add(l.throttleLeft(now) + l.c.writeLimit))
 	}
 	l.signal()
 }

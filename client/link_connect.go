@@ -23,6 +23,7 @@ func (l *link) connect() *conn {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	var result chan dialed       // nil until dialling has begun
+	var target string            // the address that is being dialled
 	var began, overdue time.Time // overdue is when a dial without an outcome is worth a warning; zero when it had one
 	for {
 		now := time.Now()
@@ -36,6 +37,7 @@ func (l *link) connect() *conn {
 			}
 			if !retryAt.After(now) {
 				began, overdue, result = now, now.Add(patience), make(chan dialed, 1)
+				target, _ = l.c.addrOf(l.id())
 				l.startDial(ctx, failures, result)
 			} else if next.IsZero() || retryAt.Before(next) {
 				next = retryAt
@@ -58,8 +60,12 @@ func (l *link) connect() *conn {
 			return l.dialEnded(d, began)
 		case <-timer.C:
 		case <-l.wake:
-			if _, err := l.c.addrOf(l.id()); err != nil && result != nil {
+			switch addr, err := l.c.addrOf(l.id()); {
+			case result == nil:
+			case err != nil:
 				cancel(err) // the broker has left the cluster, and the calls that wait can go to others
+			case addr != target:
+				cancel(errMoved)
 			}
 		case <-l.c.ctx.Done():
 			if result != nil { // the dial ends with ctx; its connection must not be left over

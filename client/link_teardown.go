@@ -90,7 +90,7 @@ func endError(cause error, timedOut bool) error {
 
 // isOrderly tells whether we ended the connection, and for no fault of the broker's.
 func isOrderly(err error) bool {
-	for _, orderly := range []error{errIdle, errExpired, errRetired, ErrClosed} {
+	for _, orderly := range []error{errIdle, errExpired, errRetired, errMoved, ErrClosed} {
 		if errors.Is(err, orderly) {
 			return true
 		}

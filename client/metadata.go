@@ -105,6 +105,7 @@ func (c *Client) learnLeaders(hints []door.LeaderHint, endpoints []Node) {
 	}
 	m.mu.Unlock()
 	if next != old {
+		c.checkAddresses(old, next)
 		m.observe(MetadataEvent{Topology: next})
 		m.kick()
 	}

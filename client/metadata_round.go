@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"sort"
 	"time"
@@ -200,11 +199,7 @@ func (m *metadata) take(r *round, a metaAnswer) error {
 	if err != nil {
 		return err
 	}
-	if !maps.Equal(before.Brokers, next.Brokers) {
-		for _, l := range m.c.allLinks() {
-			l.signal() // it may be dialling a broker that has left
-		}
-	}
+	m.c.checkAddresses(before, next)
 	m.c.traffic.metadataUpdates.Add(1)
 	m.observe(MetadataEvent{Topology: next, Took: now.Sub(r.began)})
 	return nil

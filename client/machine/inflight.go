@@ -73,6 +73,13 @@ func (f *Inflight[T]) grow() {
 // Touch notes that the connection was used without a request that waits.
 func (f *Inflight[T]) Touch(now time.Time) { f.active = now }
 
+// Postpone gives every waiting request d more time. A broker that throttles reads none of them meanwhile.
+func (f *Inflight[T]) Postpone(d time.Duration) {
+	for i := range f.n {
+		f.at(i).Deadline = f.at(i).Deadline.Add(d)
+	}
+}
+
 // Answer takes the oldest request off the queue, if the answer is to that one.
 func (f *Inflight[T]) Answer(now time.Time, correlationID int32) (Sent[T], error) {
 	if f.n == 0 {
