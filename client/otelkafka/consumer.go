@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 	"go.opentelemetry.io/otel/trace"
 
@@ -19,7 +20,7 @@ import (
 func Consumer(cl *client.Client, opts ...Option) consumer.Option {
 	in := newInstruments(cl, opts)
 	return func(cfg *consumer.Config) {
-		c := &consuming{instruments: in, of: cfg, open: make(map[consumer.TopicPartition][]processed)}
+		c := &consuming{instruments: in, of: cfg, hasRack: cl.Config().Rack != "", open: make(map[consumer.TopicPartition][]processed)}
 		cfg.Interceptors = append(cfg.Interceptors, c.count)
 		cfg.Middleware = append(cfg.Middleware, c.surround)
 		cfg.OnCommit = append(cfg.OnCommit, c.committed)
@@ -29,7 +30,8 @@ func Consumer(cl *client.Client, opts ...Option) consumer.Option {
 // consuming watches one consumer.
 type consuming struct {
 	*instruments
-	of *consumer.Config // complete only when consumer.New has returned
+	of      *consumer.Config // complete only when consumer.New has returned
+	hasRack bool
 
 	mu   sync.Mutex
 	open map[consumer.TopicPartition][]processed // not committed yet: the last maxOpen sampled ones
@@ -47,7 +49,15 @@ type processed struct {
 func (c *consuming) group() string { return cmp.Or(c.of.Group.ID, c.of.ShareGroup) }
 
 func (c *consuming) count(r *consumer.Record) {
-	c.consumed.Add(context.Background(), 1, metric.WithAttributes(poll.on(r.Topic, c.group())...))
+	c.consumed.Add(context.Background(), 1, metric.WithAttributes(append(poll.on(r.Topic, c.group()), c.source(r)...)...))
+}
+
+// source returns the address of the broker that a record came from; nothing if that may be a follower.
+func (c *consuming) source(r *consumer.Record) []attribute.KeyValue {
+	if c.hasRack {
+		return nil
+	}
+	return c.leader(r.Topic, r.Partition)
 }
 
 var errNoReturn = errors.New("the handler did not return")
@@ -65,6 +75,7 @@ func (c *consuming) surround(next consumer.Handler) consumer.Handler {
 			links = []trace.Link{{SpanContext: sent}}
 		}
 		ctx, s := c.begin(ctx, process, r.Topic, c.group(), time.Now(), links...)
+		s.addServer(c.source(&r))
 		if s.span.IsRecording() {
 			s.span.SetAttributes(place(r.Partition, r.Offset)...)
 			c.content(s, r.Key, r.Value)

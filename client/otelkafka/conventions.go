@@ -103,6 +103,23 @@ func (in *instruments) end(ctx context.Context, s *step, duration metric.Float64
 	return attributes
 }
 
+// leader returns the address of a partition's leader; nothing if it is not known.
+func (in *instruments) leader(topic string, partition int32) []attribute.KeyValue {
+	top := in.cl.Topology()
+	id, _, _ := top.Leader(topic, partition)
+	n, ok := top.Brokers[id]
+	if !ok {
+		return nil
+	}
+	return []attribute.KeyValue{semconv.ServerAddress(n.Host), semconv.ServerPort(int(n.Port))}
+}
+
+// addServer adds a broker's address to the span and the metrics of a step.
+func (s *step) addServer(address []attribute.KeyValue) {
+	s.shared = append(slices.Clip(s.shared), address...)
+	s.span.SetAttributes(address...)
+}
+
 // content says in the span what kind of record it is about.
 func (in *instruments) content(s *step, key, value []byte) {
 	if in.Keys && key != nil && s.span.IsRecording() && utf8.Valid(key) {

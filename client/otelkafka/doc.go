@@ -23,10 +23,11 @@
 //
 // # Metrics
 //
-//	messaging.client.sent.messages       records, also those that failed
+//	messaging.client.sent.messages       records that were sent, also those that failed then
 //	messaging.client.consumed.messages   records that the program has got
 //	messaging.client.operation.duration  of send and commit
 //	messaging.process.duration           of handlers
 //
 // They name the topic, the group, and error.type, which is Kafka's name of an error. They do not name the partition.
+// server.address and server.port are those of the partition's leader. Commits have none, nor have consumers with client.Rack.
 package otelkafka

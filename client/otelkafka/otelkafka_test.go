@@ -109,8 +109,9 @@ func TestOneTraceHoldsSendProcessAndCommit(t *testing.T) {
 				attributes(span.Attributes()))
 		}
 		const name, class, group = "messaging.operation.name=", "messaging.operation.type=", "messaging.consumer.group.name=billing"
-		has(send, trace.SpanKindProducer, name+"send", class+"send", "messaging.destination.partition.id=0", "kafka.offset=0")
-		has(process, trace.SpanKindConsumer, name+"process", class+"process", group, "messaging.destination.partition.id=0", "kafka.offset=0")
+		const host, port = "server.address=ottla-1", "server.port=9092"
+		has(send, trace.SpanKindProducer, name+"send", class+"send", host, port, "messaging.destination.partition.id=0", "kafka.offset=0")
+		has(process, trace.SpanKindConsumer, name+"process", class+"process", group, host, port, "messaging.destination.partition.id=0", "kafka.offset=0")
 		has(commit, trace.SpanKindClient, name+"commit", class+"settle", group)
 	})
 }
@@ -179,6 +180,8 @@ func TestFailuresAreInSpansAndMetrics(t *testing.T) {
 		_, err := s.p.Send(s.Context(), producer.Record{Topic: "orders", Value: make([]byte, 6000)})
 		require.Error(s, err)
 		require.Equal(s, codes.Error, s.last("send orders").Status().Code)
+		_, err = s.p.Send(s.Context(), producer.Record{Topic: "orders", Value: make([]byte, 2<<20)})
+		require.ErrorIs(s, err, producer.ErrRecordTooLarge) // it was never sent
 		failure := errors.New("not yet")
 		s.run(s.Context(), func(context.Context, consumer.Record) (err error) {
 			err, failure = failure, nil
@@ -194,6 +197,9 @@ func TestFailuresAreInSpansAndMetrics(t *testing.T) {
 				operation, _ := set.Value("messaging.operation.name")
 				failed, _ := set.Value("error.type")
 				got = append(got, fmt.Sprintf("%s %s(%s) %d", m.Name, operation.AsString(), failed.AsString(), count))
+				if failed.AsString() == "" && operation.AsString() != "commit" {
+					require.True(s, set.HasValue("server.address"), m.Name)
+				}
 			}
 			switch data := m.Data.(type) {
 			case metricdata.Sum[int64]:
@@ -210,6 +216,7 @@ func TestFailuresAreInSpansAndMetrics(t *testing.T) {
 		require.ElementsMatch(s, []string{
 			"messaging.client.sent.messages send() 1", "messaging.client.sent.messages send(MESSAGE_TOO_LARGE) 1",
 			"messaging.client.operation.duration send() 1", "messaging.client.operation.duration send(MESSAGE_TOO_LARGE) 1",
+			"messaging.client.operation.duration send(*fmt.wrapErrors) 1",
 			"messaging.client.consumed.messages poll() 1", "messaging.client.operation.duration commit() 1",
 			"messaging.process.duration process() 1", "messaging.process.duration process(*errors.errorString) 1",
 		}, got)

@@ -2,6 +2,7 @@ package otelkafka
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -40,7 +41,22 @@ func (p *sending) OnSend(ctx context.Context, r *producer.Record) (context.Conte
 func (p *sending) OnEnd(ctx context.Context, _ *producer.Record, ack producer.Ack, err error) {
 	s := ctx.Value(p).(*step)
 	s.span.SetAttributes(place(ack.Partition, ack.Offset)...)
-	p.sent.Add(ctx, 1, p.end(ctx, s, p.operations, err))
+	sent := wasSent(err)
+	if sent {
+		s.addServer(p.leader(ack.Topic, ack.Partition))
+	}
+	if attributes := p.end(ctx, s, p.operations, err); sent {
+		p.sent.Add(ctx, 1, attributes)
+	}
+}
+
+// wasSent tells whether the producer has tried to send a record that ended with err. The conventions count only those.
+func wasSent(err error) bool {
+	if err == nil || errors.Is(err, producer.ErrOutcomeUnknown) {
+		return true
+	}
+	op, ok := errors.AsType[*client.OpError](err)
+	return ok && op.Op == "Produce" && op.Attempts > 0
 }
 
 // carrier lets a propagator read and write headers.
