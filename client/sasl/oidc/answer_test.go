@@ -1,6 +1,7 @@
 package oidc
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -23,4 +24,16 @@ func FuzzAnswer(f *testing.F) {
 		require.NotContains(t, err.Error(), "\n")
 		require.Less(t, len(err.Error()), 5000)
 	})
+}
+
+func TestAPauseEndsAndIsBounded(t *testing.T) {
+	now := time.Now()
+	for header, want := range map[string]time.Duration{"60": time.Minute, "86400": longestPause, "": 0, "-1": 0, "soon": 0} {
+		var p pause
+		p.note(now, header, errors.New("429"))
+		left, _ := p.left(now)
+		require.Equal(t, want, left, header)
+		_, err := p.left(now.Add(want))
+		require.NoError(t, err, header)
+	}
 }

@@ -37,7 +37,8 @@ type Assertion struct {
 	// Life is how long the assertion is valid, 5 minutes if zero. Early is how long before now that begins, for clocks that differ
 	// (claim.exp.seconds and claim.nbf.seconds).
 	Life, Early time.Duration
-	// Unique adds a claim jti that no other assertion has (claim.jti.include).
+	// Unique has no effect: each assertion gets a claim jti of its own, which Keycloak requires. Only with Java's properties does
+	// that depend on claim.jti.include.
 	Unique bool
 	// TemplateFile has more of the header and the claims, as {"header": {"kid": "1"}, "payload": {"tenant": "a"}} (template.file).
 	TemplateFile string
@@ -54,7 +55,7 @@ func (a *Assertion) validate() error {
 }
 
 // make reads or signs an assertion.
-func (a *Assertion) make(now time.Time) (string, error) {
+func (a *Assertion) make(now time.Time, withID bool) (string, error) {
 	if a.File != "" {
 		text, err := os.ReadFile(a.File)
 		return strings.TrimSpace(string(text)), err
@@ -75,17 +76,17 @@ func (a *Assertion) make(now time.Time) (string, error) {
 	if a.Algorithm != "" && !strings.EqualFold(a.Algorithm, algorithm) {
 		return "", fmt.Errorf("%s has a key for %s, but the algorithm is %s", a.KeyFile, algorithm, strings.ToUpper(a.Algorithm))
 	}
-	header, claims, err := a.parts(algorithm, now)
+	header, claims, err := a.parts(algorithm, now, withID)
 	if err != nil {
 		return "", err
 	}
 	return sign(key, header, claims)
 }
 
-func (a *Assertion) parts(algorithm string, now time.Time) (header, claims map[string]any, err error) {
+func (a *Assertion) parts(algorithm string, now time.Time, withID bool) (header, claims map[string]any, err error) {
 	header = map[string]any{"typ": "JWT", "alg": algorithm}
 	claims = map[string]any{"iat": now.Unix(), "exp": now.Add(cmp.Or(a.Life, 5*time.Minute)).Unix(), "nbf": now.Add(-a.Early).Unix()}
-	if a.Unique {
+	if withID {
 		claims["jti"] = rand.Text()
 	}
 	for name, value := range map[string]string{"iss": a.Issuer, "sub": a.Subject, "aud": a.Audience} {

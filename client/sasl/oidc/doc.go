@@ -16,5 +16,6 @@
 //
 //	import _ "github.com/ottla-kafka/ottla/client/sasl/oidc"
 //
-// For maintainers: oidc.go has the configuration, request.go asks the provider, assertion.go signs, properties.go has Java's keys.
+// For maintainers: oidc.go has the configuration, request.go asks the provider, retry_after.go pauses, assertion.go signs,
+// properties.go has Java's keys.
 package oidc

@@ -26,6 +26,8 @@ type Config struct {
 	Assertion *Assertion
 	// Scope is what the token is for, if the provider wants to know (sasl.oauthbearer.scope).
 	Scope string
+	// Parameters are more fields of the request, such as "audience" for Auth0. They cannot replace a field that this package sends.
+	Parameters map[string]string
 	// EncodeHeader encodes ID and secret for the header as RFC 6749 wants it. Many providers do not
 	// (sasl.oauthbearer.header.urlencode).
 	EncodeHeader bool
@@ -36,24 +38,27 @@ type Config struct {
 	// ConnectTimeout and ReadTimeout bound each attempt (sasl.login.connect.timeout.ms and .read.timeout.ms, 5 s).
 	ConnectTimeout, ReadTimeout time.Duration
 	// RetryBackoff is the first wait after an attempt that failed; it doubles. No attempt begins when RetryBackoffMax is over
-	// (sasl.login.retry.backoff.ms, 100 ms, and .max.ms, 10 s).
+	// (sasl.login.retry.backoff.ms, 100 ms, and .max.ms, 10 s). If the provider sends Retry-After, no request goes out for that
+	// long, up to 10 minutes.
 	RetryBackoff, RetryBackoffMax time.Duration
 }
 
 // ClientCredentials gets tokens for the program itself (RFC 6749, 4.4), with its secret or an Assertion (RFC 7523, 2.2).
 func ClientCredentials(c Config) func(context.Context) (sasl.Token, error) {
-	return (&provider{c, false}).token
+	return (&provider{Config: c}).token
 }
 
 // JWTBearer exchanges an Assertion for a token (RFC 7523, 2.1).
 func JWTBearer(c Config) func(context.Context) (sasl.Token, error) {
-	return (&provider{c, true}).token
+	return (&provider{Config: c, exchange: true}).token
 }
 
 // provider is a Config in use.
 type provider struct {
 	Config
 	exchange bool // the assertion is the grant itself
+	omitID   bool // an assertion gets no jti, as Java's properties ask by default
+	pause    pause
 }
 
 // validate reports a configuration that cannot work.

@@ -15,8 +15,8 @@ func fromProperties(o logins.OAuth) (func(context.Context) (sasl.Token, error), 
 		ConnectTimeout: o.ConnectTimeout, ReadTimeout: o.ReadTimeout, RetryBackoff: o.RetryBackoff, RetryBackoffMax: o.RetryBackoffMax}
 	if o.Exchange || o.AssertionFile+o.KeyFile != "" {
 		c.Assertion = &Assertion{File: o.AssertionFile, KeyFile: o.KeyFile, KeyPassword: o.Passphrase, Algorithm: o.Algorithm, Issuer: o.Issuer, Subject: o.Subject,
-			Audience: o.Audience, Life: o.AssertionLife, Early: o.AssertionEarly, Unique: o.AssertionID, TemplateFile: o.Template}
+			Audience: o.Audience, Life: o.AssertionLife, Early: o.AssertionEarly, TemplateFile: o.Template}
 	}
-	p := &provider{c, o.Exchange}
+	p := &provider{Config: c, exchange: o.Exchange, omitID: !o.AssertionID}
 	return p.token, p.validate()
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/ottla-kafka/ottla/client/internal/jwt"
 	"github.com/ottla-kafka/ottla/client/sasl"
 )
 
@@ -31,28 +32,35 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 		TLSClientConfig: p.TLS.Clone(), TLSHandshakeTimeout: connect, ResponseHeaderTimeout: read, DisableKeepAlives: true, ForceAttemptHTTP2: true}
 	client := &http.Client{Transport: transport, Timeout: connect + read, CheckRedirect: stay}
 	began := time.Now()
-	for attempts := 1; ; attempts++ {
-		t, err := p.ask(ctx, client)
+	for attempts := 0; ; wait *= 2 {
+		_, err := p.pause.left(time.Now())
 		if err == nil {
-			t.Extensions = p.Extensions
-			return t, nil
-		}
-		final := new(refusal)
-		over := errors.As(err, &final) || time.Since(began)+wait > most
-		if !over {
-			timer := time.NewTimer(wait)
-			select {
-			case <-timer.C:
-			case <-ctx.Done():
-				over = true
+			attempts++
+			var t sasl.Token
+			if t, err = p.ask(ctx, client); err == nil {
+				t.Extensions = p.Extensions
+				return t, nil
 			}
-			timer.Stop()
-			wait *= 2
 		}
-		if over || ctx.Err() != nil {
+		next := wait
+		if left, paused := p.pause.left(time.Now()); paused != nil {
+			next, err = max(wait, left), paused
+		}
+		if final := new(refusal); errors.As(err, &final) || time.Since(began)+next > most || !sleep(ctx, next) {
 			return sasl.Token{}, p.failure(err, attempts, time.Since(began))
 		}
 	}
+}
+
+// sleep waits, and returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }
 
 // refusal is an answer that will be the same the next time.
@@ -68,7 +76,7 @@ func (p *provider) failure(err error, attempts int, took time.Duration) error {
 		err = wrapped.Err // without the address, which is there already
 	}
 	text := "1 attempt"
-	if attempts > 1 {
+	if attempts != 1 {
 		text = fmt.Sprintf("%d attempts", attempts)
 	}
 	failed := fmt.Errorf("the token endpoint %s gave no token (%s in %s): %w", address, text, took.Round(time.Millisecond), err)
@@ -122,11 +130,18 @@ func (p *provider) ask(ctx context.Context, client *http.Client) (sasl.Token, er
 	case len(body) > mostAnswer:
 		return sasl.Token{}, &refusal{fmt.Errorf("its answer has more than %d bytes", mostAnswer)}
 	}
-	return readAnswer(resp.StatusCode, resp.Header.Get("Content-Type"), body, sent, string(p.ClientSecret), form.Get("assertion"), form.Get("client_assertion"))
+	t, err := readAnswer(resp.StatusCode, resp.Header.Get("Content-Type"), body, sent, string(p.ClientSecret), form.Get("assertion"), form.Get("client_assertion"))
+	if final := new(refusal); err != nil && !errors.As(err, &final) {
+		p.pause.note(time.Now(), resp.Header.Get("Retry-After"), err)
+	}
+	return t, err
 }
 
 func (p *provider) form(now time.Time) (url.Values, error) {
 	form := url.Values{}
+	for name, value := range p.Parameters {
+		form.Set(name, value)
+	}
 	if p.Scope != "" {
 		form.Set("scope", p.Scope)
 	}
@@ -134,7 +149,7 @@ func (p *provider) form(now time.Time) (url.Values, error) {
 		form.Set("grant_type", "client_credentials")
 		return form, nil
 	}
-	assertion, err := p.Assertion.make(now)
+	assertion, err := p.Assertion.make(now, !p.omitID)
 	if err != nil {
 		return nil, err
 	}
@@ -187,8 +202,8 @@ func readAnswer(status int, kind string, body []byte, sent time.Time, secrets ..
 		return sasl.Token{}, &refusal{errors.New("its answer has no access_token")}
 	}
 	t := sasl.Token{Value: sasl.Secret(answer.Token)}
-	if seconds, err := answer.Life.Float64(); err == nil && seconds > 0 && seconds < 1<<32 && strings.Count(answer.Token, ".") != 2 {
-		t.Expires = sent.Add(time.Duration(seconds * float64(time.Second))) // a JWT says it itself
+	if seconds, err := answer.Life.Float64(); err == nil && seconds > 0 && seconds < 1<<32 && jwt.Read(answer.Token).Expires.IsZero() {
+		t.Expires = sent.Add(time.Duration(seconds * float64(time.Second))) // a JWT with exp says it itself
 	}
 	return t, nil
 }
