@@ -103,6 +103,9 @@ func (c *testCmd) build(ctx context.Context, io streams) (tests []seeds.Test, er
 	if err != nil {
 		return nil, err
 	}
+	if warning := tools.Warning(); warning != "" {
+		fmt.Fprintln(io.err, "ottla: "+warning)
+	}
 	slow := time.AfterFunc(3*time.Second, func() {
 		fmt.Fprintln(io.err, "ottla: compiling the tests; the first time also the standard library, about a minute")
 	})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -39,6 +40,17 @@ func Patch(version string, sources map[string]string) (map[string]string, error)
 	})
 	return out, err
 }
+
+// Warning returns a warning for a version of Go that seeds were not tested with; empty for a tested one. Patch may fit such a
+// version and still miss a new source of chance.
+func Warning(version string) string {
+	if tested.MatchString(version) {
+		return ""
+	}
+	return fmt.Sprintf("seeds were tested with Go 1.26 and 1.27, not with %s: the same seed may not repeat the same run", version)
+}
+
+var tested = regexp.MustCompile(`^go1\.2[67](\D|$)`)
 
 // UnknownError says that a version of Go is not one that seeds are known to work with.
 type UnknownError struct {

@@ -70,3 +70,12 @@ func TestPatchRefusesAnUnknownRuntime(t *testing.T) {
 		require.EqualError(t, err, "seeds work with Go 1.26 and 1.27, not with "+runtime.Version()+" (runtime/select.go differs). Tests in virtual time work without seeds: use go test")
 	}
 }
+
+func TestAnUntestedGoGetsAWarning(t *testing.T) {
+	for _, version := range []string{"go1.26", "go1.26.8", "go1.27rc1", "go1.27.0 X:nodwarf5"} {
+		require.Empty(t, Warning(version))
+	}
+	for _, version := range []string{"go1.28.0", "go1.260", "devel go1.28-abcdef"} {
+		require.Contains(t, Warning(version), "not with "+version)
+	}
+}

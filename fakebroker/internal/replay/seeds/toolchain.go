@@ -49,6 +49,9 @@ func Prepare(ctx context.Context, dir, cache string) (*Toolchain, error) {
 	return t, t.writeOverlay(root, cache)
 }
 
+// Warning returns a warning if seeds were not tested with this Go; otherwise it is empty.
+func (t *Toolchain) Warning() string { return replay.Warning(t.version) }
+
 // alias returns another path of a Go that the go command has downloaded. The go command refuses to replace files below the path where
 // it keeps downloads.
 func alias(root, folder string) (string, error) {
