@@ -21,12 +21,17 @@ type AlteredConfigs struct {
 	Err      error
 }
 
-// AlterConfigs changes configurations. It returns a row for each resource. It needs brokers from 2.3 on.
+// AlterConfigs changes configurations. It returns a row for each resource.
+//
+// For other resources than topics it needs brokers from 2.3 on. Older brokers and some services, such as WarpStream, can only
+// replace all configurations of a topic. There AlterConfigs reads them first, so a change that another program makes at the same
+// moment can be lost.
 func (a *Admin) AlterConfigs(ctx context.Context, changes ...ConfigChange) ([]AlteredConfigs, error) {
 	return a.alterConfigs(ctx, changes, false)
 }
 
-// ValidateConfigs checks whether AlterConfigs would succeed. It changes nothing. It needs brokers from 2.3 on.
+// ValidateConfigs checks whether AlterConfigs would succeed. It changes nothing. For other resources than topics it needs
+// brokers from 2.3 on.
 func (a *Admin) ValidateConfigs(ctx context.Context, changes ...ConfigChange) ([]AlteredConfigs, error) {
 	return a.alterConfigs(ctx, changes, true)
 }
@@ -52,6 +57,11 @@ func (a *Admin) alterConfigs(ctx context.Context, changes []ConfigChange, valida
 			resp, err := request[*message.IncrementalAlterConfigsResponse](ctx, a, target, req)
 			if err != nil {
 				setAll(errs, groups[target], err)
+				for _, i := range groups[target] {
+					if unsupported(err) && resources[i].Type == TopicResource {
+						errs[i] = a.replaceConfigs(ctx, resources[i], changes, validateOnly, err)
+					}
+				}
 				continue
 			}
 			answers := byName(resp.Responses, func(r message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse) Resource {

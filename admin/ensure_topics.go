@@ -87,7 +87,7 @@ func differences(list []TopicDifference, words func(TopicDifference) string) str
 //
 // After partitions are added, new records of a key may go to another partition than the older ones.
 //
-// The result has one row for each topic, in the same order. To change configurations, EnsureTopics needs brokers from 2.3 on.
+// The result has one row for each topic, in the same order. Configurations are changed as by AlterConfigs.
 func (a *Admin) EnsureTopics(ctx context.Context, topics []NewTopic, opts ...EnsureOption) ([]EnsuredTopic, error) {
 	e := &ensuring{a: a, topics: topics, rows: make([]EnsuredTopic, len(topics))}
 	for _, o := range opts {

@@ -50,7 +50,7 @@ func methods(t *testing.T, a *admin.Admin) (list []method) {
 // sample is an argument of that type; lists and maps have n elements.
 func sample(a *admin.Admin, of reflect.Type, n int) reflect.Value {
 	for _, known := range []any{a, admin.Latest, admin.NewTopic{Name: "x", Partitions: 1, Replicas: 1}, admin.MorePartitions{Topic: "x", Total: 2},
-		admin.MemberIdentity{ID: "x"}, tp("x", 0), admin.TopicConfigs("x"), admin.ConfigChange{Resource: admin.TopicConfigs("x"), Name: "x"},
+		admin.MemberIdentity{ID: "x"}, tp("x", 0), admin.TopicConfigs("x"), admin.ConfigChange{Resource: admin.BrokerConfigs(1), Name: "x"},
 		admin.Voter{ID: 2, Addr: "x:9093"}, admin.AbortSpec{TopicPartition: tp("x", 0)}, admin.HangingSearch{}, admin.GroupFilter{}, admin.TransactionFilter{},
 		acl.Allow("User:x", acl.Topic("x"), acl.Read)[0], acl.Filter{Name: "x"}, admin.ClientMetrics{Name: "x"}, admin.QuotaEntity{User: "x"}, admin.QuotaChange{Entity: admin.QuotaEntity{User: "x"}}} {
 		if reflect.TypeOf(known) == of {

@@ -133,7 +133,7 @@ func TestKafka21IsAskedForNothingItWouldMisunderstand(t *testing.T) {
 	_, err := a.CreateTopics(t.Context(), admin.NewTopic{Name: "orders"})
 	require.ErrorIs(t, err, client.ErrUnsupportedVersion)
 	require.ErrorContains(t, err, "name both")
-	_, err = a.AlterConfigs(t.Context(), set(admin.TopicConfigs("orders"), "retention.ms", "5"))
+	_, err = a.AlterConfigs(t.Context(), set(admin.BrokerConfigs(1), "log.retention.ms", "5"))
 	require.ErrorIs(t, err, client.ErrUnsupportedVersion)
 	_, err = a.ListConfigResources(t.Context())
 	require.ErrorIs(t, err, client.ErrUnsupportedVersion)
