@@ -26,7 +26,8 @@ import (
 // After an abort handle gets the same records again. The transaction undoes what handle has written to Kafka, and nothing else:
 //
 //   - Does handle keep state in memory, such as a sum? Put it back in OnAbort to what it was at the last commit; see the
-//     example of OnAbort.
+//     example of OnAbort. With several workers, also load the state of a partition again after consumer.OnAssigned, as
+//     examples/wordcount does.
 //   - Does handle call a database or another system? Make sure that it may do so twice with the same record.
 //
 // The consumer needs a group and should read read_committed. Nothing else may read from it meanwhile. Pipe commits after
@@ -95,6 +96,8 @@ type pipe struct {
 	rand    machine.Rand    // of the jitter
 	unclear bool            // what became of the last transaction, or where the positions are
 	idle    int             // rounds in a row that had nothing to commit
+
+	reported error // the last one about the consumer as a whole
 }
 
 // wait is how long a round waits for its first record: an idle pipe looks ever less often whether positions have moved over
@@ -208,11 +211,13 @@ func (p *pipe) aborted(cause error) {
 	}
 }
 
-// halted tells whether nothing more is read from the partition that an error is about.
+// halted tells whether an error of the consumer ends reading. Other errors report retries that go on.
 func (p *pipe) halted(err error) bool {
 	var op *client.OpError
-	if !errors.As(err, &op) || op.Topic == "" {
-		return true // about the consumer as a whole
+	if !errors.As(err, &op) || op.Topic == "" { // about the consumer as a whole
+		final := errors.Is(err, p.reported) // the consumer returns a final error again and again
+		p.reported = err
+		return final || !client.Retriable(err)
 	}
 	for _, i := range p.c.Partitions() {
 		if i.Topic == op.Topic && i.Partition == op.Partition {

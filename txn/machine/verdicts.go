@@ -82,6 +82,7 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		errcode.UnknownProducerId:                  bump,
 		errcode.GroupAuthorizationFailed:           doom,
 		errcode.TransactionAbortable:               doom,
+		errcode.UnknownServerError:                 again, // see endTxn
 	},
 	commitOffsets: {
 		errcode.NotCoordinator:                     moved,
@@ -108,6 +109,7 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		errcode.OffsetMetadataTooLarge:   doom,
 		errcode.TopicAuthorizationFailed: doom,
 		errcode.InvalidGroupId:           doom,
+		errcode.UnknownServerError:       again, // see endTxn
 	},
 	endTxn: {
 		errcode.NotCoordinator:                     moved,
@@ -120,6 +122,9 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		errcode.InvalidProducerIdMapping:           fatal,
 		errcode.UnknownProducerId:                  bump,
 		errcode.TransactionAbortable:               doom,
+		// Kafka: fatal. Some versions of Redpanda send it for failures that pass. The request may have been carried out, and
+		// repeating it is as safe as after a lost response.
+		errcode.UnknownServerError: again,
 	},
 	describe: {},
 	produce: {
