@@ -42,6 +42,7 @@
 //	groups_*_test.go       fleets of members of many makes, restarts below them, Kafka's tools for groups, consumers that are no members
 //	journal_test.go        processes that share a journal in PostgreSQL are killed; database and topic are equal afterwards
 //	                       journal_databases_test.go has the SQL of each database and examples/orders
+//	                       journal_isolation_test.go has each isolation level of PostgreSQL
 //	shares_test.go         share consumers of franz-go, alone and beside ours, empty a queue on both brokers
 //	replication_test.go    a broker of ours follows a partition that Apache Kafka leads, and joins its in-sync replicas
 //	cluster_*_test.go      three nodes of either make, with the flag -cluster (.ci/run mixed): tools, conformance, the replacement of one make

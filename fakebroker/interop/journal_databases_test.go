@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -80,14 +81,16 @@ func TestJournalDatabases(t *testing.T) {
 			h, err := all[1].Health(t.Context())
 			require.NoError(t, err)
 			require.Len(t, h.Members, 3, "%s", h)
-			for i := range 2 { // the second group begins again, and the database knows all records
-				c, err := consumer.New(cl, consumer.Group(fmt.Sprint("g", i)), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())
+			for i := range 2 { // the second time the group begins again, and the database knows all records
+				c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())
 				require.NoError(t, err)
 				require.NoError(t, all[i].Pipe(t.Context(), c, func(ctx context.Context, tx *journal.Tx, r consumer.Record) error {
 					_, err := tx.ExecContext(ctx, `INSERT INTO copies (id) VALUES ($1)`, r.Offset)
 					return errors.Join(err, tx.Submit(r.Forward("copies")))
 				}))
 				require.NoError(t, c.Close())
+				_, err = admin.New(cl).DeleteGroups(t.Context(), "g")
+				require.NoError(t, err)
 			}
 			copies, err := k.TopicRecords(t.Context(), "copies", 121)
 			require.NoError(t, err)

@@ -29,8 +29,9 @@ type shop struct {
 	n  int
 }
 
-func newShop(t *testing.T) *shop {
-	s := &shop{t: t, k: fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Topic("input", 1)), w: &world{rnd: rand.New(rand.NewPCG(1, 1)), db: newMemory(lease/2, "")}}
+func newShop(t *testing.T, opts ...fakebroker.Option) *shop {
+	opts = append(opts, fakebroker.Topic("orders", 1), fakebroker.Topic("input", 1))
+	s := &shop{t: t, k: fakebroker.Start(t, opts...), w: &world{rnd: rand.New(rand.NewPCG(1, 1)), db: newMemory(lease/2, "")}}
 	s.connect()
 	return s
 }

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -36,8 +35,9 @@ type waitingRows struct {
 // store is what the journal needs of a database. Methods may be called at the same time. After an error, a change may be made or not.
 type store interface {
 	// register adds a name with the Kafka cluster that it belongs to. It returns what was registered first. mark is a text
-	// that tables made anew do not share with the old ones.
-	register(ctx context.Context, name, cluster, mark string) (ofCluster, ofMark string, err error)
+	// that tables made anew do not share with the old ones. From now on the database may end a transaction of the store
+	// that is idle for that long.
+	register(ctx context.Context, name, cluster, mark string, idle time.Duration) (ofCluster, ofMark string, err error)
 	members(ctx context.Context, name string) ([]standing, error)
 	// take makes m.generation the member's, if the one before is. Generation 1 is a new member. It waits for the end of all
 	// transactions that have inserted rows with the generation before. top is a number above those of their rows.
@@ -52,25 +52,33 @@ type store interface {
 	begin(ctx context.Context) (transaction, error)
 	// landed tells whether the row is there. If its transaction is still open, landed waits for the end.
 	landed(ctx context.Context, m member, n int64) (bool, error)
-	// rows returns the first rows with from < n <= upTo, at most limit of them, each with the older rows of its keys.
+	// rows returns the first rows with from < n <= upTo, at most limit of them.
 	rows(ctx context.Context, m member, from, upTo int64, limit int) ([]row, error)
+	// older returns, for each row with from < n <= upTo, the last rows of other members that have one of its keys and a
+	// lower number.
+	older(ctx context.Context, m member, from, upTo int64) (map[int64][]place, error)
 	// first returns the lowest number of the member's rows, 0 if there are none.
 	first(ctx context.Context, name string, number int) (int64, error)
 	// backlog counts the rows of each member.
 	backlog(ctx context.Context, name string) (map[int]waitingRows, error)
 	// clear deletes rows that are in Kafka.
 	clear(ctx context.Context, m member, upTo int64) error
+
+	// owner returns the group that has read a topic first; that is this one if there is none yet. inherited is true if
+	// this call has given it positions that named no group.
+	owner(ctx context.Context, name, topic, group string) (owner string, inherited bool, err error)
 }
 
 // transaction is a database transaction of Do.
 type transaction interface {
-	// insert adds the row of the transaction. The database chooses its number: higher than any that is committed. older are the
-	// last committed rows of other members with one of the keys. ok is false, and nothing inserted, if the member has another
-	// generation. The database may end the transaction if no commit follows within idle.
-	insert(ctx context.Context, m member, keys []int64, records []byte, idle time.Duration) (n int64, older []place, ok bool, err error)
-	// advance moves the position of the journal in a partition behind the offset. ok is false if it is there already. Others who
-	// handle records of the partition wait until the transaction ends.
-	advance(ctx context.Context, name, incarnation string, tp consumer.TopicPartition, offset int64) (ok bool, err error)
+	// insert adds the row of the transaction. The database chooses its number: higher than any that is committed. The
+	// row names the last committed rows of other members with one of the keys, if the transaction can see them. ok is
+	// false, and nothing inserted, if the member has another generation. The database may end the transaction if no
+	// commit follows within idle.
+	insert(ctx context.Context, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error)
+	// advance moves a position forward. ok is false if it is there already. Others who move the same position wait
+	// until the transaction ends.
+	advance(ctx context.Context, name string, to position) (ok bool, err error)
 	// Commit and Rollback are those of sql.Tx.
 	Commit() error
 	Rollback() error

@@ -2,11 +2,8 @@ package journal
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -57,14 +54,8 @@ func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 // commitAlone commits a transaction without records. It has no row to look up, so only a refusal by the database proves a rollback.
 func commitAlone(t transaction) error {
 	err := t.Commit()
-	if err == nil || errors.Is(err, sql.ErrTxDone) {
+	if err == nil || refusesCommit(err) {
 		return err
-	}
-	var answer interface{ SQLState() string }
-	if errors.As(err, &answer) {
-		if state := answer.SQLState(); strings.HasPrefix(state, "23") || state == "40001" || state == "40P01" { // a constraint, a conflict, a deadlock
-			return err
-		}
 	}
 	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 }
@@ -75,7 +66,7 @@ func (j *Journal) commit(ctx context.Context, tx *Tx, o doOptions) error {
 	s := j.own
 	j.mu.Unlock()
 	t := s.enter()
-	n, older, ok, err := tx.t.insert(ctx, s.member, tx.keys, tx.records, j.cfg.valid())
+	r, ok, err := tx.t.insert(ctx, s.member, tx.keys, tx.records, j.cfg.valid())
 	if err != nil {
 		s.rolledBack(t)
 		return err
@@ -85,10 +76,13 @@ func (j *Journal) commit(ctx context.Context, tx *Tx, o doOptions) error {
 		s.stop(errLost)
 		return ErrLeaseLost
 	}
-	s.numbered(t, n)
-	w := &waiting{s: s, t: t, row: row{n: n, records: tx.records, older: older}, sent: make(chan struct{})}
+	s.numbered(t, r.n)
+	w := &waiting{s: s, t: t, row: r, sent: make(chan struct{})}
 	if err := tx.t.Commit(); err == nil {
 		w.committed()
+	} else if refusesCommit(err) {
+		s.rolledBack(t)
+		return err
 	} else if err = w.find(ctx, err); err != nil {
 		return err
 	}

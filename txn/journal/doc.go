@@ -25,6 +25,7 @@
 //   - Records with the same key keep the order in which the database has committed them, also across processes.
 //   - After a crash, a record whose key has older unsent records of the dead process waits for them, and so do the records that its own
 //     process commits after it. That takes at most Lease, too.
+//   - Every isolation level of the database works; see Postgres.
 //   - Readers need isolation.level=read_committed.
 //   - With NoWait, Do returns when the database has committed. It then works while Kafka is away. The rows wait in the database.
 //   - A record that Kafka refuses for ever, for example because its topic does not exist, holds up those behind it. A warning and
@@ -73,7 +74,8 @@
 //	older rows of other members A record overtakes an older one with the same key that another process has not sent yet.
 //
 // The last one works like this: with the insert, the database returns the newest rows of other members that have one of the keys. The member
-// sends its row when those are gone. A row only waits for rows with lower numbers, so members cannot wait for each other in a circle.
+// sends its row when those are gone. Above READ COMMITTED it looks for them after the commit, once for each transaction
+// of Kafka. A row only waits for rows with lower numbers, so members cannot wait for each other in a circle.
 package journal
 
 // For maintainers. The files, in the order in which to read them:
@@ -84,8 +86,9 @@ package journal
 //	journal.go                Open and Close
 //	lease.go                  how a process joins, stays, and adopts what others have left
 //	pipe.go health.go         what is built on them
+//	position.go               how the positions of Pipe are stored
 //	database.go               what is needed of a database and of Kafka, as interfaces
-//	sql.go postgres.go sqlite.go, link.go   the real ones
+//	sql*.go postgres.go link.go   the real ones
 //	row.go                    records as bytes
 //	memory_test.go topic_test.go crash_test.go   both in memory, and the test that crashes processes
 //

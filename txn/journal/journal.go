@@ -66,7 +66,7 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	if err != nil {
 		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}
-	first, mark, err := db.register(ctx, name, cluster.ID, rand.Text())
+	first, mark, err := db.register(ctx, name, cluster.ID, rand.Text(), cfg.valid())
 	if err != nil {
 		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}

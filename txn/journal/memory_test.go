@@ -8,8 +8,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/ottla-kafka/ottla/consumer"
 )
 
 // memory is a database in memory, as the crash test needs it: transactions with locks, statements that see what is committed, and
@@ -25,6 +23,7 @@ type memory struct {
 	open    map[*memoryTx]bool
 	locks   map[string]*memoryTx
 	orders  map[string][]string // by key, as committed
+	owners  map[string]string   // groups, by topic
 }
 
 type seat struct {
@@ -40,7 +39,8 @@ type saved struct {
 }
 
 func newMemory(idle time.Duration, without string) *memory {
-	return &memory{idle: idle, without: without, members: map[int]*seat{}, open: map[*memoryTx]bool{}, locks: map[string]*memoryTx{}, orders: map[string][]string{}}
+	return &memory{idle: idle, without: without, members: map[int]*seat{}, open: map[*memoryTx]bool{}, locks: map[string]*memoryTx{}, orders: map[string][]string{},
+		owners: map[string]string{}}
 }
 
 // await waits until ready, which is asked with the lock. It returns with the lock.
@@ -57,7 +57,7 @@ type view struct {
 	p *process
 }
 
-func (v view) register(context.Context, string, string, string) (string, string, error) {
+func (v view) register(context.Context, string, string, string, time.Duration) (string, string, error) {
 	return "", "", nil
 }
 
@@ -156,7 +156,7 @@ func (v view) rows(ctx context.Context, m member, from, upTo int64, limit int) (
 		defer v.mu.Unlock()
 		for _, r := range v.memory.rows {
 			if r.member == m.number && r.n > from && r.n <= upTo {
-				r.older = v.older(m.number, r.n, r.keys)
+				r.olderUnknown = true
 				rows = append(rows, r.row)
 			}
 		}
@@ -167,7 +167,30 @@ func (v view) rows(ctx context.Context, m member, from, upTo int64, limit int) (
 	return rows, err
 }
 
-func (d *memory) older(number int, below int64, keys []int64) (all []place) {
+func (v view) older(ctx context.Context, m member, from, upTo int64) (map[int64][]place, error) {
+	all := map[int64][]place{}
+	return all, v.p.call(ctx, func() error {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		for _, r := range v.memory.rows {
+			if r.member == m.number && r.n > from && r.n <= upTo {
+				all[r.n] = v.olderThan(m.number, r.n, r.keys)
+			}
+		}
+		return nil
+	})
+}
+
+func (v view) owner(_ context.Context, _, topic, group string) (string, bool, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.owners[topic] == "" {
+		v.owners[topic] = group
+	}
+	return v.owners[topic], false, nil
+}
+
+func (d *memory) olderThan(number int, below int64, keys []int64) (all []place) {
 	last := map[int]int64{}
 	for _, r := range d.rows {
 		if r.member != number && r.n < below && slices.ContainsFunc(r.keys, func(k int64) bool { return k != 0 && slices.Contains(keys, k) }) {
@@ -249,7 +272,7 @@ func (t *memoryTx) put(key, value string) error {
 	})
 }
 
-func (t *memoryTx) insert(ctx context.Context, m member, keys []int64, records []byte, _ time.Duration) (n int64, older []place, ok bool, err error) {
+func (t *memoryTx) insert(ctx context.Context, m member, keys []int64, records []byte, _ time.Duration) (r row, ok bool, err error) {
 	v := t.v
 	err = v.p.call(ctx, func() error {
 		v.mu.Lock()
@@ -259,16 +282,19 @@ func (t *memoryTx) insert(ctx context.Context, m member, keys []int64, records [
 		}
 		if ok = v.memory.members[m.number].generation == m.generation || v.without == "generation"; ok {
 			v.top++
-			n, older = v.top, v.older(m.number, v.top, keys)
-			t.row, t.inserted = saved{row: row{n: n, records: records}, member: m.number, keys: keys, at: time.Now()}, time.Now()
+			r = row{n: v.top, records: records, olderUnknown: v.top%2 == 0} // every other one is above READ COMMITTED
+			if !r.olderUnknown {
+				r.older = v.olderThan(m.number, r.n, keys)
+			}
+			t.row, t.inserted = saved{row: row{n: r.n, records: records}, member: m.number, keys: keys, at: time.Now()}, time.Now()
 		}
 		return nil
 	})
-	return n, older, ok, err
+	return r, ok, err
 }
 
-func (t *memoryTx) advance(_ context.Context, _, _ string, tp consumer.TopicPartition, offset int64) (bool, error) {
-	if err := t.put(tp.String(), fmt.Sprint(offset)); err != nil {
+func (t *memoryTx) advance(_ context.Context, _ string, to position) (bool, error) {
+	if err := t.put(fmt.Sprint(to.key, " ", to.partition, " ", to.incarnation), fmt.Sprint(to.next)); err != nil {
 		return false, err
 	}
 	t.v.mu.Lock()

@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn"
@@ -20,55 +21,106 @@ var errDone = errors.New("journal: the record is done already")
 //		return tx.Submit(producer.Record{Topic: "invoices", Key: r.Key, Value: invoice})
 //	})
 //
-// The consumer needs a group. Its offsets only tell where to begin: records that the database knows are skipped. Pipe handles partitions at
-// the same time, and the records of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
+// The consumer needs a group, and each group has positions of its own. Its offsets only tell where to begin: records
+// that the database knows as done for the group are skipped. Pipe handles partitions at the same time, and the records
+// of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
 //
-// Pipe repeats a record when the database fails to begin or commit. It returns when ctx ends, when the journal or the consumer is closed, and
-// with a *txn.HandlerError when handle fails; the next Pipe begins with that record.
+// Pipe repeats a record when the database fails to begin or commit, and when handle returns a serialization failure or
+// a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the consumer still retries, unless that has
+// FailFast. It returns
+//
+//   - when ctx ends, and when the journal or the consumer is closed;
+//   - when handle fails, with a *txn.HandlerError. The next Pipe begins with that record;
+//   - when the consumer cannot read a partition any more, and for the other reasons of Consumer.Serve.
 func (j *Journal) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, r consumer.Record) error) error {
 	return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
+		in := &input{j: j, group: c.Config().Group.ID, handle: handle}
 		for r, err := range claim.Records(ctx) {
-			if err == nil {
-				err = j.handle(ctx, r, handle)
-			}
-			if err != nil {
+			switch {
+			case err == nil:
+				if err := in.process(ctx, r); err != nil {
+					return err
+				}
+			case c.Config().FailFast || isHalted(c, claim.TopicPartition()):
 				return err
+			default:
+				j.log.Warn("kafka journal: "+err.Error(), "name", j.name, "group", in.group)
 			}
 		}
 		return nil
 	})
 }
 
-// handle tries until the record is done, or handle fails.
-func (j *Journal) handle(ctx context.Context, r consumer.Record, handle func(ctx context.Context, tx *Tx, r consumer.Record) error) error {
+// isHalted reports whether the consumer has stopped reading a partition.
+func isHalted(c *consumer.Consumer, tp consumer.TopicPartition) bool {
+	return slices.ContainsFunc(c.Partitions(), func(p consumer.PartitionState) bool {
+		return p.TopicPartition == tp && p.Halted != nil
+	})
+}
+
+// input is one partition that Pipe reads.
+type input struct {
+	j      *Journal
+	group  string
+	handle func(ctx context.Context, tx *Tx, r consumer.Record) error
+	at     position // after the present record
+}
+
+// process tries until the record is done, or handle fails.
+func (in *input) process(ctx context.Context, r consumer.Record) error {
+	j := in.j
+	// The client may know the next topic of this name already. Records of that one begin with a step back.
+	if in.at.incarnation == "" || r.Offset < in.at.next {
+		in.at.incarnation = j.kafka.incarnation(r.Topic)
+	}
+	in.at.partition, in.at.next = r.Partition, r.Offset+1
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
-		err := j.Do(ctx, func(ctx context.Context, tx *Tx) error {
-			fresh, err := tx.t.advance(ctx, j.name, j.kafka.incarnation(r.Topic), r.TopicPartition(), r.Offset)
-			if err != nil {
-				return err
-			}
-			if !fresh {
-				return errDone
-			}
-			if err := handle(ctx, tx, r); err != nil {
-				return &txn.HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: err}
-			}
-			return nil
-		}, NoWait())
+		err := in.attempt(ctx, r)
 		var failed *txn.HandlerError
 		switch {
 		case err == nil, errors.Is(err, errDone):
 			return nil
-		case errors.As(err, &failed), errors.Is(err, ErrClosed):
+		case errors.As(err, &failed) && !isConflict(err), errors.Is(err, ErrClosed):
 			return err
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
-		if pause == minPause { // once for each record
+		warnAt := minPause // once for each record
+		if isConflict(err) {
+			warnAt *= 16 // a few conflicts are normal
+		}
+		if pause == warnAt {
 			j.log.Warn("kafka journal: the database fails, and the record is tried again", "name", j.name, "partition", r.TopicPartition(), "offset", r.Offset, "error", err)
 		}
 		if err := sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
+}
+
+// attempt moves the position and handles the record in one transaction.
+func (in *input) attempt(ctx context.Context, r consumer.Record) error {
+	if in.at.key == "" {
+		if in.j.life.Err() != nil {
+			return ErrClosed
+		}
+		key, err := in.j.findPositionKey(ctx, r.Topic, in.group)
+		if err != nil {
+			return err
+		}
+		in.at.key = key
+	}
+	return in.j.Do(ctx, func(ctx context.Context, tx *Tx) error {
+		fresh, err := tx.t.advance(ctx, in.j.name, in.at)
+		if err != nil {
+			return err
+		}
+		if !fresh {
+			return errDone
+		}
+		if err := in.handle(ctx, tx, r); err != nil {
+			return &txn.HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: err}
+		}
+		return nil
+	}, NoWait())
 }

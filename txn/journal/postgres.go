@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,19 +29,63 @@ CREATE SEQUENCE IF NOT EXISTS ottla_journal_number;
 `
 
 // Postgres is a PostgreSQL database, version 11 or newer, with any driver. It needs the tables of PostgresSchema.
-func Postgres(db *sql.DB) Database { return Database{sqlStore{db, postgres{}}} }
+//
+// Your transactions keep their isolation level, whichever it is. Above READ COMMITTED, repeat a call of Do that fails
+// with SQLSTATE 40001, as you would any transaction. The journal's own tables cause no such failure while the process
+// has its lease.
+func Postgres(db *sql.DB) Database { return Database{sqlStore{db, &postgres{}}} }
 
-type postgres struct{}
+type postgres struct {
+	// relax is the start of a transaction for one statement of run. It is nil if the default level is READ COMMITTED.
+	relax atomic.Pointer[string]
+}
+
+// readCommitted is true in a transaction whose statements see all that is committed.
+const readCommitted = `current_setting('transaction_isolation') IN ('read committed', 'read uncommitted')`
+
+func (p *postgres) prepare(ctx context.Context, db *sql.DB, idle time.Duration) error {
+	var fine bool
+	if err := db.QueryRowContext(ctx, `SELECT `+readCommitted).Scan(&fine); err != nil || fine {
+		return err
+	}
+	// The time limit frees the locks of a process that stands still before its commit.
+	relax := fmt.Sprintf(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = %d`,
+		idle.Milliseconds())
+	p.relax.Store(&relax)
+	return nil
+}
+
+// run uses READ COMMITTED. At a higher level the journal's statements fail on each other, and make those of Do fail.
+func (p *postgres) run(ctx context.Context, db *sql.DB, statement func(querier) error) error {
+	relax := p.relax.Load()
+	if relax == nil {
+		return statement(db)
+	}
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if _, err := tx.ExecContext(ctx, *relax); err != nil {
+		return err
+	}
+	if err := statement(tx); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
 
 const postgresNow = `(EXTRACT(EPOCH FROM clock_timestamp()) * 1000)::BIGINT`
 
-func (postgres) words() (schema, missing, now string) {
+func (*postgres) words() (schema, missing, now string) {
 	return "PostgresSchema", `SELECT to_regclass('ottla_journal_name') IS NULL OR to_regclass('ottla_journal') IS NULL`, postgresNow
 }
 
 // The number comes with the change: so it is on disk when the member is, and is not given out again after a crash.
-func (postgres) claim(ctx context.Context, db *sql.DB, statement string, args ...any) (top int64, ok bool, err error) {
-	err = db.QueryRowContext(ctx, statement+` RETURNING nextval('ottla_journal_number')`, args...).Scan(&top)
+func (p *postgres) claim(ctx context.Context, db *sql.DB, statement string, args ...any) (top int64, ok bool, err error) {
+	err = p.run(ctx, db, func(q querier) error {
+		return q.QueryRowContext(ctx, statement+` RETURNING nextval('ottla_journal_number')`, args...).Scan(&top)
+	})
 	if errors.Is(err, sql.ErrNoRows) {
 		return 0, false, nil
 	}
@@ -50,6 +95,9 @@ func (postgres) claim(ctx context.Context, db *sql.DB, statement string, args ..
 // postgresInsert takes one round trip. The key share lock keeps the generation until the transaction ends. It lets the lease be renewed
 // meanwhile, since only the generation is part of a unique index. The time limit ends transactions of a process that stands still
 // before its commit: others wait for the lock.
+//
+// Above READ COMMITTED it does not look for older rows, and returns NULL for them. The snapshot could miss some, and
+// under SERIALIZABLE the read would conflict with the inserts of others.
 const postgresInsert = `
 WITH me AS (
 	SELECT nextval('ottla_journal_number') AS n, set_config('idle_in_transaction_session_timeout', $4::TEXT, true) AS idle
@@ -62,23 +110,24 @@ added AS (
 older AS (
 	SELECT j.member, max(j.n) AS n FROM ottla_journal j
 	WHERE j.key = ANY (string_to_array($5::TEXT, ',')::BIGINT[]) AND j.key <> 0 AND j.member <> $2::INT GROUP BY j.member)
-SELECT me.n, COALESCE((SELECT string_agg(member || ' ' || n, ' ') FROM older), '') FROM me`
+SELECT me.n, CASE WHEN ` + readCommitted + ` THEN COALESCE((SELECT string_agg(member || ' ' || n, ' ') FROM older), '') END FROM me`
 
-func (postgres) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, idle time.Duration) (n int64, older []place, ok bool, err error) {
+func (*postgres) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error) {
 	texts := make([]string, len(keys))
 	for i, k := range keys {
 		texts[i] = strconv.FormatInt(k, 10)
 	}
-	var others string
-	err = tx.QueryRowContext(ctx, postgresInsert, m.name, m.number, m.generation, strconv.FormatInt(idle.Milliseconds(), 10), strings.Join(texts, ","), records).Scan(&n, &others)
+	var others sql.NullString
+	err = tx.QueryRowContext(ctx, postgresInsert, m.name, m.number, m.generation, strconv.FormatInt(idle.Milliseconds(), 10), strings.Join(texts, ","), records).Scan(&r.n, &others)
 	if errors.Is(err, sql.ErrNoRows) {
-		return 0, nil, false, nil
+		return row{}, false, nil
 	}
-	for f := strings.Fields(others); len(f) >= 2 && err == nil; f = f[2:] {
+	r.records, r.olderUnknown = records, !others.Valid
+	for f := strings.Fields(others.String); len(f) >= 2 && err == nil; f = f[2:] {
 		var p place
 		if _, err = fmt.Sscan(f[0]+" "+f[1], &p.member, &p.n); err == nil {
-			older = append(older, p)
+			r.older = append(r.older, p)
 		}
 	}
-	return n, older, err == nil, err
+	return r, err == nil, err
 }

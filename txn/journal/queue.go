@@ -32,6 +32,8 @@ type row struct {
 	n       int64
 	records []byte
 	older   []place // rows of other members that go first
+
+	olderUnknown bool // older still has to be looked up
 }
 
 // place is the number of a row of some member.

@@ -219,6 +219,15 @@ func (s *sender) readBack(l link, from, upTo int64) ([]row, error) {
 
 // unblocked returns the first rows that need not wait for older ones of other members. It waits until that is at least one.
 func (s *sender) unblocked(rows []row) ([]row, error) {
+	if slices.ContainsFunc(rows, func(r row) bool { return r.olderUnknown }) {
+		older, err := s.j.db.older(s.life, s.member, rows[0].n-1, rows[len(rows)-1].n)
+		if err != nil {
+			return nil, err
+		}
+		for i := range rows {
+			rows[i].older = older[rows[i].n]
+		}
+	}
 	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
 		left := map[int]int64{} // the lowest numbers of others
 		n, err := s.countFree(rows, left)

@@ -5,13 +5,11 @@ import (
 	"database/sql"
 	"fmt"
 	"time"
-
-	"github.com/ottla-kafka/ottla/consumer"
 )
 
 // sqlStore is a store on package database/sql. Its statements are good for every dialect; those that are not are in dialect.
 type sqlStore struct {
-	*sql.DB
+	db *sql.DB
 	dialect
 }
 
@@ -20,9 +18,54 @@ type dialect interface {
 	// words are the name of the schema's constant, a query that is true if the tables are missing, and an expression for the time in
 	// milliseconds since 1970.
 	words() (schema, missing, now string)
+	// prepare finds out what run needs to know. The database may end a transaction of run that is idle for that long.
+	prepare(ctx context.Context, db *sql.DB, idle time.Duration) error
+	// run executes one statement of the journal's own, so that it conflicts with no transaction of Do.
+	run(ctx context.Context, db *sql.DB, statement func(querier) error) error
 	// claim runs a statement that changes one member, and returns the next number if it has changed one.
 	claim(ctx context.Context, db *sql.DB, statement string, args ...any) (top int64, ok bool, err error)
-	insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, idle time.Duration) (n int64, older []place, ok bool, err error)
+	insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error)
+}
+
+// querier is an *sql.DB or an *sql.Tx.
+type querier interface {
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+}
+
+// exec runs a statement, and returns how many rows it has changed.
+func (s sqlStore) exec(ctx context.Context, statement string, args ...any) (n int64, err error) {
+	err = s.run(ctx, s.db, func(q querier) error {
+		res, err := q.ExecContext(ctx, statement, args...)
+		if err == nil {
+			n, err = res.RowsAffected()
+		}
+		return err
+	})
+	return n, err
+}
+
+// query runs a query, and calls scan for each row.
+func (s sqlStore) query(ctx context.Context, scan func(*sql.Rows) error, query string, args ...any) error {
+	return s.run(ctx, s.db, func(q querier) error {
+		rows, err := q.QueryContext(ctx, query, args...)
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		for rows.Next() {
+			if err := scan(rows); err != nil {
+				return err
+			}
+		}
+		return rows.Err()
+	})
+}
+
+// scanInto is the scan of a query with one row.
+func scanInto(values ...any) func(*sql.Rows) error {
+	return func(rows *sql.Rows) error { return rows.Scan(values...) }
 }
 
 func (s sqlStore) now() string {
@@ -30,44 +73,41 @@ func (s sqlStore) now() string {
 	return now
 }
 
-func (s sqlStore) register(ctx context.Context, name, cluster, mark string) (ofCluster, ofMark string, err error) {
+func (s sqlStore) register(ctx context.Context, name, cluster, mark string, idle time.Duration) (ofCluster, ofMark string, err error) {
+	if err = s.prepare(ctx, s.db, idle); err != nil {
+		return "", "", err
+	}
 	schema, missing, _ := s.words()
 	var gone bool
-	if err = s.QueryRowContext(ctx, missing).Scan(&gone); err != nil {
+	if err = s.query(ctx, scanInto(&gone), missing); err != nil {
 		return "", "", err
 	}
 	if gone {
 		return "", "", fmt.Errorf("the database has no table ottla_journal; make the tables once, with db.Exec(journal.%s)", schema)
 	}
-	if _, err = s.ExecContext(ctx, `INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, name, cluster, mark); err == nil {
-		err = s.QueryRowContext(ctx, `SELECT cluster, mark FROM ottla_journal_name WHERE name = $1`, name).Scan(&ofCluster, &ofMark)
+	if _, err = s.exec(ctx, `INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, name, cluster, mark); err == nil {
+		err = s.query(ctx, scanInto(&ofCluster, &ofMark), `SELECT cluster, mark FROM ottla_journal_name WHERE name = $1`, name)
 	}
 	return ofCluster, ofMark, err
 }
 
 func (s sqlStore) members(ctx context.Context, name string) (all []standing, err error) {
-	rows, err := s.QueryContext(ctx, `SELECT number, generation, holder, expires = 0, expires < `+s.now()+` FROM ottla_journal_member WHERE name = $1 ORDER BY number`, name)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for rows.Next() {
+	err = s.query(ctx, func(rows *sql.Rows) error {
 		o := standing{member: member{name: name}}
-		if err := rows.Scan(&o.number, &o.generation, &o.holder, &o.released, &o.expired); err != nil {
-			return nil, err
-		}
+		err := rows.Scan(&o.number, &o.generation, &o.holder, &o.released, &o.expired)
 		all = append(all, o)
-	}
-	return all, rows.Err()
+		return err
+	}, `SELECT number, generation, holder, expires = 0, expires < `+s.now()+` FROM ottla_journal_member WHERE name = $1 ORDER BY number`, name)
+	return all, err
 }
 
 func (s sqlStore) take(ctx context.Context, m member, holder string, lease time.Duration) (top int64, ok bool, err error) {
 	until := fmt.Sprintf("%s + %d", s.now(), lease.Milliseconds())
 	if m.generation == 1 {
-		return s.claim(ctx, s.DB, `INSERT INTO ottla_journal_member (name, number, generation, holder, expires) VALUES ($1, $2, $3, $4, `+until+`) ON CONFLICT DO NOTHING`,
+		return s.claim(ctx, s.db, `INSERT INTO ottla_journal_member (name, number, generation, holder, expires) VALUES ($1, $2, $3, $4, `+until+`) ON CONFLICT DO NOTHING`,
 			m.name, m.number, m.generation, holder)
 	}
-	return s.claim(ctx, s.DB, `UPDATE ottla_journal_member SET generation = generation + 1, holder = $1, expires = `+until+` WHERE name = $2 AND number = $3 AND generation = $4`,
+	return s.claim(ctx, s.db, `UPDATE ottla_journal_member SET generation = generation + 1, holder = $1, expires = `+until+` WHERE name = $2 AND number = $3 AND generation = $4`,
 		holder, m.name, m.number, m.generation-1)
 }
 
@@ -85,22 +125,18 @@ func (s sqlStore) release(ctx context.Context, m member, handOver bool) error {
 }
 
 func (s sqlStore) expire(ctx context.Context, m member, at string) (bool, error) {
-	res, err := s.ExecContext(ctx, `UPDATE ottla_journal_member SET expires = `+at+` WHERE name = $1 AND number = $2 AND generation = $3`, m.name, m.number, m.generation)
-	if err != nil {
-		return false, err
-	}
-	n, err := res.RowsAffected()
-	return n == 1, err
+	n, err := s.exec(ctx, `UPDATE ottla_journal_member SET expires = `+at+` WHERE name = $1 AND number = $2 AND generation = $3`, m.name, m.number, m.generation)
+	return n == 1 && err == nil, err
 }
 
 func (s sqlStore) current(ctx context.Context, m member) (ok bool, err error) {
-	err = s.QueryRowContext(ctx, `SELECT count(*) = 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3`, m.name, m.number, m.generation).Scan(&ok)
+	err = s.query(ctx, scanInto(&ok), `SELECT count(*) = 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3`, m.name, m.number, m.generation)
 	return ok, err
 }
 
 // landed inserts the same row and rolls that back: an insert waits for an open transaction that has inserted the row before.
 func (s sqlStore) landed(ctx context.Context, m member, n int64) (bool, error) {
-	tx, err := s.BeginTx(ctx, nil)
+	tx, err := s.db.BeginTx(ctx, nil)
 	if err != nil {
 		return false, err
 	}
@@ -113,76 +149,53 @@ func (s sqlStore) landed(ctx context.Context, m member, n int64) (bool, error) {
 	return inserted == 0, err
 }
 
-func (s sqlStore) rows(ctx context.Context, m member, from, upTo int64, limit int) ([]row, error) {
-	var all []row
-	at := map[int64]int{}
-	found, err := s.QueryContext(ctx, `SELECT n, records FROM ottla_journal WHERE name = $1 AND member = $2 AND n > $3 AND n <= $4 AND part = 1 ORDER BY n LIMIT $5`,
-		m.name, m.number, from, upTo, limit)
-	if err != nil {
-		return nil, err
-	}
-	defer found.Close()
-	for found.Next() {
-		var r row
-		if err := found.Scan(&r.n, &r.records); err != nil {
-			return nil, err
-		}
-		at[r.n] = len(all)
+func (s sqlStore) rows(ctx context.Context, m member, from, upTo int64, limit int) (all []row, err error) {
+	err = s.query(ctx, func(rows *sql.Rows) error {
+		r := row{olderUnknown: true}
+		err := rows.Scan(&r.n, &r.records)
 		all = append(all, r)
-	}
-	if err := found.Err(); err != nil || len(all) == 0 {
-		return nil, err
-	}
-	older, err := s.QueryContext(ctx, `SELECT j.n, o.member, max(o.n) FROM ottla_journal j
-		JOIN ottla_journal o ON o.key = j.key AND o.member <> j.member AND o.n < j.n
-		WHERE j.name = $1 AND j.member = $2 AND j.n > $3 AND j.n <= $4 AND j.key <> 0 GROUP BY j.n, o.member`, m.name, m.number, from, all[len(all)-1].n)
-	if err != nil {
-		return nil, err
-	}
-	defer older.Close()
-	for older.Next() {
+		return err
+	}, `SELECT n, records FROM ottla_journal WHERE name = $1 AND member = $2 AND n > $3 AND n <= $4 AND part = 1 ORDER BY n LIMIT $5`,
+		m.name, m.number, from, upTo, limit)
+	return all, err
+}
+
+func (s sqlStore) older(ctx context.Context, m member, from, upTo int64) (map[int64][]place, error) {
+	all := map[int64][]place{}
+	return all, s.query(ctx, func(rows *sql.Rows) error {
 		var n int64
 		var p place
-		if err := older.Scan(&n, &p.member, &p.n); err != nil {
-			return nil, err
-		}
-		if i, ok := at[n]; ok {
-			all[i].older = append(all[i].older, p)
-		}
-	}
-	return all, older.Err()
+		err := rows.Scan(&n, &p.member, &p.n)
+		all[n] = append(all[n], p)
+		return err
+	}, `SELECT j.n, o.member, max(o.n) FROM ottla_journal j
+		JOIN ottla_journal o ON o.key = j.key AND o.member <> j.member AND o.n < j.n
+		WHERE j.name = $1 AND j.member = $2 AND j.n > $3 AND j.n <= $4 AND j.key <> 0 GROUP BY j.n, o.member`, m.name, m.number, from, upTo)
 }
 
 func (s sqlStore) first(ctx context.Context, name string, number int) (n int64, err error) {
-	err = s.QueryRowContext(ctx, `SELECT COALESCE(min(n), 0) FROM ottla_journal WHERE name = $1 AND member = $2`, name, number).Scan(&n)
+	err = s.query(ctx, scanInto(&n), `SELECT COALESCE(min(n), 0) FROM ottla_journal WHERE name = $1 AND member = $2`, name, number)
 	return n, err
 }
 
 func (s sqlStore) backlog(ctx context.Context, name string) (map[int]waitingRows, error) {
-	found, err := s.QueryContext(ctx, `SELECT member, count(*), `+s.now()+` - min(created) FROM ottla_journal WHERE name = $1 AND part = 1 GROUP BY member`, name)
-	if err != nil {
-		return nil, err
-	}
-	defer found.Close()
 	all := map[int]waitingRows{}
-	for found.Next() {
+	return all, s.query(ctx, func(found *sql.Rows) error {
 		var number, rows int
 		var millis int64
-		if err := found.Scan(&number, &rows, &millis); err != nil {
-			return nil, err
-		}
+		err := found.Scan(&number, &rows, &millis)
 		all[number] = waitingRows{rows, time.Duration(max(millis, 0)) * time.Millisecond}
-	}
-	return all, found.Err()
+		return err
+	}, `SELECT member, count(*), `+s.now()+` - min(created) FROM ottla_journal WHERE name = $1 AND part = 1 GROUP BY member`, name)
 }
 
 func (s sqlStore) clear(ctx context.Context, m member, upTo int64) error {
-	_, err := s.ExecContext(ctx, `DELETE FROM ottla_journal WHERE name = $1 AND member = $2 AND n <= $3`, m.name, m.number, upTo)
+	_, err := s.exec(ctx, `DELETE FROM ottla_journal WHERE name = $1 AND member = $2 AND n <= $3`, m.name, m.number, upTo)
 	return err
 }
 
 func (s sqlStore) begin(ctx context.Context) (transaction, error) {
-	tx, err := s.BeginTx(ctx, nil)
+	tx, err := s.db.BeginTx(ctx, nil)
 	return sqlTransaction{tx, s.dialect}, err
 }
 
@@ -193,18 +206,6 @@ type sqlTransaction struct {
 
 func (t sqlTransaction) sqlTx() *sql.Tx { return t.Tx }
 
-func (t sqlTransaction) advance(ctx context.Context, name, incarnation string, tp consumer.TopicPartition, offset int64) (bool, error) {
-	res, err := t.ExecContext(ctx, `INSERT INTO ottla_journal_position AS p (name, topic, part, incarnation, next) VALUES ($1, $2, $3, $4, $5)
-		ON CONFLICT (name, topic, part) DO UPDATE SET incarnation = excluded.incarnation, next = excluded.next
-		WHERE p.next < excluded.next OR p.incarnation <> excluded.incarnation AND p.incarnation <> '' AND excluded.incarnation <> ''`,
-		name, tp.Topic, tp.Partition, incarnation, offset+1)
-	if err != nil {
-		return false, err
-	}
-	n, err := res.RowsAffected()
-	return n == 1, err
-}
-
-func (t sqlTransaction) insert(ctx context.Context, m member, keys []int64, records []byte, idle time.Duration) (n int64, older []place, ok bool, err error) {
+func (t sqlTransaction) insert(ctx context.Context, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error) {
 	return t.dialect.insert(ctx, t.Tx, m, keys, records, idle)
 }

@@ -39,6 +39,13 @@ func (sqlite) words() (schema, missing, now string) {
 	return "SQLiteSchema", `SELECT count(*) < 2 FROM sqlite_master WHERE name IN ('ottla_journal', 'ottla_journal_number')`, sqliteNow
 }
 
+// SQLite has one isolation level, and its writers take turns.
+func (sqlite) prepare(context.Context, *sql.DB, time.Duration) error { return nil }
+
+func (sqlite) run(_ context.Context, db *sql.DB, statement func(querier) error) error {
+	return statement(db)
+}
+
 const sqliteNumber = `UPDATE ottla_journal_number SET n = n + 1 RETURNING n`
 
 func (sqlite) claim(ctx context.Context, db *sql.DB, statement string, args ...any) (top int64, ok bool, err error) {
@@ -62,28 +69,29 @@ func (sqlite) claim(ctx context.Context, db *sql.DB, statement string, args ...a
 }
 
 // insert needs no locks of its own: nobody else writes until the transaction ends.
-func (sqlite) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, _ time.Duration) (n int64, older []place, ok bool, err error) {
+func (sqlite) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, _ time.Duration) (r row, ok bool, err error) {
+	r.records = records
 	err = tx.QueryRowContext(ctx, `UPDATE ottla_journal_number SET n = n + 1
-		WHERE EXISTS (SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3) RETURNING n`, m.name, m.number, m.generation).Scan(&n)
+		WHERE EXISTS (SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3) RETURNING n`, m.name, m.number, m.generation).Scan(&r.n)
 	if errors.Is(err, sql.ErrNoRows) {
-		return 0, nil, false, nil
+		return row{}, false, nil
 	}
 	if err != nil {
-		return 0, nil, false, err
+		return row{}, false, err
 	}
 	for i, key := range keys {
 		if key != 0 {
-			if older, err = appendOlder(ctx, tx, m, key, older); err != nil {
-				return 0, nil, false, err
+			if r.older, err = appendOlder(ctx, tx, m, key, r.older); err != nil {
+				return row{}, false, err
 			}
 		}
 		if _, err = tx.ExecContext(ctx, `INSERT INTO ottla_journal (name, member, n, part, key, created, records) VALUES ($1, $2, $3, $4, $5, `+sqliteNow+`, $6)`,
-			m.name, m.number, n, i+1, key, records); err != nil {
-			return 0, nil, false, err
+			m.name, m.number, r.n, i+1, key, records); err != nil {
+			return row{}, false, err
 		}
 		records = nil // the first part has all of them
 	}
-	return n, older, true, nil
+	return r, true, nil
 }
 
 func appendOlder(ctx context.Context, tx *sql.Tx, m member, key int64, older []place) ([]place, error) {

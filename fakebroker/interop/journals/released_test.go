@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -26,6 +27,7 @@ import (
 const (
 	releasedDir = "../../testdata/released"
 	restoreIt   = "restore it; see client/docs/compatibility.md"
+	sampleGroup = "new-group" // has the positions of the samples; those of version 1 name no group
 )
 
 // dialect is a kind of database. Its sample has three files: the tables, their cluster, and the submitted records.
@@ -99,9 +101,9 @@ func (d dialect) requireOpensWhole(t *testing.T, sample string) {
 	}
 	require.Equal(t, want, got, "each record once and in order, by partition: "+restoreIt)
 
-	// A new group starts at offset 0. Only the stored positions tell that those records are done.
+	// The group has no offsets, and starts at 0. Only the stored positions tell that those records are done.
 	sendInput(t, cl, 1, "new")
-	require.Equal(t, []string{"new"}, pipeInput(ctx, t, cl, j, "new-group"), restoreIt)
+	require.Equal(t, []string{"new"}, pipeInput(ctx, t, cl, j, sampleGroup), restoreIt)
 	require.NoError(t, j.Close())
 }
 
@@ -158,7 +160,8 @@ func sendInput(t *testing.T, cl *client.Client, partition int32, values ...strin
 	require.NoError(t, p.Close())
 }
 
-// pipeInput reads the topic input to its end, and returns the values that the journal did not skip.
+// pipeInput reads the topic input from its start to its end, and returns the values that the journal did not skip.
+// It leaves no offsets in Kafka.
 func pipeInput(ctx context.Context, t *testing.T, cl *client.Client, j *journal.Journal, group string) (got []string) {
 	c, err := consumer.New(cl, consumer.Group(group), consumer.Topics("input"), consumer.From(consumer.Earliest),
 		consumer.UntilEnd())
@@ -171,6 +174,8 @@ func pipeInput(ctx context.Context, t *testing.T, cl *client.Client, j *journal.
 		return nil
 	}))
 	require.NoError(t, c.Close())
+	_, err = admin.New(cl).DeleteGroups(ctx, group)
+	require.NoError(t, err)
 	return got
 }
 

@@ -43,7 +43,7 @@ func (d dialect) write(t *testing.T, sample string) {
 	require.NoError(t, err)
 	sendInput(t, cl, 0, "a", "b", "c")
 	sendInput(t, cl, 1, "d")
-	require.Len(t, pipeInput(ctx, t, cl, j, "old-group"), 4)
+	require.Len(t, pipeInput(ctx, t, cl, j, sampleGroup), 4)
 
 	var submitted string
 	do := func(records []producer.Record, opts ...journal.DoOption) {

@@ -1,0 +1,38 @@
+package journal
+
+import (
+	"database/sql"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// stateOf is the SQLSTATE of an error, empty if the driver tells none.
+func stateOf(err error) string {
+	var coded interface{ SQLState() string }
+	if errors.As(err, &coded) {
+		return coded.SQLState()
+	}
+	return ""
+}
+
+// isConflict reports whether the database has rolled back because of another transaction, and asks to try again.
+func isConflict(err error) bool {
+	state := stateOf(err)
+	return state == "40001" || state == "40P01" // serialization failure, deadlock
+}
+
+// refusesCommit reports whether an error of COMMIT proves a rollback.
+func refusesCommit(err error) bool {
+	if errors.Is(err, sql.ErrTxDone) || isConflict(err) {
+		return true
+	}
+	// Deferred constraints and triggers: bad data, a violated constraint, RAISE.
+	if state := stateOf(err); len(state) == 5 && slices.Contains([]string{"22", "23", "P0"}, state[:2]) {
+		return true
+	}
+	// After a failed statement PostgreSQL answers COMMIT with ROLLBACK, without a code. These are the texts of pgx and pq.
+	text := err.Error()
+	return strings.Contains(text, "commit unexpectedly resulted in rollback") ||
+		strings.Contains(text, "operation in a failed transaction")
+}
