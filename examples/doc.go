@@ -5,7 +5,7 @@
 //	produce     send a record
 //	consume     a worker of a consumer group that can be stopped at any time
 //	pipeline    read, process and write, exactly once
-//	wordcount   the same with a state: counts that survive crashes
+//	wordcount   the same with a state: counts that survive crashes and rebalances
 //	service     an HTTP service that loses no order it has accepted
 //	since       what was written within the last hour
 //	setup       create and change topics at the start of a service
