@@ -106,7 +106,8 @@ func TestWithoutTopicIDsFewerPartitionsCountWhenRepeated(t *testing.T) {
 	})
 }
 
-// Before version 13 a produce response names no topic id. A broker that is behind may hint at a leader of the old topic.
+// Before version 13 a produce response names no topic id. A broker that is behind may hint at a leader of the old
+// topic.
 func TestHintAboutDeletedTopicDoesNotLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLeaders(t, 2)

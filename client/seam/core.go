@@ -84,7 +84,8 @@ func LearnLeader(cl *client.Client, topicID wire.UUID, partition, leader, epoch 
 	LearnLeaders(cl, []LeaderHint{{TopicID: topicID, Partition: partition, Leader: leader, Epoch: epoch}}, brokers)
 }
 
-// LearnLeaders is LearnLeader for all hints of a response. Each call copies the partitions of the topics that it changes.
+// LearnLeaders is LearnLeader for all hints of a response. Each call copies the partitions of the topics that it
+// changes.
 func LearnLeaders(cl *client.Client, hints []LeaderHint, brokers []client.Node) {
 	if len(hints) == 0 {
 		return
