@@ -83,7 +83,8 @@ type Config struct {
 	// MaxQueued is how many calls one connection may hold, written or not (4096); one more fails with ErrQueueFull.
 	MaxQueued int
 	// MemoryBudget bounds the bytes that producers and consumers of this client hold together; zero or less
-	// means no common bound beside buffer.memory and the fetch sizes (0).
+	// means no common bound beside buffer.memory and the fetch sizes (0). Fetching leaves a quarter of it to producers, so
+	// that handlers can always send.
 	MemoryBudget int64
 
 	// PushMetrics lets the cluster ask for the metrics of this client, and pushes those to a broker (enable.metrics.push, true).
