@@ -45,13 +45,13 @@ func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, e
 	}
 	m.kick()
 	var result *Topology
-	began := time.Now()
+	began, cached := time.Now(), top
 	err := c.awaitTopology(ctx, before, func(top *Topology) (bool, error) {
 		missing, code, waitable := firstMissing(top, names)
 		if code == errcode.LeaderNotAvailable && time.Since(began) >= c.cfg.RetryBackoffMax {
 			missing, code, waitable = firstMissing(top, slices.DeleteFunc(slices.Clone(names), top.hasLeader))
 		}
-		if missing != "" && !waitable {
+		if missing != "" && !waitable && (top != cached || code != errcode.TopicAuthorizationFailed) { // that may be granted by now
 			return false, c.topicError(missing, code, 0, nil)
 		}
 		result = top

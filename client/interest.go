@@ -17,7 +17,7 @@ type interest struct {
 	needed  time.Time // records wait for it, said a producer; holds until then
 	asked   time.Time // first answer about it; zero before
 	seen    bool      // it has existed
-	missing time.Time // since when it does not exist or lacks a leader; zero when it is complete
+	missing time.Time // since when it does not exist, lacks a leader or is denied; zero when it is complete
 }
 
 const (
@@ -173,7 +173,7 @@ func (m *metadata) judge(now time.Time, top *Topology, s selection) (complete bo
 		}
 		code, waitable := top.missing(name)
 		switch {
-		case code == errcode.None || !waitable:
+		case code == errcode.None || !waitable && code != errcode.TopicAuthorizationFailed: // an operator may grant that
 			i.missing = time.Time{}
 			continue
 		case i.missing.IsZero():

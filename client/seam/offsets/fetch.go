@@ -1,6 +1,7 @@
 package offsets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,10 +29,14 @@ func Committed(ctx context.Context, cl *client.Client, group string, parts ...cl
 			return nil, err
 		}
 		parts = nil
+		var again error
 		for _, tp := range slices.SortedFunc(maps.Keys(found), client.TopicPartition.Compare) {
 			switch o := found[tp]; {
+			case errors.Is(o.Err, errcode.UnknownTopicId): // the client has the id of a deleted topic, or the broker lacks a new one
+				cl.RefreshMetadata()
+				fallthrough
 			case errors.Is(o.Err, errcode.UnstableOffsetCommit):
-				parts = append(parts, tp)
+				parts, again = append(parts, tp), cmp.Or(again, o.Err)
 			case o.Err != nil:
 				return nil, &client.OpError{Op: "OffsetFetch", Topic: tp.Topic, Partition: tp.Partition, Attempts: attempt, Err: o.Err}
 			case o.At >= 0:
@@ -47,7 +52,7 @@ func Committed(ctx context.Context, cl *client.Client, group string, parts ...cl
 		case <-ctx.Done():
 			timer.Stop()
 			return nil, &client.OpError{Op: "OffsetFetch", Topic: parts[0].Topic, Partition: parts[0].Partition, Attempts: attempt,
-				Err: fmt.Errorf("%w: %w", errcode.UnstableOffsetCommit, context.Cause(ctx))}
+				Err: fmt.Errorf("%w: %w", again, context.Cause(ctx))}
 		}
 	}
 	return out, nil
