@@ -10,7 +10,7 @@ import (
 
 // Health is the state of a client, for a readiness probe.
 type Health struct {
-	OK          bool          // a broker answered now, and metadata is not older than metadata.max.age.ms + default.api.timeout.ms
+	OK          bool          // a broker answered now, metadata is not older than metadata.max.age.ms + default.api.timeout.ms, and there are no Problems
 	ClusterID   string        // empty before the first answer
 	Brokers     int           // in the metadata
 	Connected   []int32       // ids of brokers with at least one connection, sorted
@@ -22,6 +22,7 @@ type Health struct {
 	TotalLag    int64         // over the partitions being consumed
 	RoundTrip   time.Duration // of the question asked now
 	Err         error         // of the question asked now
+	Problems    []string      // what keeps consumers of this client from processing records; see consumer.Health
 }
 
 // Health sends a request to one broker and returns the state of the client. It returns when ctx ends at the latest. Errors are
@@ -56,7 +57,8 @@ func (c *Client) Health(ctx context.Context) Health {
 	for _, p := range m.Lag {
 		h.TotalLag += p.Lag
 	}
+	h.Problems = c.meter.Problems()
 	// An answer may be late by one refresh that is under way.
-	h.OK = err == nil && h.MetadataAge < c.cfg.MetadataMaxAge+c.cfg.APITimeout
+	h.OK = err == nil && h.MetadataAge < c.cfg.MetadataMaxAge+c.cfg.APITimeout && len(h.Problems) == 0
 	return h
 }

@@ -63,6 +63,9 @@ type PartitionLag struct {
 	Topic     string
 	Partition int32
 	Lag       int64
+	Group     string // of the consumer; empty if it has none
+	// Age is how long the consumer has known of the oldest record that is not done, to within 5 s. The record itself may be older.
+	Age time.Duration
 }
 
 // LatencyStats sums up durations. Quantiles are exact to about 10 %.
@@ -105,7 +108,7 @@ func (c *Client) Metrics() Metrics {
 		out.Lag = append(out.Lag, PartitionLag(l))
 	}
 	slices.SortFunc(out.Lag, func(a, b PartitionLag) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Group, b.Group))
 	})
 	return out
 }

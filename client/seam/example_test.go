@@ -76,13 +76,13 @@ func ExampleMeterOf() {
 	meter := seam.MeterOf(c)
 	meter.FetchedRecords.Add(500)
 	meter.FetchLatency.Add(12 * time.Millisecond)
-	stop := meter.LagFrom(func() []seam.Lag { return []seam.Lag{{Topic: "orders", Partition: 3, Lag: 40}} })
+	stop := meter.LagFrom(func() []seam.Lag { return []seam.Lag{{Topic: "orders", Partition: 3, Lag: 40, Group: "billing"}} })
 	m := c.Metrics()
 	fmt.Println(m.FetchedRecords, m.FetchLatency.Count, m.Lag)
 	stop()
 	fmt.Println(c.Metrics().Lag)
 	// Output:
-	// 500 1 [{orders 3 40}]
+	// 500 1 [{orders 3 40 billing 0s}]
 	// []
 }
 

@@ -1,10 +1,13 @@
 // Command service takes orders over HTTP and sends them to Kafka. It loses none of them when it is stopped:
 //
 //	curl -d book localhost:8080/orders
+//
+// /ready and /live are for probes.
 package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
@@ -41,6 +44,14 @@ func main() {
 		}
 		w.WriteHeader(http.StatusAccepted)
 	})
+	// Not ready: Kafka does not answer, or a consumer of this client has a problem. A restart seldom helps with that, so liveness
+	// does not ask Kafka. A service that consumes would fail it when Consumer.Health is Stuck for long.
+	http.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) {
+		if h := cl.Health(r.Context()); !h.OK {
+			http.Error(w, fmt.Sprint(h.Err, h.LastError, h.Problems), http.StatusServiceUnavailable)
+		}
+	})
+	http.HandleFunc("GET /live", func(http.ResponseWriter, *http.Request) {})
 	srv := &http.Server{Addr: "localhost:8080"}
 	go func() { // ends with Shutdown
 		if err := srv.ListenAndServe(); err != http.ErrServerClosed {

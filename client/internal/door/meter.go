@@ -26,8 +26,8 @@ type Meter struct {
 	rebalancesMu sync.Mutex
 	rebalances   [60]rebalanceMinute
 
-	lagMu sync.Mutex
-	lag   []*func() []Lag
+	lag      sources[Lag]
+	problems sources[string]
 
 	labelsMu sync.Mutex
 	labels   map[string]string // "" where roles differ
@@ -64,6 +64,8 @@ type Lag struct {
 	Topic     string
 	Partition int32
 	Lag       int64
+	Group     string
+	Age       time.Duration
 }
 
 // rebalanceMinute counts the rebalances of one minute of an hour.
@@ -96,24 +98,40 @@ func (m *Meter) LastHour() (n int64) {
 }
 
 // LagFrom makes each snapshot ask a consumer for its lag, until stop is called.
-func (m *Meter) LagFrom(lag func() []Lag) (stop func()) {
-	m.lagMu.Lock()
-	defer m.lagMu.Unlock()
-	m.lag = append(m.lag, &lag)
+func (m *Meter) LagFrom(lag func() []Lag) (stop func()) { return m.lag.add(lag) }
+
+// Lags asks all consumers, the oldest first. It holds no lock meanwhile.
+func (m *Meter) Lags() []Lag { return m.lag.ask() }
+
+// ProblemsFrom makes Health ask a role what keeps it from working, until stop is called.
+func (m *Meter) ProblemsFrom(problems func() []string) (stop func()) { return m.problems.add(problems) }
+
+// Problems asks all roles, as Lags does.
+func (m *Meter) Problems() []string { return m.problems.ask() }
+
+// sources are functions whose answers make one list.
+type sources[T any] struct {
+	mu   sync.Mutex
+	list []*func() []T
+}
+
+func (s *sources[T]) add(f func() []T) (stop func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.list = append(s.list, &f)
 	return func() {
-		m.lagMu.Lock()
-		defer m.lagMu.Unlock()
-		m.lag = slices.DeleteFunc(m.lag, func(x *func() []Lag) bool { return x == &lag })
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.list = slices.DeleteFunc(s.list, func(x *func() []T) bool { return x == &f })
 	}
 }
 
-// Lags asks all consumers, the oldest first. It holds no lock meanwhile.
-func (m *Meter) Lags() (all []Lag) {
-	m.lagMu.Lock()
-	ask := slices.Clone(m.lag)
-	m.lagMu.Unlock()
-	for _, lag := range ask {
-		all = append(all, (*lag)()...)
+func (s *sources[T]) ask() (all []T) {
+	s.mu.Lock()
+	list := slices.Clone(s.list)
+	s.mu.Unlock()
+	for _, f := range list {
+		all = append(all, (*f)()...)
 	}
 	return all
 }
