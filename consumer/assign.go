@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -120,9 +121,10 @@ func (p PartitionState) Lag() int64 {
 
 // lag is how far the consumer is behind, for the client's metrics.
 func (c *Consumer) lag() (out []seam.Lag) {
+	now := time.Now()
 	for _, p := range c.Partitions() {
 		if behind := p.Lag(); behind >= 0 {
-			out = append(out, seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: behind})
+			out = append(out, seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: behind, Group: c.cfg.Group.ID, Age: c.progress.age(p, now)})
 		}
 	}
 	return out

@@ -36,7 +36,7 @@ type batchState struct {
 	interceptor []Interceptor
 	err         error
 	next        int64 // behind the last record that could be read
-	claim       *claim
+	claim       *life
 }
 
 // Records yields the records of the batch. You may call it more than once. It ends early if the batch is damaged; see Err.

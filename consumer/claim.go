@@ -32,27 +32,35 @@ type claim struct {
 	overdue   bool        // given up with records in hand
 	missed    bool        // see miss
 
-	work      *machine.Work[Record] // Run and Serve, nil otherwise
-	handling  context.Context       // what handlers of Run and Serve get; ends with over and with their call
+	paused  bool  // by the application
+	life    *life // never nil
+	ending  context.Context
+	endSoon context.CancelCauseFunc // ends ending: the claim is being given up
+	more    chan struct{}           // one slot: Serve's handler has something to look at
+	engaged
+}
+
+// engaged is what one call of Run or Serve keeps about a claim. It is zero outside such a call.
+type engaged struct {
+	work      *machine.Work[Record]
+	handling  context.Context // what handlers get; ends with over and with their call
 	unhandle  context.CancelCauseFunc
-	charged   int            // bytes of work on the client's memory budget
-	attempts  map[uint64]int // of records that failed
-	queued    bool           // in engine.turns
-	throttled bool           // paused because its handlers do not keep up
-	paused    bool           // by the application
-	serving   bool           // Serve's handler runs
-	served    bool           // Serve's handler has returned
-	ending    context.Context
-	endSoon   context.CancelCauseFunc // ends ending: the claim is being given up
-	inHand    *machine.Job[Record]    // what Serve's handler has
+	buffer    int                  // engine.buffer
+	charged   int                  // bytes of work that the driver counts
+	attempts  map[uint64]int       // of records that failed
+	queued    bool                 // in engine.turns
+	throttled bool                 // its handlers do not keep up; see weigh
+	serving   bool                 // Serve's handler runs
+	served    bool                 // Serve's handler has returned
+	inHand    *machine.Job[Record] // what Serve's handler has
 	inHandAt  time.Time
-	goroutine string        // of Serve's handler
-	more      chan struct{} // one slot: Serve's handler has something to look at
-	errs      []error       // for Serve's handler
+	goroutine string  // of Serve's handler
+	errs      []error // for Serve's handler
 }
 
 func newClaim(g *group, tp TopicPartition, held context.Context) *claim {
 	c := &claim{TopicPartition: tp, g: g, held: held, committed: nowhere, tried: nowhere, seen: -1, first: -1, top: -1, more: make(chan struct{}, 1)}
+	c.life = &life{claim: c}
 	c.over, c.end = context.WithCancelCause(context.Background())
 	c.ending, c.endSoon = context.WithCancelCause(context.Background())
 	return c
@@ -84,8 +92,9 @@ func (c *claim) done() position {
 	case c.final != nil:
 		return *c.final
 	case c.cell == nil:
-		return position{Offset: -1, Epoch: -1}
-	case c.work == nil:
+		return nowhere
+	}
+	if c.followTopic(); c.work == nil {
 		return c.cell.Done()
 	}
 	if c.reading() {
@@ -123,13 +132,54 @@ func (c *claim) inUse() bool {
 // stop ends fetching and handing out. g.mu is held.
 func (c *claim) stop(cause error) {
 	c.endSoon(cause)
+	c.rememberTopic()
 	c.g.c.driver.Step(machine.Removed{TopicPartition: c.TopicPartition})
 	if c.work != nil {
+		c.followTopic()
 		c.pass()
 		c.work.Drain()
-		c.g.engine.charge(c, c.work.Bytes())
+		c.weigh()
 	}
 	c.signal()
+}
+
+// forget drops the records that wait for handlers, because the reader went elsewhere. g.mu is held.
+func (c *claim) forget() {
+	if c.work != nil {
+		c.work.Restart()
+		clear(c.attempts)
+		c.errs = nil
+		c.weigh()
+		c.signal()
+	}
+}
+
+// weigh follows each change of work. A claim is throttled when its buffer is full, until half of it is free. g.mu is held.
+func (c *claim) weigh() {
+	c.charge(c.work.Bytes())
+	records, bytes := c.buffer, c.g.c.cfg.MaxPartitionBytes
+	full := c.work.Len() >= records || c.work.Bytes() >= bytes
+	if now := full || c.throttled && (c.work.Len() > records/2 || c.work.Bytes() > bytes/2); now != c.throttled {
+		c.throttled = now
+		c.steer()
+	}
+}
+
+// charge counts what handlers have or wait for, in place of the answers that it came in. g.mu is held.
+func (c *claim) charge(bytes int) {
+	c.g.c.driver.Charge(int64(bytes - c.charged))
+	c.charged = bytes
+}
+
+// steer pauses the partition while there is any reason to, and resumes it otherwise. g.mu is held.
+func (c *claim) steer() {
+	switch {
+	case !c.reading():
+	case c.paused || c.throttled || c.served:
+		c.g.c.driver.Step(machine.Paused{TopicPartition: c.TopicPartition})
+	default:
+		c.g.c.driver.Step(machine.Resumed{TopicPartition: c.TopicPartition})
+	}
 }
 
 // signal lets Serve's handler look again.

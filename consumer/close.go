@@ -43,9 +43,7 @@ func (c *Consumer) Abandon() {
 		c.queue.cancel(errAbandoned)
 	}
 	if g := c.group; g != nil {
-		g.mu.Lock()
-		m := g.member
-		g.mu.Unlock()
+		m := g.current()
 		if m != nil {
 			m.Abandon()
 		}
@@ -103,8 +101,12 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	return lost
 }
 
-// attach makes the client close the consumer first.
+// attach makes the client report on the consumer, and close it first.
 func (c *Consumer) attach() {
+	c.looks.Go(c.watch) // ends with c.life
+	meter := seam.MeterOf(c.cl)
+	unlag, unreport := meter.LagFrom(c.lag), meter.ProblemsFrom(func() []string { return c.Health().Problems })
+	c.unlag = func() { unlag(); unreport() }
 	c.turn = make(chan struct{}, 1)
 	c.killed, c.kill = context.WithCancelCause(context.Background())
 	c.turn <- struct{}{} // a client that closes at this moment waits for detach

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,7 +103,7 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 }
 
 // CommitRecords commits the positions behind these records. If a partition was lost since the consumer returned the record, the
-// error matches ErrLost or ErrRevoked, and nothing is committed.
+// error matches ErrLost or ErrRevoked, and nothing is committed. For a record of a deleted topic it matches ErrTopicReplaced.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	if err := c.before(ctx, "commit"); err != nil {
 		return err
@@ -118,11 +119,11 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		if r.claim == nil || r.claim.g != g {
 			return fmt.Errorf("consumer: committing %s offset %d: %w", tp, r.Offset, ErrNotOwned)
 		}
-		if err := r.claim.gone(); err != nil {
+		if err := cmp.Or(r.claim.gone(), r.claim.replaced()); err != nil {
 			return fmt.Errorf("consumer: committing %s offset %d for group %q: %w", tp, r.Offset, g.cfg.ID, err)
 		}
 		if o, ok := offsets[tp]; !ok || r.Offset >= o.At {
-			offsets[tp] = offsetOf(position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
+			offsets[tp] = r.claim.offset(position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
 		}
 	}
 	return c.CommitOffsets(ctx, offsets)
@@ -139,6 +140,19 @@ func (c *claim) gone() error {
 		return context.Cause(c.held)
 	}
 	return context.Cause(c.over)
+}
+
+// replaced is ErrTopicReplaced if the claim has gone on to another topic.
+func (l *life) replaced() error {
+	l.g.mu.Lock()
+	defer l.g.mu.Unlock()
+	if l.cell != nil {
+		l.followTopic()
+	}
+	if l.life != l {
+		return ErrTopicReplaced
+	}
+	return nil
 }
 
 // Committed returns the committed offsets of some partitions, or of all partitions of this consumer. The result lacks
@@ -182,23 +196,13 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 			c.cell.Unhold()
 		}
 		if p, news := c.news(); news {
-			offsets[tp] = c.offset(p)
+			offsets[tp] = c.life.offset(p)
 		}
 	}
 	if all {
 		g.poke()
 	}
 	return offsets
-}
-
-// offset is a position of this claim as it is committed: for the topic that it was reached in, not for another that took
-// its name.
-func (c *claim) offset(p position) Offset {
-	o := offsetOf(p)
-	if id := c.cell.TopicID(); !id.IsZero() {
-		o = o.WithTopicID(id)
-	}
-	return o
 }
 
 // news is what is done and not committed. A commit does not go back behind what was committed by hand for a record that

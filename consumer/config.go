@@ -39,7 +39,8 @@ type Config struct {
 	MinBytes int
 	// MaxWait is how long a broker waits for MinBytes (fetch.max.wait.ms, 500 ms).
 	MaxWait time.Duration
-	// MaxBytes limits the size of an answer (fetch.max.bytes, 50 MiB). A larger batch still comes whole.
+	// MaxBytes limits the size of an answer (fetch.max.bytes, 50 MiB). A larger batch still comes whole. The consumer fetches
+	// ahead about four times as much at most, over all partitions. It takes more only for a loop or handler that would be idle.
 	MaxBytes int
 	// MaxPartitionBytes limits the data of one partition in an answer (max.partition.fetch.bytes, 1 MiB). The consumer fetches
 	// more of a partition when less than this waits to be read.
@@ -160,7 +161,7 @@ func (c *Config) subscription() *subscription {
 	if c.Pattern == "" {
 		return &subscription{topics: c.Topics}
 	}
-	return &subscription{pattern: regexp.MustCompile("^(?:" + c.Pattern + ")$")}
+	return &subscription{pattern: regexp.MustCompile("^(?:" + c.Pattern + ")$"), re2: c.Pattern}
 }
 
 // joins tells whether the consumer is to be a member of a group.
@@ -236,7 +237,7 @@ type ReplacedPolicy int8
 const (
 	// ReplacedStop halts the partitions with ErrTopicReplaced, because old offsets mean nothing in the new topic.
 	ReplacedStop ReplacedPolicy = iota
-	// ReplacedAdopt reads the new topic from its start.
+	// ReplacedAdopt reads the new topic from its start. Records of the old one that still wait for a handler are dropped then.
 	ReplacedAdopt
 )
 

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -23,13 +22,14 @@ type Consumer struct {
 	driver *fetch.Driver
 	reader *fetch.Reader
 
-	group   *group        // nil without a group.id
-	queue   *queue        // of a member of a share group, which reads with nothing else of this
-	unlag   func()        // ends what New began with Meter.LagFrom
-	topics  *follower     // of whole topics without a group, nil otherwise
-	goal    goal          // of the loop under way, with UntilEnd
-	held    []*fetch.Cell // with a group: of what the loop or Poll handed out last; the reader writes it, under group.mu
-	closing atomic.Bool
+	group    *group // nil without a group.id
+	queue    *queue // of a member of a share group, which reads with nothing else of this
+	progress progress
+	unlag    func()        // ends the reports to the client: lag and problems
+	topics   *follower     // of whole topics without a group, nil otherwise
+	goal     goal          // of the loop under way, with UntilEnd
+	held     []*fetch.Cell // with a group: of what the loop or Poll handed out last; the reader writes it, under group.mu
+	closing  atomic.Bool
 
 	turn     chan struct{} // one slot: held by the call that closes
 	closeErr error         // of whoever closed first; belongs to the holder of turn
@@ -42,7 +42,7 @@ type Consumer struct {
 
 	life  context.Context // ends with Close
 	end   context.CancelFunc
-	looks sync.WaitGroup // goroutines that look for topics that do not exist
+	looks sync.WaitGroup // goroutines that watch progress, and look for topics that do not exist
 }
 
 // New makes a consumer on a client. It does not wait for a broker. The consumer joins its group with the first call that reads.
@@ -87,9 +87,9 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	if cfg.Group.ID != "" {
 		c.group = newGroup(c)
 	}
-	c.unlag = seam.MeterOf(cl).LagFrom(c.lag)
 	if cfg.ShareGroup != "" {
 		c.queue = newQueue(c)
+		c.subscribed.Store(cfg.subscription())
 		c.warnIfMissing(cfg.names())
 		c.attach()
 		return c, nil
@@ -122,9 +122,9 @@ func (c *Config) machine(of client.Config) machine.Config {
 		m.Seed = rand.Uint64()
 	}
 	if limit := of.MemoryBudget; limit > 0 {
-		// An answer may take a third of the budget at most, so that one can be read while the next one comes, and
-		// what is around the records or larger than asked for has room too.
-		m.MaxBytes = int32(min(int64(m.MaxBytes), max(limit/3, 1)))
+		// Fetching has three quarters of the budget. An answer may take a third of that, so that one can be read while the next
+		// one comes, and what is around the records or larger than asked for has room too.
+		m.MaxBytes = int32(min(int64(m.MaxBytes), max(limit/4, 1)))
 	}
 	return m
 }

@@ -63,6 +63,8 @@
 // (default.api.timeout.ms). Some errors halt a partition until Seek: ErrTruncated, ErrTopicReplaced, ErrCorrupt, and ErrOutOfRange.
 // Before it gives up a position in a partition with several replicas, the consumer may look for a newer leader, for up to 30 s.
 //
+// When the group or the login refuses the member, the loop ends with that error. The next call that reads joins again.
+//
 // # Transactions
 //
 // With Isolation(ReadCommitted) the consumer leaves out records of open and aborted transactions. To commit offsets together with
@@ -71,8 +73,8 @@
 // # Where to go on
 //
 // NewTyped decodes keys and values, for example from JSON. Assign chooses partitions by hand; with Group it keeps their offsets in
-// the group. Seek, Pause and Lag steer and watch a consumer. OnEvent gets everything that happens. Properties takes the settings of
-// a Java consumer. Use surrounds handlers with middleware; the module client/otelkafka adds traces that way.
+// the group. Seek, Pause and Lag steer and watch a consumer. Health is for probes. OnEvent gets everything that happens. Properties
+// takes the settings of a Java consumer. Use surrounds handlers with middleware; the module client/otelkafka adds traces that way.
 package consumer
 
 // For maintainers. A newcomer reads package machine first: it decides everything and does nothing. Package internal/fetch does what
@@ -81,7 +83,7 @@ package consumer
 //	config.go, options.go, group_options.go, properties.go, validate.go, lint.go    configuration
 //	consumer.go, records.go, batches.go, poll.go, hold.go, until_end.go             plain loops, and records in progress
 //	run.go, serve.go, engine.go, dead_letter.go, middleware.go                      handlers
-//	group.go, group_listener.go, group_begin.go, origins.go, claim.go, commit.go, stall.go    membership: how claims begin and end
+//	group.go, group_listener.go, group_begin.go, origins.go, claim*.go, commit.go, stall.go   membership: how claims begin and end
 //	standalone.go, standalone_offsets.go                                            what replaces it when partitions are assigned
 //	topics.go, missing.go                                                           whole topics without a group, topics that do not exist
 //	share.go, share_run.go, share_reader.go, share_answers.go, share_locks.go       share groups, which use none of the above
@@ -89,4 +91,5 @@ package consumer
 //	close.go                                                                        the end
 //	intake.go                                                                       offsets that transactions commit; see package seam
 //	subscribe.go, assign.go, seek.go, offsets.go, standstill.go                     steering and asking
+//	health.go, progress.go                                                          probes, and lag as time
 //	record.go, typed.go, decoder.go, format.go                                      records and types

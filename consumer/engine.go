@@ -1,12 +1,12 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
@@ -20,9 +20,10 @@ type engine struct {
 	cancel context.CancelCauseFunc
 	buffer int // records of one claim that are offered and not finished, at most
 
-	run   *RunOptions // Run, nil with Serve
-	each  func(context.Context, Record) error
-	serve func(context.Context, *Claim) error
+	run         *RunOptions // Run, nil with Serve
+	ownProducer bool        // Run has made run.Producer
+	each        func(context.Context, Record) error
+	serve       func(context.Context, *Claim) error
 
 	stopping bool
 	failure  error
@@ -67,6 +68,7 @@ func (c *Consumer) drive(ctx context.Context, e *engine) error {
 		}
 	}
 	g.mu.Unlock()
+	c.warnIfHalted()
 	if err = e.pump(pumpCtx); err == fetch.ErrEnd {
 		err = nil // everything is done
 	}
@@ -84,6 +86,12 @@ func (c *Consumer) drive(ctx context.Context, e *engine) error {
 	g.poke()
 	g.mu.Unlock()
 	e.wait(errors.Is(err, ErrStalled))
+	g.mu.Lock()
+	err = cmp.Or(err, e.failure) // with UntilEnd, a handler of Serve may fail after the end was reached
+	if ctx.Err() == nil {
+		g.gaveUp = err
+	}
+	g.mu.Unlock()
 	if g.cfg.AutoCommit {
 		err = errors.Join(err, e.commit(ctx))
 	}
@@ -117,7 +125,7 @@ func (e *engine) commit(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(closeDrain, e.g.c.cfg.APITimeout))
 	defer cancel()
-	if err := e.g.member.Commit(ctx, offsets); err != nil {
+	if err := e.g.current().Commit(ctx, offsets); err != nil {
 		e.g.commitFailed(offsets, err)
 		return e.g.groupError("commit", err)
 	}
@@ -130,10 +138,8 @@ func (e *engine) attach(cl *claim) {
 	if cl.work != nil || e.stopping {
 		return
 	}
-	cl.work = machine.NewWork[Record](cl.cell.Done(), e.serve != nil)
-	cl.attempts = map[uint64]int{}
+	cl.engaged = engaged{work: machine.NewWork[Record](cl.done(), e.serve != nil), buffer: e.buffer, attempts: map[uint64]int{}}
 	cl.handling, cl.unhandle = context.WithCancelCause(e.ctx)
-	cl.served = false
 	if e.serve != nil {
 		cl.serving = true
 		e.handlers.Go(func() { e.serveClaim(cl) }) // ends with the handler, which cl.handling and cl.ending tell to
@@ -145,7 +151,6 @@ func (e *engine) detach() {
 	g := e.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.engine = nil
 	for _, cl := range g.claims {
 		if cl.work == nil {
 			continue
@@ -157,15 +162,14 @@ func (e *engine) detach() {
 		if !cl.reading() {
 			cl.final = &done // it is being given up
 		} else if done.Offset >= 0 && done.Offset != cl.cell.Position().Offset {
-			g.c.driver.Step(machine.Sought{TopicPartition: cl.TopicPartition, To: machine.AtPosition(done)})
+			cl.rewind(done)
 		}
-		e.charge(cl, 0)
-		e.release(cl)
-		if cl.served && !cl.paused && cl.reading() {
-			g.c.driver.Step(machine.Resumed{TopicPartition: cl.TopicPartition})
-		}
-		cl.work, cl.inHand, cl.handling, cl.unhandle = nil, nil, nil, nil
+		cl.charge(0)
+		cl.engaged = engaged{}
+		cl.steer()
 	}
+	g.engine = nil
+	g.c.driver.SetBusy(false)
 	g.poke()
 }
 
@@ -243,24 +247,20 @@ func (e *engine) offer(g *fetch.Reading) {
 	if cl == nil || cl.cell != g.Cell || !cl.reading() || g.Void() {
 		return // given up or sought in this moment: these records are not wanted any more
 	}
-	if cl.work == nil { // it came while the engine was ending: whoever reads next gets them
-		c.driver.Step(machine.Sought{TopicPartition: cl.TopicPartition, To: machine.AtOffset(list[0].Offset)})
+	if cl.followTopic(); cl.work == nil { // it came while the engine was ending: whoever reads next gets them
+		cl.rewind(position{Offset: list[0].Offset, Epoch: -1})
 		return
 	}
 	if cl.work.Frontier().Offset < 0 {
 		cl.work.Pass(position{Offset: list[0].Offset, Epoch: -1}) // where it starts was not known before
 	}
 	for i := range list[:n] {
-		list[i].claim = cl
+		list[i].claim = cl.life
 		cl.work.Offer(list[i].Key, list[i], len(list[i].Key)+len(list[i].Value), position{Offset: list[i].Offset + 1, Epoch: list[i].LeaderEpoch})
 	}
 	cl.handedOut(list[0].Offset, list[n-1].Offset)
 	g.Took(list[n-1].Offset)
-	e.charge(cl, cl.work.Bytes())
-	if (cl.work.Len() >= e.buffer || cl.work.Bytes() >= c.cfg.MaxPartitionBytes) && !cl.throttled {
-		cl.throttled = true
-		c.driver.Step(machine.Paused{TopicPartition: cl.TopicPartition})
-	}
+	cl.weigh()
 	e.turn(cl)
 }
 
@@ -275,35 +275,4 @@ func (e *engine) turn(cl *claim) {
 		e.turns = append(e.turns, cl)
 	}
 	e.spawn()
-}
-
-// charge puts what handlers have or wait for on the client's memory budget, in place of the answers that it came in. It may
-// overdraw the budget, by as much as the pump takes at a time; fetches then wait. g.mu is held.
-func (e *engine) charge(cl *claim, bytes int) {
-	budget := seam.BudgetOf(e.g.c.cl)
-	switch more := int64(bytes - cl.charged); {
-	case more > 0:
-		budget.Charge(more)
-	case more < 0:
-		budget.Release(-more)
-	}
-	cl.charged = bytes
-}
-
-// room lets a paused claim go on when half of what it may hold is finished. g.mu is held.
-func (e *engine) room(cl *claim) {
-	e.charge(cl, cl.work.Bytes())
-	if cl.throttled && cl.work.Len() <= e.buffer/2 && cl.work.Bytes() <= e.g.c.cfg.MaxPartitionBytes/2 {
-		e.release(cl)
-	}
-}
-
-// release undoes the pause of a claim that was throttled, unless the application paused it too. g.mu is held.
-func (e *engine) release(cl *claim) {
-	if cl.throttled {
-		cl.throttled = false
-		if !cl.paused {
-			e.g.c.driver.Step(machine.Resumed{TopicPartition: cl.TopicPartition})
-		}
-	}
 }

@@ -99,13 +99,22 @@ func (c *Consumer) notice(n machine.Notice) {
 	switch {
 	case warnings[e.Kind] != "":
 		c.cl.Logger().Warn("kafka consumer: "+warnings[e.Kind], "topic", e.Topic, "partition", e.Partition, "text", text)
-	case e.Kind == EventReset:
-		c.cl.Logger().Info("kafka consumer: position reset", "topic", e.Topic, "partition", e.Partition, "text", text)
+	case e.Kind == EventReset && e.Old.Offset >= 0: // without one the topic was replaced, which has its own line
+		c.cl.Logger().Warn("kafka consumer: position reset; records are skipped or read again", "topic", e.Topic, "partition", e.Partition, "text", text)
 	case e.Kind == EventDeadLetter:
 		c.warnDeadLetter(&e)
 	}
 	if c.cfg.OnEvent != nil {
 		aside(func() { c.cfg.OnEvent(e) })
+	}
+}
+
+// warnIfHalted names the partitions that an earlier call has reported as halted, and that still are.
+func (c *Consumer) warnIfHalted() {
+	for _, p := range c.driver.Partitions() {
+		if p.Halted != nil {
+			c.cl.Logger().Warn("kafka consumer: a partition is still halted; call Seek", "topic", p.Topic, "partition", p.Partition, "error", p.Halted)
+		}
 	}
 }
 

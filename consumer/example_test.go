@@ -363,6 +363,23 @@ func ExampleConsumer_Lag() {
 	// Output: map[fruit-0:2] <nil>
 }
 
+// Readiness fails with any problem. Liveness fails only where a restart helps: when handlers hang.
+func ExampleConsumer_Health() {
+	k := start()
+	defer k.Close()
+	cl := connect(k)
+	defer cl.Close()
+	c, _ := consumer.New(cl, consumer.Assign("fruit", 0), consumer.From(consumer.Earliest))
+	c.Poll(context.Background(), 1)
+	h := c.Health()
+	fmt.Println("ready:", h.OK && h.Joined, "live:", h.Stuck < 10*time.Minute)
+	c.Close()
+	fmt.Println(c.Health().Problems)
+	// Output:
+	// ready: true live: true
+	// [the consumer is closed]
+}
+
 func ExampleNewTyped() {
 	k := start()
 	defer k.Close()

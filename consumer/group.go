@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/groupmember/seam"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -43,20 +44,24 @@ type group struct {
 	member     membership  // nil before a member has begun
 	alone      *standalone // the same, without a subscription; set once
 	claims     map[TopicPartition]*claim
-	engine     *engine       // Run or Serve, nil when none
-	origins    origins       // which partitions are younger than the group
-	intake     *intake       // offsets are committed by transactions, nil when not
-	changed    chan struct{} // closed and replaced when something ended that a drain may wait for
-	reading    string        // goroutine of the loop, as goroutineID has it
-	idle       bool          // Close was called and no loop will ask for more
-	committing bool          // a commit by time is under way
-	failure    error         // of the last commits, for Close
+	engine     *engine                      // Run or Serve, nil when none
+	lastRead   map[TopicPartition]wire.UUID // see rememberTopic
+	gaveUp     error                        // with which Run or Serve has failed, until the next call that reads
+	refusal    error                        // why the member has ended by itself; see rejoin
+	origins    origins                      // which partitions are younger than the group
+	intake     *intake                      // offsets are committed by transactions, nil when not
+	changed    chan struct{}                // closed and replaced when something ended that a drain may wait for
+	reading    string                       // goroutine of the loop, as goroutineID has it
+	idle       bool                         // Close was called and no loop will ask for more
+	committing bool                         // a commit by time is under way
+	failure    error                        // of the last commits, for Close
 	missed     map[TopicPartition]missed
 	over       bool // Close waits for the goroutines: no more are started
 }
 
 func newGroup(c *Consumer) *group {
-	g := &group{c: c, cfg: &c.cfg.Group, claims: map[TopicPartition]*claim{}, missed: map[TopicPartition]missed{}, changed: make(chan struct{})}
+	g := &group{c: c, cfg: &c.cfg.Group, claims: map[TopicPartition]*claim{}, missed: map[TopicPartition]missed{}, changed: make(chan struct{}),
+		lastRead: map[TopicPartition]wire.UUID{}}
 	g.origins.g = g
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.soon, g.hurry = context.WithCancel(g.ctx)
@@ -80,7 +85,33 @@ func (g *group) join() error {
 	} else {
 		g.origins.look(g.c.cfg.Topics)
 	}
+	if err := g.start(); err != nil {
+		return err
+	}
+	g.work.Go(g.lookAfter) // ends with g.ctx
+	g.c.warnIfMissing(g.c.cfg.Topics)
+	return nil
+}
+
+// rejoin starts another member if the last one was refused and a call has returned that error. An operator or the time may have
+// healed it since. Only fencing is final: two processes would take the instance id from each other in turns.
+func (g *group) rejoin() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.refusal == nil || errors.Is(g.refusal, ErrFenced) || g.closing() || !g.c.driver.Recover() {
+		return nil
+	}
+	g.refusal = nil
+	g.left.Store(false)
+	return g.start()
+}
+
+// start starts a member with the present subscription. g.mu is held.
+func (g *group) start() error {
 	cfg := g.c.cfg.member()
+	if s := g.c.subscribed.Load(); s != nil {
+		cfg.Topics, cfg.Pattern = s.topics, s.re2
+	}
 	cfg.Listener = listener{g}
 	cfg.OnEnd = g.ended
 	seam.Owned(&cfg)
@@ -89,9 +120,14 @@ func (g *group) join() error {
 		return fmt.Errorf("consumer: %w", err)
 	}
 	g.member = g.c.observed(m)
-	g.work.Go(g.lookAfter) // ends with g.ctx
-	g.c.warnIfMissing(g.c.cfg.Topics)
 	return nil
+}
+
+// current is the member, or what is in its place; nil before the first one. g.mu is not held.
+func (g *group) current() membership {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.member
 }
 
 // joined is the member, which it starts if need be, or what is in its place.
@@ -113,7 +149,7 @@ func (c *Consumer) joined() (*group, membership, error) {
 	return c.group, c.group.member, nil
 }
 
-// ended is told why the membership is over: every further loop ends with that.
+// ended is told why the membership is over: the loop under way or the next one ends with that.
 func (g *group) ended(err error) {
 	if err == nil {
 		return
@@ -122,6 +158,9 @@ func (g *group) ended(err error) {
 	if !errors.Is(err, errcode.SaslAuthenticationFailed) { // the client has a line about a login that fails
 		g.c.cl.Logger().Warn("kafka consumer: the membership has ended", "group", g.cfg.ID, "error", err)
 	}
+	g.mu.Lock()
+	g.refusal = err
+	g.mu.Unlock()
 	g.c.driver.Report(err, true)
 }
 

@@ -70,6 +70,7 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	g.mu.Lock()
 	for _, c := range claims {
 		if !c.start.IsZero() {
+			delete(g.lastRead, c.TopicPartition)
 			g.read(c, c.start, position{Offset: -1, Epoch: -1})
 		} else {
 			ask = append(ask, c.TopicPartition)
@@ -79,7 +80,7 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	if len(ask) == 0 {
 		return nil
 	}
-	committed, err := g.member.Committed(ctx, ask...)
+	committed, err := g.current().Committed(ctx, ask...)
 	if err != nil {
 		return err
 	}
@@ -87,6 +88,7 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	g.mu.Lock()
 	for _, c := range claims {
 		if o, ok := committed[c.TopicPartition]; ok {
+			delete(g.lastRead, c.TopicPartition) // brokers delete offsets with their topic, so the group has gone on in this one
 			p := position{Offset: o.At, Epoch: o.Epoch()}
 			g.read(c, machine.AtPosition(p), p)
 		} else if c.state.State() == machine.ClaimStarting {
@@ -135,7 +137,7 @@ func (g *group) first(ctx context.Context, claims []*claim) error {
 	// Who commits by hand, for a group of which it is no member, may not want to write at all.
 	commits := g.alone == nil || g.cfg.AutoCommit
 	if commits {
-		if err := g.member.Commit(ctx, offsets); err != nil {
+		if err := g.current().Commit(ctx, offsets); err != nil {
 			return fmt.Errorf("committing the start before the first fetch: %w", err)
 		}
 	}
@@ -182,7 +184,8 @@ func (g *group) read(c *claim, from where, committed position) {
 		return
 	}
 	c.committed = committed
-	g.c.driver.Step(machine.Added{TopicPartition: c.TopicPartition, Start: from, Paused: c.paused})
+	g.c.driver.Step(machine.Added{TopicPartition: c.TopicPartition, Start: from, Paused: c.paused, TopicID: g.lastRead[c.TopicPartition]})
+	delete(g.lastRead, c.TopicPartition)
 	c.cell = g.c.driver.Cell(c.TopicPartition)
 	if g.engine != nil {
 		g.engine.attach(c)

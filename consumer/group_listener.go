@@ -27,9 +27,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 		return
 	}
 	var claims []*claim
-	g.mu.Lock()
-	m := g.member
-	g.mu.Unlock()
+	m := g.current()
 	held := map[TopicPartition]context.Context{}
 	for _, tp := range a.Added {
 		held[tp] = m.Claim(tp)
@@ -131,9 +129,7 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 		if in := c.g.intake; in != nil && c.cell != nil && c.cell.Held() {
 			in.lose(c)
 		}
-		if c.g.engine != nil {
-			c.g.engine.charge(c, 0)
-		}
+		c.charge(0)
 	}
 	return eff
 }
@@ -215,14 +211,14 @@ func (g *group) last(claims []*claim, cause error) {
 			continue
 		}
 		if p, news := c.news(); news {
-			offsets[c.TopicPartition] = c.offset(p)
+			offsets[c.TopicPartition] = c.life.offset(p)
 		}
 	}
 	g.mu.Unlock()
 	g.timed.Unlock()
 	if len(offsets) > 0 {
 		ctx, cancel := context.WithTimeout(g.ctx, max(g.cfg.MaxPollInterval-g.cfg.drain(), time.Second))
-		err := g.member.Commit(ctx, offsets)
+		err := g.current().Commit(ctx, offsets)
 		cancel()
 		if err == nil {
 			g.stored(offsets)

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -43,7 +44,7 @@ func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err erro
 		return nil, ErrSharing
 	}
 	if c.group != nil {
-		if err := c.group.join(); err != nil {
+		if err := cmp.Or(c.group.join(), c.group.rejoin()); err != nil {
 			return nil, err
 		}
 	}
@@ -67,7 +68,9 @@ func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err erro
 	}
 	if c.cfg.UntilEnd && !(poll && c.goal.polling) {
 		if err := c.aim(ctx); err != nil {
-			leave()
+			if leave(); c.closing.Load() {
+				err = ErrClosed
+			}
 			return nil, err
 		}
 		c.goal.polling = poll
@@ -90,7 +93,7 @@ func (c *Consumer) more(ctx context.Context, wait bool) (*fetch.Reading, *fetch.
 
 // hold notes whose records are handed out from now on, and how long they stay in hand. While transactions commit the offsets, they all
 // stay, until one of them has settled them.
-func (c *Consumer) hold(g *fetch.Reading, how fetch.Holds) *claim {
+func (c *Consumer) hold(g *fetch.Reading, how fetch.Holds) *life {
 	if c.group == nil {
 		return nil
 	}
@@ -106,10 +109,14 @@ func (c *Consumer) hold(g *fetch.Reading, how fetch.Holds) *claim {
 	}
 	c.group.asked.Add(1)
 	cl := c.group.claims[g.Cell.TopicPartition]
-	if cl != nil && cl.cell == g.Cell {
+	if cl == nil {
+		return nil
+	}
+	if cl.cell == g.Cell {
+		cl.followTopic()
 		cl.handedOut(max(g.From, g.Header.BaseOffset), g.Header.LastOffset())
 	}
-	return cl
+	return cl.life
 }
 
 // release notes that everything that was handed out is done, and that more is asked for. The caller has the reader.
@@ -156,16 +163,14 @@ func (c *Consumer) unhold() {
 func (g *group) entered() {
 	id := goroutineID()
 	g.mu.Lock()
-	g.reading = id
+	g.reading, g.gaveUp = id, nil
 	g.mu.Unlock()
 }
 
 // back comes back to a group that was left because of a stall.
 func (g *group) back() {
 	if g.left.CompareAndSwap(true, false) {
-		g.mu.Lock()
-		m := g.member
-		g.mu.Unlock()
+		m := g.current()
 		m.Resume()
 	}
 }

@@ -96,6 +96,7 @@ func (in *intake) Portion() (door.Portion, error) {
 		if c.cell == nil {
 			continue
 		}
+		c.followTopic()
 		held := c.cell.Held()
 		if !c.inTime() {
 			if held {
@@ -107,11 +108,11 @@ func (in *intake) Portion() (door.Portion, error) {
 		c.seen = at.Offset
 		// Records in hand always bring their offset, even if the group has it already: only with offsets does the coordinator check that
 		// the partition is still this member's.
-		if at.Offset < 0 || !held && (at.Offset == c.committed.Offset || at.Offset == 0) {
+		if at.Offset < 0 || c.outdated() || !held && (at.Offset == c.committed.Offset || at.Offset == 0) {
 			continue
 		}
 		c.tried = at
-		p.Offsets[tp] = c.offset(at)
+		p.Offsets[tp] = c.life.offset(at)
 	}
 	return p, nil
 }
@@ -139,6 +140,7 @@ type span struct{ from, to position }
 
 // taken is what is in hand. While the place of a Seek is looked up there is no position, and it is what was in hand before. g.mu is held.
 func (c *claim) taken() span {
+	c.followTopic()
 	s := span{c.cell.Done(), c.cell.Position()}
 	if min(s.from.Offset, s.to.Offset) < 0 && c.sought != nil {
 		return *c.sought
@@ -174,7 +176,8 @@ func (in *intake) Pending() bool {
 		if c.cell == nil || !c.inTime() {
 			continue
 		}
-		if at := c.cell.Position().Offset; c.cell.Held() || at > 0 && at != c.committed.Offset {
+		c.followTopic()
+		if at := c.cell.Position().Offset; c.cell.Held() || at > 0 && at != c.committed.Offset && !c.outdated() {
 			return true
 		}
 	}
@@ -247,7 +250,7 @@ func (in *intake) Rewind(ctx context.Context) error {
 		}
 		to := c.rewound(have[tp], have)
 		if c.reading() && to.Offset >= 0 && to.Offset != c.cell.Position().Offset {
-			g.c.driver.Step(machine.Sought{TopicPartition: tp, To: machine.AtPosition(to)})
+			c.rewind(to)
 		}
 		c.cell.Unhold()
 		c.tried, c.seen, c.sought = nowhere, -1, nil
@@ -336,12 +339,12 @@ func (in *intake) Release() {
 	if g.intake != in {
 		return
 	}
-	for tp, c := range g.claims {
+	for _, c := range g.claims {
 		if c.cell == nil {
 			continue
 		}
 		if to := c.taken().from; c.cell.Held() && c.reading() && to.Offset != c.cell.Position().Offset {
-			g.c.driver.Step(machine.Sought{TopicPartition: tp, To: machine.AtPosition(to)})
+			c.rewind(to)
 		}
 		c.cell.Unhold()
 		c.tried, c.seen, c.sought = nowhere, -1, nil

@@ -81,3 +81,18 @@ func TestLagOfAHaltedPartitionGrows(t *testing.T) {
 		require.Equal(t, map[int32]int64{0: 60}, lagOf(c))
 	})
 }
+
+func TestEndOfAQuietPartitionIsKnownAfterRemoveAndAdd(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		fl.writeTo("orders", 0, 5)
+		c, err := consumer.New(fl.cl, consumer.Assign("orders", 0, 1), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		take(t, c, 5)
+		nothing(t, c, 1200*time.Millisecond)
+		require.NoError(t, c.Remove(tp("orders", 0)))
+		require.NoError(t, c.Add(consumer.Assignment{TopicPartition: tp("orders", 0), Start: consumer.AtOffset(5)}))
+		nothing(t, c, 2*time.Second)
+		require.EqualValues(t, 5, c.Partitions()[0].End)
+		require.Zero(t, c.Partitions()[0].Lag())
+	})
+}

@@ -2,6 +2,9 @@ package consumer
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -53,4 +56,34 @@ func (c *Consumer) missing(topics []string) (missing []string, answered bool) {
 		}
 	}
 	return missing, err == nil
+}
+
+// topicCodes has what the client knows of the subscribed topics: None, or why they cannot be read.
+func (c *Consumer) topicCodes() map[string]errcode.Code {
+	codes := map[string]errcode.Code{}
+	if s := c.subscribed.Load(); s != nil {
+		for _, name := range s.topics {
+			if t := c.cl.Topology().Topic(name); t != nil && (t.Err == errcode.UnknownTopicOrPartition || !t.Err.Retriable()) {
+				codes[name] = t.Err
+			}
+		}
+	}
+	return codes
+}
+
+func topicProblem(name string, code errcode.Code) string {
+	if code == errcode.UnknownTopicOrPartition {
+		return "topic " + name + " does not exist"
+	}
+	return fmt.Sprintf("topic %s cannot be read: %v", name, code)
+}
+
+// warnIfGone warns of topics that were deleted or denied since an earlier look. A group only takes their partitions away.
+func (c *Consumer) warnIfGone(before, now map[string]errcode.Code) {
+	for _, name := range slices.Sorted(maps.Keys(now)) {
+		was, known := before[name]
+		if code := now[name]; code != errcode.None && code != was && (known || code != errcode.UnknownTopicOrPartition) { // else see warnIfMissing
+			c.cl.Logger().Warn("kafka consumer: "+topicProblem(name, code), "topic", name, "group", c.cfg.Group.ID)
+		}
+	}
 }

@@ -39,7 +39,7 @@ type Record struct {
 	Key, Value    []byte
 	Headers       Headers
 
-	claim *claim // of a member of a group: a record can be committed only while the partition is still its own
+	claim *life // of a member of a group: a record can be committed only while the partition is still its own
 }
 
 // TopicPartition names the partition that the record was read from.
@@ -111,7 +111,7 @@ type template struct {
 	room  Headers         // for the headers of the next records
 }
 
-func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, c *claim) template {
+func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, c *life) template {
 	return template{Record: Record{Topic: topic, Partition: partition, LeaderEpoch: leaderEpoch, TimestampType: t, claim: c}}
 }
 

@@ -70,7 +70,7 @@ func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) 
 }
 
 // blank makes the records of an open batch.
-func blank(g *fetch.Reading, c *claim) template {
+func blank(g *fetch.Reading, c *life) template {
 	return newTemplate(g.Cell.Topic, g.Cell.Partition, g.Header.PartitionLeaderEpoch, timestampType(&g.Header), c)
 }
 

@@ -25,7 +25,7 @@ type RunOptions struct {
 	RetryBackoff, RetryBackoffMax time.Duration
 	// DeadLetter is the topic for records that could not be processed. Without one, Run ends at such a record.
 	DeadLetter string
-	// Producer writes the dead letters. If it is nil, Run makes one on the consumer's client.
+	// Producer writes the dead letters. If it is nil, Run makes one on the consumer's client, which takes records of any size.
 	Producer *producer.Producer
 }
 
@@ -122,7 +122,8 @@ func Permanent(err error) error {
 //
 // Run returns when ctx ends, when the consumer is closed (ErrClosed), when a record or a partition fails for good, when the
 // member is fenced (ErrFenced), or when a record takes longer than MaxPollInterval (*StallError). It waits for handlers and
-// commits what is done. You may call Run again.
+// commits what is done. You may call Run again. If the group or the login has refused the member, that asks the cluster again. Only
+// ErrFenced and ErrClosed are final, and a halted partition needs a Seek.
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record) error, opts ...RunOption) (err error) {
 	if err := c.ended(ctx); err != nil {
 		return err
@@ -143,7 +144,8 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 	if c.queue != nil {
 		return c.runShared(ctx, &o, handle)
 	}
-	if o.DeadLetter != "" && o.Producer == nil && c.group != nil {
+	own := o.DeadLetter != "" && o.Producer == nil && c.group != nil
+	if own {
 		if o.Producer, err = producer.New(c.cl); err != nil {
 			return err
 		}
@@ -153,7 +155,7 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 			err = errors.Join(err, o.Producer.Shutdown(ctx)) // nothing is under way: each dead letter was waited for
 		}()
 	}
-	return c.drive(ctx, &engine{run: &o, each: handle, buffer: o.Buffer})
+	return c.drive(ctx, &engine{run: &o, ownProducer: own, each: handle, buffer: o.Buffer})
 }
 
 // worker is one goroutine of Run, as the stall watch sees it.
@@ -176,13 +178,14 @@ func (w *worker) before(other *worker) bool {
 	return w.record.Offset < other.record.Offset
 }
 
-// spawn starts goroutines while there is work for them and there are not too many. g.mu is held.
+// spawn starts goroutines while there is work for them and there are not too many. It follows each change of turns. g.mu is held.
 func (e *engine) spawn() {
 	for e.running < e.run.Concurrency && len(e.turns) > e.fresh && !e.stopping {
 		e.running++
 		e.fresh++
 		e.handlers.Go(e.process) // ends when nothing is left to start
 	}
+	e.g.c.driver.SetBusy(len(e.turns) > e.fresh && !e.stopping)
 }
 
 // process handles records until there is none that may be started.
@@ -256,10 +259,11 @@ func (e *engine) take() (*claim, machine.Job[Record], bool) {
 		if cl.work.Ready() {
 			cl.queued = true
 			e.turns = append(e.turns, cl)
-			e.spawn()
 		}
+		e.spawn()
 		return cl, job, true
 	}
+	e.spawn()
 	return nil, machine.Job[Record]{}, false
 }
 
@@ -269,8 +273,10 @@ var errAgain = errors.New("try again")
 // bury decides about a record that failed: errAgain, nil if the dead letters have it, or what ends Run. No lock is held.
 func (e *engine) bury(ctx context.Context, cl *claim, job machine.Job[Record], err error) error {
 	e.g.mu.Lock()
-	cl.attempts[job.Seq]++
-	attempts := cl.attempts[job.Seq]
+	attempts := cl.attempts[job.Seq] + 1
+	if e.g.engine == e { // else Run has left this handler behind
+		cl.attempts[job.Seq] = attempts
+	}
 	e.g.mu.Unlock()
 	var p permanent
 	if final := errors.As(err, &p); !final && attempts < e.run.Attempts {
@@ -294,14 +300,14 @@ func (e *engine) bury(ctx context.Context, cl *claim, job machine.Job[Record], e
 // finished takes the outcome of a record. g.mu is held.
 func (e *engine) finished(cl *claim, seq uint64, ctx context.Context, err error) {
 	e.g.asked.Add(1)
-	if cl.work == nil || !cl.alive() || cl.final != nil {
+	if e.g.engine != e || cl.work == nil || !cl.alive() || cl.final != nil {
 		return // lost, or given up without waiting any longer: the next owner does it again
 	}
 	switch {
 	case err == nil:
 		delete(cl.attempts, seq)
 		cl.work.Finish(seq)
-		e.room(cl)
+		cl.weigh()
 		e.turn(cl)
 	case err == errAgain && !e.stopping:
 		cl.work.Fail(seq)

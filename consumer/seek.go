@@ -111,20 +111,13 @@ func (g *group) each(list []TopicPartition, event func(TopicPartition) machine.E
 				before := c.taken()
 				c.sought = &before
 			}
-			if c.work != nil {
-				c.work.Restart()
-				g.engine.charge(c, 0)
-				c.signal()
+			if c.reading() {
+				g.c.driver.Step(ev)
 			}
-		case machine.Paused:
-			c.paused = true
-		case machine.Resumed:
-			if c.paused = false; c.throttled {
-				continue // its handlers do not keep up; it goes on when they do
-			}
-		}
-		if c.reading() {
-			g.c.driver.Step(ev)
+			c.forget()
+		default:
+			_, c.paused = ev.(machine.Paused)
+			c.steer()
 		}
 	}
 	return nil

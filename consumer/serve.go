@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"time"
-
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // Claim is a partition that Serve has given to a handler. Only the handler's goroutine may use it, except where a method says
@@ -45,7 +43,7 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 		g.mu.Lock()
 		cl.done()
 		switch {
-		case !c.reading() || cl.e.stopping || ctx.Err() != nil:
+		case !c.reading() || ctx.Err() != nil || cl.e.stopping && (len(c.errs) == 0 || cl.e.ctx.Err() != nil):
 			handling, over := c.handling, cl.e.ctx.Err() != nil
 			g.mu.Unlock()
 			if over && handling != nil {
@@ -78,9 +76,9 @@ func (cl *Claim) done() {
 		return
 	}
 	cl.e.g.asked.Add(1)
-	if c.alive() && c.final == nil {
+	if c.alive() && c.final == nil && cl.e.g.engine == cl.e {
 		c.work.Finish(c.inHand.Seq)
-		cl.e.room(c)
+		c.weigh()
 	}
 	c.inHand = nil
 	if cl.e.g.c.cfg.UntilEnd {
@@ -95,6 +93,7 @@ func (cl *Claim) Commit(ctx context.Context) error {
 	g.mu.Lock()
 	cl.done()
 	p, alive := cl.c.done(), cl.c.alive()
+	offset := cl.c.life.offset(p)
 	g.mu.Unlock()
 	if !alive {
 		return cl.c.gone()
@@ -102,7 +101,7 @@ func (cl *Claim) Commit(ctx context.Context) error {
 	if p.Offset < 0 {
 		return nil
 	}
-	return g.c.CommitOffsets(ctx, map[TopicPartition]Offset{cl.c.TopicPartition: offsetOf(p)})
+	return g.c.CommitOffsets(ctx, map[TopicPartition]Offset{cl.c.TopicPartition: offset})
 }
 
 // Serve calls handle once for each partition that the group gives this member. Each call has a goroutine of its own:
@@ -153,8 +152,8 @@ func (e *engine) ended(cl *Claim, ctx context.Context, err error) {
 	c.serving, c.served = false, true
 	if err != nil && c.reading() && ctx.Err() == nil {
 		e.fail(err)
-	} else if c.reading() && !e.stopping {
-		e.g.c.driver.Step(machine.Paused{TopicPartition: c.TopicPartition})
+	} else if !e.stopping {
+		c.steer()
 	}
 	e.g.poke()
 }

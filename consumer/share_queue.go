@@ -41,7 +41,8 @@ type queue struct {
 	changed  chan struct{} // closed when something changes that wait waits for
 	closing  bool          // nothing is handed out any more
 	ending   bool          // sessions send their last answers
-	err      error         // why nothing can be read any more
+	err      error         // why nothing can be read any more; see recover
+	told     bool          // a reader has got err
 	sessions []*shareSession
 	ready    []lot // wait for a reader
 	spares   [][]Record
@@ -85,30 +86,53 @@ func (q *queue) wait(ctx context.Context) error {
 }
 
 // join joins the group, unless that has happened. q.mu is held.
-func (q *queue) join() (err error) {
+func (q *queue) join() error {
 	if q.closing {
 		return ErrClosed
 	}
 	if q.member != nil {
 		return nil
 	}
-	c := q.c
-	q.member, err = groupmember.StartShare(c.cl, groupmember.Group(q.group), groupmember.Topics(c.cfg.Topics...), groupmember.Rack(c.cfg.Rack), memberseam.Owned)
+	if err := q.start(); err != nil {
+		return err
+	}
+	q.lane, q.free = seam.Lane(q.c.cl, seam.Fetch)
+	q.untold = seam.OnTopology(q.c.cl, func(*client.Topology) { q.spread() })
+	q.work.Go(q.warnIfAtEnd) // ends with q.ctx
+	return nil
+}
+
+// start starts a member. q.mu is held.
+func (q *queue) start() error {
+	topics := q.c.subscribed.Load().topics
+	m, err := groupmember.StartShare(q.c.cl, groupmember.Group(q.group), groupmember.Topics(topics...), groupmember.Rack(q.c.cfg.Rack), memberseam.Owned)
 	if err != nil {
 		return err
 	}
-	q.lane, q.free = seam.Lane(c.cl, seam.Fetch)
-	q.untold = seam.OnTopology(c.cl, func(*client.Topology) { q.spread() })
-	q.work.Go(q.warnIfAtEnd) // both end with q.ctx
-	q.work.Go(func() {
-		for _, err := range q.member.Assignments(q.ctx) {
-			if q.spread(); err != nil {
-				q.mu.Lock()
+	q.member = m
+	q.work.Go(func() { // ends with the member or q.ctx
+		for _, err := range m.Assignments(q.ctx) {
+			q.spread()
+			q.mu.Lock()
+			if err != nil && q.member == m {
 				q.fail(err)
-				q.mu.Unlock()
 			}
+			q.mu.Unlock()
 		}
 	})
+	return nil
+}
+
+// recover asks the cluster again after a refusal has ended all readers. A damaged batch stays final: each fetch would use up one of
+// its deliveries. q.mu is held.
+func (q *queue) recover() error {
+	if !q.told || len(q.readers) > 0 || errors.As(q.err, new(*CorruptError)) {
+		return nil
+	}
+	q.err, q.told = nil, false
+	if q.member.Context().Err() != nil {
+		return q.start() // brokers do not know its id, so the sessions begin again
+	}
 	return nil
 }
 
@@ -119,7 +143,11 @@ func (q *queue) subscribe(topics []string) error {
 		return err
 	}
 	q.c.warnIfMissing(topics)
-	return q.member.Subscribe(topics...)
+	err := q.member.Subscribe(topics...)
+	if err == nil {
+		q.c.subscribed.Store(&subscription{topics: slices.Clone(topics)})
+	}
+	return err
 }
 
 func (q *queue) membership() Membership {
@@ -191,8 +219,7 @@ func (q *queue) close(ctx context.Context) error {
 	busy := q.drain(ctx)
 	q.ending = true
 	q.pokeAll()
-	for slices.ContainsFunc(q.sessions, func(s *shareSession) bool { return !s.over }) && q.wait(ctx) == nil {
-	}
+	q.awaitSessions(ctx)
 	q.mu.Unlock()
 	q.cancel(ErrClosed)
 	q.work.Wait()
@@ -205,6 +232,21 @@ func (q *queue) close(ctx context.Context) error {
 		q.watch.Stop()
 	}
 	return errors.Join(busy, errors.Join(q.refused...), unleft)
+}
+
+// lastAnswers is how long brokers have for the last answers, when closing has a time limit.
+const lastAnswers = 10 * time.Second
+
+// awaitSessions waits until the brokers have the last answers. It keeps half of the time for leaving the group, which a frozen
+// broker must not prevent. q.mu is held.
+func (q *queue) awaitSessions(ctx context.Context) {
+	if end, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, min(time.Until(end)/2, lastAnswers))
+		defer cancel()
+	}
+	for slices.ContainsFunc(q.sessions, func(s *shareSession) bool { return !s.over }) && q.wait(ctx) == nil {
+	}
 }
 
 // drain waits for the readers. It leaves a tenth of the time for the last answers. q.mu is held.

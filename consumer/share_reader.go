@@ -51,6 +51,9 @@ func (q *queue) read(ctx context.Context, r *shareReader, use func(*loan, *Recor
 	r.id = goroutineID()
 	q.mu.Lock()
 	err := q.join()
+	if err == nil {
+		err = q.recover()
+	}
 	q.readers = append(q.readers, r)
 	q.mu.Unlock()
 	defer q.leave(r)
@@ -100,6 +103,7 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 		case q.closing:
 			return ErrClosed
 		case q.err != nil:
+			q.told = true
 			return q.err
 		}
 		if r.loan = q.pop(now, &r.record); r.loan != nil {

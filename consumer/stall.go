@@ -56,13 +56,13 @@ type stallWatch struct {
 	g     *group
 	limit time.Duration
 	every time.Duration
-	seen  progress  // of the loop, when last looked at
+	seen  activity  // of the loop, when last looked at
 	since time.Time // it is like that; zero while it waits for data
 	told  bool
 }
 
-// progress changes when the loop does anything.
-type progress struct{ asked, held int64 }
+// activity changes when the loop does anything.
+type activity struct{ asked, held int64 }
 
 func newStallWatch(g *group) *stallWatch {
 	limit := g.cfg.MaxPollInterval
@@ -98,7 +98,7 @@ func (w *stallWatch) look(now time.Time) {
 // loop looks at Records, Batches and Poll. g.mu is held.
 func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 	g := w.g
-	at := progress{asked: g.asked.Load()}
+	at := activity{asked: g.asked.Load()}
 	var held *claim
 	for _, c := range g.sorted() {
 		if c.cell != nil && c.cell.Held() {
@@ -162,9 +162,7 @@ func (w *stallWatch) tell(s Stall) {
 		if g.alone != nil {
 			return // nobody waits for its partitions
 		}
-		g.mu.Lock()
-		m := g.member
-		g.mu.Unlock()
+		m := g.current()
 		m.Stall()
 		g.left.Store(true)
 		g.c.driver.Report(&StallError{s}, false)

@@ -81,12 +81,13 @@ func (s *standalone) topicIDs(rest map[TopicPartition]Offset, failed map[TopicPa
 	topology, ids := s.g.c.cl.Topology(), map[string]wire.UUID{}
 	s.g.mu.Lock()
 	defer s.g.mu.Unlock()
-	for tp := range rest {
-		var now, read wire.UUID
+	for tp, o := range rest {
+		var now wire.UUID
 		if t := topology.Topic(tp.Topic); t != nil {
 			now = t.ID
 		}
-		if c := s.g.claims[tp]; c != nil && c.cell != nil {
+		read := o.TopicID()
+		if c := s.g.claims[tp]; read.IsZero() && c != nil && c.cell != nil {
 			read = c.cell.TopicID()
 		}
 		if !now.IsZero() && !read.IsZero() && now != read {

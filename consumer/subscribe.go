@@ -61,7 +61,7 @@ func (c *Consumer) SubscribePattern(re2 string) error {
 		return fmt.Errorf("consumer: pattern %q: %w", re2, err)
 	}
 	if c.topics != nil {
-		c.subscribed.Store(&subscription{pattern: pattern})
+		c.subscribed.Store(&subscription{pattern: pattern, re2: re2})
 		c.topics.subscribe(nil, pattern)
 		return nil
 	}
@@ -73,7 +73,7 @@ func (c *Consumer) SubscribePattern(re2 string) error {
 	if err := m.SubscribePattern(re2); err != nil {
 		return err
 	}
-	c.subscribed.Store(&subscription{pattern: pattern})
+	c.subscribed.Store(&subscription{pattern: pattern, re2: re2})
 	return nil
 }
 

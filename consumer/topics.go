@@ -169,6 +169,7 @@ func (f *follower) lookNow() {
 type subscription struct {
 	topics  []string
 	pattern *regexp.Regexp // in place of topics
+	re2     string         // pattern as it was given
 }
 
 // newTopic is how long a topic may be unknown to brokers when it has just been created.

@@ -58,7 +58,7 @@ func (g *group) atEnd(ends map[TopicPartition]int64) bool {
 	g.mu.Lock()
 	m, n := g.member, len(g.claims)
 	for tp, c := range g.claims {
-		if !c.reading() || c.done().Offset < ends[tp] && !g.c.driver.Halted(tp) {
+		if !c.reading() || c.done().Offset < ends[tp] && g.c.driver.Halted(tp) == nil {
 			g.mu.Unlock()
 			return false
 		}

@@ -138,23 +138,22 @@ func TestATopicBornUnderAGroupIsReadFromItsStart(t *testing.T) {
 	}
 }
 
+// With ReplacedStop the member halts: see TestMemberHaltsAtATopicThatWasAwayForAWhile.
 func TestATopicCreatedAgainIsReadFromItsStart(t *testing.T) {
 	for _, protocol := range []string{"classic", "consumer"} {
-		for _, policy := range []consumer.ReplacedPolicy{consumer.ReplacedStop, consumer.ReplacedAdopt} {
-			t.Run(fmt.Sprint(protocol, "/", policy), func(t *testing.T) {
-				withFleet(t, 1, func(t *testing.T, fl *fleet) {
-					fl.writeTo("orders", 0, 10)
-					_, seen := fl.fresh(protocol, consumer.OnTopicReplaced(policy))
-					_, err := fl.admin().DeleteTopics(t.Context(), "orders")
-					require.NoError(t, err)
-					time.Sleep(10 * time.Second)
-					require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "orders", Partitions: 1}))
-					fl.writeTo("orders", 0, 70)
-					time.Sleep(10 * time.Minute)
-					require.EqualValues(t, 70, seen.of("orders", 0).Load())
-				}, fakebroker.Config("auto.create.topics.enable", "false"))
-			})
-		}
+		t.Run(protocol, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 10)
+				_, seen := fl.fresh(protocol, consumer.OnTopicReplaced(consumer.ReplacedAdopt))
+				_, err := fl.admin().DeleteTopics(t.Context(), "orders")
+				require.NoError(t, err)
+				time.Sleep(10 * time.Second)
+				require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "orders", Partitions: 1}))
+				fl.writeTo("orders", 0, 70)
+				time.Sleep(10 * time.Minute)
+				require.EqualValues(t, 70, seen.of("orders", 0).Load())
+			}, fakebroker.Config("auto.create.topics.enable", "false"))
+		})
 	}
 }
 

@@ -28,5 +28,8 @@ func (o Offset) WithTopicID(id wire.UUID) Offset {
 	return o
 }
 
+// TopicID returns the id that WithTopicID has set, or zero.
+func (o Offset) TopicID() wire.UUID { return o.topic }
+
 // Epoch returns the leader epoch, or -1 if it is unknown.
 func (o Offset) Epoch() int32 { return o.epoch - 1 }

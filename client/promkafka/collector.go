@@ -25,11 +25,16 @@ func (c *collector) desc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 func (c *collector) lag() *prometheus.Desc {
-	return c.desc("consumer_lag", "Offsets between a consumer and the end of a partition. With several consumers, the highest.", "topic", "partition")
+	return c.desc("consumer_lag", "Offsets between a consumer and the end of a partition. With several consumers, the highest.", "group", "topic", "partition")
+}
+
+func (c *collector) lagAge() *prometheus.Desc {
+	return c.desc("consumer_lag_seconds", "How long a consumer has known of the oldest record that is not done.", "group", "topic", "partition")
 }
 
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	out <- c.lag() // it has no values yet
+	out <- c.lag() // these have no values yet
+	out <- c.lagAge()
 	prometheus.DescribeByCollect(c, out)
 }
 
@@ -78,12 +83,14 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 }
 
 func (c *collector) collectLag(out chan<- prometheus.Metric, lags []client.PartitionLag) {
-	desc, highest := c.lag(), make(map[client.TopicPartition]int64)
+	highest := make(map[[3]string]client.PartitionLag)
 	for _, l := range lags {
-		tp := client.TopicPartition{Topic: l.Topic, Partition: l.Partition}
-		highest[tp] = max(highest[tp], l.Lag)
+		labels := [3]string{l.Group, l.Topic, strconv.Itoa(int(l.Partition))}
+		highest[labels] = client.PartitionLag{Lag: max(highest[labels].Lag, l.Lag), Age: max(highest[labels].Age, l.Age)}
 	}
-	for tp, lag := range highest {
-		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(lag), tp.Topic, strconv.Itoa(int(tp.Partition)))
+	offsets, seconds := c.lag(), c.lagAge()
+	for labels, l := range highest {
+		out <- prometheus.MustNewConstMetric(offsets, prometheus.GaugeValue, float64(l.Lag), labels[:]...)
+		out <- prometheus.MustNewConstMetric(seconds, prometheus.GaugeValue, l.Age.Seconds(), labels[:]...)
 	}
 }

@@ -3,7 +3,7 @@
 //	prometheus.MustRegister(promkafka.NewCollector(cl))
 //
 // The collector reads client.Metrics at each scrape, so sending and reading cost nothing more. It covers all producers and consumers on
-// the client: records, bytes, errors, retries, lag by partition, rebalances, commits and memory.
+// the client: records, bytes, errors, retries, lag by group and partition (in offsets and in seconds), rebalances, commits and memory.
 //
 // Requests adds figures for each broker, with a histogram from which Prometheus computes quantiles:
 //

@@ -1,6 +1,10 @@
 package machine
 
-import "time"
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/wire"
+)
 
 // add starts a partition.
 func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
@@ -9,7 +13,7 @@ func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	}
 	p := newPartition(ev.TopicPartition)
 	p.endAt = now // the first fetch will tell it
-	p.paused = ev.Paused
+	p.paused, p.topicID = ev.Paused, ev.TopicID
 	f.parts = append(f.parts, p)
 	f.byName[ev.TopicPartition] = p
 	if f.topics[ev.Topic]++; f.topics[ev.Topic] == 1 {
@@ -59,7 +63,7 @@ func (f *Fetcher) remove(tp TopicPartition, eff *Effects) {
 	}
 }
 
-// seek goes on elsewhere. A halted partition is taken up again, under the topic id that it has now.
+// seek goes on elsewhere. A halted partition is taken up again. It halts once more if the position is of a topic that was replaced.
 func (f *Fetcher) seek(ev Sought, eff *Effects) {
 	p := f.byName[ev.TopicPartition]
 	if p == nil {
@@ -68,13 +72,20 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 	p.void(eff)
 	p.fine()
 	p.brokenAt = -1
-	if p.state == halted && f.view != nil {
-		if id, _, known := f.view.Topic(p.Topic); known && !id.IsZero() {
-			p.topicID = id
+	wasHalted := p.state == halted && f.view != nil
+	switch {
+	case !ev.TopicID.IsZero() && ev.TopicID != p.topicID:
+		ev.To = Earliest // the new topic is adopted already, and nothing of it is done
+	case ev.TopicID.IsZero() && wasHalted:
+		if id, _, known := f.view.Topic(p.Topic); known && !id.IsZero() && id != p.topicID {
+			p.renew(id)
 		}
 	}
 	p.started = false // what follows is what the application wants, not a reset
 	f.start(p, ev.To, "seek", eff)
+	if wasHalted {
+		f.place(p, eff)
+	}
 	eff.Wake = true
 }
 
@@ -151,15 +162,18 @@ func (f *Fetcher) Rewind(tp TopicPartition, generation uint32, to Position, byte
 
 // Known is what the cluster has said of a partition.
 type Known struct {
-	Leader     int32 // -1 unknown
-	Start, End int64 // of what may be read, -1 unknown
-	Buffered   int   // bytes that are delivered and not drained
+	Leader     int32     // -1 unknown
+	Start, End int64     // of what may be read, -1 unknown
+	Buffered   int       // bytes that are delivered and not drained
+	TopicID    wire.UUID // of the topic that is read, zero unknown
+	Failing    time.Time // since when all attempts have failed; zero if the last one worked
+	Err        error     // of the last attempt, with Failing
 }
 
 // Of is what is known of a partition that is read.
 func (f *Fetcher) Of(tp TopicPartition) Known {
 	if p := f.byName[tp]; p != nil {
-		return Known{Leader: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes}
+		return Known{Leader: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes, TopicID: p.topicID, Failing: p.failing, Err: p.lastErr}
 	}
 	return Known{Leader: -1, Start: -1, End: -1}
 }

@@ -14,7 +14,8 @@
 //	partition.go  the states of one partition and the transitions between them
 //	command.go    what the application asks for: add, remove, seek, pause, resume, close
 //	topology.go   what a new picture of the cluster changes: leaders, epochs, topics replaced
-//	plan.go       what to send now: which partitions, from whom, how long a broker may wait (KIP-392 lives here)
+//	plan.go       what to send now: which partitions, from whom, how long a broker may wait
+//	replica.go    fetching from a follower, and from the leader again when that fails (KIP-392)
 //	fetched.go    what a fetch answer means, partition by partition
 //	lookup.go     what answers to ListOffsets and OffsetForLeaderEpoch mean (KIP-320)
 //	session.go    fetch sessions (KIP-227): full and incremental requests, loss, topic ids

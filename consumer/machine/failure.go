@@ -86,8 +86,11 @@ type ReplacedError struct {
 
 // Error names both ids and what to do.
 func (e *ReplacedError) Error() string {
-	return fmt.Sprintf("topic %q: %v: its id was %s and is now %s; offset %d belongs to the old one: seek, or set the policy to Adopt",
-		e.Topic, ErrTopicReplaced, e.Old, e.New, e.Position.Offset)
+	text := fmt.Sprintf("topic %q: %v: its id was %s and is now %s", e.Topic, ErrTopicReplaced, e.Old, e.New)
+	if e.Position.Offset >= 0 {
+		text += fmt.Sprintf("; offset %d belongs to the old one", e.Position.Offset)
+	}
+	return text + ": seek, or set the policy to Adopt"
 }
 
 // Is makes errors.Is(err, ErrTopicReplaced) true.

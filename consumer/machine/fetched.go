@@ -61,11 +61,15 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 			continue // never asked for, or with an id that is no part of the session
 		}
 		p := f.byName[asked.TopicPartition]
-		if p == nil || p.generation != asked.generation || p.state != fetching || p.next.Offset != asked.Offset ||
-			p.topicID != asked.TopicID {
-			continue // sought, removed, reset or replaced meanwhile: not what is wanted now
+		if p == nil || p.topicID != asked.TopicID {
+			continue // removed or replaced meanwhile
 		}
-		f.fetchedPart(p, now, b, part, eff)
+		if part.Code == errcode.None {
+			p.bounds(now, b, part) // within a session the broker tells them only when they change
+		}
+		if p.generation == asked.generation && p.state == fetching && p.next.Offset == asked.Offset { // else sought or reset
+			f.fetchedPart(p, now, b, part, eff)
+		}
 	}
 	b.session.received(ev.SessionID)
 }
@@ -100,7 +104,7 @@ func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 	f.failing(now, b, ev.Err)
 	for _, p := range f.parts {
 		if p.preferred == b.id {
-			p.dropPreferred(eff)
+			f.shun(p, now, eff)
 		}
 	}
 }
@@ -127,23 +131,18 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 		f.fetchError(p, now, b, part.Code, eff)
 		return
 	}
-	p.fine()
-	p.stands(now, part.HighWatermark, part.LastStable)
-	p.highWatermark, p.lastStable = part.HighWatermark, part.LastStable
-	if p.end = part.HighWatermark; part.LastStable >= 0 {
-		p.end = part.LastStable
-	}
-	if part.LogStart >= 0 {
-		p.logStart = part.LogStart
+	redirect := part.Diverging == nil && part.Preferred >= 0 && part.Preferred != b.id && f.view.Broker(part.Preferred)
+	if !redirect || len(part.Records) > 0 {
+		p.fine()
 	}
 	switch {
 	case part.Diverging != nil:
 		f.validate(p, *part.Diverging, eff)
 		return
-	case part.Preferred >= 0 && part.Preferred != b.id && f.view.Broker(part.Preferred):
-		p.preferred, p.preferredTill = part.Preferred, now.Add(f.cfg.ReplicaExpiry)
-		eff.Notices = append(eff.Notices, Notice{Kind: NoticeReplica, TopicPartition: p.TopicPartition, Broker: part.Preferred,
-			Old: p.next, New: p.next, Reason: "the leader prefers this replica"})
+	case redirect:
+		f.redirected(p, now, part.Preferred, eff)
+	case p.preferred == b.id && len(part.Records) > 0:
+		p.shunned = 0
 	}
 	if len(part.Records) > 0 && part.Next.Offset > p.next.Offset {
 		f.deliver(p, part, eff)
@@ -151,6 +150,26 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 	if part.Broken != nil {
 		f.damaged(p, now, part.Broken, part.After, eff)
 	}
+}
+
+// bounds takes note of where a log begins and ends. A follower may know less of the end than the leader has told.
+func (p *partition) bounds(now time.Time, from *broker, part *FetchedPart) {
+	p.stands(now, part.HighWatermark, part.LastStable)
+	p.highWatermark, p.lastStable = part.HighWatermark, part.LastStable
+	if from.id == p.leader || p.readable() > p.end {
+		p.end = p.readable()
+	}
+	if part.LogStart >= 0 {
+		p.logStart = part.LogStart
+	}
+}
+
+// readable is the end of what the broker that answered last would hand out.
+func (p *partition) readable() int64 {
+	if p.lastStable >= 0 {
+		return p.lastStable
+	}
+	return p.highWatermark
 }
 
 // stands takes note of how long the last stable offset has been where it is although there are records behind it.
@@ -188,7 +207,7 @@ func (f *Fetcher) deliver(p *partition, part *FetchedPart, eff *Effects) {
 	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation, Chunk: &Chunk{
 		From: p.next, Next: part.Next, Records: part.Records, Aborted: part.Aborted, HighWatermark: part.HighWatermark,
 		LastStable: part.LastStable, LogStart: part.LogStart, TopicID: p.topicID, Owner: part.Owner}})
-	p.next = part.Next
+	p.next, p.foundIn = part.Next, -1
 }
 
 // damaged deals with bytes that cannot be cut into batches, as broken does for those that cannot be read.
@@ -205,7 +224,9 @@ func (f *Fetcher) damaged(p *partition, now time.Time, err error, after int64, e
 // fetchError deals with an error code about one partition.
 func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcode.Code, eff *Effects) {
 	fromReplica := p.preferred == b.id
-	if code != errcode.OffsetNotAvailable {
+	if fromReplica && code != errcode.OffsetNotAvailable {
+		f.shun(p, now, eff)
+	} else if !fromReplica {
 		p.dropPreferred(eff)
 	}
 	switch code {

@@ -55,6 +55,8 @@ type (
 		TopicPartition
 		Start  Where
 		Paused bool // from its beginning: nothing is fetched before Resumed
+		// TopicID is the topic that was read under this name before, zero if none. Another id means that it was replaced.
+		TopicID wire.UUID
 	}
 	// Removed stops reading a partition.
 	Removed struct{ TopicPartition }
@@ -62,6 +64,8 @@ type (
 	Sought struct {
 		TopicPartition
 		To Where
+		// TopicID is the topic that To is a position of. Zero means the topic that has the name now.
+		TopicID wire.UUID
 	}
 	// Paused and Resumed: a paused partition keeps its position and is not fetched.
 	Paused  struct{ TopicPartition }
@@ -159,6 +163,7 @@ type Delivery struct {
 	Chunk      *Chunk
 	Failure    *Failure
 	Moved      *Position
+	TopicID    wire.UUID // that Moved is a position of; zero unknown
 }
 
 // LeaderHint is what an answer said about a new leader.
@@ -176,6 +181,7 @@ type Fetch struct {
 	MaxBytes  int32 // the answer is not to be larger, except by the rest of one batch
 	MaxWait   time.Duration
 	ByID      bool // all parts have topic ids; if not, a version before 13 must be used
+	NoRack    bool // it names no rack, so that the leader sends records and no redirect
 	Final     bool // only closes the session; its answer is of no interest
 	Parts     []FetchPart
 	Forget    []Forgotten

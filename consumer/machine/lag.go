@@ -7,20 +7,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// endAge is how old the end of a log may be. A fetch brings it along. While a partition is not fetched (it is paused or halted, or
-// the application does not get on), its leader is asked for the end alone, so that the lag stays right.
+// endAge is how old the end of a log may be. A fetch brings it along. While a partition is not fetched from its leader (it is paused or halted,
+// a follower serves it, or the application does not get on), the leader is asked for the end alone, so that the lag stays right.
 const endAge = 5 * time.Second
 
 // endDue is when to ask for the end of a partition by itself; zero if never.
 func (f *Fetcher) endDue(p *partition) time.Time {
-	b := p.fetchedBy
-	switch {
-	case p.endInFlight, b != nil && b.inFlight && b.sentAt.Equal(p.endAt): // an answer will have it
-	case p.next.Offset < 0, !p.retryAt.IsZero(), !f.view.Broker(p.leader):
-	default:
-		return p.endAt.Add(endAge)
+	switch b := p.fetchedBy; {
+	case p.endInFlight, p.next.Offset < 0, !p.retryAt.IsZero(), !f.view.Broker(p.leader):
+		return time.Time{}
+	case b != nil && b.inFlight && b.sentAt.Equal(p.endAt): // an answer will have it, unless the fetch waits for memory
+		return p.endAt.Add(f.cfg.MaxWait + endAge)
 	}
-	return time.Time{}
+	return p.endAt.Add(endAge)
 }
 
 // planEnds asks for the ends that no fetch has brought for too long.
@@ -35,18 +34,22 @@ func (f *Fetcher) planEnds(now time.Time, eff *Effects) {
 		if i < 0 {
 			i, asks = len(asks), append(asks, &Lookup{Broker: p.leader, Ends: true, at: now})
 		}
-		asks[i].Parts = append(asks[i].Parts, LookupPart{TopicPartition: p.TopicPartition, LeaderEpoch: p.leaderEpoch, Timestamp: timestampLatest})
+		asks[i].Parts = append(asks[i].Parts, LookupPart{TopicPartition: p.TopicPartition, LeaderEpoch: p.leaderEpoch, Timestamp: timestampLatest, topicID: p.topicID})
 		p.endInFlight, p.endAt = true, now
 	}
 	eff.Lookups = append(eff.Lookups, asks...)
 }
 
 // ends takes the answer. A question that failed is asked again when the next one is due.
-func (f *Fetcher) ends(ev OffsetsReceived) {
+func (f *Fetcher) ends(now time.Time, ev OffsetsReceived, eff *Effects) {
+	eff.Wake = true // for the next Deadline
 	for i, part := range ev.Lookup.Parts {
-		if p := f.byName[part.TopicPartition]; p != nil {
+		if p := f.byName[part.TopicPartition]; p != nil && !p.replacedSince(part) {
 			p.endInFlight = false
 			if ev.Err == nil && ev.Found[i].Code == errcode.None && p.endAt.Equal(ev.Lookup.at) { // else a fetch knows better
+				if p.leftBehind() {
+					f.shun(p, now, eff)
+				}
 				p.end = ev.Found[i].Offset
 			}
 		}

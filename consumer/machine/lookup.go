@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -25,6 +27,7 @@ type LookupPart struct {
 	Epoch       int32 // OffsetForLeaderEpoch: the epoch whose end is asked for
 
 	generation uint32
+	topicID    wire.UUID
 }
 
 // FoundOffset is the answer about one partition of a ListOffsets request; Offset is -1 if no record is so late.
@@ -50,24 +53,29 @@ func (l *Lookup) with(f *Fetcher, p *partition, now time.Time) *Lookup {
 		l = &Lookup{}
 	}
 	l.Parts = append(l.Parts, LookupPart{TopicPartition: p.TopicPartition, LeaderEpoch: p.leaderEpoch,
-		Timestamp: p.where.timestamp(now), Epoch: p.next.Epoch, generation: p.generation})
+		Timestamp: p.where.timestamp(now), Epoch: p.checkedEpoch(), generation: p.generation, topicID: p.topicID})
 	return l
 }
 
 // asked finds the partition that an answer is about, nil if the answer is void by now.
 func (f *Fetcher) asked(part LookupPart, s state) *partition {
 	p := f.byName[part.TopicPartition]
-	if p == nil || p.generation != part.generation || p.state != s || !p.busy {
+	if p == nil || p.generation != part.generation || p.replacedSince(part) || p.state != s || !p.busy {
 		return nil
 	}
 	p.busy = false
 	return p
 }
 
+// replacedSince tells that a lookup was about an earlier topic of the name. Its request had only the name.
+func (p *partition) replacedSince(part LookupPart) bool {
+	return !part.topicID.IsZero() && part.topicID != p.topicID
+}
+
 // offsets takes the answer of a ListOffsets request.
 func (f *Fetcher) offsets(now time.Time, ev OffsetsReceived, eff *Effects) {
 	if ev.Lookup.Ends {
-		f.ends(ev)
+		f.ends(now, ev, eff)
 		return
 	}
 	eff.Wake = true
@@ -101,7 +109,8 @@ func (f *Fetcher) resolved(p *partition, found FoundOffset, eff *Effects) {
 		return
 	}
 	old, first, why, where := p.next, !p.started, p.why, p.where
-	p.moveTo(Position{found.Offset, found.Epoch}, eff)
+	p.moveTo(Position{found.Offset, -1}, eff) // ListOffsets does not tell the epoch of the record before
+	p.foundIn = found.Epoch
 	kind := NoticeReset
 	if first {
 		kind = NoticeStarted
@@ -115,11 +124,17 @@ var errOlderLeader = errors.New("the leader has an older epoch than the position
 // epochEnds takes the answer of an OffsetForLeaderEpoch request.
 func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 	eff.Wake = true
-	f.reached(now, ev.Lookup.Broker, ev.Err)
+	unsupported := errors.Is(ev.Err, client.ErrUnsupportedVersion)
+	if !unsupported {
+		f.reached(now, ev.Lookup.Broker, ev.Err)
+	}
 	for i, part := range ev.Lookup.Parts {
 		p := f.asked(part, validating)
 		switch {
 		case p == nil:
+		case unsupported: // as in Java, the position is believed then
+			p.fine()
+			p.state = fetching
 		case ev.Err != nil:
 			f.retry(p, now, ev.Lookup.Broker, ev.Err, false, eff)
 			eff.Refresh = true
@@ -136,7 +151,7 @@ func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 
 // validate compares a position with the log of its leader (KIP-320), and deals with a log that was cut.
 func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
-	if end.End >= p.next.Offset && end.Epoch >= p.next.Epoch {
+	if end.End >= p.next.Offset && end.Epoch >= p.next.Epoch || end.End < 0 && p.foundIn >= 0 {
 		return
 	}
 	to := Position{min(end.End, p.next.Offset), end.Epoch}

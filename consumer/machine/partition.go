@@ -49,6 +49,9 @@ type partition struct {
 	generation uint32
 	// next is what is fetched next. What the application has been given ends at or before it.
 	next Position
+	// foundIn is the epoch of the leader that named next, while no record has told next.Epoch; -1 otherwise. A later leader is asked
+	// where that epoch ends, but need not have a record of it.
+	foundIn int32
 	// where and why are what a resolving partition looks for. tried is the other end for Nearest.
 	where    Where
 	why      string
@@ -60,6 +63,9 @@ type partition struct {
 	leaderEpoch   int32
 	preferred     int32 // a replica to fetch from, -1 the leader
 	preferredTill time.Time
+	shunned       int       // how often in a row the preferred replica was of no use
+	shunnedTill   time.Time // the leader is to serve the partition itself
+	noRack        bool      // the last fetch asked it to
 
 	// buffered is what was delivered and is not drained yet.
 	bufferedBytes  int
@@ -86,9 +92,20 @@ type partition struct {
 }
 
 func newPartition(tp TopicPartition) *partition {
-	return &partition{TopicPartition: tp, leader: -1, leaderEpoch: -1, preferred: -1, next: Position{-1, -1},
+	return &partition{TopicPartition: tp, leader: -1, leaderEpoch: -1, preferred: -1, next: Position{-1, -1}, foundIn: -1,
 		end: -1, highWatermark: -1, lastStable: -1, logStart: -1, brokenAt: -1, lastFetch: -1}
 }
+
+// renew starts the partition anew for another topic of the same name. Only what belongs to the reader stays.
+func (p *partition) renew(id wire.UUID) {
+	old := *p
+	*p = *newPartition(p.TopicPartition)
+	p.topicID, p.paused, p.started, p.generation = id, old.paused, old.started, old.generation
+	p.bufferedBytes, p.bufferedChunks, p.endAt = old.bufferedBytes, old.bufferedChunks, old.endAt
+}
+
+// checkedEpoch is the epoch whose end a new leader is asked for; -1 if the position cannot be validated.
+func (p *partition) checkedEpoch() int32 { return max(p.next.Epoch, p.foundIn) }
 
 // void makes everything older worthless: what is buffered, in flight, or being looked up.
 func (p *partition) void(eff *Effects) {
@@ -113,11 +130,11 @@ func (p *partition) resolve(w Where, why string) {
 
 // moveTo makes a position current and tells the application, in order with the data.
 func (p *partition) moveTo(pos Position, eff *Effects) {
-	p.next = pos
+	p.next, p.foundIn = pos, -1
 	p.state = fetching
 	p.started = true
 	p.preferred = -1
-	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation, Moved: &pos})
+	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation, Moved: &pos, TopicID: p.topicID})
 }
 
 // How long the cluster is asked for a newer leader before a position is given up.

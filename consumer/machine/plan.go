@@ -73,7 +73,7 @@ func (f *Fetcher) plan(now time.Time, eff *Effects) {
 		if placing {
 			r.pending++
 		}
-		if fetch := f.planFetch(r, now); fetch != nil {
+		if fetch := f.planFetch(r, len(order), now); fetch != nil {
 			eff.Fetches = append(eff.Fetches, fetch)
 		}
 	}
@@ -153,7 +153,7 @@ func (f *Fetcher) source(p *partition, now time.Time, eff *Effects) int32 {
 // planFetch makes the next request to one broker. What the application still has to read counts: a request that
 // fetches a few partitions of many would cut the answers into small pieces, so it waits until at least half of
 // them have room, unless one has nothing left.
-func (f *Fetcher) planFetch(r *round, now time.Time) *Fetch {
+func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 	b := r.broker
 	if b.inFlight || len(r.want) == 0 || !(r.starving || len(r.want) >= r.held) {
 		return nil
@@ -161,14 +161,23 @@ func (f *Fetcher) planFetch(r *round, now time.Time) *Fetch {
 	// Whoever returned data longest ago goes first, so that a limit on the answer starves nobody. Within a
 	// session the broker does the same.
 	slices.SortStableFunc(r.want, func(a, b *partition) int { return cmp.Compare(a.servedAt, b.servedAt) })
-	parts := make([]FetchPart, len(r.want))
+	parts, noRack := make([]FetchPart, len(r.want)), false
 	for i, p := range r.want {
 		parts[i] = FetchPart{TopicPartition: p.TopicPartition, TopicID: p.topicID, Offset: p.next.Offset, LeaderEpoch: p.leaderEpoch,
 			FetchedEpoch: p.next.Epoch, MaxBytes: f.cfg.MaxPartitionBytes, generation: p.generation}
-		p.lastFetch, p.fetchedBy, p.endAt = b.id, b, now
+		if p.lastFetch < 0 && b.session.has(parts[i]) {
+			b.session.lost() // it was removed and added again. Only a full answer tells where a quiet log ends
+		}
+		if p.lastFetch = b.id; b.id == p.leader { // the end that a follower tells may be old
+			p.fetchedBy, p.endAt = b, now
+		}
+		p.noRack = b.id == p.leader && now.Before(p.shunnedTill)
+		noRack = noRack || p.noRack
 	}
-	fetch := &Fetch{Broker: b.id, MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts)}
-	fetch.MaxBytes = int32(min(int64(f.cfg.MaxBytes), int64(len(parts))*int64(f.cfg.MaxPartitionBytes)))
+	fetch := &Fetch{Broker: b.id, MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts), NoRack: noRack}
+	// All answers under way are at most twice fetch.max.bytes together, however many brokers there are.
+	share := max(2*int64(f.cfg.MaxBytes)/int64(brokers), int64(f.cfg.MaxPartitionBytes))
+	fetch.MaxBytes = int32(min(int64(f.cfg.MaxBytes), share, int64(len(parts))*int64(f.cfg.MaxPartitionBytes)))
 	if r.held+r.pending > 0 {
 		fetch.MaxWait = min(fetch.MaxWait, heldWait)
 	}

@@ -180,7 +180,7 @@ func (m *model) change() {
 	case 4:
 		m.got[tp] = m.rnd.Int64N(l.end + 1)
 		m.note("%s is sought to %d", tp, m.got[tp])
-		m.step(Sought{tp, AtOffset(m.got[tp])})
+		m.step(Sought{TopicPartition: tp, To: AtOffset(m.got[tp])})
 	default:
 		l.end += int64(m.rnd.IntN(20))
 	}

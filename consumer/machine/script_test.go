@@ -82,7 +82,7 @@ func (s *script) command(w []string) {
 		}
 		s.step(ev)
 	case "seek":
-		s.step(Sought{tp(w[1]), s.where(w[2])})
+		s.step(Sought{TopicPartition: tp(w[1]), To: s.where(w[2])})
 	case "remove":
 		s.step(Removed{tp(w[1])})
 	case "pause":
@@ -354,6 +354,9 @@ func (s *script) printFetch(f *Fetch) {
 	}
 	for _, p := range f.Forget {
 		parts = append(parts, fmt.Sprintf("-%s", p.TopicPartition))
+	}
+	if f.NoRack {
+		parts = append(parts, "no-rack")
 	}
 	what := "fetch"
 	if !f.ByID {

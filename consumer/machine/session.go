@@ -89,6 +89,12 @@ func (s *session) next(want []FetchPart) (id, epoch int32, send []FetchPart, for
 	return s.id, s.epoch, send, append(forget, leftovers(old)...)
 }
 
+// has tells whether the broker knows the partition already.
+func (s *session) has(p FetchPart) bool {
+	was, ok := s.parts[p.TopicPartition]
+	return ok && was.TopicID == p.TopicID
+}
+
 // leftovers lists the partitions of a map in an order that does not depend on the map.
 func leftovers(m map[TopicPartition]FetchPart) []Forgotten {
 	out := make([]Forgotten, 0, len(m))

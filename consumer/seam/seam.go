@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Portion is what one transaction commits; see package door.
@@ -67,3 +68,7 @@ func IntakeOf(c *consumer.Consumer) (Intake, error) {
 	}
 	return in.(Intake), nil
 }
+
+// TopicIDOf is the id of the topic that a record was read from, which may be deleted by now. It is zero if the consumer has no group,
+// or the broker no ids.
+func TopicIDOf(r consumer.Record) wire.UUID { return door.TopicID(&r) }

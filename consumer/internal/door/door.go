@@ -1,14 +1,18 @@
-// Package door leads from consumer/seam into package consumer. It lies below both: consumer fills the variable when it starts,
-// and seam uses it. So what only package txn needs is not part of what users read.
+// Package door leads from consumer/seam into package consumer. It lies below both: consumer fills the variables when it starts,
+// and seam uses them. So what only package txn needs is not part of what users read.
 package door
 
 import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Intake makes a seam.Intake for a *consumer.Consumer.
 var Intake func(c any) (any, error)
+
+// TopicID is seam.TopicIDOf for a *consumer.Record.
+var TopicID func(r any) wire.UUID
 
 // Portion is what a consumer has handed out, or passed over, since the last Settle or Rewind.
 type Portion struct {

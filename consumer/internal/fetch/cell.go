@@ -1,7 +1,6 @@
 package fetch
 
 import (
-	"encoding/binary"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -13,11 +12,11 @@ import (
 type Cell struct {
 	machine.TopicPartition
 
-	state  atomic.Uint64    // generation << 1, plus one when paused
-	offset atomic.Int64     // of the next record to hand out, -1 unknown
-	epoch  atomic.Int32     // leader epoch of the last record handed out, -1 unknown
-	topic  [2]atomic.Uint64 // id of the topic that was read last, zero unknown
-	held   atomic.Int64     // first offset that is handed out and not done, -1 none; see Hold
+	state  atomic.Uint64             // generation << 1, plus one when paused
+	offset atomic.Int64              // of the next record to hand out, -1 unknown
+	epoch  atomic.Int32              // leader epoch of the last record handed out, -1 unknown
+	topic  atomic.Pointer[wire.UUID] // that the position is of, nil unknown
+	held   atomic.Int64              // first offset that is handed out and not done, -1 none; see Hold
 
 	// These belong to Driver.mu.
 	pending int   // deliveries of this generation, queued or in the reader's hands
@@ -65,16 +64,31 @@ func (c *Cell) Done() machine.Position {
 	return p
 }
 
-// TopicID is the id of the topic that the position was reached in; zero while nothing was read, or if the broker has none.
-func (c *Cell) TopicID() (id wire.UUID) {
-	binary.BigEndian.PutUint64(id[:8], c.topic[0].Load())
-	binary.BigEndian.PutUint64(id[8:], c.topic[1].Load())
-	return id
+// TopicID is the id of the topic that the position is of; zero while unknown, or if the broker has none. Read it before the
+// position: then an old topic's offset never gets the id of the new one.
+func (c *Cell) TopicID() wire.UUID {
+	if id := c.topic.Load(); id != nil {
+		return *id
+	}
+	return wire.UUID{}
+}
+
+// move sets the position, which may be of another topic. Driver.mu is held.
+func (c *Cell) move(to machine.Position, topic wire.UUID) {
+	if old := c.TopicID(); !old.IsZero() && !topic.IsZero() && topic != old {
+		c.offset.Store(-1)
+		if c.Held() {
+			c.Hold(to.Offset) // nothing of the new topic is done
+		}
+	}
+	c.setTopic(topic)
+	c.setPosition(to)
 }
 
 func (c *Cell) setTopic(id wire.UUID) {
-	c.topic[0].Store(binary.BigEndian.Uint64(id[:8]))
-	c.topic[1].Store(binary.BigEndian.Uint64(id[8:]))
+	if !id.IsZero() && id != c.TopicID() {
+		c.topic.Store(new(id))
+	}
 }
 
 const pausedBit = 1

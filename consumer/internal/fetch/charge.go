@@ -1,17 +1,13 @@
 package fetch
 
-import (
-	"sync/atomic"
-
-	"github.com/ottla-kafka/ottla/client/seam"
-)
+import "sync/atomic"
 
 // charge is what one answer holds of the client's memory budget. Its chunks share it; the last one that is left
 // behind gives it back. What the application keeps of the records afterwards is its own affair.
 type charge struct {
-	budget *seam.Budget
-	bytes  int64
-	users  atomic.Int32
+	d     *Driver
+	bytes int64
+	users atomic.Int32
 
 	pool  *pool       // takes block when nobody uses it any more; nil: the garbage collector does
 	block []byte      // the memory of the answer
@@ -21,14 +17,15 @@ type charge struct {
 // settle turns what was reserved for an answer into what it took. Nothing can make an answer wait that is here
 // already, so what goes beyond the reservation overdraws the budget. That is at most the rest of one batch, which
 // brokers send whole.
-func settle(b *seam.Budget, reserved, size int64) *charge {
+func (d *Driver) settle(reserved, size int64) *charge {
 	switch {
 	case size < reserved:
-		b.Release(reserved - size)
+		d.budget.Release(reserved - size)
 	case size > reserved:
-		b.Charge(size - reserved)
+		d.budget.Charge(size - reserved)
 	}
-	c := &charge{budget: b, bytes: size}
+	d.ahead.bytes.Add(size)
+	c := &charge{d: d, bytes: size}
 	c.users.Store(1)
 	return c
 }
@@ -38,7 +35,7 @@ func (c *charge) use() { c.users.Add(1) }
 // leave gives up one use.
 func (c *charge) leave() {
 	if c.users.Add(-1) == 0 {
-		c.budget.Release(c.bytes)
+		c.d.Charge(-c.bytes)
 		if c.pool != nil && !c.kept.Load() {
 			c.pool.put(c.block)
 		}

@@ -33,7 +33,8 @@ type Options struct {
 type Driver struct {
 	opts   Options
 	cl     *client.Client
-	budget *seam.Budget
+	budget *seam.Budget // the part of the client's for fetching ahead
+	ahead  ahead
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	stop   func()         // of the topology subscription
@@ -54,11 +55,13 @@ type Driver struct {
 	todo    machine.Effects
 	closed  bool
 
-	starving int // fetches that wait for memory
+	starving int     // fetches that wait for memory
+	resting  []*Cell // see rouse
 
 	reports  []error     // for the reader, about the consumer as a whole; bounded by maxReports
 	reported atomic.Bool // reports or final is not empty
-	final    error       // why nothing will come any more
+	final    error       // why nothing will come any more, until Recover
+	told     bool        // the reader has got final
 }
 
 // maxReports bounds the errors that wait for a reader who does not come.
@@ -71,14 +74,20 @@ type item struct {
 	reading *Reading
 }
 
+// due tells whether the reader may take it now.
+func (it item) due() bool {
+	return it.Moved != nil || !it.cell.paused() && (it.Chunk == nil || !it.cell.atEnd())
+}
+
 // New starts a driver: one goroutine, which Close ends.
 func New(o Options) *Driver {
 	ctx, cancel := context.WithCancel(context.Background())
 	d := &Driver{
-		opts: o, cl: o.Client, budget: seam.BudgetOf(o.Client), ctx: ctx, cancel: cancel,
+		opts: o, cl: o.Client, budget: seam.BudgetOf(o.Client).ForFetching(), ctx: ctx, cancel: cancel,
 		wake: make(chan struct{}, 1), ready: make(chan struct{}, 1),
 		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{},
 	}
+	d.ahead.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
 	if o.Reuse {
 		d.pool = &pool{}
 	}
@@ -139,7 +148,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		ready = d.deliver(del) || ready
 	}
 	if d.starving > 0 && (len(eff.Deliver) > 0 || pausedEvent(ev)) {
-		d.evict()
+		d.evict(false)
 	}
 	if gone, ok := ev.(machine.Removed); ok && d.cells[gone.TopicPartition] != nil {
 		if d.ends != nil {
@@ -148,7 +157,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		}
 		delete(d.cells, gone.TopicPartition)
 	}
-	return d.keep(&eff), ready
+	return d.keep(&eff) || d.mayUnpark(), ready
 }
 
 func pausedEvent(ev machine.Event) bool {
@@ -183,7 +192,7 @@ func (d *Driver) void(list []machine.Voided) {
 // drop forgets a delivery that nobody will read.
 func (d *Driver) drop(it item) {
 	if it.reading != nil {
-		d.budget.Release(it.reading.plain) // of the batch that is open in it
+		d.Charge(-it.reading.plain) // of the batch that is open in it
 		it.reading.plain = 0
 	}
 	it.cell.leave(it.Generation)
@@ -200,7 +209,7 @@ func (d *Driver) deliver(del machine.Delivery) (ready bool) {
 		return false
 	}
 	if del.Moved != nil && c.pending == 0 {
-		c.setPosition(*del.Moved)
+		c.move(*del.Moved, del.TopicID)
 		return d.ends != nil // perhaps it is its end
 	}
 	if del.Failure != nil {
@@ -231,9 +240,11 @@ func (d *Driver) run() {
 			return
 		}
 		d.todo.Wake = false
+		d.rouse()
 		d.step(machine.Woke{})
 		todo := d.todo
 		d.todo = machine.Effects{Wake: todo.Wake}
+		todo.Fetches = d.admit(todo.Fetches)
 		due := d.machine.Deadline()
 		ready := len(d.queue) > 0
 		d.mu.Unlock()
@@ -289,7 +300,7 @@ func (d *Driver) Close(ctx context.Context) error {
 }
 
 // Report gives the reader an error about the consumer as a whole; it goes on afterwards. With final the error is the
-// answer to every further call.
+// answer to every further call, until Recover.
 func (d *Driver) Report(err error, final bool) {
 	d.mu.Lock()
 	switch {
@@ -324,7 +335,20 @@ func (d *Driver) report() (err error, final bool) {
 		d.reported.Store(len(d.reports) > 0 || d.final != nil)
 		return err, false
 	}
-	return d.final, d.final != nil
+	d.told = d.final != nil
+	return d.final, d.told
+}
+
+// Recover forgets the final error if the reader has got it, and tells whether it did.
+func (d *Driver) Recover() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.told {
+		return false
+	}
+	d.final, d.told = nil, false
+	d.reported.Store(len(d.reports) > 0)
+	return true
 }
 
 // Cell is what is shared about a partition, nil if it is not read. It stays of use after the partition was removed.

@@ -27,6 +27,7 @@ func (r *Reader) Until(ends map[machine.TopicPartition]int64, reached func() boo
 	for _, c := range r.d.cells {
 		c.until = r.d.until(c.TopicPartition)
 	}
+	signal(r.d.wake) // see rouse
 }
 
 // until is where a partition ends. d.mu is held.
@@ -62,7 +63,7 @@ func (r *Reader) behindEnd() bool {
 func (r *Reader) ended() bool {
 	r.d.mu.Lock()
 	if r.d.starving > 0 {
-		r.d.evict()
+		r.d.evict(false)
 	}
 	r.d.mu.Unlock()
 	return r.reached()
@@ -81,12 +82,14 @@ func (d *Driver) Read() bool {
 	return true
 }
 
-// Halted tells whether nothing more is read of a partition until it is sought.
-func (d *Driver) Halted(tp machine.TopicPartition) bool {
+// Halted is why nothing more is read of a partition until it is sought; nil if it is read.
+func (d *Driver) Halted(tp machine.TopicPartition) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	c := d.cells[tp]
-	return c != nil && c.err != nil
+	if c := d.cells[tp]; c != nil {
+		return c.err
+	}
+	return nil
 }
 
 // Look makes a Next that waits look again whether the ends are reached.

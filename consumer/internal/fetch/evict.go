@@ -1,11 +1,59 @@
 package fetch
 
-import "slices"
+import (
+	"slices"
+	"time"
 
-// evict drops what partitions have buffered that are paused or at their end, except a chunk that is half read, and lets it be fetched again
-// later. It is done when memory is short: otherwise one such partition could hold the whole budget, and the others
-// would wait for it for ever. d.mu is held.
-func (d *Driver) evict() {
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// starvedAfter is how long a fetch waits for memory before chunks that are half read give way too.
+const starvedAfter = 2 * time.Second
+
+// awaitMemory waits for the client's budget on behalf of a fetch. If the application has nothing to do meanwhile, it frees what it
+// can. When that does not help within default.api.timeout.ms, it warns.
+func (d *Driver) awaitMemory(f *machine.Fetch, bytes int64) error {
+	granted := make(chan error, 1)
+	go func() { granted <- d.budget.Acquire(d.ctx, bytes) }() // ends before this function
+	tick := time.NewTicker(starvedAfter)
+	defer tick.Stop()
+	for fed, warned := time.Now(), false; ; {
+		select {
+		case err := <-granted:
+			return err
+		case <-tick.C:
+		}
+		d.mu.Lock()
+		hungry := d.hungry()
+		if hungry {
+			d.evict(true)
+		}
+		d.mu.Unlock()
+		if !hungry {
+			fed = time.Now()
+		} else if !warned && time.Since(fed) >= d.opts.Machine.APITimeout {
+			used, limit := d.budget.Used()
+			d.cl.Logger().Warn("kafka consumer: a fetch waits for memory; raise client.MemoryBudget, or look for handlers that do not finish",
+				"broker", f.Broker, "partitions", d.fetchedFrom(f.Broker), "for", time.Since(fed), "used", used, "budget", limit)
+			warned = true
+		}
+	}
+}
+
+// fetchedFrom names the first few partitions that a broker leads.
+func (d *Driver) fetchedFrom(broker int32) (names []string) {
+	for _, p := range d.Partitions() {
+		if p.Leader == broker && !p.Paused && len(names) < 10 {
+			names = append(names, p.TopicPartition.String())
+		}
+	}
+	return names
+}
+
+// evict drops what partitions have buffered that are paused or at their end, and lets it be fetched again later. It is done when
+// memory is short: otherwise such partitions could hold the whole budget, and the others would wait for ever. Chunks that are half
+// read go only with begun, because Run pauses its partitions often and briefly. d.mu is held.
+func (d *Driver) evict(begun bool) {
 	var paused []*Cell // all of them first: evicting one moves the queue
 	for _, it := range d.queue {
 		if (it.cell.paused() || it.cell.atEnd()) && !slices.Contains(paused, it.cell) {
@@ -13,17 +61,18 @@ func (d *Driver) evict() {
 		}
 	}
 	for _, c := range paused {
-		d.evictCell(c)
+		d.evictCell(c, begun)
 	}
 }
 
-func (d *Driver) evictCell(c *Cell) {
+func (d *Driver) evictCell(c *Cell, begun bool) {
+	goes := func(it item) bool { return it.cell == c && (begun || it.reading == nil) }
 	var first *item
 	bytes, chunks := 0, 0
 	for i := range d.queue {
 		it := &d.queue[i]
 		switch {
-		case it.cell != c || it.reading != nil:
+		case !goes(*it):
 			continue
 		case it.Chunk == nil:
 			return // an error or a move among them: their order must stay
@@ -33,10 +82,35 @@ func (d *Driver) evictCell(c *Cell) {
 		bytes += len(it.Chunk.Records)
 		chunks++
 	}
-	if first == nil || !d.machine.Rewind(c.TopicPartition, first.Generation, first.Chunk.From, bytes, chunks) {
+	if first == nil {
 		return
 	}
-	d.keepItems(func(it item) bool { return it.cell != c || it.reading != nil })
+	from := first.Chunk.From
+	if g := first.reading; g != nil && g.From > from.Offset {
+		from = machine.Position{Offset: g.From, Epoch: -1} // the cell may have the epoch of the next batch already
+	}
+	if first.Chunk.TopicID == d.machine.Of(c.TopicPartition).TopicID && d.machine.Rewind(c.TopicPartition, first.Generation, from, bytes, chunks) {
+		d.keepItems(func(it item) bool { return !goes(it) })
+		if !c.paused() && !slices.Contains(d.resting, c) { // it is at its end, and would be fetched and evicted over and over
+			d.resting = append(d.resting, c)
+			d.machine.Step(time.Now(), machine.Paused{TopicPartition: c.TopicPartition})
+		}
+	}
+}
+
+// rouse lets partitions be fetched again that were evicted at their end and are not there any more. d.mu is held.
+func (d *Driver) rouse() {
+	d.resting = slices.DeleteFunc(d.resting, func(c *Cell) bool {
+		current := d.cells[c.TopicPartition] == c
+		if current && !c.paused() {
+			ev := machine.Event(machine.Resumed{TopicPartition: c.TopicPartition})
+			if c.atEnd() {
+				ev = machine.Paused{TopicPartition: c.TopicPartition} // the application may have resumed it
+			}
+			d.machine.Step(time.Now(), ev)
+		}
+		return !current || !c.atEnd()
+	})
 }
 
 // keepItems drops the items of the queue that keep does not want.

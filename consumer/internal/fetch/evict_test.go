@@ -57,7 +57,7 @@ func (r *rig) answer(codec compress.Codec, n int, partitions ...int32) {
 	r.Step(machine.Woke{})
 	require.NotEmpty(r.t, r.todo.Fetches)
 	f := r.todo.Fetches[0]
-	owner := settle(r.budget, 0, 0)
+	owner := r.settle(0, 0)
 	defer owner.leave()
 	ev := machine.FetchReceived{Broker: 1, SessionID: 5}
 	for _, part := range f.Parts {
@@ -103,7 +103,7 @@ func TestEvictionDropsWhatPausedPartitionsHold(t *testing.T) {
 	r.Step(machine.Paused{TopicPartition: at(0)})
 	r.Step(machine.Paused{TopicPartition: at(1)})
 	r.mu.Lock()
-	r.evict()
+	r.evict(false)
 	r.mu.Unlock()
 	require.Equal(t, []int32{2, 2}, r.queued())
 	for p, left := range []int{0, 0, 2} {
@@ -130,7 +130,7 @@ func TestEvictionKeepsWhatIsHalfReadAndTheOrderOfErrors(t *testing.T) {
 	require.NoError(t, err)
 	require.Nil(t, g)
 	r.mu.Lock()
-	r.evict()
+	r.evict(false)
 	r.mu.Unlock()
 	require.Equal(t, []int32{0}, r.queued())
 	r.Step(machine.Resumed{TopicPartition: at(0)})

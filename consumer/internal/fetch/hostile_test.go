@@ -33,7 +33,7 @@ func FuzzHostile(f *testing.F) {
 			return
 		}
 		d := &Driver{cells: map[machine.TopicPartition]*Cell{}, budget: budget}
-		charged := settle(budget, 0, int64(len(body)))
+		charged := d.settle(0, int64(len(body)))
 		defer charged.leave()
 		ev, _, err := d.decodeFetch(&machine.Fetch{}, seam.Reply{Version: version, Body: body}, charged)
 		if err != nil {

@@ -78,10 +78,10 @@ func (d *Driver) fetch(f *machine.Fetch) {
 	}
 	d.mu.Lock()
 	d.starving++
-	d.evict()
+	d.evict(false)
 	d.mu.Unlock()
 	d.group.Go(func() { // ends when there is memory, or with d.ctx
-		err := d.budget.Acquire(d.ctx, reserve)
+		err := d.awaitMemory(f, reserve)
 		d.mu.Lock()
 		d.starving--
 		d.mu.Unlock()
@@ -115,7 +115,7 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 
 // answered takes the outcome of a fetch, in the connection's goroutine.
 func (d *Driver) answered(f *machine.Fetch, reserve int64, r seam.Reply, block []byte) {
-	charged := settle(d.budget, reserve, int64(len(r.Body)))
+	charged := d.settle(reserve, int64(len(r.Body)))
 	if block != nil && r.Err == nil {
 		charged.pool, charged.block = d.pool, block
 	}
@@ -156,6 +156,7 @@ func (d *Driver) lookUp(l *machine.Lookup) {
 	call.Done = func(r seam.Reply) { d.Step(decodeOffsets(l, r)) }
 	if l.Epochs {
 		call.Key, call.Append = wire.KeyOffsetForLeaderEpoch, appendEpochs(l)
+		call.MinVersion = 3 // older ones need rights on the cluster
 		call.Done = func(r seam.Reply) { d.Step(d.decodeEpochs(l, r)) }
 	}
 	if wait := d.opts.Machine.MaxWait; wait > 0 {

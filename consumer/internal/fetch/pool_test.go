@@ -44,7 +44,7 @@ func TestPoolIsBoundedAndForgets(t *testing.T) {
 func TestBlockComesBackWithItsLastUserUnlessItIsKept(t *testing.T) {
 	for _, keep := range []bool{false, true} {
 		var p pool
-		c := settle(seam.NewBudget(0), 0, 0)
+		c := (&Driver{budget: seam.NewBudget(0)}).settle(0, 0)
 		c.pool, c.block = &p, p.get(100)
 		c.use()
 		c.leave()

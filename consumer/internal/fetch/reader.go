@@ -46,6 +46,9 @@ func (r *Reader) Leave() {
 	r.busy.Store(false)
 }
 
+// Entered tells whether somebody has the reader.
+func (r *Reader) Entered() bool { return r.busy.Load() }
+
 // Waiting tells whether somebody waits for data in Next.
 func (r *Reader) Waiting() bool { return r.wait.Load() }
 
@@ -265,7 +268,7 @@ func (r *Reader) openBatch() {
 	// overdraw the budget; fetches then wait the longer. max.decompressed.batch.bytes bounds it.
 	if n := int64(cap(g.It.Decompressed())); n > 0 {
 		r.spare = nil
-		r.d.budget.Charge(n)
+		r.d.Charge(n)
 		g.plain = n
 	}
 }
@@ -277,7 +280,7 @@ func (r *Reader) closeBatch() {
 		r.spare = b[:0]
 	}
 	if g.plain > 0 {
-		r.d.budget.Release(g.plain)
+		r.d.Charge(-g.plain)
 		g.plain = 0
 	}
 }
@@ -349,7 +352,7 @@ func (r *Reader) take() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i, it := range d.queue {
-		if it.cell.paused() && it.Moved == nil || it.Chunk != nil && it.cell.atEnd() {
+		if !it.due() {
 			continue
 		}
 		copy(d.queue[i:], d.queue[i+1:])
@@ -365,7 +368,7 @@ func (r *Reader) take() bool {
 			r.failed = &Failed{it.TopicPartition, *it.Failure}
 		case it.Moved != nil:
 			it.cell.leave(it.Generation)
-			it.cell.setPosition(*it.Moved)
+			it.cell.move(*it.Moved, it.TopicID)
 		}
 		return true
 	}

@@ -18,7 +18,9 @@ func (d *Driver) appendFetch(f *machine.Fetch) func([]byte, int16) ([]byte, erro
 		req.MinBytes = d.opts.MinBytes
 		req.MaxBytes = f.MaxBytes
 		req.SessionId, req.SessionEpoch = f.SessionID, f.Epoch
-		req.RackId = d.opts.Rack
+		if !f.NoRack {
+			req.RackId = d.opts.Rack
+		}
 		if d.opts.ReadCommitted {
 			req.IsolationLevel = 1
 		}

@@ -27,6 +27,13 @@ func (d *Driver) Position(tp machine.TopicPartition) (p machine.Position, ok boo
 	return c.Position(), true
 }
 
+// Of is what the machine knows of a partition.
+func (d *Driver) Of(tp machine.TopicPartition) machine.Known {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.machine.Of(tp)
+}
+
 // Partitions lists what is read, by topic and partition.
 func (d *Driver) Partitions() []Info {
 	d.mu.Lock()

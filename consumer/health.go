@@ -1,0 +1,81 @@
+package consumer
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// Health is the state of a consumer, for liveness and readiness probes.
+type Health struct {
+	// OK means that there are no Problems. A consumer that is slow, or waits for a rebalance, is OK.
+	OK bool
+	// Joined means that the consumer is in its group. For a queue it means that it has got partitions. It is true for a consumer
+	// that joins no group.
+	Joined bool
+	// Reading means that a loop, Poll, Run or Serve is under way.
+	Reading bool
+	// Stuck is how long no record was done although some are waiting, to within 5 s. Partitions that you have paused do not count.
+	// A queue does not know what is waiting, so it is zero there.
+	Stuck time.Duration
+	// Halted are the partitions that are not read until Seek.
+	Halted []TopicPartition
+	// Problems say what keeps records from being processed, one sentence each. They are: a refusal by the group, Run or Serve that has
+	// failed, a topic that does not exist or may not be read, a halted partition, fetches that have failed for
+	// default.api.timeout.ms, and being Stuck for MaxPollInterval. The Health of the client has them too.
+	Problems []string
+}
+
+// Health returns the state of the consumer. It asks no broker and does not block.
+func (c *Consumer) Health() Health {
+	now := time.Now()
+	h := Health{Joined: !c.cfg.joins(), Reading: c.reader.Entered(), Stuck: c.progress.stuck(now)}
+	var ended error
+	switch {
+	case c.closing.Load():
+		return Health{Problems: []string{ErrClosed.Error()}}
+	case c.queue != nil:
+		h.Joined, h.Reading, ended = c.queue.health()
+	case c.group != nil:
+		h.Joined, ended = c.group.health()
+	}
+	if ended != nil {
+		h.Problems = append(h.Problems, "reading has ended: "+ended.Error())
+	}
+	topics := c.topicCodes()
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		if code := topics[name]; code != errcode.None {
+			h.Problems = append(h.Problems, topicProblem(name, code))
+		}
+	}
+	for _, p := range c.driver.Partitions() {
+		if p.Halted != nil {
+			h.Halted = append(h.Halted, p.TopicPartition)
+			h.Problems = append(h.Problems, fmt.Sprintf("%s is halted until Seek: %v", p.TopicPartition, p.Halted))
+		} else if since := now.Sub(p.Failing); !p.Failing.IsZero() && !p.Paused && since >= c.cfg.APITimeout {
+			h.Problems = append(h.Problems, fmt.Sprintf("%s could not be fetched for %s: %v", p.TopicPartition, since.Round(time.Second), p.Err))
+		}
+	}
+	if limit := c.cfg.Group.MaxPollInterval; limit > 0 && h.Stuck >= limit {
+		h.Problems = append(h.Problems, fmt.Sprintf("records are waiting, and none was done for %s", h.Stuck.Round(time.Second)))
+	}
+	h.OK = len(h.Problems) == 0
+	return h
+}
+
+func (g *group) health() (joined bool, ended error) {
+	g.mu.Lock()
+	m, refusal, gaveUp := g.member, g.refusal, g.gaveUp
+	g.mu.Unlock()
+	return g.alone != nil || m != nil && refusal == nil && m.Generation().ID >= 0, cmp.Or(refusal, gaveUp)
+}
+
+func (q *queue) health() (joined, reading bool, ended error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.member != nil && q.member.Context().Err() == nil && len(q.sessions) > 0, len(q.readers) > 0, q.err
+}

@@ -1,0 +1,108 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// requireProblem checks that consumer and client are not OK, and say why.
+func requireProblem(t *testing.T, c *consumer.Consumer, text string) {
+	t.Helper()
+	own, client := c.Health(), c.Client().Health(t.Context())
+	require.Contains(t, fmt.Sprint(own.Problems), text)
+	require.Equal(t, own.Problems, client.Problems)
+	require.False(t, own.OK || client.OK)
+}
+
+func nop(context.Context, consumer.Record) error { return nil }
+
+func TestHealthNamesATopicThatDoesNotExist(t *testing.T) {
+	for name, group := range map[string][]consumer.Option{
+		"no group": nil,
+		"classic":  {consumer.Group("g"), consumer.GroupProtocol("classic")},
+		"consumer": {consumer.Group("g"), consumer.GroupProtocol("consumer")},
+		"queue":    {consumer.ShareGroup("g")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				c, err := consumer.New(fl.cl, append(group, consumer.Topics("orders", "later"))...)
+				require.NoError(t, err)
+				idle(t, c)
+				time.Sleep(20 * time.Second)
+				requireProblem(t, c, "topic later does not exist")
+				require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "later", Partitions: 1}))
+				time.Sleep(20 * time.Second)
+				require.Equal(t, consumer.Health{OK: true, Joined: true, Reading: true}, c.Health())
+			}, fakebroker.Config("auto.create.topics.enable", "false"))
+		})
+	}
+}
+
+func TestHealthKnowsThatRunHasFailed(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c := fl.member()
+		require.Equal(t, consumer.Health{OK: true}, c.Health())
+		fl.writeTo("orders", 0, 1)
+		require.Error(t, c.Run(t.Context(), func(context.Context, consumer.Record) error { return consumer.Permanent(errors.New("sold out")) }))
+		requireProblem(t, c, "sold out")
+		require.False(t, c.Health().Reading)
+		stop := running(t, c, nop)
+		time.Sleep(time.Minute)
+		require.ErrorIs(t, stop(), context.Canceled)
+		require.Equal(t, consumer.Health{OK: true, Joined: true}, c.Health())
+	})
+}
+
+func TestHealthKnowsOfFailingAndHaltedPartitions(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, err := consumer.New(fl.cl, consumer.Assign("orders", 0))
+		require.NoError(t, err)
+		failing := fl.k.Inject(fault.Fetch().Error(errcode.KafkaStorageError))
+		time.Sleep(30 * time.Second)
+		require.True(t, c.Health().OK, "it may still pass")
+		time.Sleep(time.Minute)
+		requireProblem(t, c, "orders-0 could not be fetched for 1m30s")
+		failing.Remove()
+		fl.recreate(0, 1)
+		time.Sleep(10 * time.Second)
+		requireProblem(t, c, "orders-0 is halted")
+		require.Equal(t, []consumer.TopicPartition{tp("orders", 0)}, c.Health().Halted)
+		require.NoError(t, c.Close())
+		require.True(t, fl.cl.Health(t.Context()).OK)
+	})
+}
+
+func TestHandlersThatHangShowInHealthAndLag(t *testing.T) {
+	withFleet(t, 6, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 5900)
+		c, wake := fl.member(consumer.StallPolicy(consumer.StallWarn)), make(chan struct{})
+		running(t, c, func(context.Context, consumer.Record) error { <-wake; return nil }, consumer.Buffer(100))
+		time.Sleep(time.Minute)
+		write(t, fl.cl, "orders", 5900, 20000)
+		time.Sleep(time.Minute)
+		lag, h := c.Client().Metrics().Lag[0], c.Health()
+		total := c.Client().Health(t.Context()).TotalLag
+		time.Sleep(4 * time.Minute)
+		late := c.Health()
+		close(wake)
+		require.EqualValues(t, 25900, total)
+		require.Equal(t, "g", lag.Group)
+		require.InDelta(t, 120, lag.Age.Seconds(), 5)
+		require.InDelta(t, 120, h.Stuck.Seconds(), 5)
+		require.True(t, h.OK, "a record may take MaxPollInterval")
+		require.Contains(t, fmt.Sprint(late.Problems), "none was done for 5m")
+		time.Sleep(20 * time.Second)
+		require.Equal(t, consumer.Health{OK: true, Joined: true, Reading: true}, c.Health())
+		require.Zero(t, c.Client().Metrics().Lag[0].Age)
+	})
+}

@@ -1,0 +1,63 @@
+package fetch
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// ahead bounds what a consumer has fetched and not processed, over all partitions. Above the limit, fetches are parked until the
+// application has caught up. Paused partitions and stuck handlers may hold all of it, so an application with nothing to do still
+// gets small fetches.
+type ahead struct {
+	limit  int64
+	bytes  atomic.Int64     // answers, open batches, and records that wait for handlers
+	busy   atomic.Bool      // see Driver.SetBusy
+	parked []*machine.Fetch // at most one for each broker; belongs to Driver.mu
+}
+
+// Charge counts memory that fetched records take, or gives it back if bytes is negative. It may overdraw the client's budget.
+func (d *Driver) Charge(bytes int64) {
+	if bytes > 0 {
+		d.budget.Charge(bytes)
+	} else if bytes < 0 {
+		d.budget.Release(-bytes)
+	}
+	if now := d.ahead.bytes.Add(bytes); now < d.ahead.limit && now-bytes >= d.ahead.limit {
+		signal(d.wake)
+	}
+}
+
+// SetBusy says whether records wait for a free handler. Then the application has work although the reader has none.
+func (d *Driver) SetBusy(busy bool) {
+	if a := &d.ahead; a.busy.Load() != busy && a.busy.Swap(busy) && a.bytes.Load() >= a.limit {
+		signal(d.wake)
+	}
+}
+
+// hungry tells that the application has nothing to do next. d.mu is held.
+func (d *Driver) hungry() bool {
+	return !d.ahead.busy.Load() && !slices.ContainsFunc(d.queue, item.due)
+}
+
+// mayUnpark tells whether admit would let a parked fetch go. d.mu is held.
+func (d *Driver) mayUnpark() bool {
+	return len(d.ahead.parked) > 0 && (d.ahead.bytes.Load() < d.ahead.limit || d.hungry())
+}
+
+// admit returns the fetches that may be sent now, and parks the others. d.mu is held.
+func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
+	a := &d.ahead
+	if a.parked = append(a.parked, planned...); !d.mayUnpark() {
+		return nil
+	}
+	out := a.parked
+	a.parked = nil
+	if a.bytes.Load() >= a.limit {
+		for _, f := range out {
+			f.MaxBytes = min(f.MaxBytes, d.opts.Machine.MaxPartitionBytes)
+		}
+	}
+	return out
+}

@@ -1,0 +1,116 @@
+package consumer_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// backlog writes n records of a size to each of the first partitions of "orders", in batches of about 4 KiB.
+func (fl *fleet) backlog(partitions, n, size int) {
+	p, err := producer.New(fl.cl, producer.BatchSize(4096), producer.Compression(producer.None))
+	require.NoError(fl.t, err)
+	for i := range partitions * n {
+		r := producer.Record{Topic: "orders", Value: fmt.Appendf(nil, "%*d", size, i)}
+		require.NoError(fl.t, p.Submit(fl.t.Context(), r.To(int32(i%partitions)), nil))
+	}
+	require.NoError(fl.t, p.Close())
+}
+
+func (fl *fleet) budgeted(bytes int64, opts ...consumer.Option) *consumer.Consumer {
+	cl, err := client.New(client.Cluster(fl.k), client.MemoryBudget(bytes))
+	require.NoError(fl.t, err)
+	fl.t.Cleanup(func() { require.NoError(fl.t, cl.Close()) })
+	c, err := consumer.New(cl, append(opts, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest))...)
+	require.NoError(fl.t, err)
+	return c
+}
+
+func TestHandlersThatSendGetTheirShareOfTheBudget(t *testing.T) {
+	withFleet(t, 24, func(t *testing.T, fl *fleet) {
+		fl.backlog(24, 64, 1000)
+		c, l := fl.budgeted(1<<20, consumer.MaxPartitionBytes(64<<10)), &ledger{}
+		p, err := producer.New(c.Client())
+		require.NoError(t, err)
+		running(t, c, func(ctx context.Context, r consumer.Record) error {
+			time.Sleep(10 * time.Millisecond)
+			if _, err := p.Send(ctx, r.Forward("out")); err != nil {
+				return consumer.Permanent(err)
+			}
+			l.add(r)
+			return nil
+		})
+		time.Sleep(30 * time.Second)
+		l.once(t, 24*64)
+	}, fakebroker.Topic("out", 1))
+}
+
+func TestPartitionsThatArePausedHalfReadLeaveTheBudgetToOthers(t *testing.T) {
+	withFleet(t, 8, func(t *testing.T, fl *fleet) {
+		fl.backlog(7, 200, 1000)
+		c := fl.budgeted(256 << 10)
+		for range 7 {
+			require.NoError(t, c.Pause(take(t, c, 1)[0].TopicPartition()))
+		}
+		fl.writeTo("orders", 7, 1)
+		require.EqualValues(t, 7, take(t, c, 1)[0].Partition)
+		require.NoError(t, c.Resume(tp("orders", 0)))
+		for i, r := range take(t, c, 199) {
+			require.EqualValues(t, i+1, r.Offset)
+		}
+	})
+}
+
+func TestFetchingAheadHasOneBoundForAllPartitions(t *testing.T) {
+	const partitions, maxBytes = 100, 32 << 10
+	for _, way := range []string{"Records", "Run"} {
+		t.Run(way, func(t *testing.T) {
+			withFleet(t, partitions, func(t *testing.T, fl *fleet) {
+				fl.backlog(partitions, 16, 1000)
+				c, l := fl.member(consumer.MaxBytes(maxBytes), consumer.MaxPartitionBytes(8<<10)), &ledger{}
+				wake, done := make(chan struct{}), make(chan error)
+				ctx, cancel := context.WithCancel(within(t, time.Hour))
+				go func() {
+					done <- waysToRead[way](ctx, c, func(_ context.Context, r consumer.Record) error {
+						if <-wake; l.add(r) == partitions*16 {
+							cancel()
+						}
+						return nil
+					})
+				}()
+				time.Sleep(time.Minute)
+				fetched := c.Client().Metrics().FetchedBytes
+				lag := c.Client().Health(ctx).TotalLag
+				close(wake)
+				<-done
+				cancel()
+				require.LessOrEqual(t, fetched, int64(4*maxBytes))
+				require.InDelta(t, partitions*16, lag, 1, "also of partitions that wait for their turn")
+				l.once(t, partitions*16)
+			})
+		})
+	}
+}
+
+func TestPartitionsAtTheirEndAreNotFetchedOverAndOver(t *testing.T) {
+	withFleet(t, 20, func(t *testing.T, fl *fleet) {
+		fl.k.Net().Delay(time.Millisecond)
+		fl.writeTo("orders", 0, 1)
+		c := fl.budgeted(8<<10, consumer.UntilEnd())
+		for _, err := range c.Records(within(t, time.Minute)) {
+			require.NoError(t, err)
+			fl.backlog(20, 2, 1000)
+			time.Sleep(10 * time.Second)
+		}
+		require.Less(t, c.Client().Metrics().FetchLatency.Count, int64(100))
+		take(t, c, 40)
+	})
+}

@@ -1,0 +1,206 @@
+package consumer_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+)
+
+// recreate deletes "orders", and creates it again after a while with one partition and n records. Their values begin at 1000.
+func (fl *fleet) recreate(after time.Duration, n int) {
+	fl.t.Helper()
+	_, err := admin.New(fl.cl).DeleteTopics(fl.t.Context(), "orders")
+	require.NoError(fl.t, err)
+	time.Sleep(after)
+	require.NoError(fl.t, fl.k.CreateTopic(fl.t.Context(), fakebroker.TopicSpec{Name: "orders", Partitions: 1}))
+	write(fl.t, fl.cl, "orders", 1000, n)
+}
+
+// slowly notes the records of the new topic, and takes its time for each record.
+func slowly(fresh *ledger) consumer.Handler {
+	return func(_ context.Context, r consumer.Record) error {
+		time.Sleep(100 * time.Millisecond)
+		if len(r.Value) > 3 {
+			fresh.add(r)
+		}
+		return nil
+	}
+}
+
+func bothProtocols(t *testing.T, f func(t *testing.T, fl *fleet, opts ...consumer.Option)) {
+	for _, protocol := range []string{"classic", "consumer"} {
+		t.Run(protocol, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) { f(t, fl, consumer.GroupProtocol(protocol)) })
+		})
+	}
+}
+
+func TestRunReadsAllOfAnAdoptedTopic(t *testing.T) {
+	bothProtocols(t, func(t *testing.T, fl *fleet, opts ...consumer.Option) {
+		write(t, fl.cl, "orders", 0, 100)
+		c, fresh := fl.member(append(opts, consumer.OnTopicReplaced(consumer.ReplacedAdopt))...), &ledger{}
+		stop := running(t, c, slowly(fresh), consumer.Concurrency(1))
+		_, err := fl.k.AwaitGroup(t.Context(), "g", fakebroker.GroupIs("Stable"))
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		fl.recreate(0, 200)
+		time.Sleep(2 * time.Minute)
+		require.ErrorIs(t, stop(), context.Canceled)
+		require.Equal(t, 200, fresh.len())
+		require.Equal(t, map[int32]int64{0: 200}, fl.committed(0))
+	})
+}
+
+// When Run ends it goes back to what is done. That offset means nothing in the new topic.
+func TestRunDoesNotCarryItsOffsetIntoTheNewTopic(t *testing.T) {
+	for name, policy := range map[string]consumer.ReplacedPolicy{"adopt": consumer.ReplacedAdopt, "stop": consumer.ReplacedStop} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 100)
+				c, fresh := fl.member(consumer.OnTopicReplaced(policy), consumer.ManualCommit()), &ledger{}
+				stop := running(t, c, slowly(fresh), consumer.Concurrency(1))
+				time.Sleep(time.Second)
+				fl.recreate(0, 200)
+				time.Sleep(3 * time.Second)
+				if err := stop(); policy == consumer.ReplacedStop {
+					require.ErrorIs(t, err, consumer.ErrTopicReplaced)
+					require.ErrorIs(t, readAll(t, "Run", c, fresh, 200), consumer.ErrTopicReplaced, "until a Seek")
+					require.NoError(t, c.SeekToBeginning())
+				}
+				require.NoError(t, readAll(t, "Run", c, fresh, 200))
+			})
+		})
+	}
+}
+
+func TestRecordsOfTheOldTopicAreNotCommittedForTheNewOne(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 100)
+		c := fl.member(consumer.OnTopicReplaced(consumer.ReplacedAdopt), consumer.ManualCommit())
+		old := take(t, c, 100)
+		fl.recreate(0, 200)
+		fresh := take(t, c, 1)
+		require.ErrorIs(t, c.CommitRecords(t.Context(), old[99]), consumer.ErrTopicReplaced)
+		require.Empty(t, fl.committed(0))
+		require.NoError(t, c.CommitRecords(t.Context(), fresh...))
+		require.Equal(t, map[int32]int64{0: 1}, fl.committed(0))
+	})
+}
+
+func TestOnePollOfBothTopicsCommitsNothingOfTheNewOne(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 100)
+		c := fl.member(consumer.OnTopicReplaced(consumer.ReplacedAdopt))
+		take(t, c, 40)
+		fl.recreate(0, 200)
+		time.Sleep(4 * time.Second)
+		list, err := c.Poll(t.Context(), 500)
+		require.NoError(t, err)
+		require.Len(t, list, 260)
+		time.Sleep(10 * time.Second)
+		require.Zero(t, fl.committed(0)[0], "they are not done yet")
+	})
+}
+
+func TestMemberHaltsAtATopicThatWasAwayForAWhile(t *testing.T) {
+	bothProtocols(t, func(t *testing.T, fl *fleet, opts ...consumer.Option) {
+		write(t, fl.cl, "orders", 0, 100)
+		c, fresh := fl.member(opts...), &ledger{}
+		go func() {
+			time.Sleep(30 * time.Second)
+			fl.recreate(10*time.Second, 200)
+		}()
+		require.ErrorIs(t, c.Run(within(t, 10*time.Minute), slowly(fresh)), consumer.ErrTopicReplaced)
+		require.Zero(t, fresh.len())
+		time.Sleep(10 * time.Second)
+		require.NoError(t, c.SeekToBeginning())
+		require.NoError(t, readAll(t, "Run", c, fresh, 200))
+	})
+}
+
+func TestSeekIntoTheNewTopicForgetsTheLeaderEpoch(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, k *logpeer.Cluster) {
+		k.Topic("t", 1)
+		k.MoveLeader("t", 0, 2)
+		k.Announce("t")
+		k.Append(t, "t", 0, 5, 0)
+		c := consume(t, k, consumer.Assign("t", 0), consumer.From(consumer.Earliest))
+		take(t, c, 5)
+		k.ReplaceTopic("t", 1)
+		k.Append(t, "t", 0, 3, 0)
+		_, err := c.Poll(within(t, time.Minute), 1)
+		require.ErrorIs(t, err, consumer.ErrTopicReplaced)
+		require.NoError(t, c.SeekToBeginning())
+		requireRuns(t, take(t, c, 3), nil)
+	})
+}
+
+func TestAResetThatSkipsRecordsIsAWarning(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 1000)
+		first := fl.member()
+		take(t, first, 10)
+		require.NoError(t, first.Commit(t.Context()))
+		require.NoError(t, first.Close())
+		_, err := admin.New(fl.cl).DeleteRecords(t.Context(), map[admin.TopicPartition]int64{tp("orders", 0): 11})
+		require.NoError(t, err)
+		cl, w := logging(t, fl.k, slog.LevelWarn)
+		defer cl.Close()
+		for _, group := range []string{"new", "g"} {
+			require.Empty(t, w.lines(), "the first start of a group needs none")
+			c, err := consumer.New(cl, consumer.Group(group), consumer.Topics("orders"))
+			require.NoError(t, err)
+			nothing(t, c, 20*time.Second)
+		}
+		require.Len(t, w.lines("WARN", "topic=orders partition=0", "offset 10 -> 1000"), 1, fmt.Sprint(w.lines()))
+	})
+}
+
+func TestAnOffsetOfTheNewTopicIsCommittedAlthoughTheOldOneHadIt(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 4)
+		c := fl.member(consumer.OnTopicReplaced(consumer.ReplacedAdopt))
+		for range 2 {
+			take(t, c, 4)
+			require.NoError(t, c.Commit(t.Context()))
+			require.Equal(t, map[int32]int64{0: 4}, fl.committed(0))
+			fl.recreate(0, 4)
+		}
+	})
+}
+
+func TestStoredOffsetsAreFoundByAClientThatKnewTheOldTopic(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		cl, _ := logging(t, fl.k, slog.LevelWarn)
+		defer cl.Close()
+		_, err := cl.AwaitTopics(t.Context(), "orders")
+		require.NoError(t, err)
+		fl.recreate(0, 3)
+		c, err := consumer.New(cl, consumer.Group("g"), consumer.Assign("orders", 0), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		take(t, c, 3)
+	})
+}
+
+func TestADeletedTopicIsAWarning(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		cl, w := logging(t, fl.k, slog.LevelWarn)
+		defer cl.Close()
+		c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"))
+		require.NoError(t, err)
+		nothing(t, c, 20*time.Second)
+		_, err = admin.New(fl.cl).DeleteTopics(t.Context(), "orders")
+		require.NoError(t, err)
+		nothing(t, c, 30*time.Second)
+		require.Len(t, w.lines("WARN", "topic orders does not exist"), 1)
+	})
+}
