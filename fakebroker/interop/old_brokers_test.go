@@ -18,9 +18,12 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // oldKafkas names the older versions of Apache Kafka to test with, VERSION=FOLDER with a space between two: .ci/run old sets
@@ -43,6 +46,7 @@ func TestOldBrokers(t *testing.T) {
 			}{
 				{"quickstart", oldExample("2.1", "quickstart")}, {"eos", oldExample("2.5", "eos", "-n", "3000")}, {"records", oldRecords},
 				{"group", oldGroup}, {"transactions", oldTransactions}, {"pipe", oldPipe}, {"admin", oldAdmin},
+				{"profile", oldProfile},
 			} {
 				t.Run(part.name, func(t *testing.T) { part.test(t, cl, broker.addr) })
 			}
@@ -129,6 +133,40 @@ func oldExample(first, name string, args ...string) func(*testing.T, *client.Cli
 			require.Regexp(t, `brokers from 2\.\d on|brokers 2\.\d`, r.stderr)
 		}
 	}
+}
+
+// oldProfile compares the profile of a release with the real broker: the highest version of each request, and the features.
+func oldProfile(t *testing.T, real *client.Client, _ string) {
+	version := oldVersion(t)
+	// Several brokers have a static quorum, as the real one has. The level of kraft.version depends on that.
+	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Profile(version[:strings.LastIndex(version, ".")]))
+	imitated, err := client.New(client.Cluster(k))
+	require.NoError(t, err)
+	defer imitated.Close()
+	offers := func(cl *client.Client) (all []string) {
+		req := message.NewApiVersionsRequest()
+		req.ClientSoftwareName, req.ClientSoftwareVersion = client.SoftwareName, client.SoftwareVersion
+		answer, err := cl.Request(t.Context(), client.AnyBroker(), req)
+		require.NoError(t, err)
+		resp := answer.(*message.ApiVersionsResponse)
+		for _, a := range resp.ApiKeys {
+			// Our broker has only what brokers of 4.4 have. Apache Kafka lists telemetry only with a plug-in.
+			key := wire.Key(a.ApiKey)
+			if least, _, ok := wire.BrokerVersions(key); ok && a.MaxVersion >= least && key != wire.KeyGetTelemetrySubscriptions && key != wire.KeyPushTelemetry {
+				all = append(all, fmt.Sprintf("%s up to %d", key, a.MaxVersion))
+			}
+		}
+		for _, f := range resp.SupportedFeatures {
+			all = append(all, fmt.Sprintf("supports %s %d to %d", f.Name, f.MinVersion, f.MaxVersion))
+		}
+		for _, f := range resp.FinalizedFeatures {
+			all = append(all, fmt.Sprintf("has %s %d", f.Name, f.MaxVersionLevel))
+		}
+		return all
+	}
+	want := offers(real)
+	require.Greater(t, len(want), 30)
+	require.ElementsMatch(t, want, offers(imitated))
 }
 
 // oldTopic makes a topic as brokers of every version let one: with both numbers named.
@@ -298,7 +336,7 @@ func oldAdmin(t *testing.T, cl *client.Client, _ string) {
 		require.NotEmpty(t, rows[0].Entries)
 		return err
 	})
-	can("changing configs", "2.3", func() error {
+	can("changing configs", "2.1", func() error {
 		_, err := a.AlterConfigs(ctx, admin.ConfigChange{Resource: admin.TopicConfigs(topic), Name: "retention.ms", Value: "86400000"})
 		return err
 	})
