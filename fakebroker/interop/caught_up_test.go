@@ -14,7 +14,7 @@ import (
 
 // caughtUp returns the arguments that give a node of Apache Kafka the plug-in peers/CaughtUp.java. Without it, a read that
 // follows a change of topics, configs, ACLs, users or quotas sees the change only most of the time.
-// The plug-in needs the controller in the same process, and benchmarks must not pay for it.
+// The plug-in needs the controller in the same process, and JmxReporter among metric.reporters. Benchmarks must not pay for it.
 func caughtUp(conf string) ([]string, error) {
 	settings, err := os.ReadFile(conf)
 	if err != nil || !strings.Contains(string(settings), "process.roles=broker,controller") || flag.Lookup("test.bench").Value.String() != "" {

@@ -29,7 +29,7 @@ func TestApacheKafkaReadsOurMetrics(t *testing.T) {
 	_, err := peerClasses()
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "pushed.tsv")
-	kafka := startSmallKafka(t, nil, []string{"metric.reporters=TelemetrySink", "telemetry.sink.file=" + file})
+	kafka := startSmallKafka(t, nil, []string{"metric.reporters=TelemetrySink,org.apache.kafka.common.metrics.JmxReporter", "telemetry.sink.file=" + file})
 	a := admin.New(newClient(t, kafka.addr))
 	_, err = a.CreateTopics(t.Context(), admin.NewTopic{Name: "orders", Partitions: 1})
 	require.NoError(t, err)
