@@ -226,7 +226,7 @@ func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code e
 		a := fp.p.replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
 			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart, Throttled: f.broker.replication.sent.holds(fp.p.topic, fp.index)})
 		code, diverging, fp.withheld = a.Code, a.Diverging, a.Withheld
-	} else if code = fp.p.mayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 && fp.fetchedEpoch >= 0 && !fp.p.lags(fp.fetchedEpoch) {
+	} else if code = fp.p.mayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 && fp.fetchedEpoch >= 0 {
 		diverging, code = divergence(fp.p.log, fp)
 	}
 	if code != errcode.None {
@@ -279,15 +279,10 @@ func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize 
 	return errcode.None
 }
 
-// lags reports whether this is a follower that has no record of an epoch yet. It cannot compare then, and need not: what consumers get
-// here is committed.
-func (p *partition) lags(epoch int32) bool {
-	return p.replica.Shared() && epoch > p.log.LatestEpoch() && p.replica.MayRead(-1, true) != errcode.None
-}
-
 var noDivergence = storage.EpochEnd{Epoch: -1, EndOffset: -1}
 
 // divergence compares the epoch of a reader's last record with the log (KIP-320, KIP-595). Epoch -1 means that they agree.
+// A follower that has no record of the epoch yet responds OFFSET_OUT_OF_RANGE, as Apache Kafka's does.
 func divergence(log *storage.Log, fp *fetchPartition) (storage.EpochEnd, errcode.Code) {
 	if fp.offset < log.LogStartOffset() {
 		return noDivergence, errcode.OffsetOutOfRange
