@@ -84,6 +84,7 @@ func TestSessionFindsReplacedTopic(t *testing.T) {
 				}))
 			}
 			commit("old")
+			time.Sleep(time.Second) // a marker that reaches the new topic makes it expect sequence 0, which costs an abort
 			adm := admin.New(connect(t, k))
 			for old := k.Leader("t", 0); k.Leader("t", 0) == old; {
 				_, err := adm.DeleteTopics(t.Context(), "t")

@@ -55,6 +55,11 @@ func TestClusterReplacesATopicBelowProducers(t *testing.T) {
 				return leader == 2 && epoch > 0
 			})
 			send()
+			// A marker that reaches the new topic could cost an abort.
+			eventually(t, "the marker is written", func() bool {
+				ends, err := c.adm.ListOffsets(ctx, admin.Latest, tp)
+				return err == nil && ends[0].Offset == 3
+			})
 
 			_, err = c.adm.DeleteTopics(ctx, tp.Topic)
 			require.NoError(t, err)
