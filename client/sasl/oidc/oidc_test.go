@@ -203,7 +203,7 @@ func TestAssertionsAreSigned(t *testing.T) {
 			form.Store(r.PostForm)
 			_, _, basic := r.BasicAuth()
 			fmt.Fprintf(w, `{"access_token":"%t"}`, basic)
-		}), Assertion: &oidc.Assertion{KeyFile: file, Algorithm: strings.ToLower(algorithm), Issuer: "app", Subject: "app", Audience: "idp", Unique: true, Early: time.Minute, TemplateFile: template}}
+		}), Assertion: &oidc.Assertion{KeyFile: file, Algorithm: strings.ToLower(algorithm), Issuer: "app", Subject: "app", Audience: "idp", Early: time.Minute, TemplateFile: template}}
 		for grant, source := range map[string]func(context.Context) (sasl.Token, error){"client_credentials": oidc.ClientCredentials(c), "urn:ietf:params:oauth:grant-type:jwt-bearer": oidc.JWTBearer(c)} {
 			token, err := get(t, source)
 			require.NoError(t, err)
