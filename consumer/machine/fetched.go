@@ -131,7 +131,7 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 		f.fetchError(p, now, b, part.Code, eff)
 		return
 	}
-	redirect := part.Diverging == nil && part.Preferred >= 0 && part.Preferred != b.id && f.view.Broker(part.Preferred)
+	redirect := part.Diverging == nil && part.Preferred >= 0 && part.Preferred != b.id
 	if !redirect || len(part.Records) > 0 {
 		p.fine()
 	}

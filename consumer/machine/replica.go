@@ -18,6 +18,11 @@ func (f *Fetcher) redirected(p *partition, now time.Time, to int32, eff *Effects
 	if p.noRack { // the broker's replica selector does not go by racks
 		f.retry(p, now, to, errRedirected, false, eff)
 	}
+	if !f.view.Broker(to) { // the leader knows more than the client's metadata
+		eff.Refresh = true
+		f.shun(p, now, eff)
+		return
+	}
 	p.preferred, p.preferredTill = to, now.Add(f.cfg.ReplicaExpiry)
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeReplica, TopicPartition: p.TopicPartition, Broker: to,
 		Old: p.next, New: p.next, Reason: "the leader prefers this replica"})
