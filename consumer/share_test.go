@@ -270,3 +270,17 @@ func TestAQueueFollowsItsTopics(t *testing.T) {
 		require.Equal(t, g.Members[0].ID, c.Membership().Generation.MemberID)
 	})
 }
+
+// Writes of share state wait for replication, so they must not take the connections that followers fetch on.
+func TestAQueueOfManyReplicatedPartitionsStarts(t *testing.T) {
+	for _, group := range []string{"a", "b"} { // their coordinators differ
+		withFleet(t, 40, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 200)
+			c, err := consumer.New(fl.cl, consumer.ShareGroup(group), consumer.Topics("orders"))
+			require.NoError(t, err)
+			began := time.Now()
+			require.NoError(t, readAll(t, "Records", c, &ledger{}, 200))
+			require.Less(t, time.Since(began), 20*time.Second)
+		}, fakebroker.Brokers(2), fakebroker.GroupConfig(group, "share.auto.offset.reset", "earliest"))
+	}
+}

@@ -159,7 +159,7 @@ func (n *Node) leave() (err error) {
 		}
 	}
 	if n.replicas != nil {
-		err = errors.Join(err, n.replicas.Close(), n.o.Brokers.Close())
+		err = errors.Join(err, n.replicas.Close(), n.o.Brokers.Close(), n.o.Leaders.Close())
 	}
 	if n.storage != nil {
 		err = errors.Join(err, n.storage.Close(-1, time.Now()))
@@ -169,7 +169,7 @@ func (n *Node) leave() (err error) {
 
 // closeWays ends the connections to other nodes.
 func (n *Node) closeWays() {
-	_, _ = n.replicas.Close(), n.o.Brokers.Close()
+	_, _, _ = n.replicas.Close(), n.o.Brokers.Close(), n.o.Leaders.Close()
 	if way := n.way.Load(); way != nil {
 		_ = way.Close()
 	}

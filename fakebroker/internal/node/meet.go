@@ -29,6 +29,7 @@ func (n *Node) meet(ctx context.Context) error {
 		return err
 	}
 	n.replicas, n.o.Brokers = channel.New(n.others(n.atControllers)), channel.New(n.others(atBrokers))
+	n.o.Leaders = channel.New(n.others(atBrokers))
 	if n.o.ClusterID == "" {
 		n.o.ClusterID, err = n.clusterID(ctx)
 	}

@@ -50,6 +50,8 @@ type Options struct {
 	Halt func(error)
 	// Brokers takes requests to other brokers. Nil if there are none.
 	Brokers *channel.Channel
+	// Leaders takes the fetches of followers; nil means Brokers. Requests that wait for replication must not hold them up.
+	Leaders *channel.Channel
 	// Profile is what clients see of the broker. Nil: the broker as it is.
 	Profile *profile.Profile
 	// Bugs are the mistakes to be made on purpose; see package bug.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -111,7 +112,7 @@ func (r *replication) send(to int32, req message.Request, timeout time.Duration,
 		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, to)) // ends with done
 		return
 	}
-	r.b.opts.Brokers.Send(node, req, timeout, done)
+	cmp.Or(r.b.opts.Leaders, r.b.opts.Brokers).Send(node, req, timeout, done)
 }
 
 // release has fetchers let go of partitions that they must not copy any more, before any of them gets another role.
