@@ -26,7 +26,12 @@ func (c core) Attach(o door.Order, shutdown func(context.Context) error) (detach
 	added := &role{shutdown}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed {
+	if r.closed { // nobody else would end the role's goroutines
+		go func() { // ends within CloseTimeout
+			ctx, cancel := context.WithTimeout(context.Background(), c.cfg.CloseTimeout)
+			defer cancel()
+			_ = shutdown(ctx) // the role's own Close returns the error
+		}()
 		return func() {}
 	}
 	r.open[o], r.ever[o] = append(r.open[o], added), true

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 // endings are the ways in which a program ends its consumer.
@@ -207,5 +208,21 @@ func TestAbandonedMemberIsMissed(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, rs[0].Offset)
 		require.Greater(t, time.Since(began), 5*time.Second)
+	})
+}
+
+// The bubble fails if a goroutine is left.
+func TestRolesOnAClosedClientAreClosed(t *testing.T) {
+	onBroker(t, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		require.NoError(t, cl.Close())
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"))
+		require.NoError(t, err)
+		synctest.Wait()
+		_, err = p.Send(t.Context(), producer.Record{Topic: "orders"})
+		require.ErrorIs(t, err, producer.ErrClosed)
+		_, err = c.Poll(t.Context(), 1)
+		require.ErrorIs(t, err, consumer.ErrClosed)
 	})
 }

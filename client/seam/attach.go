@@ -19,7 +19,8 @@ const (
 )
 
 // Attach makes Client.Close and Client.Shutdown call shutdown before they close connections. detach ends that. It may be
-// called at any time, from shutdown too, and more than once. See the package's doc for the rules.
+// called at any time, from shutdown too, and more than once. See the package's doc for the rules. If the client is closed already,
+// shutdown is called soon from another goroutine.
 func Attach(cl *client.Client, o Order, shutdown func(context.Context) error) (detach func()) {
 	return door.Of(cl).Attach(o, shutdown)
 }
