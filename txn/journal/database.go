@@ -89,8 +89,6 @@ type transaction interface {
 type kafka interface {
 	// take makes this process the only one that can send as the member. It ends a transaction that another one has left open.
 	take(ctx context.Context, m member) (link, error)
-	// incarnation is a text that a topic made anew does not share with the old one; empty if that is not known.
-	incarnation(topic string) string
 	// trouble is why no broker answers; nil if one does, or if that is not known.
 	trouble() error
 }

@@ -62,6 +62,9 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	if err := cfg.validate(name); err != nil {
 		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}
+	ctx, cancel := context.WithCancelCause(ctx) // sessions are retried, also on a closed client
+	defer cancel(nil)
+	defer seam.Attach(cl, seam.Member, func(context.Context) error { cancel(client.ErrClosed); return nil })()
 	cluster, err := admin.New(cl).DescribeCluster(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("journal %q: %w", name, err)

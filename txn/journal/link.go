@@ -11,7 +11,6 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // sessions makes transactional sessions for members. Their transactional id is also the group whose offsets are the witness: each
@@ -32,13 +31,6 @@ func (k sessions) take(ctx context.Context, m member) (link, error) {
 		return nil, err
 	}
 	return session{s, k}, nil
-}
-
-func (k sessions) incarnation(topic string) string {
-	if t := k.cl.Topology().Topic(topic); t != nil && t.ID != (wire.UUID{}) {
-		return t.ID.String()
-	}
-	return ""
 }
 
 func (k sessions) trouble() error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/txn"
 )
 
@@ -69,9 +70,8 @@ type input struct {
 // process tries until the record is done, or handle fails.
 func (in *input) process(ctx context.Context, r consumer.Record) error {
 	j := in.j
-	// The client may know the next topic of this name already. Records of that one begin with a step back.
-	if in.at.incarnation == "" || r.Offset < in.at.next {
-		in.at.incarnation = j.kafka.incarnation(r.Topic)
+	if id := seam.TopicIDOf(r); !id.IsZero() { // the client may know the next topic of this name already
+		in.at.incarnation = id.String()
 	}
 	in.at.partition, in.at.next = r.Partition, r.Offset+1
 	for pause := minPause; ; pause = min(2*pause, maxPause) {

@@ -12,8 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -148,4 +150,24 @@ func TestPipeSkipsNothingOfAnAdoptedTopic(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		require.Equal(t, want, slices.DeleteFunc(p.values(), func(v string) bool { return v[0] == 'o' }))
 	})
+}
+
+func TestOpenEndsWhenItsClientIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		s.k.Inject(fault.InitProducerID().Hang())
+		time.AfterFunc(time.Second, func() { s.cl.Close() })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		_, err := Open(ctx, s.cl, Database{anyCluster{view{s.w.db, &process{w: s.w}}}}, "orders")
+		require.ErrorIs(t, err, client.ErrClosed)
+		require.NoError(t, ctx.Err())
+	})
+}
+
+// anyCluster is a store that belongs to whichever cluster asks.
+type anyCluster struct{ view }
+
+func (anyCluster) register(_ context.Context, _, cluster, mark string, _ time.Duration) (string, string, error) {
+	return cluster, mark, nil
 }

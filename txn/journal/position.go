@@ -23,7 +23,7 @@ import (
 type position struct {
 	key         string // for the column topic; see positionKey
 	partition   int32
-	incarnation string // see kafka.incarnation
+	incarnation string // the id of the topic; empty if brokers have none
 	next        int64
 }
 

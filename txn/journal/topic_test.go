@@ -57,8 +57,7 @@ func (p *process) take(ctx context.Context, m member) (link, error) {
 	})
 }
 
-func (p *process) trouble() error            { return nil }
-func (p *process) incarnation(string) string { return "" }
+func (p *process) trouble() error { return nil }
 
 type memoryLink struct {
 	p             *process
