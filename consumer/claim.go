@@ -23,6 +23,7 @@ type claim struct {
 	cell      *fetch.Cell // nil before it is read
 	start     where       // where the application sent it before it was read
 	committed position    // what the group has, as far as this consumer knows; Offset -1: nothing
+	repeatAt  time.Time   // when to commit that once more; zero: never
 	tried     position    // what a transaction under way has sent to be committed; Offset -1: nothing
 	seen      int64       // position at its last Portion, -1 none
 	sought    *span       // what a transaction had in hand when the application last sought

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -210,10 +211,14 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 func (c *claim) news() (p position, news bool) {
 	p = c.done()
 	if p.Offset < 0 || p.Offset == c.committed.Offset {
-		return p, false
+		return p, p.Offset >= 0 && !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt)
 	}
 	return p, p.Offset > c.committed.Offset || c.cell.Position().Offset < c.committed.Offset
 }
+
+// repeatAfter is when a member commits the last offset of a quiet partition once more. A broker may apply a request that the client has
+// given up after newer ones, and nothing else would put that right. Without membership, others may have committed since.
+const repeatAfter = 90 * time.Second
 
 // stored notes what the group has.
 func (g *group) stored(offsets map[TopicPartition]Offset) {
@@ -221,6 +226,9 @@ func (g *group) stored(offsets map[TopicPartition]Offset) {
 	defer g.mu.Unlock()
 	for tp, o := range offsets {
 		if c := g.claims[tp]; c != nil {
+			if c.repeatAt = (time.Time{}); o.At != c.committed.Offset && g.alone == nil {
+				c.repeatAt = time.Now().Add(repeatAfter)
+			}
 			c.committed = position{Offset: o.At, Epoch: o.Epoch()}
 		}
 		if m, ok := g.missed[tp]; ok && o.At >= m.to {

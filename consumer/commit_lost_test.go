@@ -9,6 +9,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // What was handed out of a partition that is gone cannot be committed. Commit and CommitAsync say so.
@@ -104,5 +106,20 @@ func TestCommitAfterCloseSaysWhatIsNotCommitted(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, a.Shutdown(context.Background()))
 		require.ErrorIs(t, a.Commit(within(t, time.Minute)), consumer.ErrClosed)
+	})
+}
+
+func TestACommitThatIsAppliedLateDoesNotStay(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c := fl.member()
+		idle(t, c)
+		late := fl.k.Inject(fault.On(wire.KeyOffsetCommit).Late(time.Minute).After(1).Times(1))
+		for range 3 {
+			time.Sleep(20 * time.Second)
+			fl.writeTo("orders", 0, 5)
+		}
+		time.Sleep(3 * time.Minute)
+		require.Equal(t, 1, late.Hits())
+		require.Equal(t, map[int32]int64{0: 15}, fl.committed(0))
 	})
 }
