@@ -1,0 +1,142 @@
+//go:build explore
+
+package sdk
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// checkSafety compares the logs with what the program was told. All clients are closed.
+func (w *world) checkSafety() {
+	output := w.readOutput()
+	if w.readDeadLetters(); w.DeadLetter {
+		w.must("apply retention", w.k.ApplyRetention(w.ctx, deadTopic))
+	}
+	letters := w.readDeadLetters()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.checkSends(output)
+	for _, s := range w.subscriptions {
+		w.checkOrder(s)
+		w.checkPipes(s, output)
+		for id := range s.dead {
+			if !letters[id] {
+				w.failLocked("safety: a dead letter is gone", "", "retention has deleted that of %v at once", w.records[id])
+			}
+		}
+	}
+}
+
+// readOutput returns the offsets of each committed value.
+func (w *world) readOutput() map[string][]int64 {
+	found := map[string][]int64{}
+	if len(w.sent) == 0 && !w.program.transacts() {
+		return found
+	}
+	w.must("read the output", w.asOperator(time.Minute, func(ctx context.Context, cl *client.Client) error {
+		c, err := consumer.New(cl, consumer.Topics(outputTopic), consumer.From(consumer.Earliest), consumer.UntilEnd(),
+			consumer.Isolation(consumer.ReadCommitted))
+		if err != nil {
+			return err
+		}
+		for r, err := range c.Records(ctx) {
+			if err != nil {
+				return err
+			}
+			text := strings.TrimSpace(string(r.Value))
+			found[text] = append(found[text], r.Offset)
+		}
+		return nil
+	}))
+	return found
+}
+
+// readDeadLetters marks the records in the dead-letter topic as done, and returns their ids.
+func (w *world) readDeadLetters() map[int]bool {
+	found := map[int]bool{}
+	if !w.DeadLetter {
+		return found
+	}
+	all, err := w.k.Records(deadTopic, 0, 0)
+	w.must("read the dead letters", err)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, r := range all {
+		found[idOf(r.Value)] = true
+		group, _ := r.Headers.Last(consumer.HeaderDeadGroup)
+		w.subscriptions[string(group)].dead[idOf(r.Value)] = true
+	}
+	return found
+}
+
+func (w *world) checkSends(output map[string][]int64) {
+	for _, s := range w.sent {
+		at := output[s.text()]
+		switch {
+		case len(at) > 1:
+			w.failLocked("safety: a record is written twice", s.how, "%s is at %v", s.text(), at)
+		case len(at) == 1 && s.outcome == notWritten:
+			w.failLocked("safety: a failed record is written", s.how, "%s is at %v", s.text(), at)
+		case len(at) == 0 && s.outcome == written && s.life == w.output.life:
+			w.failLocked("safety: an acknowledged record is lost", s.how, "%s", s.text())
+		case s.err != nil && !s.givenUp() && !w.disturbedBetween(s.at.Add(-staleLimit), s.failed):
+			w.failLocked("progress: a send fails without a disturbance", errorKind(s.err), "%v", s.err)
+		case len(at) == 1 && s.after != nil && s.after.outcome == written && len(output[s.after.text()]) == 1 &&
+			output[s.after.text()][0] > at[0]:
+			w.failLocked("safety: records are written out of order", s.how, "%s is before %s", s.text(), s.after.text())
+		}
+	}
+}
+
+// checkOrder checks that records with one key were first handled in the order of their partition.
+func (w *world) checkOrder(s *subscription) {
+	if s.rewound || w.shares() {
+		return
+	}
+	for _, log := range w.input.logs {
+		var last [keys]*input
+		for _, in := range log {
+			if s.first[in.id] == 0 || s.dead[in.id] {
+				continue
+			}
+			if before := last[in.id%keys]; before != nil && s.first[before.id] > s.first[in.id] {
+				w.failLocked("safety: records are handled out of order", "", "%v came before %v", in, before)
+			}
+			last[in.id%keys] = in
+		}
+	}
+}
+
+// checkPipes checks that each record that only a pipeline has handled has its output exactly once.
+func (w *world) checkPipes(s *subscription, output map[string][]int64) {
+	for _, log := range w.input.logs {
+		for _, in := range log {
+			life, piped := s.piped[in.id]
+			if !piped {
+				continue
+			}
+			w.result.reached["check: exactly once"]++
+			if n := len(output[s.outputOf(in)]); n > 1 && !s.rewound && !w.program.mixesWays() {
+				w.failLocked("safety: a pipeline writes twice", "", "%v has %d outputs", in, n)
+			} else if n == 0 && life == w.output.life && w.owes(s, in) && !s.plain[in.id] && !s.dead[in.id] {
+				w.failLocked("safety: a pipeline loses output", "", "%v has none", in)
+			}
+		}
+	}
+}
+
+// mixesWays reports whether the journal takes turns with another way to read. The two keep positions of their own.
+func (p program) mixesWays() bool {
+	var journal, other bool
+	for _, s := range p.Steps {
+		if s.Do == "read" {
+			journal, other = journal || s.How == "journal.Pipe", other || s.How != "journal.Pipe"
+		}
+	}
+	return journal && other
+}

@@ -1,0 +1,200 @@
+//go:build explore
+
+package sdk
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// watch has the checks that hold at any time, also during disturbances.
+func (w *world) watch() {
+	for _, p := range w.processes {
+		if p != nil {
+			w.watchRequests(p)
+		}
+	}
+	for _, r := range w.readers() {
+		states := slices.DeleteFunc(r.c.Partitions(), func(s consumer.PartitionState) bool { return s.Topic != inputTopic })
+		w.watchSkips(r.sub)
+		if held := w.watchHolds(r, states); held != nil {
+			w.watchHealth(r, held)
+		}
+		w.watchLag(r, states)
+		w.watchMemory(r, states)
+		w.watchMissingTopic(r)
+	}
+}
+
+// busyWatch is what a process had done at the last look.
+type busyWatch struct {
+	at             time.Time
+	requests       int64
+	done, suspects int
+}
+
+// watchRequests finds requests in a loop without a pause. A round trip takes 2 ms, so such a loop makes 500 a second.
+func (w *world) watchRequests(p *process) {
+	now := busyWatch{at: time.Now(), requests: p.requests.Load()}
+	w.locked(func() { now.done = p.done })
+	rate := float64(now.requests-p.busy.requests) / now.at.Sub(p.busy.at).Seconds()
+	if rate > 150 && now.done == p.busy.done {
+		now.suspects = p.busy.suspects + 1
+	}
+	if p.busy = now; now.suspects == 3 {
+		w.fail("bounds: requests without a pause", "", "%s sends %.0f requests a second, and does no work",
+			clientID(p.who), rate)
+	}
+}
+
+// watchSkips checks that each jump of a position has a warning.
+func (w *world) watchSkips(s *subscription) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for ; len(s.skips) > 0 && time.Since(s.skips[0].at) >= sec; s.skips = s.skips[1:] {
+		w.result.reached["check: a skip has a warning"]++
+		if k := s.skips[0]; !k.p.notified(k.at.Add(-sec), k.event.TopicPartition.String()) {
+			w.failLocked("silence: records are skipped", "", "%v went from %d to %d without a warning: %s",
+				k.event.TopicPartition, k.event.Old.Offset, k.event.New.Offset, k.event.Reason)
+		}
+	}
+}
+
+// watchHolds checks that the program hears of a partition whose records wait while its handlers have nothing to do.
+func (w *world) watchHolds(r *reader, states []consumer.PartitionState) (held *input) {
+	reading, now := r.reading(), time.Now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := r.owned
+	r.owned = map[int32]time.Time{}
+	for _, state := range states {
+		since, known := before[state.Partition]
+		if !known || r.paused[state.Partition] > 0 || !reading || r.handlers > 0 {
+			since = now
+		}
+		r.owned[state.Partition] = since
+		if now.Sub(since) < holdLimit || now.Sub(r.active) < holdLimit {
+			continue
+		}
+		in := w.waiting(r.sub, state.Partition)
+		if in == nil || now.Sub(in.at) < holdLimit || state.Position > in.offset || w.undisturbedAll() {
+			continue // checkProgress has the better words for a stall that no disturbance explains
+		}
+		w.result.reached["check: a hold has a warning"]++
+		if !r.p.notified(now.Add(-2*holdLimit), state.TopicPartition.String(), inputTopic, r.sub.group) {
+			w.failLocked("silence: a partition stands still", w.disturbanceNames(),
+				"%v waits for %v without a warning; the consumer has %v",
+				in, holdLimit, state)
+		}
+		held = in
+	}
+	return held
+}
+
+// watchHealth checks that Health is not OK while a partition is held.
+func (w *world) watchHealth(r *reader, held *input) {
+	if h := r.c.Health(); h.OK {
+		w.fail("truth: Health is OK while a partition stands still", w.disturbanceNames(), "%v waits for %v: %+v", held,
+			holdLimit, h)
+	}
+}
+
+func (w *world) undisturbedAll() bool { return w.disturbanceNames() == "" }
+
+// disturbanceNames lists the disturbances of the cluster that have lasted for holdLimit.
+func (w *world) disturbanceNames() string {
+	var names []string
+	for _, d := range w.disturbances {
+		if d.broker != noBroker && d.step.For-time.Until(d.until) >= holdLimit-sec {
+			names = append(names, strings.TrimSpace(d.step.Do+" "+d.step.How))
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
+}
+
+// watchLag checks that the lag includes each record that the consumer could have asked the leader about for lagLimit.
+func (w *world) watchLag(r *reader, states []consumer.PartitionState) {
+	for _, state := range states {
+		log := w.input.logs[state.Partition]
+		old := slices.IndexFunc(log, func(in *input) bool { return time.Since(in.at) < lagLimit })
+		if old < 0 {
+			old = len(log)
+		}
+		if old == 0 || state.Position < 0 || state.Position > log[old-1].offset || state.Halted != nil || w.input.life > 0 {
+			continue
+		}
+		if leader := w.k.Leader(inputTopic, state.Partition); leader == 0 || !w.undisturbed(leader, lagLimit) {
+			continue
+		}
+		w.reach("check: the lag is up to date")
+		got := int64(-1)
+		for _, l := range r.p.cl.Metrics().Lag {
+			if l.Topic == inputTopic && l.Partition == state.Partition {
+				got = l.Lag
+			}
+		}
+		// If the consumer has moved meanwhile, the next look decides.
+		if want := log[old-1].offset + 1 - state.Position; got < want && state.End >= 0 && r.isAt(state) {
+			cause := "while it is fetched"
+			if state.Paused || state.BufferedBytes > 0 {
+				cause = "while it is not fetched"
+			}
+			w.fail("truth: the lag is too low", cause,
+				"the metric says %d, and %d records have waited for %v; the consumer has %v",
+				got, want, lagLimit, state)
+		}
+	}
+}
+
+func (r *reader) isAt(state consumer.PartitionState) bool {
+	return slices.ContainsFunc(r.c.Partitions(), func(now consumer.PartitionState) bool {
+		return now.TopicPartition == state.TopicPartition && now.Position == state.Position
+	})
+}
+
+// watchMemory checks the bound on fetching ahead. Each broker may add one response to it.
+func (w *world) watchMemory(r *reader, states []consumer.PartitionState) {
+	if !w.Small || w.program.hasLarge() {
+		return
+	}
+	buffered := 0
+	for _, state := range states {
+		buffered += state.BufferedBytes
+	}
+	limit := (4 + w.brokers()) * smallFetch
+	if slices.ContainsFunc(w.program.Steps, func(s step) bool { return s.How == "Serve" || s.How == "journal.Pipe" }) {
+		// Each partition has a handler, and the consumer fetches for a handler that would be idle.
+		limit += len(states) * smallFetch
+	}
+	if buffered > limit {
+		w.fail("bounds: fetching ahead", "", "%d bytes are buffered, with fetch.max.bytes %d", buffered, smallFetch)
+	}
+}
+
+// watchMissingTopic checks that Health does not hide a topic that the program names and the cluster lacks.
+func (w *world) watchMissingTopic(r *reader) {
+	w.mu.Lock()
+	idle := time.Since(r.active)
+	w.mu.Unlock()
+	if w.input.exists() || time.Since(w.input.deleted) < staleLimit || idle < staleLimit || !r.reading() || w.Pattern ||
+		len(w.disturbances) > 1 || len(r.removed) > 0 || w.program.has("remove") || w.program.has("resubscribe") {
+		return
+	}
+	w.reach("check: Health knows of a missing topic")
+	if h := w.health(r.p); h.OK || !strings.Contains(fmt.Sprint(h.Problems), inputTopic) {
+		w.fail("truth: Health does not name a missing topic", "", "%+v", h)
+	}
+}
+
+func (w *world) health(p *process) client.Health {
+	ctx, cancel := context.WithTimeout(w.ctx, requestTimeout)
+	defer cancel()
+	return p.cl.Health(ctx)
+}

@@ -1,0 +1,129 @@
+//go:build explore
+
+package sdk
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+)
+
+// database stands in for SQLite, for which this module has no driver. Like SQLite it runs one transaction at a time.
+// It knows only the journal's statements, so it tests the journal's use of Kafka and not its SQL.
+type database struct {
+	w       *world
+	db      *sql.DB
+	lock    chan struct{}
+	tables  tables
+	waiting atomic.Int64 // committed rows
+}
+
+func newDatabase(w *world) *database {
+	d := &database{w: w, lock: make(chan struct{}, 1), tables: newTables()}
+	d.db = sql.OpenDB(d)
+	return d
+}
+
+func (d *database) close() {
+	if d != nil {
+		_ = d.db.Close()
+	}
+}
+
+func (d *database) rows() int64 {
+	if d == nil {
+		return 0
+	}
+	return d.waiting.Load()
+}
+
+func (d *database) Driver() driver.Driver                        { return nil }
+func (d *database) Connect(context.Context) (driver.Conn, error) { return &connection{d: d}, nil }
+
+// connection is also its own transaction, which works on a copy of the tables.
+type connection struct {
+	d       *database
+	tables  *tables // nil outside a transaction
+	release func()
+}
+
+func (c *connection) Prepare(string) (driver.Stmt, error) { return nil, errors.ErrUnsupported }
+func (c *connection) Begin() (driver.Tx, error)           { return nil, errors.ErrUnsupported }
+func (c *connection) Close() error                        { return nil }
+
+func (c *connection) BeginTx(ctx context.Context, _ driver.TxOptions) (_ driver.Tx, err error) {
+	if c.release, err = hold(ctx, c.d.lock); err != nil {
+		return nil, err
+	}
+	c.tables = c.d.tables.clone()
+	return c, nil
+}
+
+func (c *connection) Commit() error {
+	c.d.tables = *c.tables
+	c.d.waiting.Store(int64(len(c.tables.rows)))
+	return c.Rollback()
+}
+
+func (c *connection) Rollback() error {
+	c.tables = nil
+	c.release()
+	return nil
+}
+
+func (c *connection) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	found, err := c.execute(ctx, query, args)
+	return driver.RowsAffected(len(found)), err
+}
+
+func (c *connection) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	found, err := c.execute(ctx, query, args)
+	return &cursor{found}, err
+}
+
+func (c *connection) execute(ctx context.Context, query string, named []driver.NamedValue) ([]row, error) {
+	if c.tables == nil {
+		if _, err := c.BeginTx(ctx, driver.TxOptions{}); err != nil {
+			return nil, err
+		}
+		defer c.Commit()
+	}
+	var args row
+	for _, a := range named {
+		args = append(args, a.Value)
+	}
+	query = strings.Join(strings.Fields(query), " ")
+	i := slices.IndexFunc(statements, func(s statement) bool { return strings.HasPrefix(query, s.prefix) })
+	if i < 0 {
+		c.d.w.fail("explorer: add this statement of the journal to statements", "", "%s", query)
+		return nil, errors.ErrUnsupported
+	}
+	return statements[i].run(c.tables, query, args), nil
+}
+
+type row = []driver.Value
+
+type cursor struct{ rest []row }
+
+func (c *cursor) Close() error { return nil }
+
+func (c *cursor) Columns() []string {
+	if len(c.rest) == 0 {
+		return nil
+	}
+	return make([]string, len(c.rest[0]))
+}
+
+func (c *cursor) Next(to []driver.Value) error {
+	if len(c.rest) == 0 {
+		return io.EOF
+	}
+	copy(to, c.rest[0])
+	c.rest = c.rest[1:]
+	return nil
+}

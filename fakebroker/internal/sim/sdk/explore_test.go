@@ -1,0 +1,147 @@
+//go:build explore
+
+package sdk
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/pprof"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+)
+
+// sample seeds reach every action.
+const sample = 150
+
+var (
+	seeds = flag.Uint64("seeds", sample, "how many seeds TestExplore runs")
+	from  = flag.Uint64("from", 1, "the first seed")
+	only  = flag.String("seed", "", "run only this seed, and print what happens; or several, as in 3,17")
+	with  = flag.String("with", "",
+		"run only programs with these words, and without those after a minus, as in Pipe,-swap")
+	keepGoing = flag.Bool("keep-going", false, "go on after a failure, and group the findings")
+	shrinks   = flag.Int("shrinks", 3, "shrink at most so many programs for each kind of finding")
+	requests  = flag.Bool("requests", false, "the trace also has each request and each record")
+)
+
+func TestExplore(t *testing.T) {
+	list := chosenSeeds(t)
+	if os.Getenv("OTTLA_SEED") == "" {
+		// One goroutine runs at a time anyway. These settings save CPU, and make a seed more likely to repeat.
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+		defer debug.SetGCPercent(debug.SetGCPercent(800))
+		t.Setenv("GODEBUG", os.Getenv("GODEBUG")+",tracebacklabels=1")
+	}
+	reached, report := map[string]int{}, report{}
+	for _, seed := range list {
+		if len(report) > 0 && !*keepGoing {
+			break
+		}
+		p := draw(seed)
+		if !wanted(p) {
+			continue
+		}
+		r := runSeed(t, seed, p)
+		for what, times := range r.reached {
+			reached[what] += times
+		}
+		if r.finding != nil {
+			if fault := openFault(p, *r.finding); fault != "" && *only == "" {
+				t.Logf("seed %d has a known fault: %s", seed, fault)
+			} else {
+				report.add(t, seed, p, r)
+			}
+		} else if len(list) == 1 {
+			t.Logf("%v\n%s", p, strings.Join(r.trace, "\n"))
+		}
+	}
+	if len(report) > 0 {
+		t.Fatal(report)
+	}
+	if len(list) >= sample && *with == "" {
+		t.Log(reached)
+		requireReached(t, reached, len(list))
+	}
+}
+
+// chosenSeeds follows the flags, or OTTLA_SEED. `ottla test` sets that, and then the seed decides the order of
+// goroutines too.
+func chosenSeeds(t *testing.T) (list []uint64) {
+	for text := range strings.FieldsFuncSeq(cmp.Or(*only, os.Getenv("OTTLA_SEED")),
+		func(r rune) bool { return r == ',' }) {
+		seed, err := strconv.ParseUint(text, 10, 64)
+		require.NoError(t, err)
+		list = append(list, seed)
+	}
+	if list == nil {
+		for i := range *seeds {
+			list = append(list, *from+i)
+		}
+	}
+	return list
+}
+
+func wanted(p program) bool {
+	if *with == "" {
+		return true
+	}
+	text := p.String()
+	for word := range strings.SplitSeq(*with, ",") {
+		if word, without := strings.CutPrefix(word, "-"); strings.Contains(text, word) == without {
+			return false
+		}
+	}
+	return true
+}
+
+// runSeed labels the goroutines, so that the traceback of a panic names the seed. It also ends a run that stops the
+// virtual clock.
+func runSeed(t *testing.T, seed uint64, p program) (r result) {
+	watchdog := time.AfterFunc(time.Minute, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d does not end:\n%v", seed, p))
+	})
+	defer watchdog.Stop()
+	pprof.Do(t.Context(), pprof.Labels("seed", strconv.FormatUint(seed, 10)), func(context.Context) { r = run(t, p) })
+	return r
+}
+
+// requireReached checks that each action had its effect. A long run also has to give each check something to look at.
+func requireReached(t *testing.T, reached map[string]int, seeds int) {
+	var all []string
+	for _, a := range actions {
+		if a.hows == nil || seeds < 2000 && a.name != "read" {
+			all = append(all, a.name)
+			continue
+		}
+		for _, how := range a.hows {
+			all = append(all, a.name+" "+how)
+		}
+	}
+	if seeds >= 2000 {
+		for _, name := range profile.Names() {
+			all = append(all, "profile "+name)
+		}
+		all = append(all, "check: the member left", "check: a skip has a warning", "check: a hold has a warning",
+			"check: the lag is up to date", "check: Health knows of a missing topic", "check: exactly once")
+	}
+	for _, what := range all {
+		found := slices.ContainsFunc(slices.Collect(maps.Keys(reached)), func(s string) bool {
+			return s == what || strings.HasPrefix(s, what+" ")
+		})
+		require.True(t, found, "no seed has reached: %s", what)
+	}
+}

@@ -1,0 +1,62 @@
+//go:build explore
+
+package sdk
+
+import (
+	"go/parser"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestMistakesAreFound plants one mistake for each kind of check. The same program has to pass without it.
+func TestMistakesAreFound(t *testing.T) {
+	p := program{Setup: setup{Committed: true, DeadLetter: true}, Steps: []step{
+		{Do: "write", N: 5},
+		{Do: "write", How: "aborted"},
+		{Do: "read"},
+		{Do: "send"},
+		{After: sec, Do: "pause", For: 5 * sec},
+		{After: 2 * sec, Do: "write", N: 5},
+		{Do: "trim"},
+	}}
+	require.Nil(t, run(t, p).finding)
+	for mistake, check := range map[string]string{
+		"a record is dropped":      "safety: skipped",
+		"aborted records are read": "safety: an aborted record was read",
+		"a record is sent twice":   "safety: a record is written twice",
+		"a pause stays":            "progress: stalled",
+		"warnings are lost":        "silence: records are skipped",
+		"the end is stale":         "truth: the state of a partition",
+		"fetches do not wait":      "bounds: requests of an idle client",
+		"a goroutine stays":        "bounds: goroutines outlive Close",
+	} {
+		planted := p
+		if planted.mistake = mistake; mistake == "a record is dropped" {
+			planted.Steps = p.Steps[:3] // trim would delete the record
+		}
+		found := run(t, planted).finding
+		require.NotNil(t, found, mistake)
+		require.Equal(t, check, found.check, mistake)
+	}
+}
+
+func TestAFailureShrinksToAShortProgram(t *testing.T) {
+	p := program{mistake: "a pause stays", Setup: setup{Partitions: 3, Small: true, Secure: true}, Steps: []step{
+		{Do: "write", All: true, N: 12},
+		{After: sec, Do: "send", How: "Submit", N: 4},
+		{Do: "read", How: "Poll", For: 20 * ms},
+		{After: sec, Do: "cut", For: 2 * sec},
+		{After: sec, Do: "pause", All: true, For: 7 * sec},
+		{After: sec, Do: "seek", How: "end"},
+	}}
+	short := shrink(p, func(q program) bool {
+		found := run(t, q).finding
+		return found != nil && found.check == "progress: stalled"
+	})
+	require.Zero(t, short.Setup)
+	require.Regexp(t, `step\{\s+\{Do: "read"\},\s+\{After: [^,]+, Do: "pause"\},\s+\}\}$`, short.String())
+	require.True(t, p.contains(short))
+	_, err := parser.ParseExpr(short.String())
+	require.NoError(t, err)
+}

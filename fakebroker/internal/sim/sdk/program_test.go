@@ -1,0 +1,129 @@
+//go:build explore
+
+package sdk
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+)
+
+// program is everything that a seed draws. The zero value of each field is the simplest choice, and shrinking moves
+// towards it.
+type program struct {
+	Setup   setup
+	Steps   []step
+	mistake string // planted by TestMistakesAreFound
+}
+
+// setup holds the options of the cluster and of all clients.
+type setup struct {
+	Brokers    int    // 0 is one
+	Replicated bool   // every broker has a replica of every partition
+	Partitions int    // of the input topic; 0 is one
+	Profile    string // the release or service that the brokers imitate
+	Secure     bool   // clients log in, and ACLs apply
+	OldTxns    bool   // transaction.version 1
+
+	Group     string // one of groupKinds
+	TwoGroups bool   // each process has a group of its own
+	Static    bool
+	Pattern   bool
+	UntilEnd  bool
+	From      string // "" is Earliest
+	Adopt     bool   // ReplacedAdopt
+	Committed bool   // ReadCommitted
+	Rack      int    // the broker in whose rack the clients are
+
+	Small          bool // fetches and batches of a few KiB
+	Budget         int  // MemoryBudget in KiB
+	Buffer         int  // of Run
+	Concurrency    int  // of Run
+	DeadLetter     bool
+	NoClusterCheck bool // as with brokers before 4.4, which do not check that the client dialed the right one
+}
+
+// groupKinds are the ways to get partitions: all of them, by hand, by hand with offsets in a group, or as a member.
+var groupKinds = []string{"", "assign", "stored", "classic", "cooperative", "consumer", "share"}
+
+func (s setup) brokers() int      { return max(1, s.Brokers) }
+func (s setup) several() bool     { return s.brokers() > 1 }
+func (s setup) secure() bool      { return s.Secure }
+func (s setup) namesTopics() bool { return s.joins() && !s.Pattern }
+func (s setup) assigns() bool     { return s.Group == "assign" || s.Group == "stored" }
+func (s setup) shares() bool      { return s.Group == "share" }
+func (s setup) hasGroup() bool    { return s.Group != "" && s.Group != "assign" }
+func (s setup) joins() bool       { return s.hasGroup() && !s.assigns() }
+func (s setup) commits() bool     { return s.hasGroup() && !s.shares() }
+func (s setup) positions() bool   { return !s.shares() }
+
+// step is one action of the program, or one event in the life of the cluster. The table actions says which fields each
+// one uses.
+type step struct {
+	After  time.Duration // since the step before
+	Do     string
+	How    string
+	Who    int  // the process, 0 or 1
+	Output bool // the step is about the output topic, not the input
+	All    bool // the step is about all partitions, not Part
+	Part   int
+	Broker int
+	N      int
+	For    time.Duration // how long a disturbance lasts, or a handler takes
+
+	Sends              bool // handlers send a record for each one that they get
+	Old, Large, Poison bool // of written records
+}
+
+func (p program) has(action string) bool {
+	return slices.ContainsFunc(p.Steps, func(s step) bool { return s.Do == action })
+}
+
+// String returns the program as a Go expression that run takes.
+func (p program) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "program{Setup: setup%s, Steps: []step{\n", literal(p.Setup))
+	for _, s := range p.Steps {
+		fmt.Fprintf(&b, "\t%s,\n", literal(s))
+	}
+	return b.String() + "}}"
+}
+
+// literal prints the fields of a struct that are not zero.
+func literal(of any) string {
+	var fields []string
+	for field, v := range reflect.ValueOf(of).Fields() {
+		if v.IsZero() {
+			continue
+		}
+		text := fmt.Sprintf("%#v", v)
+		if d, ok := v.Interface().(time.Duration); ok && d%time.Second == 0 {
+			text = fmt.Sprintf("%d * time.Second", d/time.Second)
+		} else if ok {
+			text = fmt.Sprintf("%d * time.Millisecond", d/time.Millisecond)
+		}
+		fields = append(fields, field.Name+": "+text)
+	}
+	return "{" + strings.Join(fields, ", ") + "}"
+}
+
+// contains reports whether p has the options of small, numbers at least as high, and its kinds of steps in the same
+// order.
+func (p program) contains(small program) bool {
+	mine := reflect.ValueOf(p.Setup)
+	for field, v := range reflect.ValueOf(small.Setup).Fields() {
+		own := mine.FieldByIndex(field.Index)
+		if !v.IsZero() && (own.IsZero() || v.Kind() == reflect.String && !own.Equal(v) || v.CanInt() && own.Int() < v.Int()) {
+			return false
+		}
+	}
+	rest := small.Steps
+	for _, s := range p.Steps {
+		if len(rest) > 0 && s.Do == rest[0].Do && s.Output == rest[0].Output && (rest[0].How == "" || s.How == rest[0].How) {
+			rest = rest[1:]
+		}
+	}
+	return len(rest) == 0
+}
