@@ -24,7 +24,8 @@ func (w *world) checkProgress() {
 			w.probeSenders(p)
 		}
 	}
-	w.await(time.Now().Add(progressLimit), w.unread, w.uncommitted, w.unsent)
+	w.await(time.Now().Add(progressLimit), w.unread, w.unsent)
+	w.await(time.Now().Add(commitLimit), w.uncommitted)
 }
 
 // await fails with the finding of the first condition that is still not met at the deadline.

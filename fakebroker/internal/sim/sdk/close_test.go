@@ -119,9 +119,9 @@ func (w *world) forget(p *process) {
 // forgetReader checks that closing has ended the call that reads. A loop cannot notice while its body is running.
 func (w *world) forgetReader(r *reader, clientClosed bool) {
 	w.locked(func() { r.closed = true })
-	opening := len(r.p.opening) > 0 && !clientClosed                                           // journal.Open knows nothing of the consumer
-	ending := strings.HasPrefix(r.way.How, "Pipe") && len(w.disturbances) > 0 && !clientClosed // its transaction needs brokers
-	if r.stopped != nil && r.idle() && !opening && !ending && !within(closeTimeout, func() { <-r.stopped }) {
+	// Closing the consumer alone ends neither journal.Open nor a transaction that waits for a broker.
+	busy := !clientClosed && (len(r.p.opening) > 0 || strings.HasPrefix(r.way.How, "Pipe") && len(w.disturbances) > 0)
+	if r.stopped != nil && r.idle() && !busy && !within(closeTimeout, func() { <-r.stopped }) {
 		w.fail("bounds: reading goes on after Close", r.way.How, "%s has not returned after %v", r.way.How, closeTimeout)
 	}
 	r.stop()

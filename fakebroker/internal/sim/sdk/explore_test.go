@@ -42,7 +42,9 @@ func TestExplore(t *testing.T) {
 	if os.Getenv("OTTLA_SEED") == "" {
 		// One goroutine runs at a time anyway. These settings save CPU, and make a seed more likely to repeat.
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-		defer debug.SetGCPercent(debug.SetGCPercent(800))
+		if os.Getenv("GOGC") == "" {
+			defer debug.SetGCPercent(debug.SetGCPercent(800))
+		}
 		t.Setenv("GODEBUG", os.Getenv("GODEBUG")+",tracebacklabels=1")
 	}
 	reached, report := map[string]int{}, report{}

@@ -14,21 +14,18 @@ var openFaults = []struct {
 	kinds   []string
 	program program
 }{
-	{"a producer that is made on a closed client leaves goroutines",
-		[]string{"bounds: goroutines outlive Close"},
-		program{Steps: []step{{Do: "send"}, {Do: "close"}}}},
-	{"after a Pipe whose abort got no response, Run and Serve are refused for good",
-		[]string{"progress: stalled transactions commit the offsets of this consumer"},
-		program{Steps: []step{{Do: "read"}, {Do: "read"}}}},
-	{"a broker's requests for share state take all connections, and its replica fetches wait behind them",
-		[]string{"progress:", "explorer:", "bounds: an idle client closes slowly", "truth: Close of an idle client fails"},
-		program{Setup: setup{Brokers: 2, Replicated: true, Partitions: 10, Group: "share"}}},
-	{"a commit that timed out overwrites a newer one, and the consumer does not commit again",
+	{"after a Pipe whose abort got no response in time, loops commit nothing and report nothing",
 		[]string{"progress: not committed"},
-		program{Steps: []step{{Do: "fault", How: "delay"}}}},
-	{"a classic member without partitions does not notice that its topic is deleted",
+		program{Steps: []step{{Do: "read", How: "Pipe"}, {Do: "read"}}}},
+	{"with Assign and Group, a commit that timed out can overwrite a newer one for good",
+		[]string{"progress: not committed"},
+		program{Setup: setup{Group: "stored"}, Steps: []step{{Do: "fault", How: "delay"}}}},
+	{"a member without partitions does not notice that its topic is deleted",
 		[]string{"truth: Health does not name a missing topic"},
 		program{Steps: []step{{Do: "read"}, {Do: "read"}, {Do: "recreate"}}}},
+	{"with UntilEnd, fetching ahead has no bound over all partitions",
+		[]string{"bounds: fetching ahead"},
+		program{Setup: setup{Partitions: 10, UntilEnd: true}}},
 }
 
 // openFault returns the known fault that explains a finding, or "".

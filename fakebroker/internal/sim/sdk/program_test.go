@@ -121,7 +121,7 @@ func (p program) contains(small program) bool {
 	}
 	rest := small.Steps
 	for _, s := range p.Steps {
-		if len(rest) > 0 && s.Do == rest[0].Do && s.Output == rest[0].Output && (rest[0].How == "" || s.How == rest[0].How) {
+		if len(rest) > 0 && s.Do == rest[0].Do && s.Output == rest[0].Output && strings.HasPrefix(s.How, rest[0].How) {
 			rest = rest[1:]
 		}
 	}

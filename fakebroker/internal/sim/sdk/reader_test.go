@@ -152,10 +152,14 @@ func (r *reader) stop() {
 	r.stopped = nil
 }
 
-// report takes an error of reading, and does what its documentation advises: a halted partition needs a Seek.
+// report takes an error of reading, and does what its documentation advises: a halted partition needs a Seek,
+// and a session that still has the consumer must be closed.
 func (r *reader) report(err error) {
 	r.p.notify("ERROR " + err.Error())
 	r.w.locked(func() { r.lastErr = err })
+	if errors.Is(err, consumer.ErrInTransaction) {
+		r.p.dropSession("pipe")
+	}
 	for _, state := range r.c.Partitions() {
 		for _, halts := range []error{consumer.ErrTopicReplaced, consumer.ErrTruncated, consumer.ErrOutOfRange,
 			consumer.ErrNoPosition} {

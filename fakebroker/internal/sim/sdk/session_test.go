@@ -24,10 +24,16 @@ func (p *process) session(ctx context.Context, purpose string) (s *txn.Session, 
 }
 
 // dropIfFenced does what the class Fenced advises: the next call makes a new session.
-func (p *process) dropIfFenced(purpose string, s *txn.Session, err error) {
+func (p *process) dropIfFenced(purpose string, err error) {
 	if err != nil && txn.Class(err) == txn.Fenced {
-		p.w.locked(func() { delete(p.sessions, purpose) })
-		_ = s.Close() // its transaction is lost already
+		p.dropSession(purpose)
+	}
+}
+
+func (p *process) dropSession(purpose string) {
+	var s *txn.Session
+	if p.w.locked(func() { s = p.sessions[purpose]; delete(p.sessions, purpose) }); s != nil {
+		_ = s.Close() // the program has given its transaction up already
 	}
 }
 
@@ -54,7 +60,7 @@ func (p *process) sessionDo(ctx context.Context, fill func(func(producer.Record)
 	err = s.Do(ctx, func(ctx context.Context, tx *txn.Tx) error {
 		return fill(func(r producer.Record) error { return tx.Submit(ctx, r, nil) })
 	})
-	p.dropIfFenced("do", s, err)
+	p.dropIfFenced("do", err)
 	return err
 }
 

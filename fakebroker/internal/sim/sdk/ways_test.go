@@ -156,6 +156,6 @@ func (r *reader) pipe(ctx context.Context, s step) error {
 			return nil
 		}, txn.Grace(5*time.Second))
 	}
-	r.p.dropIfFenced("pipe", session, err)
+	r.p.dropIfFenced("pipe", err)
 	return r.checkPipeEnd(s, err)
 }

@@ -25,10 +25,11 @@ const (
 	maxPollInterval = 30 * sec
 	fetchWait       = sec
 
-	progressLimit = 90 * sec // after the last disturbance, all work is done within this time
-	holdLimit     = 35 * sec // a partition that stands still for longer needs a warning
-	staleLimit    = 25 * sec // Health may be this old, and sends may fail for so long after a disturbance
-	lagLimit      = 15 * sec // the lag may be this old
+	progressLimit = 90 * sec  // after the last disturbance, all work is done within this time
+	commitLimit   = 120 * sec // a member repeats its last commit after 90 s, in case an older one was applied late
+	holdLimit     = 35 * sec  // a partition that stands still for longer needs a warning
+	staleLimit    = 25 * sec  // Health may be this old, and sends may fail for so long after a disturbance
+	lagLimit      = 15 * sec  // the lag may be this old
 )
 
 // finding is a check that failed.
