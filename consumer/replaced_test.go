@@ -73,7 +73,9 @@ func TestRunDoesNotCarryItsOffsetIntoTheNewTopic(t *testing.T) {
 				time.Sleep(3 * time.Second)
 				if err := stop(); policy == consumer.ReplacedStop {
 					require.ErrorIs(t, err, consumer.ErrTopicReplaced)
-					require.ErrorIs(t, readAll(t, "Run", c, fresh, 200), consumer.ErrTopicReplaced, "until a Seek")
+					require.Error(t, c.Run(within(t, time.Minute), slowly(fresh)))
+					require.Zero(t, fresh.len(), "until a Seek")
+					require.ErrorIs(t, c.Partitions()[0].Halted, consumer.ErrTopicReplaced)
 					require.NoError(t, c.SeekToBeginning())
 				}
 				require.NoError(t, readAll(t, "Run", c, fresh, 200))

@@ -232,7 +232,8 @@ func TestConsumersReadFromTheirRack(t *testing.T) {
 			require.NoError(t, r.k.MoveLeader(t.Context(), "orders", 0, 1))
 			leader = 1
 		}
-		before := r.k.Requests(wire.KeyFetch, leader)
+		time.Sleep(5 * time.Second) // the leader serves until the follower knows the partition
+		before, atFollower := r.k.Requests(wire.KeyFetch, leader), r.k.Requests(wire.KeyFetch, 3)
 		for i := range 10 {
 			_, err := p.Send(t.Context(), producer.Record{Topic: "orders", Value: fmt.Append(nil, i)}.To(0))
 			require.NoError(t, err)
@@ -240,8 +241,8 @@ func TestConsumersReadFromTheirRack(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, fmt.Sprint(i), string(records[0].Value))
 		}
-		require.LessOrEqual(t, r.k.Requests(wire.KeyFetch, leader), before+2)
-		require.GreaterOrEqual(t, r.k.Requests(wire.KeyFetch, 3), int64(10))
+		require.Equal(t, before, r.k.Requests(wire.KeyFetch, leader))
+		require.GreaterOrEqual(t, r.k.Requests(wire.KeyFetch, 3), atFollower+9, "the first one was waiting there already")
 		require.NoError(t, c.Close())
 		require.NoError(t, p.Close())
 		require.NoError(t, cl.Close())
