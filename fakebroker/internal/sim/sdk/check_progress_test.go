@@ -135,9 +135,9 @@ func (w *world) unsent() (f *finding) {
 			f = &finding{"progress: a record has no result", w.sent[i].how, w.sent[i].text()}
 		}
 	})
-	if f == nil && w.database.rows() > 0 {
+	if rows := w.database.waiting.Load(); f == nil && rows > 0 {
 		_, _ = w.process(0).openJournal(w.ctx) // it sends what a closed process has left; the rows show whether that works
-		f = &finding{"progress: rows stay in the journal", "", fmt.Sprintf("%d rows", w.database.rows())}
+		f = &finding{"progress: rows stay in the journal", "", fmt.Sprintf("%d rows", rows)}
 	}
 	for i := int32(0); f == nil && i < int32(w.output.partitions); i++ {
 		if o, err := w.k.Offsets(outputTopic, i); err != nil || o.LastStable < o.LogEnd {

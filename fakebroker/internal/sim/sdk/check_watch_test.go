@@ -133,6 +133,10 @@ func (w *world) watchLag(r *reader, states []consumer.PartitionState) {
 		if leader := w.k.Leader(inputTopic, state.Partition); leader == 0 || !w.undisturbed(leader, lagLimit) {
 			continue
 		}
+		recent := func(d *disturbance) bool { return d.step.Do == "outage" && time.Since(d.until) < lagLimit }
+		if slices.ContainsFunc(w.ended, recent) {
+			continue // the leader may be new
+		}
 		w.reach("check: the lag is up to date")
 		got := int64(-1)
 		for _, l := range r.p.cl.Metrics().Lag {

@@ -139,7 +139,10 @@ func (w *world) closeAll() {
 		if took := time.Since(began); took > requestTimeout {
 			w.fail("bounds: an idle client closes slowly", "", "Close took %v: %v", took, err)
 		}
-		if err != nil && !errors.Is(err, context.Canceled) {
+		// A Send whose ctx ended leaves its record to the producer, and Close reports it if it has failed.
+		var unsure int
+		w.locked(func() { unsure = p.unsure })
+		if lost, ok := errors.AsType[*producer.LostError](err); err != nil && (!ok || lost.NotWritten+lost.Unknown > unsure) {
 			w.fail("truth: Close of an idle client fails", "", "%v", err)
 		}
 		w.forget(p)

@@ -81,7 +81,7 @@ func (w *world) startCluster() bool {
 	if !w.must("start the cluster", err) {
 		return false
 	}
-	w.k, w.net = k, newNetwork(k)
+	w.k, w.net, w.database = k, newNetwork(k), newDatabase(w)
 	w.input = topic{name: inputTopic, partitions: max(1, w.Partitions)}
 	w.output = topic{name: outputTopic, partitions: 2}
 	w.create(1, &w.input, &w.output)

@@ -29,19 +29,6 @@ func newDatabase(w *world) *database {
 	return d
 }
 
-func (d *database) close() {
-	if d != nil {
-		_ = d.db.Close()
-	}
-}
-
-func (d *database) rows() int64 {
-	if d == nil {
-		return 0
-	}
-	return d.waiting.Load()
-}
-
 func (d *database) Driver() driver.Driver                        { return nil }
 func (d *database) Connect(context.Context) (driver.Conn, error) { return &connection{d: d}, nil }
 

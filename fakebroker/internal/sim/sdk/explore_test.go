@@ -61,7 +61,7 @@ func TestExplore(t *testing.T) {
 			reached[what] += times
 		}
 		if r.finding != nil {
-			if fault := openFault(p, *r.finding); fault != "" && *only == "" {
+			if fault := openFault(seed, *r.finding); fault != "" && *only == "" && !*keepGoing {
 				t.Logf("seed %d has a known fault: %s", seed, fault)
 			} else {
 				report.add(t, seed, p, r)
@@ -71,9 +71,9 @@ func TestExplore(t *testing.T) {
 		}
 	}
 	if len(report) > 0 {
-		t.Fatal(report)
+		t.Error(report)
 	}
-	if len(list) >= sample && *with == "" {
+	if len(list) >= sample && *with == "" && (*keepGoing || len(report) == 0) {
 		t.Log(reached)
 		requireReached(t, reached, len(list))
 	}

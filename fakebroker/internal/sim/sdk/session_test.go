@@ -72,12 +72,7 @@ func (p *process) openJournal(ctx context.Context) (j *journal.Journal, err erro
 	}
 	defer release()
 	w := p.w
-	w.locked(func() {
-		if j = p.journal; w.database == nil {
-			w.database = newDatabase(w)
-		}
-	})
-	if j == nil {
+	if w.locked(func() { j = p.journal }); j == nil {
 		j, err = journal.Open(ctx, p.cl, journal.SQLite(w.database.db), "shop", journal.Producer(p.w.producerLimits))
 		w.locked(func() { p.journal = j })
 	}

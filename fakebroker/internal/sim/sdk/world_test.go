@@ -51,13 +51,14 @@ type result struct {
 // world is one run. One goroutine carries out the steps, ends the disturbances and runs the checks.
 type world struct {
 	setup
-	program program
-	ctx     context.Context // ends with the first finding
-	cancel  context.CancelFunc
-	began   time.Time
-	k       *fakebroker.Cluster
-	net     *network
-	work    sync.WaitGroup // all goroutines of the program
+	program  program
+	ctx      context.Context // ends with the first finding
+	cancel   context.CancelFunc
+	began    time.Time
+	k        *fakebroker.Cluster
+	database *database
+	net      *network
+	work     sync.WaitGroup // all goroutines of the program
 
 	processes    [2]*process
 	disturbances []*disturbance // under way, by their end
@@ -76,7 +77,6 @@ type world struct {
 	records       []*input
 	sent          []*sent
 	subscriptions map[string]*subscription
-	database      *database
 }
 
 // run carries out a program in virtual time, and checks it.
@@ -235,6 +235,6 @@ func (w *world) tearDown() {
 	_ = w.k.Kill(context.Background())
 	_ = w.k.Close()
 	within(time.Minute, w.work.Wait)
-	w.database.close()
+	_ = w.database.db.Close()
 	time.Sleep(time.Minute) // timers of closed clients run out
 }
