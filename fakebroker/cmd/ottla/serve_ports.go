@@ -4,12 +4,16 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"syscall"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
 // portRange is a range of adjacent TCP ports, reserved for nodes that will listen there later.
 //
 // The reservation is a UDP socket on each of the numbers. It leaves the TCP port to the node, keeps other ottla
-// processes from choosing the port while the node starts or is down, and ends with this process.
+// processes from choosing the port while the node starts or is down, and ends with this process. Where
+// UDP is not available, the ports are only known to be free.
 type portRange struct {
 	first int
 	held  []net.PacketConn
@@ -40,11 +44,11 @@ func reservePortsAt(first, n int) *portRange {
 }
 
 func (r *portRange) add(addr string) bool {
-	held, err := net.ListenPacket("udp", addr)
-	if err != nil {
+	if held, err := net.ListenPacket("udp", addr); err == nil {
+		r.held = append(r.held, held)
+	} else if errno.Is(err, syscall.EADDRINUSE) {
 		return false
 	}
-	r.held = append(r.held, held)
 	l, err := net.Listen("tcp", addr)
 	return err == nil && l.Close() == nil
 }
