@@ -27,7 +27,7 @@ type claim struct {
 	tried     position    // what a transaction under way has sent to be committed; Offset -1: nothing
 	seen      int64       // position at its last Portion, -1 none
 	sought    *span       // what a transaction had in hand when the application last sought
-	final     *position   // what was done when Run or Serve ended while the claim was being given up
+	final     *position   // what was done when work on it ended while it was being given up
 	first     int64       // offset that was handed out first, -1 none
 	top       int64       // behind the last record that may have been handed out, -1 none
 	overdue   bool        // given up with records in hand

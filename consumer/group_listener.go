@@ -53,6 +53,8 @@ func (l listener) Revoked(parts []TopicPartition, done func()) {
 	cause := error(ErrRevoked)
 	if l.g.closing() {
 		cause = ErrClosed
+	} else {
+		l.g.c.cl.RefreshMetadata() // the topic may be deleted, and no fetch will tell any more
 	}
 	l.g.revoke(parts, cause, done)
 }

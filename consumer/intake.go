@@ -98,6 +98,9 @@ func (in *intake) Portion() (door.Portion, error) {
 		}
 		c.followTopic()
 		held := c.cell.Held()
+		if held && c.outdated() {
+			return p, fmt.Errorf("consumer: records of %s are in hand: %w", tp, ErrTopicReplaced)
+		}
 		if !c.inTime() {
 			if held {
 				return p, c.whyGone()
@@ -152,7 +155,7 @@ func (c *claim) taken() span {
 // g.mu is held.
 func (c *claim) inTime() bool {
 	s := c.state.State()
-	return c.alive() && (s == machine.ClaimReading || s == machine.ClaimDraining)
+	return c.alive() && c.final == nil && (s == machine.ClaimReading || s == machine.ClaimDraining)
 }
 
 // whyGone is the error about a claim with records in hand that is no more. g.mu is held.
@@ -248,16 +251,23 @@ func (in *intake) Rewind(ctx context.Context) error {
 		if c.cell == nil {
 			continue
 		}
-		to := c.rewound(have[tp], have)
-		if c.reading() && to.Offset >= 0 && to.Offset != c.cell.Position().Offset {
-			c.rewind(to)
-		}
-		c.cell.Unhold()
-		c.tried, c.seen, c.sought = nowhere, -1, nil
+		c.takeBack(c.rewound(have[tp], have))
 	}
 	in.broken = nil
 	g.poke()
 	return nil
+}
+
+// takeBack notes that the records from a position on are not done, although they were handed out. g.mu is held.
+func (c *claim) takeBack(to position) {
+	switch {
+	case !c.reading() && c.final == nil:
+		c.final = &to // its reader cannot go back any more, and the last commit must not take the reader's position
+	case c.reading() && to.Offset >= 0 && to.Offset != c.cell.Position().Offset:
+		c.rewind(to)
+	}
+	c.cell.Unhold()
+	c.tried, c.seen, c.sought = nowhere, -1, nil
 }
 
 // rewound is where a claim goes on: at the first record in hand, unless the coordinator has another offset than it had before.
@@ -340,14 +350,13 @@ func (in *intake) Release() {
 		return
 	}
 	for _, c := range g.claims {
-		if c.cell == nil {
-			continue
+		switch {
+		case c.cell == nil:
+		case c.cell.Held():
+			c.takeBack(c.taken().from)
+		default:
+			c.tried, c.seen, c.sought = nowhere, -1, nil
 		}
-		if to := c.taken().from; c.cell.Held() && c.reading() && to.Offset != c.cell.Position().Offset {
-			c.rewind(to)
-		}
-		c.cell.Unhold()
-		c.tried, c.seen, c.sought = nowhere, -1, nil
 	}
 	g.intake = nil
 	g.keep.Store(false)

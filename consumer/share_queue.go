@@ -111,7 +111,12 @@ func (q *queue) start() error {
 	}
 	q.member = m
 	q.work.Go(func() { // ends with the member or q.ctx
-		for _, err := range m.Assignments(q.ctx) {
+		var had int
+		for parts, err := range m.Assignments(q.ctx) {
+			if err == nil && len(parts) < had {
+				q.c.cl.RefreshMetadata() // the topic may be deleted, and no fetch will tell any more
+			}
+			had = len(parts)
 			q.spread()
 			q.mu.Lock()
 			if err != nil && q.member == m {

@@ -3,10 +3,14 @@ package txn
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // SendOffsets adds offsets of a consumer group to the transaction. They are committed when the transaction is. An offset is
@@ -89,7 +93,7 @@ func (tx *Tx) sendOffsets(ctx context.Context, source offsetSource) error {
 func offsetJob(group string, g groupmember.Generation, at map[groupmember.TopicPartition]groupmember.Offset) *machine.OffsetJob {
 	job := &machine.OffsetJob{Group: group, MemberID: g.MemberID, InstanceID: g.InstanceID, Generation: g.ID, Owner: make(chan struct{})}
 	for tp, o := range at {
-		job.Offsets = append(job.Offsets, machine.PartitionOffset{TopicPartition: tp, Offset: o.At, Epoch: o.Epoch(), Metadata: o.Metadata})
+		job.Offsets = append(job.Offsets, machine.PartitionOffset{TopicPartition: tp, Offset: o.At, Epoch: o.Epoch(), Metadata: o.Metadata, TopicID: o.TopicID()})
 	}
 	return job
 }
@@ -97,6 +101,8 @@ func offsetJob(group string, g groupmember.Generation, at map[groupmember.TopicP
 // runJob waits for a job. When ctx ends first nobody knows whether the offsets are part of the transaction.
 func (tx *Tx) runJob(ctx context.Context, job *machine.OffsetJob) error {
 	s := tx.s
+	ctx, stop := s.whileTopicsLast(ctx, job.Offsets)
+	defer stop()
 	s.mu.Lock()
 	if out := tx.how(); s.tx != tx || out != machine.Open {
 		s.unlock()
@@ -118,6 +124,23 @@ func (tx *Tx) runJob(ctx context.Context, job *machine.OffsetJob) error {
 		return over
 	}
 	return s.wrap("SendOffsets", Abortable, job.Err)
+}
+
+// whileTopicsLast returns a ctx that ends when the topic of an offset is deleted. Brokers before 4.4 take offsets by name, so a retry
+// could commit them for a new topic.
+func (s *Session) whileTopicsLast(ctx context.Context, offsets []machine.PartitionOffset) (context.Context, func()) {
+	offsets = slices.Clone(offsets) // the machine removes those that are done
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := seam.OnTopology(s.cl, func(top *client.Topology) {
+		for _, o := range offsets {
+			now := top.Topic(o.Topic)
+			if now != nil && !o.TopicID.IsZero() && (now.Err == errcode.UnknownTopicOrPartition || !now.ID.IsZero() && now.ID != o.TopicID) {
+				cancel(fmt.Errorf("topic %q was deleted after offset %d of partition %d was reached: %w", o.Topic, o.Offset, o.Partition, errcode.UnknownTopicId))
+			}
+		}
+	})
+	doubt := time.AfterFunc(time.Second, s.cl.RefreshMetadata) // the coordinator may be saying that it does not know a topic
+	return ctx, func() { doubt.Stop(); stop(); cancel(nil) }
 }
 
 // pause waits for a back-off.

@@ -327,3 +327,25 @@ func TestAPipeAfterGraceGoesOnWhereTheCommitInDoubtEnded(t *testing.T) {
 		}
 	}
 }
+
+// The revocation waits for the transaction. When Pipe has ended, the consumer makes the last commit by itself.
+func TestAnAbortDuringARebalanceCommitsNothing(t *testing.T) {
+	for _, protocol := range []string{"classic", "consumer"} {
+		inPlant(t, 2, 2, func(t *testing.T, p *plant) {
+			p.write(10)
+			w := p.reader(protocol)
+			s, err := txn.New(t.Context(), w.cl, "first")
+			require.NoError(t, err)
+			w.s = s
+			time.AfterFunc(time.Second, func() { _ = w.c.Subscribe("small") })
+			require.Error(t, s.PipeBatches(t.Context(), w.c, func(context.Context, *txn.Tx, []consumer.Record) error {
+				time.Sleep(15 * time.Second)
+				return errors.New("no")
+			}))
+			w.close(t)
+			next := p.start("second", protocol, nil)
+			p.once()
+			next.stop(t)
+		})
+	}
+}

@@ -22,6 +22,8 @@ func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	f.start(p, ev.Start, "no position yet", eff)
 	if f.view != nil {
 		f.place(p, eff)
+	} else {
+		p.failing, p.lastErr = now, errNoMetadata
 	}
 	eff.Wake = true
 }
@@ -69,8 +71,9 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 	if p == nil {
 		return
 	}
-	p.void(eff)
-	p.fine()
+	if p.void(eff); f.view != nil {
+		p.fine()
+	}
 	p.brokenAt = -1
 	wasHalted := p.state == halted && f.view != nil
 	switch {

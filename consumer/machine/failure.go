@@ -26,6 +26,8 @@ var (
 	ErrNoLeader = errors.New("the partition has no leader")
 )
 
+var errNoMetadata = fmt.Errorf("%w: no broker has answered yet; the log says why", ErrNoLeader)
+
 // TruncatedError says from where to where a log was cut, as far as this reader can tell.
 type TruncatedError struct {
 	TopicPartition

@@ -14,7 +14,7 @@ const endAge = 5 * time.Second
 // endDue is when to ask for the end of a partition by itself; zero if never.
 func (f *Fetcher) endDue(p *partition) time.Time {
 	switch b := p.fetchedBy; {
-	case p.endInFlight, p.next.Offset < 0, !p.retryAt.IsZero(), !f.view.Broker(p.leader):
+	case f.view == nil, p.endInFlight, p.next.Offset < 0, !p.retryAt.IsZero(), !f.view.Broker(p.leader):
 		return time.Time{}
 	case b != nil && b.inFlight && b.sentAt.Equal(p.endAt): // an answer will have it, unless the fetch waits for memory
 		return p.endAt.Add(f.cfg.MaxWait + endAge)
@@ -46,7 +46,9 @@ func (f *Fetcher) ends(now time.Time, ev OffsetsReceived, eff *Effects) {
 	for i, part := range ev.Lookup.Parts {
 		if p := f.byName[part.TopicPartition]; p != nil && !p.replacedSince(part) {
 			p.endInFlight = false
-			if ev.Err == nil && ev.Found[i].Code == errcode.None && p.endAt.Equal(ev.Lookup.at) { // else a fetch knows better
+			if ev.Err != nil || ev.Found[i].Code != errcode.None {
+				eff.Refresh = true // the leader may have moved, and no fetch would tell
+			} else if p.endAt.Equal(ev.Lookup.at) { // else a fetch knows better
 				if p.leftBehind() {
 					f.shun(p, now, eff)
 				}

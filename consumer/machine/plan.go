@@ -33,6 +33,11 @@ type round struct {
 
 // plan looks at every partition and makes the requests that can be sent now.
 func (f *Fetcher) plan(now time.Time, eff *Effects) {
+	for _, p := range f.parts {
+		if due := f.reportAt(p); !due.IsZero() && !now.Before(due) {
+			f.report(p, now, p.lastFetch, eff)
+		}
+	}
 	if f.view == nil {
 		return
 	}
@@ -91,9 +96,6 @@ func pending(t, now time.Time) time.Time {
 // planPartition puts one partition where it belongs: into a look-up, a fetch, or a wait. It is false if nobody is
 // known who could be asked about it.
 func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *round, eff *Effects) (placed bool) {
-	if due := f.reportAt(p); !due.IsZero() && !now.Before(due) {
-		f.report(p, now, p.lastFetch, eff)
-	}
 	if due := f.standstillAt(p); !due.IsZero() && !now.Before(due) {
 		p.standstill(now, eff)
 	}
@@ -194,7 +196,7 @@ func (f *Fetcher) Deadline() time.Time {
 			first = t
 		}
 	}
-	if f.closed || f.view == nil {
+	if f.closed {
 		return first
 	}
 	for _, p := range f.parts {

@@ -9,8 +9,12 @@ import (
 
 // topology takes a new picture of the cluster to every partition.
 func (f *Fetcher) topology(v View, eff *Effects) {
+	first := f.view == nil
 	f.view = v
 	for _, p := range f.parts {
+		if first {
+			p.fine()
+		}
 		f.place(p, eff)
 	}
 	for _, b := range f.brokers {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -32,6 +33,7 @@ type PartitionOffset struct {
 	Offset   int64
 	Epoch    int32
 	Metadata string
+	TopicID  wire.UUID // of the topic that it is of; zero means whichever has the name
 }
 
 func (m *Machine) offsetsGiven(job *OffsetJob) {
@@ -115,6 +117,9 @@ func (m *Machine) nextForGroup(now time.Time) *Request {
 	r := &Request{api: commitOffsets, Body: req, job: job, MaxVersion: implicitOffsetCommit - 1}
 	if m.implicit {
 		r.MinVersion, r.MaxVersion = implicitOffsetCommit, namedOffsetCommit
+		if !slices.ContainsFunc(job.Offsets, func(o PartitionOffset) bool { return o.TopicID.IsZero() }) {
+			r.MaxVersion++ // it has topic ids, so a new topic of the same name cannot get these offsets
+		}
 	}
 	if job.MemberID != "" {
 		req.MemberId, req.GenerationIdOrMemberEpoch = job.MemberID, job.Generation
@@ -130,7 +135,7 @@ func (m *Machine) nextForGroup(now time.Time) *Request {
 		if !ok {
 			k = len(req.Topics)
 			at[o.Topic] = k
-			req.Topics = append(req.Topics, message.TxnOffsetCommitRequestTopic{Name: o.Topic})
+			req.Topics = append(req.Topics, message.TxnOffsetCommitRequestTopic{Name: o.Topic, TopicId: o.TopicID})
 		}
 		req.Topics[k].Partitions = append(req.Topics[k].Partitions, message.TxnOffsetCommitRequestPartition{
 			PartitionIndex: o.Partition, CommittedOffset: o.Offset, CommittedLeaderEpoch: o.Epoch, CommittedMetadata: &o.Metadata})
@@ -149,8 +154,9 @@ func (m *Machine) offsetsAnswered(now time.Time, e *Answered, resp *message.TxnO
 			c := errcode.Code(p.ErrorCode)
 			v := judge(commitOffsets, c)
 			if v == fine {
-				tp := client.TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}
-				job.Offsets = slices.DeleteFunc(job.Offsets, func(o PartitionOffset) bool { return o.TopicPartition == tp })
+				job.Offsets = slices.DeleteFunc(job.Offsets, func(o PartitionOffset) bool {
+					return o.Partition == p.PartitionIndex && (o.Topic == t.Name || t.Name == "" && o.TopicID == t.TopicId)
+				})
 			}
 			if v > worst {
 				worst, code = v, c

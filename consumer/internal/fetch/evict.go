@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // starvedAfter is how long a fetch waits for memory before chunks that are half read give way too.
@@ -125,4 +126,17 @@ func (d *Driver) keepItems(keep func(item) bool) {
 	}
 	clear(d.queue[len(kept):])
 	d.queue = kept
+}
+
+// dropOlderTopics drops the chunks of a deleted topic that a move to the new one has overtaken, because the partition is paused or at
+// its end. They are among the first n items. Their offsets would count as those of the new topic. d.mu is held.
+func (d *Driver) dropOlderTopics(c *Cell, id wire.UUID, n int) {
+	d.keepItems(func(it item) bool {
+		if n--; n < 0 || it.cell != c || it.Chunk == nil || it.Chunk.TopicID == id {
+			return true
+		}
+		d.machine.Step(time.Now(), machine.Drained{TopicPartition: c.TopicPartition, Generation: it.Generation, Bytes: len(it.Chunk.Records)})
+		signal(d.wake)
+		return false
+	})
 }

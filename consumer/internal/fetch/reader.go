@@ -368,6 +368,7 @@ func (r *Reader) take() bool {
 			r.failed = &Failed{it.TopicPartition, *it.Failure}
 		case it.Moved != nil:
 			it.cell.leave(it.Generation)
+			d.dropOlderTopics(it.cell, it.TopicID, i)
 			it.cell.move(*it.Moved, it.TopicID)
 		}
 		return true
