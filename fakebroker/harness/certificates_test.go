@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -23,7 +25,12 @@ func TestCertificatesAreExchangedUnderLoad(t *testing.T) {
 	write := func(name string, pem []byte) string {
 		file := filepath.Join(dir, name)
 		require.NoError(t, os.WriteFile(file+".new", pem, 0o600))
-		require.NoError(t, os.Rename(file+".new", file))
+		err := os.Rename(file+".new", file)
+		for end := time.Now().Add(time.Minute); err != nil && runtime.GOOS == "windows" && time.Now().Before(end); {
+			time.Sleep(time.Millisecond) // Windows refuses while the file is being read
+			err = os.Rename(file+".new", file)
+		}
+		require.NoError(t, err)
 		return file
 	}
 	trusted := write("ca.pem", ca.PEM())
