@@ -75,12 +75,13 @@ func TestMetricsOfClients(t *testing.T) {
 		}
 		for _, line := range []string{
 			`produce_records_total{client_id="shop"} 3`, `produce_records_total{client_id="idle"} 0`, `fetch_records_total{client_id="shop"} 3`,
-			`consumer_lag{client_id="shop",group="billing",partition="0",topic="orders"} 2`, `consumer_lag_seconds{client_id="shop",group="billing",partition="0",topic="orders"} 0`,
-			`commit_duration_seconds_count{client_id="shop"} 2`,
+			`consumer_lag{client_id="shop",group="billing",partition="0",topic="orders"} 2`, `commit_duration_seconds_count{client_id="shop"} 2`,
 			`broker_request_duration_seconds_count{node_id="1",request="Produce"} 3`, `broker_request_errors_total{node_id="1",request="Produce"} 0`,
 		} {
 			require.Contains(t, page.String(), "\nkafka_client_"+line+"\n")
 		}
+		require.Regexp(t, `consumer_lag{client_id="shop",group="odd[^}]+} 1\n`, page.String())
+		require.Regexp(t, `consumer_lag_seconds{client_id="shop",group="billing",partition="0",topic="orders"} [1-9]`, page.String())
 		require.Regexp(t, `broker_connect_errors_total{node_id="1"} [1-9]`, page.String())
 		lint(t, &page)
 	})
