@@ -242,8 +242,9 @@ func TestStuckHandlersLeaveTheirSlots(t *testing.T) {
 		for range 5 {
 			send("stuck")
 		}
+		synctest.Wait() // both slots are taken
 		require.Less(t, took(), 4*time.Second, "two slots, five that are stuck")
-		time.Sleep(time.Second)
+		time.Sleep(3 * time.Second) // slots are not given in order, so some may have got theirs only now
 		require.Equal(t, time.Millisecond, took())
 		close(disk)
 		synctest.Wait()
