@@ -42,6 +42,7 @@ var aclSteps = []step{
 // TestAccessControlIsAdministeredLikeApacheKafkas has raw requests and Apache Kafka's tools change ACLs, SCRAM users and quotas of
 // both brokers.
 func TestAccessControlIsAdministeredLikeApacheKafkas(t *testing.T) {
+	long(t)
 	t.Parallel()
 	settings := []string{"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"}
 	kafka := startSmallKafka(t, nil, settings)

@@ -58,6 +58,7 @@ func startNode(t *testing.T, cluster string, settings map[string]string, listene
 
 // TestABrokerOfApacheKafkaAtOurController: it registers, is unfenced, has its clients' requests carried out, and may leave.
 func TestABrokerOfApacheKafkaAtOurController(t *testing.T) {
+	long(t)
 	t.Run("plain", func(t *testing.T) { atOurController(t, nil) })
 	t.Run("secured", func(t *testing.T) {
 		atOurController(t, map[string]string{

@@ -35,6 +35,7 @@ func plainLogin(user, password string) []string {
 
 // TestDoctorAtApacheKafka comes to each port by each protocol, and with wrong logins.
 func TestDoctorAtApacheKafka(t *testing.T) {
+	long(t)
 	t.Parallel()
 	login, trust := plainLogin(saslUser, saslPassword), "ssl.truststore.location="+filepath.Join(certDir, "ca.pem")
 	clients := map[string][]string{"PLAINTEXT": nil, "SSL": {trust}, "SASL_PLAINTEXT": login, "SASL_SSL": append(login[:2:2], trust)}

@@ -25,6 +25,7 @@ func writeFile(t testing.TB, dir, name, text string) {
 
 // TestQuickstartOnBothBrokers runs the README's first command against ottla serve and against Apache Kafka.
 func TestQuickstartOnBothBrokers(t *testing.T) {
+	long(t)
 	t.Parallel()
 	bin := filepath.Join(t.TempDir(), "quickstart")
 	require.NoError(t, build(bin, "./examples/quickstart"))

@@ -77,6 +77,7 @@ var fleets = map[string]struct {
 // TestFleets lets members of many makes share a topic on ottla and on Apache Kafka: all get a part, each partition has one
 // owner, one of them dies, the others take over, and every record is read.
 func TestFleets(t *testing.T) {
+	long(t)
 	t.Parallel()
 	ottla := startGroups(t, "--data", t.TempDir())
 	for name, f := range fleets {

@@ -23,6 +23,7 @@ import (
 // TestReplicasOfBothMakes: a broker of ours and one of Apache Kafka lead a partition each, and copy the other's. A producer with
 // acks=all needs both, and their logs are the same, byte for byte.
 func TestReplicasOfBothMakes(t *testing.T) {
+	long(t)
 	const cluster = "ottla-interop-replicA"
 	port, err := freePorts(1)
 	require.NoError(t, err)

@@ -103,6 +103,7 @@ func TestOurClientSaysWhyItIsNotLetIn(t *testing.T) {
 
 // TestOthersComeInByTLSAndSASL lets kcat and Java's tools do the same.
 func TestOthersComeInByTLSAndSASL(t *testing.T) {
+	long(t)
 	t.Parallel()
 	commands := startTools(t)
 	topics := func(t *testing.T, args ...string) {

@@ -80,6 +80,7 @@ func TestPipelinesOutliveTheirWorkers(t *testing.T) {
 // a connection that is lost twice in AddOffsetsToTxn leaves librdkafka 2.16 in send_offsets_to_transaction beyond its timeout,
 // without a request under way.
 func TestPipelinesOutliveTheBroker(t *testing.T) {
+	long(t)
 	t.Parallel()
 	for _, p := range []pipeline{
 		{kind: "ottla", protocol: "consumer", workers: 2, kills: 4, command: goPipe},
