@@ -34,7 +34,7 @@ type APIMetrics struct {
 // other brokers do not count, and a broker that is stopped has none.
 func (k *Cluster) Requests(key wire.Key, brokers ...int32) (n int64) {
 	k.mustHave("Requests", brokers...)
-	k.each(brokers, func(b *server.Broker) { n += b.Metrics().API(key).Requests })
+	k.each(brokers, func(b *server.Broker) { n += b.Metrics().Answered(key) })
 	return n
 }
 

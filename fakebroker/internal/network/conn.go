@@ -113,7 +113,7 @@ func (c *Conn) exchanges() error {
 		if err != nil {
 			return err
 		}
-		x.Frame, x.Silence = frame, 0
+		x.Frame, x.Silence, x.Answered = frame, 0, nil
 		x.finished.Store(false)
 		x.Timing = Timing{Received: time.Now(), RequestBytes: len(frame) + 4}
 		if now, err = c.exchange(&x); err != nil {
@@ -162,8 +162,10 @@ func (c *Conn) exchange(x *Exchange) (time.Time, error) {
 	case fateClose:
 		return now, io.EOF // serve takes the reason
 	case fateSkip:
+		x.count(1)
 		return now, nil
 	}
+	x.count(1)
 	n, err := c.out.send(x.answer, now)
 	end := time.Now()
 	x.Timing.Send = end.Sub(now)
@@ -171,7 +173,16 @@ func (c *Conn) exchange(x *Exchange) (time.Time, error) {
 	if err == nil && x.fate == fateAnswerClose {
 		err = io.EOF
 	}
+	if err != nil {
+		x.count(-1)
+	}
 	return end, err
+}
+
+func (x *Exchange) count(n int64) {
+	if x.Answered != nil {
+		x.Answered.Add(n)
+	}
 }
 
 // run takes a slot, does the work and waits until somebody has finished x; the slot is free during that wait.

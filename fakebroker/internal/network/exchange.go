@@ -19,6 +19,9 @@ type Handler interface {
 // of it may be used after it was completed.
 type Exchange struct {
 	Conn *Conn
+	// Answered, if Handle sets it, counts the exchange before its answer leaves. So a client that has the answer finds it counted,
+	// which Handler.Sent cannot promise. If Sent will not be called, the count is taken back.
+	Answered *atomic.Int64
 	// Frame is the request without its size word. It aliases the connection's read buffer and is valid until the
 	// exchange is completed.
 	Frame []byte

@@ -27,6 +27,7 @@ type Metrics struct {
 type apiMetrics struct {
 	requests, requestBytes, responseBytes                  atomic.Int64
 	queue, local, remote, throttle, responseQueue, sending atomic.Int64
+	answered                                               atomic.Int64 // requests, and those whose answer is being written
 	recent                                                 recentTimes
 	slowest                                                atomic.Int64
 }
@@ -100,6 +101,14 @@ func (m *Metrics) Await(ctx context.Context, k wire.Key, n int64) error {
 			return fmt.Errorf("%d of %d %s requests were answered: %w", have, n, k, context.Cause(ctx))
 		}
 	}
+}
+
+// Answered is the number of requests of an API that have an answer. Unlike API, it includes each answer that a client has got.
+func (m *Metrics) Answered(k wire.Key) int64 {
+	if k < 0 || int(k) >= len(m.apis) {
+		return 0
+	}
+	return m.apis[k].answered.Load()
 }
 
 // API returns what one API has cost so far.

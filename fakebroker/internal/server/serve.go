@@ -54,6 +54,9 @@ func (b *base) Handle(x *network.Exchange) {
 		r.Close(err)
 		return
 	}
+	if !s.peer {
+		x.Answered = &b.metrics.apis[r.Key].answered
+	}
 	early := s.permits(head.Key, r.Received)
 	if early != nil && s.auth != awaitAuthenticate {
 		r.Close(early)
