@@ -73,20 +73,22 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 	}
 	select {
 	case <-w.done:
+		ack, err := w.ack, w.err
+		p.waiters.Put(w)
+		return ack, err
 	case <-ctx.Done():
-		p.loop.control(func() { p.loop.withdraw(w) })
-		<-w.done // at once: the runner does not block, and answers in any case
-		if w.withdrawn {
-			err = failed(w.outcome, fmt.Errorf("send to %s: ctx ended: %w", r.Topic, context.Cause(ctx)))
-			if x != nil && w.outcome == machine.NotWritten { // otherwise its batch tells the interceptors
-				err = p.refused(x, err)
-			}
-			return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err // the waiter stays with its batch
-		}
 	}
-	ack, err := w.ack, w.err
-	p.waiters.Put(w)
-	return ack, err
+	// The waiter is not reused from here on: its batch or the order to withdraw it may refer to it after Send has returned.
+	p.loop.control(func() { p.loop.withdraw(w) })
+	<-w.done // at once: the runner does not block, and answers in any case
+	if !w.withdrawn {
+		return w.ack, w.err
+	}
+	err = failed(w.outcome, fmt.Errorf("send to %s: ctx ended: %w", r.Topic, context.Cause(ctx)))
+	if x != nil && w.outcome == machine.NotWritten { // otherwise its batch tells the interceptors
+		err = p.refused(x, err)
+	}
+	return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 }
 
 // SendAll sends every record of the sequence, waits for the results, and returns how many records were acknowledged. The error says
