@@ -92,8 +92,13 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 	defer cancel()
 	nodes, errs = make(map[string]Node, len(keys)), make(map[string]error)
 	backoff := machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
+	var before error
 	for rest, attempt := keys, 1; len(rest) > 0; attempt++ {
 		found, failed, err := c.coordinatorsOnce(ctx, kind, rest)
+		if err != nil && attempt > 1 && cutShort(ctx, err) {
+			err = cmp.Or(before, errs[rest[0]], err)
+		}
+		before = err
 		if err != nil && (!Retriable(err) || ctx.Err() != nil) {
 			if Retriable(err) {
 				err = endedBy(context.Cause(ctx), err)

@@ -27,6 +27,7 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 	defer cancel()
 	began, backoff := time.Now(), machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
 	var resp message.Response
+	var before error
 	for attempt := 1; ; attempt++ {
 		broker, err := c.resolve(ctx, to)
 		if err == nil {
@@ -35,9 +36,13 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 		if err == nil {
 			return resp, nil
 		}
+		if cutShort(ctx, err) && before != nil {
+			return resp, c.requestError(ctx, to, req, before, attempt, time.Since(began))
+		}
 		if !Retriable(err) || ctx.Err() != nil {
 			return resp, c.requestError(ctx, to, req, err, attempt, time.Since(began))
 		}
+		before = err
 		c.learnFrom(to, broker, err)
 		c.traffic.requestRetries.Add(1)
 		c.log.Debug("kafka: trying again", "request", req.Key().String(), "to", to.String(), "attempt", attempt, "error", err)
@@ -45,6 +50,15 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 			return resp, c.requestError(ctx, to, req, err, attempt, time.Since(began))
 		}
 	}
+}
+
+// cutShort tells that an attempt has failed only because the time of its call is over. The attempt before it knows the better reason.
+func cutShort(ctx context.Context, err error) bool {
+	timedOut := errors.Is(err, ErrTimeout)
+	if end, ok := ctx.Deadline(); ok && timedOut && !time.Now().Before(end) {
+		<-ctx.Done() // at once; the timer of the attempt was first
+	}
+	return ctx.Err() != nil && (timedOut || errors.Is(err, context.Cause(ctx)))
 }
 
 // refusal is why a call is not begun at all: the client is closed, or ctx has ended before.

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -251,4 +252,28 @@ func TestAThrottleOfAnOldVersionIsNotWaitedForAgain(t *testing.T) {
 			require.Equal(t, 2*time.Second, cl.Metrics().Throttled)
 		})
 	}
+}
+
+// The limit of a call may end its last attempt. The error then still has the reason for which the others failed.
+func TestAnAttemptThatTheLimitCutsShortKeepsTheEarlierReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int32
+		_, cl := start(t, 1, func(r *wiretest.Request) message.Response {
+			if r.Key != wire.KeyDescribeCluster {
+				return nil
+			}
+			if asked.Add(1) > 1 {
+				time.Sleep(2 * time.Second)
+			}
+			resp := message.NewDescribeClusterResponse()
+			resp.ErrorCode = int16(errcode.NotController)
+			return resp
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := cl.Request(ctx, client.AnyBroker(), clusterRequest())
+		time.Sleep(2 * time.Second)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorIs(t, err, errcode.NotController)
+	})
 }
