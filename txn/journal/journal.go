@@ -58,7 +58,7 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 			o(&cfg)
 		}
 	}
-	cfg.closeTimeout = cl.Config().CloseTimeout
+	cfg.closeTimeout, cfg.requestTimeout = cl.Config().CloseTimeout, cl.Config().RequestTimeout
 	if err := cfg.validate(name); err != nil {
 		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -16,7 +17,7 @@ type Config struct {
 	// Producer are options for the producer that sends the records, such as compression and the size limit.
 	Producer []producer.Option
 
-	closeTimeout time.Duration // the client's
+	closeTimeout, requestTimeout time.Duration // the client's
 }
 
 // Option changes a Config.
@@ -37,6 +38,7 @@ func (c Config) session() txn.Option {
 
 func (c Config) producer() producer.Config {
 	all := txn.DefaultConfig()
+	all.Producer.RequestTimeout = cmp.Or(c.requestTimeout, all.Producer.RequestTimeout) // as txn.New does
 	c.session()(&all)
 	return all.Producer
 }
