@@ -24,7 +24,7 @@ var (
 	// assigned.
 	ErrNoGroup = errors.New("consumer has no group: set Group with Topics, or with Assign to store offsets only")
 	// ErrInTransaction is returned by commits, Run and Serve while txn.Session.Pipe or Consume commits the offsets of the consumer.
-	// If the outcome of the last transaction is unknown, that lasts until the session learns it in its next one, or is closed.
+	// If the outcome of the last transaction is unknown, that lasts until the session learns it, or is closed.
 	ErrInTransaction = errors.New("transactions commit the offsets of this consumer; end Pipe or Consume, and close the session if its last transaction has no known outcome")
 	// ErrGroupInUse is returned by commits of a consumer with Assign while its group has members (UNKNOWN_MEMBER_ID).
 	ErrGroupInUse = errors.New("cannot commit: the group has active members")

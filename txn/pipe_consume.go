@@ -67,24 +67,50 @@ func (s *Session) consume(ctx context.Context, op string, c *consumer.Consumer) 
 	return f.in, sync.OnceFunc(func() { s.letGo(f) }), nil
 }
 
-// letGo gives a consumer back to its owner. While it is not known what becomes of the transaction that its offsets were sent
-// for, the consumer stays with the session, which goes on with it when it is given it again: where it is to go on, is not known
-// either.
+// letGo gives a consumer back to its owner. While the transaction that its offsets were sent for may still be committed, nobody
+// knows where the consumer is to go on. It stays with the session until then.
 func (s *Session) letGo(f *feed) {
 	s.mu.Lock()
-	tx := s.tx
+	tx, aborting := s.tx, s.m.State() == machine.Aborting
 	s.mu.Unlock()
 	if tx != nil && len(f.sent.Offsets) > 0 {
 		switch out, settled, over := tx.ending(); {
-		case settled || over || out == machine.Aborted:
+		case settled || over || aborting || out == machine.Aborted:
 		case out == machine.Committed:
 			f.in.Settle(f.sent)
 		default:
+			s.cl.Logger().Warn("kafka transactions: the consumer commits no offsets until the last transaction has an outcome, or the session is closed",
+				"transactional.id", s.ID(), "group", f.c.Config().Group.ID)
+			sent := f.sent
 			s.intakes.park(f)
+			go s.letGoAfter(tx, f, sent) // ends with the transaction or the session
 			return
 		}
 	}
 	s.intakes.release(func(o *feed) bool { return o == f })
+}
+
+// letGoAfter gives a parked consumer back when its transaction has an outcome, unless a call has come to that first.
+func (s *Session) letGoAfter(tx *Tx, f *feed, sent intake.Portion) {
+	known := func() bool { return tx.how() == machine.Committed || tx.how() == machine.Aborted }
+	if s.await(s.life, known) != nil {
+		return
+	}
+	// With both locks held, neither Tx.settle nor Consume can see a consumer that is half given back. Nothing here blocks.
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	x := &s.intakes
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	i := slices.Index(x.list, f)
+	if tx.settled || i < 0 || !f.parked {
+		return
+	}
+	x.list = slices.Delete(x.list, i, i+1)
+	if tx.outcome == machine.Committed {
+		f.in.Settle(sent)
+	}
+	f.in.Release()
 }
 
 // lintConsumer says what is allowed for a consumer whose offsets are committed by transactions and still probably not meant.
