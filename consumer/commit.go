@@ -216,8 +216,8 @@ func (c *claim) news() (p position, news bool) {
 	return p, p.Offset > c.committed.Offset || c.cell.Position().Offset < c.committed.Offset
 }
 
-// repeatAfter is when a member commits the last offset of a quiet partition once more. A broker may apply a request that the client has
-// given up after newer ones, and nothing else would put that right. Without membership, others may have committed since.
+// repeatAfter is when the last offset of a quiet partition is committed once more. A broker may apply a request that the client has
+// given up after newer ones, and nothing else would put that right. An offset with a text is not repeated, which would drop the text.
 const repeatAfter = 90 * time.Second
 
 // stored notes what the group has.
@@ -226,7 +226,7 @@ func (g *group) stored(offsets map[TopicPartition]Offset) {
 	defer g.mu.Unlock()
 	for tp, o := range offsets {
 		if c := g.claims[tp]; c != nil {
-			if c.repeatAt = (time.Time{}); o.At != c.committed.Offset && g.alone == nil {
+			if c.repeatAt = (time.Time{}); o.At != c.committed.Offset && o.Metadata == "" {
 				c.repeatAt = time.Now().Add(repeatAfter)
 			}
 			c.committed = position{Offset: o.At, Epoch: o.Epoch()}
