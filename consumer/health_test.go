@@ -106,3 +106,17 @@ func TestHandlersThatHangShowInHealthAndLag(t *testing.T) {
 		require.Zero(t, c.Client().Metrics().Lag[0].Age)
 	})
 }
+
+func TestAMemberWithoutPartitionsNoticesADeletedTopic(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		a, b := fl.member(), fl.member()
+		idle(t, a)
+		idle(t, b)
+		time.Sleep(20 * time.Second)
+		_, err := fl.admin().DeleteTopics(t.Context(), "orders")
+		require.NoError(t, err)
+		time.Sleep(20 * time.Second)
+		requireProblem(t, a, "topic orders does not exist")
+		requireProblem(t, b, "topic orders does not exist")
+	}, fakebroker.Config("auto.create.topics.enable", "false"))
+}

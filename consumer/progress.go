@@ -10,6 +10,7 @@ import (
 
 const (
 	progressEvery = 5 * time.Second // between two looks at all partitions
+	idleLooks     = 3               // between two requests for metadata of a consumer without partitions
 	maxSightings  = 64              // of one partition
 )
 
@@ -35,12 +36,24 @@ type sighting struct {
 // watch looks at topics and partitions until the consumer is closed.
 func (c *Consumer) watch() {
 	var topics map[string]errcode.Code
-	for pause(c.life, progressEvery) == nil {
-		before := topics
+	for looks := 1; pause(c.life, progressEvery) == nil; looks++ {
+		before, parts := topics, c.Partitions()
 		topics = c.topicCodes()
 		c.warnIfGone(before, topics)
-		c.progress.look(c.Partitions(), c.pausedByProgram, time.Now())
+		c.progress.look(parts, c.pausedByProgram, time.Now())
+		if looks%idleLooks == 0 && len(topics) > 0 && len(parts) == 0 && !c.fetchesQueue() {
+			c.cl.RefreshMetadata() // no fetch would tell that a topic is deleted
+		}
 	}
+}
+
+// fetchesQueue tells that a member of a share group has partitions.
+func (c *Consumer) fetchesQueue() bool {
+	if c.queue == nil {
+		return false
+	}
+	joined, reading, _ := c.queue.health()
+	return joined && reading
 }
 
 // pausedByProgram tells the partitions that Pause has paused from those whose handlers do not keep up.
