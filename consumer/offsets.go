@@ -26,21 +26,21 @@ type OffsetAndTime struct {
 // BeginningOffsets returns the first offset of each partition, also of partitions that the consumer does not read. It retries
 // until ctx ends, or for default.api.timeout.ms if ctx has no deadline. Beside an error it returns what it found.
 func (c *Consumer) BeginningOffsets(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
-	return c.ends(ctx, "BeginningOffsets", offsets.Earliest, list)
+	return c.offsetsOf(ctx, "BeginningOffsets", c.cfg.Isolation, offsets.Earliest, list)
 }
 
 // EndOffsets returns the offset behind the last record that the consumer may read. With ReadCommitted that is the last stable
 // offset. It retries like BeginningOffsets.
 func (c *Consumer) EndOffsets(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
-	return c.ends(ctx, "EndOffsets", offsets.Latest, list)
+	return c.offsetsOf(ctx, "EndOffsets", c.cfg.Isolation, offsets.Latest, list)
 }
 
-func (c *Consumer) ends(ctx context.Context, op string, ask int64, list []TopicPartition) (map[TopicPartition]int64, error) {
+func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLevel, ask int64, list []TopicPartition) (map[TopicPartition]int64, error) {
 	asks := make(map[TopicPartition]int64, len(list))
 	for _, tp := range list {
 		asks[tp] = ask
 	}
-	found, err := c.listOffsets(ctx, op, asks)
+	found, err := c.listOffsetsAt(ctx, op, level, asks)
 	out := make(map[TopicPartition]int64, len(found))
 	for tp, o := range found {
 		out[tp] = o.Offset
@@ -86,6 +86,10 @@ func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 // listOffsets asks the leaders, each once for all its partitions, and again for those that failed in a way that
 // passes. What was found is returned beside an error about the rest.
 func (c *Consumer) listOffsets(ctx context.Context, op string, asks map[TopicPartition]int64) (map[TopicPartition]OffsetAndTime, error) {
+	return c.listOffsetsAt(ctx, op, c.cfg.Isolation, asks)
+}
+
+func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level IsolationLevel, asks map[TopicPartition]int64) (map[TopicPartition]OffsetAndTime, error) {
 	if err := c.before(ctx, op); err != nil {
 		return nil, err
 	}
@@ -101,7 +105,7 @@ func (c *Consumer) listOffsets(ctx context.Context, op string, asks map[TopicPar
 	begin := time.Now()
 	var last error // what the last round that was not cut short ended with
 	for attempt := 1; len(found) < len(asks); attempt++ {
-		again, err := c.askLeaders(ctx, names, asks, found)
+		again, err := c.askLeaders(ctx, level, names, asks, found)
 		if err == nil && len(again) > 0 {
 			err = firstOf(again)
 		}
@@ -122,13 +126,16 @@ func (c *Consumer) listOffsets(ctx context.Context, op string, asks map[TopicPar
 	return found, nil
 }
 
-// bounded is ctx with a limit of default.api.timeout.ms, unless it has a deadline.
+// bounded is ctx with a limit of default.api.timeout.ms, unless it has a deadline. It also ends with Close.
 func (c *Consumer) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
-	if _, ok := ctx.Deadline(); ok || c.cfg.APITimeout == 0 {
-		return ctx, func() {}
+	ctx, end := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(c.driver.Context(), func() { end(ErrClosed) })
+	cancel := func() {}
+	if _, ok := ctx.Deadline(); !ok && c.cfg.APITimeout > 0 {
+		ctx, cancel = context.WithTimeoutCause(ctx, c.cfg.APITimeout,
+			fmt.Errorf("%w: default.api.timeout.ms is %s", context.DeadlineExceeded, c.cfg.APITimeout))
 	}
-	return context.WithTimeoutCause(ctx, c.cfg.APITimeout,
-		fmt.Errorf("%w: default.api.timeout.ms is %s", context.DeadlineExceeded, c.cfg.APITimeout))
+	return ctx, func() { cancel(); stop(); end(nil) }
 }
 
 // firstOf is the error of the first of some partitions.
@@ -171,7 +178,7 @@ func pause(ctx context.Context, d time.Duration) error {
 
 // askLeaders makes one round over the leaders of what is missing in found. again has the partitions that may succeed
 // later; err is one that will not.
-func (c *Consumer) askLeaders(ctx context.Context, names []string, asks map[TopicPartition]int64, found map[TopicPartition]OffsetAndTime) (again map[TopicPartition]errcode.Code, err error) {
+func (c *Consumer) askLeaders(ctx context.Context, level IsolationLevel, names []string, asks map[TopicPartition]int64, found map[TopicPartition]OffsetAndTime) (again map[TopicPartition]errcode.Code, err error) {
 	topology, err := c.cl.AwaitTopics(ctx, names...)
 	if err != nil {
 		return nil, err
@@ -199,7 +206,7 @@ func (c *Consumer) askLeaders(ctx context.Context, names []string, asks map[Topi
 	)
 	for broker, list := range places {
 		group.Go(func() { // ends with the request, which ctx bounds
-			resp, reqErr := c.askLeader(ctx, broker, list)
+			resp, reqErr := c.askLeader(ctx, level, broker, list)
 			mu.Lock()
 			defer mu.Unlock()
 			if reqErr != nil {
@@ -216,7 +223,7 @@ func (c *Consumer) askLeaders(ctx context.Context, names []string, asks map[Topi
 }
 
 // askLeader asks one broker, for as long as it leads the partitions. Request alone would retry a broker that is gone for good.
-func (c *Consumer) askLeader(ctx context.Context, broker int32, list []offsets.Place) (message.Response, error) {
+func (c *Consumer) askLeader(ctx context.Context, level IsolationLevel, broker int32, list []offsets.Place) (message.Response, error) {
 	leading, end := context.WithCancel(ctx)
 	defer end()
 	first := list[0]
@@ -226,7 +233,7 @@ func (c *Consumer) askLeader(ctx context.Context, broker int32, list []offsets.P
 		}
 	})()
 	// Not on the consumer's own connection: there it would wait behind a fetch that the broker holds back.
-	resp, err := c.cl.Request(leading, client.Broker(broker), offsets.ListRequest(c.cfg.Isolation == ReadCommitted, list...))
+	resp, err := c.cl.Request(leading, client.Broker(broker), offsets.ListRequest(level == ReadCommitted, list...))
 	if err != nil && leading.Err() != nil && ctx.Err() == nil {
 		err = &client.OpError{Op: "ListOffsets", Topic: first.Topic, Partition: first.Partition, Err: errcode.NotLeaderOrFollower}
 	}

@@ -40,7 +40,8 @@ func AssignAt(topic string, partition int32, start Where) Option {
 func From(w Where) Option { return func(c *Config) { c.From = w } }
 
 // UntilEnd makes loops end. Records, Batches, Run and Serve stop where the log ended when they began, and Poll returns io.EOF
-// there. The next call reads what has been written since.
+// there. The next call reads what has been written since. Calls in a row that find nothing take up to half a second each, so a
+// loop around them does not flood the brokers.
 //
 // A loop passes over records of aborted transactions and what compaction removed. With ReadCommitted it ends in front of the
 // first transaction that is open when the loop begins. Just after its commit, a transaction can still be open for a few

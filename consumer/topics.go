@@ -175,8 +175,8 @@ type subscription struct {
 // newTopic is how long a topic may be unknown to brokers when it has just been created.
 const newTopic = 3 * time.Second
 
-// describe asks how many partitions topics have. It waits a moment for topics that do not exist.
-func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]int32, error) {
+// describe asks for the ids of topics, and how many partitions they have. It waits a moment for topics that do not exist.
+func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]topicThen, error) {
 	if len(s.topics) == 0 && s.pattern == nil {
 		return nil, nil
 	}
@@ -185,12 +185,12 @@ func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]in
 		if err != nil {
 			return nil, fmt.Errorf("consumer: finding the partitions to read: %w", err)
 		}
-		found, missing := map[string]int32{}, ""
+		found, missing := map[string]topicThen{}, ""
 		for _, t := range all {
 			switch code := errcode.Code(t.ErrorCode); {
 			case t.Name == nil || s.pattern != nil && (code != errcode.None || t.IsInternal && c.cfg.ExcludeInternal || !s.pattern.MatchString(*t.Name)):
 			case code == errcode.None:
-				found[*t.Name] = int32(len(t.Partitions))
+				found[*t.Name] = topicThen{t.TopicId, int32(len(t.Partitions))}
 			case code == errcode.UnknownTopicOrPartition || code == errcode.LeaderNotAvailable:
 				missing = *t.Name
 			default:

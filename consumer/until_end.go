@@ -2,79 +2,159 @@ package consumer
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
 // goal is where loops end with UntilEnd. It belongs to whoever has the reader.
 type goal struct {
 	polling bool      // the last Poll has not come to the end: the next one has the same goal
-	empty   time.Time // since when the member has been in its group without a partition
+	rested  time.Time // when the last loop began, if it had nothing to read
 }
+
+// ends are the offsets in front of which something stops, each with the id of its topic.
+type ends = map[TopicPartition]fetch.End
+
+// idleLoop is the least time between loops that have nothing to read, so that a loop around them does not flood the brokers.
+const idleLoop = 500 * time.Millisecond
 
 // aim makes the loop that begins end where the log ends now.
 func (c *Consumer) aim(ctx context.Context) error {
+	last, began := c.goal.rested, time.Now()
 	c.goal = goal{}
-	parts, err := c.wanted(ctx)
+	found, err := c.findEnds(ctx, c.cfg.Isolation)
 	if err != nil {
 		return err
 	}
-	ends, err := c.EndOffsets(ctx, parts...)
-	if err != nil {
-		return err
-	}
-	reached := c.driver.Read
-	if c.group != nil {
-		reached = func() bool { return c.group.atEnd(ends) }
-	}
-	c.reader.Until(ends, reached)
-	if c.topics != nil {
-		c.cl.RefreshMetadata() // it may know less of the topics than was found now
-		c.topics.lookNow()
+	if reached := c.readUntil(found); reached() {
+		wait := idleLoop - time.Since(last)
+		if deadline, ok := ctx.Deadline(); ok {
+			wait = min(wait, time.Until(deadline)/2) // the loop is to end without an error
+		}
+		c.reader.Rest(ctx, wait)
+		c.goal.rested = began.Add(max(wait, 0))
 	}
 	return nil
 }
 
-// wanted lists the partitions that the consumer reads, or may be given by its group.
-func (c *Consumer) wanted(ctx context.Context) (list []TopicPartition, err error) {
-	s := c.subscribed.Load()
-	if s == nil {
-		return c.orAll(nil), nil
+// readUntil gives the reader its ends, and returns what tells that they are reached.
+func (c *Consumer) readUntil(found ends) (reached func() bool) {
+	reached = c.driver.Read
+	if c.group != nil {
+		var empty time.Time
+		reached = func() bool { return c.group.doneUpTo((*fetch.Cell).Until, &empty) }
 	}
-	ctx, cancel := c.bounded(ctx)
-	defer cancel()
-	topics, err := c.describe(ctx, s)
-	for name, n := range topics {
-		for p := range n {
-			list = append(list, TopicPartition{Topic: name, Partition: p})
-		}
-	}
-	return list, err
+	c.reader.Until(found, reached)
+	return reached
 }
 
-// atEnd tells whether this member has processed all of its partitions up to their ends.
-func (g *group) atEnd(ends map[TopicPartition]int64) bool {
+// findEnds asks where the partitions end that the consumer reads, or may be given by its group.
+func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, error) {
+	found, err := c.wanted(ctx)
+	if err != nil {
+		return nil, err
+	}
+	asks := make(map[TopicPartition]int64, len(found))
+	for tp := range found {
+		asks[tp] = offsets.Latest
+	}
+	listed, err := c.listOffsetsAt(ctx, "EndOffsets", level, asks)
+	for tp, o := range listed {
+		found[tp] = fetch.End{Offset: o.Offset, TopicID: found[tp].TopicID}
+	}
+	return found, err
+}
+
+// wanted has the partitions that the consumer reads, or may be given by its group, with the ids of their topics and no offsets. The
+// client knows these topics by the same ids then.
+func (c *Consumer) wanted(ctx context.Context) (ends, error) {
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	for {
+		list, topics, err := c.wantedNow(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if !c.knowsOthers(topics) {
+			found := make(ends, len(list))
+			for _, tp := range list {
+				found[tp] = fetch.End{TopicID: topics[tp.Topic].id}
+			}
+			if c.topics != nil && slices.ContainsFunc(list, func(tp TopicPartition) bool { return c.driver.Cell(tp) == nil }) {
+				c.cl.RefreshMetadata()
+				c.topics.lookNow()
+			}
+			return found, nil
+		}
+		c.cl.RefreshMetadata()
+		if err := pause(ctx, c.cl.Config().RetryBackoff); err != nil {
+			return nil, fmt.Errorf("consumer: finding the partitions to read: the brokers disagree about the id of a topic: %w", err)
+		}
+	}
+}
+
+// wantedNow asks one broker.
+func (c *Consumer) wantedNow(ctx context.Context) (list []TopicPartition, topics map[string]topicThen, err error) {
+	s := c.subscribed.Load()
+	if s != nil {
+		topics, err = c.describe(ctx, s)
+		for name, t := range topics {
+			for p := range t.partitions {
+				list = append(list, TopicPartition{Topic: name, Partition: p})
+			}
+		}
+		return list, topics, err
+	}
+	var names []string
+	list = c.orAll(nil)
+	for _, tp := range list {
+		names = append(names, tp.Topic)
+	}
+	if slices.Sort(names); len(names) > 0 {
+		if topics, err = c.topicsNow(ctx, slices.Compact(names)); err != nil {
+			err = fmt.Errorf("consumer: finding the partitions to read: %w", err)
+		}
+	}
+	return list, topics, err
+}
+
+// knowsOthers tells that the client has another id for one of the topics.
+func (c *Consumer) knowsOthers(topics map[string]topicThen) bool {
+	for name, now := range topics {
+		if t := c.cl.Topology().Topic(name); t != nil && !t.ID.IsZero() && !now.id.IsZero() && t.ID != now.id {
+			return true
+		}
+	}
+	return false
+}
+
+// doneUpTo tells whether this member has processed all of its partitions up to their ends. It keeps in empty since when the member has
+// been in its group without a partition.
+func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.mu.Lock()
 	m, n := g.member, len(g.claims)
 	for tp, c := range g.claims {
-		if !c.reading() || c.done().Offset < ends[tp] && g.c.driver.Halted(tp) == nil {
+		if !c.reading() || c.done().Offset < end(c.cell) && g.c.driver.Halted(tp) == nil {
 			g.mu.Unlock()
 			return false
 		}
 	}
 	g.mu.Unlock()
-	goal := &g.c.goal
 	switch {
 	case g.alone != nil:
 		return true
 	case m == nil || m.State() != groupmember.StateStable || n > 0:
-		goal.empty = time.Time{}
+		*empty = time.Time{}
 		return n > 0 && m.State() == groupmember.StateStable
-	case goal.empty.IsZero():
-		goal.empty = time.Now()
+	case empty.IsZero():
+		*empty = time.Now()
 	}
-	return time.Since(goal.empty) >= g.emptyHanded()
+	return time.Since(*empty) >= g.emptyHanded()
 }
 
 // emptyHanded is how long a member waits for partitions before it takes it that others have them all. With the consumer

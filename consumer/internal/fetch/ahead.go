@@ -38,7 +38,7 @@ func (d *Driver) SetBusy(busy bool) {
 
 // hungry tells that the application has nothing to do next. d.mu is held.
 func (d *Driver) hungry() bool {
-	return !d.ahead.busy.Load() && !slices.ContainsFunc(d.queue, item.due)
+	return !d.ahead.busy.Load() && !slices.ContainsFunc(d.queue, item.due) && !d.allAtEnd()
 }
 
 // mayUnpark tells whether admit would let a parked fetch go. d.mu is held.
@@ -54,6 +54,9 @@ func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
 	}
 	out := a.parked
 	a.parked = nil
+	if a.bytes.Load() >= a.limit && d.ends != nil {
+		d.evictCells((*Cell).atEnd, true) // else all partitions would fill up while the loop waits for one
+	}
 	if a.bytes.Load() >= a.limit {
 		for _, f := range out {
 			f.MaxBytes = min(f.MaxBytes, d.opts.Machine.MaxPartitionBytes)

@@ -17,15 +17,15 @@ type Cell struct {
 	epoch  atomic.Int32              // leader epoch of the last record handed out, -1 unknown
 	topic  atomic.Pointer[wire.UUID] // that the position is of, nil unknown
 	held   atomic.Int64              // first offset that is handed out and not done, -1 none; see Hold
+	end    atomic.Pointer[End]       // of the loop under way, nil none; see Reader.Until
 
 	// These belong to Driver.mu.
 	pending int   // deliveries of this generation, queued or in the reader's hands
 	err     error // why it is halted
-	until   int64 // where the loop under way ends; the reader reads it too. See Reader.Until
 }
 
 func newCell(tp machine.TopicPartition) *Cell {
-	c := &Cell{TopicPartition: tp, until: endless}
+	c := &Cell{TopicPartition: tp}
 	c.offset.Store(-1)
 	c.epoch.Store(-1)
 	c.held.Store(-1)

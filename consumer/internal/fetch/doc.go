@@ -7,6 +7,7 @@
 //	request.go   machine.Fetch and machine.Lookup as bodies of Kafka's requests
 //	response.go  bodies of answers as machine events
 //	scan.go      cutting a partition's bytes into whole batches
+//	end.go       loops that end at given offsets
 //	ahead.go     one bound for all that is fetched and not processed
 //	evict.go     giving back what paused partitions hold when memory is short
 //	pool.go      the memory of answers for the next ones, if records are short-lived

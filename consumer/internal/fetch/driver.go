@@ -49,9 +49,9 @@ type Driver struct {
 	mu      sync.Mutex // held for steps of the machine and short list work, never across anything that waits
 	machine *machine.Fetcher
 	cells   map[machine.TopicPartition]*Cell
-	ends    map[machine.TopicPartition]int64 // see Reader.Until; nil: read for ever
-	gone    map[machine.TopicPartition]bool  // of ends, were removed since
-	queue   []item                           // for the reader, in order
+	ends    map[machine.TopicPartition]End  // see Reader.Until; nil: read for ever
+	gone    map[machine.TopicPartition]bool // of ends, were removed since
+	queue   []item                          // for the reader, in order
 	todo    machine.Effects
 	closed  bool
 
@@ -121,7 +121,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 	case machine.Added:
 		if d.cells[ev.TopicPartition] == nil {
 			c := newCell(ev.TopicPartition)
-			c.until = d.until(ev.TopicPartition)
+			d.setEnd(c)
 			c.setPaused(ev.Paused)
 			d.cells[ev.TopicPartition] = c
 		}
@@ -139,10 +139,19 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 			c.setPaused(false)
 			ready = true // what it has buffered may be handed out again
 		}
+	case machine.TopologyChanged:
+		ready = d.markReplacedEnds()
 	}
 	eff := d.machine.Step(time.Now(), ev)
 	if len(eff.Voided) > 0 {
 		d.void(eff.Voided)
+	}
+	for _, n := range eff.Notices {
+		if replaced, ok := n.Err.(*machine.ReplacedError); ok && n.Kind == machine.NoticeReplaced {
+			if c := d.cells[n.TopicPartition]; c != nil && c.TopicID().IsZero() { // it began at an offset, and has had no record
+				c.setTopic(replaced.Old)
+			}
+		}
 	}
 	for _, del := range eff.Deliver {
 		ready = d.deliver(del) || ready
@@ -357,6 +366,9 @@ func (d *Driver) Cell(tp machine.TopicPartition) *Cell {
 	defer d.mu.Unlock()
 	return d.cells[tp]
 }
+
+// Context ends with Close.
+func (d *Driver) Context() context.Context { return d.ctx }
 
 // Closed tells whether Close was called.
 func (d *Driver) Closed() bool { return d.ctx.Err() != nil }

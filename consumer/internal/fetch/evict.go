@@ -55,13 +55,17 @@ func (d *Driver) fetchedFrom(broker int32) (names []string) {
 // memory is short: otherwise such partitions could hold the whole budget, and the others would wait for ever. Chunks that are half
 // read go only with begun, because Run pauses its partitions often and briefly. d.mu is held.
 func (d *Driver) evict(begun bool) {
-	var paused []*Cell // all of them first: evicting one moves the queue
+	d.evictCells(func(c *Cell) bool { return c.paused() || c.atEnd() }, begun)
+}
+
+func (d *Driver) evictCells(which func(*Cell) bool, begun bool) {
+	var cells []*Cell // all of them first: evicting one moves the queue
 	for _, it := range d.queue {
-		if (it.cell.paused() || it.cell.atEnd()) && !slices.Contains(paused, it.cell) {
-			paused = append(paused, it.cell)
+		if which(it.cell) && !slices.Contains(cells, it.cell) {
+			cells = append(cells, it.cell)
 		}
 	}
-	for _, c := range paused {
+	for _, c := range cells {
 		d.evictCell(c, begun)
 	}
 }
