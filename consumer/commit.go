@@ -211,7 +211,8 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 func (c *claim) news() (p position, news bool) {
 	p = c.done()
 	if p.Offset < 0 || p.Offset == c.committed.Offset {
-		return p, p.Offset >= 0 && !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt)
+		mine := c.g.alone == nil || c.g.c.reader.Entered() // without membership, another consumer may have gone on since
+		return p, mine && p.Offset >= 0 && !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt)
 	}
 	return p, p.Offset > c.committed.Offset || c.cell.Position().Offset < c.committed.Offset
 }
