@@ -97,6 +97,13 @@ type PartitionState struct {
 	Paused        bool
 	Halted        error // why nothing more is read until Seek, nil if it is read
 	BufferedBytes int   // fetched and not handed out yet
+
+	// HighWatermark is the offset behind the last replicated record, -1 not known yet. With ReadCommitted it is above End while an
+	// open transaction hides records, also committed ones of other producers.
+	HighWatermark int64
+	// HighWatermarkAt is when the leader was last asked for it: all records that were acknowledged with acks=all before this time are
+	// below HighWatermark. It does not advance while the partition is paused, or read from a follower.
+	HighWatermarkAt time.Time
 }
 
 // String is one line: partition, position, end, and what keeps it from being read.
@@ -136,7 +143,8 @@ func (c *Consumer) Partitions() []PartitionState {
 	out := make([]PartitionState, len(list))
 	for i, p := range list {
 		out[i] = PartitionState{TopicPartition: p.TopicPartition, Position: p.Position.Offset, LogStart: p.Start, End: p.End,
-			Leader: p.Leader, Paused: p.Paused, Halted: public(p.Halted), BufferedBytes: p.Buffered}
+			Leader: p.Leader, Paused: p.Paused, Halted: public(p.Halted), BufferedBytes: p.Buffered,
+			HighWatermark: p.HighWatermark, HighWatermarkAt: p.HighWatermarkAt}
 		if c.group != nil {
 			if done, engaged := c.group.position(p.TopicPartition); engaged {
 				out[i].Position = done.Offset

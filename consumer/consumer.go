@@ -29,6 +29,7 @@ type Consumer struct {
 	topics   *follower     // of whole topics without a group, nil otherwise
 	goal     goal          // of the loop under way, with UntilEnd
 	held     []*fetch.Cell // with a group: of what the loop or Poll handed out last; the reader writes it, under group.mu
+	asks     atomic.Int64  // without a group: counts how often the application has asked for more
 	closing  atomic.Bool
 
 	turn     chan struct{} // one slot: held by the call that closes

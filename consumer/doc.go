@@ -22,6 +22,9 @@
 //
 //	c, err := consumer.New(cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())
 //
+// NewTable keeps a compacted topic in memory as a map, such as a cache of prices or settings. For a loop of your own that loads first and
+// then follows, see CaughtUp.
+//
 // # What to know
 //
 //   - A new group starts at the end of the log, as in Kafka. To read what is there already, set From(Earliest).

@@ -35,8 +35,25 @@ func (c *Consumer) before(ctx context.Context, op string) error {
 	return fmt.Errorf("consumer: %s: %w", op, context.Cause(ctx))
 }
 
-// enter claims the reader, and joins the group if that is the first call. poll says that it is for a Poll.
+// enter is takeReader, and with UntilEnd finds where the loop ends. poll says that it is for a Poll.
 func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err error) {
+	if leave, err = c.takeReader(ctx); err != nil {
+		return nil, err
+	}
+	if c.cfg.UntilEnd && !(poll && c.goal.polling) {
+		if err := c.aim(ctx); err != nil {
+			if leave(); c.closing.Load() {
+				err = ErrClosed
+			}
+			return nil, err
+		}
+		c.goal.polling = poll
+	}
+	return leave, nil
+}
+
+// takeReader claims the reader, and joins the group if that is the first call.
+func (c *Consumer) takeReader(ctx context.Context) (leave func(), err error) {
 	if err := c.ended(ctx); err != nil {
 		return nil, err
 	}
@@ -58,30 +75,24 @@ func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err erro
 	if c.group != nil {
 		c.release()
 		c.group.entered()
+	} else {
+		c.asks.Add(1)
 	}
-	leave = func() {
+	return func() {
 		stop()
 		c.reader.Leave()
 		if c.group != nil && c.closing.Load() {
 			c.group.abandoned()
 		}
-	}
-	if c.cfg.UntilEnd && !(poll && c.goal.polling) {
-		if err := c.aim(ctx); err != nil {
-			if leave(); c.closing.Load() {
-				err = ErrClosed
-			}
-			return nil, err
-		}
-		c.goal.polling = poll
-	}
-	return leave, nil
+	}, nil
 }
 
 // next asks for more on behalf of a loop: what was handed out is done.
 func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	if c.group != nil {
 		c.release()
+	} else {
+		c.asks.Add(1)
 	}
 	return c.reader.Next(ctx, wait)
 }

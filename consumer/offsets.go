@@ -35,6 +35,11 @@ func (c *Consumer) EndOffsets(ctx context.Context, list ...TopicPartition) (map[
 	return c.offsetsOf(ctx, "EndOffsets", c.cfg.Isolation, offsets.Latest, list)
 }
 
+// HighWatermarks is EndOffsets for a reader with ReadUncommitted: open transactions do not hold these offsets back.
+func (c *Consumer) HighWatermarks(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
+	return c.offsetsOf(ctx, "HighWatermarks", ReadUncommitted, offsets.Latest, list)
+}
+
 func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLevel, ask int64, list []TopicPartition) (map[TopicPartition]int64, error) {
 	asks := make(map[TopicPartition]int64, len(list))
 	for _, tp := range list {

@@ -28,22 +28,53 @@ func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 			return
 		}
 		defer leave()
-		for {
-			g, failed, err := c.next(ctx, true)
-			switch {
-			case err == fetch.ErrEnd:
-				return
-			case err != nil:
-				yield(Record{}, err)
-				return
-			case failed != nil:
-				r := noRecord(failed.TopicPartition)
-				if !yield(r, c.partitionError(failed)) || c.cfg.FailFast {
-					return
-				}
-			case !c.yieldBatch(g, yield):
+		c.yieldRecords(ctx, yield)
+	}
+}
+
+// RecordsUntil is Records for the records below the given offsets. The loop ends when each of these partitions has been read up to its
+// offset, also if markers, aborted or compacted records are in front of it. It waits for records that are yet to be written, and with
+// ReadCommitted for open transactions. Other partitions rest meanwhile. A later loop goes on where this one has ended.
+//
+//	ends, err := c.HighWatermarks(ctx, partitions...)
+//	...
+//	for r, err := range c.RecordsUntil(ctx, ends) {
+//
+// The error matches ErrNotAssigned for a partition that the consumer cannot read. A member of a group reads those that it has.
+func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]int64) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) {
+		leave, err := c.takeReader(ctx)
+		if err != nil {
+			yield(Record{}, err)
+			return
+		}
+		defer leave()
+		if err := c.aimAt(ctx, offsets); err != nil {
+			yield(Record{}, err)
+			return
+		}
+		defer c.reader.Until(nil, nil)
+		c.yieldRecords(ctx, yield)
+	}
+}
+
+// yieldRecords is the loop. The caller has the reader.
+func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) bool) {
+	for {
+		g, failed, err := c.next(ctx, true)
+		switch {
+		case err == fetch.ErrEnd:
+			return
+		case err != nil:
+			yield(Record{}, err)
+			return
+		case failed != nil:
+			r := noRecord(failed.TopicPartition)
+			if !yield(r, c.partitionError(failed)) || c.cfg.FailFast {
 				return
 			}
+		case !c.yieldBatch(g, yield):
+			return
 		}
 	}
 }
@@ -52,7 +83,7 @@ func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 // the next record.
 func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) bool {
 	out := blank(g, c.hold(g, fetch.HoldLast))
-	for g.Take() {
+	for crosses := g.CrossesEnd(); !(crosses && c.reader.AtEnd(g)) && g.Take(); {
 		out.Key, out.Value = g.It.KeyValue()
 		out.Timestamp, out.Headers = out.rest(&g.It)
 		if len(c.cfg.Interceptors) == 0 {

@@ -42,6 +42,26 @@ func (c *Consumer) aim(ctx context.Context) error {
 	return nil
 }
 
+// aimAt makes the loop that begins end at the given offsets.
+func (c *Consumer) aimAt(ctx context.Context, offsets map[TopicPartition]int64) error {
+	all, err := c.wanted(ctx)
+	if err != nil {
+		return err
+	}
+	found := make(ends, len(offsets))
+	for tp, at := range offsets {
+		end, ok := all[tp]
+		if !ok {
+			return fmt.Errorf("consumer: reading %s up to offset %d: %w", tp, at, ErrNotAssigned)
+		}
+		end.Offset = at
+		found[tp] = end
+	}
+	c.goal = goal{}
+	c.readUntil(found)
+	return nil
+}
+
 // readUntil gives the reader its ends, and returns what tells that they are reached.
 func (c *Consumer) readUntil(found ends) (reached func() bool) {
 	reached = c.driver.Read

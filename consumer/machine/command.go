@@ -171,12 +171,16 @@ type Known struct {
 	TopicID    wire.UUID // of the topic that is read, zero unknown
 	Failing    time.Time // since when all attempts have failed; zero if the last one worked
 	Err        error     // of the last attempt, with Failing
+
+	HighWatermark   int64     // -1 unknown
+	HighWatermarkAt time.Time // all that the leader had committed at this time is below HighWatermark; zero unknown
 }
 
 // Of is what is known of a partition that is read.
 func (f *Fetcher) Of(tp TopicPartition) Known {
 	if p := f.byName[tp]; p != nil {
-		return Known{Leader: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes, TopicID: p.topicID, Failing: p.failing, Err: p.lastErr}
+		return Known{Leader: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes, TopicID: p.topicID, Failing: p.failing, Err: p.lastErr,
+			HighWatermark: max(p.watermark, p.end), HighWatermarkAt: p.confirmedAt()}
 	}
-	return Known{Leader: -1, Start: -1, End: -1}
+	return Known{Leader: -1, Start: -1, End: -1, HighWatermark: -1}
 }

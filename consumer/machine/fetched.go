@@ -54,6 +54,7 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 	}
 	f.reached(now, b.id, nil)
 	f.served++
+	b.answered = b.sentAt
 	for i := range ev.Parts {
 		part := &ev.Parts[i]
 		asked, ok := b.session.part(part.Topic, part.TopicID, part.Partition)
@@ -66,6 +67,8 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 		}
 		if part.Code == errcode.None {
 			p.bounds(now, b, part) // within a session the broker tells them only when they change
+		} else {
+			p.askedAt = zeroTime
 		}
 		if p.generation == asked.generation && p.state == fetching && p.next.Offset == asked.Offset { // else sought or reset
 			f.fetchedPart(p, now, b, part, eff)
@@ -158,6 +161,9 @@ func (p *partition) bounds(now time.Time, from *broker, part *FetchedPart) {
 	p.highWatermark, p.lastStable = part.HighWatermark, part.LastStable
 	if from.id == p.leader || p.readable() > p.end {
 		p.end = p.readable()
+	}
+	if from.id == p.leader || part.HighWatermark > p.watermark {
+		p.watermark = part.HighWatermark
 	}
 	if part.LogStart >= 0 {
 		p.logStart = part.LogStart

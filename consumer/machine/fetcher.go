@@ -208,6 +208,7 @@ type broker struct {
 	session  *session
 	inFlight bool
 	sentAt   time.Time // when the last fetch was sent
+	answered time.Time // when the last fetch was sent that has a response
 	retryAt  time.Time // not before, after a failure or a throttle
 	failures int       // in a row
 }

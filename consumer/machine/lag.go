@@ -22,6 +22,15 @@ func (f *Fetcher) endDue(p *partition) time.Time {
 	return p.endAt.Add(endAge)
 }
 
+// confirmedAt is when the last fetch was sent whose response has told the high watermark. In a session, a response that leaves the
+// partition out says that it has not changed.
+func (p *partition) confirmedAt() time.Time {
+	if p.watermark >= 0 && !p.askedAt.IsZero() && p.askedAt.Equal(p.fetchedBy.answered) {
+		return p.askedAt
+	}
+	return p.watermarkAt
+}
+
 // planEnds asks for the ends that no fetch has brought for too long.
 func (f *Fetcher) planEnds(now time.Time, eff *Effects) {
 	var asks []*Lookup

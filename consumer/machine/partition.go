@@ -77,6 +77,10 @@ type partition struct {
 	endInFlight bool      // it is being asked for by itself
 	fetchedBy   *broker   // of the last fetch that named it, nil none
 
+	watermark   int64     // the high watermark as the leader has told it, or a higher one of a follower; -1 unknown
+	watermarkAt time.Time // see confirmedAt
+	askedAt     time.Time // when fetchedBy was last asked for the partition; zero after an error
+
 	highWatermark, lastStable, logStart int64     // -1 unknown
 	standing                            time.Time // since when an open transaction has kept lastStable where it is; zero: it does not
 	standingTold                        bool
@@ -93,7 +97,7 @@ type partition struct {
 
 func newPartition(tp TopicPartition) *partition {
 	return &partition{TopicPartition: tp, leader: -1, leaderEpoch: -1, preferred: -1, next: Position{-1, -1}, foundIn: -1,
-		end: -1, highWatermark: -1, lastStable: -1, logStart: -1, brokenAt: -1, lastFetch: -1}
+		end: -1, watermark: -1, highWatermark: -1, lastStable: -1, logStart: -1, brokenAt: -1, lastFetch: -1}
 }
 
 // renew starts the partition anew for another topic of the same name. Only what belongs to the reader stays.

@@ -171,7 +171,8 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 			b.session.lost() // it was removed and added again. Only a full answer tells where a quiet log ends
 		}
 		if p.lastFetch = b.id; b.id == p.leader { // the end that a follower tells may be old
-			p.fetchedBy, p.endAt = b, now
+			p.watermarkAt = p.confirmedAt()
+			p.fetchedBy, p.endAt, p.askedAt = b, now, now
 		}
 		p.noRack = b.id == p.leader && now.Before(p.shunnedTill)
 		noRack = noRack || p.noRack

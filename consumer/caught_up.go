@@ -1,0 +1,115 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+)
+
+// askEndsAgain is how often CaughtUp checks that its ends still exist: a log may be cut, or its topic replaced.
+const askEndsAgain = 10 * time.Second
+
+// CaughtUp waits until all records that were written before the call are done, while another goroutine reads with a loop, Poll, Run or
+// Serve. Reading goes on afterwards. Use it to report that a service is ready, or to read your own writes.
+//
+// With ReadCommitted it also waits for transactions that are open at the call, because committed records may be behind them. A member
+// of a group waits for its own partitions. A paused partition holds CaughtUp back until it is resumed, and a halted one is an error.
+// If ctx ends first, the error names a partition that is behind.
+func (c *Consumer) CaughtUp(ctx context.Context) error {
+	if c.queue != nil {
+		return ErrSharing
+	}
+	found, err := c.findEnds(ctx, ReadUncommitted)
+	w := &catchingUp{c: c, ends: found, askedAt: time.Now(), asks: -1}
+	// Looking from time to time costs the loops nothing.
+	for wait := time.Millisecond; err == nil; wait = min(2*wait, 100*time.Millisecond) {
+		if err = w.halted(); err != nil || w.done() {
+			break
+		}
+		if err = pause(ctx, wait); err != nil {
+			return fmt.Errorf("consumer: not caught up, %s: %w", w.behind(), err)
+		}
+		err = w.checkEnds(ctx)
+	}
+	return err
+}
+
+// catchingUp is one call of CaughtUp.
+type catchingUp struct {
+	c       *Consumer
+	ends    ends
+	askedAt time.Time
+	empty   time.Time // see group.doneUpTo
+	asks    int64     // Consumer.asks when all records were seen to be handed out, -1 before
+}
+
+func (w *catchingUp) end(cell *fetch.Cell) int64 { return w.ends[cell.TopicPartition].In(cell) }
+
+func (w *catchingUp) halted() error {
+	if w.c.driver.Closed() {
+		return ErrClosed
+	}
+	for tp := range w.ends {
+		if err := w.c.driver.Halted(tp); err != nil {
+			return fmt.Errorf("consumer: cannot catch up, %s is halted until Seek: %w", tp, public(err))
+		}
+	}
+	return nil
+}
+
+func (w *catchingUp) done() bool {
+	c := w.c
+	if c.group != nil {
+		return c.group.doneUpTo(w.end, &w.empty)
+	}
+	if w.asks < 0 {
+		for tp := range w.ends {
+			if cell := c.driver.Cell(tp); cell == nil || cell.Position().Offset < w.end(cell) {
+				return false
+			}
+		}
+		w.asks = c.asks.Load()
+	}
+	// A position moves before its record is handed out. The record is done when the application asks for more.
+	return w.asks == 0 || c.reader.Waiting() || c.asks.Load() > w.asks
+}
+
+// checkEnds follows logs that have become shorter, and topics that were replaced or are not read any more.
+func (w *catchingUp) checkEnds(ctx context.Context) error {
+	if time.Since(w.askedAt) < askEndsAgain {
+		return nil
+	}
+	now, err := w.c.findEnds(ctx, ReadUncommitted)
+	if err != nil {
+		return err
+	}
+	for tp, end := range now {
+		if before, ok := w.ends[tp]; ok && before.TopicID == end.TopicID && before.Offset < end.Offset {
+			now[tp] = before
+		}
+	}
+	w.ends, w.askedAt = now, time.Now()
+	return nil
+}
+
+// behind says what is waited for.
+func (w *catchingUp) behind() string {
+	parts := w.c.Partitions()
+	for _, p := range parts {
+		switch end := w.ends[p.TopicPartition].Offset; {
+		case p.Position >= end:
+		case p.Position >= 0 && p.Position == p.End && p.End < p.HighWatermark:
+			return fmt.Sprintf("an open transaction blocks %s at offset %d of %d", p.TopicPartition, p.Position, end)
+		default:
+			return fmt.Sprintf("%s is at offset %d of %d", p.TopicPartition, p.Position, end)
+		}
+	}
+	if len(parts) == 0 && len(w.ends) > 0 {
+		return "it reads none of " + named(slices.SortedFunc(maps.Keys(w.ends), compare)) + " yet"
+	}
+	return "the last records are not done"
+}

@@ -1,0 +1,174 @@
+package consumer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// errOutdated is why a table's reader ends when its rows may have records that the topic has no more, or lack tombstones.
+var errOutdated = errors.New("the rows are outdated")
+
+// tableReader is one pass over the topic of a Table, with its consumer and its rows.
+type tableReader[K comparable, V any] struct {
+	c     *Typed[K, V]
+	rows  tableRows[K, V]
+	waits atomic.Pointer[error] // for the source of a decoder
+
+	life context.Context // its cause says why the rows do not follow the topic any more
+	end  context.CancelCauseFunc
+	loop sync.WaitGroup
+
+	keyless bool // there was a record without a key; belongs to the loop
+}
+
+func newTableReader[K comparable, V any](t *Table[K, V]) (*tableReader[K, V], error) {
+	r := &tableReader[K, V]{rows: newTableRows[K, V]()}
+	r.life, r.end = context.WithCancelCause(context.Background())
+	c, err := New(t.cl, func(cfg *Config) {
+		*cfg = t.cfg
+		cfg.OnEvent = func(e Event) {
+			if r.note(e); t.cfg.OnEvent != nil {
+				t.cfg.OnEvent(e)
+			}
+		}
+	})
+	if err != nil {
+		r.end(err)
+		return nil, err
+	}
+	r.c = NewTyped(c, t.key, t.value)
+	r.loop.Go(r.read) // ends with r.life
+	return r, nil
+}
+
+// note ends the reader when the log does not continue what was read.
+func (r *tableReader[K, V]) note(e Event) {
+	switch e.Kind {
+	case EventReset, EventTruncated, EventReplaced:
+		r.end(fmt.Errorf("%w: %s: %s", errOutdated, e.TopicPartition, e.text()))
+	}
+}
+
+func (r *tableReader[K, V]) read() {
+	for record, err := range r.c.Consumer.Records(r.life) {
+		switch {
+		case err == nil:
+			r.apply(record)
+		case errors.Is(err, ErrClosed):
+			r.end(err)
+		case errors.Is(err, ErrTopicReplaced): // its event may come later
+			r.end(fmt.Errorf("%w: %w", errOutdated, err))
+		case r.life.Err() == nil: // the partition is retried or halted, and Health knows
+			r.c.cl.Logger().Warn("kafka consumer: a table is not up to date", "topic", r.c.cfg.Topics[0], "error", err)
+		}
+	}
+}
+
+func (r *tableReader[K, V]) apply(record Record) {
+	if record.Key == nil {
+		if !r.keyless {
+			r.keyless = true
+			r.c.cl.Logger().Warn("kafka consumer: a table skips records without a key", "topic", record.Topic, "partition", record.Partition, "offset", record.Offset)
+		}
+		return
+	}
+	// A row may point into its bytes, and must not keep a whole response in memory.
+	record.Key, record.Value = bytes.Clone(record.Key), bytes.Clone(record.Value)
+	change := r.decode(record)
+	if sourceIsDown(change.err) {
+		r.c.cl.Logger().Warn("kafka consumer: a table waits for its decoder", "topic", record.Topic, "error", change.err)
+		defer r.waits.Store(nil)
+	}
+	for wait := 100 * time.Millisecond; sourceIsDown(change.err); wait = min(2*wait, 5*time.Second) {
+		if r.waits.Store(new(change.err)); pause(r.life, wait) != nil {
+			return
+		}
+		change = r.decode(record)
+	}
+	if r.rows.apply(change) {
+		r.c.cl.Logger().Warn("kafka consumer: a table lacks a row", "topic", record.Topic, "error", change.err)
+	}
+}
+
+// sourceIsDown tells that a decoder has failed because of another system, not because of the record.
+func sourceIsDown(err error) bool {
+	if err == nil {
+		return false
+	}
+	var down interface{ Unavailable() bool }
+	return errors.As(err, &down) && down.Unavailable()
+}
+
+func (r *tableReader[K, V]) decode(record Record) rowChange[K, V] {
+	c := rowChange[K, V]{rawKey: record.Key, from: rowOrigin{record.Timestamp.UnixMilli(), record.Partition}, tombstone: record.Value == nil}
+	var err error
+	if c.key, err = r.c.key(record.Topic, record.Headers, record.Key); err != nil {
+		c.noKey, c.err = true, &DecodeError{record, "key", err}
+	} else if !c.tombstone {
+		if c.value, err = r.c.value(record.Topic, record.Headers, record.Value); err != nil {
+			c.err = &DecodeError{record, "value", err}
+		}
+	}
+	return c
+}
+
+// loadingLines is how often the log says that a table is still being loaded.
+const loadingLines = 10 * time.Second
+
+// load waits until the rows have all that was committed before.
+func (r *tableReader[K, V]) load(ctx context.Context) error {
+	loading, loaded := context.WithCancel(ctx)
+	var progress sync.WaitGroup
+	progress.Go(func() { // ends before this function
+		for pause(loading, loadingLines) == nil {
+			var left int64
+			for _, p := range r.c.Partitions() {
+				left += max(p.HighWatermark-max(p.Position, 0), 0)
+			}
+			r.c.cl.Logger().Info("kafka consumer: a table is being loaded", "topic", r.c.cfg.Topics[0], "rows", r.rows.len(), "offsets left", left)
+		}
+	})
+	err := r.caughtUp(ctx)
+	loaded()
+	progress.Wait()
+	if waits := r.waits.Load(); err != nil && waits != nil {
+		return fmt.Errorf("%w: %w", err, *waits)
+	}
+	r.rows.loaded()
+	return err
+}
+
+// caughtUp is CaughtUp for as long as the rows follow the topic.
+func (r *tableReader[K, V]) caughtUp(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(r.life, func() { cancel(context.Cause(r.life)) })()
+	err := r.c.CaughtUp(ctx)
+	if errors.Is(err, ErrTopicReplaced) {
+		r.end(fmt.Errorf("%w: %w", errOutdated, err))
+	}
+	if r.life.Err() != nil {
+		return context.Cause(r.life)
+	}
+	return err
+}
+
+// err is what is wrong with the rows, beside the problems of the consumer.
+func (r *tableReader[K, V]) err() error {
+	errs := []error{context.Cause(r.life), r.rows.undecodable()}
+	if waits := r.waits.Load(); waits != nil {
+		errs = append(errs, *waits)
+	}
+	return errors.Join(errs...)
+}
+
+func (r *tableReader[K, V]) close() {
+	r.end(ErrClosed)
+	r.loop.Wait()
+	_ = r.c.Close() // without a group it has nothing to lose
+}
