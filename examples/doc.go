@@ -6,7 +6,8 @@
 //	consume     a worker of a consumer group that can be stopped at any time
 //	pipeline    read, process and write, exactly once
 //	wordcount   the same with a state: counts that survive crashes and rebalances
-//	service     an HTTP service that loses no order it has accepted
+//	service     an HTTP service that produces and consumes, with probes for liveness and readiness
+//	table       a compacted topic as a map in memory
 //	since       what was written within the last hour
 //	setup       create and change topics at the start of a service
 //	secured     TLS and a login

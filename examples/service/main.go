@@ -1,13 +1,12 @@
-// Command service takes orders over HTTP and sends them to Kafka. It loses none of them when it is stopped:
+// Command service takes orders over HTTP, sends them to Kafka, and ships them from there:
 //
 //	curl -d book localhost:8080/orders
 //
-// /ready and /live are for probes.
+// An order that gets 202 is in Kafka. One that gets 503, or no response, may be. /ready and /live are for probes.
 package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log"
 	"net/http"
@@ -16,6 +15,7 @@ import (
 	"syscall"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -26,32 +26,19 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
+	defer cl.Close() // closes the producer and the consumer too, after the server has stopped
 	p, err := producer.New(cl)
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer p.Close() // runs after Shutdown: every order that was answered with 202 gets to the broker
+	c, err := consumer.New(cl, consumer.Group("shipping"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	if err != nil {
+		log.Fatal(err)
+	}
 
-	http.HandleFunc("POST /orders", func(w http.ResponseWriter, r *http.Request) {
-		order, err := io.ReadAll(r.Body)
-		if err == nil {
-			err = p.Submit(r.Context(), producer.Record{Topic: "orders", Value: order}, nil)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		w.WriteHeader(http.StatusAccepted)
-	})
-	// Not ready: Kafka does not answer, or a consumer of this client has a problem. A restart seldom helps with that, so liveness
-	// does not ask Kafka. A service that consumes would fail it when Consumer.Health is Stuck for long.
-	http.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) {
-		if h := cl.Health(r.Context()); !h.OK {
-			http.Error(w, fmt.Sprint(h.Err, h.LastError, h.Problems), http.StatusServiceUnavailable)
-		}
-	})
-	http.HandleFunc("GET /live", func(http.ResponseWriter, *http.Request) {})
+	http.Handle("POST /orders", accept(p))
+	http.Handle("GET /ready", ready(c))
+	http.Handle("GET /live", live(c))
 	srv := &http.Server{Addr: "localhost:8080"}
 	go func() { // ends with Shutdown
 		if err := srv.ListenAndServe(); err != http.ErrServerClosed {
@@ -59,6 +46,27 @@ func main() {
 			stop()
 		}
 	}()
-	<-ctx.Done()
+	log.Print("stopped: ", c.Run(ctx, ship))
 	srv.Shutdown(context.Background())
+}
+
+// accept responds when the brokers have the order. Sends of many requests share their requests to Kafka.
+func accept(p *producer.Producer) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		order, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 64<<10))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		if _, err := p.Send(r.Context(), producer.Record{Topic: "orders", Value: order}); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		w.WriteHeader(http.StatusAccepted)
+	}
+}
+
+func ship(_ context.Context, r consumer.Record) error {
+	log.Printf("shipping %q", r.Value)
+	return nil
 }
