@@ -37,6 +37,7 @@
 //	process_test.go close_test.go                   a client, its log, and the ways to close it
 //	reader_test.go ways_test.go handler_test.go     a consumer, the ways to read, and the handlers
 //	steer_test.go subscription_test.go              seeks and pauses; which records a consumer owes
+//	table_test.go                                   a table of the input, and CaughtUp
 //	send_test.go session_test.go                    producers, transactions and the journal
 //	database_test.go statements_test.go             the journal's database
 //	check_*_test.go                                 the checks: each second, progress, idle clients, the logs

@@ -58,6 +58,7 @@ func draw(seed uint64) program {
 	d := dice{Rand: rand.New(rand.NewPCG(seed, 0))}
 	d.outputs = pick(d, 0, 0, 1, 2)
 	p := program{Setup: d.setup().withProfile(seed)}
+	p.Setup.Table = seed%5 == 1
 	var urn []action
 	for _, a := range actions {
 		if a.fits(p.Setup) && (a.name == "write" || d.oneIn(3)) {

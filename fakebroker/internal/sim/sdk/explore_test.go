@@ -138,7 +138,8 @@ func requireReached(t *testing.T, reached map[string]int, seeds int) {
 			all = append(all, "profile "+name)
 		}
 		all = append(all, "check: the member left", "check: a skip has a warning", "check: a hold has a warning",
-			"check: the lag is up to date", "check: Health knows of a missing topic", "check: exactly once")
+			"check: the lag is up to date", "check: Health knows of a missing topic", "check: exactly once",
+			"check: a table is right", "check: CaughtUp is right")
 	}
 	for _, what := range all {
 		found := slices.ContainsFunc(slices.Collect(maps.Keys(reached)), func(s string) bool {

@@ -35,6 +35,7 @@ type setup struct {
 	From      string // "" is Earliest
 	Adopt     bool   // ReplacedAdopt
 	Committed bool   // ReadCommitted
+	Table     bool   // a third client keeps a table of the input, and the program calls CaughtUp
 	Rack      int    // the broker in whose rack the clients are
 
 	Small          bool // fetches and batches of a few KiB

@@ -101,6 +101,7 @@ func run(t *testing.T, p program) (r result) {
 		}
 		defer w.tearDown()
 		w.reach("profile", w.Profile)
+		checkTable := w.followInput()
 		for _, s := range p.Steps {
 			w.sleep(s.After)
 			w.take(s)
@@ -109,7 +110,8 @@ func run(t *testing.T, p program) (r result) {
 		for len(w.disturbances) > 0 && w.ok() {
 			w.sleep(time.Until(w.disturbances[0].until))
 		}
-		for _, phase := range []func(){w.resumeWork, w.checkProgress, w.checkTruth, w.checkIdle, w.closeAll, w.checkSafety} {
+		for _, phase := range []func(){w.resumeWork, w.checkCaughtUp, w.checkProgress, checkTable, w.checkTruth,
+			w.checkIdle, w.closeAll, w.checkSafety} {
 			if w.ok() {
 				phase()
 			}
