@@ -156,6 +156,9 @@ func (r *replayed) do(d *decision) bool {
 			require.Empty(r.t, got.Records)
 			got.Records = want // it says no and makes some of the partitions nevertheless
 		}
+		if x, ok := req.(*message.AlterPartitionReassignmentsRequest); ok && len(got.Records)+len(want) > 0 && keepsOldLists(r.img, x) {
+			got.Records = want
+		}
 	}
 	if a, b := r.texts(want, true), r.texts(got.Records, false); a != b {
 		r.t.Errorf("%s\nApache Kafka writes\n%sthis controller\n%s", what, a, b)
@@ -269,4 +272,22 @@ func forComparison(resp message.Response) string {
 		}
 	}
 	return strings.ReplaceAll(asText(resp), "null", "[]")
+}
+
+// keepsOldLists tells whether Apache Kafka would keep a list of a reassignment that the request replaces, against the new target.
+// It then removes a replica that the target has, or waits for ever for one that it removes. See DIFFERENCES.md.
+func keepsOldLists(img *image.Image, req *message.AlterPartitionReassignmentsRequest) bool {
+	for _, t := range req.Topics {
+		for _, to := range t.Partitions {
+			p := img.Topic(t.Name).Partition(to.PartitionIndex)
+			if p == nil || to.Replicas == nil {
+				continue
+			}
+			if containsAll(to.Replicas, p.Replicas) && len(p.RemovingReplicas) > 0 ||
+				containsAll(p.Replicas, to.Replicas) && !containsAll(to.Replicas, p.AddingReplicas) {
+				return true
+			}
+		}
+	}
+	return false
 }

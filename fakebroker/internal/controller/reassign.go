@@ -50,16 +50,13 @@ func (s *changes) reassign(topic string, r message.ReassignablePartition, otherF
 		return refuse(errcode.InvalidReplicationFactor, "The replication factor is changed from %d to %d", had, len(r.Replicas))
 	}
 	change := s.of(t, p)
-	adding, removing := except(r.Replicas, p.Replicas), except(p.Replicas, r.Replicas)
-	slices.Sort(adding)
-	slices.Sort(removing)
-	change.replicas = append(slices.Clone(r.Replicas), removing...)
-	if len(removing) > 0 {
-		change.removing = removing
+	change.adding, change.removing = except(r.Replicas, p.Replicas), except(p.Replicas, r.Replicas)
+	if len(change.adding) == 0 { // it may replace another reassignment, and waits for those of its new replicas that stay
+		change.adding = except(p.AddingReplicas, change.removing)
 	}
-	if len(adding) > 0 {
-		change.adding = adding
-	}
+	slices.Sort(change.adding)
+	slices.Sort(change.removing)
+	change.replicas = append(slices.Clone(r.Replicas), change.removing...)
 	s.add(change)
 	return apiError{}
 }

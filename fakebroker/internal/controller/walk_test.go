@@ -19,16 +19,17 @@ import (
 func TestWhateverHappensPartitionsStayWhole(t *testing.T) {
 	reached := make(map[string]int)
 	for seed := range uint64(50) {
-		w := &walk{script: script{t: t}, r: rand.New(rand.NewPCG(seed, 1)), seed: seed, leaders: make(map[term]int32), reached: reached}
+		w := &walk{script: script{t: t}, r: rand.New(rand.NewPCG(seed, 1)), seed: seed, leaders: make(map[term]int32), targets: make(map[term][]int32), reached: reached}
 		w.cluster([]string{"brokers=4", "dirs=2"})
 		w.c.opts.Rand = w.r.IntN
 		w.c.Activate(w.now, w.img)
 		for range 250 {
 			w.step()
 		}
+		w.finishReassignments()
 		w.rebuild()
 	}
-	for _, what := range []string{"leaderless", "unclean", "from ELR", "reassigned", "fenced by time"} {
+	for _, what := range []string{"leaderless", "unclean", "from ELR", "reassigned", "at the target", "fenced by time"} {
 		require.NotZero(t, reached[what], "never seen: %s; seen: %v", what, reached)
 	}
 }
@@ -38,6 +39,7 @@ type walk struct {
 	r       *rand.Rand
 	seed    uint64
 	leaders map[term]int32
+	targets map[term][]int32 // of each partition's last reassignment, unless it was cancelled; without an epoch
 	reached map[string]int
 	topics  int
 	inSync  []int32 // who a leader has just said to be in sync
@@ -108,13 +110,14 @@ func (w *walk) alterISR() message.Request {
 	if t == nil || p.Leader < 0 {
 		return nil
 	}
-	asked := message.AlterPartitionRequestPartitionData{PartitionIndex: p.ID, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch}
-	for _, id := range p.Replicas {
-		if id == p.Leader || w.img.Broker(id).Active() && w.r.IntN(4) > 0 {
-			asked.NewIsr = append(asked.NewIsr, id)
-		}
-	}
-	w.inSync = asked.NewIsr
+	return w.propose(t, p, slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
+		return id != p.Leader && (!w.img.Broker(id).Active() || w.r.IntN(4) == 0)
+	}))
+}
+
+func (w *walk) propose(t *image.Topic, p *image.Partition, isr []int32) message.Request {
+	asked := message.AlterPartitionRequestPartitionData{PartitionIndex: p.ID, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, NewIsr: isr}
+	w.inSync = isr
 	return &message.AlterPartitionRequest{BrokerId: p.Leader, BrokerEpoch: w.img.Broker(p.Leader).Epoch,
 		Topics: []message.AlterPartitionRequestTopicData{{TopicId: t.ID, Partitions: []message.AlterPartitionRequestPartitionData{asked}}}}
 }
@@ -130,8 +133,29 @@ func (w *walk) reassignment() message.Request {
 			to.Replicas = append(to.Replicas, int32(n+1))
 		}
 	}
+	w.targets[term{topic: t.ID, partition: p.ID}] = to.Replicas
 	return &message.AlterPartitionReassignmentsRequest{AllowReplicationFactorChange: true,
 		Topics: []message.ReassignableTopic{{Name: t.Name, Partitions: []message.ReassignablePartition{to}}}}
+}
+
+// finishReassignments has all replicas catch up, where their brokers run. Each reassignment must end then, at its last target.
+func (w *walk) finishReassignments() {
+	for _, t := range sortedTopics(w.img) {
+		for _, p := range t.Partitions {
+			if p.Leader < 0 || slices.ContainsFunc(p.Replicas, func(id int32) bool { return !canLead(w.img, p, id) }) {
+				continue
+			}
+			if len(p.ISR) < len(p.Replicas) {
+				w.check(w.must(w.propose(t, p, p.Replicas)), false)
+			}
+			now := w.img.TopicByID(t.ID).Partition(p.ID)
+			require.Empty(w.t, slices.Concat(now.AddingReplicas, now.RemovingReplicas), "seed %d: the reassignment does not end: %+v", w.seed, *now)
+			if target := w.targets[term{topic: t.ID, partition: p.ID}]; target != nil {
+				require.Equal(w.t, target, now.Replicas, "seed %d: the reassignment has ended elsewhere", w.seed)
+				w.reached["at the target"]++
+			}
+		}
+	}
 }
 
 // check applies the records one by one.
@@ -192,6 +216,8 @@ func (w *walk) checkPartition(t *image.Topic, p *image.Partition) {
 		why = "the ISR is no part of the replicas"
 	case hasDuplicates(p.ELR) || slices.ContainsFunc(p.ELR, func(id int32) bool { return slices.Contains(p.ISR, id) }):
 		why = "eligible leaders are others than those in sync"
+	case len(except(p.AddingReplicas, p.RemovingReplicas)) < len(p.AddingReplicas):
+		why = "a replica is added and removed"
 	case p.Leader != image.NoLeader && !slices.Contains(p.ISR, p.Leader):
 		why = "the leader is not in sync"
 	case p.Leader == image.NoLeader && slices.ContainsFunc(p.ISR, func(id int32) bool { return canLead(w.img, p, id) }):
