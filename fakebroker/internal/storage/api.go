@@ -41,6 +41,8 @@ type AppendInfo struct {
 	// time are those of the first time. With acks=all its answer waits for
 	// the high watermark like that of the first.
 	Duplicate bool
+	// MissedMarker says that a follower has a transaction open whose marker the leader has purged: it got the emptied batch.
+	MissedMarker bool
 }
 
 // Bound says up to where a read may go.

@@ -18,6 +18,7 @@ import (
 //
 // The delete horizon is in the header of a batch (KIP-534): the first pass that finds a tombstone or the marker of an
 // emptied transaction writes now + delete.retention.ms there. So a reader that began before has that long to see them.
+// Followers have as long as they need: see log_purge.go.
 type sweeper struct {
 	keys          *keyMap
 	start         int64 // log start offset
@@ -25,6 +26,13 @@ type sweeper struct {
 	highWatermark int64
 	txns          txnSweep
 	live          map[int64]liveProducer
+
+	// A tombstone goes only below clean, where earlier passes have removed the older values of its key. So a follower that begins
+	// to copy during this pass cannot get such a value and miss the tombstone.
+	clean  int64
+	needed int64 // a follower has still to copy the log from here on
+	purged int64 // the offset behind the last batch that has lost one
+	held   int   // batches that keep theirs for that follower
 
 	now, retention int64 // ms; delete.retention.ms
 
@@ -48,13 +56,17 @@ type liveProducer struct {
 func (s *sweeper) sweep(dst []byte, h *record.BatchHeader, batch []byte) ([]byte, error) {
 	horizon, stamped := h.DeleteHorizon()
 	expired := stamped && horizon <= s.now
+	held := expired && h.NextOffset() > s.needed
+	expired = expired && !held
 	var drop, stamp bool
 	if h.Control() {
 		over, err := s.txns.marker(h, batch)
 		if err != nil {
 			return dst, err
 		}
-		drop, stamp = over && expired, over
+		if drop, stamp = over && expired, over; drop {
+			s.purged = h.NextOffset()
+		}
 	} else {
 		drop = s.txns.data(h)
 	}
@@ -70,6 +82,9 @@ func (s *sweeper) sweep(dst []byte, h *record.BatchHeader, batch []byte) ([]byte
 			return dst, err
 		}
 		stamp = stamp || tombstones
+	}
+	if held && stamp {
+		s.held++
 	}
 	switch {
 	case kept == 0 && s.remembers(h):
@@ -97,8 +112,10 @@ func (s *sweeper) openBatch(batch []byte) (record.Iterator, error) {
 func (s *sweeper) choose(h *record.BatchHeader, it record.Iterator, expired bool) (kept int32, tombstones bool, err error) {
 	s.keep = s.keep[:0]
 	for r := range it.All() {
-		keep := h.Control() || r.Offset >= s.mapped ||
-			r.Key != nil && r.Offset >= s.keys.last(r.Key) && (r.Value != nil || !expired || r.Offset < s.start)
+		keep := h.Control() || r.Offset >= s.mapped || r.Key != nil && r.Offset >= s.keys.last(r.Key)
+		if keep && expired && !h.Control() && r.Value == nil && r.Offset >= s.start && r.Offset < s.clean {
+			keep, s.purged = false, h.NextOffset()
+		}
 		s.keep = append(s.keep, keep)
 		if keep {
 			kept++

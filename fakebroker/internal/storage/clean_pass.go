@@ -34,7 +34,7 @@ func newPass(ctx context.Context, l *Log, d dirt, c CleanerConfig, t *throttle, 
 		sweeper: sweeper{
 			keys:  newKeyMap(c.DedupeBufferBytes/int64(threads), c.LoadFactor, d.upTo-d.from),
 			start: l.LogStartOffset(), mapped: d.from, highWatermark: l.HighWatermark(), now: millis(now), retention: l.config.Load().DeleteRetentionMs,
-			codecs: l.codecs, live: l.liveProducers(),
+			codecs: l.codecs, live: l.liveProducers(), clean: d.from, needed: l.neededFrom(0),
 		}}
 }
 
@@ -63,6 +63,7 @@ func (p *pass) run() error {
 		}
 		old, weights = old[n:], weights[n:]
 	}
+	p.log.noteHeld(p.held, p.needed, p.at)
 	p.log.logger.Info("log compacted", "partition", p.log.partition.String(), "upTo", p.mapped, "keys", p.keys.used, "bytes", p.before, "left", p.after)
 	return nil
 }

@@ -98,6 +98,9 @@ func (p *pass) replace(old []*segment) error {
 		err = c.finish(p.log, old, p.aborts)
 	}
 	if err == nil {
+		err = p.log.announce(Compaction{Purged: p.purged, Reached: p.mapped})
+	}
+	if err == nil {
 		err = p.log.swap(old, c.segment)
 	}
 	if errors.Is(err, errNameless) {

@@ -13,6 +13,7 @@
 //	  orders-0/
 //	    partition.metadata                                dir_files.go
 //	    leader-epoch-checkpoint                           checkpoint.go
+//	    purged-offset-checkpoint  (not Apache Kafka's)    log_purge.go
 //	    00000000000000000000.log                          record batches (wire/record)
 //	    00000000000000000000.index                        offset_index.go
 //	    00000000000000000000.timeindex                    time_index.go
@@ -35,12 +36,14 @@
 //   - log_append.go, log_roll.go    the one place where a log grows
 //   - log_read.go, log_search.go    reads by offset, searches by time
 //   - log_flush.go, log_retention.go, log_truncate.go
+//   - log_start.go      when a new log start is durable
 //   - log_epochs.go     when leader epochs reach their file
 //   - log_sleep.go      logs that nobody has used since a clean stop are not open
 //   - log_settle.go     why a start costs the same whatever the size of a log
 //   - space.go          what a full disk refuses, puts off and leaves out
 //   - manager_clean.go  which logs are compacted when
 //   - log_clean.go      compaction of a log; what it may use
+//   - log_purge.go      how far tombstones and markers are gone, and who may keep them
 //   - clean_plan.go     which part of a log is dirty, which segments become one
 //   - clean_batch.go, clean_keys.go, clean_transactions.go   what a pass keeps (pure)
 //   - clean_pass.go, clean_segment.go, log_swap.go   the driver of a pass; new segments take the place of old ones
@@ -106,7 +109,8 @@
 // history_test.go draws from a seed what happens to a log, crashes and damaged
 // files included, and holds it against a model. After each end, also a kill
 // between any two calls of the disk, it looks at the folder in the way of Apache
-// Kafka, too: the next start may be one of that. Whoever changes this package
+// Kafka, too: the next start may be one of that. Followers copy each compacted
+// log, from every offset. Whoever changes this package
 // plays many of them; ten thousand take some twenty seconds of one core:
 //
 //	go test ./fakebroker/internal/storage -run TestHistories -histories 10000

@@ -88,6 +88,7 @@ func (h *history) check() {
 	}
 	if h.cfg.CleanupCompact {
 		h.checkLastValues()
+		h.checkCopies(50)
 		return
 	}
 	if h.exact() && stable != h.stable(0) {

@@ -54,6 +54,7 @@ type history struct {
 	damaged bool  // somebody has changed files
 	vague   bool  // producer snapshots among them
 	careful bool  // nobody does
+	eager   bool  // it compacts much more often
 	steps   []string
 }
 
@@ -67,6 +68,18 @@ func TestHistories(t *testing.T) {
 		steps += len(h.steps)
 	}
 	t.Logf("%d histories from seed %d on, %d steps", *historyCount, *historySeed, steps)
+}
+
+// Few histories compact often enough to purge much. These do.
+func TestHistoriesOfCompactedLogs(t *testing.T) {
+	coders := newCodecs()
+	for seed := *historySeed; seed < *historySeed+uint64(max(*historyCount/15, 1)); seed++ {
+		h := newHistory(seed, coders)
+		h.cfg.CleanupCompact, h.cfg.CleanupDelete, h.cfg.DeleteRetentionMs, h.eager = true, false, int64(seed%2)*300, true
+		if err := h.play(); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 func newHistory(seed uint64, c *codecs) *history {
@@ -137,6 +150,8 @@ func (h *history) said(format string, args ...any) {
 
 func (h *history) step() {
 	switch n := h.rnd.IntN(100); {
+	case n < 8 && h.eager:
+		h.compact()
 	case n < 40:
 		h.produce()
 	case n < 52:
@@ -348,6 +363,7 @@ func (h *history) compact() {
 	h.said("compact")
 	if h.done(h.l.Compact(context.Background(), c, h.now)) {
 		h.checkCompacted()
+		h.checkCopies(1)
 	}
 }
 

@@ -47,6 +47,9 @@ type Log struct {
 	spoilt atomic.Bool  // compaction has met a damaged batch and leaves the log alone until it is opened again
 	halts  atomic.Int64 // how many wait for the cleaning slot and want compaction to stop
 
+	purgeGuard atomic.Pointer[PurgeGuard]
+	heldSince  time.Time // followers have kept expired tombstones here since; of whoever holds the cleaning slot
+
 	mu sync.Mutex // guards the published state
 	published
 	unsyncedSnapshots []string // files of producer snapshots; mu guards it, too
@@ -63,7 +66,7 @@ type Log struct {
 	unflushed atomic.Int64 // records since the last flush, for flush.messages
 	verifying atomic.Int64 // transactions that are being verified
 
-	lowered    atomic.Bool               // the checkpoint file has a higher recovery point
+	lowered    atomic.Bool               // the checkpoint files have a higher recovery point or log start
 	checkpoint func(logDir string) error // writes it anew; nil without a Manager
 
 	epochsFile epochsFile
@@ -82,9 +85,11 @@ type published struct {
 	end           int64      // log end offset
 	activeSize    int64      // of the last segment, up to end; set in a view only
 	highWatermark int64
-	firstUnstable int64 // noOffset if there is none
-	recoveryPoint int64 // everything below has been flushed
-	cleaned       int64 // everything below has been compacted; 0 if nothing was
+	firstUnstable int64      // noOffset if there is none
+	recoveryPoint int64      // everything below has been flushed
+	cleaned       int64      // everything below has been compacted; 0 if nothing was
+	removed       Compaction // changed with the writing slot; see log_purge.go
+	removedInFile Compaction // likewise
 	epochs        epochCache
 	ended         error // why the log can no longer be used; nil while it can
 }

@@ -24,7 +24,8 @@ type EndTxnMarker struct {
 type appender struct {
 	origin             Origin
 	verification       Verification
-	transactionVersion int8 // of markers
+	transactionVersion int8  // of markers
+	leaderHigh         int64 // of a follower: its leader's high watermark, if that is known
 }
 
 // AppendAsLeader checks record batches, gives them their offsets, leader epoch
@@ -87,6 +88,11 @@ func (l *Log) AppendEndTxnMarker(m EndTxnMarker, leaderEpoch int32, now time.Tim
 // AppendAsFollower appends batches as the leader stored them: offsets, epochs
 // and times are in them. Gaps are fine, going back is not.
 func (l *Log) AppendAsFollower(batches []byte, now time.Time) (AppendInfo, error) {
+	return l.AppendFetched(batches, noOffset, now)
+}
+
+// AppendFetched is AppendAsFollower with the leader's high watermark, which makes it cheaper to copy a compacted log.
+func (l *Log) AppendFetched(batches []byte, leaderHigh int64, now time.Time) (AppendInfo, error) {
 	l.wake()
 	v, err := storedBatches(batches, l.partition)
 	if err != nil {
@@ -98,7 +104,7 @@ func (l *Log) AppendAsFollower(batches []byte, now time.Time) (AppendInfo, error
 		if first := v.headers[0].BaseOffset; first < l.end {
 			return refuse(errcode.OffsetOutOfRange, "append to %s begins at offset %d, the log ends at %d", l.partition, first, l.end)
 		}
-		info, err = l.appendValid(v, appender{origin: fromLeader}, now)
+		info, err = l.appendValid(v, appender{origin: fromLeader, leaderHigh: leaderHigh}, now)
 		flush = l.unflushed.Load() >= l.config.Load().FlushMessages
 		return err
 	})
@@ -196,16 +202,20 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 	if len(markers) > 0 && l.bugs.Has(bug.MarkerAsData) {
 		makeData(v.data)
 	}
+	if err := l.noteGaps(v.headers, by); err != nil {
+		return AppendInfo{}, l.failWrite("append", len(v.data), err)
+	}
 	active, size, err := l.store(v, now)
 	if err != nil {
 		l.withdrawEpochs()
+		l.forgetCompactionFrom(l.end)
 		return AppendInfo{}, err
 	}
 	if l.space.full.Load() {
 		l.space.wrote(l.LogDir())
 	}
 	l.unflushed.Add(int64(v.records))
-	l.taken(v, markers, active, size)
+	info.MissedMarker = l.taken(v, markers, active, size)
 	return info, nil
 }
 
@@ -240,7 +250,7 @@ func (l *Log) checkProducers(v *validated, by appender) (markers []record.EndTxn
 		h := &v.headers[i]
 		batch := v.data[at : at+h.Size()]
 		at += h.Size()
-		if !h.HasProducer() {
+		if !h.HasProducer() || by.origin == fromLeader && emptiedMarker(h) {
 			continue
 		}
 		if h.Control() {
@@ -277,6 +287,9 @@ func (l *Log) checkProducer(h *record.BatchHeader, by appender) (*batchMark, err
 	return l.producers.check(h, by.origin, by.verification, locked)
 }
 
+// emptiedMarker tells whether compaction has taken a marker and left its batch. It ends no transaction: none was left of it.
+func emptiedMarker(h *record.BatchHeader) bool { return h.Control() && h.Count == 0 }
+
 // readMarker reads the transaction marker in a control batch.
 func readMarker(batch []byte) (record.EndTxn, error) {
 	it, err := record.Open(batch, record.ReadOptions{SkipCRC: true})
@@ -291,13 +304,16 @@ func readMarker(batch []byte) (record.EndTxn, error) {
 }
 
 // taken brings all state up to date after batches have been written, and
-// makes them visible.
-func (l *Log) taken(v *validated, markers []record.EndTxn, active *segment, size int64) {
+// makes them visible. See AppendInfo for missedMarker.
+func (l *Log) taken(v *validated, markers []record.EndTxn, active *segment, size int64) (missedMarker bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range v.headers {
 		h := &v.headers[i]
-		if h.Control() && h.HasProducer() {
+		if emptiedMarker(h) {
+			e := l.producers.entries[h.ProducerID]
+			missedMarker = missedMarker || e != nil && e.txnFirst != noOffset
+		} else if h.Control() && h.HasProducer() {
 			l.endTransaction(active, h, markers[0])
 			markers = markers[1:]
 		} else if !h.Control() {
@@ -310,6 +326,7 @@ func (l *Log) taken(v *validated, markers []record.EndTxn, active *segment, size
 	active.size.Store(size)
 	l.noteUnstable()
 	l.noteVerifying()
+	return missedMarker
 }
 
 // endTransaction takes a marker and, if it aborts something, notes it in the

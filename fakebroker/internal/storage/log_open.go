@@ -125,6 +125,9 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if err := l.readCompaction(infos); err != nil {
+		return false, err
+	}
 	for _, base := range bases {
 		s, err := openSegment(l.place(base), now)
 		if err != nil {

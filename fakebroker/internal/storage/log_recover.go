@@ -48,7 +48,7 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	if err != nil {
 		return err
 	}
-	l.end = end
+	l.end, l.removed = end, l.removedInFile.upTo(end)
 	l.start = max(opts.LogStartOffset, l.segments[0].base)
 	if l.start > l.end && opts.Clean && opts.RecoveryPoint == l.end {
 		// The log ends where it ended when it was closed: the checkpoint is

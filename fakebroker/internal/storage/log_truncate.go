@@ -12,7 +12,7 @@ import (
 // DeleteRecordsTo moves the log start offset up, at most to the high
 // watermark; -1 means up to there. It may come to lie inside a batch. Whole
 // segments below it are deleted by the next DeleteOldSegments. Returns the
-// log start offset, which a smaller offset does not change.
+// log start offset, which a smaller offset does not change. See SyncLogStarts.
 func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	l.wake()
 	var start int64
@@ -117,6 +117,14 @@ func (l *Log) lowerRecoveryPoint(offset int64) {
 	}
 }
 
+// lowerStart moves the log start down to offset, if it is above. mu is held.
+func (l *Log) lowerStart(offset int64) {
+	if offset < l.start {
+		l.start = offset
+		l.lowered.Store(true) // after a crash, the old checkpoint would hide the next records
+	}
+}
+
 func (l *Log) truncate(offset int64, now time.Time) error {
 	kept := l.find(offset) + 1
 	dropped := l.segments[kept:]
@@ -139,9 +147,10 @@ func (l *Log) truncate(offset int64, now time.Time) error {
 	if l.epochs.truncateEnd(offset) {
 		l.epochsFile.outdate()
 	}
-	l.start = min(l.start, offset)
+	l.lowerStart(offset)
 	l.lowerRecoveryPoint(offset)
 	l.mu.Unlock()
+	l.forgetCompactionFrom(offset)
 	if err := errors.Join(last.log.file.Sync(), l.fs.SyncDir(l.dir)); err != nil {
 		return err
 	}
@@ -191,6 +200,7 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 		return l.fail("truncate", err)
 	}
 	l.mu.Lock()
+	l.lowerStart(offset)
 	l.segments, l.start, l.end = []*segment{s}, offset, offset
 	l.highWatermark = offset
 	l.lowerRecoveryPoint(offset)
@@ -201,6 +211,7 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 	l.producers.lastSnap = offset
 	l.noteUnstable()
 	l.mu.Unlock()
+	l.forgetCompactionFrom(0)
 	release(old)
 	return nil
 }

@@ -98,6 +98,7 @@ func (m *Manager) move(c *mover, now time.Time) {
 	stopping := m.closed
 	m.mu.Unlock()
 	if err == nil {
+		_ = SyncLogStarts(c.log) // the new log dir does not know it yet; an error takes that dir offline
 		m.opts.Logger.Info("log has moved", "partition", p.String(), "from", from.path, "to", c.to.path)
 		if m.opts.OnMove != nil {
 			m.opts.OnMove(p)

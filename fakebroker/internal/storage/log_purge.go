@@ -1,0 +1,183 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/record"
+)
+
+// To purge is to remove a tombstone or a transaction marker. Nothing in the log then says that a key was deleted, or how a
+// transaction ended. A replica that has the older records and copies the rest later would keep them for ever. So a log remembers
+// how far it may be purged, and a leader has such a replica start over (package replica/machine).
+//
+// A follower cannot tell what was in the gaps that it copies. It takes each for a purge.
+//
+// The file is in the log's folder, and only after compaction. Apache Kafka ignores it. It is durable before the log has the gap.
+//
+//	0         the version
+//	1         one entry
+//	57 120    purged below 57, compacted below 120
+const purgeCheckpointFile = "purged-offset-checkpoint"
+
+// Compaction says what compaction has removed from a log, here or at the leaders that it was copied from.
+type Compaction struct {
+	Purged  int64 // tombstones and markers may be missing below this offset
+	Reached int64 // records may be missing below this offset, because of other records below it
+}
+
+func (c Compaction) upTo(end int64) Compaction {
+	return Compaction{Purged: min(c.Purged, end), Reached: min(c.Reached, end)}
+}
+
+// Compaction returns how far the log is compacted. Both offsets were committed at some time.
+func (l *Log) Compaction() Compaction {
+	l.wake()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.compaction()
+}
+
+func (p *published) compaction() Compaction {
+	if p.cleaned > p.removed.Reached { // by Apache Kafka, or by a release without the file
+		return Compaction{Purged: p.cleaned, Reached: p.cleaned}
+	}
+	return p.removed
+}
+
+// A PurgeGuard is asked before compaction purges below an offset. It returns the lowest log end of the followers that are
+// copying, or math.MaxInt64. Nothing from there on is purged. No lock of the log is held.
+type PurgeGuard func(below int64) (needed int64)
+
+// SetPurgeGuard replaces the guard. A log without one purges whatever has expired.
+func (l *Log) SetPurgeGuard(g PurgeGuard) { l.purgeGuard.Store(&g) }
+
+func (l *Log) neededFrom(purging int64) int64 {
+	if g := l.purgeGuard.Load(); g != nil {
+		return (*g)(purging)
+	}
+	return math.MaxInt64
+}
+
+// announce notes what a pass has removed, before readers can miss it. The guard is asked last: a follower that comes in between
+// is seen by the guard, or sees the new offset.
+func (l *Log) announce(c Compaction) error {
+	err := l.write(func() error {
+		old := l.lockedCompaction()
+		next := Compaction{Purged: max(c.Purged, old.Purged), Reached: max(c.Reached, old.Reached)}
+		return l.noteCompaction(next, next)
+	})
+	if err == nil && c.Purged > 0 && l.neededFrom(c.Purged) < c.Purged {
+		return errHalted
+	}
+	return err
+}
+
+func (l *Log) lockedCompaction() Compaction {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.compaction()
+}
+
+// noteGaps prepares the file for batches that are about to be written. While a follower copies gaps, the file has the leader's
+// high watermark, so it is written once and not for each response. The writing slot is held.
+func (l *Log) noteGaps(headers []record.BatchHeader, by appender) error {
+	gap, next := int64(0), l.end
+	if by.origin == fromLeader {
+		for i := range headers {
+			h := &headers[i]
+			if int64(h.Count) <= int64(h.LastOffsetDelta) {
+				gap = h.NextOffset()
+			} else if h.BaseOffset > next {
+				gap = h.BaseOffset
+			}
+			next = h.NextOffset()
+		}
+	}
+	if gap == 0 {
+		if l.removed == l.removedInFile {
+			return nil
+		}
+		return l.noteCompaction(l.removed, l.removed) // the file is ahead, or the log was cut
+	}
+	ahead := l.removedInFile.Purged
+	if ahead < gap || ahead > by.leaderHigh {
+		ahead = max(gap, by.leaderHigh)
+	}
+	return l.noteCompaction(Compaction{gap, gap}, Compaction{ahead, ahead})
+}
+
+// noteCompaction writes the file if that changes it. The writing slot is held.
+func (l *Log) noteCompaction(c, inFile Compaction) error {
+	if inFile != l.removedInFile {
+		text := fmt.Appendf(nil, "%d\n1\n%d %d\n", checkpointVersion, inFile.Purged, inFile.Reached)
+		if err := vfs.WriteFileAtomic(l.fs, vfs.Join(l.dir, purgeCheckpointFile), text, true); err != nil {
+			return err
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.removed, l.removedInFile = c, inFile
+	return nil
+}
+
+// forgetCompactionFrom takes a log end that has gone back. The next append corrects the file. The writing slot is held.
+func (l *Log) forgetCompactionFrom(end int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.removed = l.removed.upTo(end)
+}
+
+// readCompaction reads the file, if the folder has it. If it is damaged, anything may have been purged.
+func (l *Log) readCompaction(infos []vfs.Info) error {
+	if !slices.ContainsFunc(infos, func(info vfs.Info) bool { return info.Name == purgeCheckpointFile }) {
+		return nil
+	}
+	b, err := vfs.ReadFile(l.fs, vfs.Join(l.dir, purgeCheckpointFile))
+	if err != nil {
+		return err
+	}
+	if l.removedInFile, err = parseCompaction(b); err != nil {
+		l.logger.Warn("checkpoint is unreadable; followers that are behind will copy the partition again", "dir", l.dir, "file", purgeCheckpointFile, "err", err)
+		l.removedInFile = Compaction{math.MaxInt64, math.MaxInt64}
+	}
+	return nil
+}
+
+func parseCompaction(b []byte) (Compaction, error) {
+	lines, err := checkpointLines(b, 2)
+	if err != nil {
+		return Compaction{}, err
+	}
+	if len(lines) != 1 {
+		return Compaction{}, fmt.Errorf("%w: %d entries, 1 is expected", ErrCorruptCheckpoint, len(lines))
+	}
+	purged, err1 := strconv.ParseInt(lines[0][0], 10, 64)
+	reached, err2 := strconv.ParseInt(lines[0][1], 10, 64)
+	if errors.Join(err1, err2) != nil || purged < 0 || reached < purged {
+		return Compaction{}, fmt.Errorf("%w: %q are no offsets of compaction", ErrCorruptCheckpoint, lines[0])
+	}
+	return Compaction{Purged: purged, Reached: reached}, nil
+}
+
+// heldTooLong is how long followers may keep expired tombstones in a log before it warns.
+const heldTooLong = time.Hour
+
+// noteHeld warns when one pass after the other keeps expired tombstones and markers for a follower. The cleaning slot is held.
+func (l *Log) noteHeld(held int, needed int64, now time.Time) {
+	switch {
+	case held == 0:
+		l.heldSince = time.Time{}
+	case l.heldSince.IsZero():
+		l.heldSince = now
+	case now.Sub(l.heldSince) >= heldTooLong:
+		l.logger.Warn("compaction keeps expired tombstones and markers for a follower that does not catch up; repair that broker, stop it, or reassign the partition",
+			"partition", l.partition.String(), "followerOffset", needed, "batches", held, "since", l.heldSince)
+		l.heldSince = now
+	}
+}
