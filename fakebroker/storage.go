@@ -10,7 +10,7 @@ import (
 // same key, the last one stays. Offsets do not change, so consumers see gaps.
 //
 // A record without a value deletes its key. It stays for delete.retention.ms after the first compaction, and the next one after that
-// removes it. The topic needs cleanup.policy=compact. Use it to test that a program can rebuild its state from a compacted topic.
+// removes it, unless a follower is still about to copy it. The topic needs cleanup.policy=compact. Use it to test that a program can rebuild its state from a compacted topic.
 //
 // Among several brokers, Compact, Roll and ApplyRetention leave out those that are stopped or paused.
 func (k *Cluster) Compact(ctx context.Context, topic string) error {

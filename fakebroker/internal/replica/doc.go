@@ -12,6 +12,7 @@
 //   - machine/       what is decided. Begin there
 //   - ledger/        what replication promises (P1 to P10), and an observer that checks it
 //   - partition.go   Partition: a machine with its log; who may write while the role changes
+//   - follow.go      what a follower does to its log, and when it warns
 //   - fetcher.go     Fetcher: a machine that copies partitions from one broker, with its timer
 //   - alter_partition.go   Alterations: proposed ISRs on their way to the controller
 //

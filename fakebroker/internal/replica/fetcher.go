@@ -90,6 +90,7 @@ func (f *Fetcher) step(now time.Time, event func() machine.FetcherEffects) {
 				f.o.Copied(e.Writes[i].Key, n)
 			}
 		}
+		f.syncLogStarts(e.Writes)
 	}
 	f.arm(now)
 	<-f.slot

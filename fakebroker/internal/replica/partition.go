@@ -51,9 +51,12 @@ type Partition struct {
 	o      *Options
 	shared atomic.Bool // other brokers have replicas, too
 
+	missedMarkerIn atomic.Int64 // the leader epoch in which it has started over for that reason, plus one
+
 	mu       sync.Mutex // for work in memory only
 	m        *machine.Partition
 	failed   bool          // Offline was called
+	warnedAt time.Time     // that it cannot append
 	writers  int           // to the log, at present
 	changing chan struct{} // closed when a change of the role is over; nil if there is none
 	idle     chan struct{} // closed when the last writer is done, for the change that waits
@@ -62,6 +65,7 @@ type Partition struct {
 // NewPartition makes a replica that does nothing until Become.
 func NewPartition(o *Options, key machine.Key, topic string, log *storage.Log, minInSync int) *Partition {
 	p := &Partition{Key: key, Topic: topic, Log: log, o: o, m: machine.NewPartition(&o.Machine, log, minInSync)}
+	log.SetPurgeGuard(p.purging)
 	p.showLog(nil)
 	return p
 }
@@ -218,7 +222,7 @@ func (p *Partition) Awaited() []int32 {
 	return p.m.Awaited()
 }
 
-// LowWatermark is the lowest log start of all replicas that are alive, for DeleteRecords.
+// LowWatermark is the lowest log start of all replicas that are alive or may be elected, for DeleteRecords.
 func (p *Partition) LowWatermark() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -265,42 +269,9 @@ func (p *Partition) Registration() machine.Registration {
 	return *p.m.Registration()
 }
 
-// follow carries out what a Fetcher wants to be done to the log, unless the partition does not follow in that epoch any more.
-func (p *Partition) follow(now time.Time, w *machine.Write) {
-	p.lock()
-	if p.m.Role() != machine.Follower || p.m.Registration().LeaderEpoch != w.LeaderEpoch {
-		if w.Err = errcode.FencedLeaderEpoch; p.failed { // until the fetcher is told of the change, it tries again only after a pause
-			w.Err = errcode.KafkaStorageError
-		}
-		p.mu.Unlock()
-		return
-	}
-	p.writers++
-	p.mu.Unlock()
-	w.Err = p.change(now, w)
-	var e machine.Effects
+// purging is the storage.PurgeGuard of the log.
+func (p *Partition) purging(below int64) (needed int64) {
 	p.mu.Lock()
-	p.wrote()
-	if w.Err == nil && w.Watermark >= 0 {
-		e = p.m.Replicated(w.LeaderEpoch, w.Watermark)
-	}
-	p.done(e)
-}
-
-func (p *Partition) change(now time.Time, w *machine.Write) (err error) {
-	switch w.Cut {
-	case machine.CutTo:
-		err = p.Log.TruncateTo(w.Offset, now)
-	case machine.CutAll:
-		err = p.Log.TruncateFullyAndStartAt(w.Offset, now)
-	}
-	p.showLog(nil)
-	if err == nil && len(w.Records) > 0 {
-		_, err = p.Log.AppendAsFollower(w.Records, now)
-		p.showLog(w.Records)
-	}
-	if err == nil && w.LogStart >= 0 {
-		err = p.Log.RaiseLogStart(w.LogStart)
-	}
-	return err
+	defer p.mu.Unlock()
+	return p.m.Purging(time.Now(), below)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleDeleteRecords moves log starts forward. The answer is the low watermark, the lowest log start of all live
-// replicas, and comes when that has reached the offset.
+// handleDeleteRecords moves log starts forward. The response has the low watermark, the lowest log start of all live
+// replicas. It comes when that has reached the offset, and each of them has it in its checkpoint.
 func handleDeleteRecords(b *Broker, r *Request) {
 	req := r.Body.(*message.DeleteRecordsRequest)
 	resp := message.NewDeleteRecordsResponse()
@@ -34,11 +34,12 @@ func handleDeleteRecords(b *Broker, r *Request) {
 			op.PartitionIndex = rp.PartitionIndex
 			p, start, code := b.deleteRecords(r, t, rp)
 			op.LowWatermark, op.ErrorCode = start, int16(code)
-			if code == errcode.None && p.replica.Shared() {
+			if code == errcode.None {
 				waits = append(waits, deletion{p: p, offset: start, result: op})
 			}
 		}
 	}
+	waits = syncDeletions(waits)
 	b.kickUpkeep() // whole segments below the new log start go
 	if len(waits) == 0 {
 		r.Respond(resp)
@@ -57,7 +58,25 @@ func handleDeleteRecords(b *Broker, r *Request) {
 	}}, time.Duration(req.TimeoutMs)*time.Millisecond, keys...)
 }
 
-// A deletion is one partition whose followers have to delete records, too.
+// syncDeletions makes the new log starts durable, and returns the deletions that wait for followers.
+func syncDeletions(all []deletion) []deletion {
+	logs := make([]*storage.Log, len(all))
+	for i, d := range all {
+		logs[i] = d.p.log
+	}
+	failed := storage.SyncLogStarts(logs...) != nil
+	return slices.DeleteFunc(all, func(d deletion) bool {
+		if failed { // which of them?
+			if err := storage.SyncLogStarts(d.p.log); err != nil {
+				d.result.LowWatermark, d.result.ErrorCode = -1, int16(storage.CodeOf(err))
+				return true
+			}
+		}
+		return !d.p.replica.Shared()
+	})
+}
+
+// A deletion is one partition whose log start has moved at its leader.
 type deletion struct {
 	p      *partition
 	offset int64

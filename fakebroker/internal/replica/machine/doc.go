@@ -12,6 +12,7 @@
 //	answer to AlterPartition           Partition.Altered        watermark
 //	answer of the leader               Fetcher.Answered         writes to logs, then (Written) the next request
 //	log changed by a Write             Partition.Replicated     watermark
+//	compaction is about to purge       Partition.Purging        how far it may
 //
 // sim/replication runs whole clusters of both. Its testdata tells stories: read them first.
 //
@@ -28,8 +29,8 @@
 //	Effects.EpochBegan           AssignEpochStart
 //	Effects.Watermark            SetHighWatermark
 //	Write.Cut                    TruncateTo, TruncateFullyAndStartAt
-//	Write.Records                AppendAsFollower: offsets, epochs and times stay as they are
-//	Write.LogStart               RaiseLogStart
+//	Write.Records                AppendFetched: offsets, epochs and times stay as they are
+//	Write.LogStart               RaiseLogStart, and SyncLogStarts before the next request
 //	MayWrite, then Appended      AppendAsLeader
 //
 // Roles change only between two writes. So the driver asks MayWrite, and compares Write.LeaderEpoch, while it holds the
@@ -45,6 +46,8 @@
 //  3. The high watermark is what every replica has that may be in the ISR: the controller's ISR, and the replica that is about to
 //     join it, until the controller has answered.
 //  4. A replica joins when it has everything below the high watermark, and everything that the leader had when its epoch began.
+//     It must have the leader's log start, too.
+//  5. A follower that may have missed a tombstone or a transaction marker starts over.
 //
 // # Map
 //
@@ -56,6 +59,7 @@
 //   - fetch_request.go   requests and fetch sessions
 //   - fetch_answer.go    records, watermarks, truncation
 //   - list_offsets.go    where to go on when the leader does not have the offset
+//   - compaction.go      how replicas agree although each compacts its own log
 //   - options.go         configs; what is asked of the metadata and of a log
 //   - mistakes.go        mistakes on purpose, for the tests of the checks
 //
@@ -71,6 +75,8 @@
 //
 // A follower starts over when the leader has deleted everything up to the offset where the logs part. Apache Kafka's keeps its old
 // records, and stops for good if the leader's log begins inside a batch.
+//
+// Apache Kafka has none of the rules in compaction.go. It also confirms DeleteRecords while an eligible leader replica is away.
 //
 // Not here: tiered storage, moving a replica to another log dir, and AlterPartition requests with several partitions, which the
 // driver makes of Alterations.

@@ -68,9 +68,9 @@ func (f *Fetcher) take(c *copying, p *message.FetchResponsePartitionData) {
 		// Nothing else of the answer counts yet: up to its watermark this log may have other records than the leader's.
 		f.session.lost()
 		w.Cut, w.Offset = CutTo, f.agree(c, storage.EpochEnd{Epoch: p.DivergingEpoch.Epoch, EndOffset: p.DivergingEpoch.EndOffset})
-		if w.Offset < c.end && w.Offset <= p.LogStartOffset {
+		if w.Offset < c.end && w.Offset <= p.LogStartOffset || c.cutsCompacted(w.Offset) {
 			// The leader has deleted all that would be left, so nobody can tell whether it was the same. Its log may begin inside
-			// a batch, where this one must not end.
+			// a batch, where this one must not end. For the other reasons see compaction.go.
 			w.Cut, w.Offset = CutAll, p.LogStartOffset
 		}
 		if f.o.Mistakes.Has(RaisesBeforeCut) {
@@ -101,8 +101,8 @@ func (f *Fetcher) take(c *copying, p *message.FetchResponsePartitionData) {
 	if p.HighWatermark > c.Log.HighWatermark() {
 		w.Watermark = p.HighWatermark
 	}
-	if p.LogStartOffset > c.Log.LogStartOffset() {
-		w.LogStart = p.LogStartOffset
+	if start := c.Log.LogStartOffset(); w.Cut != NoCut || p.LogStartOffset > start {
+		w.LogStart = max(p.LogStartOffset, start) // a cut lowers it, and the leader does not tell the same offset twice
 	}
 	if len(w.Records) > 0 || w.Watermark >= 0 || w.LogStart >= 0 {
 		f.write(w)

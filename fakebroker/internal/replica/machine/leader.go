@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ type follower struct {
 
 	start, end  int64 // of its log; -1 until it has fetched
 	fetched     bool
+	intact      bool  // nothing that it needs was purged since its last fetch; see compaction.go
 	brokerEpoch int64 // that its last fetch named
 	fetchedAt   time.Time
 	leaderEnd   int64     // of the leader's log at that time
@@ -169,7 +171,8 @@ type FetchAnswer struct {
 	Code errcode.Code
 	// Diverging has an Epoch other than -1 if the follower has to truncate first: its last record is not in this log.
 	Diverging storage.EpochEnd
-	// Withheld: the answer has no records, because the partition is throttled and the replica not in sync.
+	// Withheld: the answer has no records, because the partition is throttled and the replica not in sync, or because the
+	// replica is about to start over.
 	Withheld bool
 }
 
@@ -196,10 +199,18 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) 
 		a.Code = errcode.NotLeaderOrFollower // sent before that broker started again, perhaps with less in its log
 		return a, e
 	}
-	e.Recheck = q.LogStart > f.start && f.start >= 0
+	intact := p.intact(f, q)
+	if !intact && !f.inSync { // a replica that the controller may elect keeps its log, and waits until it is out of sync
+		a.Diverging = p.startOver(q)
+		e.Note = fmt.Sprintf("broker %d starts over: compaction has removed tombstones or markers since its offset %d", f.id, q.Offset)
+		return a, e
+	}
+	e.Recheck = q.LogStart > f.start
 	f.take(now, q, end)
-	a.Withheld = q.Throttled && !f.inSync
-	p.expand(f, &e)
+	f.intact, a.Withheld = intact, !intact || q.Throttled && !f.inSync
+	if f.start < 0 || f.start >= p.log.LogStartOffset() { // else it would serve deleted records as a leader
+		p.expand(f, &e)
+	}
 	p.commit(now, end, &e)
 	return a, e
 }

@@ -73,6 +73,8 @@ func (f *Fetcher) locate(c *copying, p *message.ListOffsetsPartitionResponse) {
 	}
 	w := Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, Offset: p.Offset, LogStart: -1, Watermark: -1}
 	switch {
+	case c.leaderEnd < 0 && c.cutsCompacted(p.Offset):
+		w.Cut, w.Offset = CutAll, 0
 	case c.leaderEnd < 0 && p.Offset < c.end:
 		w.Cut = CutTo
 	case c.leaderEnd < 0:

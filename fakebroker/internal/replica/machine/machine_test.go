@@ -20,11 +20,13 @@ var at = time.UnixMilli(1_796_000_000_000)
 type fixed struct {
 	start, end, high int64
 	epochs           []storage.EpochEntry // the last one ends at end
+	compaction       storage.Compaction
 }
 
-func (l *fixed) LogStartOffset() int64 { return l.start }
-func (l *fixed) LogEndOffset() int64   { return l.end }
-func (l *fixed) HighWatermark() int64  { return l.high }
+func (l *fixed) LogStartOffset() int64          { return l.start }
+func (l *fixed) LogEndOffset() int64            { return l.end }
+func (l *fixed) HighWatermark() int64           { return l.high }
+func (l *fixed) Compaction() storage.Compaction { return l.compaction }
 func (l *fixed) LatestEpoch() int32 {
 	if len(l.epochs) == 0 {
 		return -1

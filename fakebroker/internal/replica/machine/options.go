@@ -72,4 +72,5 @@ type Log interface {
 	HighWatermark() int64
 	LatestEpoch() int32 // -1 if there is none
 	EndOffsetForEpoch(epoch int32) storage.EpochEnd
+	Compaction() storage.Compaction
 }

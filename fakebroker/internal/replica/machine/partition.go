@@ -72,7 +72,7 @@ func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 	}
 	p.reg = r
 	began := r.LeaderEpoch > old.LeaderEpoch || was == Offline
-	e.Recheck = began
+	e.Recheck = began || !slices.Equal(r.ISR, old.ISR)
 	if r.Leader != p.o.ID {
 		p.role, p.followers, p.sent = Follower, nil, nil
 		return e
@@ -173,13 +173,14 @@ func (p *Partition) epochStart() int64 {
 	return max(p.log.EndOffsetForEpoch(p.reg.LeaderEpoch-1).EndOffset, 0)
 }
 
-// LowWatermark is the lowest log start offset of all replicas that are alive. DeleteRecords is answered when it has come far
-// enough; ask again after every effect Recheck.
+// LowWatermark is the lowest log start offset of all replicas that are alive or may be elected. With fewer in sync than
+// min.insync.replicas, any may be an eligible leader replica. DeleteRecords is answered when it has come far enough; ask again after
+// every effect Recheck.
 func (p *Partition) LowWatermark() int64 {
 	low := p.log.LogStartOffset()
 	for i := range p.followers {
 		f := &p.followers[i]
-		if b := p.o.Broker(f.id); b.Known && !b.Fenced {
+		if b := p.o.Broker(f.id); b.Known && !b.Fenced || f.inSync || len(p.reg.ISR) < p.minimum() {
 			low = min(low, f.start)
 		}
 	}

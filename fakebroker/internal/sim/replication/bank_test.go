@@ -30,7 +30,7 @@ func replicas(b machine.Mistake, p ledger.Promise, seed uint64) mistaken {
 var mistakes = []mistaken{
 	replicas(machine.CommitsAlone, 3, 0),
 	replicas(machine.CommitsBelowMinimum, 7, 0),
-	replicas(machine.IgnoresJoining, 3, 26),
+	replicas(machine.IgnoresJoining, 3, 25),
 	replicas(machine.ShrinksAtOnce, 3, 4),
 	replicas(machine.LowersWatermark, 1, 11),
 	replicas(machine.JoinsBelowWatermark, 3, 0),

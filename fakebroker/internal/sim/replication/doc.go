@@ -14,7 +14,7 @@
 // move; records are deleted; replicas are throttled. Then all that ends, and within a minute every replica is in sync and has the
 // same bytes. The same seed takes the same course, byte for byte.
 //
-// What holds is in package ledger: P1 to P10, after every change. Each seed has a budget for what may be lost. Processes may end
+// What holds is in package ledger: P1 to P10, after every change. No leader serves records whose deletion was confirmed. Each seed has a budget for what may be lost. Processes may end
 // anywhere: the page cache stays. Or power fails, at fewer than min.insync.replicas brokers at a time. Or it fails anywhere, and
 // elections may be unclean: then records get lost, and only the promises hold that need no majority.
 //
@@ -27,6 +27,7 @@
 //	controller_test.go   registrations, elections, AlterPartition, reassignment
 //	node_test.go         a broker: the driver of the machines
 //	serve_test.go        what it answers to others; fetch sessions, the leader's side
+//	delete_test.go       DeleteRecords: it ends, and what it has confirmed does not come back
 //	log_test.go          a log in memory, and what a crash leaves of it
 //	link_test.go         packets, requests and answers, as bytes
 //	fault_test.go        what goes wrong; each seed has some of it

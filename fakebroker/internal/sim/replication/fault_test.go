@@ -144,7 +144,7 @@ var actions = []action{
 		if n.busy() || r.m == nil || r.m.Role() != machine.Leader {
 			return false
 		}
-		r.log.raiseStart(r.log.start + w.fault.Int64N(r.log.high-r.log.start+1))
+		r.deleteRecords(r.log.start + w.fault.Int64N(r.log.high-r.log.start+1))
 		return true
 	}},
 }

@@ -28,6 +28,9 @@ func (l *memlog) LogStartOffset() int64 { return l.start }
 func (l *memlog) LogEndOffset() int64   { return l.end }
 func (l *memlog) HighWatermark() int64  { return l.high }
 
+// Compaction is in the trials of package harness, which have real logs.
+func (l *memlog) Compaction() storage.Compaction { return storage.Compaction{} }
+
 func (l *memlog) LatestEpoch() int32 {
 	if n := len(l.epochs); n > 0 {
 		return l.epochs[n-1].Epoch

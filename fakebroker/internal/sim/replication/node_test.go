@@ -50,6 +50,7 @@ type replica struct {
 	reg      *machine.Registration // news that are not published yet
 	altering uint64
 	acks     []ack
+	deleting int64 // DeleteRecords waits for this low watermark; 0 for none
 }
 
 type ack struct {
@@ -107,7 +108,7 @@ func (n *node) start() {
 	o.FetchMaxBytes, o.FetchResponseMaxBytes = 300, 500
 	n.o = o
 	for _, r := range n.replicas {
-		r.m, r.reg, r.altering, r.acks = nil, nil, 0, nil
+		r.m, r.reg, r.altering, r.acks, r.deleting = nil, nil, 0, nil, 0
 	}
 	w.Note("%d starts", n.id)
 	n.register(n.clean)
@@ -226,6 +227,7 @@ func (r *replica) carryOut(e machine.Effects) {
 	if e.EpochBegan {
 		r.log.assign(r.m.Registration().LeaderEpoch, r.log.end)
 		w.book.Leads(r.key, n.id, n.life, r.m.Registration().LeaderEpoch, r.log.high)
+		r.checkDeleted()
 	}
 	if e.Watermark != 0 {
 		high := min(e.Watermark, r.log.end)
@@ -237,6 +239,7 @@ func (r *replica) carryOut(e machine.Effects) {
 	}
 	if e.Watermark != 0 || e.Recheck {
 		r.answerProducers()
+		r.answerDeletion()
 		n.answerFetches()
 	}
 	if e.Alter != nil {

@@ -72,6 +72,7 @@ func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (ou
 	}
 	w.peace()
 	w.until(60*time.Second, "all replicas are in sync and the same", w.settled)
+	w.run(3 * time.Second) // followers report their log starts
 	w.same()
 	return
 }
@@ -86,7 +87,7 @@ var wanted = []string{
 	"fetch: FETCH_SESSION_ID_NOT_FOUND", "fetch: INVALID_FETCH_SESSION_EPOCH", "fetch: throttled",
 	"fetcher: truncating", "fetcher: does not have offset", "log started over", "a write came too late", "a leader epoch was missed",
 	"truncated below the own high watermark",
-	"acks=all: NONE", "acks=all: NOT_LEADER_OR_FOLLOWER", "write: NOT_ENOUGH_REPLICAS", "read from a follower",
+	"acks=all: NONE", "acks=all: NOT_LEADER_OR_FOLLOWER", "write: NOT_ENOUGH_REPLICAS", "read from a follower", "deletion confirmed",
 	"fault: crash", "fault: crash of a leader", "fault: cut", "fault: split", "fault: pause", "fault: stop in order", "fault: reassignment",
 	"fault: another leader", "fault: another leader and back", "fault: records deleted", "fault: metadata late",
 }

@@ -42,13 +42,15 @@ type world struct {
 	forgetful bool // a log loses what was synced
 	open      bool // consumers read up to the log end
 
+	deleted map[int]int64 // by partition: DeleteRecords has confirmed this log start
+
 	serial                      int
 	written, acknowledged, read int
 }
 
 func newWorld(seed uint64, log func(string, ...any)) *world {
 	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
-	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"), cuts: map[[2]int32]bool{}, late: map[[2]int32]time.Duration{}}
+	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"), cuts: map[[2]int32]bool{}, late: map[[2]int32]time.Duration{}, deleted: map[int]int64{}}
 	w.book = ledger.New(func(p ledger.Promise, text string) {
 		if p != w.blind {
 			panic(broken{p, fmt.Sprintf("at %.3f s: %s", w.Now.Sub(clockwork.Epoch).Seconds(), text)})
@@ -189,7 +191,7 @@ func (w *world) settled() bool {
 		l := w.node(p.Leader).replicas[i]
 		for _, id := range p.Replicas {
 			r := w.node(id).replicas[i]
-			if r.m == nil || r.m.Registration().PartitionEpoch != p.PartitionEpoch || r.log.end != l.log.end || r.log.high != l.log.end {
+			if r.m == nil || r.m.Registration().PartitionEpoch != p.PartitionEpoch || r.log.end != l.log.end || r.log.high != l.log.end || r.log.start < l.log.start {
 				return false
 			}
 		}
@@ -203,7 +205,8 @@ func (w *world) same() {
 		l := w.node(p.Leader).replicas[i]
 		for _, id := range p.Replicas {
 			r := w.node(id).replicas[i]
-			// A new leader may not have heard yet of records that were deleted.
+			r.checkDeletionEnded()
+			// A former leader may have deleted records without ever confirming it.
 			start := max(l.log.start, r.log.start)
 			if !slices.EqualFunc(l.log.from(start), r.log.from(start), func(a, b stored) bool { return string(a.bytes) == string(b.bytes) }) {
 				w.fail("partition %d: brokers %d and %d have different records\n%s", i, l.n.id, id, w.describe())

@@ -14,10 +14,7 @@ import (
 var openFaults = []struct {
 	fault, check string
 	seeds        []uint64
-}{
-	{"DeleteRecords times out at the broker after its former leader was split off; the cause is not known",
-		"explorer: delete records", []uint64{19340}},
-}
+}{}
 
 // openFault returns the known fault that explains a finding, or "".
 func openFault(seed uint64, f finding) string {
@@ -45,6 +42,7 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"a commit is applied late":                       {7147},
 		"a member without partitions":                    {1290, 6071},
 		"a ctx ends with the acknowledgement":            {16395},
+		"a follower loses its log start inside a batch":  {19340},
 	} {
 		for _, seed := range seeds {
 			require.Nil(t, runSeed(t, seed, draw(seed)).finding, "%s: seed %d", fault, seed)
