@@ -55,7 +55,8 @@
 //	go test ./fakebroker/harness -run TestTrials -seeds 500             exactly once under faults: a history, a comparison and an
 //	                                                                    audit of the logs find nothing
 //	go test ./fakebroker/harness -run TestClusterTrials -seeds 1000 -v  the same with three to five brokers and their outages; the
-//	                                                                    ledgers of quorum and replicas see each step
+//	                                                                    ledgers of quorum and replicas see each step. Every
+//	                                                                    second seed compacts, deletes and moves while replicas are away
 //	go test ./fakebroker/harness -run TimesToRecovery -v                how long clients wait in a failover; -real-time -parallel 8
 //	go test ./fakebroker/harness -run TestMutants -v                    the bank of mistakes, and which seed finds each
 //	go test ./fakebroker/harness -run TestMutants -v -seeds 500         all of them, from seed 0 on

@@ -40,6 +40,7 @@ type several struct {
 	mistakes machine.Mistakes
 	schedule fakebroker.Schedule
 	outages  atomic.Int32 // calls of Play that have not ended
+	keeper   *keeper      // nil in seeds without one
 	*observer
 }
 
@@ -47,6 +48,7 @@ func drawCluster(tr *trial, mistakes machine.Mistakes) *several {
 	r := tr.random("cluster")
 	c := &several{tr: tr, mistakes: mistakes, brokers: []int{3, 3, 3, 4, 5}[r.IntN(5)], budget: budget(tr.seed % 4 % 3)}
 	c.observer = newObserver(tr, c.budget == anyPowerCut)
+	c.drawKeeper()
 	kinds := []fakebroker.Trouble{fakebroker.Killed}
 	for kind := fakebroker.Killed; kind <= fakebroker.WrongClock; kind++ {
 		// A broker that stops on a full disk does not end in good order.
@@ -82,6 +84,7 @@ func (c *several) settings(s *fakebroker.Settings) {
 	if c.tr.random("dirs").IntN(4) == 0 {
 		s.MoreDirs = []string{"second"}
 	}
+	c.keeper.settings(s)
 }
 
 // run is the trial from the start of the clients on. stop ends them.
@@ -95,6 +98,7 @@ func (c *several) run(stop func()) {
 	if tr.random("janitor").IntN(2) == 0 {
 		tr.keep("janitor", c.janitor)
 	}
+	c.keeper.start(ctx)
 	c.play(ctx, c.schedule...)
 	tr.misfortunes(c.misfortunes(ctx))
 	for !tr.isCalm() || c.outages.Load() > 0 {
@@ -136,7 +140,7 @@ func (c *several) unhealthy() string {
 	if err != nil || h.Controller == 0 || h.Offline+h.UnderReplicated > 0 || len(h.Brokers) < c.brokers {
 		return fmt.Sprintf("%d brokers run, controller %d, %d partitions are offline and %d under-replicated: %v", len(h.Brokers), h.Controller, h.Offline, h.UnderReplicated, err)
 	}
-	return c.unequal()
+	return cmp.Or(c.unequal(), c.keeper.unequal())
 }
 
 // sameAfterReload checks that the offsets of the group are what its log says.
@@ -199,4 +203,5 @@ var reachPoints = []string{"another leader", "a replica is in sync again", "anot
 	"the last known leader leads", "too few replicas in sync", "a replica has moved", "a log is truncated", "a log has lost records",
 	"the metadata log is truncated", "a snapshot of the metadata is fetched", "a log dir fails", "a broker stops by itself",
 	"another leader of __consumer_offsets", "another leader of __transaction_state",
-	"a leader inherits an open transaction", "an old leader appends", "budget A", "budget B", "budget C"}
+	"a leader inherits an open transaction", "an old leader appends", "a marker is emptied", "a deletion is confirmed",
+	"a reassignment is replaced", "coordinators are compacted", "budget A", "budget B", "budget C"}

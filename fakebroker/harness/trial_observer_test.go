@@ -26,6 +26,9 @@ type observer struct {
 	quorum   *raftledger.Ledger
 	replicas *replicaledger.Ledger
 
+	// lossy are topics that lose records on purpose, so no ledger watches them. Set before the brokers start.
+	lossy []string
+
 	mu      sync.Mutex
 	image   *image.Image // the newest
 	starts  int
@@ -40,7 +43,7 @@ type replicaAt struct {
 
 func newObserver(tr *trial, lossy bool) *observer {
 	var first sync.Once // one broken promise breaks many more
-	o := &observer{tr: tr, image: image.Empty(), logs: map[replicaAt]*replica.Partition{}, reached: map[string]bool{},
+	o := &observer{tr: tr, lossy: []string{scratch}, image: image.Empty(), logs: map[replicaAt]*replica.Partition{}, reached: map[string]bool{},
 		quorum:   raftledger.New(func(p raftledger.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) }),
 		replicas: replicaledger.New(func(p replicaledger.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) })}
 	o.replicas.Unsafe = lossy
@@ -142,6 +145,7 @@ func (o *observer) changed(t *image.Topic, was, is *image.Partition) {
 		"too few replicas in sync":    len(is.ISR) == 1,
 		"a replica is in sync again":  len(is.ISR) > len(was.ISR),
 		"a replica has moved":         len(is.Replicas) < len(was.Replicas),
+		"a reassignment is replaced":  len(was.AddingReplicas) > 0 && len(is.RemovingReplicas) > 0 && !slices.Equal(was.Replicas, is.Replicas),
 	} {
 		if reached && was.PartitionEpoch >= 0 {
 			o.reached[point] = true
@@ -159,7 +163,7 @@ func (w *watched) Wrote(p *replica.Partition, copied []byte) {
 	w.logs[at] = p
 	w.mu.Unlock()
 	switch {
-	case p.Topic == scratch:
+	case slices.Contains(w.lossy, p.Topic):
 	case end < known && opened:
 		w.reach("a log has lost records")
 		w.replicas.Restarted(p.Key, w.broker, end)
@@ -194,7 +198,10 @@ func batchesOf(log *storage.Log, from int64) (all []byte) {
 
 // Decided implements replica.Observer.
 func (w *watched) Decided(p *replica.Partition, m *machine.Partition, e machine.Effects) {
-	if p.Topic == scratch {
+	if e.EpochBegan {
+		w.tr.several.keeper.leads(p, w.broker)
+	}
+	if slices.Contains(w.lossy, p.Topic) {
 		return
 	}
 	if e.EpochBegan {
@@ -223,7 +230,7 @@ func (o *observer) unequal() string {
 				if a == nil || b == nil {
 					return fmt.Sprintf("%s-%d has no log at broker %d or %d", name, i, p.Leader, id)
 				}
-				if x, y := endsOf(a.Log), endsOf(b.Log); x != y || name != scratch && !bytes.Equal(batchesOf(a.Log, 0), batchesOf(b.Log, 0)) {
+				if x, y := endsOf(a.Log), endsOf(b.Log); x != y || !slices.Contains(o.lossy, name) && !bytes.Equal(batchesOf(a.Log, 0), batchesOf(b.Log, 0)) {
 					return fmt.Sprintf("%s-%d differs at leader %d (offsets %s) and broker %d (%s)", name, i, p.Leader, x, id, y)
 				}
 			}
@@ -232,7 +239,7 @@ func (o *observer) unequal() string {
 	return ""
 }
 
-// endsOf leaves out where a log starts: an old leader may have deleted records that the new one still has.
+// endsOf leaves out where a log starts: see keeper.differs.
 func endsOf(log *storage.Log) string {
 	_, stable, high, end := log.Offsets()
 	return fmt.Sprint(stable, high, end)
