@@ -144,10 +144,17 @@ const (
 	NoticeFailed
 	// NoticeDeadLetter: a record was written to the dead-letter topic.
 	NoticeDeadLetter
+	// NoticeOutage: a handler or decoder says that another system is down.
+	NoticeOutage
+	// NoticeOutageEnded: that system is back.
+	NoticeOutageEnded
+	// NoticeHeldBack: one record keeps its partition from being committed.
+	NoticeHeldBack
 )
 
 var noticeNames = [...]string{"", "started", "reset", "truncated", "replaced", "halted", "retrying", "replica", "session",
-	"assigned", "revoked", "lost", "commit failed", "stalled", "standstill", "failed", "dead letter"}
+	"assigned", "revoked", "lost", "commit failed", "stalled", "standstill", "failed", "dead letter",
+	"outage", "outage ended", "held back"}
 
 // String is the kind in one word.
 func (k NoticeKind) String() string {

@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
@@ -17,6 +18,8 @@ import (
 //	offered ──Take──▶ running ──Finish──▶ finished
 //	            ▲        │ Fail
 //	            └─Again─ failed        its key waits for it
+//
+// TakeBatch may take several records of a key at once. Then the key waits until all of them are finished.
 //
 // The frontier is the position behind the last record that is finished together with everything in front of it.
 // T is whatever the driver keeps of a record. Work is not safe for concurrent use.
@@ -32,6 +35,7 @@ type Work[T any] struct {
 	failed   int
 	bytes    int    // of all tasks
 	started  uint64 // one more than the highest sequence that was ever taken
+	backlog  Backlog
 }
 
 type taskState uint8
@@ -46,23 +50,30 @@ const (
 type task[T any] struct {
 	item  T
 	size  int
+	at    time.Time
 	next  Position
 	lane  *lane
 	state taskState
 }
 
-// lane is the records of one key that wait, in order; the first one may be running.
+// lane is the records of one key that wait, in order; the first ones may be running.
 type lane struct {
 	key   uint32
 	named bool // is in Work.lanes under key
 	seqs  fifo[uint64]
+	taken int // so many of the first ones are not offered any more
+	open  int // of those, not finished
+	bytes int // of the records that are not finished
 }
+
+// next is the first record that is still offered.
+func (l *lane) next() uint64 { return *l.seqs.at(l.taken) }
 
 // laneHeap has the lane with the oldest record in front.
 type laneHeap []*lane
 
 func (h laneHeap) Len() int           { return len(h) }
-func (h laneHeap) Less(i, j int) bool { return *h[i].seqs.at(0) < *h[j].seqs.at(0) }
+func (h laneHeap) Less(i, j int) bool { return h[i].next() < h[j].next() }
 func (h laneHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h *laneHeap) Push(l any)        { *h = append(*h, l.(*lane)) }
 func (h *laneHeap) Pop() any {
@@ -86,13 +97,33 @@ func NewWork[T any](from Position, serial bool) *Work[T] {
 
 // Offer adds the next record of the partition, with its size in bytes. next is the position behind it.
 func (w *Work[T]) Offer(key []byte, item T, size int, next Position) {
-	l := w.lane(key)
-	seq := w.first + uint64(w.tasks.len())
-	w.tasks.push(task[T]{item: item, size: size, next: next, lane: l})
-	w.bytes += size
-	if l.seqs.push(seq); l.seqs.len() == 1 {
-		heap.Push(&w.ready, l)
+	w.OfferAt(time.Time{}, key, item, size, next)
+}
+
+// OfferAt is Offer with a time, for Backlog and TakeBatch. A record's time is never before that of the record in front of it.
+func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Position) {
+	l, n := w.lane(key), w.tasks.len()
+	if n > 0 && w.tasks.at(n-1).at.After(at) {
+		at = w.tasks.at(n - 1).at
 	}
+	w.tasks.push(task[T]{item: item, size: size, at: at, next: next, lane: l})
+	w.bytes += size
+	w.backlog.Offered++
+	l.bytes += size
+	if l.seqs.push(w.first + uint64(n)); l.seqs.len() == 1 {
+		w.admit(l)
+	} else if l.taken == 0 {
+		w.backlog.Free++
+		w.backlog.FreeBytes += size
+	}
+}
+
+// admit lets the records of a lane be taken.
+func (w *Work[T]) admit(l *lane) {
+	l.taken, l.open = 0, 0
+	w.backlog.Free += l.seqs.len()
+	w.backlog.FreeBytes += l.bytes
+	heap.Push(&w.ready, l)
 }
 
 // lane is where records of that key wait. Different keys with the same hash share one; they only wait needlessly.
@@ -124,7 +155,7 @@ func (w *Work[T]) newLane(as lane) *lane {
 	}
 	l := w.spare[n-1]
 	w.spare = w.spare[:n-1]
-	l.key, l.named = as.key, as.named
+	l.key, l.named, l.taken = as.key, as.named, 0
 	return l
 }
 
@@ -143,13 +174,48 @@ func (w *Work[T]) Take() (job Job[T], ok bool) {
 	if len(w.ready) == 0 {
 		return job, false
 	}
-	l := heap.Pop(&w.ready).(*lane)
-	seq := *l.seqs.at(0)
+	return w.start(heap.Pop(&w.ready).(*lane)), true
+}
+
+// start starts the next record of a lane.
+func (w *Work[T]) start(l *lane) Job[T] {
+	if l.taken == 0 {
+		w.backlog.Free -= l.seqs.len()
+		w.backlog.FreeBytes -= l.bytes
+	}
+	seq := l.next()
 	t := w.task(seq)
 	t.state = running
+	l.taken++
+	l.open++
 	w.running++
+	w.backlog.Offered--
 	w.started = max(w.started, seq+1)
-	return Job[T]{seq, t.item}, true
+	return Job[T]{seq, t.item}
+}
+
+// TakeBatch starts records in the order of the log, for as long as accept takes them and their time is not after now. It leaves out
+// keys that have a record under way. Again is not for these records.
+func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) bool) {
+	begun := 0 // lanes that are in the heap although some of their records are taken
+	for len(w.ready) > 0 {
+		l := w.ready[0]
+		if t := w.task(l.next()); t.at.After(now) || !accept(Job[T]{l.next(), t.item}, t.size) {
+			break
+		}
+		if l.taken > 0 {
+			begun--
+		}
+		heap.Pop(&w.ready)
+		if w.start(l); l.taken < l.seqs.len() {
+			heap.Push(&w.ready, l)
+			begun++
+		}
+	}
+	if begun > 0 {
+		w.ready = slices.DeleteFunc(w.ready, func(l *lane) bool { return l.taken > 0 })
+		heap.Init(&w.ready)
+	}
 }
 
 // task is the task of that sequence, nil if it is over or was dropped.
@@ -169,10 +235,13 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 	t.state = finished
 	w.running--
 	l := t.lane
-	if l.seqs.drop(1); l.seqs.len() > 0 {
-		heap.Push(&w.ready, l)
-	} else {
-		w.free(l)
+	l.bytes -= t.size
+	if l.open--; l.open == 0 {
+		if l.seqs.drop(l.taken); l.seqs.len() > 0 {
+			w.admit(l)
+		} else {
+			w.free(l)
+		}
 	}
 	n := 0
 	for ; n < w.tasks.len() && w.tasks.at(n).state == finished; n++ {
@@ -198,7 +267,8 @@ func (w *Work[T]) Again(seq uint64) {
 	if t := w.task(seq); t != nil && t.state == failed {
 		t.state = offered
 		w.failed--
-		heap.Push(&w.ready, t.lane)
+		w.backlog.Offered++
+		w.admit(t.lane)
 	}
 }
 
@@ -209,7 +279,12 @@ func (w *Work[T]) Drain() {
 	for i := w.tasks.len() - 1; i >= keep; i-- {
 		t := w.tasks.at(i)
 		w.bytes -= t.size
-		t.lane.seqs.cut(t.lane.seqs.len() - 1)
+		w.backlog.Offered--
+		t.lane.bytes -= t.size
+		if t.lane.seqs.cut(t.lane.seqs.len() - 1); t.lane.taken == 0 {
+			w.backlog.Free--
+			w.backlog.FreeBytes -= t.size
+		}
 	}
 	w.tasks.cut(min(keep, w.tasks.len()))
 	w.ready = slices.DeleteFunc(w.ready, func(l *lane) bool { return l.seqs.len() == 0 })
@@ -245,3 +320,30 @@ func (w *Work[T]) Running() int { return w.running }
 
 // Ready tells whether Take would start one.
 func (w *Work[T]) Ready() bool { return len(w.ready) > 0 }
+
+// Has tells whether a record is still here: it is neither behind the frontier nor forgotten.
+func (w *Work[T]) Has(seq uint64) bool { return w.task(seq) != nil }
+
+// First is the record at the frontier; ok is false when there is none.
+func (w *Work[T]) First() (job Job[T], ok bool) {
+	if w.tasks.len() == 0 {
+		return job, false
+	}
+	return Job[T]{w.first, w.tasks.at(0).item}, true
+}
+
+// Backlog counts the records that are not started.
+type Backlog struct {
+	Offered         int
+	Free, FreeBytes int       // of those, the ones that TakeBatch can reach
+	At              time.Time // of the record that is taken next; zero if there is none
+}
+
+// Backlog tells what waits to be started.
+func (w *Work[T]) Backlog() Backlog {
+	b := w.backlog
+	if len(w.ready) > 0 {
+		b.At = w.task(w.ready[0].next()).at
+	}
+	return b
+}
