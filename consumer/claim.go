@@ -43,20 +43,22 @@ type claim struct {
 
 // engaged is what one call of Run or Serve keeps about a claim. It is zero outside such a call.
 type engaged struct {
-	work      *machine.Work[Record]
-	handling  context.Context // what handlers get; ends with over and with their call
-	unhandle  context.CancelCauseFunc
-	buffer    int                  // engine.buffer
-	charged   int                  // bytes of work that the driver counts
-	attempts  map[uint64]int       // of records that failed
-	queued    bool                 // in engine.turns
-	throttled bool                 // its handlers do not keep up; see weigh
-	serving   bool                 // Serve's handler runs
-	served    bool                 // Serve's handler has returned
-	inHand    *machine.Job[Record] // what Serve's handler has
-	inHandAt  time.Time
-	goroutine string  // of Serve's handler
-	errs      []error // for Serve's handler
+	work        *machine.Work[Record]
+	handling    context.Context // what handlers get; ends with over and with their call
+	unhandle    context.CancelCauseFunc
+	buffer      int // see engine.room
+	bufferBytes int
+	charged     int                  // bytes of work that the driver counts
+	calls       int                  // records that handlers of Run have at this moment
+	head        head                 // see heldBack
+	queued      bool                 // in engine.turns
+	throttled   bool                 // its handlers do not keep up; see weigh
+	serving     bool                 // Serve's handler runs
+	served      bool                 // Serve's handler has returned
+	inHand      *machine.Job[Record] // what Serve's handler has
+	inHandAt    time.Time
+	goroutine   string  // of Serve's handler
+	errs        []error // for Serve's handler
 }
 
 func newClaim(g *group, tp TopicPartition, held context.Context) *claim {
@@ -125,9 +127,9 @@ func (c *claim) inUse() bool {
 	case c.served:
 		return false
 	case c.g.engine != nil && c.g.engine.stopping:
-		return c.work.Running() > 0
+		return c.calls > 0
 	}
-	return c.work.Len() > 0
+	return c.work.Len() > 0 && !c.g.engine.blocked(c)
 }
 
 // stop ends fetching and handing out. g.mu is held.
@@ -138,7 +140,7 @@ func (c *claim) stop(cause error) {
 	if c.work != nil {
 		c.followTopic()
 		c.pass()
-		c.work.Drain()
+		c.g.engine.drain(c)
 		c.weigh()
 	}
 	c.signal()
@@ -148,7 +150,6 @@ func (c *claim) stop(cause error) {
 func (c *claim) forget() {
 	if c.work != nil {
 		c.work.Restart()
-		clear(c.attempts)
 		c.errs = nil
 		c.weigh()
 		c.signal()
@@ -158,7 +159,7 @@ func (c *claim) forget() {
 // weigh follows each change of work. A claim is throttled when its buffer is full, until half of it is free. g.mu is held.
 func (c *claim) weigh() {
 	c.charge(c.work.Bytes())
-	records, bytes := c.buffer, c.g.c.cfg.MaxPartitionBytes
+	records, bytes := c.buffer, c.bufferBytes
 	full := c.work.Len() >= records || c.work.Bytes() >= bytes
 	if now := full || c.throttled && (c.work.Len() > records/2 || c.work.Bytes() > bytes/2); now != c.throttled {
 		c.throttled = now

@@ -38,7 +38,16 @@ func (c *Consumer) Leave(ctx context.Context) error { return c.close(ctx, true) 
 // Abandon ends the consumer at once, as if the process had been killed. It commits nothing, and the group notices after
 // SessionTimeout.
 func (c *Consumer) Abandon() {
+	c.abandon()
+	_ = c.close(c.killed, false)
+}
+
+// abandon ends the membership without a word to the group.
+func (c *Consumer) abandon() {
 	c.kill(errAbandoned)
+	if r := c.retries.Load(); r != nil {
+		r.abandon()
+	}
 	if c.queue != nil {
 		c.queue.cancel(errAbandoned)
 	}
@@ -48,7 +57,6 @@ func (c *Consumer) Abandon() {
 			m.Abandon()
 		}
 	}
-	_ = c.close(c.killed, false)
 }
 
 // close closes, one call at a time. A later call waits for what an earlier one had no time for, and returns its error.
@@ -77,6 +85,7 @@ func (c *Consumer) close(ctx context.Context, leave bool) error {
 func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	waits := ctx.Err() == nil // else nobody expects that goroutines are gone
 	var lost, left error
+	retriesClosed := c.closeRetries(ctx, leave)
 	if c.group != nil {
 		lost, left = c.group.close(ctx, leave)
 	}
@@ -91,6 +100,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	if c.group != nil && !c.group.until(ctx, func() bool { return c.group.engine == nil }) { // the contexts of handlers have ended
 		left = errors.Join(left, context.Cause(ctx))
 	}
+	lost = errors.Join(lost, retriesClosed())
 	c.unlag()
 	c.end()
 	c.looks.Wait() // at once: they end with c.life

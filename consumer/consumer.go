@@ -40,6 +40,7 @@ type Consumer struct {
 
 	subscribed atomic.Pointer[subscription] // nil when partitions are assigned
 	dead       deadLetters
+	retries    atomic.Pointer[Consumer] // reads the retry topics while Run is under way
 
 	life  context.Context // ends with Close
 	end   context.CancelFunc

@@ -6,8 +6,13 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/door"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -29,37 +34,130 @@ const HeaderDeadTimestamp = "__dlq.errors.timestamp"
 // maxDeadMessage bounds the error's text in a dead letter.
 const maxDeadMessage = 1000
 
-// deadLetter writes a record to the dead-letter topic and waits until it is there: key, value and headers as they were.
-func (e *engine) deadLetter(ctx context.Context, r *Record, attempts int, cause error) error {
+// letterPrefix is what all headers about a failure begin with.
+const letterPrefix = "__dlq.errors."
+
+// letter makes a dead letter of a record: key, value and headers as they were, and then the headers about the failure.
+func letter(r *Record, topic, group string, attempts int, cause error) producer.Record {
 	text := cause.Error()
 	if len(text) > maxDeadMessage {
 		text = text[:maxDeadMessage]
 	}
-	dead := producer.Record{Topic: e.run.DeadLetter, Key: r.Key, Value: r.Value, Headers: slices.Clip(r.Headers)}
+	dead := producer.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: slices.Clip(r.Headers)}
 	for _, h := range [...][2]string{
 		{HeaderDeadTopic, r.Topic}, {HeaderDeadPartition, strconv.Itoa(int(r.Partition))}, {HeaderDeadOffset, strconv.FormatInt(r.Offset, 10)},
-		{HeaderDeadGroup, e.g.cfg.ID}, {HeaderDeadCount, strconv.Itoa(attempts)}, {HeaderDeadMessage, text},
+		{HeaderDeadGroup, group}, {HeaderDeadCount, strconv.Itoa(attempts)}, {HeaderDeadMessage, text},
 	} {
 		dead.Headers = append(dead.Headers, producer.Header{Key: h[0], Value: []byte(h[1])})
 	}
 	if !r.Timestamp.IsZero() {
-		dead.Headers = append(dead.Headers, producer.Header{Key: HeaderDeadTimestamp, Value: strconv.AppendInt(nil, r.Timestamp.UnixMilli(), 10)})
+		dead.Headers = append(dead.Headers, numberHeader(HeaderDeadTimestamp, r.Timestamp.UnixMilli()))
 	}
-	_, err := e.run.Producer.Send(ctx, dead)
-	if e.ownProducer && (errors.Is(err, producer.ErrRecordTooLarge) || errors.Is(err, errcode.MessageTooLarge)) {
-		return e.largeLetter(ctx, dead)
-	}
-	return err
+	return dead
 }
 
-// largeLetter writes a dead letter that the defaults of a producer do not allow. The record may have come in a compressed batch, and
+func init() {
+	door.Letter = func(r any, topic, group string, attempts int, cause error) producer.Record {
+		return letter(r.(*Record), topic, group, attempts, cause)
+	}
+}
+
+func numberHeader(key string, n int64) producer.Header {
+	return producer.Header{Key: key, Value: strconv.AppendInt(nil, n, 10)}
+}
+
+// headerNumber is the number in a header; -1 if there is none.
+func headerNumber(h Headers, key string) int64 {
+	n, err := strconv.ParseInt(string(h.Get(key)), 10, 64)
+	if err != nil {
+		return -1
+	}
+	return max(n, -1)
+}
+
+// failureHeaders are the headers from the last failure on; nil if there was none. Those before are the record's own, even if they
+// have the same names: a consumer of dead letters can fail, too.
+func failureHeaders(h Headers) Headers {
+	for i := range slices.Backward(h) {
+		if h[i].Key == HeaderDeadTopic {
+			return h[i:]
+		}
+	}
+	return nil
+}
+
+// original undoes letter. Partition and Offset are -1 where the headers lack them. ok is false if r names no topic.
+func original(r Record) (was Record, ok bool) {
+	about := failureHeaders(r.Headers)
+	if was = r; !wire.ValidTopicName(string(about.Get(HeaderDeadTopic))) {
+		return was, false
+	}
+	was.Topic, was.LeaderEpoch, was.claim = string(about.Get(HeaderDeadTopic)), -1, nil
+	was.Partition, was.Offset = int32(min(headerNumber(about, HeaderDeadPartition), math.MaxInt32-1)), headerNumber(about, HeaderDeadOffset)
+	if ms := headerNumber(about, HeaderDeadTimestamp); ms >= 0 {
+		was.Timestamp = time.UnixMilli(ms)
+	}
+	was.Headers = slices.Clip(r.Headers[:len(r.Headers)-len(about)])
+	for _, h := range about {
+		if !strings.HasPrefix(h.Key, letterPrefix) { // added by an interceptor of the producer
+			was.Headers = append(was.Headers, h)
+		}
+	}
+	if len(was.Headers) == 0 {
+		was.Headers = nil
+	}
+	return was, true
+}
+
+// letterWriter writes records that must not get lost.
+type letterWriter struct {
+	cl  *client.Client
+	p   *producer.Producer
+	own bool // p is not the application's, so its limits are nobody's wish
+}
+
+// write sends records and waits for all of them. It returns one error for each.
+func (w letterWriter) write(ctx context.Context, list []producer.Record) []error {
+	errs := sendAll(ctx, w.p, list)
+	for i, err := range errs {
+		if w.own && (errors.Is(err, producer.ErrRecordTooLarge) || errors.Is(err, errcode.MessageTooLarge)) {
+			errs[i] = w.large(ctx, list[i])
+		}
+	}
+	return errs
+}
+
+func sendAll(ctx context.Context, p *producer.Producer, list []producer.Record) []error {
+	errs := make([]error, len(list))
+	if len(list) == 1 {
+		_, errs[0] = p.Send(ctx, list[0])
+		return errs
+	}
+	results := make([]chan error, len(list))
+	for i, r := range list {
+		results[i] = make(chan error, 1)
+		errs[i] = p.Submit(ctx, r, func(_ producer.Ack, err error) { results[i] <- err })
+	}
+	for i := range list {
+		if errs[i] == nil {
+			select {
+			case errs[i] = <-results[i]:
+			case <-ctx.Done():
+				errs[i] = context.Cause(ctx)
+			}
+		}
+	}
+	return errs
+}
+
+// large writes a record that the defaults of a producer do not allow. The record may have come in a compressed batch, and
 // gzip is the codec that every service takes. Only the topic limits its size then.
-func (e *engine) largeLetter(ctx context.Context, dead producer.Record) error {
-	p, err := producer.New(e.g.c.cl, producer.MaxRequestSize(math.MaxInt32), producer.BufferMemory(math.MaxInt32), producer.Compression(producer.Gzip))
+func (w letterWriter) large(ctx context.Context, r producer.Record) error {
+	p, err := producer.New(w.cl, producer.MaxRequestSize(math.MaxInt32), producer.BufferMemory(math.MaxInt32), producer.Compression(producer.Gzip))
 	if err != nil {
 		return err
 	}
-	_, err = p.Send(ctx, dead)
+	_, err = p.Send(ctx, r)
 	_ = p.Shutdown(ctx) // it can only repeat the error of Send
 	return err
 }

@@ -8,6 +8,9 @@ import (
 )
 
 // Decoder makes a T of a key or value. data is nil for null. A Decoder must not write to data. The result may point into it.
+//
+// An error means that the record is damaged. If a system that the Decoder needs is down, such as a schema registry, mark the error
+// with Unavailable. The record is then decoded again later.
 type Decoder[T any] func(topic string, headers Headers, data []byte) (T, error)
 
 // Bytes returns the bytes as they are, without copying them (ByteArrayDeserializer).

@@ -15,8 +15,8 @@
 //	}, consumer.DeadLetter("orders-dead"))
 //
 // Run processes records at the same time, and keeps the order of records with the same key. It retries records that fail, and moves
-// those that keep failing to a dead-letter topic. Records, Batches and Poll are plain loops. Serve has one goroutine for each
-// partition.
+// those that keep failing to a dead-letter topic (DLQ). RunBatches does the same for many records at once, for example to write them to
+// a database. Records, Batches and Poll are plain loops. Serve has one goroutine for each partition.
 //
 // Without Group the consumer reads all partitions of its topics. UntilEnd ends the loop where the log ends:
 //
@@ -30,6 +30,7 @@
 //   - A new group starts at the end of the log, as in Kafka. To read what is there already, set From(Earliest).
 //   - The consumer commits only records that are done. In Run, a record is done when the handler returns nil, or when the record is
 //     in the dead-letter topic. In a loop, it is done when the loop asks for the next one.
+//   - So do not gather records over several calls of Poll: they are committed before you have written them. Use RunBatches.
 //   - After a crash, records that were not committed are read again. Handlers must cope with that, or use package txn.
 //   - When you break out of a loop, call Commit if the last record is done.
 //   - A rebalance in good order repeats nothing: the member finishes its records and commits them before it gives a partition up. The
@@ -37,6 +38,12 @@
 //   - A record may take 5 minutes (MaxPollInterval). Then the member leaves the group, and says so with a *StallError.
 //   - Keys, values and headers stay valid for as long as you keep them, unless ReuseMemory is set. Do not write to them.
 //   - One goroutine reads at a time. All other methods are safe for concurrent use, also inside a loop.
+//
+// # Failures
+//
+// A handler marks its error to say what should happen: Permanent, RetryAfter, or Unavailable when another system is down. Attempt
+// tells it how often a record was tried. RetryTopic retries after minutes or days while the partition goes on. Redrive sends dead
+// letters back. The page client/docs/retries.md puts these together.
 //
 // # Group or queue
 //
@@ -85,7 +92,9 @@ package consumer
 //
 //	config.go, options.go, group_options.go, properties.go, validate.go, lint.go    configuration
 //	consumer.go, records.go, batches.go, poll.go, hold.go, until_end.go             plain loops, and records in progress
-//	run.go, serve.go, engine.go, dead_letter.go, middleware.go                      handlers
+//	run.go, run_options.go, run_batches.go, serve.go, engine.go, middleware.go      handlers
+//	run_schedule.go, run_worker.go, run_failure.go, failure.go, held_back.go        which records start, and what follows a failure
+//	retry_topic.go, retry_reader.go, dead_letter.go, redrive.go                     where failed records go, and come back from
 //	group.go, group_listener.go, group_begin.go, origins.go, claim*.go, commit.go, stall.go   membership: how claims begin and end
 //	standalone.go, standalone_offsets.go                                            what replaces it when partitions are assigned
 //	topics.go, missing.go                                                           whole topics without a group, topics that do not exist
@@ -95,4 +104,4 @@ package consumer
 //	intake.go                                                                       offsets that transactions commit; see package seam
 //	subscribe.go, assign.go, seek.go, offsets.go, standstill.go                     steering and asking
 //	health.go, progress.go                                                          probes, and lag as time
-//	record.go, typed.go, decoder.go, format.go                                      records and types
+//	record.go, typed.go, typed_outage.go, decoder.go, format.go                     records and types

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -16,14 +18,14 @@ import (
 // only that one is. All fields belong to group.mu, which is never held while a handler runs.
 type engine struct {
 	g      *group
-	ctx    context.Context // the caller's; ends with the first failure too
+	ctx    context.Context // the caller's
 	cancel context.CancelCauseFunc
-	buffer int // records of one claim that are offered and not finished, at most
+	live   context.Context // ends with ctx, and when no more handlers may begin
 
-	run         *RunOptions // Run, nil with Serve
-	ownProducer bool        // Run has made run.Producer
-	each        func(context.Context, Record) error
-	serve       func(context.Context, *Claim) error
+	plan
+	serve   func(context.Context, *Claim) error
+	delayed bool   // it reads retry topics: records wait for their time
+	begun   func() // is called when the engine has the consumer; may be nil
 
 	stopping bool
 	failure  error
@@ -32,7 +34,15 @@ type engine struct {
 	running  int                  // goroutines of Run
 	fresh    int                  // of them, have not taken anything yet
 	turns    []*claim             // have records to start, in turns
-	timers   map[*time.Timer]struct{}
+
+	again       []*unit               // may be tried again now
+	waiting     map[*unit]*time.Timer // for their next attempt
+	parked      []*unit               // for the end of the outage
+	outage      retry.Outage
+	probing     bool        // a handler finds out whether the outage is over
+	warnForeign sync.Once   // see passOn
+	alarm       *time.Timer // see reached
+	alarmAt     time.Time   // zero: it is not set
 }
 
 // errStopped ends the pump after a handler's failure.
@@ -55,7 +65,11 @@ func (c *Consumer) drive(ctx context.Context, e *engine) error {
 		return err
 	}
 	defer leave()
-	e.g, e.ctx, e.cancel, e.workers, e.timers = g, ctx, cancel, map[*worker]struct{}{}, map[*time.Timer]struct{}{}
+	if e.quit != nil {
+		defer context.AfterFunc(e.quit, func() { cancel(context.Cause(e.quit)) })()
+	}
+	e.g, e.ctx, e.cancel, e.live = g, ctx, cancel, pumpCtx
+	e.workers, e.waiting = map[*worker]struct{}{}, map[*unit]*time.Timer{}
 	g.mu.Lock()
 	if g.intake != nil {
 		g.mu.Unlock()
@@ -68,7 +82,9 @@ func (c *Consumer) drive(ctx context.Context, e *engine) error {
 		}
 	}
 	g.mu.Unlock()
-	c.warnIfHalted()
+	if c.warnIfHalted(); e.begun != nil {
+		e.begun()
+	}
 	if err = e.pump(pumpCtx); err == fetch.ErrEnd {
 		err = nil // everything is done
 	}
@@ -77,14 +93,13 @@ func (c *Consumer) drive(ctx context.Context, e *engine) error {
 	if e.failure != nil {
 		err = e.failure
 	}
-	for t := range e.timers {
-		t.Stop()
-	}
+	e.stopTimers()
 	for _, cl := range g.claims {
 		cl.signal()
 	}
 	g.poke()
 	g.mu.Unlock()
+	e.stopOther(err)
 	e.wait(errors.Is(err, ErrStalled))
 	g.mu.Lock()
 	err = cmp.Or(err, e.failure) // with UntilEnd, a handler of Serve may fail after the end was reached
@@ -138,11 +153,26 @@ func (e *engine) attach(cl *claim) {
 	if cl.work != nil || e.stopping {
 		return
 	}
-	cl.engaged = engaged{work: machine.NewWork[Record](cl.done(), e.serve != nil), buffer: e.buffer, attempts: map[uint64]int{}}
+	cl.engaged = engaged{work: machine.NewWork[Record](cl.done(), e.serve != nil)}
+	cl.buffer, cl.bufferBytes = e.room()
 	cl.handling, cl.unhandle = context.WithCancelCause(e.ctx)
 	if e.serve != nil {
 		cl.serving = true
 		e.handlers.Go(func() { e.serveClaim(cl) }) // ends with the handler, which cl.handling and cl.ending tell to
+	}
+}
+
+// room is how many records and bytes of one claim may be offered and not finished. Batches need room for those under way and the next.
+func (e *engine) room() (records, bytes int) {
+	bytes = e.g.c.cfg.MaxPartitionBytes
+	switch o := e.run; {
+	case o == nil:
+		return DefaultRunOptions().Buffer, bytes
+	case e.batch == nil:
+		return o.Buffer, bytes
+	default:
+		all := func(one int) int { return int(min(float64(one)*(float64(o.Concurrency)+1), math.MaxInt32)) }
+		return max(o.Buffer, all(o.BatchRecords)), max(bytes, all(o.BatchBytes))
 	}
 }
 
@@ -227,7 +257,8 @@ func (e *engine) offer(g *fetch.Reading) {
 	n := 0
 	g.Keep() // handlers have the records for as long as they like
 	shared := blank(g, nil)
-	for n < min(pumped, e.buffer) && g.It.Advance() {
+	most, _ := e.room()
+	for n < min(pumped, most) && g.It.Advance() {
 		if g.It.Offset() < g.From {
 			continue
 		}
@@ -254,25 +285,19 @@ func (e *engine) offer(g *fetch.Reading) {
 	if cl.work.Frontier().Offset < 0 {
 		cl.work.Pass(position{Offset: list[0].Offset, Epoch: -1}) // where it starts was not known before
 	}
+	var now time.Time
+	if e.batch != nil || e.delayed {
+		now = time.Now()
+	}
 	for i := range list[:n] {
-		list[i].claim = cl.life
-		cl.work.Offer(list[i].Key, list[i], len(list[i].Key)+len(list[i].Value), position{Offset: list[i].Offset + 1, Epoch: list[i].LeaderEpoch})
+		r, at := &list[i], now
+		if r.claim = cl.life; e.delayed {
+			at = e.wakeTime(r, now)
+		}
+		cl.work.OfferAt(at, r.Key, *r, len(r.Key)+len(r.Value), position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
 	}
 	cl.handedOut(list[0].Offset, list[n-1].Offset)
 	g.Took(list[n-1].Offset)
 	cl.weigh()
 	e.turn(cl)
-}
-
-// turn lets a claim that has records to start be served. g.mu is held.
-func (e *engine) turn(cl *claim) {
-	if e.serve != nil {
-		cl.signal()
-		return
-	}
-	if cl.work.Ready() && !cl.queued {
-		cl.queued = true
-		e.turns = append(e.turns, cl)
-	}
-	e.spawn()
 }

@@ -47,12 +47,16 @@ const (
 
 	EventStandstill // an open transaction has blocked the partition for Config.Standstill
 
-	EventFailed     // the handler of Run returned an error, and gets the record again
+	EventFailed     // the handler of Run returned an error, and gets the record again, perhaps from a retry topic
 	EventDeadLetter // a record was written to the dead-letter topic
+
+	EventOutage      // another system is down (see Unavailable); it comes again once a minute
+	EventOutageEnded // that system is back
+	EventHeldBack    // one record has kept its partition from being committed for 30 s
 )
 
 // The kinds are those of package machine. This compiles only while the last ones agree.
-var _ = [1]struct{}{}[uint8(EventDeadLetter)-uint8(machine.NoticeDeadLetter)]
+var _ = [1]struct{}{}[uint8(EventHeldBack)-uint8(machine.NoticeHeldBack)]
 
 // String is the kind in one or two words.
 func (k EventKind) String() string { return machine.NoticeKind(k).String() }
@@ -71,13 +75,15 @@ var noteKinds = map[EventKind]string{
 	EventHalted: "partition-halted", EventRetrying: "fetch-retry", EventReplica: "preferred-replica", EventSession: "fetch-session",
 	EventAssigned: "partition-assigned", EventRevoked: "partition-revoked", EventLost: "partition-lost", EventCommitFailed: "commit-failed",
 	EventStalled: "consumer-stalled", EventStandstill: "standstill", EventFailed: "record-failed", EventDeadLetter: "dead-letter",
+	EventOutage: "outage", EventOutageEnded: "outage-ended", EventHeldBack: "partition-held-back",
 }
 
 // warnings are the events that the log has from Warn up, in words. Partitions gained, given up and lost have one line for all.
 var warnings = map[EventKind]string{
 	EventTruncated: "the log was truncated", EventReplaced: "the topic was deleted and created again", EventHalted: "a partition is not read any more",
 	EventCommitFailed: "progress is not committed", EventStalled: "processing takes longer than max.poll.interval.ms",
-	EventStandstill: "an open transaction blocks a partition",
+	EventStandstill: "an open transaction blocks a partition", EventOutage: "another system is down; records wait for it",
+	EventHeldBack: "one record holds a partition back",
 }
 
 // notice passes an event on to observers, the logger, and OnEvent.
@@ -103,6 +109,8 @@ func (c *Consumer) notice(n machine.Notice) {
 		c.cl.Logger().Warn("kafka consumer: position reset; records are skipped or read again", "topic", e.Topic, "partition", e.Partition, "text", text)
 	case e.Kind == EventDeadLetter:
 		c.warnDeadLetter(&e)
+	case e.Kind == EventOutageEnded:
+		c.cl.Logger().Info("kafka consumer: the other system is back", "text", text)
 	}
 	if c.cfg.OnEvent != nil {
 		aside(func() { c.cfg.OnEvent(e) })

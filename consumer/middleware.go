@@ -13,7 +13,7 @@ type Handler = func(ctx context.Context, r Record) error
 type Middleware func(next Handler) Handler
 
 // Use adds middleware. It surrounds each call of the handlers of Run and txn.Session.Pipe, so each retry, too. The first one is the
-// outermost. For loops and Serve, see Consumer.Wrap.
+// outermost. For loops and Serve, see Consumer.Wrap. Handlers of batches have none.
 func Use(list ...Middleware) Option {
 	return func(c *Config) { c.Middleware = append(c.Middleware, list...) }
 }

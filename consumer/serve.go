@@ -126,7 +126,7 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	if handle == nil {
 		return errors.New("consumer: Serve: the handler is nil")
 	}
-	return c.drive(ctx, &engine{serve: handle, buffer: DefaultRunOptions().Buffer})
+	return c.drive(ctx, &engine{serve: handle})
 }
 
 // serveClaim is the goroutine of one claim.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -30,6 +31,7 @@ type queue struct {
 	ctx    context.Context // ends with close
 	cancel context.CancelCauseFunc
 	work   sync.WaitGroup
+	runs   atomic.Int32 // calls of Run under way
 
 	// Set by join.
 	member *groupmember.ShareMember

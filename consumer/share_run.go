@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -15,6 +17,7 @@ import (
 var (
 	errNoDeadLetter = errors.New("consumer: Run: the broker writes the dead letters of a share group: set errors.deadletterqueue.topic.name of the group in place of DeadLetter")
 	errNoAttempts   = errors.New("consumer: Run: the broker counts the attempts in a share group: set share.delivery.count.limit of the group in place of Attempts")
+	errNoRetries    = errors.New("consumer: Run: a share group needs no RetryTopic: a record that waits holds no other back; use RetryBackoff or RetryAfter")
 )
 
 // runShared is Run for a share group.
@@ -22,20 +25,31 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 	switch {
 	case o.DeadLetter != "":
 		return errNoDeadLetter
+	case o.retryTopics != nil:
+		return errNoRetries
 	case o.Attempts != DefaultRunOptions().Attempts:
 		return errNoAttempts
 	}
+	c.queue.runs.Add(1)
+	defer c.queue.runs.Add(-1)
 	inner, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var workers sync.WaitGroup
+	var outage sharedOutage
 	for range o.Concurrency {
 		workers.Go(func() { // ends with inner
 			err := fmt.Errorf("consumer: Run: %w", errNoReturn)
 			defer func() { stop(err) }()
 			r := &shareReader{answers: true, most: o.Buffer, parent: ctx}
 			err = c.queue.read(inner, r, func(l *loan, rec *Record) (machine.AnswerKind, bool) {
-				if err := handle(r.ctx, *rec); err != nil {
-					return c.queue.failed(r.ctx, o, l, err), true
+				ctx := withAttempt(r.ctx, int(l.Item.count))
+				err := handle(ctx, *rec)
+				if err == nil {
+					return machine.Accept, true
+				}
+				f := c.queue.outlast(ctx, &outage, rec.TopicPartition(), retry.Classify(err), func() error { return handle(ctx, *rec) })
+				if f.Err != nil {
+					return c.queue.failed(ctx, o, l, f), true
 				}
 				return machine.Accept, true
 			})
@@ -47,11 +61,12 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 
 // failed decides about a record whose handler has returned an error. It waits before a release: without that, a short outage of a
 // database would use up all deliveries of all records.
-func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, err error) machine.AnswerKind {
+func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, f retry.Failure) machine.AnswerKind {
+	err := f.Err
 	kind, fate := machine.Release, "released; the group gives it up at share.delivery.count.limit"
-	if errors.As(err, new(permanent)) {
+	if f.Permanent {
 		kind, fate = machine.Reject, "rejected"
-	} else if ctx.Err() != nil {
+	} else if ctx.Err() != nil || f.Down {
 		return kind
 	}
 	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", l.Offset, l.Item.count, fate)
@@ -67,12 +82,58 @@ func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, err error) m
 	}
 	if kind == machine.Release {
 		seam.MeterOf(q.c.cl).RecordRetries.Add(1)
-		ctx, cancel := context.WithTimeout(ctx, o.backoff(int(l.Item.count)))
-		defer cancel()
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		for !q.closing && q.wait(ctx) == nil {
-		}
+		q.sleep(ctx, cmp.Or(f.Delay, o.backoff(int(l.Item.count))))
 	}
 	return kind
+}
+
+// sleep waits, but not when the consumer closes. q.mu is held.
+func (q *queue) sleep(ctx context.Context, d time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	for !q.closing && q.wait(ctx) == nil {
+	}
+}
+
+// sharedOutage is what the workers of one Run know of an outage. It belongs to queue.mu.
+type sharedOutage struct {
+	retry.Outage
+	probing bool // one worker probes; the others wait
+}
+
+// outlast keeps a record through an outage, because a release would count as a delivery. It returns the first result of call that is
+// no outage. If the record is lost or the consumer closes first, it returns the last one.
+func (q *queue) outlast(ctx context.Context, o *sharedOutage, tp TopicPartition, f retry.Failure, call func() error) retry.Failure {
+	for probe := false; f.Down; {
+		q.mu.Lock()
+		if now := time.Now(); o.Failed(now, probe, f.Delay) {
+			q.c.noteOutage(tp, o.Age(now), f.Err)
+		}
+		for o.probing && !probe && !q.closing && q.wait(ctx) == nil {
+		}
+		if o.On() && (probe || !o.probing) {
+			o.probing, probe = true, true
+			q.sleep(ctx, time.Until(o.Next()))
+		}
+		over := q.closing || ctx.Err() != nil
+		q.mu.Unlock()
+		if !over {
+			f = retry.Classify(call())
+		}
+		if probe && (over || !f.Down) {
+			q.mu.Lock()
+			if o.probing = false; f.Err == nil || !f.Down && ctx.Err() == nil {
+				q.c.noteOutageEnded(tp, o.Age(time.Now()))
+				o.Outage = retry.Outage{}
+			}
+			q.broadcast()
+			q.mu.Unlock()
+		}
+		if over {
+			break
+		}
+	}
+	return f
 }

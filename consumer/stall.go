@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/door"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -61,6 +62,17 @@ type stallWatch struct {
 	told  bool
 }
 
+func init() {
+	door.Rest = func(of any) error {
+		c := of.(*Consumer)
+		if c.closing.Load() {
+			return ErrClosed
+		}
+		c.group.asked.Add(1)
+		return nil
+	}
+}
+
 // activity changes when the loop does anything.
 type activity struct{ asked, held int64 }
 
@@ -82,6 +94,7 @@ func (w *stallWatch) look(now time.Time) {
 	case e != nil:
 		w.since = time.Time{}
 		s, id = e.stalled(now, w.limit)
+		e.heldBack(now)
 	default:
 		s, id = w.loop(now)
 	}
@@ -136,7 +149,7 @@ func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 	}
 	if w := slowest; w != nil {
 		w.told = true
-		return &Stall{TopicPartition: w.claim.TopicPartition, Offset: w.record.Offset, For: now.Sub(w.since)}, w.id
+		return &Stall{TopicPartition: w.claim.TopicPartition, Offset: w.offset, For: now.Sub(w.since)}, w.id
 	}
 	for _, c := range e.g.sorted() {
 		if c.inHand != nil && now.Sub(c.inHandAt) >= limit {

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -11,6 +12,7 @@ type Typed[K, V any] struct {
 	*Consumer
 	key   Decoder[K]
 	value Decoder[V]
+	down  *decodeOutage
 }
 
 // TypedRecord is a Record with its key and value decoded. The bytes are still in Raw, where null and empty differ.
@@ -27,21 +29,49 @@ type TypedRecord[K, V any] struct {
 //		return ship(ctx, r.Value)
 //	})
 func NewTyped[K, V any](c *Consumer, key Decoder[K], value Decoder[V]) *Typed[K, V] {
-	return &Typed[K, V]{c, key, value}
+	return &Typed[K, V]{c, key, value, &decodeOutage{}}
 }
 
 // Run is Consumer.Run with decoded records. A record that cannot be decoded is not retried: it goes to the dead letters, or
-// without a dead-letter topic Run ends with a *RecordError.
+// without a dead-letter topic Run ends with a *RecordError. If the decoder reports an outage (see Unavailable), Run waits until it
+// is over.
 func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, TypedRecord[K, V]) error, opts ...RunOption) error {
 	if handle == nil {
 		return t.Consumer.Run(ctx, nil, opts...)
 	}
 	return t.Consumer.Run(ctx, func(ctx context.Context, r Record) error {
-		typed, err := t.Decode(r)
+		typed, err := t.decode(r)
 		if err != nil {
-			return Permanent(err)
+			return Permanent(err) // an outage wins over that
 		}
 		return handle(ctx, typed)
+	}, opts...)
+}
+
+// RunBatches is Consumer.RunBatches with decoded records. A record that cannot be decoded is treated as in Run, and handle gets the
+// batch without it.
+func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Context, []TypedRecord[K, V]) error, opts ...RunOption) error {
+	if handle == nil {
+		return t.Consumer.RunBatches(ctx, nil, opts...)
+	}
+	return t.Consumer.RunBatches(ctx, func(ctx context.Context, batch []Record) (err error) {
+		typed, failed := make([]TypedRecord[K, V], len(batch)), BatchErrors{}
+		for i, r := range batch {
+			if typed[i], err = t.decode(r); IsUnavailable(err) {
+				return err
+			} else if err != nil {
+				failed[i] = Permanent(err)
+			}
+		}
+		if len(failed) == 0 {
+			return handle(ctx, typed)
+		}
+		for i := range batch {
+			if failed[i] == nil {
+				failed[i] = errUntried
+			}
+		}
+		return failed
 	}, opts...)
 }
 
@@ -61,7 +91,7 @@ func (e *DecodeError) Error() string {
 func (e *DecodeError) Unwrap() error { return e.Err }
 
 // Records yields decoded records; errors are as with Consumer.Records, and a *DecodeError for a record that cannot be
-// decoded, with its bytes in Raw.
+// decoded, with its bytes in Raw. While a decoder reports an outage (see Unavailable), the loop waits and tries the record again.
 func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], error] {
 	return func(yield func(TypedRecord[K, V], error) bool) {
 		for r, err := range t.Consumer.Records(ctx) {
@@ -71,7 +101,16 @@ func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], 
 				}
 				continue
 			}
-			if !yield(t.Decode(r)) {
+			typed, err := t.decodeWaiting(ctx, r, false)
+			for IsUnavailable(err) && t.queue != nil && ctx.Err() == nil && !t.closing.Load() { // asking for more would accept the record
+				typed, err = t.decodeWaiting(ctx, r, false)
+			}
+			switch down := IsUnavailable(err); {
+			case down && t.queue != nil:
+				yield(TypedRecord[K, V]{}, cmp.Or(context.Cause(ctx), ErrClosed))
+				return
+			case down: // it comes again
+			case !yield(typed, err):
 				return
 			}
 		}
@@ -79,7 +118,37 @@ func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], 
 }
 
 // Decode decodes one record, for instance of a Batch or of Poll. The error is a *DecodeError.
+//
+// If a decoder reports an outage (see Unavailable), Decode tries again for about 10 s. Then it returns the error, and moves the
+// partition back to the record. So the loop may go on: the record and those behind it come again, and are not committed meanwhile.
+// In a share group, release the record. In a handler of Run or txn.Session.Pipe, Decode does not wait: return its error.
 func (t *Typed[K, V]) Decode(r Record) (TypedRecord[K, V], error) {
+	return t.decodeWaiting(context.Background(), r, true)
+}
+
+// decodeWaiting is Decode, which stops waiting when ctx ends. anyCaller says that a handler may be calling.
+func (t *Typed[K, V]) decodeWaiting(ctx context.Context, r Record, anyCaller bool) (out TypedRecord[K, V], err error) {
+	if !t.down.on.Load() {
+		if out, err = t.decode(r); err == nil || !IsUnavailable(err) {
+			return out, err
+		}
+	}
+	if anyCaller && t.handlerRetries() {
+		if err == nil {
+			return t.decode(r)
+		}
+		return out, err
+	}
+	out = TypedRecord[K, V]{Raw: r}
+	err = t.down.outlast(ctx, t.Consumer, r, err, func() (err error) {
+		out, err = t.decode(r)
+		return err
+	})
+	return out, err
+}
+
+// decode calls the decoders once.
+func (t *Typed[K, V]) decode(r Record) (TypedRecord[K, V], error) {
 	out := TypedRecord[K, V]{Raw: r}
 	var err error
 	if out.Key, err = t.key(r.Topic, r.Headers, r.Key); err != nil {

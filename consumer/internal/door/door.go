@@ -3,8 +3,11 @@
 package door
 
 import (
+	"context"
+
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -13,6 +16,15 @@ var Intake func(c any) (any, error)
 
 // TopicID is seam.TopicIDOf for a *consumer.Record.
 var TopicID func(r any) wire.UUID
+
+// WithAttempt is seam.WithAttempt.
+var WithAttempt func(ctx context.Context, n int) context.Context
+
+// Letter is seam.DeadLetter for a *consumer.Record.
+var Letter func(r any, topic, group string, attempts int, cause error) producer.Record
+
+// Rest is seam.Rest for a *consumer.Consumer.
+var Rest func(c any) error
 
 // Portion is what a consumer has handed out, or passed over, since the last Settle or Rewind.
 type Portion struct {

@@ -1,0 +1,99 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+)
+
+// RecordError says that a record could not be processed, and that no dead-letter topic has it. Run ends with it. The record is
+// not committed.
+type RecordError struct {
+	Record   Record
+	Attempts int
+	Err      error // of the handler, or of writing the dead letter
+}
+
+// Error names the record, never its content.
+func (e *RecordError) Error() string {
+	return fmt.Sprintf("consumer: %s offset %d failed in %d attempts and no dead-letter topic took it; it is not committed: %v",
+		e.Record.TopicPartition(), e.Record.Offset, e.Attempts, e.Err)
+}
+
+// Unwrap is what went wrong.
+func (e *RecordError) Unwrap() error { return e.Err }
+
+// Permanent marks an error of a handler that no retry can help. The record goes to the dead-letter topic at once.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return retry.Permanent{Err: err}
+}
+
+// Unavailable marks an error of a handler or decoder that means "the other system is down". The record is not at fault, so the call
+// counts as no attempt and leads to no dead letter.
+//
+// Run then starts no more handlers. It probes with a record that has failed, after 100 ms at first and every 10 s at last. When a
+// probe has another result, Run goes on. The log has a warning at the start and once a minute.
+//
+// Do not use it for an error that one record can cause: that record would stop all others for ever.
+func Unavailable(err error) error {
+	if err == nil {
+		return nil
+	}
+	return retry.Down{Err: err}
+}
+
+// IsUnavailable reports whether err means that another system is down. That is so if any error in its chain has a method
+// "Unavailable() bool" that returns true. The errors of Unavailable have it, and your own types may. It wins over Permanent.
+func IsUnavailable(err error) bool { return retry.IsDown(err) }
+
+// RetryAfter marks an error of a handler with the delay before the next attempt, as HTTP's Retry-After does. The delay replaces
+// RetryBackoff, unless it is zero. If it is longer than RetryBackoffMax, the record waits in the next RetryTopic, if there is one.
+//
+// Together with Unavailable it sets when the next probe is, so all records wait.
+func RetryAfter(err error, delay time.Duration) error {
+	if err == nil {
+		return nil
+	}
+	return retry.Later{Err: err, Delay: delay}
+}
+
+// BatchErrors is the error with which a handler of RunBatches says which records have failed, by their index in the batch. All
+// other records are done. So an empty BatchErrors is a success. Each error may be marked with Permanent, RetryAfter or Unavailable.
+type BatchErrors map[int]error
+
+// Error has the number of errors, and the first one.
+func (b BatchErrors) Error() string {
+	if len(b) == 0 {
+		return "no record of the batch failed"
+	}
+	first := slices.Min(slices.Collect(maps.Keys(b)))
+	return fmt.Sprintf("%d records of the batch failed, first the one at index %d: %v", len(b), first, b[first])
+}
+
+type attemptKey struct{}
+
+// Attempt returns which attempt a call of a handler is, from 1 on. ctx is that of the handler. For a batch it is the highest of its
+// records. The count goes on through retry topics, and begins again when a partition changes its owner. In a share group it is the
+// delivery count.
+func Attempt(ctx context.Context) int {
+	n, _ := ctx.Value(attemptKey{}).(int)
+	return max(n, 1)
+}
+
+// withAttempt costs nothing for the first attempt.
+func withAttempt(ctx context.Context, n int) context.Context {
+	if n <= 1 {
+		return ctx
+	}
+	return context.WithValue(ctx, attemptKey{}, n)
+}
+
+func init() { door.WithAttempt = withAttempt }

@@ -1,0 +1,75 @@
+package consumer
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+const (
+	heldBackAfter = 30 * time.Second // so long one record may stand at the frontier before the log says so
+	heldBackAgain = 5 * time.Minute  // between two warnings about a partition
+)
+
+// head is the record at the frontier of a claim, as the last look found it.
+type head struct {
+	seq   uint64
+	since time.Time // zero: there was none
+	told  time.Time
+}
+
+// heldBack warns of records that keep their partition from being committed: those that wait for a retry, and those that are slow
+// while all the others in a full buffer are done. It also drops what waits for partitions that are gone. g.mu is held.
+func (e *engine) heldBack(now time.Time) {
+	if e.run == nil || e.stopping {
+		return
+	}
+	failed := map[*claim]*job{} // the first of each claim
+	for u, timer := range e.waiting {
+		if !u.prune() {
+			timer.Stop()
+			delete(e.waiting, u)
+		}
+		for i := range u.jobs {
+			if j := &u.jobs[i]; failed[j.cl] == nil || j.seq < failed[j.cl].seq {
+				failed[j.cl] = j
+			}
+		}
+	}
+	for _, cl := range e.g.sorted() {
+		if cl.work == nil {
+			continue
+		}
+		first, ok := cl.work.First()
+		h := &cl.head
+		switch {
+		case !ok || e.outage.On() || cl.asleep():
+			h.since = time.Time{}
+		case h.since.IsZero() || h.seq != first.Seq:
+			h.seq, h.since = first.Seq, now
+		case now.Sub(h.since) >= heldBackAfter && (h.told.IsZero() || now.Sub(h.told) >= heldBackAgain):
+			if why, err := cl.whyHeldBack(first.Seq, failed[cl]); why != "" {
+				h.told = now
+				text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing behind it is committed; %s", first.Item.Offset, now.Sub(h.since).Round(time.Second), why)
+				e.owner.note(machine.NoticeHeldBack, cl.TopicPartition, text, err)
+			}
+		}
+	}
+}
+
+// whyHeldBack says what the first record does, and what helps. It is empty if the partition is only slow.
+func (c *claim) whyHeldBack(first uint64, failed *job) (string, error) {
+	full := ""
+	if c.throttled {
+		full = "the buffer is full, so no more is read; "
+	}
+	finished := c.work.Len() - c.work.Running() - c.work.Backlog().Offered
+	switch {
+	case failed != nil && failed.seq == first:
+		return fmt.Sprintf("%sit waits for attempt %d; use RetryTopic for long waits, or Unavailable if another system is down", full, failed.attempts+1), failed.err
+	case c.throttled && finished > 0 && !c.work.Ready():
+		return full + "its handler has not returned; give the handler a time limit, or raise Buffer", nil
+	}
+	return "", nil
+}

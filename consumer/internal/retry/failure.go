@@ -1,0 +1,101 @@
+package retry
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Permanent marks an error that another attempt does not cure.
+type Permanent struct{ Err error }
+
+func (p Permanent) Error() string { return p.Err.Error() }
+
+// Unwrap returns the marked error.
+func (p Permanent) Unwrap() error { return p.Err }
+
+// Down marks an error of a system that is down.
+type Down struct{ Err error }
+
+func (d Down) Error() string { return d.Err.Error() }
+
+// Unwrap returns the marked error.
+func (d Down) Unwrap() error { return d.Err }
+
+// Unavailable is the method that IsDown looks for.
+func (Down) Unavailable() bool { return true }
+
+// Later marks an error that asks for a delay.
+type Later struct {
+	Err   error
+	Delay time.Duration
+}
+
+func (l Later) Error() string { return l.Err.Error() }
+
+// Unwrap returns the marked error.
+func (l Later) Unwrap() error { return l.Err }
+
+// IsDown reports whether any error in the tree of err has a method Unavailable that returns true. errors.As would stop at the first
+// one that has the method.
+func IsDown(err error) bool {
+	for ; err != nil; err = errors.Unwrap(err) {
+		if u, ok := err.(interface{ Unavailable() bool }); ok && u.Unavailable() {
+			return true
+		}
+		if joined, ok := err.(interface{ Unwrap() []error }); ok {
+			for _, one := range joined.Unwrap() {
+				if IsDown(one) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// Failure is an error of a handler with its marks. The zero value is a success.
+type Failure struct {
+	Err       error
+	Down      bool          // wins over Permanent: a handler may mark all errors of a decoder as permanent
+	Permanent bool          // wins over Delay
+	Delay     time.Duration // zero if none was asked for
+}
+
+// Classify reads the marks of an error.
+func Classify(err error) Failure {
+	f := Failure{Err: err, Down: IsDown(err)}
+	if p, ok := errors.AsType[Permanent](err); ok && !f.Down {
+		return Failure{Err: p.Err, Permanent: true}
+	}
+	if l, ok := errors.AsType[Later](err); ok {
+		f.Delay = max(l.Delay, 0)
+	}
+	return f
+}
+
+// Split returns one Failure for each of n records if err is a List, which has errors by index, or wraps one. Otherwise it returns
+// nil. A List that is joined with other errors does not count: those may be about the records that it leaves out.
+func Split[List ~map[int]error](err error, n int) ([]Failure, error) {
+	outer := Classify(err)
+	for wrapped := false; err != nil; err, wrapped = errors.Unwrap(err), true {
+		list, ok := any(err).(List)
+		if !ok || wrapped && len(list) == 0 {
+			continue
+		}
+		each := make([]Failure, n)
+		for i, err := range list {
+			if i < 0 || i >= n {
+				return nil, fmt.Errorf("BatchErrors has the index %d, but the batch has %d records: use indexes of the slice, not offsets", i, n)
+			}
+			if f := Classify(err); err != nil {
+				f.Down = f.Down || outer.Down
+				f.Permanent = (f.Permanent || outer.Permanent) && !f.Down
+				f.Delay = max(f.Delay, outer.Delay)
+				each[i] = f
+			}
+		}
+		return each, nil
+	}
+	return nil, nil
+}

@@ -1,0 +1,182 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// Redriven is the result of Redrive.
+type Redriven struct {
+	Sent    map[string]int // records, by the topic that they went to
+	Skipped int            // records that RedriveIf has refused, or that cannot be sent back
+}
+
+// RedriveOption changes one call of Redrive.
+type RedriveOption func(*redrive)
+
+// RedriveTo sends the records to a RetryTopic of the group in which they have failed. Then other readers of their topic do not get
+// them again. They wait only for the retries in front of them, so choose the topic with the shortest delay.
+func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to = retryTopic } }
+
+// RedriveGroup names the group that remembers how far the dead letters were sent back. The default is the name of the topic with
+// "-redrive" at the end. A new group starts with the oldest dead letter.
+func RedriveGroup(id string) RedriveOption { return func(r *redrive) { r.group = id } }
+
+// RedriveIf sends only the dead letters for which f returns true. The group moves past the others, so RedriveIf needs a
+// RedriveGroup of its own.
+func RedriveIf(f func(deadLetter Record) bool) RedriveOption {
+	return func(r *redrive) { r.wanted = f }
+}
+
+// RedriveDryRun only counts. It sends and commits nothing.
+func RedriveDryRun() RedriveOption { return func(r *redrive) { r.dryRun = true } }
+
+// redrive is one call of Redrive.
+type redrive struct {
+	to, group string
+	wanted    func(Record) bool
+	dryRun    bool
+
+	c       *Consumer
+	letters letterWriter
+	result  Redriven
+	warned  bool
+}
+
+// Redrive sends the records of a dead-letter topic back to the partitions that they came from. They keep key, value and headers,
+// lose the headers about their failure, and get a new timestamp. Call it when the cause of the failures is fixed.
+//
+// Redrive ends where the topic ended when it began, so a record that fails again is not sent twice. The next call goes on there;
+// see RedriveGroup. After an error or a crash, the next call may repeat up to 500 records. Do not run two calls for a group at once.
+//
+// Redrive deletes nothing. It skips, with a warning, records that name no topic, and dead letters of share groups that have no copy
+// of the record.
+func Redrive(ctx context.Context, cl *client.Client, deadLetterTopic string, opts ...RedriveOption) (Redriven, error) {
+	r := &redrive{result: Redriven{Sent: map[string]int{}}}
+	for _, o := range opts {
+		if o != nil {
+			o(r)
+		}
+	}
+	if err := r.run(ctx, cl, deadLetterTopic); err != nil {
+		return r.result, fmt.Errorf("consumer: Redrive of %s: %w", deadLetterTopic, err)
+	}
+	return r.result, nil
+}
+
+func (r *redrive) run(ctx context.Context, cl *client.Client, topic string) (err error) {
+	switch {
+	case r.wanted != nil && r.group == "" && !r.dryRun:
+		return errors.New("RedriveIf needs a RedriveGroup: otherwise a later call would miss the records that this one skips")
+	case r.to == topic && topic != "":
+		return errors.New("RedriveTo names the dead-letter topic itself: name a RetryTopic")
+	case r.group == "":
+		r.group = topic + "-redrive"
+	}
+	if err := r.open(ctx, cl, topic); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.c.Close()) }()
+	p, err := producer.New(cl)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = p.Shutdown(ctx) }() // each record was waited for, and has its own error
+	r.letters = letterWriter{cl: cl, p: p, own: true}
+	for {
+		list, err := r.c.Poll(ctx, 0)
+		if err == io.EOF {
+			return nil
+		}
+		if err == nil {
+			err = r.send(ctx, list)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// open makes the consumer. It is no member, so it begins at once, also after a crash of the last call.
+func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (err error) {
+	if err := (Assignment{TopicPartition: TopicPartition{Topic: topic}}).valid(); err != nil {
+		return fmt.Errorf("the dead-letter topic %w", err)
+	}
+	r.c, err = New(cl, Group(r.group), From(Earliest), Isolation(ReadCommitted), UntilEnd(), ManualCommit(), func(c *Config) { c.Assigned = []Assignment{} })
+	if err != nil {
+		return err
+	}
+	ctx, cancel := r.c.bounded(ctx)
+	defer cancel()
+	topics := []string{topic}
+	if r.to != "" {
+		topics = append(topics, r.to) // a broker could create a mistyped one, which nobody reads
+	}
+	found, err := r.c.describe(ctx, &subscription{topics: topics})
+	for p := int32(0); p < found[topic].partitions && err == nil; p++ {
+		err = r.c.Add(Assignment{TopicPartition: TopicPartition{Topic: topic, Partition: p}})
+	}
+	if err != nil {
+		return errors.Join(err, r.c.Close())
+	}
+	return nil
+}
+
+// send sends some dead letters back, and then commits them.
+func (r *redrive) send(ctx context.Context, list []Record) error {
+	var from []Record
+	var out []producer.Record
+	for _, dead := range list {
+		if back, ok := r.back(dead); ok {
+			from, out = append(from, dead), append(out, back)
+		} else {
+			r.result.Skipped++
+		}
+	}
+	errs := make([]error, len(out))
+	if !r.dryRun {
+		errs = r.letters.write(ctx, out)
+	}
+	var first error
+	for i, err := range errs {
+		if err == nil {
+			r.result.Sent[out[i].Topic]++
+		} else if first == nil {
+			first = fmt.Errorf("sending %s offset %d to %s: %w", from[i].TopicPartition(), from[i].Offset, out[i].Topic, err)
+		}
+	}
+	if first != nil || r.dryRun {
+		return first
+	}
+	return r.c.Commit(ctx)
+}
+
+// back is the record to send for a dead letter; false if there is none.
+func (r *redrive) back(dead Record) (producer.Record, bool) {
+	if r.wanted != nil && !r.wanted(dead) {
+		return producer.Record{}, false
+	}
+	was, ok := original(dead)
+	switch {
+	case !ok || dead.Key == nil && dead.Value == nil && dead.Headers.Get(HeaderDeadTimestamp) == nil:
+		if !r.warned {
+			r.warned = true
+			r.c.cl.Logger().Warn("kafka consumer: Redrive skips records that lack the header "+HeaderDeadTopic+", or a copy of what has failed",
+				"topic", dead.Topic, "partition", dead.Partition, "first", dead.Offset)
+		}
+		return producer.Record{}, false
+	case r.to != "":
+		return producer.Record{Topic: r.to, Key: dead.Key, Value: dead.Value, Headers: append(slices.Clip(dead.Headers), numberHeader(headerRetryAt, 0))}, true
+	}
+	back := producer.Record{Topic: was.Topic, Key: was.Key, Value: was.Value, Headers: was.Headers}
+	if was.Partition >= 0 {
+		back = back.To(was.Partition)
+	}
+	return back, true
+}

@@ -1,0 +1,154 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Retry topics are read by a second consumer in a group of its own. So they stay out of everything that the application sees of its
+// consumer: the subscription, callbacks, seeks, From, and the lag of its group.
+
+const (
+	retryGroupSuffix = "-retry"
+	// retryFetchBytes is max.partition.fetch.bytes for retry topics. What is fetched may wait in memory for days.
+	retryFetchBytes = 64 << 10
+)
+
+// driveWithRetries runs two engines with one handler: for the topics of the consumer, and for the retry topics. When one fails, the
+// other lets its handlers finish and ends too.
+func (c *Consumer) driveWithRetries(ctx context.Context, p plan) error {
+	for _, t := range p.run.retries() {
+		s := c.subscribed.Load()
+		if s != nil && (slices.Contains(s.topics, t.name) || s.pattern != nil && s.pattern.MatchString(t.name)) ||
+			s == nil && slices.ContainsFunc(c.orAll(nil), func(tp TopicPartition) bool { return tp.Topic == t.name }) {
+			return fmt.Errorf("consumer: Run: the consumer reads the RetryTopic %s itself, so records would not wait: leave it out of Topics, Pattern and Assign", t.name)
+		}
+	}
+	p.slots = make(chan struct{}, p.run.Concurrency)
+	p.quit, p.giveUp = context.WithCancelCause(context.Background())
+	defer p.giveUp(nil)
+	var reader sync.WaitGroup
+	var retryErr, lost error
+	err := c.drive(ctx, &engine{plan: p, begun: func() {
+		reader.Go(func() { // ends with ctx or p.quit
+			retryErr, lost = c.readRetries(ctx, p)
+			p.stopOther(retryErr)
+		})
+	}})
+	if errors.Is(err, ErrClosed) && c.retries.Load() == nil {
+		p.giveUp(err) // Close has come before the second consumer was there
+	}
+	p.stopOther(err)
+	reader.Wait()
+	if cause := cmp.Or(context.Cause(p.quit), ErrClosed); errors.Is(err, cause) && errors.Is(retryErr, cause) {
+		retryErr = nil // one has ended the other, or both had the same reason
+	}
+	return errors.Join(err, retryErr, lost)
+}
+
+// stopOther ends the other engine after a failure. Close is none: it lets each consumer finish its records.
+func (p *plan) stopOther(err error) {
+	if p.giveUp != nil && err != nil && !errors.Is(err, ErrClosed) {
+		p.giveUp(err)
+	}
+}
+
+// readRetries is the life of the second consumer. lost is the error of its Close.
+func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
+	if err := c.checkRetention(ctx, &p); err != nil {
+		return err, nil
+	}
+	r, err := New(c.cl, func(cfg *Config) { c.configureRetries(cfg, p.run) })
+	if err != nil {
+		return err, nil
+	}
+	c.retries.Store(r)
+	defer c.retries.CompareAndSwap(r, nil)
+	if c.closing.Load() || c.killed.Err() != nil { // Close may have missed it
+		return ErrClosed, r.Close()
+	}
+	err = r.drive(ctx, &engine{plan: p, delayed: true})
+	return err, r.Close()
+}
+
+// configureRetries changes the defaults to the configuration of the second consumer.
+func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
+	for i, t := range o.retries() {
+		if o.stageOf(t.name) == i {
+			cfg.Topics = append(cfg.Topics, t.name)
+		}
+	}
+	of := &c.cfg
+	cfg.From, cfg.OnTopicReplaced, cfg.UntilEnd, cfg.FailFast = Earliest, ReplacedAdopt, of.UntilEnd, of.FailFast
+	cfg.MaxBytes, cfg.MaxPartitionBytes = of.MaxBytes, min(of.MaxPartitionBytes, retryFetchBytes)
+	if budget := c.cl.Config().MemoryBudget; budget > 0 { // the other consumer must not wait for memory that these records hold
+		cfg.MaxPartitionBytes = int(min(int64(cfg.MaxPartitionBytes), max(budget/256, 1)))
+	}
+	cfg.MaxDecompressed, cfg.APITimeout, cfg.Rack = of.MaxDecompressed, of.APITimeout, of.Rack
+	g := &cfg.Group
+	*g = of.Group
+	g.ID, g.AutoCommit, g.CustomAssignors = g.ID+retryGroupSuffix, true, nil
+	g.OnAssigned, g.OnRevoked, g.OnLost = nil, nil, nil
+	if !of.joins() {
+		g.InstanceID = ""
+	}
+}
+
+// closeRetries begins to close the second consumer, if there is one. The result waits for that.
+func (c *Consumer) closeRetries(ctx context.Context, leave bool) (wait func() error) {
+	r := c.retries.Load()
+	if r == nil {
+		return func() error { return nil }
+	}
+	done := make(chan error, 1)
+	go func() { done <- r.close(ctx, leave) }() // ends with ctx
+	return func() error { return <-done }
+}
+
+// retentionCheck is how long Run waits for the configs of its retry topics.
+const retentionCheck = 5 * time.Second
+
+// checkRetention refuses retry topics that would delete records before they are due. A cluster that does not tell is no error.
+func (c *Consumer) checkRetention(ctx context.Context, p *plan) error {
+	ctx, cancel := context.WithTimeout(ctx, retentionCheck)
+	defer cancel()
+	defer context.AfterFunc(p.quit, cancel)()
+	const topicResource = 2
+	req := message.NewDescribeConfigsRequest()
+	for i, t := range p.run.retries() {
+		if p.run.stageOf(t.name) == i {
+			req.Resources = append(req.Resources, message.DescribeConfigsResource{ResourceType: topicResource, ResourceName: t.name,
+				ConfigurationKeys: []string{"retention.ms", "cleanup.policy"}})
+		}
+	}
+	resp, err := c.cl.Request(ctx, client.AnyBroker(), req)
+	if err != nil {
+		return nil
+	}
+	for _, topic := range resp.(*message.DescribeConfigsResponse).Results {
+		i := p.run.stageOf(topic.ResourceName)
+		for _, config := range topic.Configs {
+			if i < 0 || config.Value == nil {
+				continue
+			}
+			t, value := p.run.retries()[i], *config.Value
+			if ms, err := strconv.ParseInt(value, 10, 64); config.Name == "retention.ms" && err == nil && ms >= 0 && ms <= t.delay.Milliseconds() {
+				return fmt.Errorf("consumer: Run: RetryTopic %s has retention.ms=%d, so records are deleted before their delay of %s is over: raise retention.ms", t.name, ms, t.delay)
+			}
+			if config.Name == "cleanup.policy" && strings.Contains(value, "compact") {
+				return fmt.Errorf("consumer: Run: RetryTopic %s has cleanup.policy=%s, so a waiting record is deleted by the next one with its key: set cleanup.policy=delete", t.name, value)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,170 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// RetryTopic adds one more attempt, after a delay of seconds to days. A record that has used up its Attempts is written to the
+// topic, and its partition goes on. After the delay the handler gets it again, with its original topic, partition, offset and
+// timestamp. Use the option once for each attempt:
+//
+//	err := c.Run(ctx, handle,
+//		consumer.RetryTopic("billing-retry-1m", time.Minute),
+//		consumer.RetryTopic("billing-retry-1h", time.Hour),
+//		consumer.DeadLetter("billing-dead"))
+//
+// A retried record loses its place: later records with the same key overtake it.
+//
+// Each delay needs a topic of its own, with a longer retention than the delay. Create the topics first. Run reads them in a second
+// group, named like the consumer's with "-retry" at the end. It pauses their partitions until a record is due, so a wait needs no
+// goroutine and delays no rebalance. With UntilEnd, Run processes the retries that are due and leaves the others for a later call.
+//
+// RetryTopic makes 1 the default of Attempts.
+func RetryTopic(topic string, delay time.Duration) RunOption {
+	return func(o *RunOptions) {
+		if !o.attemptsSet && o.Attempts == DefaultRunOptions().Attempts {
+			o.Attempts = 1
+		}
+		o.retryTopics = new(append(slices.Clip(o.retries()), retryTopic{topic, delay}))
+	}
+}
+
+// A record in a retry topic has the headers of a dead letter, and then these. They are a stored format.
+const (
+	headerRetryAt    = letterPrefix + "retry.at"    // not before this time, in milliseconds since 1970
+	headerRetryCount = letterPrefix + "retry.count" // which RetryTopic it is at, from 1 on
+)
+
+type retryTopic struct {
+	name  string
+	delay time.Duration
+}
+
+func (o *RunOptions) retries() []retryTopic {
+	if o.retryTopics == nil {
+		return nil
+	}
+	return *o.retryTopics
+}
+
+// stageOf is the index of the first RetryTopic with that name.
+func (o *RunOptions) stageOf(topic string) int {
+	return slices.IndexFunc(o.retries(), func(t retryTopic) bool { return t.name == topic })
+}
+
+func (o *RunOptions) validateRetryTopics() error {
+	for _, t := range o.retries() {
+		switch first := o.retries()[o.stageOf(t.name)]; {
+		case !wire.ValidTopicName(t.name):
+			return fmt.Errorf("consumer: Run: RetryTopic %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", t.name)
+		case t.delay <= 0:
+			return fmt.Errorf("consumer: Run: RetryTopic %s has the delay %s, must be positive", t.name, t.delay)
+		case t.name == o.DeadLetter:
+			return fmt.Errorf("consumer: Run: %s is both a RetryTopic and the DeadLetter topic: use two topics", t.name)
+		case t.delay != first.delay:
+			return fmt.Errorf("consumer: Run: RetryTopic %s has the delays %s and %s: use one topic for each delay, or short waits queue behind long ones", t.name, first.delay, t.delay)
+		}
+	}
+	return nil
+}
+
+// retryLetter is the record that waits in a retry topic until due.
+func (e *engine) retryLetter(j *job, topic string, stage int, due time.Time) producer.Record {
+	l := letter(&j.rec, topic, e.owner.cfg.Group.ID, j.attempts, j.err)
+	at := due.Add(time.Millisecond - 1).UnixMilli() // rounded up, to be never early
+	l.Headers = append(l.Headers, numberHeader(headerRetryAt, at), numberHeader(headerRetryCount, int64(stage)))
+	return l
+}
+
+// dueOf is when the handler may get a record of a retry topic. One without the header waits for the delay of the topic.
+func (e *engine) dueOf(r *Record) (due time.Time, delay time.Duration) {
+	delay = e.run.retries()[e.run.stageOf(r.Topic)].delay
+	if ms := headerNumber(failureHeaders(r.Headers), headerRetryAt); ms >= 0 {
+		return time.UnixMilli(ms), delay
+	}
+	return r.Timestamp.Add(delay), delay
+}
+
+// clockSlack is by how much a record may be due later than the delay of its topic says, without counting as a longer wait.
+const clockSlack = time.Second
+
+// wakeTime is when a record of a retry topic is looked at. It never waits longer than the delay of its topic, because those behind it
+// wait too. If RetryAfter has asked for more, passOn writes it once more then.
+func (e *engine) wakeTime(r *Record, now time.Time) time.Time {
+	if e.isForeign(r) {
+		return now
+	}
+	due, delay := e.dueOf(r)
+	written := r.Timestamp
+	if written.IsZero() || written.After(now) {
+		written = now
+	}
+	if last := written.Add(delay); due.After(last.Add(clockSlack)) {
+		return last
+	}
+	return due
+}
+
+func (e *engine) isForeign(r *Record) bool {
+	group := failureHeaders(r.Headers).Get(HeaderDeadGroup)
+	return group != nil && string(group) != e.owner.cfg.Group.ID
+}
+
+// unwrap makes the record that has failed of one that was read from a retry topic.
+func (e *engine) unwrap(j *job) {
+	about := failureHeaders(j.rec.Headers)
+	count := func(key string) int { return int(min(max(headerNumber(about, key), 0), math.MaxInt32-1)) }
+	j.due, _ = e.dueOf(&j.rec)
+	j.foreign = e.isForeign(&j.rec)
+	j.attempts, j.err = count(HeaderDeadCount), errors.New(string(about.Get(HeaderDeadMessage)))
+	j.stage = cmp.Or(count(headerRetryCount), e.run.stageOf(j.rec.Topic)+1)
+	j.rec, _ = original(j.rec)
+}
+
+// passOn deals with the records of a call that are not for the handler, and tells whether there were any. The others come again at
+// once. No lock is held.
+func (e *engine) passOn(ctx context.Context, call []job, o *outcome) (some bool) {
+	var early []*job
+	var letters []producer.Record
+	for i := range call {
+		j := &call[i]
+		if left := time.Until(j.due); j.foreign {
+			j.done, some = true, true
+			e.warnForeign.Do(func() {
+				e.g.c.cl.Logger().Warn("kafka consumer: a retry topic has records of another group, which are skipped; give each group its own retry topics",
+					"topic", j.cl.Topic, "partition", j.cl.Partition, "offset", j.offset, "group", e.owner.cfg.Group.ID)
+			})
+		} else if left > 0 {
+			early, letters, some = append(early, j), append(letters, e.retryLetter(j, e.run.topicFor(left), j.stage, j.due)), true
+		}
+	}
+	e.move(ctx, early, letters, o)
+	return some
+}
+
+// topicFor is the retry topic with the longest delay that ends within a wait, or else the one with the shortest.
+func (o *RunOptions) topicFor(wait time.Duration) string {
+	topics := slices.SortedFunc(slices.Values(o.retries()), func(a, b retryTopic) int { return cmp.Compare(a.delay, b.delay) })
+	best := topics[0]
+	for _, t := range topics {
+		if t.delay <= wait {
+			best = t
+		}
+	}
+	return best.name
+}
+
+// asleep tells whether the claim is of a retry topic, and only waits for its next record to be due. g.mu is held.
+func (c *claim) asleep() bool {
+	e := c.g.engine
+	return e != nil && e.delayed && c.work != nil && c.work.Running() == 0 && c.work.Backlog().At.After(time.Now())
+}

@@ -1,0 +1,125 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// RunBatches is Run for handlers that process many records at once, such as one INSERT into a database:
+//
+//	err := c.RunBatches(ctx, func(ctx context.Context, batch []consumer.Record) error {
+//		return insert(ctx, batch)
+//	}, consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
+//
+// handle is called when BatchRecords or BatchBytes are reached, or when a record has waited for BatchWait. It is also called before a
+// partition is given up, and at Close. When ctx ends, records that still wait are not committed, so they come again.
+//
+// A batch has records of any partitions. Those of one partition are in order. handle may keep the slice. One batch is processed at a
+// time, unless you set Concurrency. A key is never in two batches at once.
+//
+// The records are done when handle returns nil. Otherwise the error decides:
+//
+//   - With BatchErrors, only the records that it names have failed. When one of them is retried, later records with its key come
+//     again, too. That keeps their order.
+//   - With another error, the same batch is retried, up to Attempts. Then, or at once if the error is Permanent, RunBatches tries the
+//     halves of the batch, and so on. Only a record that fails alone goes to a retry topic or the dead-letter topic.
+//   - Unavailable and RetryAfter are about all records of the batch.
+//
+// So handle should write all records or none, or cope with getting some twice. Its ctx ends when one of the partitions is lost.
+// Middleware is for single records, and does not surround it. RunBatches needs Group; it does not work with ShareGroup.
+func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
+	if err := c.ended(ctx); err != nil {
+		return err
+	}
+	o := DefaultRunOptions()
+	o.Concurrency = 1
+	switch err := o.apply(opts); {
+	case err != nil:
+		return err
+	case handle == nil:
+		return errors.New("consumer: RunBatches: the handler is nil")
+	case o.BatchRecords < 1:
+		return fmt.Errorf("consumer: RunBatches: BatchRecords is %d, must be at least 1", o.BatchRecords)
+	case o.BatchBytes < 1:
+		return fmt.Errorf("consumer: RunBatches: BatchBytes is %d, must be at least 1", o.BatchBytes)
+	case o.BatchWait < 0:
+		return fmt.Errorf("consumer: RunBatches: BatchWait is %s, must not be negative", o.BatchWait)
+	}
+	return c.run(ctx, plan{run: &o, batch: handle})
+}
+
+// ripe tells whether a batch is to begin now. If not, it sets the alarm. g.mu is held.
+func (e *engine) ripe() bool {
+	records, bytes := 0, 0
+	var oldest time.Time
+	for _, cl := range e.turns {
+		if !cl.startable() || !cl.work.Ready() {
+			continue
+		}
+		b := cl.work.Backlog()
+		if !e.delayed { // else most of them may not be due
+			records, bytes = records+b.Free, bytes+b.FreeBytes
+		}
+		if !cl.reading() || records >= e.run.BatchRecords || bytes >= e.run.BatchBytes {
+			return true
+		}
+		if oldest.IsZero() || b.At.Before(oldest) {
+			oldest = b.At
+		}
+	}
+	return !oldest.IsZero() && e.reached(oldest.Add(e.run.BatchWait))
+}
+
+// gather fills a batch, partitions taking turns. g.mu is held.
+func (e *engine) gather(u *unit) {
+	now, bytes, full := time.Now(), 0, false
+	for n := len(e.turns); n > 0 && !full; n-- {
+		cl := e.nextTurn()
+		if !cl.startable() {
+			continue
+		}
+		cl.work.TakeBatch(now, func(j machine.Job[Record], size int) bool {
+			if full = len(u.jobs) == e.run.BatchRecords || len(u.jobs) > 0 && size > e.run.BatchBytes-bytes; !full {
+				u.jobs, bytes = append(u.jobs, e.newJob(cl, j)), bytes+size
+			}
+			return !full
+		})
+		e.enqueue(cl)
+	}
+}
+
+// flushes tells whether the records that wait are no more than one batch. Those are processed before their partition is given up.
+// A backlog is left to the next owner, so that it delays no rebalance. g.mu is held.
+func (e *engine) flushes() bool {
+	if e.batch == nil || e.delayed {
+		return false
+	}
+	records := 0
+	for _, cl := range e.g.claims {
+		if cl.work != nil {
+			records += cl.work.Backlog().Offered
+		}
+	}
+	return records <= e.run.BatchRecords
+}
+
+// batchContext is the ctx for the handler of a batch. It ends when that of any of its claims does. g.mu is held.
+func (e *engine) batchContext(jobs []job) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(jobs[0].cl.handling)
+	var stops []func() bool
+	for i := 1; i < len(jobs); i++ {
+		if other := jobs[i].cl.handling; jobs[i].cl != jobs[i-1].cl {
+			stops = append(stops, context.AfterFunc(other, func() { cancel(context.Cause(other)) }))
+		}
+	}
+	return ctx, func() {
+		for _, stop := range stops {
+			stop()
+		}
+		cancel(nil)
+	}
+}

@@ -1,0 +1,145 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// What becomes of records whose handler has failed. No lock is held in this file: the records belong to their worker.
+
+// outcome is what follows from one call of a handler, for the records that are not done.
+type outcome struct {
+	answered bool          // the call tells whether the other system is up
+	wait     time.Duration // before the next call
+	down     error         // the other system is down
+	delay    time.Duration // that the handler has asked for
+	end      error         // Run ends
+}
+
+// errUntried is in a BatchErrors for records that the application has not seen. They come again at once.
+var errUntried = errors.New("not tried")
+
+// judge decides about the records of a call that has returned an error.
+func (e *engine) judge(ctx context.Context, call []job, err error, o *outcome) {
+	o.answered = true
+	var each []retry.Failure
+	if e.batch != nil {
+		var wrong error
+		if each, wrong = retry.Split[BatchErrors](err, len(call)); wrong != nil {
+			o.end = fmt.Errorf("consumer: RunBatches: %w", wrong)
+			return
+		}
+	}
+	if each != nil {
+		e.sortOut(ctx, call, each, true, o)
+		return
+	}
+	f := retry.Classify(err)
+	if len(call) > 1 && !f.Down && f.Delay == 0 && slices.ContainsFunc(call, func(j job) bool { return !e.stays(&j, f) }) {
+		call[(len(call)-1)/2].cut = true // one record may be at fault, and the others must not be given up with it
+		return
+	}
+	e.sortOut(ctx, call, slices.Repeat([]retry.Failure{f}, len(call)), false, o)
+}
+
+// stays tells whether a record that has just failed is tried again without leaving its partition.
+func (e *engine) stays(j *job, f retry.Failure) bool {
+	distant := f.Delay > e.run.RetryBackoffMax && e.run.retryTopics != nil
+	return !f.Permanent && !e.delayed && !distant && j.attempts+1 < e.run.Attempts
+}
+
+// claimKey is a key of one partition.
+type claimKey struct {
+	cl  *claim
+	key string
+}
+
+// sortOut gives each record its fate: done, another call, a retry topic, the dead-letter topic, or the end of Run. With named,
+// the handler has said of each record how it went.
+func (e *engine) sortOut(ctx context.Context, call []job, each []retry.Failure, named bool, o *outcome) {
+	var leaving []*job
+	var letters []producer.Record
+	var retried []*job
+	open := map[claimKey]bool{} // keys with a record that gets another call
+	for i, f := range each {
+		j := &call[i]
+		key := claimKey{j.cl, string(j.rec.Key)}
+		switch {
+		case f.Err == errUntried:
+			o.answered = false
+			continue
+		case open[key] && (named || !e.stays(j, f)): // it comes again behind that record, however it went
+		case f.Err == nil:
+			j.done = true
+			continue
+		case f.Down:
+			o.down, o.delay = cmp.Or(o.down, f.Err), max(o.delay, f.Delay)
+		case e.stays(j, f):
+			j.attempts, j.err = j.attempts+1, f.Err
+			o.wait, o.delay = max(o.wait, cmp.Or(f.Delay, e.run.backoff(j.attempts))), max(o.delay, f.Delay)
+			retried = append(retried, j)
+		default:
+			j.attempts, j.err = j.attempts+1, f.Err
+			if l, ok := e.letterFor(j, f); ok {
+				leaving, letters = append(leaving, j), append(letters, l)
+				continue
+			}
+			o.end = cmp.Or[error](o.end, &RecordError{j.rec, j.attempts, f.Err})
+		}
+		if j.rec.Key != nil {
+			open[key] = true
+		}
+	}
+	if len(retried) > 0 {
+		e.noteFailed(retried[0], len(retried), fmt.Sprintf("of %d", e.run.Attempts))
+	}
+	e.move(ctx, leaving, letters, o)
+	for i, j := range leaving {
+		switch topic := letters[i].Topic; {
+		case !j.done:
+		case topic == e.run.DeadLetter:
+			seam.MeterOf(e.g.c.cl).DeadLetters.Add(1)
+			e.owner.note(machine.NoticeDeadLetter, j.rec.TopicPartition(), fmt.Sprintf("offset %d failed in %d attempts and is in topic %s", j.rec.Offset, j.attempts, topic), j.err)
+		default:
+			e.noteFailed(j, 1, "and waits in topic "+topic)
+		}
+	}
+}
+
+// noteFailed reports n records that will be retried, of which j is the first.
+func (e *engine) noteFailed(j *job, n int, more string) {
+	seam.MeterOf(e.g.c.cl).RecordRetries.Add(int64(n))
+	text := fmt.Sprintf("offset %d failed in attempt %d %s", j.rec.Offset, j.attempts, more)
+	if n > 1 {
+		text += fmt.Sprintf(", with %d more records", n-1)
+	}
+	e.owner.note(machine.NoticeFailed, j.rec.TopicPartition(), text, j.err)
+}
+
+// letterFor is the record for the next retry topic, or else for the dead-letter topic. ok is false if there is neither.
+func (e *engine) letterFor(j *job, f retry.Failure) (l producer.Record, ok bool) {
+	if topics := e.run.retries(); !f.Permanent && j.stage < len(topics) {
+		t := topics[j.stage]
+		return e.retryLetter(j, t.name, j.stage+1, time.Now().Add(cmp.Or(f.Delay, t.delay))), true
+	}
+	return letter(&j.rec, e.run.DeadLetter, e.owner.cfg.Group.ID, j.attempts, j.err), e.run.DeadLetter != ""
+}
+
+// move writes the letters of some records, which are done then.
+func (e *engine) move(ctx context.Context, jobs []*job, letters []producer.Record, o *outcome) {
+	for i, lost := range e.letters.write(ctx, letters) {
+		j := jobs[i]
+		if j.done = lost == nil; !j.done && ctx.Err() == nil {
+			o.end = cmp.Or[error](o.end, &RecordError{j.rec, j.attempts, fmt.Errorf("%w; writing it to %s: %w", j.err, letters[i].Topic, lost)})
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package consumer
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// RunOptions holds the settings of Run and RunBatches. A RunOption changes them.
+type RunOptions struct {
+	// Concurrency is how many records are processed at the same time, over all partitions (16). With RunBatches it counts batches (1).
+	Concurrency int
+	// Buffer is how many records of one partition may wait or be processed (1000). Then Run fetches no more of it.
+	// RunBatches raises it to what its batches need.
+	Buffer int
+	// Attempts is how often a record is tried before it goes to a retry topic or the dead-letter topic, the first time included
+	// (10; with RetryTopic 1).
+	Attempts int
+	// RetryBackoff is the wait before the first retry (100 ms). It doubles with each attempt, up to RetryBackoffMax (10 s).
+	// Each wait is up to a fifth shorter, by chance. Meanwhile records with other keys go on, up to Buffer records.
+	RetryBackoff, RetryBackoffMax time.Duration
+	// DeadLetter is the topic for records that could not be processed. Without one, Run ends at such a record.
+	DeadLetter string
+	// Producer writes to the dead-letter topic and to retry topics. If it is nil, Run makes one on the consumer's client, which takes
+	// records of any size.
+	Producer *producer.Producer
+
+	// BatchRecords and BatchBytes limit a batch of RunBatches (500 records, 4 MiB of keys and values).
+	BatchRecords, BatchBytes int
+	// BatchWait is how long a record waits for its batch to fill (1 s).
+	BatchWait time.Duration
+
+	retryTopics *[]retryTopic // a pointer keeps RunOptions comparable
+	attemptsSet bool          // by Attempts
+}
+
+// RunOption changes RunOptions.
+type RunOption func(*RunOptions)
+
+// DefaultRunOptions returns the defaults.
+func DefaultRunOptions() RunOptions {
+	return RunOptions{Concurrency: 16, Buffer: 1000, Attempts: 10, RetryBackoff: 100 * time.Millisecond, RetryBackoffMax: 10 * time.Second,
+		BatchRecords: 500, BatchBytes: 4 << 20, BatchWait: time.Second}
+}
+
+// Concurrency sets how many records Run processes at the same time (16), or how many batches RunBatches does (1).
+func Concurrency(n int) RunOption { return func(o *RunOptions) { o.Concurrency = n } }
+
+// Buffer sets how many records of one partition may wait or be processed (1000).
+func Buffer(records int) RunOption { return func(o *RunOptions) { o.Buffer = records } }
+
+// Attempts sets how often Run tries a record, the first time included (10; with RetryTopic 1). Each RetryTopic adds one attempt.
+func Attempts(n int) RunOption { return func(o *RunOptions) { o.Attempts, o.attemptsSet = n, true } }
+
+// RetryBackoff sets how long Run waits before it tries a record again. The wait doubles with each attempt, up to
+// RetryBackoffMax, and is up to a fifth shorter by chance. The partition is not committed meanwhile, and stands still after Buffer
+// records. For waits of minutes or more, use RetryTopic.
+func RetryBackoff(d time.Duration) RunOption {
+	return func(o *RunOptions) { o.RetryBackoff, o.RetryBackoffMax = d, max(d, o.RetryBackoffMax) }
+}
+
+// RetryBackoffMax limits the wait between two attempts.
+func RetryBackoffMax(d time.Duration) RunOption {
+	return func(o *RunOptions) { o.RetryBackoffMax = d }
+}
+
+// DeadLetter sets the topic for records that could not be processed. Headers say where each came from and why it failed.
+// Without a dead-letter topic, Run ends at such a record.
+func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLetter = topic } }
+
+// BatchRecords sets how many records a batch of RunBatches has at most (500).
+func BatchRecords(n int) RunOption { return func(o *RunOptions) { o.BatchRecords = n } }
+
+// BatchBytes sets how many bytes of keys and values a batch of RunBatches has at most (4 MiB). A larger record comes alone.
+func BatchBytes(n int) RunOption { return func(o *RunOptions) { o.BatchBytes = n } }
+
+// BatchWait sets how long a record waits for its batch to fill (1 s). With zero, a batch has the records that have arrived.
+func BatchWait(d time.Duration) RunOption { return func(o *RunOptions) { o.BatchWait = d } }
+
+// apply changes o by the options, and checks the result.
+func (o *RunOptions) apply(opts []RunOption) error {
+	for _, f := range opts {
+		if f != nil {
+			f(o)
+		}
+	}
+	return cmp.Or(o.validate(), o.validateRetryTopics())
+}
+
+func (o *RunOptions) validate() error {
+	switch {
+	case o.Concurrency < 1:
+		return fmt.Errorf("consumer: Run: Concurrency is %d, must be at least 1", o.Concurrency)
+	case o.Buffer < 1:
+		return fmt.Errorf("consumer: Run: Buffer is %d records, must be at least 1", o.Buffer)
+	case o.Attempts < 1:
+		return fmt.Errorf("consumer: Run: Attempts is %d, must be at least 1", o.Attempts)
+	case o.RetryBackoff < 0 || o.RetryBackoffMax < o.RetryBackoff:
+		return fmt.Errorf("consumer: Run: RetryBackoff is %s and RetryBackoffMax %s: the first must not be negative nor more than the second", o.RetryBackoff, o.RetryBackoffMax)
+	}
+	return nil
+}
+
+// backoff is how long is waited after so many attempts, with a fifth of chance so that failures do not march in step.
+func (o *RunOptions) backoff(attempts int) time.Duration {
+	d := o.RetryBackoff
+	for i := 1; i < attempts && d < o.RetryBackoffMax; i++ {
+		d *= 2
+	}
+	d = min(d, o.RetryBackoffMax)
+	return d - time.Duration(rand.Int64N(int64(d)/5+1))
+}

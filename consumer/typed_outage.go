@@ -1,0 +1,176 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+const (
+	// decodePatience is how long a loop keeps a record that cannot be decoded in an outage. Then it gives the record back, so that
+	// the group does not wait for it.
+	decodePatience = 10 * time.Second
+	// decodePause limits one wait. Decode has no ctx, and a Poll may have records of many partitions.
+	decodePause = 2 * time.Second
+)
+
+// decodeOutage is what the loops of a Typed know of an outage that a decoder has reported.
+type decodeOutage struct {
+	on atomic.Bool // there is an outage, or back has something
+
+	mu     sync.Mutex
+	outage retry.Outage
+	back   map[TopicPartition]*DecodeError // of the record that a partition was moved back to
+}
+
+// outlast calls decode until it reports no outage, or else gives the record back. err is the result of a first call, if there was one.
+func (d *decodeOutage) outlast(ctx context.Context, c *Consumer, r Record, err error, decode func() error) error {
+	if err == nil {
+		if behind := d.behind(c, r); behind != nil {
+			return behind
+		}
+		err = decode()
+	}
+	for IsUnavailable(err) {
+		wait, last := d.failed(c, r, err)
+		if !c.waitWith(ctx, r, wait) || last {
+			d.giveBack(c, r, err)
+			return err
+		}
+		err = decode()
+	}
+	d.decoded(c, r)
+	return err
+}
+
+// behind is the error for a record that follows one that was given back. It comes again too, so it must not be processed now.
+func (d *decodeOutage) behind(c *Consumer, r Record) error {
+	d.mu.Lock()
+	first := d.back[r.TopicPartition()]
+	d.mu.Unlock()
+	if first == nil || r.claim != first.Record.claim || r.Offset <= first.Record.Offset || c.isOut(r) {
+		return nil
+	}
+	return &DecodeError{r, first.Part, first.Err}
+}
+
+// failed notes a call that found the system down. It returns how long to wait, and whether the record is given back then.
+func (d *decodeOutage) failed(c *Consumer, r Record, err error) (wait time.Duration, last bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.on.Store(true)
+	now := time.Now()
+	if d.outage.Failed(now, true, 0) {
+		c.noteOutage(r.TopicPartition(), d.outage.Age(now), err)
+	}
+	return min(d.outage.Next().Sub(now), decodePause), d.outage.Age(now) >= decodePatience
+}
+
+func (d *decodeOutage) giveBack(c *Consumer, r Record, err error) {
+	if first, ok := errors.AsType[*DecodeError](err); ok && c.giveBack(r) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.back == nil {
+			d.back = map[TopicPartition]*DecodeError{}
+		}
+		d.back[r.TopicPartition()] = first
+		d.on.Store(true)
+	}
+}
+
+// decoded notes a call that met no outage. While records are given back, only one of those shows that the outage is over: others
+// may not need the system that is down.
+func (d *decodeOutage) decoded(c *Consumer, r Record) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	first := d.back[r.TopicPartition()]
+	again := first != nil && r.Offset >= first.Record.Offset
+	maps.DeleteFunc(d.back, func(_ TopicPartition, e *DecodeError) bool {
+		return again && e == first || e.Record.claim != nil && e.Record.claim.over.Err() != nil
+	})
+	if d.outage.On() && (again || len(d.back) == 0) {
+		c.noteOutageEnded(r.TopicPartition(), d.outage.Age(time.Now()))
+		d.outage = retry.Outage{}
+	}
+	d.on.Store(d.outage.On() || len(d.back) > 0)
+}
+
+// handlerRetries tells whether records go to a handler whose errors are retried: that of Run or of txn.Session.Pipe.
+func (c *Consumer) handlerRetries() bool {
+	if c.queue != nil {
+		return c.queue.runs.Load() > 0
+	}
+	g := c.group
+	if g == nil {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.engine != nil && g.engine.run != nil || g.intake != nil && len(g.intake.watches) > 0
+}
+
+// waitWith waits with a record in hand. It returns false if ctx ends, the consumer is closed, or the group wants the partition.
+func (c *Consumer) waitWith(ctx context.Context, r Record, d time.Duration) bool {
+	wanted := c.life
+	if r.claim != nil {
+		wanted = r.claim.ending
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return !c.closing.Load()
+	case <-ctx.Done():
+	case <-wanted.Done():
+	}
+	return false
+}
+
+// isOut tells whether the consumer has handed a record out, and will not do so again.
+func (c *Consumer) isOut(r Record) bool {
+	at, ok := c.driver.Position(r.TopicPartition())
+	return ok && at.Offset > r.Offset
+}
+
+// giveBack makes a record that was handed out come again, here or at the next owner of its partition. It tells whether it will.
+func (c *Consumer) giveBack(r Record) bool {
+	to := position{Offset: r.Offset, Epoch: -1}
+	if c.group == nil {
+		out := c.queue == nil && c.isOut(r)
+		if out {
+			c.driver.Step(machine.Sought{TopicPartition: r.TopicPartition(), To: machine.AtPosition(to)})
+		}
+		return out
+	}
+	g := c.group
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if r.claim == nil || r.claim.g != g || r.claim.life != r.claim {
+		return false
+	}
+	switch cl := r.claim.claim; {
+	case !cl.reading():
+		if done := cl.done(); cl.final == nil { // else the next ask would make the record done
+			if done.Offset > to.Offset {
+				done = to
+			}
+			cl.final = &done
+			g.poke()
+		}
+	case !c.isOut(r):
+		return false
+	default:
+		if g.intake != nil {
+			cl.sought = &span{cl.taken().from, to}
+		}
+		cl.rewind(to)
+		cl.forget()
+	}
+	return true
+}
