@@ -56,15 +56,15 @@ func (c *Consumer) fetchesQueue() bool {
 	return joined && reading
 }
 
-// pausedByProgram tells the partitions that Pause has paused from those whose handlers do not keep up.
+// pausedByProgram tells the partitions that Pause has paused, or whose retries are not due, from those whose handlers do not keep up.
 func (c *Consumer) pausedByProgram(p PartitionState) bool {
-	if c.group == nil || !p.Paused {
+	if c.group == nil {
 		return p.Paused
 	}
 	c.group.mu.Lock()
 	defer c.group.mu.Unlock()
 	cl := c.group.claims[p.TopicPartition]
-	return cl == nil || cl.paused || cl.served
+	return p.Paused && (cl == nil || cl.paused || cl.served) || cl != nil && cl.asleep()
 }
 
 func (w *progress) look(parts []PartitionState, paused func(PartitionState) bool, now time.Time) {

@@ -80,11 +80,11 @@ func (r *tableReader[K, V]) apply(record Record) {
 	// A row may point into its bytes, and must not keep a whole response in memory.
 	record.Key, record.Value = bytes.Clone(record.Key), bytes.Clone(record.Value)
 	change := r.decode(record)
-	if sourceIsDown(change.err) {
+	if IsUnavailable(change.err) {
 		r.c.cl.Logger().Warn("kafka consumer: a table waits for its decoder", "topic", record.Topic, "error", change.err)
 		defer r.waits.Store(nil)
 	}
-	for wait := 100 * time.Millisecond; sourceIsDown(change.err); wait = min(2*wait, 5*time.Second) {
+	for wait := 100 * time.Millisecond; IsUnavailable(change.err); wait = min(2*wait, 5*time.Second) {
 		if r.waits.Store(new(change.err)); pause(r.life, wait) != nil {
 			return
 		}
@@ -93,15 +93,6 @@ func (r *tableReader[K, V]) apply(record Record) {
 	if r.rows.apply(change) {
 		r.c.cl.Logger().Warn("kafka consumer: a table lacks a row", "topic", record.Topic, "error", change.err)
 	}
-}
-
-// sourceIsDown tells that a decoder has failed because of another system, not because of the record.
-func sourceIsDown(err error) bool {
-	if err == nil {
-		return false
-	}
-	var down interface{ Unavailable() bool }
-	return errors.As(err, &down) && down.Unavailable()
 }
 
 func (r *tableReader[K, V]) decode(record Record) rowChange[K, V] {

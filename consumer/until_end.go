@@ -159,7 +159,7 @@ func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.mu.Lock()
 	m, n := g.member, len(g.claims)
 	for tp, c := range g.claims {
-		if !c.reading() || c.done().Offset < end(c.cell) && g.c.driver.Halted(tp) == nil {
+		if !c.reading() || c.done().Offset < end(c.cell) && g.c.driver.Halted(tp) == nil && !c.asleep() {
 			g.mu.Unlock()
 			return false
 		}
