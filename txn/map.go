@@ -6,7 +6,7 @@ package txn
 //	do.go        Do                      offsets.go  SendOffsets
 //	close.go     Close, Shutdown, Abandon
 //	driver.go    takes events to the machine and carries out its effects; no goroutine of its own
-//	pipe*.go     Pipe, PipeBatches, Consume
+//	pipe*.go     Pipe, PipeBatches, PipeTyped, their retries and dead letters; Consume
 //	age.go       whether a group's coordinator is new enough for them
 //	machine/     all decisions: states, requests, error codes, fencing
 //

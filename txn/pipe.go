@@ -30,6 +30,9 @@ import (
 //     examples/wordcount does.
 //   - Does handle call a database or another system? Make sure that it may do so twice with the same record.
 //
+// With DeadLetter, a record that handle fails on is tried again, and then written to a dead-letter topic in the transaction. If handle
+// returns consumer.Unavailable, Pipe aborts, waits for the other system, and counts no attempt. PipeTyped decodes records.
+//
 // The consumer needs a group and should read read_committed. Nothing else may read from it meanwhile. Pipe commits after
 // CommitEvery or CommitRecords, and when the group wants a partition back.
 //
@@ -37,7 +40,7 @@ import (
 // transaction. It returns
 //
 //   - when ctx ends, with its cause. Pipe first commits the records that handle has finished, within Grace;
-//   - when handle fails, with a *HandlerError. The transaction is aborted;
+//   - when handle fails for good and there is no DeadLetter, with a *HandlerError. The transaction is aborted;
 //   - when the session has ended, with an error of class Fenced; see FencedError;
 //   - when a retry cannot help, with the error of the broker: a record is too large, an operation is not authorized, a broker
 //     is too old (a consumer that subscribes needs 2.5);
@@ -74,6 +77,9 @@ func wrapped(c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Re
 // PipeBatches is Pipe for handlers that process many records at once, for example with one query to a database. handle gets the
 // records that have arrived, at most max.poll.records, of all partitions, in the order of each partition. It may keep the
 // slice.
+//
+// With DeadLetter, handle may name the failed records in a consumer.BatchErrors. Otherwise they are found by halving the batch. Each
+// failure aborts the transaction, so handle gets the other records again in both cases.
 func (s *Session) PipeBatches(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, rs []consumer.Record) error, opts ...PipeOption) error {
 	if handle == nil {
 		return s.fail("PipeBatches", Abortable, errors.New("the handler is nil"))
@@ -97,6 +103,7 @@ type pipe struct {
 	unclear bool            // what became of the last transaction, or where the positions are
 	idle    int             // rounds in a row that had nothing to commit
 
+	retries  retries
 	reported error // the last one about the consumer as a whole
 }
 
@@ -128,6 +135,8 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 		switch {
 		case err == nil:
 			aborts = 0
+		case errors.As(err, new(retried)): // if the abort has failed, the next round finds that out
+			p.rest(ctx)
 		case !p.again(ctx, err):
 			return err
 		default:

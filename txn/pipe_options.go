@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // PipeOption changes one call of Pipe or PipeBatches.
@@ -18,6 +19,8 @@ type pipeOptions struct {
 	grace         time.Duration
 	onCommit      []func(records int)
 	onAbort       []func(cause error)
+	deadLetter    string
+	attempts      *int // nil: see isLast
 }
 
 // CommitEvery sets how long after its first record a transaction is committed (100 ms, as in Kafka Streams). Readers see the
@@ -30,6 +33,18 @@ func CommitRecords(n int) PipeOption { return func(o *pipeOptions) { o.commitRec
 // Grace sets how long Pipe may take to commit or abort after its ctx has ended (10 s). If that is not enough, the broker aborts
 // the open transaction after transaction.timeout.ms.
 func Grace(d time.Duration) PipeOption { return func(o *pipeOptions) { o.grace = d } }
+
+// DeadLetter sets the topic for records that the handler keeps failing on, or marks with consumer.Permanent. A dead letter is part of the
+// transaction that commits the offset of its record, so it is written exactly once. It has the headers of consumer.DeadLetter.
+//
+// Each failure aborts the transaction, which takes back what the handler has written. Records before the failed one are then
+// processed again. Without a dead-letter topic, Pipe ends with a *HandlerError.
+func DeadLetter(topic string) PipeOption { return func(o *pipeOptions) { o.deadLetter = topic } }
+
+// Attempts sets how often the handler gets a record that it fails on, the first time included. The default is 10 with DeadLetter and
+// for errors of consumer.RetryAfter, and otherwise 1. The wait between attempts doubles from 100 ms to 10 s. All records wait meanwhile,
+// so they keep their order.
+func Attempts(n int) PipeOption { return func(o *pipeOptions) { o.attempts = &n } }
 
 // OnCommit calls f after each commit, with the number of input records in the transaction. The number is 0 if only offsets
 // moved. Pipe waits for f. Several OnCommit are called in order.
@@ -70,6 +85,12 @@ func (o *pipeOptions) validate(timeout time.Duration) error {
 	if o.grace < 0 {
 		errs = append(errs, fmt.Errorf("Grace is %s, must not be negative", o.grace))
 	}
+	if o.attempts != nil && *o.attempts < 1 {
+		errs = append(errs, fmt.Errorf("the option Attempts is %d, must be at least 1", *o.attempts))
+	}
+	if o.deadLetter != "" && !wire.ValidTopicName(o.deadLetter) {
+		errs = append(errs, fmt.Errorf("DeadLetter %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", o.deadLetter))
+	}
 	return errors.Join(errs...)
 }
 
@@ -77,7 +98,7 @@ func (o *pipeOptions) validate(timeout time.Duration) error {
 // records.
 type HandlerError struct {
 	consumer.TopicPartition
-	Offset int64 // of the record; with PipeBatches of the first one
+	Offset int64 // of the record; with PipeBatches of the first one that has failed
 	Err    error
 }
 

@@ -30,6 +30,9 @@ type round struct {
 	tx    *Tx // nil before the first record
 	alone func() bool
 	n     int // records handled
+
+	buried      int // of them, dead letters
+	firstBuried *HandlerError
 }
 
 // errDue ends a round's reading in good order.
@@ -82,6 +85,8 @@ func (t *round) begin() error {
 
 // records hands out one record at a time until the round's time is over.
 func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error) (n int, err error) {
+	one := make([]consumer.Record, 1)
+	call := func(ctx context.Context, rs []consumer.Record) error { return handle(ctx, t.tx, rs[0]) }
 	for r, err := range t.p.c.Records(t.reading) {
 		if err != nil {
 			if err := t.unread(err); err != nil {
@@ -94,8 +99,9 @@ func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error
 				return n, err
 			}
 		}
-		if err := handle(t.handling, t.tx, r); err != nil {
-			return n, t.failed(&r, err)
+		one[0] = r
+		if err := t.process(one, false, call); err != nil {
+			return n, err
 		}
 		if n++; n == t.p.o.commitRecords || t.reading.Err() != nil {
 			break
@@ -107,6 +113,7 @@ func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error
 // batches hands out what the consumer has at hand until the round's time is over.
 func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) error) (n int, err error) {
 	most := t.p.c.Config().MaxPollRecords
+	call := func(ctx context.Context, rs []consumer.Record) error { return handle(ctx, t.tx, rs) }
 	for t.reading.Err() == nil {
 		take := most
 		if t.p.o.commitRecords > 0 {
@@ -128,9 +135,8 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 			}
 		}
 		n += len(rs)
-		first := consumer.Record{Topic: rs[0].Topic, Partition: rs[0].Partition, Offset: rs[0].Offset}
-		if err := handle(t.handling, t.tx, rs); err != nil {
-			return n, t.failed(&first, err)
+		if err := t.process(rs, true, call); err != nil {
+			return n, err
 		}
 		if n == t.p.o.commitRecords {
 			break
@@ -198,7 +204,7 @@ func (t *round) commit() error {
 		err := t.tx.Commit(p.bounded)
 		switch Class(err) {
 		case none:
-			if news {
+			if t.settled(); news {
 				p.committed(t.n)
 			}
 			return nil
