@@ -7,6 +7,7 @@
 //	ottla consume TOPIC... [-g GROUP] [-o start|end|-N|@TIME|P:N] [-n N] [-e] [-f FORMAT] [-o jsonl] [--isolation read_committed]
 //	ottla consume TOPIC... --share-group GROUP [--ack accept|release|reject] [-n N]
 //	ottla groups list | describe | members | lag | reset-offsets | config | delete
+//	ottla redrive DEAD-LETTER-TOPIC [--to RETRY-TOPIC] [--error TEXT -g GROUP] [--execute]
 //	ottla txns list | describe | hanging | abort
 //	ottla producers describe TOPIC[:P,P...]
 //	ottla log-dirs describe | move

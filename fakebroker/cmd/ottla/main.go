@@ -35,6 +35,7 @@ type cli struct {
 	Produce            produceCmd            `cmd:"" help:"Write lines or JSON records to a topic."`
 	Consume            consumeCmd            `cmd:"" help:"Print the records of topics."`
 	Groups             groupsCmd             `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
+	Redrive            redriveCmd            `cmd:"" help:"Send dead letters back to the topics that they came from."`
 	Txns               txnsCmd               `cmd:"" help:"Show transactions, find hanging ones, abort them."`
 	Producers          producersCmd          `cmd:"" help:"Show who writes to a partition."`
 	LogDirs            logDirsCmd            `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// redriveCmd sends dead letters back.
+type redriveCmd struct {
+	connection
+	output
+	Topic   string `arg:"" help:"The dead-letter topic. Nothing is deleted from it."`
+	To      string `placeholder:"TOPIC" help:"Send them to this retry topic of the group in which they have failed. Then other groups do not get them again."`
+	Group   string `short:"g" placeholder:"ID" help:"The group that remembers what was sent, so that the next run goes on there (default: TOPIC-redrive)."`
+	Error   string `placeholder:"TEXT" help:"Send only those whose error contains TEXT. The group moves past the others, so name a new one with --group."`
+	Execute bool   `aliases:"yes" help:"Do it. Without it, the command only shows what it would send."`
+}
+
+// Run prints how many records go to each topic, also after an error.
+func (c *redriveCmd) Run(ctx context.Context, io streams) error {
+	opts := []consumer.RedriveOption{consumer.RedriveTo(c.To), consumer.RedriveGroup(c.Group)}
+	others := 0
+	if c.Error != "" {
+		if c.Group == "" {
+			return &exitError{exitUsage, errors.New("redrive: --error needs --group: otherwise a later run would miss the records that this one skips")}
+		}
+		opts = append(opts, consumer.RedriveIf(func(r consumer.Record) bool {
+			wanted := strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error)
+			if !wanted {
+				others++
+			}
+			return wanted
+		}))
+	}
+	if !c.Execute {
+		opts = append(opts, consumer.RedriveDryRun())
+	}
+	return c.on(ctx, io, func(s *session) error {
+		if topics, _ := s.adm.DescribeTopics(ctx, c.Topic); topics[0].Err != nil {
+			return s.topicErrors(ctx, topics)
+		}
+		result, failed := consumer.Redrive(ctx, s.cl, c.Topic, opts...)
+		t := newTable("topic", "records", "sent")
+		for _, topic := range slices.Sorted(maps.Keys(result.Sent)) {
+			t.add(topic, result.Sent[topic], c.Execute)
+		}
+		err := t.print(io.out, c.Output)
+		if n := result.Skipped - others; n > 0 {
+			fmt.Fprintf(io.err, "ottla: %d records are skipped: they lack the header %s, or a copy of what has failed\n", n, consumer.HeaderDeadTopic)
+		}
+		switch {
+		case failed != nil:
+		case len(result.Sent) == 0:
+			fmt.Fprintln(io.err, "ottla: there are no new dead letters to send; with another --group, the command starts at the oldest one")
+		case !c.Execute:
+			fmt.Fprintln(io.err, "ottla: nothing was sent: add --execute to send these records")
+		}
+		return printed(err, failed)
+	})
+}
