@@ -4,6 +4,8 @@
 //
 //	produce     send a record
 //	consume     a worker of a consumer group that can be stopped at any time
+//	sink        records into a database, 500 at a time
+//	retries     calls to an API that fails: outages, Retry-After, retry topics and dead letters
 //	pipeline    read, process and write, exactly once
 //	wordcount   the same with a state: counts that survive crashes and rebalances
 //	service     an HTTP service that produces and consumes, with probes for liveness and readiness

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+func bill(ctx context.Context, cl *client.Client, api payments) error {
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return c.Run(ctx, api.charge,
+		consumer.RetryTopic("billing-retry-1m", time.Minute),
+		consumer.RetryTopic("billing-retry-1h", time.Hour),
+		consumer.DeadLetter("billing-dead"))
+}
+
+type payments struct {
+	http *http.Client
+	url  string
+}
+
+// charge posts one order. Its error says what Run should do.
+func (p payments) charge(ctx context.Context, r consumer.Record) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url, bytes.NewReader(r.Value))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Idempotency-Key", fmt.Sprint(r.TopicPartition(), "@", r.Offset)) // the same in each attempt
+	resp, err := p.http.Do(req)
+	if err != nil {
+		return consumer.Unavailable(err)
+	}
+	defer resp.Body.Close()
+	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After")) // without it, the usual delay applies
+	err = consumer.RetryAfter(errors.New(resp.Status), time.Duration(seconds)*time.Second)
+	switch resp.StatusCode {
+	case http.StatusOK, http.StatusCreated:
+		return nil
+	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusTooManyRequests:
+		return consumer.Unavailable(err) // all orders wait
+	case http.StatusBadRequest, http.StatusUnprocessableEntity:
+		return consumer.Permanent(err) // a dead letter at once
+	}
+	return err // this order waits in the next retry topic
+}

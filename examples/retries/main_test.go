@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// shop is the payment API, without a network. It is down for its first 20 s.
+type shop struct {
+	began   time.Time
+	mu      sync.Mutex
+	busy    bool
+	charged map[string]time.Duration
+}
+
+func (s *shop) RoundTrip(req *http.Request) (*http.Response, error) {
+	order, err := io.ReadAll(req.Body)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := httptest.NewRecorder()
+	switch {
+	case time.Since(s.began) < 20*time.Second:
+		w.WriteHeader(http.StatusServiceUnavailable)
+	case string(order) == "bad":
+		w.WriteHeader(http.StatusBadRequest)
+	case string(order) == "locked" && !s.busy:
+		s.busy = true
+		w.WriteHeader(http.StatusConflict)
+	default:
+		s.charged[string(order)] = time.Since(s.began)
+	}
+	return w.Result(), err
+}
+
+func TestOrdersOutlastAnOutageAndOnlyTheBadOneIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Topic("billing-retry-1m", 1), fakebroker.Topic("billing-retry-1h", 1),
+			fakebroker.Topic("billing-dead", 1))
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		for _, order := range []string{"locked", "bad", "book"} {
+			_, err := p.Send(t.Context(), producer.Record{Topic: "orders", Value: []byte(order)})
+			require.NoError(t, err)
+		}
+		s := &shop{began: time.Now(), charged: map[string]time.Duration{}}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+		defer cancel()
+		require.ErrorIs(t, bill(ctx, cl, payments{&http.Client{Transport: s}, "http://shop.invalid/charges"}), context.DeadlineExceeded)
+
+		require.Len(t, s.charged, 2)
+		require.InDelta(t, time.Minute, s.charged["locked"]-s.charged["book"], float64(time.Second))
+		dead, err := k.Records("billing-dead", 0, 0)
+		require.NoError(t, err)
+		require.Len(t, dead, 1)
+		require.Equal(t, "bad", string(dead[0].Value))
+	})
+}

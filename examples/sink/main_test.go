@@ -1,0 +1,54 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+func TestGoodOrdersAreWrittenOnceAndBadOnesAreDeadLetters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 3), fakebroker.Topic("orders-dead", 1))
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		values := []string{"no JSON", `{"cents":-1}`}
+		for range 600 {
+			values = append(values, `{"item":"book","cents":1}`)
+		}
+		for i, v := range values {
+			require.NoError(t, p.Submit(t.Context(), producer.Record{Topic: "orders", Key: fmt.Append(nil, i), Value: []byte(v)}, nil))
+		}
+		require.NoError(t, p.Close())
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		cents := 0
+		err = sink(ctx, cl, func(_ context.Context, batch []Row) error {
+			if slices.ContainsFunc(batch, func(r Row) bool { return r.Value.Cents < 0 }) {
+				return errors.New("a check constraint is violated")
+			}
+			for _, r := range batch {
+				cents += r.Value.Cents
+			}
+			return nil
+		})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, 600, cents)
+		dead, err := k.Records("orders-dead", 0, 0)
+		require.NoError(t, err)
+		require.Len(t, dead, 2)
+	})
+}
