@@ -89,11 +89,6 @@ func (h *history) produce() {
 		offset += h.rnd.Int64N(5) // compaction has made a gap in the leader's log
 	}
 	w := h.batch(h.draw(), stamp, compress.Codec(max(0, h.rnd.IntN(20)-15)), offset)
-	if h.cfg.CleanupCompact && h.size()+len(w.bytes) > int(h.cfg.SegmentBytes) {
-		if h.roll(); h.after != nil {
-			return
-		}
-	}
 	if follows {
 		h.said("follower appends %d to %d of producer %d", w.BaseOffset, w.last, id)
 		h.append(w, func() (AppendInfo, error) { return h.l.AppendAsFollower(bytes.Clone(w.bytes), h.now) })
@@ -101,15 +96,6 @@ func (h *history) produce() {
 	}
 	h.said("append %d to %d of producer %d epoch %d sequence %d", w.BaseOffset, w.last, id, stamp.ProducerEpoch, stamp.BaseSequence)
 	h.append(w, func() (AppendInfo, error) { return h.send(w) })
-}
-
-// size is that of the active segment.
-func (h *history) size() int {
-	segments, n := h.l.Segments(), 0
-	for _, w := range h.from(segments[len(segments)-1]) {
-		n += len(w.bytes)
-	}
-	return n
 }
 
 // send hands a batch to a leader, in a transaction sometimes with a verification.
@@ -161,11 +147,6 @@ func (h *history) endTransaction() {
 	now := millis(h.now)
 	w := h.parsed(record.AppendEndTxn(nil, marker, h.end, h.epoch, now, m.ProducerID, m.ProducerEpoch), []record.Record{{Offset: h.end, Timestamp: now}})
 	w.marker = &marker
-	if h.cfg.CleanupCompact && h.size()+len(w.bytes) > int(h.cfg.SegmentBytes) {
-		if h.roll(); h.after != nil {
-			return
-		}
-	}
 	h.said("marker at %d, producer %d epoch %d commit %t", h.end, m.ProducerID, m.ProducerEpoch, m.Commit)
 	h.append(w, func() (AppendInfo, error) { return h.l.AppendEndTxnMarker(m, h.epoch, h.now) })
 }

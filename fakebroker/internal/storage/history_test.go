@@ -273,14 +273,7 @@ func (h *history) flush() {
 	}
 }
 
-// roll begins a segment. With compaction it flushes first: otherwise a power cut can take the end of a finished segment and
-// leave the next one, which looks like a gap of compaction.
 func (h *history) roll() {
-	if h.cfg.CleanupCompact {
-		if h.flush(); h.after != nil {
-			return
-		}
-	}
 	h.said("roll")
 	h.done(h.l.Roll(h.now))
 }

@@ -24,7 +24,7 @@ func deletedKey(t *testing.T, fs vfs.FS, change ...func(*LogOptions)) *Log {
 }
 
 func TestLogRemembersWhatItHasPurged(t *testing.T) {
-	disk := vfs.NewCrash()
+	disk := vfs.NewMem()
 	l := deletedKey(t, disk)
 	require.Equal(t, Compaction{Purged: 0, Reached: 3}, l.Compaction(), "an overwritten value is no purge")
 	appendOK(t, l, batchOf("b"))
@@ -148,4 +148,21 @@ func TestFollowerCopiesAnEmptiedMarker(t *testing.T) {
 	info, err = openTest(t, vfs.NewMem(), compactConfig()).AppendAsFollower(joined(open, rest), t0)
 	require.NoError(t, err)
 	require.True(t, info.MissedMarker)
+}
+
+// Recovery takes a gap between segments of a compacted log for the cleaner's work. So a power cut must not make one.
+func TestPowerCutLeavesNoGapInACompactedLog(t *testing.T) {
+	disk := vfs.NewCrash()
+	require.NoError(t, disk.MkdirAll("logs"))
+	disk = disk.Durable()
+	l := openTest(t, disk, compactConfig())
+	fill(t, l, 1)
+	require.NoError(t, l.Flush(t0))
+	for range 4 {
+		fill(t, l, 1)
+		require.NoError(t, l.Roll(t0))
+	}
+	fill(t, l, 1)
+	left := contents(t, openTest(t, disk.Crash(nil), compactConfig()))
+	require.Equal(t, contents(t, l)[:5], left, "only the active segment may lose batches")
 }

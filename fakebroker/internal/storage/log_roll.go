@@ -45,6 +45,7 @@ func (l *Log) rollDue(bytes, lastOffset, maxTimestamp int64, cfg *LogConfig, now
 
 // roll closes the active segment and begins one at base. The old one is
 // flushed by the next Flush or Tick, not here: an append would wait for it.
+// Only the batches of a compacted log are synced here; see syncBeforeRoll.
 func (l *Log) roll(base int64, now time.Time) error {
 	old := l.active()
 	if base == old.base {
@@ -59,6 +60,9 @@ func (l *Log) roll(base int64, now time.Time) error {
 	}
 	x.complete()
 	if err := old.giveBack(); err != nil {
+		return err
+	}
+	if err := l.syncBeforeRoll(old); err != nil {
 		return err
 	}
 	l.epochsFile.evident.Store(false)
@@ -76,6 +80,18 @@ func (l *Log) roll(base int64, now time.Time) error {
 	}
 	l.drawJitter()
 	l.publish(append(slices.Clip(l.segments), s), max(l.end, base), 0)
+	return nil
+}
+
+// syncBeforeRoll makes the last segment of a compacted log durable before there is a next one. A power cut could take its end and
+// leave the next one. Recovery would take that gap for compaction, and the replica would lack those records for ever.
+func (l *Log) syncBeforeRoll(old *segment) error {
+	if !l.config.Load().CleanupCompact && l.lockedCompaction() == (Compaction{}) || l.RecoveryPoint() >= l.end {
+		return nil
+	}
+	if err := errors.Join(old.log.file.Sync(), l.fs.SyncDir(l.dir)); err != nil {
+		return l.fail("roll", err)
+	}
 	return nil
 }
 
