@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,7 +29,7 @@ type Table[K comparable, V any] struct {
 	current  atomic.Pointer[tableReader[K, V]]
 	life     context.Context // ends with Close
 	end      context.CancelCauseFunc
-	follower sync.WaitGroup
+	closed   chan struct{} // when follow has ended
 	unreport func()
 }
 
@@ -55,7 +54,7 @@ func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic
 	if err != nil {
 		return nil, fmt.Errorf("consumer: table %q: %w", topic, err)
 	}
-	t := &Table[K, V]{cl: cl, cfg: cfg, key: key, value: value}
+	t := &Table[K, V]{cl: cl, cfg: cfg, key: key, value: value, closed: make(chan struct{})}
 	r, err := t.load(ctx)
 	if err == nil {
 		if err = r.rows.undecodable(); err != nil {
@@ -68,7 +67,7 @@ func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic
 	t.current.Store(r)
 	t.life, t.end = context.WithCancelCause(context.Background())
 	t.unreport = seam.MeterOf(cl).ProblemsFrom(t.problems)
-	t.follower.Go(t.follow) // ends with Close, or with the client
+	go t.follow() // ends with Close, or with the client
 	return t, nil
 }
 
@@ -112,6 +111,7 @@ func (t *Table[K, V]) load(ctx context.Context) (*tableReader[K, V], error) {
 
 // follow loads the table again whenever its reader has ended.
 func (t *Table[K, V]) follow() {
+	defer close(t.closed)
 	defer t.unreport()
 	for {
 		old := t.current.Load()
@@ -120,6 +120,7 @@ func (t *Table[K, V]) follow() {
 		case <-old.life.Done():
 		}
 		old.close()
+		old.loop.Wait()
 		for why := context.Cause(old.life); t.current.Load() == old; {
 			if errors.Is(why, ErrClosed) || errors.Is(why, client.ErrClosed) || t.life.Err() != nil {
 				t.end(ErrClosed)
@@ -201,9 +202,21 @@ func (t *Table[K, V]) problems() []string {
 	return nil
 }
 
-// Close stops following the topic. The table keeps its rows. Closing the client closes its tables.
+// Close stops following the topic. The table keeps its rows. Close waits for a decoder that is at work, at most client.CloseTimeout
+// (30 s). Closing the client closes its tables.
 func (t *Table[K, V]) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), t.cl.Config().CloseTimeout)
+	defer cancel()
+	return t.Shutdown(ctx)
+}
+
+// Shutdown is Close with a time limit of your own: the end of ctx.
+func (t *Table[K, V]) Shutdown(ctx context.Context) error {
 	t.end(ErrClosed)
-	t.follower.Wait()
-	return nil
+	select {
+	case <-t.closed:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("consumer: table %q is closed, but may still be in a decoder: %w", t.cfg.Topics[0], context.Cause(ctx))
+	}
 }

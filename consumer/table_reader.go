@@ -158,8 +158,8 @@ func (r *tableReader[K, V]) err() error {
 	return errors.Join(errs...)
 }
 
+// close does not wait for the loop, which may be in a decoder.
 func (r *tableReader[K, V]) close() {
 	r.end(ErrClosed)
-	r.loop.Wait()
 	_ = r.c.Close() // without a group it has nothing to lose
 }

@@ -251,3 +251,17 @@ func TestATableEndsWithItsClient(t *testing.T) {
 		require.ErrorIs(t, table.Err(), consumer.ErrClosed)
 	})
 }
+
+func TestADecoderThatHangsHoldsNeitherNewTableNorClose(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		goOn := make(chan struct{})
+		defer close(goOn)
+		hang := func(string, consumer.Headers, []byte) (int, error) { <-goOn; return 0, nil }
+		table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, hang)
+		require.NoError(t, err)
+		fl.put(row("a", "1"))
+		_, err = consumer.NewTable(within(t, time.Second), fl.cl, "orders", consumer.String, hang)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, table.Close(), "decoder")
+	})
+}
