@@ -143,7 +143,7 @@ func AddLogDir(path string) Option {
 }
 
 // Listen adds a TCP listener, such as Listen("127.0.0.1:0"). Port 0 takes a free port; Addrs returns it. Other processes can
-// then connect.
+// then connect. Inside testing/synctest the cluster refuses to start with it: let clients dial with Cluster.DialContext there.
 func Listen(addr string) Option {
 	return AddListener(Listener{Addr: addr})
 }

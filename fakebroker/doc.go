@@ -88,8 +88,8 @@
 //
 // These methods return as soon as something has happened, so a test needs no sleep.
 //
-// Inside testing/synctest the broker uses the virtual time of the test: an outage of an hour takes milliseconds. Use a listener
-// in memory there.
+// Inside testing/synctest the broker uses the virtual time of the test: an outage of an hour takes milliseconds. Clients connect
+// in memory there, and Listen is refused. docs/other-clients.md has recipes for franz-go, sarama and kafka-go.
 //
 // For a queue (a share group), AwaitAccepted waits until all records are finished, and DeadLetters has those that were given up.
 // ShareGroup tells who has which record, and ExpireLocks takes them away. GroupConfig sets where the group starts.

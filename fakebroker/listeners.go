@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -118,7 +119,10 @@ func (l *bound) bind() (server.Listener, error) {
 		l.memory = l.place.Listen(l.addr)
 		out.Listener = l.memory
 	} else {
-		tcp, err := net.Listen("tcp", l.addr)
+		tcp, err := network.Listen(l.addr)
+		if errors.Is(err, network.ErrBubble) {
+			err = fmt.Errorf("%w: remove Listen and give your client k.DialContext as its dialer, or test in real time", err)
+		}
 		if err != nil {
 			return out, fmt.Errorf("listener %s: %w", l.name, err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 )
 
 // Server is a console with an address.
@@ -21,7 +22,7 @@ type Server struct {
 // Start starts a console for a test, on a free port of this machine, and logs its address. If that fails, the test fails. The console
 // closes when the test ends. The cluster may be in memory; a *fakebroker.Cluster gets the switches of Faults.
 //
-// A browser lives in real time, so do not call Start inside synctest.Test.
+// A browser lives in real time, so Start fails inside synctest.Test.
 func Start(tb fakebroker.TB, k client.ClusterSource, opts ...Option) *Server {
 	tb.Helper()
 	own := func(close func() error, err error) {
@@ -42,7 +43,7 @@ func Start(tb fakebroker.TB, k client.ClusterSource, opts ...Option) *Server {
 	c, err := New(cl, append([]Option{Logger(quiet), Faults(fake)}, opts...)...)
 	own(c.Close, err)
 	srv := &http.Server{Handler: c, ReadHeaderTimeout: time.Minute}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := network.Listen("127.0.0.1:0")
 	own(srv.Close, err)
 	go srv.Serve(l) // the cleanup stops it
 	s := &Server{c, "http://" + l.Addr().String()}

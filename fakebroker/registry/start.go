@@ -3,12 +3,13 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 )
 
 // TB is the part of testing.TB that Start needs.
@@ -30,7 +31,7 @@ type Server struct {
 const starting = time.Minute
 
 // Start starts a registry for a test, on a free port of this machine. If that fails, the test fails. The registry closes when the
-// test ends. Its schemas are in the cluster.
+// test ends. Its schemas are in the cluster. Inside testing/synctest Start fails: see Registry.RoundTrip.
 //
 // The registry logs nothing. To see its warnings, use Logger(slog.Default()).
 func Start(tb TB, k client.ClusterSource, opts ...Option) *Server {
@@ -46,7 +47,10 @@ func Start(tb TB, k client.ClusterSource, opts ...Option) *Server {
 	if err != nil {
 		tb.Fatalf("registry.Start: %v", errors.Join(err, cl.Close()))
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := network.Listen("127.0.0.1:0")
+	if errors.Is(err, network.ErrBubble) {
+		err = fmt.Errorf("%w: use registry.New, and pass the result to your HTTP client as its http.RoundTripper", err)
+	}
 	if err != nil {
 		tb.Fatalf("registry.Start: %v", errors.Join(err, r.Close(), cl.Close()))
 	}

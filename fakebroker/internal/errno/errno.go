@@ -18,6 +18,22 @@ var windowsCodes = map[syscall.Errno][]syscall.Errno{
 	syscall.EPIPE:        {10058},            // WSAESHUTDOWN
 }
 
+// Of returns the error that a socket of this system has for a code. errors.Is matches it with the code on Windows too.
+func Of(code syscall.Errno) error {
+	if runtime.GOOS != "windows" {
+		return code
+	}
+	if code == syscall.EPIPE { // Windows reports a reset when the peer has closed
+		return windowsError{windowsCodes[syscall.ECONNRESET][0], code}
+	}
+	return windowsError{windowsCodes[code][0], code}
+}
+
+type windowsError struct{ native, posix syscall.Errno }
+
+func (e windowsError) Error() string   { return e.posix.Error() }
+func (e windowsError) Unwrap() []error { return []error{e.native, e.posix} }
+
 // Is reports whether err has a code, or one that means the same on this system.
 func Is(err error, code syscall.Errno) bool {
 	return errors.Is(err, code) || runtime.GOOS == "windows" &&

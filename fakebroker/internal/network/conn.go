@@ -284,7 +284,7 @@ func (c *Conn) report(err error) {
 	switch {
 	case err == nil, errors.Is(err, io.EOF), errors.Is(err, errClosing), errors.Is(err, net.ErrClosed):
 		level, text = slog.LevelDebug, "connection ended"
-	case errno.Is(err, syscall.EPIPE), errno.Is(err, syscall.ECONNRESET), errors.Is(err, io.ErrClosedPipe): // killed, or it left while an answer was on its way
+	case errno.Is(err, syscall.EPIPE), errno.Is(err, syscall.ECONNRESET): // killed, or it left while an answer was on its way
 		level, text = slog.LevelDebug, "connection ended by its peer"
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		level, text = slog.LevelDebug, "connection closed: idle, or its peer does not read (connections.max.idle.ms)"

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,7 +73,7 @@ func TestNobodyHearsOfAnEndBehindACut(t *testing.T) {
 		_, err = one.Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF)
 		_, err = one.Write([]byte("x"))
-		require.ErrorIs(t, err, io.ErrClosedPipe)
+		require.ErrorIs(t, err, syscall.EPIPE)
 	})
 }
 

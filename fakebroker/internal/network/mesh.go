@@ -2,10 +2,9 @@ package network
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"net"
 	"sync"
-	"syscall"
 )
 
 // A Mesh is the in-memory network of several nodes in one process: all listeners by their addresses, and what happens between the nodes.
@@ -50,7 +49,7 @@ func (m *Mesh) at(addr string) (meshListener, error) {
 	defer m.mu.Unlock()
 	l, ok := m.listeners[addr]
 	if !ok {
-		return l, fmt.Errorf("dial memory %s: %w: nobody listens there", addr, syscall.ECONNREFUSED)
+		return l, refused(MemoryAddr(addr), "nobody listens there")
 	}
 	return l, nil
 }
@@ -105,7 +104,16 @@ func (p Place) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	}
 	there, back := p.Mesh.Link(p.Node, *l.node), p.Mesh.Link(*l.node, p.Node)
 	if !there.Pass(ctx.Done()) || !back.Pass(ctx.Done()) {
-		return nil, fmt.Errorf("dial memory %s: no answer: %w", addr, context.Cause(ctx))
+		return nil, dialError(MemoryAddr(addr), noResponse{context.Cause(ctx)})
 	}
 	return l.dial(ctx, there, back)
 }
+
+// noResponse is the error of a dial over a link that is cut.
+type noResponse struct{ cause error }
+
+func (e noResponse) Error() string { return "no answer: " + e.cause.Error() }
+func (e noResponse) Unwrap() error { return e.cause }
+
+// Timeout is for net.OpError, which does not unwrap.
+func (e noResponse) Timeout() bool { return errors.Is(e.cause, context.DeadlineExceeded) }

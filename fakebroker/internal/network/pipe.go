@@ -5,12 +5,18 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
 // pipeBuffer is what one direction holds; a writer with more waits for its reader, who then copies straight from the
 // writer's slices.
 const pipeBuffer = 64 << 10
+
+// errPeerClosed is the error of a write to a TCP connection that its peer has closed. Clients retry after it.
+var errPeerClosed = os.NewSyscallError("write", errno.Of(syscall.EPIPE))
 
 // A pipe is one direction of an in-memory connection.
 //
@@ -157,7 +163,7 @@ func (p *pipe) writeError() error {
 	case p.writeEnded:
 		return net.ErrClosed
 	case p.readEnded && !p.back.condition().Cut:
-		return io.ErrClosedPipe
+		return errPeerClosed
 	case p.writeLimit.passed():
 		return os.ErrDeadlineExceeded
 	}

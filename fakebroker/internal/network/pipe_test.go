@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,7 +111,7 @@ func TestPipeCloseIsSeenOnBothSides(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "rest", string(got))
 	_, err = b.Write([]byte("x"))
-	require.ErrorIs(t, err, io.ErrClosedPipe)
+	require.ErrorIs(t, err, syscall.EPIPE)
 	_, err = a.Write([]byte("x"))
 	require.ErrorIs(t, err, net.ErrClosed)
 	_, err = a.Read(make([]byte, 1))

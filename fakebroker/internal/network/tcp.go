@@ -1,9 +1,24 @@
 package network
 
 import (
+	"errors"
 	"net"
 	"sync"
+	"time"
 )
+
+// ErrBubble refuses a TCP listener inside testing/synctest. Virtual time stands still while a goroutine waits for a
+// socket, so the test would hang.
+var ErrBubble = errors.New("cannot listen on TCP inside a testing/synctest bubble, because a socket stops virtual time")
+
+// Listen is net.Listen for TCP, or ErrBubble.
+func Listen(addr string) (net.Listener, error) {
+	// Go has no function that reports a bubble. But only there does time.Now lack the monotonic reading that Round strips.
+	if now := time.Now(); now == now.Round(0) {
+		return nil, ErrBubble
+	}
+	return net.Listen("tcp", addr)
+}
 
 // Linked returns a TCP listener whose connections lead over links: what clients send, and what they get. A client can always connect, for
 // the operating system answers it. A delay counts once for each part of a request that arrives by itself.

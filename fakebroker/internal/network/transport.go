@@ -3,10 +3,14 @@ package network
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
 // A MemoryListener is a net.Listener whose connections never leave the process: the default transport of tests.
@@ -55,7 +59,7 @@ func (l *MemoryListener) Dial(ctx context.Context) (net.Conn, error) { return l.
 
 func (l *MemoryListener) dial(ctx context.Context, there, back *Link) (net.Conn, error) {
 	if err := context.Cause(ctx); err != nil {
-		return nil, fmt.Errorf("dial memory %s: %w", l.addr, err)
+		return nil, dialError(l.addr, err)
 	}
 	client, server := linkedPipe("client", string(l.addr), there, back)
 	select {
@@ -65,11 +69,20 @@ func (l *MemoryListener) dial(ctx context.Context, there, back *Link) (net.Conn,
 		case l.accept <- server:
 			return client, nil
 		case <-ctx.Done():
-			return nil, fmt.Errorf("dial memory %s: %w", l.addr, context.Cause(ctx))
+			return nil, dialError(l.addr, context.Cause(ctx))
 		case <-l.closed:
 		}
 	}
-	return nil, fmt.Errorf("dial memory %s: %w: the broker is not running", l.addr, syscall.ECONNREFUSED)
+	return nil, refused(l.addr, "the broker is not running")
+}
+
+// dialError has the type of net.Dialer's errors. Clients look at it to decide whether they retry.
+func dialError(addr MemoryAddr, err error) error {
+	return &net.OpError{Op: "dial", Net: addr.Network(), Addr: addr, Err: err}
+}
+
+func refused(addr MemoryAddr, why string) error {
+	return dialError(addr, fmt.Errorf("%w: %s", os.NewSyscallError("connect", errno.Of(syscall.ECONNREFUSED)), why))
 }
 
 // Pipe returns the two ends of a buffered in-memory connection with deadlines. Each direction holds 64 KiB.
@@ -88,16 +101,30 @@ type MemoryConn struct {
 }
 
 // Read implements net.Conn.
-func (c *MemoryConn) Read(b []byte) (int, error) { return c.in.readInto(b) }
+func (c *MemoryConn) Read(b []byte) (int, error) {
+	n, err := c.in.readInto(b)
+	return n, c.opError("read", err)
+}
 
 // Write implements net.Conn.
-func (c *MemoryConn) Write(b []byte) (int, error) { return c.out.write(b) }
+func (c *MemoryConn) Write(b []byte) (int, error) {
+	n, err := c.out.write(b)
+	return n, c.opError("write", err)
+}
+
+// opError wraps an error as a TCP connection does.
+func (c *MemoryConn) opError(op string, err error) error {
+	if err == nil || err == io.EOF {
+		return err
+	}
+	return &net.OpError{Op: op, Net: c.local.Network(), Source: c.local, Addr: c.remote, Err: err}
+}
 
 // WriteBuffers writes all buffers as one unit, with one wake-up of the reader; what net.Buffers is for a TCP connection.
 // It does not change bufs.
 func (c *MemoryConn) WriteBuffers(bufs [][]byte) (int64, error) {
 	n, err := c.out.write(bufs...)
-	return int64(n), err
+	return int64(n), c.opError("write", err)
 }
 
 // Close implements net.Conn: the peer reads what was written, then io.EOF.
