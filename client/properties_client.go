@@ -9,8 +9,10 @@ import (
 )
 
 // Properties takes the keys of Kafka's Java clients, such as "bootstrap.servers". ReadProperties reads them from a file.
-// Keys of producers and consumers are ignored here, so one map serves the client and what runs on it. New reports wrong
-// values and unknown keys, with the nearest known key. KEYS.md, beside the code, lists all keys.
+// Keys of producers, consumers and the schema registry (package serde) are ignored here, so one map serves them all. New
+// reports wrong values and unknown keys, with the nearest known key.
+//
+// KEYS.md, beside the code, lists all keys.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		for _, p := range keys.Apply(c, properties) {

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// ReadProperties reads a Java properties file, for the option Properties of this package and of producer, consumer, groupmember
-// and txn. The format is that of java.util.Properties:
+// ReadProperties reads a Java properties file, for the option Properties of this package and of producer, consumer, groupmember,
+// txn and serde. The format is that of java.util.Properties:
 //
 //	# or ! begins a comment
 //	key = value      or key: value, or key value; blanks around the sign are ignored

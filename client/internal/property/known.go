@@ -1,9 +1,34 @@
 package property
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Known tells whether a package of this module knows the key.
-func Known(key string) bool { return slices.Contains(known, key) }
+func Known(key string) bool {
+	// ssl.client.auth is for brokers, but Apache Kafka's documentation has it in the files of clients.
+	return slices.Contains(known, key) || ForRegistry(key) || key == "ssl.client.auth"
+}
+
+// ForRegistry tells whether a key is for a schema registry or its serializers. Only package serde checks such keys.
+func ForRegistry(key string) bool {
+	return slices.Contains(registry, key) ||
+		slices.ContainsFunc([]string{"schema.registry.", "basic.auth.", "bearer.auth."}, func(p string) bool { return strings.HasPrefix(key, p) })
+}
+
+// registry are the keys of package serde.
+var registry = []string{
+	"auto.register.schemas", "basic.auth.credentials.source", "basic.auth.user.info", "bearer.auth.client.id",
+	"bearer.auth.client.secret", "bearer.auth.credentials.source", "bearer.auth.identity.pool.id",
+	"bearer.auth.issuer.endpoint.url", "bearer.auth.logical.cluster", "bearer.auth.scope", "bearer.auth.token",
+	"context.name.strategy", "http.connect.timeout.ms", "http.read.timeout.ms", "json.fail.invalid.schema", "json.key.type",
+	"json.value.type", "key.schema.id.serializer", "key.subject.name.strategy", "latest.cache.ttl.sec",
+	"latest.compatibility.strict", "max.retries", "max.schemas.per.subject", "normalize.schemas", "proxy.host", "proxy.port",
+	"retries.max.wait.ms", "retries.wait.ms", "rule.executors", "schema.registry.url", "specific.avro.reader",
+	"specific.protobuf.key.type", "specific.protobuf.value.type", "use.latest.version", "use.latest.with.metadata",
+	"use.schema.id", "value.schema.id.serializer", "value.subject.name.strategy",
+}
 
 // known are the keys of Kafka's Java clients (producer, consumer, admin), and ours. A program may have only some of the
 // packages that know them, so the list is here.

@@ -64,7 +64,7 @@ func (t Table[C]) Apply(c *C, properties map[string]string) []Problem {
 		p, ok := t.Lookup(key)
 		if !ok {
 			if !Known(key) {
-				out = append(out, Problem{Key: key, Reason: unknown(key)})
+				out = append(out, Problem{Key: key, Reason: Unknown(key)})
 			}
 			continue
 		}
@@ -148,9 +148,9 @@ func shown(key, value string) string {
 	return value
 }
 
-// unknown says that no package knows the key, and names the nearest one.
-func unknown(key string) string {
-	best := Nearest(key, known)
+// Unknown says that no package knows the key, and names the nearest one.
+func Unknown(key string) string {
+	best := Nearest(key, slices.Concat(known, registry))
 	if best == "" {
 		return "is not a configuration key of this client"
 	}

@@ -181,6 +181,19 @@ func TestClientPullsInNeitherBrokerNorHTTPNorKerberos(t *testing.T) {
 	}
 }
 
+// A program links the library of the format that it uses, and no other.
+func TestEachSerdePullsInOnlyItsFormat(t *testing.T) {
+	goTool, err := exec.LookPath("go")
+	require.NoError(t, err)
+	for _, folder := range []string{serdes, serdes + "/avroserde", serdes + "/protoserde", serdes + "/jsonserde"} {
+		for _, dep := range list(t, goTool, "-deps", "./"+folder) {
+			if within(dep, []string{modulePath + "/fakebroker"}) || within(dep, schemas) && !slices.Contains(modules[moduleOf(dep)], folder) {
+				t.Errorf("%s pulls in %s", folder, dep)
+			}
+		}
+	}
+}
+
 // A test that starts a broker does not carry Kerberos and HTTP, unless it imports the packages that are for them.
 func TestBrokerPullsInNeitherClientNorHTTPNorKerberos(t *testing.T) {
 	goTool, err := exec.LookPath("go")

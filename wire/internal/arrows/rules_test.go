@@ -6,6 +6,7 @@ package arrows
 var rooms = map[string][]string{
 	"wire":        {},
 	"client":      {"wire"},
+	serdes:        {"wire", "client", "producer"},
 	"producer":    {"wire", "client"},
 	"groupmember": {"wire", "client"},
 	"admin":       {"wire", "client"},
@@ -14,6 +15,9 @@ var rooms = map[string][]string{
 	"fakebroker":  {"wire"},
 	"examples":    {"wire", "client", "producer", "groupmember", "admin", "consumer", "txn", "fakebroker"},
 }
+
+// serdes is a room of its own below client. Its encoders and decoders have types of producer, and the SDK never imports it.
+const serdes = "client/serde"
 
 // free are folders that may import any room.
 var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples"}
@@ -65,11 +69,11 @@ var modules = map[string][]string{
 	"github.com/stretchr/testify":                {testFiles},
 	"github.com/alecthomas/kong":                 {"fakebroker/cmd"},
 	"github.com/schollz/progressbar/v3":          {"fakebroker/cmd", "examples"},
-	// Readers of schemas, for the registry alone: who imports client carries none of them.
-	"github.com/twmb/avro":                     {"fakebroker/registry"},
-	"github.com/bufbuild/protocompile":         {"fakebroker/registry"},
-	"google.golang.org/protobuf":               {"fakebroker/registry"},
-	"github.com/santhosh-tekuri/jsonschema/v6": {"fakebroker/registry"},
+	// Readers of schemas, for the registry and the serde of each format: who imports client carries none of them.
+	"github.com/twmb/avro":                     {"fakebroker/registry", "client/serde/avroserde", testFiles},
+	"github.com/bufbuild/protocompile":         {"fakebroker/registry", "client/serde/protoserde", testFiles},
+	"google.golang.org/protobuf":               {"fakebroker/registry", "client/serde/protoserde", testFiles},
+	"github.com/santhosh-tekuri/jsonschema/v6": {"fakebroker/registry", "client/serde/jsonserde", testFiles},
 }
 
 const testFiles = "*_test.go"
@@ -79,12 +83,12 @@ const testFiles = "*_test.go"
 var clientNever = append([]string{"net/http", modulePath + "/fakebroker", "github.com/jcmturner/gokrb5"}, schemas...)
 
 // clientApart are folders below client that are allowed to: they are imported by those who want them.
-var clientApart = []string{"client/sasl/gssapi", "client/sasl/oidc"}
+var clientApart = []string{"client/sasl/gssapi", "client/sasl/oidc", serdes}
 
 // brokerNever are packages that fakebroker and all it imports must not contain. fakebroker/gssapi and fakebroker/oidc add them.
 var brokerNever = append([]string{"net/http", modulePath + "/client", "github.com/jcmturner/gokrb5"}, schemas...)
 
-// schemas are the modules that the schema registry alone needs.
+// schemas are the modules that only the schema registry and the serdes need.
 var schemas = []string{"github.com/twmb/avro", "github.com/bufbuild/protocompile", "google.golang.org/protobuf", "github.com/santhosh-tekuri/jsonschema"}
 
 // highest are versions that go.mod may not exceed. Whoever imports a package of this module gets at least these, also without using

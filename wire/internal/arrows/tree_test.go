@@ -102,6 +102,9 @@ func ours(importPath string) (string, bool) {
 }
 
 func room(folder string) string {
+	if within(folder, []string{serdes}) {
+		return serdes
+	}
 	first, _, _ := strings.Cut(folder, "/")
 	return first
 }

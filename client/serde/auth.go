@@ -1,0 +1,100 @@
+package serde
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/jwt"
+	"github.com/ottla-kafka/ottla/client/sasl"
+)
+
+const (
+	keepToken   = time.Minute      // a source may be a file, whose token is replaced at any time
+	tokenMargin = 10 * time.Second // a token that expires within this time is not used again
+)
+
+// endpoint is one URL of the registry.
+type endpoint struct {
+	url string // without credentials and without a slash at the end
+	// authorize adds the credentials to a request, and returns the texts that no error may contain. It is a function so
+	// that package fmt cannot print them.
+	authorize func(*http.Request) (secrets []string, err error)
+}
+
+// parseEndpoints reads the list of URLs. Its errors show no part of a list that may contain a password.
+func (r *Registry) parseEndpoints(c *config) error {
+	for text := range strings.SplitSeq(c.urls, ",") {
+		text = strings.TrimSpace(text)
+		u, err := url.Parse(text)
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.ContainsAny(text, "?#") ||
+			strings.Contains(u.Path, "@") {
+			if strings.ContainsAny(c.urls, "@?#") {
+				return errors.New("must be http://USER:PASSWORD@HOST:PORT or https://..., with percent-encoding for , / ? # % in the password")
+			}
+			return fmt.Errorf("%q is no URL: write http://HOST:PORT or https://HOST:PORT", text)
+		}
+		authorize := basicAuth(u.User)
+		if c.basic != nil {
+			authorize = basicAuth(c.basic)
+		} else if c.bearer != nil {
+			authorize = r.bearerAuth(c.bearer)
+		}
+		u.User = nil
+		r.endpoints = append(r.endpoints, endpoint{strings.TrimRight(u.String(), "/"), authorize})
+	}
+	return nil
+}
+
+func basicAuth(user *url.Userinfo) func(*http.Request) ([]string, error) {
+	return func(q *http.Request) ([]string, error) {
+		if user == nil {
+			return nil, nil
+		}
+		password, _ := user.Password()
+		q.SetBasicAuth(user.Username(), password)
+		return []string{strings.TrimPrefix(q.Header.Get("Authorization"), "Basic "), password}, nil
+	}
+}
+
+func (r *Registry) bearerAuth(source func(context.Context) (sasl.Token, error)) func(*http.Request) ([]string, error) {
+	return func(q *http.Request) ([]string, error) {
+		t, err := r.token.get(q.Context(), struct{}{}, func() (sasl.Token, time.Time, error) {
+			t, err := source(q.Context())
+			if err == nil && t.Value == "" {
+				err = errors.New("the source returned an empty token")
+			}
+			until := time.Now().Add(keepToken)
+			for _, expires := range []time.Time{t.Expires, jwt.Read(string(t.Value)).Expires} {
+				if last := expires.Add(-tokenMargin); !expires.IsZero() && last.Before(until) {
+					until = last
+				}
+			}
+			return t, until, err
+		})
+		if err != nil {
+			return nil, fmt.Errorf("getting a bearer token: %w", err)
+		}
+		q.Header.Set("Authorization", "Bearer "+string(t.Value))
+		for extension, header := range map[string]string{"logicalCluster": "Target-Sr-Cluster", "identityPoolId": "Confluent-Identity-Pool-Id"} {
+			if value := t.Extensions[extension]; value != "" {
+				q.Header.Set(header, value)
+			}
+		}
+		return []string{string(t.Value)}, nil
+	}
+}
+
+// redact removes credentials that a server has repeated in its message.
+func redact(message string, secrets []string) string {
+	for _, secret := range secrets {
+		if secret != "" {
+			message = strings.ReplaceAll(message, secret, "[redacted]")
+		}
+	}
+	return message
+}

@@ -1,0 +1,130 @@
+package serde
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// keepFailure is how long a failed load is remembered, so that not every record causes a request.
+const keepFailure = 500 * time.Millisecond
+
+// cache remembers the results of loads. Goroutines that want the same key wait for one load.
+type cache[K comparable, V any] struct {
+	limit int // of finished entries; 0 is none
+
+	mu      sync.Mutex
+	entries map[K]*entry[V]
+}
+
+// entry is a load. Its other fields are set under cache.mu, before done is closed.
+type entry[V any] struct {
+	done    chan struct{}
+	value   V
+	err     error
+	expires time.Time // zero is never
+}
+
+// errAbandoned is the result of a load whose caller has gone. Another goroutine loads again.
+var errAbandoned = errors.New("abandoned")
+
+func (e *entry[V]) finished() bool {
+	select {
+	case <-e.done:
+		return true
+	default:
+		return false
+	}
+}
+
+func (e *entry[V]) expired() bool { return !e.expires.IsZero() && !time.Now().Before(e.expires) }
+
+// get returns the value of key. load runs in the caller's goroutine, and returns when its value expires.
+func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time, error)) (v V, err error) {
+	for {
+		e, mine := c.claim(key)
+		if mine {
+			return c.fill(ctx, e, load)
+		}
+		if !e.finished() {
+			select {
+			case <-e.done:
+			case <-ctx.Done():
+				return v, context.Cause(ctx)
+			}
+		}
+		if e.err != errAbandoned {
+			return e.value, e.err
+		}
+	}
+}
+
+// claim returns the entry of key. If it is new, the caller must fill it.
+func (c *cache[K, V]) claim(key K) (e *entry[V], mine bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.entries[key]; e != nil && !e.expired() {
+		return e, false
+	}
+	if c.entries == nil {
+		c.entries = map[K]*entry[V]{}
+	}
+	delete(c.entries, key)
+	for c.limit > 0 && len(c.entries) >= c.limit && c.evict() {
+	}
+	e = &entry[V]{done: make(chan struct{})}
+	c.entries[key] = e
+	return e, true
+}
+
+// evict removes a finished entry. Failures go first, so records with random ids cannot push out the real schemas.
+func (c *cache[K, V]) evict() (found bool) {
+	var victim K
+	for key, e := range c.entries {
+		if e.finished() {
+			if victim, found = key, true; e.err != nil {
+				break
+			}
+		}
+	}
+	if found {
+		delete(c.entries, victim)
+	}
+	return found
+}
+
+func (c *cache[K, V]) fill(ctx context.Context, e *entry[V], load func() (V, time.Time, error)) (v V, err error) {
+	shared, expires := errAbandoned, time.Unix(0, 0) // these stay if load panics
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		e.value, e.err, e.expires = v, shared, expires
+		close(e.done)
+	}()
+	v, until, err := load()
+	switch {
+	case err == nil:
+		shared, expires = nil, until
+	case ctx.Err() == nil:
+		shared, expires = err, time.Now().Add(keepFailure)
+	}
+	return v, err
+}
+
+// peek returns the value of key if it was loaded, and the zero V otherwise.
+func (c *cache[K, V]) peek(key K) (v V) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.entries[key]; e != nil && e.err == nil {
+		return e.value
+	}
+	return v
+}
+
+// forget makes the next get of key load again.
+func (c *cache[K, V]) forget(key K) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.entries, key)
+}

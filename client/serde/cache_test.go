@@ -1,0 +1,48 @@
+package serde
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCacheIsBoundedAndEvictsFailuresFirst(t *testing.T) {
+	c := cache[int, int]{limit: 10}
+	for key := range 1000 {
+		_, _ = c.get(t.Context(), key, func() (int, time.Time, error) {
+			if key >= 5 && key < 500 {
+				return 0, time.Time{}, errors.New("not found")
+			}
+			return key, time.Time{}, nil
+		})
+		require.LessOrEqual(t, len(c.entries), 10)
+		if key == 499 {
+			require.Equal(t, []int{1, 2, 3, 4}, []int{c.peek(1), c.peek(2), c.peek(3), c.peek(4)})
+		}
+	}
+}
+
+func TestACancelledLoadFailsNoOtherGoroutine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c cache[int, int]
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		go c.get(ctx, 1, func() (int, time.Time, error) {
+			<-ctx.Done()
+			return 0, time.Time{}, ctx.Err()
+		})
+		synctest.Wait()
+		load := func() (int, time.Time, error) { return 7, time.Time{}, nil }
+		brief, stop := context.WithTimeout(t.Context(), time.Millisecond)
+		defer stop()
+		_, err := c.get(brief, 1, load)
+		require.ErrorIs(t, err, context.DeadlineExceeded, "a waiter has its own ctx")
+		v, err := c.get(t.Context(), 1, load)
+		require.NoError(t, err)
+		require.Equal(t, 7, v)
+	})
+}

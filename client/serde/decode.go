@@ -1,0 +1,148 @@
+package serde
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// schemaName is what a record says about its schema. The topic matters because each context of a registry has its own ids.
+type schemaName struct {
+	topic string
+	bytes string // the magic byte, and the id or GUID
+}
+
+// is compares an id without a call of memequal, which shows in the time for a small record.
+func (n *schemaName) is(topic string, name []byte) bool {
+	if b := n.bytes; len(name) == 1+idSize && len(b) == 1+idSize {
+		return b[4] == name[4] && b[3] == name[3] && b[2] == name[2] && b[1] == name[1] && n.topic == topic
+	}
+	return n.bytes == string(name) && n.topic == topic
+}
+
+// reader decodes the records that name one schema.
+type reader[T any] struct {
+	schemaName
+	id       string // for errors
+	indexed  bool
+	messages []format.Message[T] // not empty
+}
+
+// Decode is a consumer.Decoder, for consumer.NewTyped. It finds the schema's id in the header or in front of the data.
+// Null (a tombstone) is the zero T.
+//
+// The first record with a new id waits for the registry, within the limits of Timeout and Retries. If the record is not at
+// fault, for example because the registry is down or refuses the credentials, the error says so:
+//
+//	var e interface{ Unavailable() bool }
+//	if errors.As(err, &e) && e.Unavailable() { ... } // try this record again later
+func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (v T, err error) {
+	if data == nil {
+		return v, nil
+	}
+	r, m, payload, err := s.open(topic, headers, data)
+	if err != nil {
+		return v, err
+	}
+	if v, err = m.Decode(payload); err != nil {
+		var zero T
+		return zero, fmt.Errorf("schema %s: %w", r.id, err)
+	}
+	return v, nil
+}
+
+// RecordName returns the full name of the Avro record or the Protobuf message with which data was written, or the title
+// of its JSON Schema. Use it to choose a Serde when a topic has several types. It is empty for null. Errors are as with
+// Decode.
+func (s *Serde[T]) RecordName(topic string, headers producer.Headers, data []byte) (string, error) {
+	if data == nil {
+		return "", nil
+	}
+	_, m, _, err := s.open(topic, headers, data)
+	if err != nil {
+		return "", err
+	}
+	return m.Name, nil
+}
+
+// open returns the schema and the message that a record names, and its payload.
+func (s *Serde[T]) open(topic string, headers producer.Headers, data []byte) (r *reader[T], m *format.Message[T], payload []byte, err error) {
+	header, name := headers.Get(s.header), data
+	if header != nil {
+		name = header
+	}
+	n := nameSize(name)
+	if n == 0 && header != nil {
+		return nil, nil, nil, fmt.Errorf("the header %s has %d bytes that are no schema id and no GUID", s.header, len(header))
+	} else if n == 0 {
+		return nil, nil, nil, errNoSchemaID
+	}
+	slot := &s.recent[(uint(name[n-1])+7*uint(len(topic)))%uint(len(s.recent))]
+	if r = slot.Load(); r == nil || !r.is(topic, name[:n]) {
+		if r, err = s.reader(schemaName{topic, string(name[:n])}); err != nil {
+			return nil, nil, nil, err
+		}
+		slot.Store(r)
+	}
+	m = &r.messages[0]
+	if r.indexed {
+		var size int
+		m, size = chooseMessage(r.messages, name[n:])
+		n += size
+	}
+	if header != nil {
+		return r, m, data, nil
+	}
+	return r, m, data[n:], nil
+}
+
+func (s *Serde[T]) reader(name schemaName) (*reader[T], error) {
+	ctx := context.Background() // a Decoder has none
+	return s.readers.get(ctx, name, func() (r *reader[T], never time.Time, err error) {
+		subject := s.strategy(name.topic, s.format.Name, s.key)
+		codec, err := s.codec(ctx, subject)
+		if err != nil {
+			return nil, never, err
+		}
+		kind, id := locate([]byte(name.bytes))
+		r = &reader[T]{schemaName: name, id: id, indexed: Type(s.format.Type) == Protobuf}
+		if r.messages, err = s.fetchMessages(ctx, codec, "/schemas/"+kind+"/"+id, subject); err != nil {
+			return nil, never, fmt.Errorf("schema %s: %w", id, err)
+		}
+		return r, never, nil
+	})
+}
+
+// fetchMessages returns an error only if a later request may do better. A schema that cannot be used gives a message
+// that refuses all data, which stays in the cache.
+func (s *Serde[T]) fetchMessages(ctx context.Context, codec format.Codec[T], path, subject string) ([]format.Message[T], error) {
+	if subject != "" {
+		path += "?subject=" + url.QueryEscape(subject)
+	}
+	schema, err := s.registry.schema(ctx, "GET", path, nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkType(schema.Type); err != nil {
+		return []format.Message[T]{format.Refused[T]("", err)}, nil
+	}
+	if schema.Subject == "" {
+		schema.Subject = subject // for its context
+	}
+	if schema.Type == Protobuf {
+		schema.References = nil // the program's messages decode the data; only the names in the file are needed
+	}
+	source, err := s.source(ctx, schema)
+	if err != nil {
+		return nil, err
+	}
+	messages, err := codec.Reader(source)
+	if err != nil {
+		return []format.Message[T]{format.Refused[T]("", err)}, nil
+	}
+	return messages, nil
+}

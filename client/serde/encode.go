@@ -1,0 +1,199 @@
+package serde
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// writer encodes for one topic.
+type writer[T any] struct {
+	prefix []byte
+	header []byte // nil if the registry has no GUIDs
+	append func(dst, prefix []byte, v T) ([]byte, error)
+}
+
+// Encoder returns the encoder for a topic, for producer.NewTyped. It registers the schema, or looks it up, so a schema
+// that the registry refuses is an error here. The encoder itself sends no request, and works while the registry is down.
+// A second call for the topic sends none either.
+//
+// A nil pointer, map, slice or interface is encoded as null (a tombstone).
+func (s *Serde[T]) Encoder(ctx context.Context, topic string) (producer.Encoder[T], error) {
+	subject := s.strategy(topic, s.format.Name, s.key)
+	if subject == "" {
+		return nil, errors.New("the subject strategy needs a record name, and the schema has none: a JSON Schema needs a title")
+	}
+	w, err := s.writers.get(ctx, topic, func() (w *writer[T], never time.Time, err error) {
+		w, err = s.newWriter(ctx, subject)
+		return w, never, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("subject %s: %w", subject, err)
+	}
+	mayBeNil := slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Map, reflect.Slice, reflect.Interface}, reflect.TypeFor[T]().Kind())
+	return func(dst []byte, v T) ([]byte, bool, error) {
+		if mayBeNil && isNil(v) {
+			return dst, true, nil
+		}
+		b, err := w.append(dst, w.prefix, v)
+		if err != nil {
+			return dst, false, fmt.Errorf("the value does not fit the schema of %s: %w", subject, err)
+		}
+		return b, false, nil
+	}, nil
+}
+
+func isNil(v any) bool {
+	switch r := reflect.ValueOf(v); r.Kind() {
+	case reflect.Pointer, reflect.Map, reflect.Slice:
+		return r.IsNil()
+	}
+	return v == nil
+}
+
+func (s *Serde[T]) newWriter(ctx context.Context, subject string) (*writer[T], error) {
+	codec, err := s.codec(ctx, subject)
+	if err != nil {
+		return nil, err
+	}
+	var schema Schema
+	var latest *format.Source
+	switch {
+	case s.latest:
+		schema, latest, err = s.fetchLatest(ctx, subject)
+	case s.format.Text == "":
+		err = errors.New("the Serde has no schema to write with: pass one to New, or use serde.UseLatest")
+	default:
+		schema, err = s.identify(ctx, subject, format.File{Text: s.format.Text, Files: s.format.Files}, s.references, map[string]int{})
+	}
+	if err != nil {
+		return nil, err
+	}
+	if schema.ID <= 0 {
+		return nil, errors.New("the registry's response has no schema id")
+	}
+	w, err := codec.Writer(latest)
+	if err != nil {
+		return nil, fmt.Errorf("version %d: %w", schema.Version, err)
+	}
+	out := &writer[T]{append: w.Append, prefix: appendIndexes(binary.BigEndian.AppendUint32([]byte{magicID}, uint32(schema.ID)), w.Indexes)}
+	if guid, err := hex.DecodeString(strings.ReplaceAll(schema.GUID, "-", "")); err == nil && len(guid) == guidSize {
+		out.header = slices.Clip(appendIndexes(append([]byte{magicGUID}, guid...), w.Indexes))
+	}
+	return out, nil
+}
+
+func (s *Serde[T]) fetchLatest(ctx context.Context, subject string) (Schema, *format.Source, error) {
+	var latest struct {
+		Schema
+		RuleSet struct {
+			DomainRules, EncodingRules []struct{ Disabled bool }
+		}
+	}
+	if err := s.registry.Request(ctx, "GET", versionPath(subject, Latest), nil, &latest); err != nil {
+		return Schema{}, nil, err
+	}
+	for _, rule := range slices.Concat(latest.RuleSet.DomainRules, latest.RuleSet.EncodingRules) {
+		if !rule.Disabled { // to ignore it could write a field in plain text that the contract encrypts
+			return Schema{}, nil, fmt.Errorf("version %d has data contract rules, which this client does not execute", latest.Version)
+		}
+	}
+	if err := s.checkType(cmp.Or(latest.Type, Avro)); err != nil {
+		return Schema{}, nil, fmt.Errorf("version %d: %w", latest.Version, err)
+	}
+	source, err := s.source(ctx, latest.Schema)
+	return latest.Schema, &source, err
+}
+
+// identify registers or looks up a file, after those that it imports. versions has the imports that are done.
+func (s *Serde[T]) identify(ctx context.Context, subject string, f format.File, refs []Reference, versions map[string]int) (Schema, error) {
+	if Type(s.format.Type) == Protobuf {
+		refs = nil // each file has those of its own imports
+	}
+	for _, imported := range f.Files {
+		if i := slices.IndexFunc(s.references, func(r Reference) bool { return r.Name == imported.Name }); i >= 0 {
+			refs = append(refs, s.references[i])
+			continue
+		}
+		if versions[imported.Name] == 0 {
+			found, err := s.identify(ctx, inContextOf(subject, imported.Name), imported, nil, versions)
+			if err != nil {
+				return Schema{}, fmt.Errorf("the import %s: %w", imported.Name, err)
+			}
+			versions[imported.Name] = found.Version
+		}
+		refs = append(refs, Reference{imported.Name, imported.Name, versions[imported.Name]})
+	}
+	schema, query := Schema{Type: Type(s.format.Type), Text: f.Text, References: refs}, ""
+	if s.normalize {
+		query = "?normalize=true"
+	}
+	if s.register {
+		return s.registry.register(ctx, subject, schema, query)
+	}
+	found, err := s.registry.lookup(ctx, subject, schema, query)
+	if e, ok := errors.AsType[*Error](err); ok && !e.Unavailable() {
+		err = fmt.Errorf("%w; auto.register.schemas is off: register the schema first, or use serde.Normalize or serde.UseLatest", err)
+	}
+	return found, err
+}
+
+// HeaderSender returns a Sender that moves the schema's id from the front of the data into a header, as a GUID. The data
+// is then plain Avro, Protobuf or JSON:
+//
+//	out := producer.NewTyped(orders.HeaderSender(p), "orders", producer.String, encode)
+//
+// The records must come from an Encoder of s. The registry must have GUIDs, as Confluent's has since version 8.
+func (s *Serde[T]) HeaderSender(p producer.Sender) producer.Sender { return headerSender[T]{s, p} }
+
+type headerSender[T any] struct {
+	serde *Serde[T]
+	next  producer.Sender
+}
+
+func (h headerSender[T]) Send(ctx context.Context, r producer.Record) (producer.Ack, error) {
+	if err := h.serde.moveToHeader(&r); err != nil {
+		return producer.Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
+	}
+	return h.next.Send(ctx, r)
+}
+
+func (h headerSender[T]) Submit(ctx context.Context, r producer.Record, done func(producer.Ack, error)) error {
+	if err := h.serde.moveToHeader(&r); err != nil {
+		return err
+	}
+	return h.next.Submit(ctx, r, done)
+}
+
+func (s *Serde[T]) moveToHeader(r *producer.Record) error {
+	data := &r.Value
+	if s.key {
+		data = &r.Key
+	}
+	// The copy leaves the caller's headers alone. A header that came with a consumed record would name the wrong schema.
+	r.Headers = slices.DeleteFunc(append(make(producer.Headers, 0, len(r.Headers)+1), r.Headers...),
+		func(h producer.Header) bool { return h.Key == s.header })
+	if *data == nil {
+		return nil
+	}
+	w := s.writers.peek(r.Topic)
+	if w == nil || !bytes.HasPrefix(*data, w.prefix) {
+		return fmt.Errorf("%w: HeaderSender got a record that no Encoder of its Serde has made for %s", producer.ErrNotWritten, r.Topic)
+	}
+	if w.header == nil {
+		return fmt.Errorf("%w: the registry has no GUID for the schema of %s: send without HeaderSender", producer.ErrNotWritten, r.Topic)
+	}
+	*data, r.Headers = (*data)[len(w.prefix):], append(r.Headers, producer.Header{Key: s.header, Value: w.header})
+	return nil
+}

@@ -1,0 +1,82 @@
+// Package format is the internal API between package serde and the packages of the three formats.
+package format
+
+import "sync/atomic"
+
+// Format describes the program's own schema for values of type T.
+type Format[T any] struct {
+	Type  string // AVRO, PROTOBUF or JSON
+	Text  string // empty if the program has no schema of its own
+	Name  string // the record name, for subject strategies; may be empty
+	Files []File // the Protobuf files that Text imports; the Serde registers them
+	// Compile parses Text. imports are the schemas that the option References names.
+	Compile func(imports []Import, validate bool) (Codec[T], error)
+}
+
+// Codec makes encoders and decoders. They and the Codec are safe for concurrent use.
+type Codec[T any] interface {
+	// Writer writes with a schema of the registry, or with the program's own if latest is nil.
+	Writer(latest *Source) (Writer[T], error)
+	// Reader reads data that was written with a schema. Only Protobuf has more than one message in a schema.
+	Reader(written Source) ([]Message[T], error)
+}
+
+// Writer encodes values with one schema.
+type Writer[T any] struct {
+	Indexes []int // the path to a Protobuf message in its file
+	// Append appends prefix and the encoded value to dst. It gets the prefix so that it can allocate once.
+	Append func(dst, prefix []byte, v T) ([]byte, error)
+}
+
+// Start appends prefix to dst, with capacity for size more bytes. For a nil dst it is faster than slices.Grow.
+func Start(dst, prefix []byte, size int) []byte {
+	if dst == nil {
+		dst = make([]byte, 0, len(prefix)+size)
+	}
+	return append(dst, prefix...)
+}
+
+// SizeHint remembers how large values are, for encoders that cannot tell in advance. Most values then need one allocation.
+type SizeHint struct{ size atomic.Int32 }
+
+// Size returns the capacity for the next value.
+func (h *SizeHint) Size() int { return int(h.size.Load()) }
+
+// Note takes the size of a value. It seldom writes, so goroutines do not contend.
+func (h *SizeHint) Note(size int) {
+	const most = 4096 // for larger values a second allocation does not matter
+	if size, have := min(size, most), h.Size(); size > have || 2*size < have {
+		h.size.Store(int32(size + size/8))
+	}
+}
+
+// Message decodes the values of one type of a schema.
+type Message[T any] struct {
+	Name   string
+	Decode func(payload []byte) (T, error)
+	Nested []Message[T]
+}
+
+// Refused returns a Message whose values cannot become a T.
+func Refused[T any](name string, why error) Message[T] {
+	return Message[T]{Name: name, Decode: func([]byte) (v T, _ error) { return v, why }}
+}
+
+// Source is a schema of the registry. Each import follows those that it needs.
+type Source struct {
+	Text    string
+	Imports []Import
+}
+
+// Import is a schema that another one refers to by Name.
+type Import struct{ Name, Text string }
+
+// File is a Protobuf file of the program.
+type File struct {
+	Name, Text string
+	Files      []File
+}
+
+// Init sets up an empty *serde.Serde[T] with a *serde.Registry, a Format[T] and a []serde.Option. Package serde sets it.
+// The parameters have no types because a variable cannot be generic, and because serde imports this package.
+var Init func(serde, registry, format, options any) error

@@ -1,0 +1,130 @@
+package serde
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/sasl"
+)
+
+// RegistryOption is a setting for NewRegistry. A later option wins over an earlier one.
+type RegistryOption func(*config)
+
+type config struct {
+	urls      string // with commas
+	basic     *url.Userinfo
+	bearer    func(context.Context) (sasl.Token, error)
+	tls       *tls.Config
+	proxy     *url.URL
+	transport http.RoundTripper
+	limits
+	defaults settings // of the registry's serdes
+	problems []error
+}
+
+type limits struct {
+	timeout, connectTimeout time.Duration
+	retries                 int
+	backoff, backoffMax     time.Duration
+	cacheSize               int
+}
+
+func defaultConfig() config {
+	return config{
+		limits: limits{timeout: 10 * time.Second, connectTimeout: 10 * time.Second, retries: 3,
+			backoff: 100 * time.Millisecond, backoffMax: 20 * time.Second, cacheSize: 1000},
+		defaults: settings{register: true, validate: true, keySubject: TopicNameStrategy, valueSubject: TopicNameStrategy},
+	}
+}
+
+// URL sets the address of the registry, such as "https://registry.example.com:8081". Separate several addresses of one
+// registry by commas: the next is tried when one fails. A URL may contain USER:PASSWORD@ for basic authentication.
+func URL(urls string) RegistryOption { return func(c *config) { c.urls = urls } }
+
+// BasicAuth authenticates with a user and a password. For Confluent Cloud these are the API key and its secret.
+func BasicAuth(user, password string) RegistryOption {
+	return func(c *config) { c.basic, c.bearer = url.UserPassword(user, password), nil }
+}
+
+// Bearer authenticates with tokens from a source, such as sasl.FixedToken, sasl.TokenFile or oidc.ClientCredentials.
+// A token is used for at most a minute before the source is called again. Its extensions logicalCluster and
+// identityPoolId become the headers that Confluent Cloud needs.
+func Bearer(source func(context.Context) (sasl.Token, error)) RegistryOption {
+	return func(c *config) { c.basic, c.bearer = nil, source }
+}
+
+// TLS sets the trusted authorities and the client certificate for https. The default trusts those of the system.
+func TLS(cfg *tls.Config) RegistryOption { return func(c *config) { c.tls = cfg } }
+
+// Transport sends the requests through t, for tracing, signing or tests. TLS and proxies are then the job of t.
+func Transport(t http.RoundTripper) RegistryOption { return func(c *config) { c.transport = t } }
+
+// Timeout limits each attempt of a request. No retry begins after this time. The default is 10 s.
+func Timeout(d time.Duration) RegistryOption { return func(c *config) { c.timeout = d } }
+
+// Retries sets how often a request is repeated after a network error or the status 408, 429 or 5xx. The default is 3.
+func Retries(n int) RegistryOption { return func(c *config) { c.retries = n } }
+
+// Option is a setting for a Serde. It wins over the Properties of the Registry.
+type Option func(*settings)
+
+type settings struct {
+	key, register, latest, normalize, validate bool
+	keySubject, valueSubject                   SubjectStrategy
+	references                                 []Reference
+}
+
+// ForKeys makes a Serde for the keys of records. The default is values.
+func ForKeys() Option { return func(s *settings) { s.key = true } }
+
+// AutoRegister says whether Encoder registers the schema, which is the default. With false it looks the schema up, and
+// fails if the subject does not have it.
+func AutoRegister(on bool) Option { return func(s *settings) { s.register = on } }
+
+// UseLatest makes Encoder write with the latest version of the subject. It registers nothing. An encoder keeps the
+// version that was the latest when the Serde first made one for the topic.
+func UseLatest(on bool) Option { return func(s *settings) { s.latest = on } }
+
+// Normalize makes the registry ignore differences of layout and order when it registers or looks up the schema.
+func Normalize(on bool) Option { return func(s *settings) { s.normalize = on } }
+
+// Validate says whether JSON is checked against its schema, when it is written and when it is read. The default is true.
+// Avro and Protobuf ignore the option, because their encodings follow the schema.
+func Validate(on bool) Option { return func(s *settings) { s.validate = on } }
+
+// References names the registered schemas that the Serde's schema refers to. Protobuf needs none: an imported file is
+// registered under its path, unless a reference has that path as its Name.
+func References(refs ...Reference) Option {
+	return func(s *settings) { s.references = append(s.references, refs...) }
+}
+
+// Subject sets how subjects are named. The default is TopicNameStrategy.
+func Subject(strategy SubjectStrategy) Option {
+	return func(s *settings) { s.keySubject, s.valueSubject = strategy, strategy }
+}
+
+// SubjectStrategy returns the subject for the keys or values of a topic. record is the full name of the Avro record or
+// the Protobuf message, or the title of the JSON Schema. It is empty if the schema has none.
+type SubjectStrategy func(topic, record string, key bool) string
+
+// TopicNameStrategy names subjects TOPIC-key and TOPIC-value. A topic has one type of record.
+func TopicNameStrategy(topic, _ string, key bool) string {
+	if key {
+		return topic + "-key"
+	}
+	return topic + "-value"
+}
+
+// RecordNameStrategy names subjects by the record, such as shop.Order. All topics share its versions.
+func RecordNameStrategy(_, record string, _ bool) string { return record }
+
+// TopicRecordNameStrategy names subjects TOPIC-RECORD, such as orders-shop.Order.
+func TopicRecordNameStrategy(topic, record string, _ bool) string {
+	if record == "" {
+		return ""
+	}
+	return topic + "-" + record
+}

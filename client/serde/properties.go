@@ -1,0 +1,236 @@
+package serde
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/internal/property"
+	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/client/sasl/oidc"
+)
+
+const javaPrefix = "schema.registry."
+
+// Properties takes the keys of Confluent's Java serializers, such as "schema.registry.url" and "basic.auth.user.info".
+// client.ReadProperties reads them from a file. Keys of the Kafka client are ignored here, so one map serves both. Keys
+// such as "auto.register.schemas" become the defaults of every Serde with this Registry.
+//
+// As in Java, each key may also have the prefix "schema.registry.". The keys for TLS need it, as in
+// "schema.registry.ssl.truststore.location". KEYS.md, beside the code, lists all other keys.
+func Properties(properties map[string]string) RegistryOption {
+	return func(c *config) {
+		j := &java{config: c}
+		own, ssl := map[string]string{}, map[string]string{}
+		for _, key := range slices.Sorted(maps.Keys(properties)) {
+			short, prefixed := strings.CutPrefix(key, javaPrefix)
+			_, whole := keys.Lookup(key)
+			_, stripped := keys.Lookup(short)
+			_, both := properties[javaPrefix+key]
+			switch {
+			case whole && both: // the one with the prefix wins
+			case whole:
+				own[key] = properties[key]
+			case stripped:
+				own[short] = properties[key]
+			case prefixed && strings.HasPrefix(short, "ssl."):
+				ssl[short] = properties[key]
+			case property.ForRegistry(key) || !property.Known(key):
+				j.wrong(key, property.Unknown(key))
+			}
+		}
+		for _, p := range keys.Apply(j, own) {
+			c.problems = append(c.problems, (*client.FieldError)(&p))
+		}
+		j.applyBasic()
+		j.applyBearer()
+		j.applyProxy()
+		j.applyTLS(ssl)
+	}
+}
+
+// java collects the keys that mean something only together.
+type java struct {
+	*config
+	basicSource, userInfo string
+	bearerSource, token   string
+	provider              oidc.Config
+	cluster, pool         string
+	proxyHost             string
+	proxyPort             int
+}
+
+func (j *java) wrong(key, reason string) {
+	j.problems = append(j.problems, &client.FieldError{Key: key, Reason: reason})
+}
+
+func (j *java) applyBasic() {
+	switch strings.ToUpper(j.basicSource) {
+	case "URL":
+	case "":
+		if j.userInfo == "" {
+			return
+		}
+		fallthrough
+	case "USER_INFO":
+		user, password, ok := strings.Cut(j.userInfo, ":")
+		if !ok {
+			j.wrong("basic.auth.user.info", "must be USER:PASSWORD")
+		}
+		BasicAuth(user, password)(j.config)
+	default:
+		j.wrong("basic.auth.credentials.source", "must be URL or USER_INFO; for SASL_INHERIT, repeat the credentials in basic.auth.user.info")
+	}
+}
+
+func (j *java) applyBearer() {
+	var source func(context.Context) (sasl.Token, error)
+	switch kind := strings.ToUpper(j.bearerSource); {
+	case kind == "OAUTHBEARER", kind == "" && j.token == "" && j.provider.Endpoint != "":
+		if j.provider.Endpoint == "" || j.provider.ClientID == "" || j.provider.ClientSecret == "" {
+			j.wrong("bearer.auth.credentials.source", "OAUTHBEARER needs bearer.auth.issuer.endpoint.url, bearer.auth.client.id and bearer.auth.client.secret")
+		}
+		source = oidc.ClientCredentials(j.provider)
+	case kind != "" && kind != "STATIC_TOKEN":
+		j.wrong("bearer.auth.credentials.source", "must be STATIC_TOKEN or OAUTHBEARER; pass other sources to serde.Bearer")
+		return
+	case j.token != "":
+		source = sasl.FixedToken(j.token)
+	case kind != "":
+		j.wrong("bearer.auth.token", "is required with STATIC_TOKEN")
+		return
+	default:
+		return
+	}
+	if j.userInfo != "" {
+		j.wrong("basic.auth.user.info", "cannot be used together with bearer.auth.*: remove one of them")
+	}
+	extensions := map[string]string{"logicalCluster": j.cluster, "identityPoolId": j.pool}
+	Bearer(func(ctx context.Context) (sasl.Token, error) {
+		t, err := source(ctx)
+		t.Extensions = extensions
+		return t, err
+	})(j.config)
+}
+
+func (j *java) applyProxy() {
+	switch {
+	case j.proxyHost == "":
+	case j.proxyPort < 1 || j.proxyPort > 65535:
+		j.wrong("proxy.port", "must be from 1 to 65535 when proxy.host is set")
+	default:
+		j.proxy = &url.URL{Scheme: "http", Host: net.JoinHostPort(j.proxyHost, strconv.Itoa(j.proxyPort))}
+	}
+}
+
+// applyTLS lets package client read the ssl.* keys, and reports its errors with the prefix.
+func (j *java) applyTLS(ssl map[string]string) {
+	if len(ssl) == 0 {
+		return
+	}
+	c := client.DefaultConfig()
+	c.Seeds, c.Security = []string{"unused:9092"}, client.SecuritySSL
+	client.Properties(ssl)(&c)
+	err := c.Validate()
+	if err == nil {
+		j.tls, err = c.SSL.Build()
+	}
+	all := []error{err}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		all = joined.Unwrap()
+	}
+	for _, err := range all {
+		if field, ok := errors.AsType[*client.FieldError](err); ok {
+			field.Key = javaPrefix + field.Key
+		}
+		if err != nil {
+			j.problems = append(j.problems, err)
+		}
+	}
+}
+
+func strategyKey(key string, field func(*java) *SubjectStrategy) property.Property[java] {
+	return property.Property[java]{Key: key, Default: "TopicNameStrategy", Option: "Subject",
+		Doc: "TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy, with or without its Java package",
+		Apply: func(j *java, value string) error {
+			strategy := map[string]SubjectStrategy{"TopicNameStrategy": TopicNameStrategy, "RecordNameStrategy": RecordNameStrategy,
+				"TopicRecordNameStrategy": TopicRecordNameStrategy}[strings.TrimPrefix(value, "io.confluent.kafka.serializers.subject.")]
+			if strategy == nil {
+				return errors.New("must be one of Confluent's three strategies; pass a function of your own to serde.Subject")
+			}
+			*field(j) = strategy
+			return nil
+		}}
+}
+
+var keys = slices.Concat(connectionKeys(), serializerKeys())
+
+func fieldKey(key, def, option, doc string, field func(*java) any) property.Property[java] {
+	return property.Property[java]{Key: key, Default: def, Option: option, Doc: doc, Field: field}
+}
+
+func differing(p property.Property[java], how string) property.Property[java] {
+	p.Differs = how
+	return p
+}
+
+func connectionKeys() property.Table[java] {
+	const paused = "a consumer pauses and tries again, so a decoder should not block for long"
+	return property.Table[java]{
+		fieldKey("schema.registry.url", "(required)", "URL", "addresses of the registry, with commas", func(j *java) any { return &j.urls }),
+		fieldKey("basic.auth.credentials.source", "URL", "BasicAuth", "URL or USER_INFO; without it, basic.auth.user.info is used if it is set", func(j *java) any { return &j.basicSource }),
+		fieldKey("basic.auth.user.info", "", "BasicAuth", "USER:PASSWORD", func(j *java) any { return &j.userInfo }),
+		fieldKey("bearer.auth.credentials.source", "", "Bearer", "STATIC_TOKEN or OAUTHBEARER", func(j *java) any { return &j.bearerSource }),
+		fieldKey("bearer.auth.token", "", "Bearer", "the token for STATIC_TOKEN", func(j *java) any { return &j.token }),
+		fieldKey("bearer.auth.issuer.endpoint.url", "", "Bearer", "the identity provider's token endpoint", func(j *java) any { return &j.provider.Endpoint }),
+		fieldKey("bearer.auth.client.id", "", "Bearer", "the program's name at the identity provider", func(j *java) any { return &j.provider.ClientID }),
+		fieldKey("bearer.auth.client.secret", "", "Bearer", "its password there", func(j *java) any { return &j.provider.ClientSecret }),
+		fieldKey("bearer.auth.scope", "", "Bearer", "what the token is for", func(j *java) any { return &j.provider.Scope }),
+		fieldKey("bearer.auth.logical.cluster", "", "Bearer", "the registry's id in Confluent Cloud", func(j *java) any { return &j.cluster }),
+		fieldKey("bearer.auth.identity.pool.id", "", "Bearer", "the identity pool in Confluent Cloud", func(j *java) any { return &j.pool }),
+		fieldKey("proxy.host", "", "Transport", "an HTTP proxy; without it, HTTPS_PROXY and HTTP_PROXY apply", func(j *java) any { return &j.proxyHost }),
+		fieldKey("proxy.port", "", "Transport", "its port", func(j *java) any { return &j.proxyPort }),
+		differing(fieldKey("http.read.timeout.ms", "60000", "Timeout", "limit of one attempt", func(j *java) any { return &j.timeout }), "10000: "+paused),
+		differing(fieldKey("http.connect.timeout.ms", "60000", "Properties", "limit of connecting", func(j *java) any { return &j.connectTimeout }), "10000: "+paused),
+		fieldKey("max.retries", "3", "Retries", "how often a request is repeated", func(j *java) any { return &j.retries }),
+		differing(fieldKey("retries.wait.ms", "1000", "Properties", "first wait before a retry; it doubles", func(j *java) any { return &j.backoff }), "100: "+paused),
+		fieldKey("retries.max.wait.ms", "20000", "Properties", "the most that this wait grows to", func(j *java) any { return &j.backoffMax }),
+	}
+}
+
+func serializerKeys() property.Table[java] {
+	t := property.Table[java]{
+		fieldKey("auto.register.schemas", "true", "AutoRegister", "register the schema; false looks it up", func(j *java) any { return &j.defaults.register }),
+		fieldKey("use.latest.version", "false", "UseLatest", "write with the latest version of the subject", func(j *java) any { return &j.defaults.latest }),
+		fieldKey("normalize.schemas", "false", "Normalize", "the registry ignores layout and order", func(j *java) any { return &j.defaults.normalize }),
+		differing(fieldKey("json.fail.invalid.schema", "false", "Validate", "check JSON against its schema", func(j *java) any { return &j.defaults.validate }),
+			"true: nothing else keeps a Go struct and its schema in step"),
+		strategyKey("key.subject.name.strategy", func(j *java) *SubjectStrategy { return &j.defaults.keySubject }),
+		strategyKey("value.subject.name.strategy", func(j *java) *SubjectStrategy { return &j.defaults.valueSubject }),
+		fieldKey("max.schemas.per.subject", "1000", "Properties", "how many schemas a Serde keeps for reading", func(j *java) any { return &j.cacheSize }),
+	}
+	for _, key := range []string{"specific.avro.reader", "specific.protobuf.key.type", "specific.protobuf.value.type", "json.key.type", "json.value.type"} {
+		t = append(t, property.Property[java]{Key: key, Option: "Properties", Doc: "accepted without effect: the Serde's Go type decides",
+			Apply: func(*java, string) error { return nil }})
+	}
+	refuse := func(key, def, reason string) {
+		t = append(t, property.Property[java]{Key: key, Default: def, Refuse: reason})
+	}
+	for _, part := range []string{"key", "value"} {
+		refuse(part+".schema.id.serializer", "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer", "use Serde.HeaderSender to write the id into a header")
+	}
+	const choose = "is not supported: pass the schema to New, or use use.latest.version"
+	refuse("use.schema.id", "-1", choose)
+	refuse("use.latest.with.metadata", "(null)", choose)
+	refuse("latest.compatibility.strict", "true", "cannot be turned off; an Avro Serde without a schema of its own makes no such check")
+	refuse("latest.cache.ttl.sec", "-1", "an encoder keeps its version; make a new Serde to get a later one")
+	refuse("context.name.strategy", "io.confluent.kafka.serializers.context.NullContextNameStrategy", `pass a function to serde.Subject that returns ":.CONTEXT:SUBJECT"`)
+	refuse("rule.executors", "(null)", "this client executes no data contract rules")
+	return t
+}

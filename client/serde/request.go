@@ -1,0 +1,141 @@
+package serde
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+const (
+	mediaType   = "application/vnd.schemaregistry.v1+json"
+	maxResponse = 256 << 20
+)
+
+// Request makes any call of the REST API, with the Registry's authentication and retries. Use it for calls that have no
+// method here:
+//
+//	err := r.Request(ctx, "PUT", "/config/"+url.PathEscape(subject), map[string]string{"compatibility": "FULL"}, nil)
+//
+// path is escaped, and may have a query. body is sent as JSON, and the result is decoded into response; both may be nil.
+// If the request fails, the error is an *Error.
+func (r *Registry) Request(ctx context.Context, method, path string, body, response any) error {
+	if !strings.HasPrefix(path, "/") {
+		return fmt.Errorf("the path %q must begin with a slash", path)
+	}
+	var payload []byte
+	if body != nil {
+		var err error
+		if payload, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	began, wait := time.Now(), min(r.backoff, r.backoffMax)
+	for retry := 0; ; retry++ {
+		failed := r.tryEndpoints(ctx, method, path, payload, response)
+		if failed == nil {
+			return nil
+		}
+		pause := wait - rand.N(wait/4+1)
+		if !failed.retriable() || retry == r.retries || time.Since(began)+pause >= r.timeout {
+			return failed
+		}
+		select {
+		case <-time.After(pause):
+			wait = min(2*wait, r.backoffMax)
+		case <-ctx.Done():
+			if !errors.Is(failed, context.Cause(ctx)) {
+				return fmt.Errorf("%w; the last attempt: %w", context.Cause(ctx), failed)
+			}
+			return failed
+		}
+	}
+}
+
+// tryEndpoints sends a request to each URL until one responds. It begins with the one that responded last.
+func (r *Registry) tryEndpoints(ctx context.Context, method, path string, payload []byte, response any) (failed *Error) {
+	first := int(r.current.Load())
+	for i := range r.endpoints {
+		at := (first + i) % len(r.endpoints)
+		if failed = r.attempt(ctx, r.endpoints[at], method, path, payload, response); failed == nil || !failed.retriable() {
+			r.current.Store(int32(at))
+			break
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return failed
+}
+
+func (r *Registry) attempt(ctx context.Context, to endpoint, method, path string, payload []byte, response any) *Error {
+	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	defer cancel()
+	noResponse := func(err error) *Error {
+		if outer, ok := err.(*url.Error); ok { // its text repeats the URL
+			err = outer.Err
+		}
+		return &Error{URL: to.url, Err: err}
+	}
+	q, err := http.NewRequestWithContext(ctx, method, to.url+path, bytes.NewReader(payload))
+	if err != nil {
+		return noResponse(err)
+	}
+	q.Header.Set("Accept", mediaType+", application/json")
+	q.Header.Set("Content-Type", mediaType)
+	secrets, err := to.authorize(q)
+	if err != nil {
+		return noResponse(err)
+	}
+	res, err := r.http.Do(q)
+	if err != nil {
+		return noResponse(err)
+	}
+	defer res.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(res.Body, maxResponse+1))
+	switch {
+	case err != nil:
+		return noResponse(err)
+	case len(b) > maxResponse:
+		return &Error{URL: to.url, Status: res.StatusCode, Err: fmt.Errorf("the body has more than %d MiB", maxResponse>>20)}
+	case res.StatusCode >= 300:
+		if res.StatusCode == http.StatusUnauthorized {
+			r.token.forget(struct{}{})
+		}
+		return refusal(to.url, res.StatusCode, b, secrets)
+	case response != nil && res.StatusCode != http.StatusNoContent:
+		if err := json.Unmarshal(b, response); err != nil {
+			return &Error{URL: to.url, Status: res.StatusCode, Err: fmt.Errorf("the body is not the expected JSON: %w", err)}
+		}
+	}
+	return nil
+}
+
+func refusal(address string, status int, body []byte, secrets []string) *Error {
+	var said struct {
+		Code    int    `json:"error_code"`
+		Message string `json:"message"`
+	}
+	_ = json.Unmarshal(body, &said) // the page of a proxy has no code
+	e := &Error{URL: address, Status: status, Code: said.Code, Message: said.Message}
+	// Other messages are about subjects and schemas. To redact a word there would show that it is the password.
+	if e.Unavailable() {
+		e.Message = redact(e.Message, secrets)
+	}
+	return e
+}
+
+// checkRedirect refuses a redirect that would turn a POST into a GET, or send credentials without TLS.
+func checkRedirect(q *http.Request, via []*http.Request) error {
+	if first := via[0]; len(via) >= 10 || q.Method != first.Method || first.URL.Scheme == "https" && q.URL.Scheme != "https" {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
