@@ -4,6 +4,7 @@ import (
 	"log/slog"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
@@ -11,6 +12,8 @@ import (
 type Config struct {
 	// Registry is the URL of a schema registry. Empty: there is none.
 	Registry string
+	// RegistryClient takes the place of Registry.
+	RegistryClient *serde.Registry
 	// Faults is the cluster that the switches disturb. Nil: there are no switches.
 	Faults *fakebroker.Cluster
 	// Bootstrap is the address on the page and in copied commands. Empty: the client's first seed.
@@ -29,6 +32,9 @@ type Option func(*Config)
 // Registry sets the URL of a schema registry with Confluent's API. The console shows its schemas and decodes records with them.
 // A login goes into the URL: http://USER:PASSWORD@HOST.
 func Registry(url string) Option { return func(c *Config) { c.Registry = url } }
+
+// RegistryClient is Registry with a client of your own, for a registry that needs a bearer token or settings for TLS.
+func RegistryClient(r *serde.Registry) Option { return func(c *Config) { c.RegistryClient = r } }
 
 // Faults adds switches that stop, pause and start the brokers of k, and split its network. k is the cluster of the console's client.
 func Faults(k *fakebroker.Cluster) Option { return func(c *Config) { c.Faults = k } }

@@ -48,7 +48,9 @@ func New(cl *client.Client, opts ...Option) (*Console, error) {
 		opt(&c.cfg)
 	}
 	c.cfg.Bootstrap, c.cfg.Logger = cmp.Or(c.cfg.Bootstrap, cl.Config().Seeds[0]), cmp.Or(c.cfg.Logger, slog.Default())
-	if c.cfg.Registry != "" {
+	if c.cfg.RegistryClient != nil {
+		c.source.Registry = seam.Wrap(c.cfg.RegistryClient)
+	} else if c.cfg.Registry != "" {
 		var err error
 		if c.source.Registry, err = seam.New(c.cfg.Registry); err != nil {
 			return nil, fmt.Errorf("console: the registry %w", err)

@@ -7,6 +7,7 @@
 //	}
 //
 // Outside of tests, New makes an http.Handler. The commands 'ottla dev' and 'ottla registry serve' serve one.
+// Package client/serde is the client.
 //
 // # What it stores
 //
@@ -36,6 +37,7 @@
 // # For maintainers
 //
 //	config.go registry.go start.go   settings, New, Start
+//	transport.go                     requests without a socket
 //	http.go query.go errors.go       the calls, what requests say, and the codes of errors
 //	subjects.go ids.go               reading
 //	register.go contract.go          a schema arrives; what it inherits from the version before it
@@ -48,7 +50,7 @@
 //	internal/schema                  what the kinds of schemas have in common
 //	internal/avro internal/jsonschema internal/protobuf   one package for each kind
 //	internal/ordered                 JSON with its order
-//	seam                             a client of any registry, for the command line and the console
+//	seam                             records as JSON, for the command line and the console; it uses client/serde
 //
 // A request that changes something proposes records (proposal, removal). Only Catalog.Apply changes the state, when the records come back
 // from the topic.

@@ -20,7 +20,7 @@ import (
 // consoleCmd serves the web console for any cluster.
 type consoleCmd struct {
 	connection
-	Registry string `short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"A schema registry, to show its schemas and to decode records. A login goes into the URL: http://USER:PASSWORD@HOST."`
+	Registry string `short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"A schema registry, to show its schemas and to decode records (default: schema.registry.url of the properties). A login goes into the URL: http://USER:PASSWORD@HOST."`
 	ReadOnly bool   `help:"Refuse all changes: no records are sent, no offsets reset, no topics created or changed."`
 	Listen   string `default:"127.0.0.1" placeholder:"HOST" help:"Listen on this address instead of 127.0.0.1. With 0.0.0.0 other machines can connect, and need the token."`
 	Port     uint16 `default:"8080" help:"TCP port. 0 takes a free one."`
@@ -29,6 +29,10 @@ type consoleCmd struct {
 
 // Run serves until ctx ends. Each change is logged to stderr.
 func (c *consoleCmd) Run(ctx context.Context, io streams) error {
+	schemas, err := c.registry(c.Registry, "")
+	if err != nil {
+		return err
+	}
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Listen, strconv.Itoa(int(c.Port))))
 	if errno.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("port %d for the console is taken: use another --port (0 takes a free one)", c.Port)
@@ -39,7 +43,7 @@ func (c *consoleCmd) Run(ctx context.Context, io streams) error {
 	address := c.address(l.Addr().(*net.TCPAddr))
 	return c.on(ctx, io, func(s *session) error {
 		log := slog.NewTextHandler(io.err, nil)
-		pages, err := console.New(s.cl, console.Registry(c.Registry), console.Token(c.Token), console.Logger(slog.New(log)),
+		pages, err := console.New(s.cl, console.RegistryClient(schemas), console.Token(c.Token), console.Logger(slog.New(log)),
 			func(cfg *console.Config) { cfg.ReadOnly = c.ReadOnly })
 		if err != nil {
 			return &exitError{exitUsage, err}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -61,4 +62,26 @@ func TestRegistryChecksSchemas(t *testing.T) {
 
 func TestNoRegistryEndsWithThreeAndSaysWhatToDo(t *testing.T) {
 	require.Contains(t, fails(t, exitConnect, "registry", "subjects", "-r", "http://ann:secret@127.0.0.1:1"), "is it running?")
+}
+
+// One file, as Confluent Cloud hands it out, serves the commands for the cluster and those for the registry.
+func TestRegistryCommandsReadTheProperties(t *testing.T) {
+	startBroker(t)
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if user, password, _ := q.BasicAuth(); user != "ann" || password != "sesame" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		io.WriteString(w, `[{"subject":"orders-value","version":2,"id":7,"schema":"\"int\""}]`)
+	}))
+	defer site.Close()
+	t.Setenv("SCHEMA_REGISTRY_URL", "")
+	file := filepath.Join(t.TempDir(), "cloud.properties")
+	require.NoError(t, os.WriteFile(file, []byte("session.timeout.ms=45000\nschema.registry.url="+site.URL+
+		"\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=ann:sesame\n"), 0o600))
+	succeeds(t, "topics", "list", "--command-config", file)
+	require.Contains(t, succeeds(t, "registry", "subjects", "--command-config", file), "orders-value  2        7   AVRO")
+	refused := fails(t, exitFailed, "registry", "subjects", "--command-config", file, "-X", "basic.auth.user.info=ann:barley")
+	require.Contains(t, refused, "401 Unauthorized; check the credentials")
+	require.NotContains(t, refused, "barley")
+	require.Contains(t, fails(t, exitUsage, "registry", "subjects", "-r", "nowhere"), `--registry "nowhere" is no URL`)
 }

@@ -1,4 +1,5 @@
-// Package seam is the client of a schema registry that the command line and the console share. It has no compatibility promise.
+// Package seam shows schemas and records to people, for the command line and the console. Its requests go through package
+// client/serde, which is the client for programs.
 //
 //	client.go   requests; versions of subjects; "would this be accepted?"
 //	schemas.go  schemas by their ids, with those that they refer to
@@ -12,82 +13,70 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
-)
-
-// Limits of one request.
-const (
-	timeout   = 30 * time.Second
-	maxAnswer = 256 << 20
 )
 
 // ErrUnreachable means that the registry has not answered.
 var ErrUnreachable = errors.New("cannot reach the registry")
 
-// Client asks a registry that speaks Confluent's API. Any goroutine may use it.
+// Client reads a registry that speaks Confluent's API. Any goroutine may use it.
 type Client struct {
-	base  *url.URL
-	http  http.Client
-	cache cache
+	registry *serde.Registry
+	cache    cache
 }
 
-// New returns a client. A login is a part of the address.
+// New returns a client. Credentials are a part of the address.
 func New(address string) (*Client, error) {
-	base, err := url.Parse(address)
-	if err != nil || base.Host == "" {
-		return nil, fmt.Errorf("%s is no URL: write http://HOST:PORT", address[strings.LastIndexByte(address, '@')+1:])
+	r, err := Connect(serde.URL(address))
+	if wrong, ok := errors.AsType[*client.FieldError](err); ok {
+		return nil, errors.New(wrong.Reason)
+	} else if err != nil {
+		return nil, err
 	}
-	return &Client{base: base, http: http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment}, Timeout: timeout}}, nil
+	return Wrap(r), nil
 }
+
+// Connect is serde.NewRegistry with defaults for a person who waits: no retries, and time for long lists.
+func Connect(opts ...serde.RegistryOption) (*serde.Registry, error) {
+	return serde.NewRegistry(append([]serde.RegistryOption{serde.Retries(0), serde.Timeout(30 * time.Second)}, opts...)...)
+}
+
+// Wrap returns a client that sends its requests through r.
+func Wrap(r *serde.Registry) *Client { return &Client{registry: r} }
 
 // Disconnect closes the connections that no request uses.
-func (c *Client) Disconnect() { c.http.CloseIdleConnections() }
+func (c *Client) Disconnect() { _ = c.registry.Close() }
 
 // Get asks for a path and decodes the answer. An answer that is no success is a *registry.Error.
 func (c *Client) Get(ctx context.Context, answer any, query string, path ...string) error {
-	return c.call(ctx, "GET", path, query, nil, answer)
+	escaped := make([]string, len(path))
+	for i, part := range path {
+		escaped[i] = url.PathEscape(part)
+	}
+	return translate(c.registry.Request(ctx, "GET", "/"+strings.Join(escaped, "/")+query, nil, answer))
 }
 
-func (c *Client) call(ctx context.Context, method string, path []string, query string, body []byte, answer any) error {
-	address := strings.TrimSuffix(c.base.String(), "/")
-	for _, part := range path {
-		address += "/" + url.PathEscape(part)
-	}
-	q, err := http.NewRequestWithContext(ctx, method, address+query, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	q.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
-	res, err := c.http.Do(q)
-	if err != nil {
-		if why, ok := errors.AsType[*url.Error](err); ok { // its own text repeats the URL
-			err = why.Err
-		}
-		return fmt.Errorf("%w at %s: %w", ErrUnreachable, c.base.Redacted(), err)
-	}
-	defer res.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
-	if err != nil {
-		return fmt.Errorf("the registry's answer: %w", err)
-	}
-	if res.StatusCode >= 300 {
-		refusal := &registry.Error{}
-		if json.Unmarshal(b, refusal) != nil || refusal.Code == 0 {
-			return fmt.Errorf("%s is no schema registry: it answered %s", c.base.Redacted(), res.Status)
+// translate turns an error of package serde into ErrUnreachable or a *registry.Error, where one of them fits.
+func translate(err error) error {
+	e, ok := errors.AsType[*serde.Error](err)
+	switch {
+	case ok && e.Status == 0:
+		return fmt.Errorf("%w at %s: %w", ErrUnreachable, e.URL, e.Err)
+	case ok && e.Code != 0:
+		refusal := &registry.Error{Code: e.Code, Message: e.Message}
+		if prefix, ok := strings.CutSuffix(err.Error(), e.Error()); ok && prefix != "" { // such as the name of a reference
+			return fmt.Errorf("%s%w", prefix, refusal)
 		}
 		return refusal
 	}
-	if err := json.Unmarshal(b, answer); err != nil {
-		return fmt.Errorf("%s is no schema registry: %w", c.base.Redacted(), err)
-	}
-	return nil
+	return err
 }
 
 // Reference names a schema that another one needs.
@@ -120,10 +109,28 @@ func (v Version) Readable() string {
 	return b.String()
 }
 
+func (v Version) schema() serde.Schema {
+	s := serde.Schema{Subject: v.Subject, Type: serde.Type(v.Type), Text: v.Schema}
+	for _, ref := range v.References {
+		s.References = append(s.References, serde.Reference(ref))
+	}
+	return s
+}
+
 // Subjects returns the newest version of each subject.
 func (c *Client) Subjects(ctx context.Context) (all []Version, err error) {
-	err = c.Get(ctx, &all, "?latestOnly=true", "schemas")
-	return all, err
+	latest, err := c.registry.LatestSchemas(ctx)
+	if err != nil {
+		return nil, translate(err)
+	}
+	all = make([]Version, len(latest))
+	for i, s := range latest {
+		all[i] = Version{Subject: s.Subject, Version: s.Version, ID: s.ID, Type: string(s.Type), Schema: s.Text}
+		for _, ref := range s.References {
+			all[i].References = append(all[i].References, Reference(ref))
+		}
+	}
+	return all, nil
 }
 
 // Version returns a version of a subject: a number, or "latest".
@@ -134,20 +141,6 @@ func (c *Client) Version(ctx context.Context, subject, version string) (v Versio
 
 // Check returns the reasons why a subject would refuse a schema. It registers nothing.
 func (c *Client) Check(ctx context.Context, subject string, schema Version) ([]string, error) {
-	var verdict struct {
-		Compatible bool     `json:"is_compatible"`
-		Messages   []string `json:"messages"`
-	}
-	body, err := json.Marshal(schema)
-	if err != nil {
-		return nil, err
-	}
-	err = c.call(ctx, "POST", []string{"compatibility", "subjects", subject, "versions"}, "?verbose=true", body, &verdict)
-	if refusal, ok := errors.AsType[*registry.Error](err); ok && refusal.Code == 42201 {
-		return []string{refusal.Message}, nil
-	}
-	if err == nil && !verdict.Compatible && len(verdict.Messages) == 0 {
-		verdict.Messages = []string{"incompatible with a version of the subject"}
-	}
-	return verdict.Messages, err
+	reasons, err := c.registry.Check(ctx, subject, schema.schema())
+	return reasons, translate(err)
 }

@@ -3,7 +3,6 @@ package seam
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -11,15 +10,13 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/avro"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/jsonschema"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/protobuf"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
 const (
-	maxCached   = 500 // schemas
-	maxImports  = 1000
+	maxCached   = 500              // schemas
 	keepSchema  = time.Minute      // a registry in memory gives the same ids to other schemas after a restart
 	keepFailure = 10 * time.Second // so that not every record causes a request
 	findTimeout = 5 * time.Second
@@ -87,7 +84,7 @@ func (c *Client) load(ctx context.Context, a address, f *found) error {
 		return err
 	}
 	c.name(ctx, a, &f.version)
-	imports, err := c.imports(ctx, f.version, nil, map[Reference]bool{})
+	imports, err := c.imports(ctx, f.version)
 	if err != nil {
 		return err
 	}
@@ -119,23 +116,11 @@ func (c *Client) name(ctx context.Context, a address, v *Version) {
 	}
 }
 
-// imports appends the schemas that v refers to, each after those that it needs itself.
-func (c *Client) imports(ctx context.Context, v Version, all []schema.Import, seen map[Reference]bool) ([]schema.Import, error) {
-	for _, ref := range v.References {
-		if seen[ref] {
-			continue
-		}
-		if seen[ref] = true; len(seen) > maxImports {
-			return nil, fmt.Errorf("the schema refers to more than %d others", maxImports)
-		}
-		other, err := c.Version(ctx, catalog.Qualify(v.Subject, ref.Subject), strconv.Itoa(ref.Version))
-		if err != nil {
-			return nil, fmt.Errorf("the reference '%s': %w", ref.Name, err)
-		}
-		if all, err = c.imports(ctx, other, all, seen); err != nil {
-			return nil, err
-		}
-		all = append(all, schema.Import{Name: ref.Name, Text: other.Schema})
+// imports returns the schemas that v refers to, each after those that it needs itself.
+func (c *Client) imports(ctx context.Context, v Version) (all []schema.Import, err error) {
+	found, err := c.registry.Imports(ctx, v.schema())
+	for _, i := range found {
+		all = append(all, schema.Import(i))
 	}
-	return all, nil
+	return all, translate(err)
 }
