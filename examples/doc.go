@@ -14,7 +14,7 @@
 //	setup       create and change topics at the start of a service
 //	secured     TLS and a login
 //	msk         the IAM login of Amazon MSK
-//	avro        records in Avro, with a schema registry. A module of its own: go run -C examples/avro .
+//	avro        records in Avro, with a schema registry.
 //
 // Tests to start from:
 //

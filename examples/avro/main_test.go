@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/producer"
@@ -16,17 +16,17 @@ import (
 func TestAnOrderOfTheFirstVersionGetsTheDefault(t *testing.T) {
 	k := fakebroker.Start(t)
 	reg := registry.Start(t, k)
-	schemas, err := sr.NewClient(sr.URLs(reg.URL))
+	schemas, err := serde.NewRegistry(serde.URL(reg.URL))
 	require.NoError(t, err)
-	first, err := schemas.CreateSchema(t.Context(), topic+"-value",
-		sr.Schema{Schema: `{"type":"record","name":"Order","fields":[{"name":"item","type":"string"},{"name":"cents","type":"int"}]}`})
+	first, err := schemas.Register(t.Context(), topic+"-value",
+		serde.Schema{Text: `{"type":"record","name":"Order","fields":[{"name":"item","type":"string"},{"name":"cents","type":"int"}]}`})
 	require.NoError(t, err)
 	cl, err := client.New(client.Cluster(k))
 	require.NoError(t, err)
 	defer cl.Close()
 	p, err := producer.New(cl)
 	require.NoError(t, err)
-	_, err = p.Send(t.Context(), producer.Record{Topic: topic, Value: []byte{0, 0, 0, 0, byte(first.ID), 2 * 3, 'p', 'e', 'n', 2 * 50}})
+	_, err = p.Send(t.Context(), producer.Record{Topic: topic, Key: []byte("ann"), Value: []byte{0, 0, 0, 0, byte(first.ID), 2 * 3, 'p', 'e', 'n', 2 * 50}})
 	require.NoError(t, err)
 
 	var out strings.Builder
