@@ -27,7 +27,11 @@ var languages = []string{"python", "javascript", "golang"}
 // peer runs one of the programs in peers.
 func peer(t *testing.T, stdin string, args ...string) string {
 	t.Helper()
-	cmd := exec.Command(os.Getenv("OTTLA_PYTHON"), append([]string{"peers/schemas.py"}, args[1:]...)...)
+	script := "peers/schemas.py"
+	if args[2] == "evolved" {
+		script = "peers/evolved.py"
+	}
+	cmd := exec.Command(os.Getenv("OTTLA_PYTHON"), append([]string{script}, args[1:]...)...)
 	switch args[0] {
 	case "golang":
 		cmd = exec.Command("go", append([]string{"run", "-C", "peers/confluent", "."}, args[1:]...)...)

@@ -2,6 +2,7 @@
 // franz-go, and Apache Avro for Java. They need no Apache Kafka, so they are apart from the other tests.
 //
 //	clients_test.go  every call that the clients have; records that one writes and the others read, through a topic
+//	serde_test.go    package client/serde and Confluent's serializers read each other, with references and two versions
 //	avro_test.go     thousands of pairs of schemas get the verdict, and the text, of Apache Avro
 //	peers/           the programs that use the clients
 //

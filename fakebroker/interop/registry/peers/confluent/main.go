@@ -22,7 +22,7 @@ import (
 )
 
 func main() {
-	map[string]func(){"calls": calls, "write": write, "read": read}[os.Args[2]]()
+	map[string]func(){"calls": calls, "write": write, "read": read, "evolved": evolved}[os.Args[2]]()
 }
 
 // client returns a new one, which has nothing in its caches.
