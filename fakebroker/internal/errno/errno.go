@@ -19,8 +19,10 @@ var windowsCodes = map[syscall.Errno][]syscall.Errno{
 }
 
 // Of returns the error that a socket of this system has for a code. errors.Is matches it with the code on Windows too.
-func Of(code syscall.Errno) error {
-	if runtime.GOOS != "windows" {
+func Of(code syscall.Errno) error { return of(runtime.GOOS, code) }
+
+func of(system string, code syscall.Errno) error {
+	if system != "windows" {
 		return code
 	}
 	if code == syscall.EPIPE { // Windows reports a reset when the peer has closed

@@ -33,3 +33,11 @@ func TestErrorsOfRealSocketsMatch(t *testing.T) {
 	_, err = net.Dial("tcp", addr)
 	require.True(t, Is(err, syscall.ECONNREFUSED), "%v", err)
 }
+
+func TestErrorsForWindowsHaveBothCodes(t *testing.T) {
+	for code, native := range map[syscall.Errno]syscall.Errno{syscall.EPIPE: 10054, syscall.ECONNREFUSED: 10061} {
+		require.ErrorIs(t, of("windows", code), code)
+		require.ErrorIs(t, of("windows", code), native)
+		require.Equal(t, code, of("linux", code))
+	}
+}
