@@ -53,9 +53,3 @@ func (e *Error) Unavailable() bool {
 func (e *Error) retriable() bool {
 	return e.Status == 0 || e.Status == http.StatusRequestTimeout || e.Status == http.StatusTooManyRequests || e.Status >= 500
 }
-
-// setupError means that the Serde's own schema cannot be used. No record is at fault.
-type setupError struct{ error }
-
-func (e setupError) Unwrap() error   { return e.error }
-func (setupError) Unavailable() bool { return true }

@@ -28,6 +28,25 @@ func TestAvroReadsOlderAndNewerVersions(t *testing.T) {
 	})
 }
 
+func TestAStructThatLacksAFieldIsTheProgramsFault(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		type misspelt struct {
+			Item  string `avro:"item"`
+			Cents int64  `avro:"cnets"`
+		}
+		_, err := avroserde.New[misspelt](s.Registry, orderV2)
+		require.ErrorContains(t, err, "missing field cents")
+
+		list := `{"type":"array","items":` + orderV2 + `}`
+		data := encode(t, must(avroserde.New[[]Order](s.Registry, list)), "lists", []Order{book})
+		_, err = must(avroserde.New[[]misspelt](s.Registry, list)).Decode("lists", nil, data)
+		require.True(t, unavailable(err), "%v", err)
+
+		_, err = avroserde.New[any](s.Registry, `{"type":"record","name":"List","fields":[{"name":"next","type":["List","null"]}]}`)
+		require.NoError(t, err, "zeros are no value of this schema")
+	})
+}
+
 func TestAvroBytesHaveNoLength(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		blobs := must(avroserde.New[[]byte](s.Registry, `"bytes"`))

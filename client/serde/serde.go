@@ -75,7 +75,7 @@ func (s *Serde[T]) codec(ctx context.Context, subject string) (format.Codec[T], 
 			c, err = s.format.Compile(own.Imports, s.validate)
 		}
 		if err != nil {
-			err = setupError{fmt.Errorf("the program's %s schema: %w", s.format.Type, err)}
+			err = format.SetupError{Err: fmt.Errorf("the program's %s schema: %w", s.format.Type, err)}
 		}
 		return c, never, err
 	})

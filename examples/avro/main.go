@@ -1,4 +1,4 @@
-// Command avro sends an order in Avro and reads the topic back. The schema is in a registry, and the record has only its id,
+// Command avro sends an order in Avro and reads it back. The schema is in a registry, and the record has only its id,
 // as Confluent's serializers write it. Start "ottla dev", and then: go run ./examples/avro
 package main
 
@@ -68,7 +68,7 @@ func run(ctx context.Context, cluster client.Option, url string, out io.Writer) 
 	if err != nil {
 		return err
 	}
-	c, err := consumer.New(cl, consumer.Topics(topic), consumer.From(consumer.Earliest), consumer.UntilEnd())
+	c, err := consumer.New(cl, consumer.Group("avro-example"), consumer.Topics(topic), consumer.From(consumer.Earliest), consumer.UntilEnd())
 	if err != nil {
 		return err
 	}

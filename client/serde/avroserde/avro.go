@@ -5,8 +5,10 @@
 package avroserde
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,7 +24,7 @@ import (
 // that the writer did not have get their defaults, and fields that the schema does not have are skipped.
 //
 // schema may be empty. Records are then read with the schema that wrote them, and Encoder needs serde.UseLatest.
-// New sends no request.
+// Otherwise a struct needs a field for each field of the schema. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
 	f := format.Format[T]{Type: string(serde.Avro), Text: schema, Name: recordName(schema)}
 	f.Compile = func(imports []format.Import, _ bool) (format.Codec[T], error) {
@@ -30,13 +32,27 @@ func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.
 			return codec[T]{}, nil
 		}
 		own, err := parse(format.Source{Text: schema, Imports: imports})
-		return codec[T]{own}, err
+		if err != nil {
+			return nil, err
+		}
+		// Zeros are a value of nearly every schema. Decoding them finds a misspelt tag before the first record does.
+		_, err = own.Decode(make([]byte, 4096), new(T))
+		return codec[T]{own}, missingField(err)
 	}
 	s := new(serde.Serde[T])
 	if err := format.Init(s, r, f, opts); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+// missingField returns an error if err says that a struct lacks a field of the program's schema, and nil otherwise.
+func missingField(err error) error {
+	e, ok := errors.AsType[*avro.SemanticError](err)
+	if !ok || e.Err == nil || !strings.HasPrefix(e.Err.Error(), "missing field") {
+		return nil
+	}
+	return format.SetupError{Err: fmt.Errorf("%w: add a field with that name in its avro tag, or remove it from the schema", err)}
 }
 
 // recordName returns the full name of a named type, and "" for other schemas.
@@ -115,9 +131,12 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 			payload = append(binary.AppendVarint(nil, int64(len(payload))), payload...)
 		}
 		rest, err := schema.Decode(payload, &v, opts...)
-		if err == nil && len(rest) > 0 {
-			err = fmt.Errorf("%d bytes are left after the value", len(rest))
+		if err != nil {
+			return v, cmp.Or(missingField(err), err)
 		}
-		return v, err
+		if len(rest) > 0 {
+			return v, fmt.Errorf("%d bytes are left after the value", len(rest))
+		}
+		return v, nil
 	}}}, nil
 }

@@ -62,6 +62,15 @@ func Refused[T any](name string, why error) Message[T] {
 	return Message[T]{Name: name, Decode: func([]byte) (v T, _ error) { return v, why }}
 }
 
+// SetupError means that the program's own schema or type cannot be used. No record is at fault.
+type SetupError struct{ Err error }
+
+func (e SetupError) Error() string { return e.Err.Error() }
+func (e SetupError) Unwrap() error { return e.Err }
+
+// Unavailable keeps the records out of the dead letters.
+func (SetupError) Unavailable() bool { return true }
+
 // Source is a schema of the registry. Each import follows those that it needs.
 type Source struct {
 	Text    string
