@@ -3,6 +3,7 @@ package ledger
 import (
 	"fmt"
 	"hash/maphash"
+	"maps"
 	"sync"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
@@ -112,6 +113,28 @@ func (l *Ledger) Started(who machine.Replica, e *machine.Election, log *machine.
 		}
 		l.elected(who, c, nil, *e)
 	}
+}
+
+// Complete reports whether a replica has all that is committed on its disk.
+func (l *Ledger) Complete(who machine.Replica) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := l.copies[who]
+	return c != nil && l.holds(c, l.high, l.committed[l.high])
+}
+
+// Lost forgets a replica whose disk is gone. Epochs that no other disk has heard of may then be used again.
+func (l *Ledger) Lost(who machine.Replica) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.copies, who)
+	known := int32(0)
+	for _, c := range l.copies {
+		known = max(known, c.election.Epoch)
+	}
+	maps.DeleteFunc(l.leaders, func(epoch int32, _ reign) bool { return epoch > known })
+	maps.DeleteFunc(l.sums, func(at place, _ uint64) bool { return at.epoch > known })
+	maps.DeleteFunc(l.votes, func(b ballot, _ machine.Replica) bool { return b.epoch > known })
 }
 
 func (c *copied) end() int64 {

@@ -40,7 +40,7 @@ var mistakes = []mistaken{
 	replica(machine.BelievesWatermark, 6, 0),
 	replica(machine.IgnoresDivergence, 3, 5),
 	replica(machine.IgnoresDivergence, 4, 3),
-	replica(machine.CutsTooLittle, 3, 10),
+	replica(machine.CutsTooLittle, 3, 1),
 	replica(machine.FetchesUnflushed, 6, 0),
 	replica(machine.KeepsVotersOnCut, 7, 3),
 	replica(machine.ChangesBeforeCommit, 7, 109),

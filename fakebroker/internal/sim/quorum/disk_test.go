@@ -22,6 +22,7 @@ type disk struct {
 	part     file
 	fuse     int // so many writes until the node crashes; 0: it does not
 	full     bool
+	caughtUp bool // or else it is empty, or has been
 }
 
 type stored struct {
@@ -55,6 +56,14 @@ func (d *disk) WriteElection(e machine.Election) error {
 		return err
 	}
 	d.election = &e
+	return nil
+}
+
+func (d *disk) CaughtUp() error {
+	if err := d.burn(); err != nil {
+		return err
+	}
+	d.caughtUp = true
 	return nil
 }
 

@@ -18,6 +18,7 @@
 //
 //	seed_test.go    the seeds, and that the places worth reaching are reached
 //	growth_test.go  the same while a static quorum becomes dynamic, and observers join by themselves
+//	loss_test.go    the same while any subset of the disks is lost
 //	story_test.go   the stories in testdata: read them first
 //	bank_test.go    mistakes on purpose, and which promise each breaks
 //	world_test.go   who is there

@@ -14,7 +14,7 @@ import (
 
 // TestGrowingQuorum has the faults of TestQuorum. Meanwhile a static quorum becomes dynamic, and observers make themselves voters.
 func TestGrowingQuorum(t *testing.T) {
-	runSeeds(t, func(w *world) { w.grows = true }, []string{"upgrade", "upgrade refused", "upgrade written again", "a new disk took the vote of the old one"})
+	runSeeds(t, usual, func(w *world) { w.grows = true }, []string{"upgrade", "upgrade refused", "upgrade written again", "a new disk took the vote of the old one"})
 }
 
 // upgrade asks every leader to raise kraft.version now and then, also one that is cut off.

@@ -76,6 +76,9 @@ func (n *node) goOn() {
 // start opens the folder.
 func (n *node) start() {
 	w := n.w
+	if w.Now.Before(w.quiet) {
+		return
+	}
 	o := machine.DefaultOptions()
 	o.ClusterID, o.Self, o.Static, o.CampaignAtOnce = "cluster", n.voter(), n.static, n.id == 1
 	o.Rand = w.roles.Int64N
@@ -89,6 +92,7 @@ func (n *node) start() {
 		}
 	}
 	log := n.disk.history()
+	log.CatchingUp = !n.disk.caughtUp && len(n.static) > 1 && n.static.Has(n.key())
 	n.life++
 	w.book.Started(n.key(), n.disk.election, &log, func(from int64) []byte { return n.disk.read(from, 1<<30) })
 	n.state = state{}

@@ -3,6 +3,7 @@
 package quorum
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -21,7 +22,7 @@ import (
 const usual = 40
 
 var (
-	seeds   = flag.Uint64("seeds", usual, "how many seeds to run")
+	seeds   = flag.Uint64("seeds", 0, "how many seeds to run; 0: a sample")
 	oneSeed = flag.Int64("seed", -1, "the only seed to run; with -v it tells what happens")
 )
 
@@ -72,6 +73,9 @@ func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (ou
 	for range 20 {
 		w.run(clockwork.Between(w.fault, 0, 4*time.Second))
 		w.misfortune()
+		if w.loses && clockwork.Chance(w.fault, 4) {
+			w.disaster()
+		}
 	}
 	w.peace()
 	w.until(30*time.Second, "a leader that writes", func() bool { return w.leader() != nil && w.write() })
@@ -97,11 +101,11 @@ var wanted = []string{
 	"fault: new disk", "fault: clock jumps", "fault: move", "fault: leave office", "fault: split", "fault: cut", "fault: pause", "fault: crash",
 }
 
-func TestQuorum(t *testing.T) { runSeeds(t, nil, wanted) }
+func TestQuorum(t *testing.T) { runSeeds(t, usual, nil, wanted) }
 
-func runSeeds(t *testing.T, prepare func(*world), wanted []string) {
+func runSeeds(t *testing.T, sample uint64, prepare func(*world), wanted []string) {
 	reach, count, steps, written, failed := map[string]int{}, 0, 0, 0, 0
-	first, last := uint64(0), *seeds
+	first, last := uint64(0), cmp.Or(*seeds, sample)
 	var log func(string, ...any)
 	if *oneSeed >= 0 {
 		first, last = uint64(*oneSeed), uint64(*oneSeed)+1
@@ -131,7 +135,7 @@ func runSeeds(t *testing.T, prepare func(*world), wanted []string) {
 		lines = append(lines, fmt.Sprintf("%8d %s", reach[place], place))
 	}
 	t.Logf("reached:\n%s", strings.Join(lines, "\n"))
-	if *oneSeed >= 0 || *seeds < usual {
+	if *oneSeed >= 0 || last < sample {
 		return
 	}
 	for _, place := range wanted {

@@ -15,8 +15,10 @@ import (
 // world is one run: a quorum, its network and who writes to it.
 type world struct {
 	*clockwork.Clock
-	dynamic bool // the voters stand in the log (kraft.version 1)
-	grows   bool // see TestGrowingQuorum
+	dynamic bool      // the voters stand in the log (kraft.version 1)
+	grows   bool      // see TestGrowingQuorum
+	loses   bool      // see TestLossOfDisksInAQuorum
+	quiet   time.Time // no process starts before: what was under way to a lost disk has not survived its machine
 
 	// Streams of chance, one for each purpose, so that a new draw of one does not shift the others.
 	net, disk, work, fault, roles *rand.Rand
