@@ -26,6 +26,8 @@ func (d *disk) WriteElection(e machine.Election) error {
 	return d.n.putOff.vote(s, writeState(d.n.o.FS, d.n.o.Dir, s))
 }
 
+func (d *disk) CaughtUp() error { return d.n.caughtUp() }
+
 func (d *disk) Cut(offset int64) error { return d.n.o.Log.Truncate(offset, d.now) }
 
 // Append implements machine.Disk: if the disk is only full nothing was written, and the next records may be.

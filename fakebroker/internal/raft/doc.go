@@ -10,6 +10,7 @@
 //   - open.go          what a folder says; Format
 //   - options.go       what a Node is made of
 //   - disk.go          the first half of a step: what has to be on the disk
+//   - catch_up.go      a static voter that begins with an empty log
 //   - put_off.go       a start on a full disk
 //   - state_machine.go Read, Append, WriteCheckpoint, Close
 //   - transport.go     Transport: the way to the other nodes
@@ -23,6 +24,7 @@
 //
 //	00000000000000000000.log .index .timeindex   the log, of package storage
 //	leader-epoch-checkpoint, partition.metadata  also storage's; the topic id is 1
+//	catching-up                                  empty; only until a static voter has copied the log (Apache Kafka ignores it)
 //	quorum-state                                 JSON: newest epoch, its leader, my vote
 //	00000000000000000000-0000000000.checkpoint   what the folder was formatted with
 //	00000000000000000071-0000000001.checkpoint   image of offsets below 71; the epoch is that of offset 70

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
@@ -33,6 +34,7 @@ type Node struct {
 	putOff  putOff   // by a start on a full disk
 	failed  error    // of the disk: the end
 	closed  bool
+	seldom  loggers.Seldom
 	stopped chan struct{} // closed when nobody needs this node any more
 
 	mu   sync.Mutex // of view; nothing is done under it
@@ -46,6 +48,8 @@ type view struct {
 	version   int16
 	voters    Voters
 	failed    error
+
+	catchingUp bool
 }
 
 // Start begins: a node alone leads when it returns.
@@ -108,7 +112,7 @@ func (n *Node) carryOut(now time.Time, ev machine.Event, e machine.Effects) erro
 // tell notes the second half of a step.
 func (n *Node) tell(e *machine.Effects) {
 	for _, note := range e.Notes {
-		if note.Warn {
+		if note.Warn && n.seldom.Due(note.Text, time.Now()) {
 			n.o.Logger.Warn("quorum: " + note.Text)
 		} else {
 			n.o.Logger.Debug("quorum: " + note.Text)
@@ -136,7 +140,7 @@ func (n *Node) tell(e *machine.Effects) {
 // look shows the state machine what has changed.
 func (n *Node) look() {
 	e := n.m.Election()
-	v := view{LeaderAndEpoch{e.Leader, e.Epoch}, n.m.Log().End, n.m.HighWatermark(), n.m.KRaftVersion(), n.m.Voters(), nil}
+	v := view{LeaderAndEpoch{e.Leader, e.Epoch}, n.m.Log().End, n.m.HighWatermark(), n.m.KRaftVersion(), n.m.Voters(), nil, n.m.CatchingUp()}
 	if e.Leader == n.o.Self.ID && !n.m.Leads() {
 		v.leader.LeaderID = NoLeader
 	}

@@ -67,6 +67,9 @@ func Open(now time.Time, o Options) (*Node, error) {
 	if err := n.checkVoters(&state, found); err != nil {
 		return nil, err
 	}
+	if err := n.checkCatchingUp(); err != nil {
+		return nil, err
+	}
 	n.view = view{leader: LeaderAndEpoch{NoLeader, state.LeaderEpoch}, end: n.history.End, high: n.history.End}
 	if o.Transport != nil {
 		if n.view.high = n.history.Start; len(n.files) > 0 {
@@ -82,6 +85,14 @@ func Open(now time.Time, o Options) (*Node, error) {
 
 // checkStart has the log begin behind a checkpoint that was fetched when the process ended. A node alone never fetches one.
 func (n *Node) checkStart(now time.Time) error {
+	if start := n.o.Log.StartOffset(); start > 0 && (len(n.files) == 0 || n.files[len(n.files)-1].ID.Offset < start) {
+		advice := "restore it from a backup"
+		if n.o.Transport != nil {
+			advice = "restore it, or copy the newest one from another controller"
+		}
+		return fmt.Errorf("raft: the file %s is missing: the metadata log begins at offset %d, and that checkpoint has everything before it: %s",
+			n.o.path(fmt.Sprintf("%020d-*%s", start, checkpointSuffix)), start, advice)
+	}
 	if len(n.files) == 0 {
 		return nil
 	}
@@ -134,7 +145,7 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 		}
 		if len(voters) > 1 || voters[0].ID != me.ID {
 			return fmt.Errorf("raft: %s: this folder belongs to a quorum of the voters %s (KRaftVoters in the metadata log), and node %d runs a quorum of its own: "+
-				"name the others in controller.quorum.bootstrap.servers, or use an empty folder", o.path(""), numbers(voters.IDs()), me.ID)
+				"name the others in controller.quorum.bootstrap.servers, or name another data directory", o.path(""), numbers(voters.IDs()), me.ID)
 		}
 		if !voters.Has(machine.Replica{ID: me.ID, DirectoryID: me.DirectoryID}) {
 			return fmt.Errorf("raft: %s: the voter of this folder is node %d with directory id %s, and meta.properties has directory.id %s: restore meta.properties",
@@ -143,11 +154,11 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 		return nil
 	}
 	if ids := slices.Sorted(slices.Values(state.CurrentVoters)); found && len(ids) > 0 && !slices.Equal(ids, o.Voters.IDs()) {
-		mine := fmt.Sprintf("node %d runs a quorum of its own: name all of them in controller.quorum.voters, or use an empty folder", me.ID)
+		mine := fmt.Sprintf("node %d runs a quorum of its own: name all of them in controller.quorum.voters, or name another data directory", me.ID)
 		if len(o.Voters) == 0 {
 			mine = fmt.Sprintf("node %d is configured with none: keep controller.quorum.voters until kraft.version is 1", me.ID)
 		} else if len(o.Voters) > 1 || o.Voters[0].ID != me.ID {
-			mine = fmt.Sprintf("node %d is configured with the voters %s: correct controller.quorum.voters, or use an empty folder", me.ID, numbers(o.Voters.IDs()))
+			mine = fmt.Sprintf("node %d is configured with the voters %s: correct controller.quorum.voters, or name another data directory", me.ID, numbers(o.Voters.IDs()))
 		}
 		return fmt.Errorf("raft: %s: this folder belongs to a quorum of the voters %s (controller.quorum.voters), and %s", o.path(stateFile), numbers(ids), mine)
 	}

@@ -34,6 +34,8 @@ type Options struct {
 	Transport Transport
 	// CampaignAtOnce has the first voter of a new cluster stand for election without waiting for a leader first.
 	CampaignAtOnce bool
+	// NewCluster is the operator's word that no voter has metadata: a majority elects this one. Open refuses a log with records.
+	NewCluster bool
 	// AutoJoin has an observer ask to become a voter.
 	AutoJoin bool
 	// Changed is called after another node leads, more is committed, or the disk has failed. It must not block, and must not
@@ -75,7 +77,7 @@ func (o *Options) machine(static Voters) machine.Options {
 		m = *o.Patience
 	}
 	m.ClusterID, m.Self, m.Static, m.Bootstrap = o.ClusterID, o.Self, static, o.Bootstrap
-	m.CampaignAtOnce, m.AutoJoin, m.Rand = o.CampaignAtOnce, o.AutoJoin, o.Rand
+	m.CampaignAtOnce, m.NewCluster, m.AutoJoin, m.Rand = o.CampaignAtOnce, o.NewCluster, o.AutoJoin, o.Rand
 	return m
 }
 

@@ -368,6 +368,22 @@ func TestACheckpointAheadOfTheLogIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "checkpoint 00000000000000000007-0000000003 is ahead of the log, which ends at 0")
 }
 
+func TestAMissingCheckpointIsNamed(t *testing.T) {
+	fsys := vfs.NewMem()
+	o := options(t, newLog(t), fsys)
+	o.Retention.Bytes = 1
+	require.NoError(t, Format(at, o, values("level")))
+	q, _, err := start(o, new(collected).load)
+	require.NoError(t, err)
+	_, err = q.Append(at, 1, values("a", "b"))
+	require.NoError(t, err)
+	id := CheckpointID{Offset: 5, Epoch: 1}
+	require.NoError(t, q.WriteCheckpoint(at, id, at.UnixMilli(), list("ab")))
+	require.NoError(t, fsys.Remove("/m/"+id.String()+checkpointSuffix))
+	_, _, err = start(o, new(collected).load)
+	require.ErrorContains(t, err, "the file /m/00000000000000000005-*.checkpoint is missing: the metadata log begins at offset 5")
+}
+
 func ExampleOpen() {
 	fsys := vfs.NewMem()
 	if err := fsys.MkdirAll("/m"); err != nil {

@@ -54,7 +54,7 @@ func (m *Machine) leaderEndpoint() (Endpoint, bool) {
 
 func (m *Machine) refused(what string, code int16) {
 	if c := errcode.Code(code); c == errcode.InconsistentClusterId {
-		m.warn("%s was refused: %s: this node has the cluster id %s: start it on an empty folder with the id of the others", what, c.Name(), m.o.ClusterID)
+		m.note("%s was refused: %s", what, c.Name()) // the node warns: it knows the address
 	} else if c != errcode.BrokerNotAvailable {
 		m.warn("%s was refused: %s", what, c)
 	}

@@ -11,6 +11,8 @@ type Disk interface {
 	// Append returns full if the disk had no room, and then nothing was written.
 	Append(batches []byte) (full bool, err error)
 	Flush() error
+	// CaughtUp ends History.CatchingUp.
+	CaughtUp() error
 }
 
 // Persist carries out the first half. Only then may the second half leave. If next is not nil, it has to be the machine's next
@@ -18,6 +20,11 @@ type Disk interface {
 func (e *Effects) Persist(d Disk) (next Event, err error) {
 	if e.Election != nil {
 		if err := d.WriteElection(*e.Election); err != nil {
+			return nil, err
+		}
+	}
+	if e.CaughtUp {
+		if err := d.CaughtUp(); err != nil {
 			return nil, err
 		}
 	}

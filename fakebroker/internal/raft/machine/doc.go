@@ -36,6 +36,7 @@
 //   - options.go     identity and patience
 //   - inspect.go     what may be asked
 //   - vote.go        elections: requests, answers, the count
+//   - catch_up.go    a static voter that begins with an empty log
 //   - begin_quorum_epoch.go, end_quorum_epoch.go   a leader says so, a leader goes
 //   - leader.go      what a leader knows of the others; the high watermark; appends
 //   - fetch.go       Fetch, the leader's side
@@ -57,5 +58,6 @@
 // than the fetch timeout, each its own while, so that two of them do not stand for election at the same moment. Who heard that
 // its leader resigned grants pre-votes at once. A node whose answer brings nothing new is asked again after
 // controller.quorum.retry.backoff.ms; there at once. What makes a replica there stop with an error (two leaders in one epoch, a
-// leader that lacks committed records) is a warning here, and the replica takes nothing from that leader.
+// leader that lacks committed records) is a warning here, and the replica takes nothing from that leader. A static voter with an
+// empty log needs all votes, and gives its own only after it has heard of all logs; there a majority of empty voters elects a leader.
 package machine

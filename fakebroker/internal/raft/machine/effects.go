@@ -27,6 +27,7 @@ var noVote = Replica{ID: NoVote}
 type Effects struct {
 	// On the disk, one after the other:
 	Election *Election // replaces quorum-state
+	CaughtUp bool      // History.CatchingUp ends
 	Cut      *int64    // the log ends here
 	Piece    *Piece    // of a checkpoint that is fetched
 	Append   []byte    // whole batches at the log's end; Written follows

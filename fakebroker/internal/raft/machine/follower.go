@@ -84,7 +84,7 @@ func (m *Machine) known() (nodes []Node) {
 			nodes = append(nodes, Node{int32(-2 - i), e})
 		}
 	}
-	if len(m.o.Bootstrap) > 0 {
+	if len(nodes) > 0 { // the first voter of a cluster has only its own address there
 		return nodes
 	}
 	for _, v := range m.others() {
@@ -141,6 +141,7 @@ func (m *Machine) received(resp *message.FetchResponse) bool {
 			m.writing.high = p.HighWatermark
 		} else {
 			m.commitTo(m.upTo(p.HighWatermark))
+			m.reached(p.HighWatermark)
 		}
 	}
 	m.heardLeader()

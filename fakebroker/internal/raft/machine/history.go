@@ -29,6 +29,8 @@ type History struct {
 	Epochs      []EpochStart // both rise
 	Checkpoints []Checkpoint // oldest first
 	Voters      []VotersAt   // oldest first; none under kraft.version 0
+	// CatchingUp says that the log of a static voter has been empty, and has not had all that is committed since. See catch_up.go.
+	CatchingUp bool
 }
 
 // latest is the voters that count now: those last written, committed or not.
@@ -178,7 +180,7 @@ func (h *History) cut(offset int64) {
 
 // restart has the log begin behind a checkpoint that takes the place of everything.
 func (h *History) restart(c Checkpoint, voters Voters) {
-	*h = History{Start: c.ID.Offset, End: c.ID.Offset, Checkpoints: []Checkpoint{c}}
+	*h = History{Start: c.ID.Offset, End: c.ID.Offset, Checkpoints: []Checkpoint{c}, CatchingUp: h.CatchingUp}
 	if voters != nil {
 		h.Voters = []VotersAt{{c.ID.Offset - 1, voters}}
 	}

@@ -42,6 +42,7 @@ func (m *Machine) lead() {
 	grants := m.tally
 	m.election.Leader, m.election.Voted = m.o.Self.ID, noVote
 	m.become(Leader)
+	m.caughtUp() // all voters have said that they have no more
 	m.leaderAt = m.o.Self.Endpoints
 	m.leading = &leading{began: m.log.End, high: -1, remindAt: m.now, quorumBy: m.now.Add(m.quorumTimeout())}
 
@@ -72,7 +73,7 @@ func (m *Machine) pollLeader() {
 		return
 	}
 	if len(l.voters) > 1 && m.due(l.quorumBy) {
-		m.note("no majority of the voters has fetched for %s", m.quorumTimeout())
+		m.warn("no majority of the voters has fetched for %s", m.quorumTimeout())
 		m.resign()
 		return
 	}

@@ -25,6 +25,9 @@ type Machine struct {
 	resigned  *resigned // Resigned
 	following following // Follower
 
+	logEnds  map[int32]CheckpointID // of the other voters, while this one is catching up
+	founding Election               // the candidate without records that has got its last vote
+
 	calls    calls
 	writing  *writing // until the next event
 	stopping bool

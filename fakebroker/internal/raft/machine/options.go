@@ -18,6 +18,8 @@ type Options struct {
 	Bootstrap []Endpoint
 	// CampaignAtOnce lets the first voter of a new cluster stand for election without waiting for a leader first.
 	CampaignAtOnce bool
+	// NewCluster lets a majority of static voters elect this one with an empty log. See catch_up.go.
+	NewCluster bool
 	// AutoJoin has an observer ask to become a voter: controller.quorum.auto.join.enable.
 	AutoJoin bool
 	// Rand returns a number in [0, n).

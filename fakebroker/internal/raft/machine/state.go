@@ -107,6 +107,7 @@ func (m *Machine) follower(epoch, leader int32, at []Endpoint) {
 	m.election = Election{epoch, leader, voted}
 	m.leaderAt = at
 	m.become(Follower)
+	m.elected(leader)
 	// Followers of one leader hear from it at the same moment. With the same patience they would stand for election together,
 	// and nobody would win.
 	m.following.grace = time.Duration(m.o.Rand(int64(m.o.FetchTimeout)/10 + 1))

@@ -6,7 +6,10 @@ import (
 )
 
 // tally counts the votes of one election, or of the question that goes before it.
-type tally struct{ ballots []ballot }
+type tally struct {
+	ballots   []ballot
+	unanimous bool // see catch_up.go
+}
 
 type ballot struct {
 	voter Voter
@@ -20,7 +23,7 @@ const (
 )
 
 func (m *Machine) newTally() *tally {
-	t := &tally{}
+	t := &tally{unanimous: m.needsAllVotes()}
 	for _, v := range m.Voters() {
 		b := ballot{voter: v}
 		if v.is(m.o.key()) {
@@ -40,9 +43,16 @@ func (t *tally) count(vote int8) (n int) {
 	return n
 }
 
-func (t *tally) majority() int { return len(t.ballots)/2 + 1 }
-func (t *tally) won() bool     { return t.count(granted) >= t.majority() }
-func (t *tally) lost() bool    { return t.count(granted)+t.count(open) < t.majority() }
+// needed is how many votes win.
+func (t *tally) needed() int {
+	if t.unanimous {
+		return len(t.ballots)
+	}
+	return len(t.ballots)/2 + 1
+}
+
+func (t *tally) won() bool  { return t.count(granted) >= t.needed() }
+func (t *tally) lost() bool { return t.count(granted)+t.count(open) < t.needed() }
 
 // pollElection asks the voters that have not answered. A candidate that loses waits for the rest of its timeout, so that
 // others can win.
@@ -118,7 +128,9 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 		return false, errcode.InvalidVoterKey
 	}
 	who := Replica{r.ReplicaId, r.ReplicaDirectoryId}
-	upToDate := CheckpointID{r.LastOffset, r.LastOffsetEpoch}.upTo(CheckpointID{m.log.End, m.log.lastEpoch()})
+	end := CheckpointID{r.LastOffset, r.LastOffsetEpoch}
+	m.heardLog(who.ID, end)
+	upToDate := end.upTo(CheckpointID{m.log.End, m.log.lastEpoch()}) && m.vouches(end)
 	if m.o.Mistakes.Has(VotesForShorterLog) {
 		upToDate = true
 	}
@@ -127,6 +139,9 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 	}
 	if (!r.PreVote || m.o.Mistakes.Has(PreVoteIsVote)) && m.election.Voted != who {
 		m.election.Voted = who
+		if end.Offset == 0 {
+			m.founding = Election{m.election.Epoch, who.ID, noVote}
+		}
 		m.timeout = m.electionTimeout() // whoever gets a vote has a good chance
 		if m.role == Prospective {
 			m.tally = m.newTally()

@@ -27,6 +27,7 @@ func (m *Machine) written(ev Written) {
 		m.countOwn()
 	case m.role == Follower:
 		m.commitTo(m.upTo(w.high))
+		m.reached(w.high)
 	}
 }
 
