@@ -61,7 +61,12 @@ type Options struct {
 	Backoff time.Duration
 	// MaxResponseBytes bounds one answer. Default: 100 MiB.
 	MaxResponseBytes int
-	Logger           *slog.Logger // nil: silent
+	// Watch is shared with the other Channels of the node. Nil: one of its own.
+	Watch *Watch
+	// Patient leaves a connection open that waits for a response when another one to the node is found dead. It is for requests that
+	// must not be sent twice without need, or have a short timeout anyway.
+	Patient bool
+	Logger  *slog.Logger // nil: silent
 }
 
 func (o *Options) complete() {
@@ -73,6 +78,9 @@ func (o *Options) complete() {
 	def(&o.MaxResponseBytes, 100<<20)
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Watch == nil {
+		o.Watch = NewWatch(o.Logger, slog.LevelInfo, o.DialTimeout)
 	}
 }
 
@@ -103,11 +111,16 @@ func (c *Channel) Barred() error {
 	return c.barred
 }
 
-// bar notes a refusal, or nil for an answer. Only a new refusal is logged: requests are repeated for ever.
-func (c *Channel) bar(err error) {
+// bar notes a refusal of a node, or nil for an answer. Requests are repeated for ever, so a refusal is logged once: when it comes the
+// second time. A node that stops or starts may close one connection, too.
+func (c *Channel) bar(p *peer, err error) {
 	c.mu.Lock()
-	news := err != nil && (c.barred == nil || c.barred.Error() != err.Error())
 	c.barred = err
+	if p.refusals++; err == nil || p.refusal == nil || p.refusal.Error() != err.Error() {
+		p.refusals = 1
+	}
+	p.refusal = err
+	news := p.refusals == 2
 	c.mu.Unlock()
 	if news {
 		c.o.Logger.Warn("another node does not deal with this one, which tries it again and again", "err", err)
@@ -119,6 +132,7 @@ func New(o Options) *Channel {
 	o.complete()
 	c := &Channel{o: o}
 	c.ctx, c.stop = context.WithCancel(context.Background())
+	o.Watch.add(c)
 	return c
 }
 
@@ -131,6 +145,10 @@ type call struct {
 	timer   *time.Timer
 	line    *line // that carries it; nil while it waits
 	over    bool
+
+	end, sent time.Time // of its timeout; when a line took it
+	alarm     time.Time // of timer, once a line has taken it
+	heard     int64     // of its line, when the timer was set
 }
 
 // Send sends req to a node, in the newest version that both sides know, and returns at once. done runs once, on another
@@ -146,7 +164,7 @@ func (c *Channel) Send(to Node, req message.Request, timeout time.Duration, done
 		return
 	}
 	p := c.peer(to)
-	k := &call{p: p, req: req, timeout: timeout, done: done}
+	k := &call{p: p, req: req, timeout: timeout, done: done, end: time.Now().Add(timeout)}
 	if len(p.waiting) >= c.o.Queue {
 		c.finish(k, nil, fmt.Errorf("%w: %d for %s", ErrFull, len(p.waiting), to))
 		return
@@ -167,21 +185,6 @@ func (c *Channel) finish(k *call, resp message.Response, err error) {
 	c.work.Go(func() { k.done(resp, err) }) // ends with done
 }
 
-// timedOut gives up a call. Its connection is closed: the answer might still come, and would hold up the next one.
-func (c *Channel) timedOut(k *call) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if k.over {
-		return
-	}
-	if k.line != nil {
-		k.line.hangUp()
-	} else if at := slices.Index(k.p.waiting, k); at >= 0 {
-		k.p.waiting = slices.Delete(k.p.waiting, at, at+1)
-	}
-	c.finish(k, nil, fmt.Errorf("%w: %s to %s, %v", ErrTimeout, k.req.Key(), k.p.node, k.timeout))
-}
-
 // peer returns what is known of a node. Nodes that nobody uses any more are forgotten on the way. The lock is held.
 func (c *Channel) peer(n Node) *peer {
 	for _, p := range c.peers {
@@ -190,7 +193,7 @@ func (c *Channel) peer(n Node) *peer {
 		}
 	}
 	now := time.Now()
-	c.peers = slices.DeleteFunc(c.peers, func(p *peer) bool { return len(p.lines) == 0 && len(p.waiting) == 0 && !now.Before(p.retry) })
+	c.peers = slices.DeleteFunc(c.peers, func(p *peer) bool { return len(p.lines) == 0 && len(p.waiting) == 0 && now.Sub(p.retry) >= c.o.MaxIdle })
 	p := &peer{c: c, node: n}
 	c.peers = append(c.peers, p)
 	return p
@@ -232,6 +235,7 @@ func (c *Channel) Close() error {
 	}
 	c.mu.Unlock()
 	c.stop() // now that all who waited know why
+	c.o.Watch.closed()
 	c.work.Wait()
 	return nil
 }

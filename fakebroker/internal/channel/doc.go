@@ -14,6 +14,8 @@
 //   - channel.go     Channel, its Options, Send, Close
 //   - peer.go        what waits for one node, and how many connections there are to it
 //   - line.go        one connection, from its first byte to its last
+//   - silence.go     connections that stay silent while new ones would work
+//   - watch.go       which nodes are unreachable, for all Channels of a node and for its log
 //   - login.go       how this node shows another one who it is
 //   - hello.go       which versions the other side knows
 //   - frame.go       requests to bytes, bytes to answers
@@ -36,6 +38,9 @@
 // A request fails at once when its node cannot be reached, and so do all that wait for that node; the next ones wait for the next
 // attempt (Options.Backoff). A request whose connection ends before the answer fails with ErrLost: nobody knows whether it was
 // carried out. Nothing is sent a second time by Channel. Controller does repeat requests, as Apache Kafka does.
+//
+// A Fetch or a heartbeat fails with ErrTimeout when its connection is silent for two seconds after the response was due. That closes
+// the older connections to the same address, in all Channels of the Watch. So does news that the node was fenced or has started again.
 //
 // # Who runs what
 //

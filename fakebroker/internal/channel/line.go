@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire"
@@ -24,14 +25,19 @@ var (
 //	open ─► log in ─► hello ─► ┌─► next ─► exchange ─┐ ─► end: the connection broke, rested for too long, or the Channel closed; the
 //	                           └─────────────────────┘        login ends soon
 type line struct {
-	c        *Channel
-	p        *peer
-	next     chan *call  // what peer.add gives to a line that rests
-	frames   chan []byte // what has come; closed when nothing comes any more; nil if there has never been a connection
-	versions versions
-	sent     int32     // correlation id of the last request
-	answered int       // requests
-	ends     time.Time // of the login: the other side takes no request after it; zero if it counts for ever
+	c         *Channel
+	p         *peer
+	next      chan *call  // what peer.add gives to a line that rests
+	frames    chan []byte // what has come; closed when nothing comes any more; nil if there has never been a connection
+	versions  versions
+	sent      int32     // correlation id of the last request
+	answered  int       // requests
+	ends      time.Time // of the login: the other side takes no request after it; zero if it counts for ever
+	born      time.Time
+	roundTrip time.Duration   // of the question for versions
+	heard     atomic.Int64    // counts reads that have brought bytes
+	ctx       context.Context // of open; ends by hangUp
+	cancel    context.CancelFunc
 
 	// The Channel's lock protects these.
 	conn   net.Conn
@@ -42,11 +48,20 @@ type line struct {
 // run is the line's life.
 func (l *line) run() {
 	err := l.open()
-	if errors.Is(err, ErrLogin) && l.c.ctx.Err() == nil { // a login that our own stop has ended was not refused
-		l.c.bar(err)
+	switch {
+	case err == nil, l.ctx.Err() != nil: // what this side has ended was not refused
+	case errors.Is(err, ErrLogin):
+		l.c.bar(l.p, err)
+	default:
+		l.c.o.Watch.failed(l.c, l.p.node, l.born, err)
 	}
 	l.c.mu.Lock()
-	l.p.opened(err)
+	if l.hungUp { // those who wait get another line
+		l.p.opening--
+		err = ErrLost
+	} else {
+		l.p.opened(err)
+	}
 	if err == nil {
 		l.free()
 	} else {
@@ -76,14 +91,14 @@ func (l *line) open() error {
 		defer t.Stop()
 		select {
 		case <-t.C:
-		case <-l.c.ctx.Done():
+		case <-l.ctx.Done():
 			l.frames = nil
 			return ErrClosed
 		}
 	}
-	ctx, cancel := context.WithTimeout(l.c.ctx, l.c.o.DialTimeout)
+	ctx, cancel := context.WithTimeout(l.ctx, l.c.o.DialTimeout)
 	defer cancel()
-	conn, err := l.c.o.Dial(ctx, "tcp", l.p.node.Addr)
+	conn, err := l.c.dial(ctx, l.p.node.Addr)
 	if err != nil {
 		l.frames = nil
 		return fmt.Errorf("connect to %s: %w", l.p.node, err)
@@ -99,6 +114,8 @@ func (l *line) open() error {
 	}
 	l.c.mu.Unlock()
 	l.c.work.Go(func() { l.read(conn) }) // until conn is closed
+	began := time.Now()
+	defer func() { l.roundTrip = time.Since(began) }()
 	if l.versions, err = l.hello(ctx); errors.Is(err, ErrLost) {
 		return fmt.Errorf("%w at %s: it does not answer the first request: %s", ErrLogin, l.p.node, l.c.o.Login.mismatch())
 	} else if err != nil {
@@ -111,6 +128,8 @@ func (l *line) open() error {
 func (l *line) hangUp() {
 	if !l.hungUp {
 		l.hungUp = true
+		l.cancel()
+		l.p.idle = slices.DeleteFunc(l.p.idle, func(other *line) bool { return other == l })
 		l.closeConn()
 	}
 }
@@ -129,7 +148,10 @@ func (l *line) closeConn() {
 }
 
 // take has the line carry k. The lock is held.
-func (l *line) take(k *call) { l.call, k.line = k, l }
+func (l *line) take(k *call) {
+	l.call, k.line, k.sent, k.heard = k, l, time.Now(), l.heard.Load()
+	k.listen(k.sent)
+}
 
 // free gives the line to who has waited longest, or lets it rest. The lock is held.
 func (l *line) free() {
@@ -198,6 +220,9 @@ func (l *line) carry(k *call) error {
 	if err != nil {
 		err = fmt.Errorf("%s to %s: %w", k.req.Key(), l.p.node, err)
 	}
+	if err == nil {
+		k.inTime()
+	}
 	l.c.finish(k, resp, err)
 	l.call, k.line = nil, nil
 	if err != nil && unwritable == nil {
@@ -223,16 +248,17 @@ func (l *line) judge(resp response, err error) {
 	case err == nil:
 		l.answered++
 		l.p.snubs = 0
-	case errors.Is(err, ErrLost) && first:
+	case errors.Is(err, ErrLost) && first && !l.hungUp:
 		l.p.snubs++
 	}
 	snubs := l.p.snubs
 	l.c.mu.Unlock()
 	switch {
 	case err == nil:
-		l.c.bar(l.c.o.Login.denied(resp, l.p.node))
+		l.c.o.Watch.answered(l.p.node)
+		l.c.bar(l.p, l.c.o.Login.denied(resp, l.p.node))
 	case snubs >= snubsAreDistrust:
-		l.c.bar(fmt.Errorf("%w at %s: it closes each connection at the first request: %s", ErrLogin, l.p.node, l.c.o.Login.mismatch()))
+		l.c.bar(l.p, fmt.Errorf("%w at %s: it closes each connection at the first request: %s", ErrLogin, l.p.node, l.c.o.Login.mismatch()))
 	}
 }
 
@@ -265,13 +291,28 @@ func (l *line) exchange(ctx context.Context, frame []byte) ([]byte, error) {
 // read hands over what comes, until the connection is closed.
 func (l *line) read(conn net.Conn) {
 	defer close(l.frames)
+	from := &countingReader{conn, &l.heard}
 	for {
-		frame, err := readFrame(conn, l.c.o.MaxResponseBytes)
+		frame, err := readFrame(from, l.c.o.MaxResponseBytes)
 		if err != nil {
 			return
 		}
 		l.frames <- frame // run takes them until the end
 	}
+}
+
+// A countingReader shows that a long response is still arriving.
+type countingReader struct {
+	conn  net.Conn
+	reads *atomic.Int64
+}
+
+func (r *countingReader) Read(b []byte) (int, error) {
+	n, err := r.conn.Read(b)
+	if n > 0 {
+		r.reads.Add(1)
+	}
+	return n, err
 }
 
 // encode makes the frame of a request, in the newest version that both sides know.

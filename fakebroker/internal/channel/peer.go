@@ -1,6 +1,7 @@
 package channel
 
 import (
+	"context"
 	"slices"
 	"time"
 )
@@ -16,10 +17,13 @@ type peer struct {
 	lines   []*line // all, also those that are being opened
 	idle    []*line // those that rest; the last one has worked last
 
-	opening int
-	snubs   int       // connections in a row that ended at their first request
-	fails   int       // attempts in a row that did not reach it
-	retry   time.Time // not before then
+	opening  int
+	silences int   // connections in a row that were given up as silent
+	refusal  error // see Channel.bar
+	refusals int
+	snubs    int       // connections in a row that ended at their first request
+	fails    int       // attempts in a row that did not reach it
+	retry    time.Time // not before then
 }
 
 func (p *peer) add(k *call) {
@@ -43,7 +47,8 @@ func (p *peer) staff() {
 	if p.c.closed || p.opening >= want || len(p.lines) >= p.c.o.Connections {
 		return
 	}
-	l := &line{c: p.c, p: p, next: make(chan *call, 1), frames: make(chan []byte)}
+	l := &line{c: p.c, p: p, next: make(chan *call, 1), frames: make(chan []byte), born: time.Now()}
+	l.ctx, l.cancel = context.WithCancel(p.c.ctx)
 	p.lines = append(p.lines, l)
 	p.opening++
 	p.c.work.Go(l.run) // until its connection ends

@@ -80,6 +80,9 @@ func (p *Partition) seat(now time.Time, led, began bool) {
 		if i := slices.IndexFunc(old, func(o follower) bool { return o.id == id }); led && i >= 0 {
 			in := f.inSync
 			f = old[i]
+			if f.inSync && !in { // as when it is fenced: the watermark does not wait for it until it has fetched again
+				f.fetched, f.caughtUpAt = false, time.Time{}
+			}
 			f.inSync = in
 		}
 		if began {

@@ -133,6 +133,21 @@ func TestAFollowerThatLagsLeavesTheISRWhenTheControllerAgrees(t *testing.T) {
 	require.Zero(t, e.Watermark, "the metadata repeats what is known, the proposal is under way")
 }
 
+// Its connection may be dead although its heartbeats arrive again.
+func TestAFollowerThatWasFencedHoldsUpNothingUntilItFetches(t *testing.T) {
+	log := &fixed{end: 10, high: 10, epochs: []storage.EpochEntry{{Epoch: 5}}}
+	p := NewPartition(options(), log, 2)
+	p.Become(at, led(1, 2, 3))
+	p.Fetched(at, fetch(3, 10))
+	without := led(1, 2)
+	without.PartitionEpoch++
+	now := at.Add(15 * time.Second)
+	p.Become(now, without)
+	log.end = 12
+	_, e := p.Fetched(now, fetch(2, 12))
+	require.EqualValues(t, 12, e.Watermark)
+}
+
 // The leader of epoch 5 hears of epoch 7 only. In epoch 6 broker 3 has truncated what it had.
 func TestALeaderThatMissedAnEpochForgetsItsFollowers(t *testing.T) {
 	log := &fixed{end: 12, high: 8, epochs: []storage.EpochEntry{{Epoch: 5}}}
