@@ -38,6 +38,7 @@ type Conn struct {
 	stopped chan struct{}
 	stop    sync.Once
 	reason  atomic.Pointer[error] // why it closes; first one counts
+	served  atomic.Bool           // it has had two responses
 	readBy  time.Time             // read deadline as set
 }
 
@@ -107,7 +108,7 @@ func (c *Conn) serve() {
 func (c *Conn) exchanges() error {
 	x := Exchange{Conn: c, done: make(chan struct{}, 1)}
 	now := c.Opened
-	for {
+	for n := 1; ; n++ {
 		c.deadline(now)
 		frame, err := c.frames.next()
 		if err != nil {
@@ -118,6 +119,9 @@ func (c *Conn) exchanges() error {
 		x.Timing = Timing{Received: time.Now(), RequestBytes: len(frame) + 4}
 		if now, err = c.exchange(&x); err != nil {
 			return err
+		}
+		if n == 2 {
+			c.served.Store(true)
 		}
 		x.Timing.Throttle = x.Silence
 		c.front.handler.Sent(&x)

@@ -34,6 +34,8 @@
 // value leaves the system's choice, which adapts and carries large batches faster than Apache Kafka's default of 100 KiB;
 // socket.listen.backlog.size has no effect (Go asks the system for its maximum).
 //
+// A clean stop closes the listeners first, and lets new connections have their first response: drain.go.
+//
 // Every goroutine started here ends before Front.Close returns. All waiting is on channels, sync.Cond and deadlines, so
 // a Front over the in-memory transport (transport.go, pipe.go; mesh.go for several nodes) runs inside testing/synctest in virtual time.
 //

@@ -28,6 +28,7 @@ type Front struct {
 	admitted  uint64
 	perIP     map[string]int
 	held      atomic.Int64 // refused connections that wait for their end
+	accepting atomic.Int64 // acceptors
 	closing   bool
 }
 
@@ -54,12 +55,14 @@ func (f *Front) Serve(l Listener) {
 	}
 	f.listeners = append(f.listeners, l)
 	f.wg.Add(1)
+	f.accepting.Add(1)
 	go f.accept(l)
 }
 
 // accept is the acceptor of one listener.
 func (f *Front) accept(l Listener) {
 	defer f.wg.Done()
+	defer f.accepting.Add(-1)
 	pause := 5 * time.Millisecond
 	for {
 		nc, err := l.Listener.Accept()
@@ -131,7 +134,9 @@ func (f *Front) admit(l Listener, nc net.Conn) {
 	refused := ""
 	switch {
 	case f.closing:
-		refused = "broker is closing"
+		f.mu.Unlock()
+		_ = nc.Close()
+		return
 	case len(f.conns) >= f.cfg.MaxConnections:
 		refused = "max.connections reached"
 	case ip != "" && f.perIP[ip] >= f.mostOf(ip):

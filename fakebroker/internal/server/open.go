@@ -271,6 +271,7 @@ func (b *Broker) shut(now time.Time) error {
 		errs = append(errs, b.Leave()) // others take over while this broker still answers
 	}
 	if b.front != nil {
+		b.front.Drain(300 * time.Millisecond)
 		b.front.Close()
 	}
 	if b.doors != nil {
