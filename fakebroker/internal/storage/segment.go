@@ -50,7 +50,7 @@ func (l *Log) place(base int64) place {
 }
 
 // createSegment makes an empty segment. Its .log exists at once, its indexes
-// from the first flush on.
+// from the first batch on (in memory: from the first flush).
 func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
 	at := l.place(base)
 	f, err := at.fs.Open(segmentFile(at.dir, at.base, logSuffix), vfs.Create|vfs.Truncated) // a crash may have left something
@@ -159,12 +159,28 @@ func (s *segment) append(p []byte, headers []record.BatchHeader, interval int32)
 		_ = s.trim()
 		return 0, err
 	}
+	if pos == 0 {
+		s.showIndexes()
+	}
 	for i := range headers {
 		h := &headers[i]
 		s.note(x, h, pos, interval)
 		pos += int64(h.Size())
 	}
 	return pos, nil
+}
+
+// showIndexes makes empty index files beside a segment on disk: Apache Kafka's tools expect them. They get their entries with
+// the first flush, which also reports errors.
+func (s *segment) showIndexes() {
+	if _, inMemory := vfs.AsSlicer(s.log.file); inMemory {
+		return
+	}
+	for _, suffix := range []string{offsetForm.suffix, timeForm.suffix} {
+		if f, err := s.fs.Open(segmentFile(s.dir, s.base, suffix), vfs.Create); err == nil {
+			_ = f.Close()
+		}
+	}
 }
 
 // trim cuts off what a failed append has left.
