@@ -174,6 +174,9 @@ func (r *Runtime) write(s *shard, now time.Time, records []Record, txn *TxnBatch
 		if vfs.IsFull(err) {
 			level = slog.LevelDebug // storage says so, once
 		}
+		if errors.Is(err, errcode.NotEnoughReplicas) || errors.Is(err, errcode.NotLeaderOrFollower) {
+			level = slog.LevelInfo // as in any restart; the node logs which replicas are missing
+		}
 		r.o.Logger.Log(context.Background(), level, "coordinator records were not written", "topic", r.o.Log, "partition", s.partition, "err", err)
 		return code
 	}
