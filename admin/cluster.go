@@ -52,6 +52,16 @@ func (a *Admin) DescribeCluster(ctx context.Context) (Cluster, error) {
 	return c, nil
 }
 
+// UnregisterBroker removes a broker that has stopped for good. Until then it is listed as fenced, and new topics may get replicas there.
+// Reassign its replicas first. It needs brokers from 3.3 on, with KRaft.
+func (a *Admin) UnregisterBroker(ctx context.Context, id int32) error {
+	resp, err := request[*message.UnregisterBrokerResponse](ctx, a, client.AnyBroker(), &message.UnregisterBrokerRequest{BrokerId: id})
+	if resp != nil {
+		err = topError(err, "unregister broker", strconv.Itoa(int(id)), resp.ErrorCode, resp.ErrorMessage)
+	}
+	return err
+}
+
 func (a *Admin) clusterFromMetadata(ctx context.Context) (Cluster, error) {
 	resp, err := a.metadataResponse(ctx, onlyBrokers)
 	if err != nil {

@@ -52,7 +52,7 @@
 // # Replicas and controllers
 //
 // Reassign moves partitions to other brokers, and ElectLeaders changes their leaders. DescribeQuorum shows the controllers; AddVoter and
-// RemoveVoter change them. DescribeFeatures and UpdateFeatures are for the end of an upgrade.
+// RemoveVoter change them. UnregisterBroker removes a broker that is gone. DescribeFeatures and UpdateFeatures are for the end of an upgrade.
 //
 // # Old brokers
 //

@@ -57,6 +57,14 @@ func ExampleAdmin_DescribeQuorum() {
 	// Output: leader 1 voters 1 observers 1 <nil>
 }
 
+func ExampleAdmin_UnregisterBroker() {
+	adm, stop := cluster()
+	defer stop()
+	err := adm.UnregisterBroker(ctx, 4)
+	fmt.Println(errors.Is(err, errcode.BrokerIdNotRegistered))
+	// Output: true
+}
+
 // The voters of a static quorum cannot change. Raise kraft.version first.
 func ExampleAdmin_AddVoter() {
 	adm, stop := cluster(fakebroker.Brokers(3))

@@ -77,7 +77,7 @@ func TestKafka21IsAdministered(t *testing.T) {
 func TestEachMethodTakesTheBrokersThatItsCommentNames(t *testing.T) {
 	since := map[string]string{"AlterConfigs": "2.3", "ValidateConfigs": "2.3", "DeleteGroupOffsets": "2.4", "DescribeProducers": "2.8", "DescribeProducersOn": "2.8",
 		"ElectLeaders": "2.2", "Reassign": "2.4", "CancelReassignments": "2.4", "ListReassignments": "2.4",
-		"DescribeQuorum": "3.3", "UpdateFeatures": "3.3", "ValidateFeatures": "3.3", "AddVoter": "3.9", "RemoveVoter": "3.9",
+		"DescribeQuorum": "3.3", "UnregisterBroker": "3.3", "UpdateFeatures": "3.3", "ValidateFeatures": "3.3", "AddVoter": "3.9", "RemoveVoter": "3.9",
 		"ListShareGroupOffsets": "4.2", "AlterShareGroupOffsets": "4.2", "DeleteShareGroupOffsets": "4.2",
 		"FindOpenTransaction": "2.8", "AbortTransaction": "2.8", "ListTransactions": "3.0", "DescribeTransactions": "3.0", "HangingTransactions": "3.0", "ListConfigResources": "4.1",
 		"DescribeQuotas": "2.6", "AlterQuotas": "2.6", "DescribeUsers": "2.7", "SetPassword": "2.7", "DeleteUsers": "2.7", "SetClientMetrics": "3.7", "DeleteClientMetrics": "3.7"}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -44,12 +45,50 @@ func (a *Admin) DescribeQuorum(ctx context.Context) (q Quorum, err error) {
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
 	errs := a.rounds(ctx, 1, passing, func(ctx context.Context, _ []int, errs []error) {
-		resp, err := request[*message.DescribeQuorumResponse](ctx, a, client.AnyBroker(), req)
+		resp, err := a.askForQuorum(ctx, req)
 		if errs[0] = err; err == nil {
 			q, errs[0] = quorumOf(resp)
 		}
 	})
 	return q, errs[0]
+}
+
+// askOthersAfter is for how long DescribeQuorum waits for one broker. That one may be cut off from the controllers, and the question is
+// asked most often then.
+const askOthersAfter = time.Second
+
+// askForQuorum asks any broker, and all of them if that one is slow. The first response counts.
+func (a *Admin) askForQuorum(ctx context.Context, req *message.DescribeQuorumRequest) (*message.DescribeQuorumResponse, error) {
+	type result struct {
+		resp *message.DescribeQuorumResponse
+		err  error
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	first := make(chan result, 1)
+	ask := func(to client.Target, mayFail bool) {
+		asking.Go(func() { // ends with ctx
+			if resp, err := request[*message.DescribeQuorumResponse](ctx, a, to, req); err == nil || mayFail {
+				select {
+				case first <- result{resp, err}:
+				default:
+				}
+			}
+		})
+	}
+	ask(client.AnyBroker(), true)
+	for slow := time.After(askOthersAfter); ; {
+		select {
+		case r := <-first:
+			return r.resp, r.err
+		case <-slow:
+			for _, b := range a.cl.Topology().Nodes() {
+				ask(client.Broker(b.ID), false)
+			}
+		}
+	}
 }
 
 func quorumOf(resp *message.DescribeQuorumResponse) (Quorum, error) {

@@ -20,7 +20,7 @@ var takes = map[wire.Key]map[int16]string{
 	wire.KeyDescribeClientQuotas: {0: "2.6"}, wire.KeyAlterClientQuotas: {0: "2.6"},
 	wire.KeyDescribeUserScramCredentials: {0: "2.7"}, wire.KeyAlterUserScramCredentials: {0: "2.7"},
 	wire.KeyElectLeaders: {0: "2.2"}, wire.KeyAlterPartitionReassignments: {0: "2.4"}, wire.KeyListPartitionReassignments: {0: "2.4"},
-	wire.KeyDescribeQuorum: {0: "3.3"}, wire.KeyUpdateFeatures: {0: "3.3"}, wire.KeyAddRaftVoter: {0: "3.9"}, wire.KeyRemoveRaftVoter: {0: "3.9"},
+	wire.KeyUnregisterBroker: {0: "3.3"}, wire.KeyDescribeQuorum: {0: "3.3"}, wire.KeyUpdateFeatures: {0: "3.3"}, wire.KeyAddRaftVoter: {0: "3.9"}, wire.KeyRemoveRaftVoter: {0: "3.9"},
 	wire.KeyDescribeShareGroupOffsets: {0: "4.2"}, wire.KeyAlterShareGroupOffsets: {0: "4.2"}, wire.KeyDeleteShareGroupOffsets: {0: "4.2"},
 	wire.KeyListOffsets: {MaxTimestamp.since: "3.0", EarliestLocal.since: "3.5", LatestTiered.since: "3.9"},
 }
