@@ -235,7 +235,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	b.node = n
 	b.up, b.down = context.WithCancelCause(context.Background())
 	b.mu.Unlock()
-	if open.peers == nil {
+	if open.peers == nil || n.Metadata() == nil {
 		return nil
 	}
 	b.k.news.tell()

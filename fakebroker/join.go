@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
@@ -21,8 +22,9 @@ import (
 // it. For tests, Start with Brokers is simpler.
 //
 // Properties describe the node, as at Apache Kafka: node.id, process.roles, listeners, log.dirs, metadata.log.dir, and
-// controller.quorum.voters or controller.quorum.bootstrap.servers. A new folder need not be formatted. A new controller whose only
-// bootstrap server is its own address begins a new cluster. Brokers(n) only sets the numbers of replicas for a cluster of that size.
+// controller.quorum.voters or controller.quorum.bootstrap.servers. A new folder need not be formatted. Static voters found a cluster
+// when all of them run with empty folders. A new controller whose only bootstrap server is its own address founds one, unless nodes of an
+// earlier cluster call it within two seconds. Brokers(n) only sets the numbers of replicas for a cluster of that size.
 //
 // A broker waits for an active controller until ctx or initial.broker.registration.timeout.ms ends. The methods of the Cluster are about
 // this node only. The caller closes it.
@@ -127,7 +129,11 @@ func (b *broker) memberProperties() {
 
 // bindMember adds the way to other processes to the open listeners. After an error they are closed.
 func (b *broker) bindMember(open *bindings) (*bindings, error) {
-	open.peers = &node.Peers{Dial: new(net.Dialer).DialContext, Processes: true}
+	// The system ends an idle connection to a machine that is gone within seconds, not minutes.
+	dialer := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 4}}
+	lab := &b.k.settings.lab
+	open.peers = &node.Peers{Dial: dialer.DialContext, Processes: true, NewCluster: lab.NewCluster}
+	lab.NewCluster = false // a Restart founds nothing
 	if spec := b.k.settings.member.controller; spec != nil {
 		at := &bound{spec: *spec, name: spec.Name, addr: spec.Addr, place: b.place}
 		l, err := at.bind()
@@ -140,7 +146,7 @@ func (b *broker) bindMember(open *bindings) (*bindings, error) {
 			if b.layers[key] == spec.Addr {
 				b.layers[key] = at.advertised
 			}
-			spec.Addr, spec.Advertised = at.addr, at.advertised
+			spec.Addr, spec.Advertised, open.peers.NewAddress = at.addr, at.advertised, true
 		}
 		open.peers.Listener = &l
 	}

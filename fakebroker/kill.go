@@ -35,7 +35,9 @@ func (k *Cluster) kill(ctx context.Context, all []*broker, why error) error {
 			b.process.Kill(n.Cut)
 			k.net.pause(b.id, false) // only now: it must not read what came during a Pause
 			k.disk.kill(b.id)
-			n.Metadata().EndsWithAll() // it cannot say goodbye
+			if d := n.Metadata(); d != nil {
+				d.EndsWithAll() // it cannot say goodbye
+			}
 			if k.settings.several() {
 				n.Metadata().Quorum().GiveUp() // a Stop may wait for the next controller
 				n.Broker().Abandon()

@@ -40,7 +40,7 @@ func (k *Cluster) WriteMetrics(ctx context.Context, w io.Writer) error {
 func (b *broker) reportController(page *prometheus.Page) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if n := b.node; n != nil {
+	if n := b.node; n != nil && n.Metadata() != nil {
 		server.ReportQuorum(page, b.id, n.Metadata().Quorum(), n.Metadata().Image())
 	}
 }

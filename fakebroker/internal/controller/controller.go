@@ -60,6 +60,7 @@ type Result struct {
 	// harm is done. Otherwise they must be appended together or not at all, and are no more than MaxBatchRecords.
 	MaySplit bool
 	Why      string // of a proposal of Tick, for the log
+	Warn     bool   // Why is a fault
 	// RaiseKRaft says that the quorum has to raise kraft.version first. If it cannot, the answer is KRaftNotRaised.
 	RaiseKRaft bool
 }

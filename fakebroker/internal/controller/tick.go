@@ -44,7 +44,7 @@ func (c *Controller) Tick(now time.Time, v View) Result {
 		return Result{}
 	}
 	if b := c.sessions.expired(now, v.Image); b != nil {
-		return Result{Records: c.enter(v.Image, b, unfenced, fenced), MaySplit: true,
+		return Result{Records: c.enter(v.Image, b, unfenced, fenced), MaySplit: true, Warn: true,
 			Why: fmt.Sprintf("broker %d sent no heartbeat for %s (broker.session.timeout.ms) and is fenced", b.ID, c.sessions.timeout)}
 	}
 	return c.tasks.run(now, c.changes(v.Image))

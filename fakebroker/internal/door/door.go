@@ -23,6 +23,8 @@ type Lab struct {
 	// Inside adds a listener in memory to each broker, for the registry and the console of 'ottla dev'. Its clients need no login and
 	// may do everything.
 	Inside bool
+	// NewCluster is 'ottla serve --new-cluster'.
+	NewCluster bool
 	// Disk returns the file system for each start of the broker. before is the one of the last start, nil at the first.
 	Disk func(before vfs.FS) vfs.FS
 	// Mesh is the network between several nodes of one cluster, each of which is a fakebroker.Cluster with a node.id of its own. Nil: a

@@ -18,10 +18,19 @@
 //   - join.go      its place in the cluster: quorum, controller, the ways to the others
 //   - folder.go    where its metadata is
 //   - survey.go    whether a whole cluster can start in a folder
-//   - meet.go      how a new node learns the cluster id
+//   - meet.go      how a node with an empty data directory finds its cluster, or founds one
+//   - lobby.go     its controller listener meanwhile
+//   - stranger.go  nodes of two clusters that meet
+//   - waiting.go   why a start takes long, for the log
+//   - events.go    fencing, controllers and in-sync replicas, for the log
 //   - part.go      how it stops when the other processes have stopped already
 //   - secure.go    how nodes show each other who they are
 //   - peers.go     roles and voters, as the server properties name them
+//
+// Whole clusters run in virtual time through lost data directories and faults of the network:
+//
+//	go test ./fakebroker/internal/node -run Trials -seeds 1000
+//	go test ./fakebroker/internal/node -run TrialsOfTheNetwork -seed 17 -v      one again, with the logs of its nodes
 //
 // # Order
 //

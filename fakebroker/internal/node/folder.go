@@ -2,7 +2,11 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
@@ -13,6 +17,16 @@ import (
 // metadataPath is metadata.log.dir, or the first log dir.
 func (n *Node) metadataPath() string {
 	return cmp.Or(n.o.Config.String("metadata.log.dir"), n.o.Dirs[0])
+}
+
+// hasMetadata reports whether a data directory has a metadata log. One that cannot be read counts, too: opening it reports why.
+func (n *Node) hasMetadata() bool {
+	return slices.ContainsFunc(append([]string{n.metadataPath()}, n.o.Dirs...), func(dir string) bool {
+		files, err := n.o.FS.List(vfs.Join(dir, storage.TopicPartition{Topic: storage.MetadataTopic}.String()))
+		return err != nil && !errors.Is(err, fs.ErrNotExist) || slices.ContainsFunc(files, func(f vfs.Info) bool {
+			return f.Name == "quorum-state" || strings.HasSuffix(f.Name, ".checkpoint")
+		})
+	})
 }
 
 // checkFolder refuses the data of a broker with ZooKeeper. Without metadata, all its partitions would be set aside.

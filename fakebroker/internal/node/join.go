@@ -10,7 +10,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/authorizer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire"
@@ -26,7 +28,11 @@ const pause = 20 * time.Millisecond
 // nothing of it is left.
 func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	o := &n.o
-	n.joined, o.ClusterID = true, m.ClusterID()
+	n.joined = true
+	if o.ClusterID == "" && o.Peers != nil {
+		n.notice("this node founds a new cluster", "cluster", m.ClusterID(), "dir", n.metadataPath())
+	}
+	o.ClusterID = m.ClusterID()
 	dir, err := n.metadataDir(m)
 	if err != nil {
 		return server.Membership{}, errors.Join(err, n.leave())
@@ -44,14 +50,17 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	if n.metadata, err = driver.Open(d); err != nil {
 		return server.Membership{}, errors.Join(fmt.Errorf("open metadata log: %w", err), n.leave())
 	}
+	n.visible.Store(n.metadata)
 	if o.Joined != nil {
 		o.Joined(n.metadata)
 	}
 	way := channel.ControllerOptions{NodeID: o.NodeID, Local: n.metadata}
 	if o.Peers != nil {
 		q := n.metadata.Quorum()
-		n.warnOfEven(len(q.Voters()))
-		way.Active, way.Channel, way.Pause = server.Active(q.Leader, q.Voters), n.others(n.atControllers), pause
+		if !d.StaticQuorum { // meet has counted those
+			n.warnOfEven(len(q.Voters()))
+		}
+		way.Active, way.Channel, way.Pause = server.Active(q.Leader, q.Voters), n.toControllers(), pause
 	}
 	n.way.Store(channel.NewController(way))
 	if o.Peers != nil && has(o.Config, controllerRole) {
@@ -77,7 +86,15 @@ func (n *Node) endpoint() *driver.Endpoint {
 
 // others is how this node speaks to others.
 func (n *Node) others(l channel.Login) channel.Options {
-	return channel.Options{Dial: n.o.Peers.Dial, Login: l, ClientID: strconv.Itoa(int(n.o.NodeID)), Logger: loggers.Named(n.o.Logger, loggers.Channel)}
+	return channel.Options{Dial: n.o.Peers.Dial, Login: l, ClientID: strconv.Itoa(int(n.o.NodeID)), Watch: n.watch,
+		Logger: loggers.Named(n.o.Logger, loggers.Channel)}
+}
+
+// toControllers is how it speaks to controllers.
+func (n *Node) toControllers() channel.Options {
+	o := n.others(n.atControllers)
+	o.Patient = true
+	return o
 }
 
 func (n *Node) joinOthers(d *driver.Options) error {
@@ -90,7 +107,8 @@ func (n *Node) joinOthers(d *driver.Options) error {
 		return err
 	}
 	d.StaticQuorum = len(all) > 0
-	d.Quorum = &driver.Quorum{Transport: server.Replicas{Channel: n.replicas}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver, NewLeader: func() {
+	d.Quorum = &driver.Quorum{Transport: callingQuorum{n}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver, NewLeader: func(now raft.LeaderAndEpoch) {
+		n.newLeader(now)
 		if way := n.way.Load(); way != nil {
 			way.Changed()
 		}
@@ -98,7 +116,12 @@ func (n *Node) joinOthers(d *driver.Options) error {
 			changed()
 		}
 	}}
-	d.Quorum.Founder, d.Quorum.AutoJoin = n.founds(), n.o.Config.Bool(autoJoin)
+	d.Quorum.Founder, d.Quorum.NewCluster, d.Quorum.AutoJoin = n.founder, n.o.Peers.NewCluster, n.o.Config.Bool(autoJoin)
+	d.Committed = func(img *image.Image, delta *image.Delta) {
+		if n.committed(img, delta); n.o.Committed != nil {
+			n.o.Committed(img, delta)
+		}
+	}
 	return nil
 }
 
@@ -108,18 +131,22 @@ func (n *Node) control() (err error) {
 	if o.Peers != nil && o.Peers.Listener == nil {
 		return errors.New("a controller among others needs a listener")
 	}
-	var audit *server.Audit // the broker that a client asks has told of the question
-	if o.Audit != nil {
-		audit = &server.Audit{Asked: func(wire.Key, authorizer.Question, authorizer.Decision, authorizer.Need) {}, Lenient: o.Audit.Lenient}
-	}
 	n.controller, err = server.OpenController(server.ControllerOptions{
 		Common:    server.Common{NodeID: o.NodeID, Config: o.Config, Users: o.Users, Faults: new(fault.Set), Logger: o.Logger, FailedAuthDelay: o.FailedAuthDelay},
-		ClusterID: o.ClusterID, Listeners: o.controllerListeners(), Controller: n.metadata, Quorum: n.metadata.Quorum(), Audit: audit,
+		ClusterID: o.ClusterID, Listeners: o.controllerListeners(), Controller: n.metadata, Quorum: calledQuorum{n.metadata.Quorum(), n}, Audit: n.audit(),
 	})
 	if err != nil {
 		return err
 	}
 	return n.metadata.Follow(n.controller.ApplyImage)
+}
+
+// audit is that of the controller's listeners. The broker that a client asks has told of the question.
+func (n *Node) audit() *server.Audit {
+	if n.o.Audit == nil {
+		return nil
+	}
+	return &server.Audit{Asked: func(wire.Key, authorizer.Question, authorizer.Decision, authorizer.Need) {}, Lenient: n.o.Audit.Lenient}
 }
 
 // register has this controller registered, however late the quorum gets a leader.

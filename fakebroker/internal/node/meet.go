@@ -1,98 +1,242 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
+// Apache Kafka has a step of its own that makes a directory a part of a cluster, kafka-storage format. Here an empty directory may be
+// a first start, a new disk, or a missing mount, and only the other nodes know which:
+//
+//	a static voter              takes the id of any other voter. The first one draws a new id, when all others say that they have none
+//	the first dynamic voter     knows no other node. It listens for those that know it, and founds a cluster if none calls
+//	all other nodes             ask a controller
+//
+// Each founding draws its own id, so the nodes of an earlier one refuse to follow it. With a cluster id that the operator gives, that is
+// up to the operator. raft/machine/catch_up.go keeps empty voters from electing each other.
+
 // lookAgain is how often a node looks for controllers that do not run.
 const lookAgain = 100 * time.Millisecond
 
-// meet prepares the ways to the other nodes, and finds the id of their cluster.
-func (n *Node) meet(ctx context.Context) error {
-	if err := Check(n.o.Config); err != nil {
-		return err
+// A search finds out which cluster a node belongs to. The id is empty for a new cluster that is to draw one.
+type search func(context.Context) (clusterID string, err error)
+
+// meet prepares the ways to the other nodes. It returns nil if the node knows its cluster.
+func (n *Node) meet() (search, error) {
+	o := &n.o
+	if err := Check(o.Config); err != nil {
+		return nil, err
 	}
 	atBrokers, err := n.secure()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	n.replicas, n.o.Brokers = channel.New(n.others(n.atControllers)), channel.New(n.others(atBrokers))
-	n.o.Leaders = channel.New(n.others(atBrokers))
-	if n.o.ClusterID == "" {
-		n.o.ClusterID, err = n.clusterID(ctx)
+	n.watch = channel.NewWatch(loggers.Named(o.Logger, loggers.Channel), n.noticeLevel(), n.millis("broker.session.timeout.ms"))
+	n.replicas, o.Brokers, o.Leaders = channel.New(n.toControllers()), channel.New(n.others(atBrokers)), channel.New(n.others(atBrokers))
+
+	static, _ := voters(o.Config) // Check has read both
+	seeds, _ := bootstrap(o.Config)
+	n.warnOfEven(len(static))
+	n.warnOfLoopback(static, seeds)
+	known := cmp.Or(o.ClusterID, n.storedClusterID())
+	votes := len(static) > 0 && has(o.Config, controllerRole) && o.Peers.Listener != nil
+	n.founder = n.firstOfDynamic()
+	switch {
+	case o.Peers.NewCluster && !votes && !n.founder:
+		return nil, errors.New("--new-cluster is for a node in --voters, or for one with --controller and without --join")
+	case o.Peers.NewCluster, n.founder && (o.Peers.NewAddress || n.hasMetadata()), !n.founder && known != "", votes && len(static) == 1:
+		o.ClusterID = known
+		return nil, nil
+	case !n.founder && !votes:
+		var all []channel.Node
+		for i, e := range seeds {
+			all = append(all, channel.Node{ID: int32(-2 - i), Addr: address(e)})
+		}
+		return func(ctx context.Context) (string, error) {
+			return n.askForClusterID(ctx, append(all, nodesOf(static, -1)...), nil, false)
+		}, nil
 	}
-	return err
+	l, err := n.openLobby(known)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) (string, error) {
+		defer l.close()
+		if n.founder {
+			return n.listenForCluster(ctx, l)
+		}
+		return n.askForClusterID(ctx, nodesOf(static, o.NodeID), l, static[0].ID == o.NodeID)
+	}, nil
 }
 
-// clusterID finds the id for a node that was given none. Apache Kafka needs a step of its own for that, kafka-storage format.
-//
-//	an old folder        has it
-//	static voters        make it from controller.quorum.voters, which is the same at all of them
-//	the first voter      of a dynamic quorum draws one: the result is empty
-//	all other nodes      ask a controller
-func (n *Node) clusterID(ctx context.Context) (string, error) {
+// storedClusterID is that of an old data directory; empty if all are new.
+func (n *Node) storedClusterID() string {
 	for _, dir := range append([]string{n.metadataPath()}, n.o.Dirs...) {
-		if p, err := storage.ReadMetaProperties(n.o.FS, dir); err == nil { // opening the folder reports other errors
-			return p.ClusterID, nil
+		if p, err := storage.ReadMetaProperties(n.o.FS, dir); err == nil { // opening the directory reports other errors
+			return p.ClusterID
 		}
 	}
-	static, _ := voters(n.o.Config) // Check has read both
-	seeds, _ := bootstrap(n.o.Config)
-	sum := sha256.New()
-	for _, v := range static {
-		seeds = append(seeds, v.Endpoints...)
-		fmt.Fprintf(sum, "%d@%s,", v.ID, address(v.Endpoints[0]))
-	}
-	switch {
-	case n.founds():
-		return "", nil
-	case len(static) > 0 && has(n.o.Config, controllerRole):
-		id := wire.UUID(sum.Sum(nil))
-		id[0] &= 0x7f // the text does not begin with a minus
-		return id.String(), nil
-	}
-	return n.askForClusterID(ctx, seeds)
+	return ""
 }
 
-// askForClusterID asks the controllers in turn, until one answers.
-func (n *Node) askForClusterID(ctx context.Context, seeds []raft.Endpoint) (string, error) {
+func nodesOf(all raft.Voters, but int32) (nodes []channel.Node) {
+	for _, v := range all {
+		if v.ID != but {
+			nodes = append(nodes, channel.Node{ID: v.ID, Addr: address(v.Endpoints[0])})
+		}
+	}
+	return nodes
+}
+
+// patiently limits the search of a broker.
+func (n *Node) patiently(ctx context.Context) (context.Context, context.CancelFunc) {
 	const key = "initial.broker.registration.timeout.ms"
-	ctx, cancel := context.WithTimeoutCause(ctx, n.millis(key), fmt.Errorf("no answer within %s (%s)", n.millis(key), key))
-	defer cancel()
-	for i := 0; ; i = (i + 1) % len(seeds) {
-		req := message.NewDescribeClusterRequest()
-		req.EndpointType = 2 // controllers
-		var id string
-		answered := make(chan error, 1)
-		to := channel.Node{ID: int32(-2 - i), Addr: address(seeds[i])}
-		n.replicas.Send(to, req, n.millis("controller.quorum.request.timeout.ms"), func(resp message.Response, err error) {
-			if r, ok := resp.(*message.DescribeClusterResponse); ok && err == nil {
-				id, err = r.ClusterId, errcode.Code(r.ErrorCode).Err()
+	return context.WithTimeoutCause(ctx, n.millis(key), fmt.Errorf("no answer within %s (%s): most of the controllers have to run, and all of them "+
+		"for a new cluster", n.millis(key), key))
+}
+
+// errNoCluster is the response of a node in its lobby.
+var errNoCluster = errors.New("it belongs to no cluster yet")
+
+// askForClusterID asks controllers until one has an id. l is nil unless this node is a voter. If it may found, it does when none has.
+func (n *Node) askForClusterID(ctx context.Context, all []channel.Node, l *lobby, mayFound bool) (string, error) {
+	var called <-chan struct{}
+	if l != nil {
+		called = l.called
+	}
+	for pause := lookAgain / 16; ; pause = min(2*pause, lookAgain) {
+		id, errs := n.askAll(all)
+		var reader *caller
+		if l != nil {
+			if c := cmp.Or(l.leader.Load(), l.voter.Load()); c != nil { // also one that cannot describe the cluster without a leader
+				id = cmp.Or(id, c.cluster)
 			}
-			answered <- err
-		})
-		err := <-answered
-		if err == nil {
+			reader = l.reader.Load()
+		}
+		if id != "" {
 			return id, nil
 		}
+		missing := slices.IndexFunc(errs, func(err error) bool { return !errors.Is(err, errNoCluster) })
+		switch {
+		case missing < 0 && reader != nil:
+			n.waitFor(wait{lostMetadata(reader), true})
+		case missing < 0 && mayFound:
+			return "", nil
+		case l != nil:
+			n.waitFor(wait{text: emptyVoter})
+		default:
+			n.waitFor(wait{text: "its data directory is empty, and no controller has told it the cluster id yet"})
+		}
 		select {
-		case <-time.After(lookAgain):
+		case <-time.After(pause):
+		case <-called:
 		case <-ctx.Done():
-			return "", fmt.Errorf("ask the controllers for the cluster id: %w; the last attempt, at %s: %w", context.Cause(ctx), to.Addr, err)
+			last := max(missing, 0)
+			if l != nil { // the voters are too few, whatever the network says of one
+				errs[last] = errors.New(errs[last].Error())
+			}
+			return "", fmt.Errorf("ask the controllers for the cluster id: %w; the last attempt, at %s: %w", context.Cause(ctx), all[last].Addr, errs[last])
 		}
 	}
+}
+
+// askAll asks nodes at the same time. It returns the first cluster id that comes, or else what each has said.
+func (n *Node) askAll(all []channel.Node) (string, []error) {
+	type answer struct {
+		from int
+		id   string
+		err  error
+	}
+	answers := make(chan answer, len(all))
+	for i, to := range all {
+		req := message.NewDescribeClusterRequest()
+		req.EndpointType = 2 // controllers
+		n.replicas.Send(to, req, n.millis("controller.quorum.request.timeout.ms"), func(resp message.Response, err error) {
+			a := answer{from: i, err: err}
+			if r, ok := resp.(*message.DescribeClusterResponse); ok && err == nil {
+				if a.id, a.err = r.ClusterId, errcode.Code(r.ErrorCode).Err(); r.ErrorMessage != nil && *r.ErrorMessage == server.NoCluster {
+					a.err = errNoCluster
+				}
+			}
+			answers <- a
+		})
+	}
+	errs := make([]error, len(all))
+	for range all {
+		a := <-answers
+		if errs[a.from] = a.err; a.err == nil {
+			return a.id, nil
+		}
+	}
+	return "", errs
+}
+
+// listenForCluster lets the first voter of a dynamic quorum found one, unless there is a sign of an earlier one. An active controller
+// calls its voters twice within the fetch timeout. If one does, this node follows it as an observer.
+func (n *Node) listenForCluster(ctx context.Context, l *lobby) (string, error) {
+	quiet := time.After(n.millis("controller.quorum.fetch.timeout.ms"))
+	for over := false; ; {
+		if c := l.leader.Load(); c != nil {
+			n.founder = false
+			n.o.Logger.Warn("the data directory is empty, and a running cluster has this node as a voter: it copies from the others, and founds no new cluster",
+				"dir", n.metadataPath(), "cluster", c.cluster, "controller", c.id,
+				"hint", "if a mount is missing, stop the node and correct that; after a new disk, 'ottla quorum remove-voter' and 'add-voter' give it its vote back")
+			return c.cluster, nil
+		}
+		why := ""
+		if c := cmp.Or(l.voter.Load(), l.reader.Load()); c != nil {
+			why = lostMetadata(c)
+		} else if dir := n.dirWithPartitions(); dir != "" {
+			why = fmt.Sprintf("%s has partitions, and %s has no metadata: %s", dir, n.metadataPath(), restoreOrJoin)
+		}
+		if why == "" && over {
+			return l.wanted, nil
+		} else if why != "" {
+			n.waitFor(wait{why, true})
+		}
+		select {
+		case <-quiet:
+			over = true
+		case <-l.called:
+		case <-ctx.Done():
+			return "", fmt.Errorf("%s: %w", cmp.Or(why, "listen for an existing cluster"), context.Cause(ctx))
+		}
+	}
+}
+
+const restoreOrJoin = "check the mount and --data. After a new disk, name a running controller with --join. --new-cluster founds a cluster without the old topics"
+
+func lostMetadata(c *caller) string {
+	return fmt.Sprintf("its data directory is empty, and node %d of the cluster %s expects metadata here: %s", c.id, c.cluster, restoreOrJoin)
+}
+
+// dirWithPartitions returns a log dir that has the log of a topic; empty if none has.
+func (n *Node) dirWithPartitions() string {
+	for _, dir := range n.o.Dirs {
+		all, _ := n.o.FS.List(dir) // opening the directory reports errors
+		for _, entry := range all {
+			_, err := strconv.Atoi(entry.Name[strings.LastIndexByte(entry.Name, '-')+1:])
+			if entry.Dir && err == nil && strings.Contains(entry.Name, "-") && !strings.HasPrefix(entry.Name, storage.MetadataTopic) {
+				return dir
+			}
+		}
+	}
+	return ""
 }
 
 func (n *Node) millis(key string) time.Duration {

@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 )
@@ -27,54 +28,119 @@ type Node struct {
 	joined        bool          // join was called, which ends what it has begun
 	atControllers channel.Login // see secure
 	controller    *server.ControllerServer
+	founder       bool   // of a dynamic quorum, if the data directory is new
+	later         *later // nil if Open has finished the start
+
+	// For the log.
+	watch           *channel.Watch                // nil without other nodes
+	visible         atomic.Pointer[driver.Driver] // metadata, for other goroutines than that of the start
+	ready, stopping atomic.Bool
+	waits           atomic.Pointer[wait]
+	duplicate       atomic.Pointer[refusals]
+	otherCluster    atomic.Pointer[string] // address of a controller
+	announced       raft.LeaderAndEpoch
+	seldom          loggers.Seldom
+}
+
+// later is a start that goes on after Open has returned.
+type later struct {
+	cancel context.CancelFunc
+	done   chan struct{}
+	err    error // set before done is closed
 }
 
 // Open starts a node. When it returns, a broker answers clients. On an error everything that was started has ended again.
+//
+// A static voter without a broker does not wait for the others, so that they can be started one after the other. If its data directory
+// is empty, it has no Metadata until it knows its cluster, and later errors go to Options.Halt.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	o.Logger = loggers.New(o.Logger)
 	n := &Node{o: o}
 	n.o.Join = n.join
+	n.o.Duplicate = func() {
+		if n.refusedAsDuplicate(); o.Duplicate != nil {
+			o.Duplicate()
+		}
+	}
+	var find search
 	err := n.checkFolder()
 	if err == nil && o.Peers != nil {
-		err = n.meet(ctx)
+		find, err = n.meet()
 	}
 	if err != nil {
-		for i := range o.Listeners {
-			_ = o.Listeners[i].Listener.Close()
-		}
-		return nil, errors.Join(err, n.leave())
+		return nil, n.abort(err)
 	}
-	if has(o.Config, brokerRole) {
-		if n.broker, err = server.Open(ctx, n.o.Options); err != nil {
-			if !n.joined {
-				err = errors.Join(err, n.leave())
-			}
-			return nil, n.barred(err)
-		}
-		if o.Peers == nil && o.Tools != nil { // last, for the broker of a node alone does not need it
-			if err := n.control(); err != nil {
-				return nil, errors.Join(err, n.broker.Close())
-			}
+	if find == nil || has(o.Config, brokerRole) || len(o.Config.List("controller.quorum.voters")) == 0 {
+		if err := n.start(ctx, find); err != nil {
+			return nil, err
 		}
 		return n, nil
 	}
-	if !has(o.Config, controllerRole) || o.Peers == nil {
-		return nil, fmt.Errorf("process.roles=%s: a node needs the role broker, or controller and other nodes", strings.Join(o.Config.List("process.roles"), ","))
-	}
-	if err := n.openFolder(n.metadataPath(), n.o.ClusterID); err != nil {
-		return nil, errors.Join(err, n.leave())
-	}
-	if _, err := n.join(n.storage); err != nil {
-		return nil, err
-	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	n.later = &later{cancel: cancel, done: make(chan struct{})}
+	go func() { // ends with the start, or by Close
+		defer close(n.later.done)
+		if n.later.err = n.start(ctx, find); n.later.err != nil && ctx.Err() == nil {
+			n.halt(n.later.err)
+		}
+	}()
 	return n, nil
+}
+
+// abort ends a start that has opened no server yet.
+func (n *Node) abort(err error) error {
+	for i := range n.o.Listeners {
+		_ = n.o.Listeners[i].Listener.Close()
+	}
+	return errors.Join(err, n.leave())
+}
+
+// start finds the cluster, if find is not nil, and opens the node's parts.
+func (n *Node) start(ctx context.Context, find search) (err error) {
+	o := &n.o
+	if o.Peers != nil {
+		defer n.explainWait()()
+	}
+	defer func() { n.ready.Store(err == nil) }()
+	if find != nil {
+		searching, cancel := ctx, func() {}
+		if n.later == nil {
+			searching, cancel = n.patiently(ctx)
+		}
+		o.ClusterID, err = find(searching)
+		if cancel(); err != nil {
+			return n.abort(err)
+		}
+	}
+	if has(o.Config, brokerRole) {
+		if n.broker, err = server.Open(ctx, o.Options); err != nil {
+			if !n.joined {
+				err = errors.Join(err, n.leave())
+			}
+			return n.barred(err)
+		}
+		if o.Peers == nil && o.Tools != nil { // last, for the broker of a node alone does not need it
+			if err := n.control(); err != nil {
+				return errors.Join(err, n.broker.Close())
+			}
+		}
+		return nil
+	}
+	if !has(o.Config, controllerRole) || o.Peers == nil {
+		return fmt.Errorf("process.roles=%s: a node needs the role broker, or controller and other nodes", strings.Join(o.Config.List("process.roles"), ","))
+	}
+	if err := n.openFolder(n.metadataPath(), o.ClusterID); err != nil {
+		return errors.Join(err, n.leave())
+	}
+	_, err = n.join(n.storage)
+	return err
 }
 
 // Broker is the broker of the node, nil if it is only a controller.
 func (n *Node) Broker() *server.Broker { return n.broker }
 
-// Metadata is the node's copy of the cluster's metadata.
-func (n *Node) Metadata() *driver.Driver { return n.metadata }
+// Metadata is the node's copy of the cluster's metadata. See Open for when it is nil.
+func (n *Node) Metadata() *driver.Driver { return n.visible.Load() }
 
 func (n *Node) halt(err error) {
 	if n.o.Halt != nil {
@@ -84,6 +150,10 @@ func (n *Node) halt(err error) {
 
 // Cut ends all connections at once, in both directions, and waits for nothing. Close is still to be called.
 func (n *Node) Cut() {
+	if n.later != nil && !n.ready.Load() {
+		n.later.cancel()
+		return
+	}
 	if n.broker != nil {
 		n.broker.Cut()
 	}
@@ -112,6 +182,7 @@ func CloseTogether(nodes []*Node, done, lost bool) []error {
 		all.Wait()
 	}
 	each(func(_ int, n *Node) {
+		n.stopping.Store(true)
 		switch {
 		case n.broker == nil:
 		case lost:
@@ -131,6 +202,13 @@ func CloseTogether(nodes []*Node, done, lost bool) []error {
 
 // Close stops the node as a whole. Nothing acknowledged is lost, and every goroutine has ended.
 func (n *Node) Close() error {
+	n.stopping.Store(true)
+	if l := n.later; l != nil {
+		l.cancel()
+		if <-l.done; l.err != nil {
+			return nil // the start has ended what it had begun
+		}
+	}
 	if p := n.o.Peers; p != nil && p.Processes {
 		return n.part()
 	}

@@ -39,6 +39,10 @@ type Peers struct {
 	Private bool
 	// Processes says that the other nodes are other processes. This node has to find out by itself whether they still run.
 	Processes bool
+	// NewCluster is the operator's word that this start founds a cluster. The node waits for no sign of an older one.
+	NewCluster bool
+	// NewAddress says that Listener has a port that was free a moment ago. No other node can know it.
+	NewAddress bool
 	// NewLeader is called when this node hears of another active controller, or that there is none. It must not wait. Nil: nobody.
 	NewLeader func()
 }

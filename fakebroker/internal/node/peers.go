@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
 // The roles of process.roles.
@@ -88,11 +89,30 @@ func Check(c *config.Layers) error {
 
 const autoJoin = "controller.quorum.auto.join.enable"
 
-// founds reports whether this controller begins a dynamic quorum on a new folder: it knows of no controller but itself.
-func (n *Node) founds() bool {
+// firstOfDynamic reports whether this controller may begin a dynamic quorum: it knows of no controller but itself.
+func (n *Node) firstOfDynamic() bool {
 	seeds, _ := bootstrap(n.o.Config)
+	return len(n.o.Config.List("controller.quorum.voters")) == 0 && len(seeds) == 1 && n.listensAt(seeds[0])
+}
+
+// listensAt reports whether an endpoint is this node's controller listener.
+func (n *Node) listensAt(e raft.Endpoint) bool {
 	l := n.o.Peers.Listener
-	return l != nil && len(n.o.Config.List("controller.quorum.voters")) == 0 && len(seeds) == 1 && seeds[0].Host == l.Host && int32(seeds[0].Port) == l.Port
+	return l != nil && e.Host == l.Host && int32(e.Port) == l.Port
+}
+
+// warnOfLoopback warns of a broker that only its own machine can reach, in a cluster whose controllers are elsewhere.
+func (n *Node) warnOfLoopback(static raft.Voters, controllers []raft.Endpoint) {
+	for _, v := range static {
+		controllers = append(controllers, v.Endpoints...)
+	}
+	local := func(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+	if len(n.o.Listeners) == 0 || slices.ContainsFunc(n.o.Listeners, func(l server.Listener) bool { return !local(l.Host) }) ||
+		slices.ContainsFunc(controllers, func(e raft.Endpoint) bool { return local(e.Host) }) || n.o.Peers.Private {
+		return
+	}
+	n.o.Logger.Warn("this broker advertises a loopback address, and its controllers have others: brokers and clients on other machines cannot reach it",
+		"advertised", n.o.Listeners[0].Host, "controller", address(controllers[0]), "hint", "name this machine with --host, or in advertised.listeners")
 }
 
 // warnOfEven warns of a number of voters that survives no more failures than one voter less.

@@ -18,8 +18,8 @@ func DirOf(dir string, id int32) string { return vfs.Join(dir, fmt.Sprintf("brok
 // Survey checks that a cluster of this size can start in a folder, and returns the cluster id of the data; none if there is no data. The
 // first brokers are controllers, too.
 //
-// An empty folder of a broker stands for a new disk. Most of the controllers need their data: new ones would elect each other, and the
-// others would give up their metadata, and then their topics.
+// An empty folder of a broker stands for a new disk. Most of the controllers need their data: the rest may lack
+// the newest metadata.
 func Survey(dir string, brokers, controllers int32) (clusterID string, err error) {
 	var last, missing, informed int32
 	for id := int32(1); id <= MostBrokers; id++ {

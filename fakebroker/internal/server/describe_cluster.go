@@ -52,6 +52,9 @@ func (b *Broker) fillCluster(r *Request, req *message.DescribeClusterRequest, re
 	}
 }
 
+// NoCluster is the text with which a controller without a cluster id refuses DescribeCluster. Other nodes go by it.
+const NoCluster = "This controller has an empty data directory, and belongs to no cluster yet."
+
 // handleDescribeControllers lists the controllers, on their own listeners. Unlike the brokers they are told only to who may alter the
 // cluster.
 func handleDescribeControllers(c *ControllerServer, r *Request) {
@@ -59,6 +62,8 @@ func handleDescribeControllers(c *ControllerServer, r *Request) {
 	resp := message.NewDescribeClusterResponse()
 	resp.ControllerId = -1
 	switch {
+	case c.clusterID() == "":
+		refuseCluster(resp, errcode.BrokerNotAvailable, NoCluster)
 	case !c.Image().MetadataVersion().Controllers():
 		refuseCluster(resp, errcode.UnsupportedVersion, "Direct-to-controller communication is not supported with the current MetadataVersion.")
 	case !r.mayCluster(acl.Alter):

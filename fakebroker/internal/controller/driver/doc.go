@@ -19,6 +19,7 @@
 //   - follow.go    the committed image
 //   - lead.go      the proposed image, from the first record of a new active controller to the loss of the lead
 //   - voters.go    requests about the quorum itself: its voters, kraft.version
+//   - sessions.go  a broker that has stopped cleanly starts again at once
 //   - inbox.go     what waits for the goroutine
 //   - checkpoint.go  when the committed image is written to a checkpoint
 //   - log.go       storage.Log as the quorum's log

@@ -37,7 +37,7 @@ func (d *Driver) look(now time.Time) error {
 	leader := d.quorum.Leader()
 	if q := d.o.Quorum; q != nil && q.NewLeader != nil && leader != d.leader {
 		d.leader = leader
-		defer q.NewLeader() // it may be this one, which begins first
+		defer q.NewLeader(leader) // it may be this one, which begins first
 	}
 	if err := d.read(false); err != nil {
 		d.fail(err)

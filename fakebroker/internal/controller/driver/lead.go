@@ -1,8 +1,10 @@
 package driver
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -56,7 +58,11 @@ func (d *Driver) work(now time.Time) {
 		if len(result.Records) == 0 {
 			continue
 		}
-		d.o.Logger.Info("controller: "+result.Why, "records", len(result.Records))
+		level := slog.LevelInfo
+		if result.Warn {
+			level = slog.LevelWarn
+		}
+		d.o.Logger.Log(context.Background(), level, "controller: "+result.Why, "records", len(result.Records))
 		if err := d.append(now, v.NextOffset, result, proposal{}); err != nil {
 			d.o.Logger.Warn("controller: that was not written, and is tried again", "err", err)
 			return

@@ -103,8 +103,8 @@ func (d *Driver) replica(dir string) raft.Options {
 		if ro.Voters == nil {
 			ro.Voters = raft.Voters{} // an observer
 		}
-		ro.AutoJoin = q.AutoJoin
-		ro.CampaignAtOnce = len(ro.Voters) > 0 && ro.Voters[0].ID == d.o.NodeID
+		ro.AutoJoin, ro.NewCluster = q.AutoJoin, q.NewCluster
+		ro.CampaignAtOnce = len(ro.Voters) > 0 && (ro.Voters[0].ID == d.o.NodeID || q.NewCluster)
 		p := machine.DefaultOptions()
 		p.ElectionTimeout, p.FetchTimeout = ms(c.Int("controller.quorum.election.timeout.ms")), ms(c.Int("controller.quorum.fetch.timeout.ms"))
 		p.RequestTimeout, p.RetryBackoff = ms(c.Int("controller.quorum.request.timeout.ms")), ms(c.Int("controller.quorum.retry.backoff.ms"))

@@ -52,10 +52,12 @@ type Quorum struct {
 	Bootstrap []raft.Endpoint
 	// Founder makes a new folder the only voter of a new dynamic quorum.
 	Founder bool
+	// NewCluster lets a majority of the static voters elect this one with an empty log. An old log is refused.
+	NewCluster bool
 	// AutoJoin has this node ask to become a voter of a dynamic quorum.
 	AutoJoin bool
 	// NewLeader is called on the driver's goroutine when another node leads, or none. It must not wait. nil: nobody.
-	NewLeader func()
+	NewLeader func(raft.LeaderAndEpoch)
 	Observer  raft.Observer // is told every step, for tests; nil: nobody
 }
 

@@ -31,7 +31,7 @@ func (d *Driver) toQuorum(req message.Request, done func(message.Response, error
 // decide judges a request. If that raises kraft.version, the quorum writes its records here, before those of the result.
 func (d *Driver) decide(now time.Time, req message.Request) (controller.View, controller.Result, error) {
 	v := d.view()
-	result, err := d.machine.Handle(now, v, req)
+	result, err := d.handle(now, v, req)
 	if err != nil || !result.RaiseKRaft {
 		return v, result, err
 	}

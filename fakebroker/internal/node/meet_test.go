@@ -1,0 +1,115 @@
+package node
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+)
+
+// Two empty directories of three wait for the third, and then copy from it. A cluster id that the operator gives changes nothing.
+func TestEmptyVotersDoNotOutvoteTheOneWithMetadata(t *testing.T) {
+	for _, clusterID := range []string{"", "AAECAwQFBgcICQoLDA0ODw"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newHosts(t, 3, false)
+			for _, h := range c.all {
+				h.adjust = func(o *Options) { o.ClusterID = clusterID }
+			}
+			c.found()
+			id := c.orders().ID
+			c.stop(c.all...)
+			c.all[0].disk, c.all[1].disk = vfs.NewMem(), vfs.NewMem()
+			c.start(c.all[:2]...)
+			time.Sleep(6 * time.Second)
+			require.Nil(t, c.newest(), "no node is ready")
+			c.start(c.all[2])
+			c.awaitReady(c.all...)
+			for _, h := range c.all {
+				require.Equal(t, id, h.node.Load().Metadata().Image().Topic("orders").ID)
+				_, err := h.disk.Stat("/data/__cluster_metadata-0/catching-up")
+				require.ErrorIs(t, err, vfs.ErrNotExist)
+			}
+		})
+	}
+}
+
+func TestTheFirstDynamicVoterFollowsTheClusterThatCallsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHosts(t, 3, true)
+		c.found()
+		id, first := c.orders().ID, c.all[0]
+		c.kill(first)
+		first.disk = vfs.NewMem()
+		c.start(first)
+		c.awaitReady(first)
+		require.Equal(t, id, first.node.Load().Metadata().Image().Topic("orders").ID)
+		require.Contains(t, first.log.warnings(), "founds no new cluster")
+		c.await("it has its replicas again", c.inSync)
+	})
+}
+
+// Nobody calls the first dynamic voter while the others are down. It is told to give way only as long as it has nothing to lose.
+func TestOnlyAStrangerWithoutTopicsIsAdvisedToEmptyItsDirectory(t *testing.T) {
+	for _, topics := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newHosts(t, 3, true)
+			c.found()
+			c.stop(c.all...)
+			first := c.all[0]
+			first.disk = vfs.NewMem()
+			c.start(first)
+			c.awaitReady(first)
+			if topics {
+				c.create("invoices", []int32{1})
+			}
+			c.start(c.all[1:]...)
+			c.awaitReady(c.all[1:]...)
+			time.Sleep(2 * time.Second)
+			advice := map[bool]string{false: "has no topics: stop the node, check its mount and --data, or else empty it", true: "keep it"}
+			require.Contains(t, first.log.warnings(), advice[topics])
+			require.NotContains(t, first.log.warnings(), advice[!topics])
+			others := c.all[1].log.warnings() + c.all[2].log.warnings()
+			require.Regexp(t, `belongs to another cluster.*address=node-1:9093.*delete nothing`, others)
+			require.NotContains(t, others, "empty")
+		})
+	}
+}
+
+func TestNewClusterNeedsOnlyAMajorityAndWorksOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHosts(t, 3, false)
+		founder := c.all[2]
+		founder.adjust = func(o *Options) { o.Peers.NewCluster = true }
+		c.start(c.all[1:]...)
+		c.awaitReady(c.all[1:]...)
+		c.start(c.all[0])
+		c.awaitReady(c.all[0])
+		c.stop(founder)
+		c.start(founder)
+		<-founder.opened
+		require.ErrorContains(t, founder.err, "--new-cluster is only for the first start")
+	})
+}
+
+func TestControllersWithoutABrokerStartOneAfterTheOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHosts(t, 3, false)
+		for _, i := range []int{1, 2, 0} {
+			h := c.all[i]
+			h.properties["process.roles"] = controllerRole
+			c.start(h)
+			c.awaitReady(h)
+			if i == 1 { // it can stop before it knows its cluster
+				c.stop(h)
+				c.start(h)
+			}
+		}
+		broker := c.add(4, "node-4", map[string]string{"process.roles": brokerRole, "controller.quorum.voters": c.all[0].properties["controller.quorum.voters"]})
+		c.start(broker)
+		c.awaitReady(c.all...)
+		c.stop(c.all...)
+	})
+}

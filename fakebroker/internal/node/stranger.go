@@ -1,0 +1,79 @@
+package node
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Two nodes with different cluster ids refuse each other. Neither knows which one is wrong: the majority may be the one that was founded
+// by accident. So a node is told to give up its data directory only if the other side has elected a leader that counts it as a voter,
+// and there is no topic to lose.
+
+// calledQuorum is the quorum as other nodes reach it.
+type calledQuorum struct {
+	*raft.Node
+	n *Node
+}
+
+// Handle implements server.Quorum.
+func (q calledQuorum) Handle(req message.Request, done func(message.Response, error)) {
+	if r, ok := req.(*message.BeginQuorumEpochRequest); ok && r.ClusterId != nil && *r.ClusterId != q.n.o.ClusterID && r.VoterId == q.n.o.NodeID {
+		q.n.calledByOtherCluster(*r.ClusterId)
+	}
+	q.Node.Handle(req, done)
+}
+
+func (n *Node) calledByOtherCluster(cluster string) {
+	if !n.seldom.Due("called", time.Now()) {
+		return
+	}
+	hint := "this directory has metadata that the other cluster lacks: keep it. If it is the right one, check the mounts and --data of the other nodes"
+	d := n.visible.Load()
+	q := d.Quorum()
+	ids := q.Voters().IDs()
+	alone := len(ids) == 1 && ids[0] == n.o.NodeID && q.Leader().LeaderID == n.o.NodeID && d.Read() >= q.EndOffset()
+	if n.dirWithPartitions() == "" && (q.EndOffset() == 0 || alone && d.Image().TopicCount() == 0) {
+		hint = "this directory has no topics: stop the node, check its mount and --data, or else empty it and start again"
+	}
+	n.o.Logger.Error("the active controller of another cluster has this node as a voter", "dir", n.metadataPath(), "cluster", n.o.ClusterID, "other", cluster, "hint", hint)
+}
+
+// callingQuorum takes the requests of this node's replica to the others.
+type callingQuorum struct{ n *Node }
+
+// Send implements raft.Transport.
+func (t callingQuorum) Send(to machine.Node, req message.Request, timeout time.Duration, done func(message.Response, error)) {
+	server.Replicas{Channel: t.n.replicas}.Send(to, req, timeout, func(resp message.Response, err error) {
+		if ofOtherCluster(resp) {
+			t.n.refusedByOtherCluster(address(to.Endpoint))
+		}
+		done(resp, err)
+	})
+}
+
+func ofOtherCluster(resp message.Response) bool {
+	var code int16
+	switch r := resp.(type) {
+	case *message.FetchResponse:
+		code = r.ErrorCode
+	case *message.VoteResponse:
+		code = r.ErrorCode
+	case *message.BeginQuorumEpochResponse:
+		code = r.ErrorCode
+	}
+	return errcode.Code(code) == errcode.InconsistentClusterId
+}
+
+func (n *Node) refusedByOtherCluster(addr string) {
+	n.otherCluster.CompareAndSwap(nil, &addr)
+	if n.seldom.Due(addr, time.Now()) {
+		n.o.Logger.Warn("a controller belongs to another cluster (INCONSISTENT_CLUSTER_ID)", "address", addr, "hint",
+			fmt.Sprintf("this node has the cluster id %s. Compare cluster.id in meta.properties of all nodes, and delete nothing until you know which has your topics", n.o.ClusterID))
+	}
+}
