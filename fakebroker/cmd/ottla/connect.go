@@ -45,6 +45,7 @@ type session struct {
 	producer producer.Config
 	txn      txn.Config // without the producer
 	consumer consumer.Config
+	patience time.Duration // with a cluster that does not respond
 }
 
 // open connects. It fails with exitUsage for wrong properties, with exitConnect when no broker answers or the login is
@@ -55,11 +56,11 @@ func (c *connection) open(ctx context.Context, io streams) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	patience := connectTimeout
+	s.patience = connectTimeout
 	if _, set := properties["default.api.timeout.ms"]; set {
-		patience = s.cl.Config().APITimeout
+		s.patience = s.cl.Config().APITimeout
 	}
-	if err := s.reach(ctx, io, patience, watch); err != nil {
+	if err := s.reach(ctx, io, s.patience, watch); err != nil {
 		s.close(ctx)
 		return nil, err
 	}

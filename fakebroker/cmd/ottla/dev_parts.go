@@ -24,9 +24,7 @@ func (c *devCmd) beside(ctx context.Context, std streams, k devBrokers, page *me
 	if len(k.addrs) == 0 {
 		return &exitError{exitUsage, errors.New("registry and console need a broker: run a controller alone with 'ottla serve'")}
 	}
-	var level slog.Level
-	_ = level.UnmarshalText([]byte(c.LogLevel)) // the brokers have taken it
-	log := slog.New(slog.NewTextHandler(std.err, &slog.HandlerOptions{Level: level}))
+	log := c.logger(std)
 	running, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	// The brokers are near, so short pauses do. Ctrl-C must not wait for brokers that the console has stopped.

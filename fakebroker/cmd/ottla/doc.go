@@ -11,6 +11,7 @@
 //	ottla txns list | describe | hanging | abort
 //	ottla producers describe TOPIC[:P,P...]
 //	ottla log-dirs describe | move
+//	ottla brokers list | unregister
 //	ottla quorum describe | replication | add-voter | remove-voter
 //	ottla features list | set
 //	ottla acls list | set | delete | check PRINCIPAL OPERATION RESOURCE
@@ -78,7 +79,7 @@
 //
 // The brokers listen on the ports 9092 to 9094, and their controllers on 9095 to 9097. The command prints the process id and the command
 // line of each node. Kill a node, watch your clients, and start it again with that line. Ctrl-C stops the nodes that the command has started.
-// As at Apache Kafka, a node that starts again waits up to 9 s for its old session to end (broker.session.timeout.ms).
+// As at Apache Kafka, a node that was killed waits up to 9 s for its old session to end (broker.session.timeout.ms).
 //
 // To lose a disk, stop a node and empty its folder. It then copies everything from the others.
 // With --brokers, a start is refused unless most controllers still have their data.
@@ -89,7 +90,8 @@
 //	ottla serve --node-id 1 --data node-1 --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
 //	ottla serve --node-id 4 --data node-4 --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093 --host kafka-4
 //
-// No folder has to be formatted.
+// No folder has to be formatted. A new cluster starts when all its voters run, so that two missing mounts cannot found a second one.
+// fakebroker/docs/running.md explains founding, new disks, removing a broker, and the lines of the log.
 //
 // --tls, --sasl and --acl also secure what nodes say to each other. They log in as the first user, who must be a --superuser, and trust
 // DIR/ca.pem. So give all nodes the same users, and copy the folder of --tls from the first one: a new certificate has all hosts that its flags
@@ -124,7 +126,7 @@
 //
 // With --config controller.quorum.auto.join.enable=true a controller adds itself. Stop such a controller before you remove it.
 //
-// A new cluster can be dynamic from the start: give its first node --controller without --join.
+// A new cluster can be dynamic from the start: give its first node --controller without --join. Add --join when there are other voters.
 //
 // # Coming from ZooKeeper
 //

@@ -39,6 +39,7 @@ type cli struct {
 	Txns               txnsCmd               `cmd:"" help:"Show transactions, find hanging ones, abort them."`
 	Producers          producersCmd          `cmd:"" help:"Show who writes to a partition."`
 	LogDirs            logDirsCmd            `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
+	Brokers            brokersCmd            `cmd:"" help:"Show the brokers, and unregister one that is gone for good."`
 	Quorum             quorumCmd             `cmd:"" help:"Show the controllers, add and remove them."`
 	Features           featuresCmd           `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
 	ACLs               aclsCmd               `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`

@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 )
 
 // quorumCmd are the commands about the controllers.
@@ -19,12 +21,32 @@ type quorumCmd struct {
 // onQuorum calls work with the quorum as it is now.
 func (c *connection) onQuorum(ctx context.Context, io streams, work func(*session, admin.Quorum) error) error {
 	return c.on(ctx, io, func(s *session) error {
-		q, err := s.adm.DescribeQuorum(ctx)
+		q, err := s.describeQuorum(ctx, io)
 		if err != nil {
 			return err
 		}
 		return work(s, q)
 	})
+}
+
+// describeQuorum says so if that takes long, and gives up as soon as a command that cannot connect.
+func (s *session) describeQuorum(ctx context.Context, io streams) (admin.Quorum, error) {
+	asking, cancel := context.WithTimeout(ctx, s.patience)
+	defer cancel()
+	said := make(chan struct{})
+	slow := time.AfterFunc(silence, func() {
+		defer close(said)
+		fmt.Fprintln(io.err, "ottla: still waiting for an active controller")
+	})
+	q, err := s.adm.DescribeQuorum(asking)
+	if !slow.Stop() {
+		<-said
+	}
+	if err != nil && ctx.Err() == nil && (asking.Err() != nil || errors.Is(err, client.ErrTimeout)) {
+		err = fmt.Errorf("no broker has reached an active controller within %s (default.api.timeout.ms): most of the voters have to run and reach each other; "+
+			"the logs of the nodes say which are unreachable", s.patience)
+	}
+	return q, err
 }
 
 type quorumDescribeCmd struct {

@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -40,7 +41,7 @@ type serveCmd struct {
 	properties map[string]string // of the file and --config
 
 	Metrics  string `placeholder:"HOST:PORT" help:"Serve metrics for Prometheus at http://HOST:PORT/metrics."`
-	LogLevel string `default:"warn" enum:"debug,info,warn,error" help:"Log to stderr from this level on: debug, info, warn or error."`
+	LogLevel string `default:"notice" enum:"debug,info,notice,warn,error" help:"Log to stderr from this level on: debug, info, notice, warn or error."`
 
 	dev *devCmd // nil unless this is a part of 'ottla dev'
 }
@@ -57,6 +58,9 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 	if err != nil {
 		return &exitError{exitUsage, err}
 	}
+	if os.Getenv(childEnv) == "" { // else the parent has
+		c.security.warnOfMechanisms(io.err)
+	}
 	if c.Procs {
 		return c.runProcs(ctx, io)
 	}
@@ -67,7 +71,7 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 		return err
 	}
 	defer page.close()
-	cluster, err := c.start(ctx, io, opts)
+	cluster, err := c.start(ctx, opts)
 	if err != nil {
 		return &exitError{startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err))}
 	}
@@ -134,10 +138,6 @@ func (c *serveCmd) advice(err error) string {
 
 // options turns flags into broker options; its errors are usage errors.
 func (c *serveCmd) options(io streams) ([]fakebroker.Option, error) {
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		return nil, fmt.Errorf("--log-level: %w", err)
-	}
 	var err error
 	if c.properties, err = c.read(); err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (c *serveCmd) options(io streams) ([]fakebroker.Option, error) {
 	if c.Brokers < 1 {
 		return nil, fmt.Errorf("--brokers %d: expected at least 1", c.Brokers)
 	}
-	opts := []fakebroker.Option{listen, fakebroker.Brokers(c.Brokers), fakebroker.Properties(c.properties), fakebroker.Logger(slog.New(slog.NewTextHandler(io.err, &slog.HandlerOptions{Level: level})))}
+	opts := []fakebroker.Option{listen, fakebroker.Brokers(c.Brokers), fakebroker.Properties(c.properties), fakebroker.Logger(c.logger(io))}
 	if c.Data != nil {
 		if *c.Data == "" { // an unset variable of a script, most likely, whose data would be gone at the end
 			return nil, errors.New("--data is empty: name a folder, or leave out the flag to keep the data in memory")
@@ -193,6 +193,15 @@ func (c *serveCmd) options(io streams) ([]fakebroker.Option, error) {
 		opts = append(opts, fakebroker.Topic(name, partitions))
 	}
 	return opts, nil
+}
+
+// logger writes to stderr from --log-level on.
+func (c *serveCmd) logger(io streams) *slog.Logger {
+	level := loggers.Notice
+	if c.LogLevel != "notice" {
+		_ = level.UnmarshalText([]byte(c.LogLevel)) // kong has checked it
+	}
+	return loggers.Text(io.err, level)
 }
 
 // parseTopic reads NAME or NAME:PARTITIONS. A topic name holds no colon, so the first one ends it.

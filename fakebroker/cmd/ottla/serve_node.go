@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -29,7 +28,8 @@ type nodeFlags struct {
 	Controller string `placeholder:"HOST:PORT" help:"Be a controller of a dynamic quorum at this address. Without --join: the first one of a new cluster."`
 	Roles      string `placeholder:"ROLE,..." help:"broker, controller or both. By default controllers are brokers, too."`
 	Host       string `help:"The host where clients and other brokers reach this node. Default: that of its controller, or 127.0.0.1."`
-	ClusterID  string `placeholder:"ID" help:"The id of a new cluster. Nodes agree on one without this flag."`
+	ClusterID  string `placeholder:"ID" help:"The id of a new cluster. Without this flag the nodes draw one, and so can tell their cluster from an earlier one."`
+	NewCluster bool   `help:"Found a cluster without waiting for all --voters, or for a sign of an earlier cluster. Only for the first start of one node."`
 
 	given          []string // names of the flags on the command line
 	listensByFlags bool     // placeByFlags has made the listeners
@@ -62,6 +62,8 @@ func (c *serveCmd) place() error {
 		}
 	case c.Roles != "" || c.Host != "":
 		return errors.New("--roles and --host are for a node among others: add --voters, --join or --controller")
+	case c.NewCluster && !c.amongOthers():
+		return errors.New("--new-cluster is for a node among others: add --voters or --controller")
 	case !c.amongOthers():
 		return nil
 	}
@@ -150,7 +152,7 @@ func (c *serveCmd) amongOthers() bool {
 }
 
 // start starts the cluster, or this node of it.
-func (c *serveCmd) start(ctx context.Context, io streams, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
+func (c *serveCmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
 	opts = append(opts, fakebroker.ClusterID(c.ClusterID))
 	if !c.amongOthers() {
 		return fakebroker.New(append(opts, func(s *fakebroker.Settings) { door.Of(s).Inside = c.dev != nil })...)
@@ -164,12 +166,7 @@ func (c *serveCmd) start(ctx context.Context, io streams, opts []fakebroker.Opti
 	default:
 		opts = append(opts, fakebroker.Brokers(0)) // Apache Kafka's defaults
 	}
-	slow := time.AfterFunc(3*time.Second, func() {
-		fmt.Fprintf(io.err, "ottla: node %s waits for the cluster. Most of its controllers have to run (%s). After a restart they wait for the old session to end (broker.session.timeout.ms).\n",
-			c.properties["node.id"], cmp.Or(c.properties["controller.quorum.voters"], c.properties["controller.quorum.bootstrap.servers"]))
-	})
-	defer slow.Stop()
-	return fakebroker.Join(ctx, opts...)
+	return fakebroker.Join(ctx, append(opts, func(s *fakebroker.Settings) { door.Of(s).NewCluster = c.NewCluster })...)
 }
 
 // addresses is the first part of the ready line. A node that is only a controller has no address for clients.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
@@ -19,6 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // procsFlags are the flags that --procs passes on to its nodes, or uses itself.
@@ -169,10 +171,30 @@ func (c *serveCmd) createTopics(ctx context.Context, addrs []string) error {
 			_, err = adm.CreateTopics(ctx, admin.NewTopic{Name: name, Partitions: partitions, Replicas: cmp.Or(replicas, min(c.Brokers, 3))})
 		}
 		if err == nil {
-			err = adm.AwaitTopic(ctx, name)
+			err = errors.Join(adm.AwaitTopic(ctx, name), c.awaitAtAll(ctx, cl, name))
 		}
 		if err != nil && !errors.Is(err, errcode.TopicAlreadyExists) {
 			return err
+		}
+	}
+	return nil
+}
+
+// awaitAtAll waits until each broker knows a new topic: after the ready line, a client may ask any of them.
+func (c *serveCmd) awaitAtAll(ctx context.Context, cl *client.Client, topic string) error {
+	ctx, cancel := context.WithTimeout(ctx, cl.Config().APITimeout)
+	defer cancel()
+	req := message.NewMetadataRequest()
+	req.Topics, req.AllowAutoTopicCreation = []message.MetadataRequestTopic{{Name: &topic}}, false
+	for id := 1; id <= c.Brokers; {
+		resp, err := cl.Request(ctx, client.Broker(int32(id)).Versions(4, 0), req)
+		if resp == nil {
+			return fmt.Errorf("wait until node %d knows the topic %s: %w", id, topic, err)
+		}
+		if slices.ContainsFunc(resp.(*message.MetadataResponse).Topics, func(t message.MetadataResponseTopic) bool { return t.ErrorCode == 0 }) {
+			id++
+		} else {
+			time.Sleep(5 * time.Millisecond)
 		}
 	}
 	return nil

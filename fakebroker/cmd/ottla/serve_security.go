@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -73,6 +74,23 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 		return errors.New("--sasl: none of the listeners asks for a login: make one SASL_PLAINTEXT, or remove the settings for listeners")
 	}
 	return nil
+}
+
+// likeMechanism matches what a mistyped mechanism looks like: a word in capitals, or one with a part of a mechanism's name.
+var likeMechanism = regexp.MustCompile(`^[A-Z]{4,}[A-Z0-9_-]*$|(?i:^(scram|sha|plain|gssapi|oauth)[\w -]*$)`)
+
+// warnOfMechanisms warns of passwords that seem to end with a mechanism. They may be real ones, so they count as they are, and are not shown.
+func (s *security) warnOfMechanisms(w io.Writer) {
+	for _, u := range s.accounts {
+		i := strings.LastIndexByte(u.password, ':')
+		if i < 0 || !strings.HasSuffix(u.line, u.password) { // a mechanism follows
+			continue
+		}
+		if tail := u.password[i+1:]; likeMechanism.MatchString(tail) || nearest(strings.ToUpper(tail), saslMechanisms) != "" {
+			fmt.Fprintf(w, "ottla: --sasl: the password of %s includes its last colon and what follows, for that is no mechanism: there are %s\n",
+				u.name, strings.Join(saslMechanisms, ", "))
+		}
+	}
 }
 
 // userFlag is a user, and the line of --sasl that names it.

@@ -99,7 +99,7 @@ func meant(word, guesses string) string {
 // plural returns the name of a command of the first level: people also write topic, group, txn, producer.
 func plural(word string) string {
 	switch word {
-	case "topic", "group", "txn", "producer", "acl", "user", "quota":
+	case "topic", "broker", "group", "txn", "producer", "acl", "user", "quota":
 		return word + "s"
 	case "transaction", "transactions":
 		return "txns"

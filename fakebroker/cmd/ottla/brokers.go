@@ -1,0 +1,80 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/admin"
+)
+
+// brokersCmd are the commands about the brokers of a cluster.
+type brokersCmd struct {
+	List       brokersListCmd       `cmd:"" help:"Show the registered brokers, also those that do not run."`
+	Unregister brokersUnregisterCmd `cmd:"" help:"Remove a stopped broker for good, so that new topics get no replicas there."`
+}
+
+type brokersListCmd struct {
+	connection
+	output
+}
+
+// Run prints the brokers by id.
+func (c *brokersListCmd) Run(ctx context.Context, io streams) error {
+	return c.on(ctx, io, func(s *session) error {
+		cluster, err := s.adm.DescribeCluster(ctx)
+		if err != nil {
+			return err
+		}
+		t := newTable("broker", "address", "rack", "fenced")
+		for _, b := range cluster.Brokers {
+			t.add(b.ID, b.Addr(), named(b.Rack), b.Fenced)
+		}
+		return t.print(io.out, c.Output)
+	})
+}
+
+type brokersUnregisterCmd struct {
+	connection
+	ID      int32 `arg:"" name:"broker" help:"The id of the broker."`
+	Force   bool  `help:"Also if partitions still have a replica there. They lack it until you reassign them."`
+	Execute bool  `help:"Do it. Without it, the command only shows what it would do."`
+}
+
+// Run refuses a broker that still runs: it would go on without a part in the cluster.
+func (c *brokersUnregisterCmd) Run(ctx context.Context, io streams) error {
+	return c.on(ctx, io, func(s *session) error {
+		cluster, err := s.adm.DescribeCluster(ctx)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(cluster.Brokers, func(b admin.Broker) bool { return b.ID == c.ID && !b.Fenced }) {
+			return fmt.Errorf("broker %d still runs: move its replicas with 'ottla topics reassign', and stop it first", c.ID)
+		}
+		topics, err := s.adm.ListTopics(ctx)
+		if err != nil {
+			return err
+		}
+		var hosted []admin.TopicPartition
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				if slices.Contains(p.Replicas, c.ID) {
+					hosted = append(hosted, admin.TopicPartition{Topic: t.Name, Partition: p.ID})
+				}
+			}
+		}
+		switch {
+		case len(hosted) > 0 && !c.Force:
+			return fmt.Errorf("broker %d still has replicas (%d, the first of %s:%d): move them with 'ottla topics reassign', or add --force",
+				c.ID, len(hosted), hosted[0].Topic, hosted[0].Partition)
+		case !c.Execute:
+			fmt.Fprintf(io.err, "ottla: nothing was changed: add --execute to unregister broker %d\n", c.ID)
+			return nil
+		}
+		if err := s.adm.UnregisterBroker(ctx, c.ID); err != nil {
+			return err
+		}
+		fmt.Fprintf(io.out, "broker %d is unregistered\n", c.ID)
+		return nil
+	})
+}
