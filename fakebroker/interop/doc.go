@@ -51,5 +51,6 @@
 //	old_folders_test.go    ottla on their folders, likewise
 //	console_test.go        the console in front of Apache Kafka; console/ has it in a browser
 //	registry/              clients of schema registries, and Apache Avro: tests of their own, without Apache Kafka
+//	hosts/                 three nodes in network namespaces, without Apache Kafka: .ci/run hosts
 //	bench_test.go          our client and broker measured beside others; harness/ plugs them into a bench harness
 package interop
