@@ -41,7 +41,7 @@ var mistakes = []mistaken{
 	replicas(machine.CountsDiverging, 3, 2),
 	replicas(machine.AcknowledgesAtOnce, 2, 0),
 	replicas(machine.CutsAtWatermark, 3, 0),
-	replicas(machine.CutsTooLittle, 10, 2),
+	replicas(machine.CutsTooLittle, 8, 2),
 	replicas(machine.CutsNothing, 8, 2),
 	replicas(machine.RaisesBeforeCut, 6, 2),
 	replicas(machine.TakesOldAnswers, live, 2),
