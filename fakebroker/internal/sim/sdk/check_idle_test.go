@@ -56,7 +56,7 @@ func (w *world) wrongClient() *finding {
 		// Transactions and dead letters count too, and the explorer does not see each of their acknowledgements.
 		var acked, unsure int
 		w.locked(func() { acked, unsure = p.acked, p.unsure })
-		if m := p.cl.Metrics(); m.SentRecords < int64(acked) || !w.program.transacts() && !w.DeadLetter &&
+		if m := p.cl.Metrics(); m.SentRecords < int64(acked) || !w.program.transacts() && !w.DeadLetter && !w.retries() &&
 			m.SentRecords > int64(acked+unsure) {
 			return &finding{"truth: SentRecords", "", fmt.Sprintf("the metric says %d, and %d were acknowledged",
 				m.SentRecords, acked)}
@@ -88,6 +88,9 @@ func (w *world) checkIdle() {
 	// Each second has one fetch for each broker and at most one heartbeat. The rest is for a last commit, and for
 	// UntilEnd.
 	limit := int64(seconds*(4*w.brokers()+2) + 10)
+	if w.retries() { // a second consumer
+		limit *= 2
+	}
 	for who, p := range w.processes {
 		if p != nil && p.requests.Load()-before[who] > limit {
 			w.fail("bounds: requests of an idle client", "", "%d in %d s, where %d would do",

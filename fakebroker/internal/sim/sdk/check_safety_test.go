@@ -14,7 +14,9 @@ import (
 // checkSafety compares the logs with what the program was told. All clients are closed.
 func (w *world) checkSafety() {
 	output := w.readOutput()
-	if w.readDeadLetters(); w.DeadLetter {
+	w.readRetries()
+	w.readDeadLetters()
+	if w.checkPipeLetters(output); w.DeadLetter {
 		w.must("apply retention", w.k.ApplyRetention(w.ctx, deadTopic))
 	}
 	letters := w.readDeadLetters()
@@ -67,8 +69,11 @@ func (w *world) readDeadLetters() map[int]bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range all {
-		found[idOf(r.Value)] = true
 		group, _ := r.Headers.Last(consumer.HeaderDeadGroup)
+		if why, _ := r.Headers.Last(consumer.HeaderDeadMessage); string(why) == errDown.Error() {
+			w.failLocked("safety: an outage makes a dead letter", "", "%v", w.records[idOf(r.Value)])
+		}
+		found[idOf(r.Value)] = true
 		w.subscriptions[string(group)].dead[idOf(r.Value)] = true
 	}
 	return found
@@ -101,7 +106,7 @@ func (w *world) checkOrder(s *subscription) {
 	for _, log := range w.input.logs {
 		var last [keys]*input
 		for _, in := range log {
-			if s.first[in.id] == 0 || s.dead[in.id] {
+			if s.first[in.id] == 0 || s.dead[in.id] || s.retried[in.id] {
 				continue
 			}
 			if before := last[in.id%keys]; before != nil && s.first[before.id] > s.first[in.id] {

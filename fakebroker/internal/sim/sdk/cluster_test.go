@@ -74,6 +74,11 @@ func (w *world) startCluster() bool {
 		week := map[string]string{"retention.ms": millis(7 * 24 * time.Hour)}
 		opts = append(opts, fakebroker.TopicWith(fakebroker.TopicSpec{Name: deadTopic, Partitions: 1, Configs: week}))
 	}
+	for _, group := range groupNames {
+		if w.retries() {
+			opts = append(opts, fakebroker.Topic(group+retrySuffix, 2))
+		}
+	}
 	if w.program.has("resubscribe") {
 		opts = append(opts, fakebroker.Topic(otherTopic, 1))
 	}

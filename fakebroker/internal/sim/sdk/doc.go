@@ -9,6 +9,8 @@
 // A seed draws a program: options, and steps for two processes and for the cluster. It decides the order of
 // goroutines only under "ottla test". The flag -from starts at another seed, and -with selects programs by their words.
 //
+// Seeds above 100,000 also have RunBatches, retry topics, a system that is down, and dead letters in pipelines.
+//
 // A failing seed shrinks to a short program, which is printed as Go. To keep it as a test, pass it to run.
 //
 // # What holds
@@ -18,6 +20,7 @@
 //
 //   - Safety: each record is handled, unless the program has asked to skip it. Keys keep their order.
 //     The result of a send is true. A pipeline writes each output once. Dead letters survive retention.
+//     No retry is early, and an outage makes no dead letter.
 //   - Progress: within progressLimit all records are handled and committed, and sending works again.
 //   - No silence: a skip, a replaced topic, and a standstill of holdLimit each have a warning or an error.
 //   - Truth: Health, lag and metrics agree with the cluster, and no truncation is reported where there was none.
@@ -36,6 +39,7 @@
 //	disturbance_test.go network_test.go             outages, permissions, quotas and addresses
 //	process_test.go close_test.go                   a client, its log, and the ways to close it
 //	reader_test.go ways_test.go handler_test.go     a consumer, the ways to read, and the handlers
+//	retry_test.go                                   batches, retry topics, outages, and dead letters of pipelines
 //	steer_test.go subscription_test.go              seeks and pauses; which records a consumer owes
 //	table_test.go                                   a table of the input, and CaughtUp
 //	send_test.go session_test.go                    producers, transactions and the journal

@@ -94,10 +94,13 @@ func draw(seed uint64) program {
 			add(a)
 		}
 	}
-	return p
+	return p.withRetries(seed)
 }
 
 func actionNamed(name string) action {
+	if name == downAction.name {
+		return downAction
+	}
 	return actions[slices.IndexFunc(actions, func(a action) bool { return a.name == name })]
 }
 

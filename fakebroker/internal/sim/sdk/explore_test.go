@@ -75,7 +75,7 @@ func TestExplore(t *testing.T) {
 	}
 	if len(list) >= sample && *with == "" && (*keepGoing || len(report) == 0) {
 		t.Log(reached)
-		requireReached(t, reached, len(list))
+		requireReached(t, reached, list)
 	}
 }
 
@@ -91,6 +91,9 @@ func chosenSeeds(t *testing.T) (list []uint64) {
 	if list == nil {
 		for i := range *seeds {
 			list = append(list, *from+i)
+		}
+		for i := uint64(1); *seeds == sample && *from == 1 && i <= retrySample; i++ {
+			list = append(list, retrySeeds+i)
 		}
 	}
 	return list
@@ -122,8 +125,12 @@ func runSeed(t *testing.T, seed uint64, p program) (r result) {
 }
 
 // requireReached checks that each action had its effect. A long run also has to give each check something to look at.
-func requireReached(t *testing.T, reached map[string]int, seeds int) {
+func requireReached(t *testing.T, reached map[string]int, list []uint64) {
 	var all []string
+	seeds := len(list)
+	if slices.Max(list) >= retrySeeds+retrySample {
+		all = append(all, "read RunBatches", "check: an outage is probed", "check: a retry has waited")
+	}
 	for _, a := range actions {
 		if a.hows == nil || seeds < 2000 && a.name != "read" {
 			all = append(all, a.name)

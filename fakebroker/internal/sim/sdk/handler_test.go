@@ -55,8 +55,7 @@ func (r *reader) finish(ctx context.Context, s step, rec consumer.Record) error 
 // runHandler adds what only Run has: permanent errors and dead letters.
 func (r *reader) runHandler(ctx context.Context, s step, rec consumer.Record) error {
 	w := r.w
-	var in *input
-	if w.locked(func() { in = w.identify(rec) }); in != nil && in.poison && w.DeadLetter && !w.shares() {
+	if r.checkDue(ctx, rec); r.isPoison(rec) && w.DeadLetter && !w.shares() {
 		return consumer.Permanent(errPoison)
 	}
 	err := r.handle(ctx, s, rec, nil)
@@ -67,6 +66,13 @@ func (r *reader) runHandler(ctx context.Context, s step, rec consumer.Record) er
 		w.locked(func() { r.quit = false })
 	}
 	return err
+}
+
+func (r *reader) isPoison(rec consumer.Record) bool {
+	r.w.mu.Lock()
+	defer r.w.mu.Unlock()
+	in := r.w.identify(rec)
+	return in != nil && in.poison
 }
 
 // enter notes that a handler has begun, and checks that the program may get this record.
@@ -93,8 +99,10 @@ func (r *reader) work(ctx context.Context, s step) (err error) {
 		case r.quit:
 			err = errQuit
 			r.w.result.reached["stop fail"]++
+		case time.Now().Before(r.downUntil):
+			err = r.foundDown(s)
 		case r.failures > 0:
-			r.failures, err = r.failures-1, errFlaky
+			r.failures, err = r.failures-1, consumer.RetryAfter(errFlaky, r.retryAfter)
 			r.w.result.reached["fail"]++
 		}
 		d = max(s.For, time.Until(r.hangUntil))

@@ -44,6 +44,11 @@ type setup struct {
 	Concurrency    int  // of Run
 	DeadLetter     bool
 	NoClusterCheck bool // as with brokers before 4.4, which do not check that the client dialed the right one
+
+	RetryTopic  bool // Run and RunBatches have one
+	Batch       int  // BatchRecords; 0 is one
+	Named       bool // handlers of batches return BatchErrors
+	PipeLetters bool // DeadLetter is for pipelines, too
 }
 
 // groupKinds are the ways to get partitions: all of them, by hand, by hand with offsets in a group, or as a member.
@@ -58,6 +63,8 @@ func (s setup) shares() bool      { return s.Group == "share" }
 func (s setup) hasGroup() bool    { return s.Group != "" && s.Group != "assign" }
 func (s setup) joins() bool       { return s.hasGroup() && !s.assigns() }
 func (s setup) commits() bool     { return s.hasGroup() && !s.shares() }
+func (s setup) retries() bool     { return s.RetryTopic && s.commits() }
+func (s setup) pipeLetters() bool { return s.PipeLetters && s.DeadLetter }
 func (s setup) positions() bool   { return !s.shares() }
 
 // step is one action of the program, or one event in the life of the cluster. The table actions says which fields each
@@ -72,7 +79,7 @@ type step struct {
 	Part   int
 	Broker int
 	N      int
-	For    time.Duration // how long a disturbance lasts, or a handler takes
+	For    time.Duration // how long a disturbance lasts, a handler takes, or its Retry-After is
 
 	Sends              bool // handlers send a record for each one that they get
 	Old, Large, Poison bool // of written records

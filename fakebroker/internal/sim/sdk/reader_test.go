@@ -28,15 +28,18 @@ type reader struct {
 	paused  map[int32]int   // by how many steps
 
 	// With world.mu.
-	closed    bool
-	quit      bool // the next handler ends the reading
-	failures  int  // so many handlers fail
-	hangUntil time.Time
-	handlers  int       // under way
-	active    time.Time // when reading began, or a handler last ended
-	lastErr   error
-	life      int                 // of the last record; -1 before the first
-	owned     map[int32]time.Time // since when a partition is read without a pause
+	closed     bool
+	quit       bool          // the next handler ends the reading
+	failures   int           // so many handlers fail
+	retryAfter time.Duration // of these failures
+	hangUntil  time.Time
+	downUntil  time.Time
+	downCalls  int       // since the outage or the reading began
+	handlers   int       // under way
+	active     time.Time // when reading began, or a handler last ended
+	lastErr    error
+	life       int                 // of the last record; -1 before the first
+	owned      map[int32]time.Time // since when a partition is read without a pause
 }
 
 func (w *world) reader(who int) *reader {

@@ -5,6 +5,7 @@ package sdk
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
@@ -26,7 +27,7 @@ func (w *world) stop(s step) {
 
 func (w *world) failHandlers(s step) {
 	if r := w.reader(s.Who); r != nil {
-		w.locked(func() { r.failures = max(1, s.N) })
+		w.locked(func() { r.failures, r.retryAfter = max(1, s.N), s.For })
 	}
 }
 
@@ -153,7 +154,10 @@ func (w *world) resumeWork() {
 	w.locked(func() { w.calm = true })
 	for who := range w.processes {
 		r, sub := w.reader(who), w.subscriptions[w.subscriptionName(who)]
-		if r == nil && sub != nil && w.hasGroup() && len(w.readersOf(sub)) == 0 {
+		orphaned := r == nil && sub != nil && w.hasGroup() && len(w.readersOf(sub)) == 0
+		if w.retries() && (orphaned || r != nil && !strings.HasPrefix(r.way.How, "Run")) {
+			w.read(step{Who: who, How: "Run"}) // nothing else reads the retry topic
+		} else if orphaned {
 			w.read(step{Who: who, How: ways[0]})
 		} else if r != nil && !r.reading() {
 			w.read(r.way)

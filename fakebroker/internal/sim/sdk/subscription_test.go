@@ -18,8 +18,10 @@ type subscription struct {
 	plain     map[int]bool
 	piped     map[int]int // by id: the life of the output when a pipeline last handled the record
 	dead      map[int]bool
-	excused   map[[2]int]int64 // by life and partition: records below this offset need not be handled
-	begun     map[[2]int]bool  // by life and partition: the group has an offset
+	retried   map[int]bool      // it has been in a retry topic
+	offered   map[int]time.Time // when Run or RunBatches first gave it to a handler
+	excused   map[[2]int]int64  // by life and partition: records below this offset need not be handled
+	begun     map[[2]int]bool   // by life and partition: the group has an offset
 	soughtEnd map[int32]bool
 	skips     []skip
 	rewound   bool // it may have gone back, so records may come twice and out of order
@@ -46,7 +48,8 @@ func (w *world) subscribe(who int) *subscription {
 	name := w.subscriptionName(who)
 	if w.subscriptions[name] == nil || !w.hasGroup() {
 		w.subscriptions[name] = &subscription{group: name, first: map[int]int{}, plain: map[int]bool{}, piped: map[int]int{},
-			dead: map[int]bool{}, excused: map[[2]int]int64{}, begun: map[[2]int]bool{}, soughtEnd: map[int32]bool{}}
+			dead: map[int]bool{}, excused: map[[2]int]int64{}, begun: map[[2]int]bool{}, soughtEnd: map[int32]bool{},
+			retried: map[int]bool{}, offered: map[int]time.Time{}}
 	}
 	return w.subscriptions[name]
 }

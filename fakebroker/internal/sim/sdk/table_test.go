@@ -80,7 +80,7 @@ func (w *world) wrongRow(t *table) *finding {
 // checkCaughtUp lets a consumer that is alone wait for the old work. When CaughtUp has returned, no record may be left.
 func (w *world) checkCaughtUp() {
 	readers := w.readers()
-	if !w.Table || len(readers) != 1 || w.shares() || w.DeadLetter {
+	if !w.Table || len(readers) != 1 || w.shares() || w.DeadLetter || w.retries() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, progressLimit)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"iter"
-	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
@@ -29,7 +28,7 @@ func (s setup) reads(way string) bool {
 		return s.shares()
 	case "Run":
 		return s.hasGroup()
-	case "Serve":
+	case "Serve", "RunBatches":
 		return s.commits()
 	case "journal.Pipe":
 		return s.commits() && !s.UntilEnd && s.transacts()
@@ -45,6 +44,7 @@ var (
 
 // readOnce makes one call that reads.
 func (r *reader) readOnce(ctx context.Context, s step) error {
+	r.w.locked(func() { r.downCalls = 0 })
 	switch s.How {
 	case "Records":
 		return loop(ctx, r, r.c.Records(ctx), func(rec consumer.Record) error { return r.finish(ctx, s, rec) })
@@ -68,8 +68,15 @@ func (r *reader) readOnce(ctx context.Context, s step) error {
 			return r.finish(ctx, s, d.Record)
 		})
 	case "Run":
-		return r.c.Run(ctx, func(ctx context.Context, rec consumer.Record) error { return r.runHandler(ctx, s, rec) },
-			r.runOptions)
+		return r.c.Run(ctx, func(ctx context.Context, rec consumer.Record) error {
+			r.offered(rec)
+			return r.runHandler(ctx, s, rec)
+		}, r.runOptions, r.retryOptions)
+	case "RunBatches":
+		return r.c.RunBatches(ctx, func(ctx context.Context, batch []consumer.Record) error {
+			r.offered(batch...)
+			return r.batchHandler(ctx, s, batch)
+		}, r.runOptions, r.retryOptions)
 	case "Serve":
 		return r.c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
 			for rec, err := range claim.Records(ctx) {
@@ -142,10 +149,13 @@ func (r *reader) pipe(ctx context.Context, s step) error {
 		return err
 	}
 	one := func(ctx context.Context, tx *txn.Tx, rec consumer.Record) error {
+		if r.w.pipeLetters() && r.isPoison(rec) {
+			return consumer.Permanent(errPoison)
+		}
 		return r.handle(ctx, s, rec, func(out producer.Record) error { return tx.Submit(ctx, out, nil) })
 	}
 	if s.How == "Pipe" {
-		err = session.Pipe(ctx, r.c, one, txn.Grace(5*time.Second))
+		err = session.Pipe(ctx, r.c, one, r.pipeOptions()...)
 	} else {
 		err = session.PipeBatches(ctx, r.c, func(ctx context.Context, tx *txn.Tx, list []consumer.Record) error {
 			for _, rec := range list {
@@ -154,7 +164,7 @@ func (r *reader) pipe(ctx context.Context, s step) error {
 				}
 			}
 			return nil
-		}, txn.Grace(5*time.Second))
+		}, r.pipeOptions()...)
 	}
 	r.p.dropIfFenced("pipe", err)
 	return r.checkPipeEnd(s, err)
