@@ -55,6 +55,7 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 	f.reached(now, b.id, nil)
 	f.served++
 	b.answered = b.sentAt
+	quiet := f.failingAt(b)
 	for i := range ev.Parts {
 		part := &ev.Parts[i]
 		asked, ok := b.session.part(part.Topic, part.TopicID, part.Partition)
@@ -65,7 +66,7 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 		if p == nil || p.topicID != asked.TopicID {
 			continue // removed or replaced meanwhile
 		}
-		if part.Code == errcode.None {
+		if delete(quiet, p); part.Code == errcode.None {
 			p.bounds(now, b, part) // within a session the broker tells them only when they change
 		} else {
 			p.askedAt = zeroTime
@@ -74,7 +75,26 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 			f.fetchedPart(p, now, b, part, eff)
 		}
 	}
+	for p := range quiet { // a session leaves out partitions without news
+		p.fine()
+	}
 	b.session.received(ev.SessionID)
+}
+
+// failingAt are the partitions that have failed, and that the fetch in flight at a broker tries again. It is nil if there is none.
+func (f *Fetcher) failingAt(b *broker) (set map[*partition]bool) {
+	for _, p := range f.parts {
+		if p.failing.IsZero() || p.state != fetching || p.lastFetch != b.id {
+			continue
+		}
+		if asked, ok := b.session.parts[p.TopicPartition]; ok && asked.generation == p.generation && asked.Offset == p.next.Offset {
+			if set == nil {
+				set = map[*partition]bool{}
+			}
+			set[p] = true
+		}
+	}
+	return set
 }
 
 // fetchRefused deals with an error of the whole answer.
