@@ -25,7 +25,8 @@ type RedriveOption func(*redrive)
 func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to = retryTopic } }
 
 // RedriveGroup names the group that remembers how far the dead letters were sent back. The default is the name of the topic with
-// "-redrive" at the end. A new group starts with the oldest dead letter.
+// "-redrive" at the end. A new group starts with the oldest dead letter. So does one that was not used for the brokers'
+// offsets.retention.minutes (7 days); RedriveDryRun shows that.
 func RedriveGroup(id string) RedriveOption { return func(r *redrive) { r.group = id } }
 
 // RedriveIf sends only the dead letters for which f returns true. The group moves past the others, so RedriveIf needs a

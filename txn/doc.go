@@ -25,6 +25,7 @@
 //   - Readers of the output need isolation.level=read_committed. Others also see records of aborted transactions.
 //   - A transaction covers Kafka alone. After an abort the handler of Pipe gets the same records again, so a call of a
 //     database must do no harm the second time. See Pipe about state in memory.
+//   - A handler that fails ends Pipe, unless you set DeadLetter. PipeTyped decodes the records for the handler.
 //   - txn.Class(err) tells you what to do about an error.
 //
 // # Which guarantee you need

@@ -38,7 +38,8 @@ func Grace(d time.Duration) PipeOption { return func(o *pipeOptions) { o.grace =
 // transaction that commits the offset of its record, so it is written exactly once. It has the headers of consumer.DeadLetter.
 //
 // Each failure aborts the transaction, which takes back what the handler has written. Records before the failed one are then
-// processed again. Without a dead-letter topic, Pipe ends with a *HandlerError.
+// processed again. Without a dead-letter topic, Pipe ends with a *HandlerError. It also ends at a dead letter that is too large, so give
+// the session's producer a MaxRequestSize that fits the largest input.
 func DeadLetter(topic string) PipeOption { return func(o *pipeOptions) { o.deadLetter = topic } }
 
 // Attempts sets how often the handler gets a record that it fails on, the first time included. The default is 10 with DeadLetter and

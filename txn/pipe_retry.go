@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -201,7 +202,7 @@ func (p *pipe) isLast(attempt int, f intake.Failure) bool {
 func (t *round) bury(r *consumer.Record, attempts int, cause error) error {
 	p := t.p
 	if err := t.tx.Submit(t.handling, intake.DeadLetter(*r, p.o.deadLetter, p.c.Config().Group.ID, attempts, cause), nil); err != nil {
-		return t.failed(r, errors.Join(cause, err))
+		return t.failed(r, fmt.Errorf("%w; writing it to %s: %w", cause, p.o.deadLetter, err))
 	}
 	if t.buried++; t.buried == 1 {
 		t.firstBuried = &HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: cause}

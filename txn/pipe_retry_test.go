@@ -187,6 +187,42 @@ func TestPipeTypedTellsADamagedRecordFromAnOutage(t *testing.T) {
 	}
 }
 
+func TestConsumeCommitsNoRecordThatDecodeHasGivenBack(t *testing.T) {
+	inPlant(t, 2, 2, func(t *testing.T, p *plant) {
+		p.write(20)
+		up := time.Now().Add(20 * time.Second)
+		w := p.runs(func(ctx context.Context, w *worker) error {
+			typed := consumer.NewTyped(w.c, consumer.Bytes, func(_ string, _ consumer.Headers, b []byte) ([]byte, error) {
+				if string(b) == "7" && time.Now().Before(up) {
+					return nil, consumer.Unavailable(errRefused)
+				}
+				return b, nil
+			})
+			stop, err := w.s.Consume(w.c)
+			if err != nil {
+				return err
+			}
+			defer stop()
+			for err == nil {
+				var list []consumer.Record
+				if list, err = w.c.Poll(ctx, 0); err == nil {
+					err = w.s.Do(ctx, func(ctx context.Context, tx *txn.Tx) (err error) {
+						for _, r := range list {
+							if _, skip := typed.Decode(r); skip == nil {
+								err = errors.Join(err, passOn(ctx, tx, r))
+							}
+						}
+						return err
+					})
+				}
+			}
+			return err
+		})
+		p.once()
+		w.stop(t)
+	})
+}
+
 func TestWrongOptionsOfRetriesAreRefused(t *testing.T) {
 	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
 		w := p.start("w", "classic", nil, txn.Attempts(0), txn.DeadLetter("a b"))
