@@ -84,7 +84,8 @@ func (e *engine) gather(u *unit) {
 		}
 		cl.work.TakeBatch(now, func(j machine.Job[Record], size int) bool {
 			if full = len(u.jobs) == e.run.BatchRecords || len(u.jobs) > 0 && size > e.run.BatchBytes-bytes; !full {
-				u.jobs, bytes = append(u.jobs, e.newJob(cl, j)), bytes+size
+				e.add(u, cl, &j)
+				bytes += size
 			}
 			return !full
 		})

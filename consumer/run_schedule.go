@@ -41,12 +41,14 @@ type job struct {
 	done     bool // in the call that has just ended
 }
 
-func (e *engine) newJob(cl *claim, j machine.Job[Record]) job {
-	out := job{cl: cl, seq: j.Seq, offset: j.Item.Offset, rec: j.Item}
+// add puts a record that was just taken into a unit.
+func (e *engine) add(u *unit, cl *claim, taken *machine.Job[Record]) {
+	u.jobs = append(u.jobs, job{})
+	j := &u.jobs[len(u.jobs)-1]
+	j.cl, j.seq, j.offset, j.rec = cl, taken.Seq, taken.Item.Offset, taken.Item
 	if e.delayed {
-		e.unwrap(&out)
+		e.unwrap(j)
 	}
-	return out
 }
 
 // next are the records for the next call.
@@ -98,7 +100,11 @@ func (e *engine) enqueue(cl *claim) {
 
 func (e *engine) nextTurn() *claim {
 	cl := e.turns[0]
-	e.turns = e.turns[1:]
+	if len(e.turns) <= 16 { // moving a few costs less than the new array that the next append would need
+		e.turns = e.turns[:copy(e.turns, e.turns[1:])]
+	} else {
+		e.turns = e.turns[1:]
+	}
 	cl.queued = false
 	return cl
 }
@@ -201,7 +207,7 @@ func (e *engine) takeOne(u *unit) {
 		return
 	}
 	if j, ok := cl.work.Take(); ok {
-		u.jobs = append(u.jobs, e.newJob(cl, j))
+		e.add(u, cl, &j)
 		e.enqueue(cl)
 	}
 }

@@ -164,7 +164,6 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 		e.keep(&unit{jobs: slices.DeleteFunc(u.jobs, func(j job) bool { return j.done })}, o)
 		u.jobs = nil
 	}
-	clear(u.jobs)
 	u.jobs = u.jobs[:0]
 	if e.spawn(); e.g.draining.Load() > 0 || e.stopping {
 		e.g.poke()

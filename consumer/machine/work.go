@@ -61,19 +61,17 @@ type lane struct {
 	key   uint32
 	named bool // is in Work.lanes under key
 	seqs  fifo[uint64]
-	taken int // so many of the first ones are not offered any more
-	open  int // of those, not finished
-	bytes int // of the records that are not finished
+	next  uint64 // while it is in the heap: the first record that is still offered
+	taken int    // so many of the first ones are not offered any more
+	open  int    // of those, not finished
+	bytes int    // of the records that are not finished
 }
-
-// next is the first record that is still offered.
-func (l *lane) next() uint64 { return *l.seqs.at(l.taken) }
 
 // laneHeap has the lane with the oldest record in front.
 type laneHeap []*lane
 
 func (h laneHeap) Len() int           { return len(h) }
-func (h laneHeap) Less(i, j int) bool { return h[i].next() < h[j].next() }
+func (h laneHeap) Less(i, j int) bool { return h[i].next < h[j].next }
 func (h laneHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h *laneHeap) Push(l any)        { *h = append(*h, l.(*lane)) }
 func (h *laneHeap) Pop() any {
@@ -120,7 +118,7 @@ func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Posit
 
 // admit lets the records of a lane be taken.
 func (w *Work[T]) admit(l *lane) {
-	l.taken, l.open = 0, 0
+	l.taken, l.open, l.next = 0, 0, *l.seqs.at(0)
 	w.backlog.Free += l.seqs.len()
 	w.backlog.FreeBytes += l.bytes
 	heap.Push(&w.ready, l)
@@ -183,7 +181,7 @@ func (w *Work[T]) start(l *lane) Job[T] {
 		w.backlog.Free -= l.seqs.len()
 		w.backlog.FreeBytes -= l.bytes
 	}
-	seq := l.next()
+	seq := l.next
 	t := w.task(seq)
 	t.state = running
 	l.taken++
@@ -200,7 +198,7 @@ func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) boo
 	begun := 0 // lanes that are in the heap although some of their records are taken
 	for len(w.ready) > 0 {
 		l := w.ready[0]
-		if t := w.task(l.next()); t.at.After(now) || !accept(Job[T]{l.next(), t.item}, t.size) {
+		if t := w.task(l.next); t.at.After(now) || !accept(Job[T]{l.next, t.item}, t.size) {
 			break
 		}
 		if l.taken > 0 {
@@ -208,6 +206,7 @@ func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) boo
 		}
 		heap.Pop(&w.ready)
 		if w.start(l); l.taken < l.seqs.len() {
+			l.next = *l.seqs.at(l.taken)
 			heap.Push(&w.ready, l)
 			begun++
 		}
@@ -343,7 +342,7 @@ type Backlog struct {
 func (w *Work[T]) Backlog() Backlog {
 	b := w.backlog
 	if len(w.ready) > 0 {
-		b.At = w.task(w.ready[0].next()).at
+		b.At = w.task(w.ready[0].next).at
 	}
 	return b
 }
