@@ -128,7 +128,7 @@ func runSeed(t *testing.T, seed uint64, p program) (r result) {
 func requireReached(t *testing.T, reached map[string]int, list []uint64) {
 	var all []string
 	seeds := len(list)
-	if slices.Max(list) >= retrySeeds+retrySample {
+	if seeds >= 2000 && slices.Max(list) >= retrySeeds+2000 {
 		all = append(all, "read RunBatches", "check: an outage is probed", "check: a retry has waited")
 	}
 	for _, a := range actions {

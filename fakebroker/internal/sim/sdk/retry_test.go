@@ -8,7 +8,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -76,6 +79,9 @@ func (r *reader) foundDown(s step) error {
 	if r.downCalls++; r.downCalls > outageCalls && slices.Contains([]string{"Run", "RunBatches", "Pipe", "PipeBatches"}, s.How) {
 		r.w.failLocked("bounds: calls to a system that is down", s.How, "%d calls", r.downCalls)
 	}
+	if r.w.plants("an outage is a failure") {
+		return errDown
+	}
 	return consumer.Unavailable(errDown)
 }
 
@@ -84,6 +90,9 @@ func (r *reader) retryOptions(o *consumer.RunOptions) {
 	o.BatchRecords, o.BatchWait = max(1, r.w.Batch), 300*ms
 	if r.w.retries() {
 		retry := consumer.RetryTopic(r.sub.group+retrySuffix, retryDelay)
+		if r.w.plants("retries do not wait") {
+			retry = consumer.RetryTopic(r.sub.group+retrySuffix, ms)
+		}
 		for _, f := range []consumer.RunOption{consumer.Attempts(1), retry, retry} {
 			f(o)
 		}
@@ -195,5 +204,27 @@ func (w *world) checkPipeLetters(output map[string][]int64) {
 				w.failLocked("safety: a pipeline writes twice", "dead letter", "%v has %d dead letters and outputs", in, n)
 			}
 		}
+	}
+}
+
+func TestMistakesOfRetriesAreFound(t *testing.T) {
+	p := program{Setup: setup{Group: "classic", RetryTopic: true, DeadLetter: true, Batch: 3, Named: true}, Steps: []step{
+		{Do: "read", How: "RunBatches"},
+		{Do: "fail", N: 1},
+		{Do: "write", N: 2},
+		{After: 4 * sec, Do: "down", For: 7 * sec},
+		{Do: "write", N: 2},
+	}}
+	r := run(t, p)
+	require.Nil(t, r.finding)
+	require.Positive(t, r.reached["check: a retry has waited"]*r.reached["check: an outage is probed"])
+	for mistake, check := range map[string]string{
+		"retries do not wait":    "safety: a retry comes early",
+		"an outage is a failure": "safety: an outage makes a dead letter",
+	} {
+		p.mistake = mistake
+		found := run(t, p).finding
+		require.NotNil(t, found, mistake)
+		require.Equal(t, check, found.check, mistake)
 	}
 }
