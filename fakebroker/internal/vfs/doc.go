@@ -7,6 +7,7 @@
 //   - fs.go      FS and File: the contract, method by method
 //   - path.go    paths that keep their kind of separator
 //   - os*.go     OSFS: the real disk, and what differs between systems
+//   - pool*.go   more open files than descriptors, except on Windows
 //   - reopen*.go renaming and removing open files on Windows
 //   - mem.go, memfile.go   MemFS: the same semantics in memory; default of tests
 //   - clone.go   a second MemFS with the same content, at no cost
@@ -16,6 +17,8 @@
 //   - fault.go   FaultFS: errors, short writes and delays on chosen calls
 //   - full.go    a disk without room, told from one that is broken
 //   - room.go    how much room there is
+//   - quota.go, memory*.go   how much a MemFS may hold
+//   - syncall*.go   many files durable with one call
 //   - count.go   CountFS: how many calls, how many bytes, by kind and suffix
 //
 // # Durability

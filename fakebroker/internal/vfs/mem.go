@@ -28,8 +28,9 @@ type MemFS struct {
 	mu     sync.Mutex // guards the tree and the locks; never held while waiting
 	root   *folder
 	locks  map[string]bool
-	layers bool // remember the durable layer (costs memory: only for Crash)
-	cuts   cuts // clones
+	layers bool   // remember the durable layer (costs memory: only for Crash)
+	cuts   cuts   // clones
+	quota  *Quota // counts the files; nil: nobody
 }
 
 // folder is a directory: entries are *folder or *inode.
@@ -177,7 +178,7 @@ func (m *MemFS) Open(name string, flag Flag) (File, error) {
 		if flag&Create == 0 || last == "." {
 			return nil, pathError("open", name, ErrNotExist)
 		}
-		file.n = &inode{state: state{modTime: time.Now()}, cuts: &m.cuts, layers: m.layers}
+		file.n = &inode{state: state{modTime: time.Now()}, cuts: &m.cuts, layers: m.layers, quota: m.quota}
 		d.set(last, file.n)
 	}
 	return file, nil
@@ -204,6 +205,7 @@ func (m *MemFS) Rename(oldName, newName string) error {
 	} else if _, isDir := old.(*folder); isDir {
 		return pathError("rename", newName, ErrExist)
 	}
+	m.discharge(to.entries[newLast])
 	if from == to {
 		from.apply(change{names: [2]string{oldLast, newLast}, values: [2]any{nil, v}})
 		return nil
@@ -228,6 +230,7 @@ func (m *MemFS) Remove(name string) error {
 	if sub, ok := v.(*folder); ok && len(sub.entries) > 0 {
 		return pathError("remove", name, errNotEmpty)
 	}
+	m.discharge(v)
 	d.set(last, nil)
 	return nil
 }
@@ -243,10 +246,18 @@ func (m *MemFS) RemoveAll(name string) error {
 	if err != nil {
 		return err
 	}
-	if d.entries[last] != nil {
+	if v := d.entries[last]; v != nil {
+		m.discharge(v)
 		d.set(last, nil)
 	}
 	return nil
+}
+
+// discharge takes a file or folder that loses its name off the quota. mu is held.
+func (m *MemFS) discharge(entry any) {
+	if m.quota != nil {
+		charge(entry, nil)
+	}
 }
 
 // List implements FS.
@@ -342,14 +353,19 @@ func (m *MemFS) SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
+	d.sync()
+	return nil
+}
+
+func (d *folder) sync() {
 	if d.layers && d.durable == nil {
 		d.durable = make(map[string]any, len(d.entries))
 	}
 	for _, c := range d.journal {
 		c.on(d.durable)
 	}
+	clear(d.journal) // removed files are garbage now
 	d.journal = d.journal[:0]
-	return nil
 }
 
 // Lock implements FS.

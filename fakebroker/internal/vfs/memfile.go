@@ -35,6 +35,9 @@ type inode struct {
 	one    [1]block // room for the blocks of a short file
 	shared int64    // size of what a clone began with
 
+	quota   *Quota // nil: nobody counts it
+	charged int64  // what the quota has of it
+
 	cuts   *cuts  // of the file system
 	cut    uint64 // the last clone that has the file's state, or has it kept in before
 	before state
@@ -109,6 +112,7 @@ func (n *inode) append(p []byte, reserves bool) {
 		n.extend(n.length())
 	}
 	n.appendLocked(p)
+	n.account()
 }
 
 func (n *inode) appendLocked(p []byte) {
@@ -159,13 +163,15 @@ func (n *inode) writeAt(p []byte, off int64) {
 		p, off = p[k:], off+int64(k)
 	}
 	n.appendLocked(p)
+	n.account()
 }
 
 func (n *inode) truncate(size int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	defer n.account()
 	n.change()
-	n.reserved = 0
+	n.reserved, n.shared = 0, min(n.shared, size)
 	if size >= n.size {
 		n.extend(size)
 		return

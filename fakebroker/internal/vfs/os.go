@@ -109,7 +109,7 @@ func (OSFS) SyncDir(dir string) error { return syncDir(dir) }
 // Lock implements FS. The lock is one that Java's FileChannel.tryLock meets, so that
 // a running Apache Kafka and we keep each other out of a directory.
 func (OSFS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := openLock(name)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (OSFS) Lock(name string) (io.Closer, error) {
 		}
 		return nil, fmt.Errorf("lock %s: %w", name, err)
 	}
-	return f, nil
+	return hold(f), nil
 }
 
 // osFile keeps its size, so that Append needs one system call (pwrite) and

@@ -4,28 +4,74 @@ package vfs
 
 import (
 	"errors"
+	"io"
+	"math"
 	"os"
 	"syscall"
 )
 
 // systemFile is an open file of the real disk.
-type systemFile = *os.File
+type systemFile = *pooledFile
 
 // fullCodes are the errors of a disk without free space.
 var fullCodes = []error{syscall.ENOSPC, syscall.EDQUOT}
 
-func rename(oldName, newName string) error      { return os.Rename(oldName, newName) }
-func remove(name string) error                  { return os.Remove(name) }
-func removeAll(name string) error               { return os.RemoveAll(name) }
-func readDir(dir string) ([]os.DirEntry, error) { return os.ReadDir(dir) }
-func link(oldName, newName string) error        { return os.Link(oldName, newName) }
+// openFiles has all files that this process has opened through OSFS. They may take half of its descriptors.
+var openFiles = &pool{budget: func() int { return int(max(1, min(descriptorLimit()/2, math.MaxInt32))) }}
 
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
+func openFile(name string, mode int) (systemFile, error) { return openFiles.open(name, mode) }
+func rename(oldName, newName string) error               { return openFiles.rename(oldName, newName) }
+func remove(name string) error                           { return openFiles.remove(name, os.Remove) }
+func removeAll(name string) error                        { return openFiles.remove(name, os.RemoveAll) }
+func link(oldName, newName string) error                 { return os.Link(oldName, newName) }
+func closeIdle(dir string)                               { openFiles.closeIdle(dir) }
+
+func readDir(dir string) (entries []os.DirEntry, err error) {
+	err = openFiles.briefly(func() error {
+		entries, err = os.ReadDir(dir)
 		return err
+	})
+	return entries, err
+}
+
+func syncDir(dir string) error { return syncFolder(dir, (*os.File).Sync) }
+
+func syncFolder(dir string, sync func(*os.File) error) error {
+	err := openFiles.briefly(func() error {
+		d, err := os.Open(dir)
+		if err != nil {
+			return err
+		}
+		return errors.Join(syncFailed(sync(d)), d.Close())
+	})
+	if IsOutOfFiles(err) {
+		return syncFailed(err) // nothing is durable, so it must not pass for a full disk
 	}
-	return errors.Join(syncFailed(d.Sync()), d.Close())
+	return err
+}
+
+// heldLock is the lock of a data directory. As long as it is held, spare descriptors are set aside for its files.
+type heldLock struct{ *os.File }
+
+func hold(lock *os.File) io.Closer {
+	openFiles.refill(sparesPerLock)
+	return heldLock{lock}
+}
+
+func (l heldLock) Close() error {
+	err := l.File.Close()
+	if !errors.Is(err, ErrClosed) {
+		openFiles.refill(-sparesPerLock)
+	}
+	return err
+}
+
+func openLock(name string) (f *os.File, err error) {
+	err = openFiles.retry(func() error {
+		f, err = os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+		return err
+	})
+	return f, err
 }
 
 // isLocked reports whether lockFile has failed because the lock is taken.
@@ -34,4 +80,4 @@ func isLocked(err error) bool {
 }
 
 // SyscallConn implements Descriptor.
-func (o *osFile) SyscallConn() (syscall.RawConn, error) { return o.f.SyscallConn() }
+func (o *osFile) SyscallConn() (syscall.RawConn, error) { return o.f, nil }

@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"errors"
+	"io"
 	"os"
 	"syscall"
 
@@ -23,6 +24,13 @@ func rename(oldName, newName string) error               { return openFiles.rena
 func remove(name string) error                           { return openFiles.remove(name) }
 func removeAll(name string) error                        { return openFiles.removeAll(name) }
 func readDir(dir string) ([]os.DirEntry, error)          { return openFiles.readDir(dir) }
+
+// Windows has no low limit of open files, so none are closed early or set aside.
+func closeIdle(string)             {}
+func descriptorLimit() int64       { return unlimited }
+func hold(lock *os.File) io.Closer { return lock }
+
+func openLock(name string) (*os.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644) }
 
 // link makes no link: while a file is open under one of its names, Windows refuses to rename or remove the others.
 func link(string, string) error { return errors.ErrUnsupported }

@@ -4,4 +4,6 @@ package vfs
 
 import "os"
 
-func openFile(name string, mode int) (*os.File, error) { return os.OpenFile(name, mode, 0o644) }
+func descriptorLimit() int64 { return unlimited }
+
+func openDescriptor(name string, mode int) (*os.File, error) { return os.OpenFile(name, mode, 0o644) }

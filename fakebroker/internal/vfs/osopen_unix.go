@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// openFile is os.OpenFile for regular files. That one first offers the file to the runtime's poller, which is for sockets and
+// openDescriptor is os.OpenFile for regular files. That one first offers the file to the runtime's poller, which is for sockets and
 // refuses it: five system calls for each file.
-func openFile(name string, mode int) (*os.File, error) {
+func openDescriptor(name string, mode int) (*os.File, error) {
 	for {
 		fd, err := syscall.Open(name, mode|syscall.O_CLOEXEC, 0o644)
 		if err == nil {
@@ -20,4 +20,15 @@ func openFile(name string, mode int) (*os.File, error) {
 			return nil, &os.PathError{Op: "open", Path: name, Err: err}
 		}
 	}
+}
+
+// descriptorLimit is ulimit -n. Go raises it to the hard limit when the process starts.
+func descriptorLimit() int64 { return softLimit(syscall.RLIMIT_NOFILE) }
+
+func softLimit(resource int) int64 {
+	var limit syscall.Rlimit
+	if syscall.Getrlimit(resource, &limit) != nil {
+		return unlimited
+	}
+	return int64(min(uint64(limit.Cur), uint64(unlimited)))
 }

@@ -1,0 +1,5 @@
+//go:build !linux && !darwin && !windows
+
+package vfs
+
+func systemMemory() int64 { return unlimited }

@@ -1,0 +1,234 @@
+//go:build !windows
+
+package vfs
+
+import (
+	"cmp"
+	"container/list"
+	"os"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A pool lets a process have more open Files than descriptors. It closes the descriptors of files that are not in use, and the
+// next call on such a file opens it again:
+//
+//	over the budget     the file that was used longest ago gives its descriptor up
+//	CloseIdle           so do files that nobody has used since the last call
+//	too many open files the call takes the descriptor of an idle file, or a spare one, and tries again
+//	rename              files follow their names
+//	remove, replace     a file keeps its descriptor until it is closed
+//
+// Written bytes stay in the system's cache for the file, so a Sync of the next descriptor covers them. A weakness: the system may
+// forget a failed write of a file that nobody has open.
+//
+// The lock of a file is taken before that of the pool.
+type pool struct {
+	budget func() int // how many descriptors files may hold
+
+	mu     sync.Mutex // for work in memory only
+	names  pathNode
+	held   list.List // of the files that have a descriptor; the next to give it up is first
+	opened uint64    // files so far
+	spares []*os.File
+	wanted int // spares
+}
+
+// sparesPerLock is how many descriptors each locked data directory sets aside. Connections can take all others.
+const sparesPerLock = 4
+
+func (p *pool) open(name string, mode int) (*pooledFile, error) {
+	f := &pooledFile{pool: p, mode: mode}
+	p.mu.Lock()
+	p.opened++
+	f.serial = p.opened
+	p.names.add(absolute(name), f)
+	p.mu.Unlock()
+	if _, err := f.use(); err != nil {
+		_ = f.Close()
+		return nil, err
+	}
+	f.done()
+	return f, nil
+}
+
+// retry makes a call that needs a descriptor. If there is none, it frees one, or waits up to a second for other calls to end.
+func (p *pool) retry(call func() error) error {
+	for pause := time.Millisecond; ; {
+		err := call()
+		switch {
+		case !IsOutOfFiles(err):
+			return err
+		case p.closeOldest(0) || p.closeSpare():
+		case pause > time.Second/2:
+			return outOfFiles(err)
+		default:
+			time.Sleep(pause)
+			pause *= 2
+		}
+	}
+}
+
+// briefly is retry for a call that gives its descriptors back.
+func (p *pool) briefly(call func() error) error {
+	defer p.refill(0)
+	return p.retry(call)
+}
+
+// closeOldest closes the descriptor of one idle file, if more than keep files have one.
+func (p *pool) closeOldest(keep int) bool {
+	p.mu.Lock()
+	for range 2 * p.held.Len() { // the first round may only clear the marks of use
+		if p.held.Len() <= keep {
+			break
+		}
+		f := p.held.Front().Value.(*pooledFile)
+		if p.takeIdle(f) {
+			p.mu.Unlock()
+			f.rest()
+			return true
+		}
+		p.held.MoveToBack(f.place)
+	}
+	p.mu.Unlock()
+	return false
+}
+
+// closeIdle closes the descriptors of files in a directory that were not used since the last call.
+func (p *pool) closeIdle(dir string) {
+	p.mu.Lock()
+	top := p.names.find(absolute(dir))
+	var all []*pooledFile
+	for e := p.held.Front(); e != nil; e = e.Next() {
+		if f := e.Value.(*pooledFile); f.name.within(top) {
+			all = append(all, f)
+		}
+	}
+	p.mu.Unlock()
+	for _, f := range all {
+		p.mu.Lock()
+		idle := f.place != nil && p.takeIdle(f)
+		p.mu.Unlock()
+		if idle {
+			f.rest()
+		}
+	}
+}
+
+// takeIdle locks a file and takes it off the list, unless it is in use or was used since the last look. mu is held.
+func (p *pool) takeIdle(f *pooledFile) bool {
+	if !f.mu.TryLock() {
+		return false
+	}
+	if f.used || f.users > 0 || f.name == nil {
+		f.used = false
+		f.mu.Unlock()
+		return false
+	}
+	p.held.Remove(f.place)
+	f.place = nil
+	return true
+}
+
+func (p *pool) closeSpare() bool {
+	p.mu.Lock()
+	n := len(p.spares)
+	if n == 0 {
+		p.mu.Unlock()
+		return false
+	}
+	spare := p.spares[n-1]
+	p.spares = p.spares[:n-1]
+	p.mu.Unlock()
+	_ = spare.Close()
+	return true
+}
+
+// refill changes how many spare descriptors are wanted, and opens or closes some, as far as that is possible.
+func (p *pool) refill(more int) {
+	p.mu.Lock()
+	p.wanted += more
+	missing := p.wanted - len(p.spares)
+	p.mu.Unlock()
+	for ; missing < 0; missing++ {
+		p.closeSpare()
+	}
+	for ; missing > 0; missing-- {
+		spare, err := openDescriptor(os.DevNull, os.O_RDONLY)
+		if err != nil {
+			return
+		}
+		p.mu.Lock()
+		p.spares = append(p.spares, spare)
+		p.mu.Unlock()
+	}
+}
+
+// below returns the open files that have a name, or are in the directory with that name.
+func (p *pool) below(name string) []*pooledFile {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.names.find(name).all(nil)
+}
+
+func (p *pool) rename(oldName, newName string) error {
+	from, to := absolute(oldName), absolute(newName)
+	if from == to {
+		return os.Rename(oldName, newName)
+	}
+	defer p.hold(to)()
+	moving := p.below(from)
+	slices.SortFunc(moving, func(a, b *pooledFile) int { return cmp.Compare(a.serial, b.serial) })
+	for _, f := range moving { // none of them may be opened under its old name meanwhile
+		f.mu.Lock()
+		defer f.mu.Unlock()
+	}
+	if err := os.Rename(oldName, newName); err != nil {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.names.move(from, to)
+	return nil
+}
+
+// remove removes a name with a call of package os.
+func (p *pool) remove(name string, call func(string) error) error {
+	whole := absolute(name)
+	defer p.hold(whole)()
+	if err := p.briefly(func() error { return call(name) }); err != nil {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.names.find(whole).drop()
+	return nil
+}
+
+// hold gives descriptors to the files whose name is about to go, as far as the budget allows. The others return ErrClosed later.
+func (p *pool) hold(name string) (release func()) {
+	var held []*pooledFile
+	for _, f := range p.below(name) {
+		if p.mayKeep() {
+			if _, err := f.use(); err == nil {
+				held = append(held, f)
+			}
+		}
+	}
+	return func() {
+		for _, f := range held {
+			f.done()
+		}
+	}
+}
+
+// mayKeep makes room for one more descriptor, and reports whether there is.
+func (p *pool) mayKeep() bool {
+	budget := p.budget()
+	for p.closeOldest(budget - 1) {
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.held.Len() < budget
+}

@@ -1,0 +1,148 @@
+package vfs
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+)
+
+// A Quota counts the bytes that file systems in memory hold together, and has a limit for them. A MemFS only counts. Its users
+// ask Admit before they write, because they know which writes must succeed so that data can still be deleted. All methods may be
+// called from any goroutine.
+type Quota struct {
+	limit   int64  // 0 for the quota of the process
+	parent  *Quota // which counts these bytes, too
+	used    atomic.Int64
+	pressed atomic.Int64
+}
+
+// ProcessQuota is shared by all file systems that have no other. Its limit is a third of the memory that the process may use:
+// Go's heap grows to twice the live data, and replicas and coordinators may go a little beyond the limit.
+var ProcessQuota = new(Quota)
+
+var processLimit = sync.OnceValue(func() int64 { return max(usableMemory()/3, leastProcessLimit) })
+
+// leastProcessLimit is the smallest limit of the process. Below half of it nobody asks the system, so small tests make no
+// system calls for it.
+const leastProcessLimit = 16 << 20
+
+// NewQuota returns a quota with a limit of its own, in bytes.
+func NewQuota(limit int64) *Quota { return &Quota{limit: limit, parent: ProcessQuota} }
+
+// Limit returns the limit in bytes.
+func (q *Quota) Limit() int64 {
+	if q.limit == 0 {
+		return processLimit()
+	}
+	return q.limit
+}
+
+// Used returns how many bytes are held.
+func (q *Quota) Used() int64 { return q.used.Load() }
+
+// Pressed counts the calls of Admit that found more than three quarters of the limit in use.
+func (q *Quota) Pressed() int64 { return q.pressed.Load() }
+
+func (q *Quota) add(bytes int64) {
+	for ; q != nil; q = q.parent {
+		q.used.Add(bytes)
+	}
+}
+
+// leastReserve leaves room for a few large batches beyond a small limit.
+const leastReserve = 4 << 20
+
+// Admit returns an error if more bytes would exceed the limit; IsFull is true for it. With reserve, a quarter more is allowed.
+func (q *Quota) Admit(bytes int, reserve bool) error {
+	want := q.used.Load() + int64(bytes)
+	if q.limit == 0 && want < leastProcessLimit/2 {
+		return nil
+	}
+	limit := q.Limit()
+	if want > limit-limit/4 {
+		q.pressed.Add(1)
+	}
+	if over := want - limit; over <= 0 || reserve && over <= max(limit/4, leastReserve) {
+		return nil
+	}
+	return &memoryFull{limit: limit, automatic: q.limit == 0}
+}
+
+// memoryFull is the error of a Quota. It is a full disk to errors.Is.
+type memoryFull struct {
+	limit     int64
+	automatic bool
+}
+
+func (e *memoryFull) Error() string {
+	why := ""
+	if e.automatic {
+		why = ", a third of the memory that the process may use"
+	}
+	return fmt.Sprintf("the data in memory has reached its limit of %s%s: delete topics, keep the data on disk with --data, or raise --memory-limit (in Go: the options Dir and MemoryLimit)",
+		inWords(e.limit), why)
+}
+
+func (e *memoryFull) Unwrap() error { return syscall.ENOSPC }
+
+// IsMemoryFull reports whether a Quota has refused a write.
+func IsMemoryFull(err error) bool {
+	_, ok := errors.AsType[*memoryFull](err)
+	return ok
+}
+
+func inWords(bytes int64) string {
+	if bytes < 1e6 {
+		return strconv.FormatInt(bytes, 10) + " bytes"
+	}
+	return strconv.FormatFloat(math.Round(float64(bytes)/1e5)/10, 'f', -1, 64) + " MB"
+}
+
+// Charge has a quota count the files from now on; nil ends that. Bytes that a clone began with are shared, and do not count.
+func (m *MemFS) Charge(q *Quota) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.quota = q
+	if m.root != nil {
+		charge(m.root, q)
+	}
+}
+
+// charge moves a file, or all files in a folder, to another quota. The mutex of the file system is held.
+func charge(entry any, q *Quota) {
+	switch v := entry.(type) {
+	case *folder:
+		for _, e := range v.entries {
+			charge(e, q)
+		}
+	case *inode:
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		v.quota.add(-v.charged)
+		v.quota, v.charged = q, 0
+		v.account()
+	}
+}
+
+// account brings the quota up to date after a change. mu is held.
+func (n *inode) account() {
+	if own := max(n.size-n.shared, 0); n.quota != nil && own != n.charged {
+		n.quota.add(own - n.charged)
+		n.charged = own
+	}
+}
+
+// QuotaOf returns the quota that counts a file system; nil for a disk, and for a MemFS without one.
+func QuotaOf(fsys FS) *Quota {
+	m, ok := bottom(fsys).(*MemFS)
+	if !ok {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.quota
+}
