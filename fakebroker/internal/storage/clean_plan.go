@@ -102,7 +102,7 @@ func together(segments []weight, cfg *LogConfig) int {
 	sum := segments[0]
 	for n, s := range segments[1:] {
 		sum.bytes, sum.offsets, sum.times = sum.bytes+s.bytes, sum.offsets+s.offsets, sum.times+s.times
-		if sum.bytes > int64(cfg.SegmentBytes) || max(sum.offsets, sum.times) > int64(cfg.SegmentIndexBytes) ||
+		if sum.bytes > cfg.segmentLimit() || max(sum.offsets, sum.times) > int64(cfg.SegmentIndexBytes) ||
 			s.bytes > 0 && !fitsRelative(sum.base, s.next-1) {
 			return n + 1
 		}

@@ -43,6 +43,8 @@ type LogConfig struct {
 	MinCleanableDirtyRatio float64 // min.cleanable.dirty.ratio: compaction begins when more than this part of the bytes is new
 	MinCompactionLagMs     int64   // min.compaction.lag.ms: a younger record is not compacted
 	MaxCompactionLagMs     int64   // max.compaction.lag.ms: with an older one compaction does not wait for the ratio
+
+	memorySegmentBytes int64 // see segmentLimit; 0 on a disk
 }
 
 // TimestampType is message.timestamp.type.

@@ -29,6 +29,9 @@
 //   - manager.go, manager_load.go, manager_tick.go   Manager: log dirs, all logs, timed work
 //   - manager_dir.go manager_describe.go    log dirs: identity, failure, which one takes a log; what is in them
 //   - manager_move.go log_move.go move_pace.go   a log moves to another log dir
+//   - manager_order.go  all logs in order; those that the next tick looks at
+//   - manager_retired.go   deleted logs that checkpoint files still list
+//   - manager_close.go, log_close.go   a clean stop, with few syncs
 //   - manager_stray.go  folders of topics that are gone
 //   - log.go            Log: what readers see, slots of writer and flusher
 //   - log_open.go, log_recover.go   opening, after a clean stop and after none
@@ -41,6 +44,7 @@
 //   - log_sleep.go      logs that nobody has used since a clean stop are not open
 //   - log_settle.go     why a start costs the same whatever the size of a log
 //   - space.go          what a full disk refuses, puts off and leaves out
+//   - memory.go         the limit of logs in memory
 //   - manager_clean.go  which logs are compacted when
 //   - log_clean.go      compaction of a log; what it may use
 //   - log_purge.go      how far tombstones and markers are gone, and who may keep them

@@ -34,6 +34,9 @@ type Log struct {
 	failed       func(dir string, err error) // told about the first disk error
 	bugs         bug.Set                     // to be made on purpose
 	space        *space                      // on the disk, for messages
+	quota        *vfs.Quota                  // of a log in memory, else nil: memory.go
+	stirred      *stirred                    // nil without a Manager
+	moved        atomic.Pointer[func()]      // see OnMove
 	config       atomic.Pointer[LogConfig]
 	asleep       atomic.Pointer[sleep] // not nil until the log is opened: log_sleep.go
 
@@ -49,6 +52,9 @@ type Log struct {
 
 	purgeGuard atomic.Pointer[PurgeGuard]
 	heldSince  time.Time // followers have kept expired tombstones here since; of whoever holds the cleaning slot
+
+	isStirred atomic.Bool  // stirred has its name
+	listing   atomic.Int32 // in checkpoint files: manager_retired.go
 
 	mu sync.Mutex // guards the published state
 	published
@@ -121,7 +127,23 @@ func (l *Log) LogDir() string { return vfs.Dir(l.Dir()) }
 func (l *Log) Config() LogConfig { return *l.config.Load() }
 
 // SetConfig replaces the configs. Appends that have begun finish with the old.
-func (l *Log) SetConfig(cfg LogConfig) { l.config.Store(&cfg) }
+func (l *Log) SetConfig(cfg LogConfig) {
+	if l.quota != nil {
+		cfg = cfg.inMemory()
+	}
+	l.config.Store(&cfg)
+	l.stir()
+}
+
+// OnMove has f called when the log start has moved, the log was cut, or it has ended. Retention does that at any time. f must not
+// block, and may only read the log.
+func (l *Log) OnMove(f func()) { l.moved.Store(&f) }
+
+func (l *Log) tellMoved() {
+	if f := l.moved.Load(); f != nil {
+		(*f)()
+	}
+}
 
 // LogStartOffset returns the offset of the first record that can be read.
 func (l *Log) LogStartOffset() int64 { start, _, _, _ := l.Offsets(); return start }
@@ -309,7 +331,14 @@ func (l *Log) usable() error {
 // write takes the writer's slot and runs f, unless the log has ended.
 func (l *Log) write(f func() error) error {
 	l.writing <- struct{}{}
-	defer func() { <-l.writing }()
+	start, end := l.start, l.end // they change only in this slot
+	defer func() {
+		moved := l.start != start || l.end < end
+		<-l.writing
+		if l.stir(); moved {
+			l.tellMoved()
+		}
+	}()
 	if err := l.usable(); err != nil {
 		return err
 	}
@@ -325,10 +354,14 @@ func (l *Log) exclusive(f func() error) error {
 
 // fail ends the log after a disk error: what the disk holds is not known any
 // more, so nothing is written until it is opened again (and recovered). The
-// whole log dir is given up, as in Kafka.
+// whole log dir is given up, as in Kafka. With too many open files the disk is well: then only this log ends, as its files are half
+// changed.
 func (l *Log) fail(op string, err error) error {
 	e := &Error{Code: errcode.KafkaStorageError, Message: op + " of " + l.partition.String() + " in " + l.Dir(), Err: err}
-	if l.finish(e) {
+	switch first := l.finish(e); {
+	case first && vfs.IsOutOfFiles(err):
+		l.logger.Error("the partition is offline until the next start: "+vfs.Lack(err), "partition", l.partition.String(), "op", op, "err", err)
+	case first:
 		l.logger.Error("disk error, the log is given up", "partition", l.partition.String(), "op", op, "err", err)
 		if l.failed != nil {
 			l.failed(l.LogDir(), err)
@@ -340,12 +373,15 @@ func (l *Log) fail(op string, err error) error {
 // finish sets the reason why the log cannot be used; the first one stays.
 func (l *Log) finish(reason error) bool {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.ended != nil {
-		return false
+	first := l.ended == nil
+	if first {
+		l.ended = reason
 	}
-	l.ended = reason
-	return true
+	l.mu.Unlock()
+	if first {
+		l.tellMoved()
+	}
+	return first
 }
 
 // publish makes an append, a truncation or a roll visible in one step: the

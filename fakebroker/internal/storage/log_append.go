@@ -202,6 +202,9 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 	if len(markers) > 0 && l.bugs.Has(bug.MarkerAsData) {
 		makeData(v.data)
 	}
+	if err := l.admit(len(v.data), by.origin); err != nil {
+		return AppendInfo{}, err
+	}
 	if err := l.noteGaps(v.headers, by); err != nil {
 		return AppendInfo{}, l.failWrite("append", len(v.data), err)
 	}
@@ -211,7 +214,7 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 		l.forgetCompactionFrom(l.end)
 		return AppendInfo{}, err
 	}
-	if l.space.full.Load() {
+	if l.space.full.Load() && l.hasRoom(by.origin) {
 		l.space.wrote(l.LogDir())
 	}
 	l.unflushed.Add(int64(v.records))

@@ -35,10 +35,7 @@ func (l *Log) flush(now time.Time, onlyFinished bool) error {
 	if onlyFinished {
 		upTo, count = p.active().base, 0
 	}
-	first := p.find(p.recoveryPoint)
-	for first > 0 && p.segments[first-1].late.Load() {
-		first--
-	}
+	first := p.firstUnflushed()
 	if upTo <= p.recoveryPoint && !p.segments[first].late.Load() {
 		return nil
 	}
@@ -56,17 +53,17 @@ func (l *Log) flush(now time.Time, onlyFinished bool) error {
 			}
 		}
 		if err := unlessFull(p.segments[i].sync(), &full); err != nil {
-			return l.fail("flush", err)
+			return l.failWrite("flush", 0, err)
 		}
 	}
-	if err := l.syncSnapshots(); err != nil {
-		return l.fail("flush", err)
+	if err := unlessFull(l.syncSnapshots(), &full); err != nil {
+		return l.failWrite("flush", 0, err)
 	}
 	if err := unlessFull(l.saveEpochs(), &full); err != nil {
-		return l.fail("flush", err)
+		return l.failWrite("flush", 0, err)
 	}
 	if err := unlessFull(l.syncNames(p.dir), &full); err != nil {
-		return l.fail("flush", err)
+		return l.failWrite("flush", 0, err)
 	}
 	l.unflushed.Add(-count)
 	if full != nil {
@@ -76,6 +73,15 @@ func (l *Log) flush(now time.Time, onlyFinished bool) error {
 	defer l.mu.Unlock()
 	l.recoveryPoint = max(l.recoveryPoint, min(upTo, l.end))
 	return nil
+}
+
+// firstUnflushed returns the index of the first segment that a flush has to look at.
+func (p *published) firstUnflushed() int {
+	first := p.find(p.recoveryPoint)
+	for first > 0 && p.segments[first-1].late.Load() {
+		first--
+	}
+	return first
 }
 
 // unlessFull passes on every error but that of a full disk, which it notes.
@@ -111,22 +117,20 @@ func (l *Log) syncNames(dir string) error {
 	return full
 }
 
-// Close flushes the log and leaves its folder as Apache Kafka leaves one after
-// a clean stop: all index files, a producer snapshot at the log end, the
-// leader epochs. The log cannot be used afterwards.
-func (l *Log) Close(now time.Time) error {
-	if s := l.asleep.Load(); s != nil && s.opts.Clean && l.dismiss(errClosed(l.partition)) {
-		return nil
+// putInOrder makes the files say all that the log knows, durably. All slots are held.
+func (l *Log) putInOrder(now time.Time) error {
+	var full error
+	if err := unlessFull(l.prepareStop(now), &full); err != nil {
+		return err
 	}
-	l.wake()
-	err := l.alone(func() error { return l.putInOrder(now) })
-	l.finish(errClosed(l.partition))
-	l.releaseFiles()
-	return err
+	if err := l.flushAll(now); err != nil {
+		return err
+	}
+	return full
 }
 
-// putInOrder makes the files say all that the log knows. All slots are held.
-func (l *Log) putInOrder(now time.Time) error {
+// prepareStop finishes what is under way, and completes the indexes and the producer snapshot. All slots are held.
+func (l *Log) prepareStop(now time.Time) error {
 	var full error // then the batches are made durable, and the next start recovers the rest
 	if err := unlessFull(l.finishSwap(), &full); err != nil {
 		return err
@@ -150,8 +154,8 @@ func (l *Log) putInOrder(now time.Time) error {
 	if len(l.epochs.entries) == 0 {
 		l.epochsFile.outdate()
 	}
-	if err := l.flushAll(now); err != nil || full == nil {
-		return err
+	if full == nil {
+		return nil
 	}
 	return l.failWrite("close", 0, full)
 }

@@ -62,6 +62,7 @@ func OpenLog(opts LogOptions, now time.Time) (*Log, error) {
 	l := newLog(opts)
 	fresh, err := l.open(opts, now)
 	if err != nil {
+		l.releaseFiles()
 		return nil, fmt.Errorf("open log %s: %w", opts.Dir, err)
 	}
 	if err := l.checkTopicID(&opts, fresh); err != nil {
@@ -95,6 +96,7 @@ func newLog(opts LogOptions) *Log {
 	if l.expirationMs == 0 {
 		l.expirationMs = dayMs
 	}
+	l.quota = quotaOf(&opts)
 	l.SetConfig(opts.Config)
 	return l
 }

@@ -50,6 +50,8 @@ func (l *Log) readFailed(op string, err error) error {
 	}
 	code := errcode.CorruptMessage
 	switch {
+	case vfs.IsOutOfFiles(err):
+		return l.failWrite(op, 0, err)
 	case errors.Is(err, errVanished), errors.Is(err, vfs.ErrClosed):
 		code = errcode.KafkaStorageError // three times in a row: retriable for the client
 	case errors.Is(err, errBadBatch), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, record.ErrCorrupt),

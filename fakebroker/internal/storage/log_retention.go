@@ -34,7 +34,7 @@ func (l *Log) DeleteOldSegments(now time.Time) (int, error) {
 		}
 		deleted = n
 		if err := l.fs.SyncDir(l.dir); err != nil { // records that were deleted do not come back
-			return l.fail("retention", err)
+			return l.failWrite("retention", 0, err)
 		}
 		if err := l.removeDoomed(now, false); err != nil { // at once without file.delete.delay.ms
 			return l.failWrite("retention", 0, err)

@@ -27,7 +27,7 @@ func (l *Log) rollIfDue(v *validated, cfg *LogConfig, now time.Time) error {
 func (l *Log) rollDue(bytes, lastOffset, maxTimestamp int64, cfg *LogConfig, now time.Time) bool {
 	s := l.active()
 	size := s.size.Load()
-	if size > int64(cfg.SegmentBytes)-bytes || !fitsRelative(s.base, lastOffset) || size+bytes > math.MaxInt32 {
+	if size > cfg.segmentLimit()-bytes || !fitsRelative(s.base, lastOffset) || size+bytes > math.MaxInt32 {
 		return size > 0 || !fitsRelative(s.base, lastOffset)
 	}
 	if x := s.idx.Load(); x != nil && x.full(cfg.SegmentIndexBytes) {
@@ -90,7 +90,7 @@ func (l *Log) syncBeforeRoll(old *segment) error {
 		return nil
 	}
 	if err := errors.Join(old.log.file.Sync(), l.fs.SyncDir(l.dir)); err != nil {
-		return l.fail("roll", err)
+		return l.failWrite("roll", 0, err)
 	}
 	return nil
 }
@@ -141,21 +141,22 @@ func (l *Log) takeSnapshot() error {
 // lie below the recovery point: one that a power cut brings back must not be
 // about records that were written again.
 func (l *Log) syncSnapshots() error {
-	l.mu.Lock()
-	names := l.unsyncedSnapshots
-	l.unsyncedSnapshots = nil
-	l.mu.Unlock()
-	for _, name := range names {
-		f, err := l.fs.Open(name, vfs.ReadWrite)
-		if errors.Is(err, vfs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+	names := l.takeUnsyncedSnapshots()
+	for i, name := range names {
+		if err := vfs.SyncFile(l.fs, name); err != nil {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.unsyncedSnapshots = append(l.unsyncedSnapshots, names[i:]...)
 			return err
 		}
 	}
 	return nil
+}
+
+func (l *Log) takeUnsyncedSnapshots() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	names := l.unsyncedSnapshots
+	l.unsyncedSnapshots = nil
+	return names
 }

@@ -60,6 +60,10 @@ func (l *Log) wake() {
 	}
 	s.opts.Config = l.Config()
 	opened, err := s.openAgain()
+	for end := time.Now().Add(wakePatience); vfs.IsOutOfFiles(err) && time.Now().Before(end); opened, err = s.openAgain() {
+		l.space.refused(l.LogDir(), "opening of "+l.partition.String(), 0, err)
+		time.Sleep(wakePause)
+	}
 	if err == nil && s.opts.Clean && opened.end != s.opts.RecoveryPoint {
 		l.logger.Warn("the log does not end where it did when it was closed", "partition", l.partition.String(),
 			"end", opened.end, "was", s.opts.RecoveryPoint)
@@ -73,7 +77,14 @@ func (l *Log) wake() {
 		return
 	}
 	l.awaken(opened, s)
+	l.stir()
 }
+
+// With too many open files, wake tries again for a while: its callers cannot.
+const (
+	wakePatience = 30 * time.Second
+	wakePause    = 100 * time.Millisecond
+)
 
 // awaken takes over the state of a log that was opened for this one. The writing slot is held.
 func (l *Log) awaken(opened *Log, s *sleep) {
@@ -101,7 +112,7 @@ func (l *Log) awaken(opened *Log, s *sleep) {
 // ofTheLog tells whether a log alone is at fault when it cannot be opened. Otherwise it is the disk, with all logs on it.
 func ofTheLog(err error) bool {
 	var refused *Error
-	return errors.Is(err, vfs.ErrNotExist) || vfs.IsFull(err) || errors.Is(err, errBadBatch) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &refused)
+	return errors.Is(err, vfs.ErrNotExist) || lacksRoom(err) || errors.Is(err, errBadBatch) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &refused)
 }
 
 // dismiss ends a log that is asleep and has to stay so, for the reason given; false if it is awake. Its files are as the last

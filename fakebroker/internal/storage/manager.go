@@ -3,10 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"iter"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -75,6 +72,9 @@ type ManagerOptions struct {
 	// OnDirFailure is told once about each log dir that had a disk error, also during NewManager and LoadLogs. All logs in it
 	// answer KafkaStorageError from then on. It must not wait.
 	OnDirFailure func(dir string, err error)
+
+	// OnClosing is called again and again while Close makes progress, from any goroutine. It must not wait.
+	OnClosing func()
 }
 
 // Manager owns the log dirs of a broker and all logs in them but that of the
@@ -87,15 +87,20 @@ type ManagerOptions struct {
 //	Tick         timed work, by one goroutine
 //	Close        clean stop
 type Manager struct {
-	opts   ManagerOptions
-	codecs *codecs
-	dirs   []*logDir // fixed after NewManager
+	opts    ManagerOptions
+	codecs  *codecs
+	dirs    []*logDir  // fixed after NewManager
+	quota   *vfs.Quota // nil unless the logs are in memory
+	stirred stirred
 
-	mu     sync.Mutex // guards what follows, for memory work only
-	logs   map[TopicPartition]*Log
-	order  []*Log                           // logs by topic and partition; nil when that has to be found out again
-	making map[TopicPartition]chan struct{} // being created or deleted
-	closed bool
+	mu          sync.Mutex // guards what follows, for memory work only
+	logs        map[TopicPartition]*Log
+	order       []*Log                           // logs by topic and partition; nil when that has to be found out again
+	names       []TopicPartition                 // of the last order
+	added       []TopicPartition                 // since then
+	making      map[TopicPartition]chan struct{} // being created or deleted
+	retirements uint64                           // counts the calls of noteRetired
+	closed      bool
 
 	cleaners cleaners
 	movers   map[TopicPartition]*mover // guarded by mu
@@ -111,7 +116,7 @@ func NewManager(opts ManagerOptions, now time.Time) (*Manager, error) {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	m := &Manager{
-		opts: opts, codecs: newCodecs(),
+		opts: opts, codecs: newCodecs(), quota: vfs.QuotaOf(opts.FS),
 		logs: make(map[TopicPartition]*Log), making: make(map[TopicPartition]chan struct{}), movers: make(map[TopicPartition]*mover),
 	}
 	m.cleaners.busy, m.pace.limit = make(map[*Log]bool), opts.MoveRate
@@ -197,23 +202,6 @@ func (m *Manager) Log(p TopicPartition) (*Log, bool) {
 	return l, ok
 }
 
-// Logs returns all logs of this moment, by topic and partition.
-func (m *Manager) Logs() iter.Seq[*Log] { return slices.Values(m.sorted()) }
-
-func (m *Manager) sorted() []*Log {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.inOrder()
-}
-
-// inOrder is sorted. mu is held.
-func (m *Manager) inOrder() []*Log {
-	if m.order == nil {
-		m.order = slices.SortedFunc(maps.Values(m.logs), func(a, b *Log) int { return comparePartitions(a.partition, b.partition) })
-	}
-	return m.order
-}
-
 // Create makes the log of a partition, in the log dir that has the fewest, or
 // returns the one that is there. A log of another topic id is
 // InconsistentTopicId: the broker deletes it first.
@@ -241,6 +229,9 @@ func (m *Manager) CreateIn(dir wire.UUID, p TopicPartition, topicID wire.UUID, c
 	if err != nil {
 		return nil, err
 	}
+	if err := m.forgetRetired(d, p); err != nil {
+		return nil, err
+	}
 	opts := m.logOptions(d, vfs.Join(d.path, p.String()), p, topicID, cfg)
 	opts.probablyNew = true
 	l, err := m.openNew(opts, now)
@@ -252,9 +243,8 @@ func (m *Manager) CreateIn(dir wire.UUID, p TopicPartition, topicID wire.UUID, c
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.logs[p] = l
+	m.put(l)
 	d.count++
-	m.reorder()
 	return l, nil
 }
 
@@ -295,9 +285,12 @@ func (m *Manager) reserve(p TopicPartition) (release func(), err error) {
 
 // Delete takes a log out of use: at once nobody can read or write it, and its
 // folder has another name, which SyncDeleted makes durable. Its files are
-// removed file.delete.delay.ms later, by Tick.
+// removed file.delete.delay.ms later, by Tick; in memory at once.
 func (m *Manager) Delete(p TopicPartition, now time.Time) error {
 	return m.retire(p, deleteDirSuffix, func(d *logDir, l *Log, path string) {
+		if m.quota != nil && m.opts.FS.RemoveAll(path) == nil {
+			return
+		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		d.doomed = append(d.doomed, doomedDir{due: millis(now) + l.Config().FileDeleteDelayMs, path: path})
@@ -321,6 +314,9 @@ func (m *Manager) retire(p TopicPartition, suffix string, renamed func(d *logDir
 	delete(m.logs, p)
 	d.count--
 	d.unsynced = true
+	if l.listing.Swap(retired) == listed {
+		m.noteRetired(p)
+	}
 	m.reorder()
 	m.mu.Unlock()
 	path, err := l.retire(m.opts.NewUUID(), suffix)

@@ -34,9 +34,10 @@ type logDir struct {
 
 	// Guarded by Manager.mu.
 	failed   error
-	count    int    // logs in it
-	order    []*Log // by topic and partition; nil when that has to be found out again
-	unsynced bool   // a log was deleted since its last SyncDir
+	count    int                       // logs in it
+	order    []*Log                    // by topic and partition; nil when that has to be found out again
+	unsynced bool                      // a log was deleted since its last SyncDir
+	retired  map[TopicPartition]uint64 // deleted logs that the checkpoint files may list, with Manager.retirements
 	doomed   []doomedDir
 	cleaning int // logs that are being compacted
 
@@ -45,7 +46,8 @@ type logDir struct {
 	schedule schedule
 	// written is what each checkpoint file holds, so that it is not written again for nothing. It belongs to whoever holds
 	// schedule.busy.
-	written map[string]string
+	written        map[string]string
+	lastCheckpoint int // its size, as a guess for the next one; likewise
 }
 
 // doomedDir is the renamed folder of a deleted log.
@@ -67,7 +69,7 @@ func (m *Manager) takeDir(path string, now time.Time) error {
 		err = m.brand(d, now)
 	}
 	var wrong misuse
-	if err != nil && (first || errors.Is(err, vfs.ErrLocked) || errors.As(err, &wrong)) {
+	if err != nil && (first || vfs.IsOutOfFiles(err) || errors.Is(err, vfs.ErrLocked) || errors.As(err, &wrong)) {
 		return errors.Join(err, d.unlock())
 	}
 	m.dirs = append(m.dirs, d)
@@ -148,7 +150,7 @@ func (m *Manager) brand(d *logDir, now time.Time) error {
 
 // brandBlank takes log dirs into use that were added to log.dirs. One that is empty because its disk is missing looks the same;
 // then logs are assigned to a log dir that is nowhere.
-func (m *Manager) brandBlank(now time.Time) {
+func (m *Manager) brandBlank(now time.Time) error {
 	var missing []wire.UUID
 	if m.opts.DirsInUse != nil {
 		missing = slices.DeleteFunc(m.opts.DirsInUse(), func(id wire.UUID) bool {
@@ -163,10 +165,13 @@ func (m *Manager) brandBlank(now time.Time) {
 			m.fail(d.path, fmt.Errorf("it is empty, and partitions are in the log dir with the id %s, which is missing: mount its disk and start again", missing[0]))
 			continue
 		}
-		if err := m.brand(d, now); err != nil {
+		if err := m.brand(d, now); vfs.IsOutOfFiles(err) {
+			return fmt.Errorf("log dir %s: %w", d.path, err)
+		} else if err != nil {
 			m.fail(d.path, err)
 		}
 	}
+	return nil
 }
 
 // newDirectoryID draws an id that is not reserved and, as it goes on command
@@ -214,29 +219,6 @@ func (m *Manager) dirFailed(d *logDir) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return d.failed
-}
-
-// logsIn returns the logs of a log dir, by topic and partition.
-func (m *Manager) logsIn(d *logDir) []*Log {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if d.order == nil {
-		d.order = make([]*Log, 0, d.count)
-		for _, l := range m.inOrder() {
-			if l.LogDir() == d.path {
-				d.order = append(d.order, l)
-			}
-		}
-	}
-	return d.order
-}
-
-// reorder is called when logs come or go. mu is held.
-func (m *Manager) reorder() {
-	m.order = nil
-	for _, d := range m.dirs {
-		d.order = nil
-	}
 }
 
 // place returns the log dir for a new log: the one with the id, or for a zero id the one with the fewest logs.

@@ -16,7 +16,9 @@ import (
 // topics that are gone, by topic id, are set aside. Folders of deleted logs are
 // removed later, by Tick.
 func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) error {
-	m.brandBlank(now)
+	if err := m.brandBlank(now); err != nil {
+		return err
+	}
 	var moves []interrupted
 	for i, d := range m.dirs {
 		if m.dirFailed(d) != nil {
@@ -30,7 +32,7 @@ func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) e
 			err = errors.Join(m.opts.FS.Remove(vfs.Join(d.path, CleanShutdownFile)), m.opts.FS.SyncDir(d.path))
 		}
 		var wrong misuse
-		if err != nil && (i == 0 || errors.As(err, &wrong)) {
+		if err != nil && (i == 0 || vfs.IsOutOfFiles(err) || errors.As(err, &wrong)) {
 			return fmt.Errorf("log dir %s: %w", d.path, err)
 		}
 		if err != nil {
@@ -108,14 +110,14 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 			m.dir(other.LogDir()).count--
 		}
 		m.mu.Lock()
-		m.logs[p] = l
+		m.put(l)
 		m.dir(l.LogDir()).count++
-		m.reorder()
 		m.mu.Unlock()
 	}
+	m.adoptListed(recovery, starts, watermarks, cleaned)
 	if strays { // what the checkpoints say of them must not count for the next logs with their names
 		d.schedule.busy <- struct{}{}
-		m.checkpoint(d, true, true, true, true)
+		_ = m.checkpoint(d, true, true, true, true) // else before a name is used again
 		<-d.schedule.busy
 	}
 	if !d.clean && d.count > 0 {

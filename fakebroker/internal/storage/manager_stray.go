@@ -31,6 +31,9 @@ func (m *Manager) foreign(dir string, id wire.UUID) bool {
 // SetAside is Delete, but the folder stays, as a stray.
 func (m *Manager) SetAside(p TopicPartition) error {
 	return m.retire(p, strayDirSuffix, func(_ *logDir, _ *Log, path string) {
+		if m.dropStray(p, path) {
+			return
+		}
 		m.opts.Logger.Warn("a replica was moved or deleted while this broker was away, and is set aside; remove the folder if its records are not needed",
 			"partition", p.String(), "dir", path)
 	})
@@ -46,7 +49,9 @@ func (m *Manager) setAsideAs(dir string, p TopicPartition, why string) error {
 	if err := m.opts.FS.Rename(dir, path); err != nil {
 		return err
 	}
-	m.opts.Logger.Warn(why, "partition", p.String(), "dir", path)
+	if !m.dropStray(p, path) {
+		m.opts.Logger.Warn(why, "partition", p.String(), "dir", path)
+	}
 	return m.opts.FS.SyncDir(vfs.Dir(dir))
 }
 
@@ -75,12 +80,12 @@ func (m *Manager) SyncDeleted() error {
 			continue
 		}
 		if err := m.opts.FS.SyncDir(d.path); err != nil {
-			m.fail(d.path, err)
+			m.failWrite(d, "deletion", err)
+			m.mu.Lock()
+			d.unsynced = true // the next call tries again, unless the log dir has failed
+			m.mu.Unlock()
 			all = errors.Join(all, err)
-			continue
 		}
-		// What the checkpoints say of a deleted log must not be taken for that of the next one with its name.
-		all = errors.Join(all, m.checkpointDir(d.path))
 	}
 	return all
 }

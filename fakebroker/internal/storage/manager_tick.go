@@ -2,8 +2,8 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -19,6 +19,7 @@ const (
 	defaultHighWatermarkCheckMs = 5_000
 	defaultFlushCheckMs         = 1_000
 	removalCheckMs              = 1_000
+	idleFilesCheckMs            = 60_000
 )
 
 // chore is one kind of timed work.
@@ -40,8 +41,9 @@ func (c *chore) due(now int64) bool {
 // a slow disk holds up no other. It belongs to whoever holds busy: TickDir and
 // Close.
 type schedule struct {
-	busy                                                                         chan struct{}
-	retention, producers, recovery, starts, watermarks, flush, removal, cleaning chore
+	busy                                                                                    chan struct{}
+	retention, producers, recovery, starts, watermarks, flush, removal, cleaning, idleFiles chore
+	pressed                                                                                 int64 // see Manager.pressed
 }
 
 func newSchedule(o *ManagerOptions, now time.Time) schedule {
@@ -61,11 +63,12 @@ func newSchedule(o *ManagerOptions, now time.Time) schedule {
 		flush:      plan(o.FlushCheckMs, defaultFlushCheckMs),
 		removal:    plan(removalCheckMs, removalCheckMs),
 		cleaning:   plan(o.cleaner().BackoffMs, minCleanerBackoffMs),
+		idleFiles:  plan(idleFilesCheckMs, idleFilesCheckMs),
 	}
 }
 
 func (s *schedule) chores() []*chore {
-	return []*chore{&s.retention, &s.producers, &s.recovery, &s.starts, &s.watermarks, &s.flush, &s.removal, &s.cleaning}
+	return []*chore{&s.retention, &s.producers, &s.recovery, &s.starts, &s.watermarks, &s.flush, &s.removal, &s.cleaning, &s.idleFiles}
 }
 
 // rest puts everything off for a log dir that has failed.
@@ -95,29 +98,42 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 		s.rest(ms)
 		return
 	}
-	retention, expire := s.retention.due(ms), s.producers.due(ms)
+	scarce := m.pressed(d)
+	retention, expire := s.retention.due(ms) || scarce, s.producers.due(ms)
 	flush, removal := s.flush.due(ms), s.removal.due(ms)
 	if retention || expire || flush || removal {
 		shown := now
 		if m.opts.TimeOfDay != nil {
 			shown = m.opts.TimeOfDay(now)
 		}
-		for _, l := range m.logsIn(d) {
+		logs := m.takeStirred(d)
+		if retention || expire {
+			logs = m.logsIn(d)
+		}
+		for _, l := range logs {
 			if !retention && !expire && !l.restless() {
 				continue
 			}
 			// A disk error has ended the log, and its dir, already; a log that
 			// was closed or deleted meanwhile is none of our business.
-			_ = l.tick(shown, retention, expire, flush)
+			if scarce {
+				_ = l.rollDeleted(shown)
+			}
+			_ = l.tick(shown, retention, expire, flush) // it stirs the log, so the next tick looks again
 		}
 	}
 	if removal {
 		m.removeDoomed(d, ms)
 	}
 	clean := s.cleaning.due(ms)
-	m.checkpoint(d, s.recovery.due(ms), s.starts.due(ms), s.watermarks.due(ms), clean)
+	watermarks := s.watermarks.due(ms)
+	all := watermarks && m.hasRetired(d)
+	_ = m.checkpoint(d, s.recovery.due(ms) || all, s.starts.due(ms) || all, watermarks, clean || all) // else when they are due again
 	if clean {
 		m.startCleaners(d, now)
+	}
+	if s.idleFiles.due(ms) {
+		vfs.CloseIdle(m.opts.FS, d.path)
 	}
 }
 
@@ -162,16 +178,20 @@ func (m *Manager) removeDoomed(d *logDir, now int64) {
 func (m *Manager) Checkpoint() {
 	for _, d := range m.dirs {
 		d.schedule.busy <- struct{}{}
-		m.checkpoint(d, true, true, true, true)
+		_ = m.checkpoint(d, true, true, true, true) // else when they are due
 		<-d.schedule.busy
 	}
 }
 
 // checkpoint writes checkpoint files of a log dir. Its schedule is held.
-func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bool) {
-	if !recovery && !starts && !watermarks && !cleaned || m.dirFailed(d) != nil {
-		return
+func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bool) error {
+	if !recovery && !starts && !watermarks && !cleaned {
+		return nil
 	}
+	if err := m.dirFailed(d); err != nil {
+		return err
+	}
+	allWritten := m.beginCheckpoints(d)
 	var err error
 	if recovery {
 		err = m.writeCheckpoint(d, RecoveryPointCheckpoint, (*Log).recoveryToCheck)
@@ -186,8 +206,11 @@ func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bo
 		err = errors.Join(err, m.writeCheckpoint(d, CleanerCheckpoint, (*Log).cleanedToCheck))
 	}
 	if err != nil {
-		m.failWrite(d, "checkpoint", err) // it is written when due again
+		m.failWrite(d, "checkpoint", err)
+	} else if recovery && starts && watermarks && cleaned {
+		allWritten()
 	}
+	return err
 }
 
 // checkpointDir writes the recovery points and the log start offsets of a log
@@ -219,16 +242,22 @@ func (m *Manager) writeStarts(d *logDir) error {
 	return m.writeIfNew(d, LogStartCheckpoint, starts)
 }
 
-// checkpointed is the content of a checkpoint file.
+// checkpointed is the content of a checkpoint file, as AppendOffsetCheckpoint makes it. The logs are in order already.
 func (m *Manager) checkpointed(d *logDir, offset func(*Log) (int64, bool)) []byte {
-	logs := m.logsIn(d)
-	offsets := make(map[TopicPartition]int64, len(logs))
-	for _, l := range logs {
-		if o, ok := offset(l); ok {
-			offsets[l.partition] = o
+	const head = 32 // room for the version and the count, which is known last
+	b, n := make([]byte, head, head+d.lastCheckpoint), 0
+	for _, l := range m.logsIn(d) {
+		if o, ok := offset(l); ok && l.list(o) {
+			b = append(append(b, l.partition.Topic...), ' ')
+			b = append(strconv.AppendInt(b, int64(l.partition.Partition), 10), ' ')
+			b = append(strconv.AppendInt(b, o, 10), '\n')
+			n++
 		}
 	}
-	return AppendOffsetCheckpoint(nil, offsets)
+	d.lastCheckpoint = len(b)
+	first := strconv.Itoa(checkpointVersion) + "\n" + strconv.Itoa(n) + "\n"
+	copy(b[head-len(first):], first)
+	return b[head-len(first):]
 }
 
 func (m *Manager) writeCheckpoint(d *logDir, name string, offset func(*Log) (int64, bool)) error {
@@ -266,48 +295,4 @@ func (l *Log) startToCheck() (int64, bool) {
 		return l.start, l.start > 0
 	}
 	return l.start, l.segments[0].base < l.start
-}
-
-// Close ends all logs and leaves the log dirs as Apache Kafka leaves them
-// after a clean stop of a broker with that epoch (-1 if it has none). A log
-// dir with an error gets no clean shutdown file: it will be recovered.
-func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
-	m.mu.Lock()
-	was := m.closed
-	m.closed = true
-	m.mu.Unlock()
-	if was {
-		return nil
-	}
-	m.stopMoves()
-	var all error
-	clean := make([]bool, len(m.dirs))
-	for i, d := range m.dirs {
-		d.schedule.busy <- struct{}{}
-		defer func() { <-d.schedule.busy }()
-		failed := m.dirFailed(d)
-		var errs []error // joined once: the text of an error that was joined again for each log takes seconds
-		for _, l := range m.logsIn(d) {
-			errs = append(errs, l.Close(now))
-		}
-		err := errors.Join(errs...)
-		if failed != nil {
-			err = fmt.Errorf("log dir %s has failed: %w", d.path, failed) // once, not for each log
-		}
-		clean[i], all = err == nil, errors.Join(all, err)
-	}
-	m.cleaners.running.Wait() // their logs are closed
-	for i, d := range m.dirs {
-		m.checkpoint(d, true, true, true, true)
-		if clean[i] && m.dirFailed(d) == nil {
-			all = errors.Join(all, m.markClean(d, brokerEpoch))
-		}
-	}
-	m.unlock()
-	return all
-}
-
-func (m *Manager) markClean(d *logDir, brokerEpoch int64) error {
-	name := vfs.Join(d.path, CleanShutdownFile)
-	return vfs.WriteFileAtomic(m.opts.FS, name, appendCleanShutdown(nil, brokerEpoch), true)
 }

@@ -19,7 +19,8 @@ import (
 //	name of a deleted file     the file is removed at once
 //	a log that starts over     stays as it is, and its follower tries again
 //
-// Any other error of the disk, and every failed Sync, ends the log dir: see Log.fail.
+// The limit of a broker in memory (memory.go) and too many open files are treated alike. Any other error of the disk,
+// and every failed Sync, ends the log dir: see Log.fail.
 
 // space tells about the room in a log dir: once when there is none, and once when there is some again. All methods may be
 // called from any goroutine.
@@ -30,6 +31,7 @@ type space struct {
 	mu     sync.Mutex // guards what follows
 	told   bool       // that it is full
 	toldAt time.Time
+	ofDisk bool // not of memory, or of open files
 }
 
 // tellFullEvery keeps a disk that is full and has room by turns from filling the log file, too.
@@ -42,13 +44,27 @@ func (s *space) refused(dir, what string, bytes int, err error) {
 	s.full.Store(true)
 	silent := s.told || !s.toldAt.IsZero() && now.Sub(s.toldAt) < tellFullEvery
 	if !silent {
-		s.told, s.toldAt = true, now
+		s.told, s.toldAt, s.ofDisk = true, now, vfs.Lack(err) == ""
 	}
 	s.mu.Unlock()
 	if !silent {
-		s.logger.Error("the disk is full: writes are refused until there is room, reads go on; free some space or delete topics",
-			"dir", dir, "write", what, "bytes", bytes, "err", err)
+		s.logger.Error(refusal(err), "dir", dir, "write", what, "bytes", bytes, "err", err)
 	}
+}
+
+func refusal(err error) string {
+	switch {
+	case vfs.IsMemoryFull(err):
+		return "memory is full: writes are refused until there is room, reads go on"
+	case vfs.IsOutOfFiles(err):
+		return "requests are refused for now: " + vfs.Lack(err)
+	}
+	return "the disk is full: writes are refused until there is room, reads go on; free some space or delete topics"
+}
+
+// lacksRoom reports whether an error leaves the disk as good as it was.
+func lacksRoom(err error) bool {
+	return vfs.IsFull(err) || vfs.IsOutOfFiles(err)
 }
 
 // wrote notes that a batch had room.
@@ -58,21 +74,23 @@ func (s *space) wrote(dir string) {
 	}
 	s.mu.Lock()
 	s.full.Store(false)
-	told := s.told
+	told, ofDisk := s.told, s.ofDisk
 	s.told = false
 	s.mu.Unlock()
-	if told {
+	if told && ofDisk {
 		s.logger.Info("the disk has room again, writes go on", "dir", dir)
+	} else if told {
+		s.logger.Info("there is room again, writes go on", "dir", dir)
 	}
 }
 
 // failWrite decides what a failed write means: on a full disk this one is refused, anything else ends the log.
 func (l *Log) failWrite(op string, bytes int, err error) error {
-	if !vfs.IsFull(err) {
+	if !lacksRoom(err) {
 		return l.fail(op, err)
 	}
 	l.space.refused(l.LogDir(), op+" of "+l.partition.String(), bytes, err)
-	return &Error{Code: errcode.KafkaStorageError, Message: "the disk has no room for the " + op + " of " + l.partition.String(), Err: err}
+	return &Error{Code: errcode.KafkaStorageError, Message: "there is no room for the " + op + " of " + l.partition.String(), Err: err}
 }
 
 // postpone is failWrite for files that only repeat what the log says: on a full disk they are written another time.
@@ -88,7 +106,7 @@ func (l *Log) postpone(op string, err error) error {
 
 // failWrite is the same for files of a log dir itself.
 func (m *Manager) failWrite(d *logDir, op string, err error) {
-	if !vfs.IsFull(err) {
+	if !lacksRoom(err) {
 		m.fail(d.path, err)
 		return
 	}

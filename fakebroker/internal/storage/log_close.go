@@ -1,0 +1,232 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+)
+
+// A clean stop leaves each folder as Apache Kafka leaves it: all index files, a producer snapshot at the log end, the leader
+// epochs. To sync each of these small files takes long, so logs are closed together:
+//
+//	each log    sync the batches; write the other files, those that replace one as NAME.tmp
+//	all         sync these files
+//	each log    rename NAME.tmp to NAME
+//	all         sync the folders; now the recovery points move
+//
+// A crash in between finds no clean shutdown file and the old recovery points, so it recovers what is in doubt.
+
+// closing is a log that has ended, and what is left to do until its folder is durable.
+type closing struct {
+	log      *Log
+	files    []string // written, not synced
+	replaced []string // names whose new content is in NAME.tmp
+	folder   bool     // its names have to be synced
+	newID    bool     // so has the name of the folder
+	err      error    // then the batches may be durable, and the next start recovers the rest
+}
+
+// Close flushes the log and leaves its folder as after a clean stop. The log cannot be used afterwards.
+func (l *Log) Close(now time.Time) error {
+	c := l.beginClose(now)
+	finishClose(l.fs, l.LogDir(), []*closing{c}, func() {})
+	return c.err
+}
+
+// beginClose ends the log, syncs its batches and writes its other files.
+func (l *Log) beginClose(now time.Time) *closing {
+	c := &closing{log: l}
+	if s := l.asleep.Load(); s != nil && s.opts.Clean && l.dismiss(errClosed(l.partition)) {
+		return c
+	}
+	l.wake()
+	c.err = l.alone(func() error {
+		defer l.finish(errClosed(l.partition))
+		var full error
+		if err := unlessFull(l.prepareStop(now), &full); err != nil {
+			return err
+		}
+		if err := c.write(); err != nil {
+			return err
+		}
+		return full
+	})
+	l.finish(errClosed(l.partition))
+	l.releaseFiles()
+	return c
+}
+
+// write brings the files up to date. On a full disk it still syncs all batches. All slots are held.
+func (c *closing) write() error {
+	l := c.log
+	cut := l.active().reserved || l.active().torn
+	var full error
+	if err := unlessFull(l.active().giveBack(), &full); err != nil {
+		return l.failWrite("close", 0, err)
+	}
+	p := l.view()
+	for i := p.firstUnflushed(); i < len(p.segments); i++ {
+		s := p.segments[i]
+		if l.leaves(s) {
+			continue
+		}
+		if x := s.idx.Load(); x != nil && x.lacksTxns() {
+			if _, err := l.provenTxns(&p, i); err != nil {
+				return l.readFailed("close", err)
+			}
+		}
+		written := p.recoveryPoint < p.after(i) || s.late.Load() || cut
+		if err := unlessFull(c.writeSegment(s, written, p.recoveryPoint), &full); err != nil {
+			return l.failWrite("close", 0, err)
+		}
+	}
+	c.files = append(c.files, l.takeUnsyncedSnapshots()...)
+	if err := unlessFull(c.writeEpochs(), &full); err != nil {
+		return l.failWrite("close", 0, err)
+	}
+	if err := unlessFull(c.writeTopicID(), &full); err != nil {
+		return l.failWrite("close", 0, err)
+	}
+	c.folder, c.newID = true, l.unsyncedID || l.topicID.IsZero()
+	if full != nil {
+		return l.failWrite("close", 0, full)
+	}
+	return nil
+}
+
+func (c *closing) writeSegment(s *segment, written bool, recoveryPoint int64) error {
+	if written {
+		if err := s.log.file.Sync(); err != nil {
+			return err
+		}
+	}
+	x := s.idx.Load()
+	if x == nil { // indexes that nobody has loaded have not changed
+		return nil
+	}
+	offsets, times, txns := x.columns()
+	note := func(suffix string, changed bool) {
+		if changed {
+			c.files = append(c.files, segmentFile(s.dir, s.base, suffix))
+		}
+	}
+	note(indexSuffix, offsets.unsynced(written))
+	note(timeIndexSuffix, times.unsynced(written))
+	note(txnIndexSuffix, txns.len() > 0 && txns.unsynced(written))
+	// Recovery trusts the aborted transactions below the recovery point, so their file must never be half replaced.
+	return x.save(txns.len() > 0 && txns.filed < 0 && s.base < recoveryPoint)
+}
+
+// unsynced reports whether the file of an index may differ from what is durable once it is saved. A segment that was written may
+// have spilled entries.
+func (c *column[E]) unsynced(written bool) bool {
+	return c.filed != c.len() || c.loose || written && c.len() > 0
+}
+
+func (c *closing) writeEpochs() error {
+	l := c.log
+	if !l.epochsFile.outdated() {
+		return nil
+	}
+	return c.replace(epochCheckpointFile, AppendEpochCheckpoint(nil, l.epochs.entries))
+}
+
+func (c *closing) writeTopicID() error {
+	l := c.log
+	if !l.unsyncedID || l.topicID.IsZero() {
+		return nil
+	}
+	name, want := vfs.Join(l.dir, partitionMetadataFile), AppendPartitionMetadata(nil, l.topicID)
+	if have, err := vfs.ReadFile(l.fs, name); err == nil && bytes.Equal(have, want) {
+		c.files = append(c.files, name)
+		return nil
+	}
+	return c.replace(partitionMetadataFile, want)
+}
+
+func (c *closing) replace(file string, content []byte) error {
+	name := vfs.Join(c.log.dir, file)
+	if err := vfs.WriteFile(c.log.fs, name+".tmp", content); err != nil {
+		_ = c.log.fs.Remove(name + ".tmp") // else the next start does
+		return err
+	}
+	c.files, c.replaced = append(c.files, name+".tmp"), append(c.replaced, name)
+	return nil
+}
+
+// syncAllFrom is how many logs make it worth syncing a whole file system, with other programs' data.
+const syncAllFrom = 16
+
+// finishClose makes the folders of closed logs durable, which are in one log dir. progress is called after each step.
+func finishClose(fs vfs.FS, logDir string, all []*closing, progress func()) {
+	all = slices.DeleteFunc(slices.Clone(all), func(c *closing) bool { return !c.folder })
+	each := func(step func(c *closing) error) {
+		sideBySide(fs, len(all), func(i int) {
+			if c := all[i]; c.folder {
+				c.failed(step(c))
+				progress()
+			}
+		})
+	}
+	sync := func(one func(c *closing) error) (together bool) {
+		err := errors.ErrUnsupported
+		if len(all) >= syncAllFrom {
+			err = vfs.SyncAll(fs, logDir)
+		}
+		if errors.Is(err, errors.ErrUnsupported) {
+			each(one)
+			return false
+		}
+		each(func(*closing) error { return err })
+		return true
+	}
+	sync((*closing).syncFiles)
+	each((*closing).rename)
+	together := sync(func(c *closing) error { return fs.SyncDir(c.log.dir) })
+	var err error
+	if !together && slices.ContainsFunc(all, func(c *closing) bool { return c.newID }) {
+		err = fs.SyncDir(logDir)
+	}
+	for _, c := range all {
+		if c.failed(err); c.err == nil {
+			c.log.mu.Lock()
+			c.log.recoveryPoint = c.log.end
+			c.log.mu.Unlock()
+		}
+	}
+}
+
+// failed notes the error of a step. Only on a full disk the next steps are still taken: the names of the batches have to be durable.
+func (c *closing) failed(err error) {
+	if err == nil {
+		return
+	}
+	l := c.log
+	c.folder = vfs.IsFull(err)
+	c.err = errors.Join(c.err, l.failWrite("close", 0, err))
+	if !c.folder && !vfs.IsOutOfFiles(err) && l.failed != nil { // the log has ended already, so it has told nobody
+		l.failed(l.LogDir(), err)
+	}
+}
+
+func (c *closing) syncFiles() error {
+	for _, name := range c.files {
+		if err := vfs.SyncFile(c.log.fs, name); err != nil {
+			c.replaced = nil
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *closing) rename() error {
+	for _, name := range c.replaced {
+		if err := c.log.fs.Rename(name+".tmp", name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,95 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+)
+
+// Close ends all logs and leaves the log dirs as Apache Kafka leaves them
+// after a clean stop of a broker with that epoch (-1 if it has none). A log
+// dir with an error gets no clean shutdown file: it will be recovered.
+func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
+	m.mu.Lock()
+	was := m.closed
+	m.closed = true
+	m.mu.Unlock()
+	if was {
+		return nil
+	}
+	m.stopMoves()
+	var all error
+	clean := make([]bool, len(m.dirs))
+	for i, d := range m.dirs {
+		d.schedule.busy <- struct{}{}
+		defer func() { <-d.schedule.busy }()
+		failed := m.dirFailed(d)
+		err := m.closeLogs(d, now)
+		if failed != nil {
+			err = fmt.Errorf("log dir %s has failed: %w", d.path, failed) // once, not for each log
+		}
+		clean[i], all = err == nil, errors.Join(all, err)
+	}
+	m.cleaners.running.Wait() // their logs are closed
+	for i, d := range m.dirs {
+		stale := m.checkpoint(d, true, true, true, true)
+		if clean[i] && m.dirFailed(d) == nil {
+			if stale == nil { // a clean start believes the checkpoints
+				stale = m.markClean(d, brokerEpoch)
+			}
+			all = errors.Join(all, stale)
+		}
+	}
+	m.unlock()
+	return all
+}
+
+// closeLogs closes the logs of a log dir together: see log_close.go.
+func (m *Manager) closeLogs(d *logDir, now time.Time) error {
+	progress := m.opts.OnClosing
+	if progress == nil {
+		progress = func() {}
+	}
+	logs := m.logsIn(d)
+	all := make([]*closing, len(logs))
+	sideBySide(m.opts.FS, len(logs), func(i int) {
+		all[i] = logs[i].beginClose(now)
+		progress()
+	})
+	finishClose(m.opts.FS, d.path, all, progress)
+	errs := make([]error, len(all)) // joined once: the text of an error that was joined again for each log takes seconds
+	for i, c := range all {
+		errs[i] = c.err
+	}
+	return errors.Join(errs...)
+}
+
+// closers is how many logs of a disk are closed at a time. A file system writes syncs that wait together in one go.
+const closers = 8
+
+// sideBySide calls f for 0 to n-1, and returns when all calls have. In memory it keeps the order, so that a seed repeats it.
+func sideBySide(fs vfs.FS, n int, f func(i int)) {
+	var next atomic.Int64
+	work := func() {
+		for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
+			f(int(i))
+		}
+	}
+	var others sync.WaitGroup
+	if vfs.OnDisk(fs) {
+		for range min(closers, n) - 1 {
+			others.Go(work) // ends with the last call
+		}
+	}
+	work()
+	others.Wait()
+}
+
+func (m *Manager) markClean(d *logDir, brokerEpoch int64) error {
+	name := vfs.Join(d.path, CleanShutdownFile)
+	return vfs.WriteFileAtomic(m.opts.FS, name, appendCleanShutdown(nil, brokerEpoch), true)
+}

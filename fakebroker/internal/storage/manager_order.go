@@ -1,0 +1,119 @@
+package storage
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+)
+
+// Most logs of a broker are idle. So a log that comes or goes does not have all others sorted again, and the work of each second
+// looks only at logs that were written.
+
+// Logs returns all logs of this moment, by topic and partition.
+func (m *Manager) Logs() iter.Seq[*Log] { return slices.Values(m.sorted()) }
+
+func (m *Manager) sorted() []*Log {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.inOrder()
+}
+
+// put adds a log, or replaces one. mu is held.
+func (m *Manager) put(l *Log) {
+	m.logs[l.partition] = l
+	m.added = append(m.added, l.partition)
+	m.reorder()
+	l.stirred = &m.stirred
+	l.stir()
+}
+
+// reorder is called when logs come or go. mu is held.
+func (m *Manager) reorder() {
+	m.order = nil
+	for _, d := range m.dirs {
+		d.order = nil
+	}
+}
+
+// inOrder is sorted. It merges the new names into the old ones. mu is held.
+func (m *Manager) inOrder() []*Log {
+	if m.order != nil {
+		return m.order
+	}
+	old, added := m.names, m.added
+	slices.SortFunc(added, comparePartitions)
+	m.order, m.names, m.added = make([]*Log, 0, len(m.logs)), make([]TopicPartition, 0, len(m.logs)), nil
+	for len(old)+len(added) > 0 {
+		from := &old
+		if len(old) == 0 || len(added) > 0 && comparePartitions(added[0], old[0]) < 0 {
+			from = &added
+		}
+		p := (*from)[0]
+		*from = (*from)[1:]
+		if l, n := m.logs[p], len(m.order); l != nil && (n == 0 || m.order[n-1] != l) {
+			m.order, m.names = append(m.order, l), append(m.names, p)
+		}
+	}
+	return m.order
+}
+
+// logsIn returns the logs of a log dir, by topic and partition.
+func (m *Manager) logsIn(d *logDir) []*Log {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.dirs) == 1 {
+		return m.inOrder()
+	}
+	if d.order == nil {
+		d.order = make([]*Log, 0, d.count)
+		for _, l := range m.inOrder() {
+			if l.LogDir() == d.path {
+				d.order = append(d.order, l)
+			}
+		}
+	}
+	return d.order
+}
+
+// stirred names the logs that may be restless: they were written, opened or configured since the last tick.
+type stirred struct {
+	mu    sync.Mutex
+	names map[TopicPartition]struct{} // not the logs: a deleted one must not stay in memory
+}
+
+// stir has the next tick look at the log.
+func (l *Log) stir() {
+	if l.stirred == nil || l.isStirred.Load() || l.isStirred.Swap(true) {
+		return
+	}
+	l.stirred.mu.Lock()
+	defer l.stirred.mu.Unlock()
+	if l.stirred.names == nil {
+		l.stirred.names = make(map[TopicPartition]struct{})
+	}
+	l.stirred.names[l.partition] = struct{}{}
+}
+
+// takeStirred returns the logs of a log dir that were stirred, by topic and partition.
+func (m *Manager) takeStirred(d *logDir) (logs []*Log) {
+	m.stirred.mu.Lock()
+	names := m.stirred.names
+	m.stirred.names = nil
+	m.stirred.mu.Unlock()
+	if len(names) == 0 {
+		return nil
+	}
+	for _, p := range slices.SortedFunc(maps.Keys(names), comparePartitions) {
+		l, ok := m.Log(p)
+		if !ok {
+			continue
+		}
+		if l.isStirred.Store(false); len(m.dirs) == 1 || l.LogDir() == d.path {
+			logs = append(logs, l)
+		} else {
+			l.stir() // for the tick of its own log dir
+		}
+	}
+	return logs
+}

@@ -1,0 +1,88 @@
+package storage
+
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+)
+
+// Logs in memory share a limit (vfs.Quota). It acts like a full disk, but it leaves room to get out again:
+//
+//	producers                   refused at the limit
+//	followers, coordinators     refused a quarter later: accepted records are replicated, and groups commit offsets
+//	the metadata log            never refused: topics can be deleted
+//
+// Memory also comes back sooner than room on a disk. Segments are small, retention runs as soon as memory gets scarce, and
+// nothing waits for file.delete.delay.ms.
+
+// Bounds of a segment in memory. Retention and compaction cannot touch the active segment.
+const (
+	leastMemorySegment = 64 << 10
+	mostMemorySegment  = 16 << 20
+)
+
+// quotaOf returns the limit of a log; nil if it has none.
+func quotaOf(opts *LogOptions) *vfs.Quota {
+	if opts.Partition.Topic == MetadataTopic {
+		return nil
+	}
+	return vfs.QuotaOf(opts.FS)
+}
+
+// inMemory adapts the configs of a topic to a log in memory.
+func (c LogConfig) inMemory() LogConfig {
+	c.FileDeleteDelayMs, c.memorySegmentBytes = 0, mostMemorySegment
+	if c.CleanupDelete && c.RetentionBytes >= 0 {
+		c.memorySegmentBytes = min(max(c.RetentionBytes/4, leastMemorySegment), mostMemorySegment)
+	}
+	return c
+}
+
+// segmentLimit is the size that a segment of several batches stays within.
+func (c *LogConfig) segmentLimit() int64 {
+	if c.memorySegmentBytes > 0 {
+		return min(int64(c.SegmentBytes), c.memorySegmentBytes)
+	}
+	return int64(c.SegmentBytes)
+}
+
+// admit asks whether the limit has room for batches.
+func (l *Log) admit(bytes int, origin Origin) error {
+	if l.quota == nil {
+		return nil
+	}
+	if err := l.quota.Admit(bytes, origin != FromClient); err != nil {
+		return l.failWrite("append", bytes, err)
+	}
+	return nil
+}
+
+// hasRoom reports whether an append that has succeeded shows that there is room again. One that used the reserve does not.
+func (l *Log) hasRoom(origin Origin) bool { return l.quota == nil || origin == FromClient }
+
+// pressed reports whether memory was scarce at an append since the last call. The schedule of the log dir is held.
+func (m *Manager) pressed(d *logDir) bool {
+	if m.quota == nil {
+		return false
+	}
+	before := d.schedule.pressed
+	d.schedule.pressed = m.quota.Pressed()
+	return d.schedule.pressed != before
+}
+
+// rollDeleted finishes the active segment if all its records were deleted, so that retention can remove it.
+func (l *Log) rollDeleted(now time.Time) error {
+	if p := l.view(); len(p.segments) == 0 || p.start < p.end || p.activeSize == 0 {
+		return nil
+	}
+	return l.Roll(now)
+}
+
+// dropStray removes a log in memory instead of setting it aside, because nobody could remove it later.
+func (m *Manager) dropStray(p TopicPartition, path string) (dropped bool) {
+	if m.quota == nil || m.opts.FS.RemoveAll(path) != nil {
+		return false
+	}
+	m.opts.Logger.Info("a replica in memory was moved or deleted while this broker was away, and is removed", "partition", p.String())
+	return true
+}
