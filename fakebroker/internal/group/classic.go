@@ -140,7 +140,8 @@ func (c *classicGroup) remove(id string) *classicMember {
 	}
 	delete(c.byID, id)
 	delete(c.unsynced, id)
-	c.members = slices.DeleteFunc(c.members, func(x *classicMember) bool { return x == m })
+	at := slices.Index(c.members, m)
+	c.members = slices.Delete(c.members, at, at+1)
 	if m.instance != nil && c.static[*m.instance] == id {
 		delete(c.static, *m.instance)
 	}
@@ -164,7 +165,9 @@ func (c *classicGroup) joined() int {
 	return n
 }
 
-func (c *classicGroup) allJoined() bool { return c.joined() == len(c.members) && len(c.pending) == 0 }
+func (c *classicGroup) allJoined() bool {
+	return len(c.pending) == 0 && !slices.ContainsFunc(c.members, func(m *classicMember) bool { return m.joining == coordinator.NoTicket })
+}
 
 // rebalanceMs is the longest of the members' rebalance timeouts.
 func (c *classicGroup) rebalanceMs() int32 {

@@ -54,6 +54,8 @@ type consumerGroup struct {
 	regexes     map[string]*resolvedRegex
 	owners      map[wire.UUID]map[int32]string // who has, or has not confirmed to have given up, a partition
 	stale       bool                           // topics have changed: the next heartbeat compares hashes
+	topics      tally                          // what members subscribe to by name
+	patterns    tally                          // and by regular expression
 	classics    int                            // members that speak the classic protocol
 }
 
@@ -72,6 +74,14 @@ type consumerMember struct {
 	state           memberState
 	assigned        parts
 	revoking        parts
+}
+
+// patterns returns the member's regular expression, if it has one.
+func (x *consumerMember) patterns() []string {
+	if x.regex == "" {
+		return nil
+	}
+	return []string{x.regex}
 }
 
 // firstEpoch is the epoch of a group that has no record yet.
@@ -114,28 +124,14 @@ func (c *consumerGroup) state() State {
 	return Stable
 }
 
-// reads calls f with every topic that a member is subscribed to, by name or by its resolved regular expression; topics
-// may come twice.
-func (c *consumerGroup) reads(x *consumerMember, f func(topic string)) {
-	for _, t := range x.topics {
-		f(t)
-	}
-	if r := c.regexes[x.regex]; r != nil && x.regex != "" {
-		for _, t := range r.topics {
-			f(t)
-		}
-	}
-}
-
+// subscribed reports whether a member reads a topic, by name or by its resolved regular expression.
 func (c *consumerGroup) subscribed(topic string) bool {
-	found := false
-	for _, x := range c.members {
-		c.reads(x, func(t string) { found = found || t == topic })
-		if found {
+	for pattern := range c.patterns {
+		if r := c.regexes[pattern]; r != nil && slices.Contains(r.topics, topic) {
 			return true
 		}
 	}
-	return false
+	return c.topics[topic] > 0
 }
 
 // supports reports whether a classic member with these protocols fits in with the other classic members.

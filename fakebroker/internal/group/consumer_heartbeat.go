@@ -283,12 +283,7 @@ func (a *admission) resubscribed(before *consumerMember) bool {
 
 // dropRegex ends a pattern that nobody else has.
 func (a *admission) dropRegex(regex string, out *coordinator.Result) {
-	for _, x := range a.ch.members() {
-		if x.regex == regex {
-			return
-		}
-	}
-	if a.ch.c.regexes[regex] != nil {
+	if _, patterns := a.ch.subscriptions(); patterns[regex] == 0 && a.ch.c.regexes[regex] != nil {
 		tombstoneRegex(a.ch.id, regex, out)
 	}
 }

@@ -84,15 +84,15 @@ func (m *Machine) removeConsumers(now time.Time, g *group, gone []*consumerMembe
 	for _, x := range gone {
 		tombstoneMember(g.id, x, c, out)
 	}
-	left := ch.members()
+	_, patterns := ch.subscriptions()
 	for _, regex := range slices.Sorted(maps.Keys(c.regexes)) {
-		if !slices.ContainsFunc(left, func(x *consumerMember) bool { return x.regex == regex }) {
+		if patterns[regex] == 0 {
 			tombstoneRegex(g.id, regex, out)
 		}
 	}
 	ch.rehash()
 	ch.bump(out)
-	if len(left) == 0 {
+	if len(ids) == len(c.members) {
 		recordTargetEpoch(g.id, ch.epoch, 0, out)
 	}
 	epoch := c.epoch

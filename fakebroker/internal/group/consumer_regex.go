@@ -59,22 +59,11 @@ func compileRegex(pattern string) (*regexp.Regexp, *refusal) {
 	return nil, refuse(errcode.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", pattern, text)
 }
 
-// patterns are those of the members, sorted.
-func (c *consumerGroup) patterns() []string {
-	set := make(map[string]bool)
-	for _, x := range c.members {
-		if x.regex != "" {
-			set[x.regex] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(set))
-}
-
 // watchRegexes decides when the patterns of a group are resolved next: at once when one never was, soon when there are
 // newer topics, and from time to time.
 func (m *Machine) watchRegexes(now time.Time, g *group) {
 	key := timerKey{kind: regexTimer, group: g.id}
-	patterns := g.consumer.patterns()
+	patterns := slices.Sorted(maps.Keys(g.consumer.patterns))
 	if len(patterns) == 0 {
 		m.timers.stop(key)
 		return
@@ -105,7 +94,7 @@ func (m *Machine) resolveRegexes(now time.Time, g *group, out *coordinator.Resul
 	offset, _ := m.env.Image.Offset()
 	all := maps.Clone(c.regexes)
 	bump := false
-	for _, pattern := range c.patterns() {
+	for _, pattern := range slices.Sorted(maps.Keys(c.patterns)) {
 		matched := []string{}
 		sees := g.history.sees[pattern]
 		if re := m.regex.get(pattern); re != nil {

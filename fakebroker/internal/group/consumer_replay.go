@@ -116,6 +116,8 @@ func (c *consumerGroup) replayMember(id string, v *logrecord.ConsumerGroupMember
 	if x.classic != nil {
 		c.classics++
 	}
+	c.topics.add(1, x.topics...)
+	c.patterns.add(1, x.patterns()...)
 }
 
 // copyClassic copies what a record says of a classic member: its bytes lie in a buffer of the log's reader. Without
@@ -138,6 +140,8 @@ func (c *consumerGroup) forgetMember(x *consumerMember) {
 	if x.classic != nil {
 		c.classics--
 	}
+	c.topics.add(-1, x.topics...)
+	c.patterns.add(-1, x.patterns()...)
 }
 
 func (c *consumerGroup) dropMember(id string) {

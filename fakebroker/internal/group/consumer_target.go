@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -79,16 +80,32 @@ func (ch *change) topics(members []*consumerMember) map[string]*image.Topic {
 	return topics
 }
 
+// subscriptions returns the topics and the patterns that members subscribe to after the change. It looks only at those that change.
+func (ch *change) subscriptions() (topics, patterns tally) {
+	topics, patterns = maps.Clone(ch.c.topics), maps.Clone(ch.c.patterns)
+	count := func(n int, x *consumerMember) {
+		if x != nil {
+			topics.add(n, x.topics...)
+			patterns.add(n, x.patterns()...)
+		}
+	}
+	for id := range ch.gone {
+		count(-1, ch.c.members[id])
+	}
+	if x := ch.updated; x != nil && !ch.gone[x.id] {
+		count(-1, ch.c.members[x.id])
+	}
+	count(1, ch.updated)
+	return topics, patterns
+}
+
 // rehash works out the hash and reports whether it is another one.
 func (ch *change) rehash() bool {
-	topics := ch.topics(ch.members())
-	names := make([]string, 0, len(topics))
-	for name := range topics {
-		names = append(names, name)
+	topics, patterns := ch.subscriptions()
+	for pattern := range patterns {
+		ch.reads(&consumerMember{regex: pattern}, func(name string) { topics.add(1, name) })
 	}
-	slices.Sort(names)
-	img := ch.m.env.Image
-	hash := hashTopics(names, func(name string) int64 { t := topics[name]; return hashTopic(t.ID, name, racksOf(img, t)) })
+	hash := ch.m.hashOf(topics)
 	differs := hash != ch.hash
 	ch.hash = hash
 	return differs

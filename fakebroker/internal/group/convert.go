@@ -157,6 +157,9 @@ func parseAssignment(b []byte) (*message.ConsumerProtocolAssignment, bool) {
 // The generation is the group's epoch, so that the members' commits go on being accepted. It reports whether it did.
 func (m *Machine) downgrade(_ time.Time, g *group, gone map[string]bool, why Event, out *coordinator.Result) bool {
 	c := g.consumer
+	if !m.set.migrationDown || len(c.members)-c.classics > len(gone) {
+		return false
+	}
 	var left []*consumerMember
 	for _, x := range c.sorted() {
 		if gone[x.id] {
@@ -167,7 +170,7 @@ func (m *Machine) downgrade(_ time.Time, g *group, gone map[string]bool, why Eve
 		}
 		left = append(left, x)
 	}
-	if !m.set.migrationDown || len(left) == 0 || len(left) > m.set.maxSize {
+	if len(left) == 0 || len(left) > m.set.maxSize {
 		return false
 	}
 	c.tombstones(g.id, out)

@@ -37,6 +37,7 @@ type Machine struct {
 	timers timers
 	loaded bool
 	regex  regexCache
+	hashes topicHashes
 	empty  []*group // of which perhaps nothing is left
 }
 

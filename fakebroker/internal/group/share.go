@@ -23,6 +23,7 @@ type shareGroup struct {
 	epoch       int32 // grows with every change of subscriptions or topics
 	hash        int64 // of the topics that it reads, see metadata_hash.go
 	members     map[string]*shareMember
+	topics      tally // what they subscribe to
 	targetEpoch int32 // the epoch that target was made for
 	targetAt    int64 // ms, when it was; 0 lets a new one be made at once
 	target      map[string]map[wire.UUID][]int32
@@ -60,14 +61,7 @@ func (s *shareGroup) state() State {
 	return Stable
 }
 
-func (s *shareGroup) subscribed(topic string) bool {
-	for _, x := range s.members {
-		if slices.Contains(x.topics, topic) {
-			return true
-		}
-	}
-	return false
-}
+func (s *shareGroup) subscribed(topic string) bool { return s.topics[topic] > 0 }
 
 // tombstones ends the group in the log. It has no members.
 func (s *shareGroup) tombstones(id string, out *coordinator.Result) {

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -163,14 +164,26 @@ func (c *shareChange) members() []*shareMember {
 	return all
 }
 
+// subscriptions returns the topics that members subscribe to after the change. It looks only at those that change.
+func (c *shareChange) subscriptions() tally {
+	topics := maps.Clone(c.s.topics)
+	changed := c.gone
+	if x := c.updated; x != nil {
+		topics.add(1, x.topics...)
+		changed = append(slices.Clip(changed), x.id)
+	}
+	for _, id := range changed {
+		if old := c.s.members[id]; old != nil {
+			topics.add(-1, old.topics...)
+		}
+	}
+	return topics
+}
+
 // topics are those that exist of what the members read, by name.
 func (c *shareChange) topics() []*image.Topic {
-	var names []string
-	for _, x := range c.members() {
-		names = append(names, x.topics...)
-	}
 	var topics []*image.Topic
-	for _, name := range sortedStrings(names) {
+	for _, name := range slices.Sorted(maps.Keys(c.subscriptions())) {
 		if t := c.m.env.Image.Topic(name); t != nil {
 			topics = append(topics, t)
 		}
@@ -180,13 +193,8 @@ func (c *shareChange) topics() []*image.Topic {
 
 // rehash works out the hash and reports whether it is another one.
 func (c *shareChange) rehash() bool {
-	before, topics := c.hash, make(map[string]*image.Topic)
-	var names []string
-	for _, t := range c.topics() {
-		names, topics[t.Name] = append(names, t.Name), t
-	}
-	img := c.m.env.Image
-	c.hash = hashTopics(names, func(name string) int64 { return hashTopic(topics[name].ID, name, racksOf(img, topics[name])) })
+	before := c.hash
+	c.hash = c.m.hashOf(c.subscriptions())
 	return c.hash != before
 }
 

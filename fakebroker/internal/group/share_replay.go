@@ -50,6 +50,9 @@ func (m *Machine) replayShare(key, value logrecord.Record) bool {
 		}
 		s.epoch, s.hash = v.Epoch, v.MetadataHash
 	case *logrecord.ShareGroupMemberMetadataKey:
+		if old := s.members[k.MemberId]; old != nil {
+			s.topics.add(-1, old.topics...)
+		}
 		v, ok := value.(*logrecord.ShareGroupMemberMetadataValue)
 		if !ok {
 			delete(s.members, k.MemberId)
@@ -61,6 +64,7 @@ func (m *Machine) replayShare(key, value logrecord.Record) bool {
 		}
 		x.rack, x.clientID, x.clientHost, x.topics = v.RackId, v.ClientId, v.ClientHost, sortedStrings(v.SubscribedTopicNames)
 		s.members[k.MemberId] = x
+		s.topics.add(1, x.topics...)
 	case *logrecord.ShareGroupTargetAssignmentMetadataKey:
 		s.targetEpoch, s.targetAt = 0, 0
 		if v, ok := value.(*logrecord.ShareGroupTargetAssignmentMetadataValue); ok {
