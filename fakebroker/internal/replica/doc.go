@@ -13,6 +13,7 @@
 //   - ledger/        what replication promises (P1 to P10), and an observer that checks it
 //   - partition.go   Partition: a machine with its log; who may write while the role changes
 //   - follow.go      what a follower does to its log, and when it warns
+//   - watch.go       fetch sessions that read a partition only after a change
 //   - fetcher.go     Fetcher: a machine that copies partitions from one broker, with its timer
 //   - alter_partition.go   Alterations: proposed ISRs on their way to the controller
 //

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
@@ -23,6 +24,9 @@ type Fetcher struct {
 	parts  map[machine.Key]*Partition
 	timer  *time.Timer
 	closed bool
+
+	mu    sync.Mutex               // guards moved; taken also while the slot is held
+	moved map[machine.Key]struct{} // logs whose start has moved since the last step
 }
 
 // NewFetcher makes a fetcher for what a broker leads. It does nothing until there are partitions. Close ends it.
@@ -36,6 +40,7 @@ func (f *Fetcher) Follow(now time.Time, parts ...*Partition) {
 		copies := make([]machine.Copy, len(parts))
 		for i, p := range parts {
 			f.parts[p.Key] = p
+			p.fetcher.Store(f)
 			copies[i] = machine.Copy{Key: p.Key, TopicName: p.Topic, LeaderEpoch: p.Registration().LeaderEpoch, Log: p.Log}
 		}
 		return f.m.Add(now, copies...)
@@ -49,6 +54,7 @@ func (f *Fetcher) Leave(now time.Time, parts ...*Partition) {
 		for i, p := range parts {
 			keys[i] = p.Key
 			delete(f.parts, p.Key)
+			p.fetcher.CompareAndSwap(f, nil)
 		}
 		return f.m.Remove(now, keys...)
 	})
@@ -71,6 +77,7 @@ func (f *Fetcher) step(now time.Time, event func() machine.FetcherEffects) {
 		<-f.slot
 		return
 	}
+	f.takeMoved()
 	var call *machine.Call
 	for e := event(); ; e = f.m.Written(now, e.Writes) {
 		for _, note := range e.Notes {
@@ -96,6 +103,26 @@ func (f *Fetcher) step(now time.Time, event func() machine.FetcherEffects) {
 	<-f.slot
 	if call != nil {
 		f.call(call)
+	}
+}
+
+// noteMoved has the next request say where a log begins. Retention calls it at any time.
+func (f *Fetcher) noteMoved(k machine.Key) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.moved == nil {
+		f.moved = make(map[machine.Key]struct{})
+	}
+	f.moved[k] = struct{}{}
+}
+
+func (f *Fetcher) takeMoved() {
+	f.mu.Lock()
+	moved := f.moved
+	f.moved = nil
+	f.mu.Unlock()
+	for k := range moved {
+		f.m.Moved(k)
 	}
 }
 

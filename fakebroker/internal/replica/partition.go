@@ -51,7 +51,9 @@ type Partition struct {
 	o      *Options
 	shared atomic.Bool // other brokers have replicas, too
 
-	missedMarkerIn atomic.Int64 // the leader epoch in which it has started over for that reason, plus one
+	missedMarkerIn atomic.Int64              // the leader epoch in which it has started over for that reason, plus one
+	watchers       atomic.Pointer[[]Watcher] // replaced under mu, never changed
+	fetcher        atomic.Pointer[Fetcher]   // that copies it; nil for none
 
 	mu       sync.Mutex // for work in memory only
 	m        *machine.Partition
@@ -66,6 +68,7 @@ type Partition struct {
 func NewPartition(o *Options, key machine.Key, topic string, log *storage.Log, minInSync int) *Partition {
 	p := &Partition{Key: key, Topic: topic, Log: log, o: o, m: machine.NewPartition(&o.Machine, log, minInSync)}
 	log.SetPurgeGuard(p.purging)
+	log.OnMove(p.logMoved)
 	p.showLog(nil)
 	return p
 }
@@ -143,6 +146,7 @@ func (p *Partition) Become(now time.Time, r machine.Registration) error {
 	close(p.changing)
 	p.changing = nil
 	p.done(e)
+	p.Stir() // also for another ISR
 	return err
 }
 
@@ -151,6 +155,7 @@ func (p *Partition) Offline() {
 	p.mu.Lock()
 	p.failed = true
 	p.done(p.m.Offline())
+	p.dismissWatchers()
 }
 
 // Appended is what came of an append.
@@ -170,6 +175,7 @@ func (p *Partition) Append(now time.Time, acksAll bool, write func(epoch int32) 
 		return a, code
 	}
 	a.Epoch = p.m.Registration().LeaderEpoch
+	p.countFetches()
 	p.writers++
 	p.mu.Unlock()
 	a.AppendInfo, err = write(a.Epoch)
@@ -245,8 +251,13 @@ func (p *Partition) SetMinInSync(now time.Time, n int) {
 // Fetched takes a follower's fetch, before the log is read for it.
 func (p *Partition) Fetched(now time.Time, q *machine.Fetch) machine.FetchAnswer {
 	p.lock()
+	before := p.m.Position(q.Replica)
 	a, e := p.m.Fetched(now, q)
+	moved := p.m.Position(q.Replica) != before
 	p.done(e)
+	if moved && e.Watermark == 0 { // consumers may be sent to the follower now
+		p.Stir()
+	}
 	return a
 }
 
@@ -260,6 +271,7 @@ func (p *Partition) Tick(now time.Time) {
 func (p *Partition) Altered(now time.Time, id uint64, a machine.AlterAnswer) {
 	p.lock()
 	p.done(p.m.Altered(now, id, a))
+	p.Stir()
 }
 
 // Registration returns what the controller has decided, as far as this broker knows.

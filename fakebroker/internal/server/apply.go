@@ -26,6 +26,9 @@ func (b *Broker) ApplyImage(img *image.Image, delta *image.Delta) {
 	if delta.ACLsChanged() {
 		b.guard.follow(img)
 	}
+	if delta.ACLsChanged() || len(delta.Brokers()) > 0 {
+		b.sessions.era.Add(1)
+	}
 	if delta.QuotasChanged() {
 		b.followQuotas(img)
 	}
@@ -184,7 +187,7 @@ func (b *Broker) newPartition(t *topic, index int32, want *image.Partition, at t
 	}
 	log, err := b.openReplica(t, index, want.Directory(b.opts.NodeID), at)
 	switch {
-	case vfs.IsFull(err): // storage says so, once
+	case vfs.IsFull(err), vfs.IsOutOfFiles(err): // storage says so, once
 		b.unmade.add(storage.TopicPartition{Topic: t.name, Partition: index})
 	case err != nil:
 		b.log.Error("partition is offline: its log cannot be opened", "topic", t.name, "partition", index, "err", err)

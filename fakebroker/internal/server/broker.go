@@ -66,6 +66,8 @@ type Options struct {
 	Resumes bool
 	// Duplicate is called when the controller still waits for the last process of this broker. Nil: nobody.
 	Duplicate func()
+	// Closing is called again and again while Close makes progress with the logs. It must not wait. Nil: nobody.
+	Closing func()
 }
 
 // A Membership is a broker's place in its cluster.
@@ -101,7 +103,8 @@ type Broker struct {
 	ordinary     atomic.Pointer[ordinaryTopic]
 	table        *partitionTable
 	sessions     *fetchSessions
-	leaving      atomic.Bool // nobody needs to follow the image any more
+	fetchReads   atomic.Int64 // partitions that fetches have read, for tests of the cost
+	leaving      atomic.Bool  // nobody needs to follow the image any more
 	replication  *replication
 	waiting      *purgatory.Purgatory[*replica.Partition] // delayed fetch, delayed produce, AwaitRecords: all that hangs on Broker.changed
 	awaiting     *purgatory.Purgatory[string]             // AwaitTopic, by topic name

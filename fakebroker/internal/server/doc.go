@@ -80,6 +80,7 @@
 //   - broker_loggers.go                      loggers have configs, too: their levels
 //   - alter_resources.go                     what the broker refuses itself of a request that alters configs
 //   - fetch_session.go fetch_answer.go       KIP-227, and records that are never copied
+//   - fetch_watch.go                         which partitions of a session are read
 //   - fetch_wait.go                          a fetch in purgatory
 //   - coordinators.go coordinator_log.go     coordinators of either kind: who leads what, their log, waits
 //   - groups.go group_failed.go              the group coordinators, and what tests ask of them

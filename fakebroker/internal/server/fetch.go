@@ -20,6 +20,7 @@ import (
 //	session context -> resolve partitions -> read ──enough──> answer
 //	                                           └──not yet──> purgatory ──event, deadline──> read -> answer
 //
+// An incremental fetch reads only the partitions that have changed: see fetch_watch.go.
 // Waiting and waking cost nothing per record; the second read runs on the connection that asked (Exchange.Resume).
 func handleFetch(b *Broker, r *Request) {
 	req := r.Body.(*message.FetchRequest)
@@ -27,15 +28,9 @@ func handleFetch(b *Broker, r *Request) {
 		refuseFetch(r, req, errcode.UnknownServerError)
 		return
 	}
-	ctx, code := b.sessions.context(req, r.Version, r.Received)
-	if code != errcode.None {
-		r.RespondRaw(&fetchAnswer{request: r, code: code})
-		return
-	}
 	f := &fetch{
 		broker:    b,
 		request:   r,
-		ctx:       ctx,
 		replica:   req.ReplicaId,
 		minBytes:  int(req.MinBytes),
 		maxBytes:  int(min(req.MaxBytes, b.fetchMaxBytes())),
@@ -64,29 +59,44 @@ func handleFetch(b *Broker, r *Request) {
 	if f.called != nil {
 		f.maxWait = f.called.wait(r.Received, f.maxWait)
 	}
-	f.bar()
+	var code errcode.Code
+	if f.ctx, code = b.sessions.context(req, r.Version, f.reader(), r.Received); code != errcode.None {
+		r.RespondRaw(&fetchAnswer{request: r, code: code})
+		return
+	}
+	f.bar(f.ctx.parts)
 	f.readAndAnswer()
 }
 
-// bar asks which topics the client may read. A broker that follows needs the permission of brokers instead.
-func (f *fetch) bar() {
+func (f *fetch) reader() fetchReader {
 	r := f.request
-	if r.guard == nil {
+	who := fetchReader{replica: f.replica, brokerEpoch: f.brokerEpoch, committed: f.committed, leaderOnly: f.leaderOnly(), rack: f.rack,
+		faulted: r.outcome.Code != errcode.None}
+	if r.guard != nil {
+		who.principal, who.host = r.Principal, r.session.host(r.RemoteAddr)
+	}
+	return who
+}
+
+// bar asks which topics the client may read. A broker that follows needs the permission of brokers instead.
+func (f *fetch) bar(parts []fetchPartition) {
+	r := f.request
+	if r.guard == nil || len(parts) == 0 {
 		return
 	}
 	if f.replica >= 0 {
 		if !r.mayCluster(acl.ClusterAction) {
-			for i := range f.ctx.parts {
-				f.ctx.parts[i].barred = true
+			for i := range parts {
+				parts[i].barred = true
 			}
 		}
 		return
 	}
 	var topics askedTopics
-	for i := range f.ctx.parts {
-		fp := &f.ctx.parts[i]
-		if i > 0 && sameTopic(r.Version, fp, &f.ctx.parts[i-1]) {
-			fp.barred = f.ctx.parts[i-1].barred
+	for i := range parts {
+		fp := &parts[i]
+		if i > 0 && sameTopic(r.Version, fp, &parts[i-1]) {
+			fp.barred = parts[i-1].barred
 			continue
 		}
 		name, known := f.broker.topicNamed(r.Version >= 13, fp.name, fp.id)
@@ -133,6 +143,7 @@ type fetchPartition struct {
 	fetchParams
 
 	p        *partition // nil when it is unknown
+	watched  *partition // as in cachedPartition
 	readable int64      // what the log had for this reader; see storage.Log.Readable
 	barred   bool       // the client may not read it
 	withheld bool       // a throttled follower gets no records now
@@ -165,6 +176,7 @@ type fetchResult struct {
 	abortedSet    bool // read_committed: the list is there, if empty
 	records       storage.Records
 	size          int
+	quiet         bool // until the partition changes, a read gives the same, and a follower's fetch decides nothing
 }
 
 func (b *Broker) fetchMaxBytes() int32 { return int32(b.Config().Int("fetch.max.bytes")) }
@@ -173,7 +185,8 @@ func (b *Broker) fetchMaxBytes() int32 { return int32(b.Config().Int("fetch.max.
 // returned whole however large it is, so that a consumer cannot get stuck; only the first.
 func (f *fetch) read() {
 	left, oversize := f.maxBytes, true
-	f.bytes, f.urgent, f.readers = 0, false, 0
+	f.bytes, f.urgent, f.readers = 0, false, f.ctx.resting
+	f.broker.fetchReads.Add(int64(len(f.ctx.parts)))
 	for i := range f.ctx.parts {
 		fp := &f.ctx.parts[i]
 		f.readPartition(fp, left, oversize)
@@ -207,6 +220,7 @@ func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 	}
 	f.readers++
 	if fp.p, code = b.hosted(t, fp.index); code == errcode.None {
+		f.ctx.watch(fp)
 		code = f.readReplica(fp, left, oversize)
 	}
 	if code != errcode.None {
@@ -275,6 +289,7 @@ func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize 
 	}
 	// There is more to read than one read gives (a segment ends, a limit was met): nothing would be gained by waiting.
 	f.urgent = f.urgent || res.size > 0 && data.NextOffset < end
+	res.quiet = fp.cached != nil && fp.offset >= end && (f.replica < 0 || data.HighWatermark == end && fp.p.replica.InSync(f.replica))
 	fp.result = res
 	return errcode.None
 }
@@ -321,6 +336,10 @@ func (f *fetch) enough() bool {
 // readAndAnswer answers unless the fetch has to wait, after which it comes here again: what woke it only counted. A partition that
 // was lost ends the wait for all.
 func (f *fetch) readAndAnswer() {
+	if had := len(f.ctx.parts); f.taken {
+		f.ctx.gather()
+		f.bar(f.ctx.parts[had:])
+	}
 	f.read()
 	f.taken = true
 	if f.maxWait > 0 && !f.lost && !f.enough() {

@@ -2,8 +2,10 @@ package server
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -35,11 +37,14 @@ type fetchSessions struct {
 	random  func(n int64) int64
 	byID    map[int32]*fetchSession
 	evicted int64
+	check   func(key *replica.Partition) // has what waits for a key look again; called without the lock
+	era     atomic.Int64                 // grows when a read of any partition may end otherwise: ACLs or brokers have changed
 }
 
-// A fetchSession remembers the partitions of one client. All fields but id are guarded by the cache's lock; fetches work
+// A fetchSession remembers the partitions of one client. Its fields are guarded by the cache's lock; fetches work
 // on copies, because nothing stops two connections from using one session.
 type fetchSession struct {
+	all     *fetchSessions
 	id      int32
 	ids     bool // partitions are named by topic id
 	replica bool // of a broker that follows: evicted last
@@ -47,9 +52,17 @@ type fetchSession struct {
 	used    time.Time
 	created time.Time
 	parts   map[partKey]*cachedPartition
-	head    cachedPartition // ring: head.next is the first in turn
-	scratch []fetchPartition
-	lent    bool // scratch is in use
+	turns   uint64           // the last one that was given out
+	scratch []fetchPartition // memory for the next fetch
+
+	// See fetch_watch.go.
+	active    []*cachedPartition
+	late      []*cachedPartition        // stirred since the open fetch has looked, and not among its partitions
+	reader    fetchReader               // of the last fetch
+	serial    uint64                    // of the last fetch
+	open      bool                      // it has not been answered
+	key       replica.Partition         // what it waits for in Broker.waiting; it is no partition
+	lastFetch atomic.Pointer[lastFetch] // nil for a consumer
 }
 
 type partKey struct {
@@ -63,7 +76,18 @@ type cachedPartition struct {
 	fetchParams
 	highWatermark int64 // last told; -1 makes the next answer mention it
 	logStart      int64
-	prev, next    *cachedPartition
+	turn          uint64 // partitions are read in this order
+
+	// See fetch_watch.go.
+	session  *fetchSession
+	watched  *partition  // whose replica tells of changes; nil for none
+	readable int64       // as in fetchPartition, when it came to rest
+	serial   uint64      // of the last fetch that has read it
+	active   bool        // in session.active
+	queued   bool        // in session.late
+	changed  bool        // since the last fetch arrived
+	dropped  bool        // the session has forgotten it
+	muted    atomic.Bool // another change would be no news
 }
 
 // A fetchContext is the partitions of one fetch, in the order in which they are read and answered.
@@ -72,30 +96,42 @@ type fetchContext struct {
 	sessionID   int32
 	sessions    *fetchSessions
 	session     *fetchSession // incremental: where unchanged partitions are left out
+	serial      uint64        // among the fetches of the session
+	resting     int           // partitions of the session that are not among parts
 	make        bool          // full: a session is wanted
 	ids         bool
 	replica     bool
 	incremental bool
 }
 
-func newFetchSessions(slots int, random func(int64) int64) *fetchSessions {
-	return &fetchSessions{slots: slots, random: random, byID: make(map[int32]*fetchSession)}
+func newFetchSessions(slots int, random func(int64) int64, check func(*replica.Partition)) *fetchSessions {
+	return &fetchSessions{slots: slots, random: random, check: check, byID: make(map[int32]*fetchSession)}
 }
 
 // context finds or ends the session that a request names, and lists the partitions to read.
-func (s *fetchSessions) context(req *message.FetchRequest, version int16, now time.Time) (*fetchContext, errcode.Code) {
+func (s *fetchSessions) context(req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	session := s.byID[req.SessionId]
+	waits := session != nil && session.open
+	who.era = s.era.Load()
+	ctx, code := s.contextOf(session, req, version, who, now)
+	s.mu.Unlock()
+	if waits {
+		s.check(&session.key) // the older fetch ends
+	}
+	return ctx, code
+}
+
+func (s *fetchSessions) contextOf(session *fetchSession, req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
 	if req.SessionEpoch == initialEpoch || req.SessionEpoch == finalEpoch {
-		if req.SessionId != noSession {
-			delete(s.byID, req.SessionId)
+		if session != nil {
+			s.drop(session)
 		}
 		ctx := &fetchContext{sessions: s, ids: version >= 13, make: req.SessionEpoch == initialEpoch,
 			replica: req.ReplicaId >= 0 || req.ReplicaState.ReplicaId >= 0}
 		ctx.parts = requested(req)
 		return ctx, errcode.None
 	}
-	session := s.byID[req.SessionId]
 	switch {
 	case session == nil:
 		return nil, errcode.FetchSessionIdNotFound
@@ -106,15 +142,26 @@ func (s *fetchSessions) context(req *message.FetchRequest, version int16, now ti
 	}
 	session.update(req)
 	if len(session.parts) == 0 {
-		delete(s.byID, session.id)
+		s.drop(session)
 		return &fetchContext{sessions: s, ids: session.ids}, errcode.None
 	}
 	session.used = now
 	if session.epoch++; session.epoch < 0 {
 		session.epoch = 1
 	}
-	return &fetchContext{sessions: s, session: session, sessionID: session.id, ids: session.ids,
-		incremental: true, parts: session.borrow()}, errcode.None
+	ctx := &fetchContext{sessions: s, session: session, sessionID: session.id, ids: session.ids, incremental: true}
+	session.begin(ctx, who, now)
+	return ctx, errcode.None
+}
+
+// drop ends a session.
+func (s *fetchSessions) drop(session *fetchSession) {
+	delete(s.byID, session.id)
+	for k := range session.parts {
+		session.forget(k)
+	}
+	session.serial++
+	session.open = false
 }
 
 // requested lists the partitions that a request names.
@@ -151,8 +198,13 @@ func (p *fetchParams) key() partKey { return partKey{name: p.name, id: p.id, ind
 // told, and makes the session that a full fetch asked for.
 func (c *fetchContext) settle(now time.Time) {
 	s := c.sessions
+	var evicted *fetchSession
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer func() {
+		if s.mu.Unlock(); evicted != nil {
+			s.check(&evicted.key) // its fetch would not hear of changes
+		}
+	}()
 	switch {
 	case c.incremental:
 		for i := range c.parts {
@@ -161,10 +213,16 @@ func (c *fetchContext) settle(now time.Time) {
 				c.session.moveBack(fp.cached) // who got data is read last next time
 			}
 		}
-	case c.make:
-		if session := s.create(c, now); session != nil {
-			c.sessionID = session.id
+		if c.current() {
+			c.session.rest(c.parts)
 		}
+	case c.make:
+		if len(s.byID) >= s.slots {
+			if evicted = s.evict(len(c.parts), c.replica, now); evicted == nil {
+				return // the cache is full of sessions with more right to stay
+			}
+		}
+		c.sessionID = s.create(c, now).id
 	}
 }
 
@@ -174,23 +232,22 @@ func (c *fetchContext) done() {
 		return
 	}
 	c.sessions.mu.Lock()
+	if c.current() {
+		c.session.open = false
+	}
 	c.session.giveBack(c.parts)
 	c.sessions.mu.Unlock()
 	c.session = nil
 }
 
-// create makes a session for a full fetch; nil when the cache is full of sessions with more right to stay.
+// create makes a session for a full fetch.
 func (s *fetchSessions) create(c *fetchContext, now time.Time) *fetchSession {
-	if len(s.byID) >= s.slots && !s.evict(len(c.parts), c.replica, now) {
-		return nil
-	}
 	id := int32(s.random(1<<31-1)) + 1
 	for s.byID[id] != nil || id <= 0 {
 		id = int32(s.random(1<<31-1)) + 1
 	}
-	session := &fetchSession{id: id, ids: c.ids, replica: c.replica, epoch: 1, used: now, created: now,
+	session := &fetchSession{all: s, id: id, ids: c.ids, replica: c.replica, epoch: 1, used: now, created: now,
 		parts: make(map[partKey]*cachedPartition, len(c.parts))}
-	session.head.prev, session.head.next = &session.head, &session.head
 	for i := range c.parts {
 		fp := &c.parts[i]
 		cached := session.add(fp.fetchParams)
@@ -201,8 +258,8 @@ func (s *fetchSessions) create(c *fetchContext, now time.Time) *fetchSession {
 }
 
 // evict makes room for a session of a size: by one that nobody used for two minutes, or by a smaller one that is two
-// minutes old; a follower's session goes before a consumer's only when it is stale.
-func (s *fetchSessions) evict(size int, replica bool, now time.Time) bool {
+// minutes old; a follower's session goes before a consumer's only when it is stale. It returns the session that went, or nil.
+func (s *fetchSessions) evict(size int, replica bool, now time.Time) *fetchSession {
 	var victim *fetchSession
 	for _, c := range s.byID {
 		if now.Sub(c.used) > evictAfter && (victim == nil || c.used.Before(victim.used)) {
@@ -217,24 +274,18 @@ func (s *fetchSessions) evict(size int, replica bool, now time.Time) bool {
 			}
 		}
 	}
-	if victim == nil {
-		return false
+	if victim != nil {
+		s.drop(victim)
+		s.evicted++
 	}
-	delete(s.byID, victim.id)
-	s.evicted++
-	return true
+	return victim
 }
 
 // update takes over what an incremental request adds, changes and forgets.
 func (s *fetchSession) update(req *message.FetchRequest) {
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			p := paramsOf(&req.Topics[i], j)
-			if cached := s.parts[p.key()]; cached != nil {
-				cached.fetchParams = p
-			} else {
-				s.add(p)
-			}
+			s.add(paramsOf(&req.Topics[i], j))
 		}
 	}
 	for i := range req.ForgottenTopicsData {
@@ -243,56 +294,43 @@ func (s *fetchSession) update(req *message.FetchRequest) {
 			s.forget(partKey{name: f.Topic, id: f.TopicId, index: index})
 		}
 	}
+	if len(req.ForgottenTopicsData) > 0 {
+		s.prune()
+	}
 }
 
+// add adds a partition, or changes what is asked of it.
 func (s *fetchSession) add(p fetchParams) *cachedPartition {
-	if old := s.parts[p.key()]; old != nil {
-		old.fetchParams = p
-		return old
+	c := s.parts[p.key()]
+	if c == nil {
+		c = &cachedPartition{session: s, highWatermark: -1, logStart: -1}
+		s.parts[p.key()] = c
+		s.moveBack(c)
 	}
-	c := &cachedPartition{fetchParams: p, highWatermark: -1, logStart: -1}
-	s.parts[p.key()] = c
-	s.linkLast(c)
+	c.fetchParams = p
+	s.activate(c)
 	return c
 }
 
-func (s *fetchSession) linkLast(c *cachedPartition) {
-	c.prev, c.next = s.head.prev, &s.head
-	c.prev.next, s.head.prev = c, c
-}
-
 func (s *fetchSession) moveBack(c *cachedPartition) {
-	if c.next == nil {
-		return // forgotten meanwhile
-	}
-	c.prev.next, c.next.prev = c.next, c.prev
-	s.linkLast(c)
+	s.turns++
+	c.turn = s.turns
 }
 
 func (s *fetchSession) forget(k partKey) {
 	if c := s.parts[k]; c != nil {
 		delete(s.parts, k)
-		c.prev.next, c.next.prev = c.next, c.prev
-		c.prev, c.next = nil, nil
+		c.unwatch()
+		c.active, c.dropped = false, true
 	}
 }
 
-// borrow lists the session's partitions for a fetch, in memory that the session keeps if no other fetch has it.
-func (s *fetchSession) borrow() []fetchPartition {
-	var parts []fetchPartition
-	if !s.lent {
-		s.lent, parts = true, s.scratch[:0]
-		s.scratch = nil
-	}
-	for c := s.head.next; c != &s.head; c = c.next {
-		parts = append(parts, fetchPartition{cached: c, fetchParams: c.fetchParams})
-	}
-	return parts
-}
-
+// giveBack keeps the memory of a fetch for the next one, unless it was for far more partitions than are active.
 func (s *fetchSession) giveBack(parts []fetchPartition) {
-	clear(parts)
-	s.scratch, s.lent = parts, false
+	const few = 64
+	if clear(parts); cap(parts) <= 4*len(parts)+few {
+		s.scratch = parts[:0]
+	}
 }
 
 // tell notes what the client hears about a partition and reports whether there is anything to hear: records, a moved

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -21,7 +22,7 @@ type sessionTest struct {
 
 func newSessionTest(t *testing.T, slots int) *sessionTest {
 	next := int64(100)
-	return &sessionTest{t: t, s: newFetchSessions(slots, func(int64) int64 { next++; return next })}
+	return &sessionTest{t: t, s: newFetchSessions(slots, func(int64) int64 { next++; return next }, func(*replica.Partition) {})}
 }
 
 func fetchOf(id, epoch int32, indexes ...int32) *message.FetchRequest {
@@ -40,7 +41,7 @@ func fetchOf(id, epoch int32, indexes ...int32) *message.FetchRequest {
 // fetch answers a request: partitions in data have records, all have the given high watermark.
 func (st *sessionTest) fetch(now time.Time, req *message.FetchRequest, high int64, data ...int32) (id int32, mentioned, read []int32) {
 	st.t.Helper()
-	ctx, code := st.s.context(req, 12, now)
+	ctx, code := st.s.context(req, 12, fetchReader{replica: -1}, now)
 	require.Equal(st.t, errcode.None, code)
 	for i := range ctx.parts {
 		fp := &ctx.parts[i]
@@ -91,18 +92,18 @@ func TestSessionAddsAndForgets(t *testing.T) {
 	left, _, read := st.fetch(morning, req, 5)
 	require.Empty(t, read)
 	require.Zero(t, left, "an empty session ends")
-	_, code := st.s.context(fetchOf(id, 3), 12, morning)
+	_, code := st.s.context(fetchOf(id, 3), 12, fetchReader{replica: -1}, morning)
 	require.Equal(t, errcode.FetchSessionIdNotFound, code)
 }
 
 func TestSessionErrors(t *testing.T) {
 	st := newSessionTest(t, 10)
 	id, _, _ := st.fetch(morning, fetchOf(0, 0, 0), 5)
-	_, code := st.s.context(fetchOf(id, 2), 12, morning)
+	_, code := st.s.context(fetchOf(id, 2), 12, fetchReader{replica: -1}, morning)
 	require.Equal(t, errcode.InvalidFetchSessionEpoch, code)
-	_, code = st.s.context(fetchOf(id, 1), 13, morning)
+	_, code = st.s.context(fetchOf(id, 1), 13, fetchReader{replica: -1}, morning)
 	require.Equal(t, errcode.FetchSessionTopicIdError, code)
-	_, code = st.s.context(fetchOf(id+1, 1), 12, morning)
+	_, code = st.s.context(fetchOf(id+1, 1), 12, fetchReader{replica: -1}, morning)
 	require.Equal(t, errcode.FetchSessionIdNotFound, code)
 	other, _, _ := st.fetch(morning, fetchOf(id, 0, 0), 5)
 	require.NotEqual(t, id, other, "a full fetch with a session closes it and makes another")
@@ -152,9 +153,9 @@ func TestSessionCacheIsBoundedAndEvicts(t *testing.T) {
 func TestTwoFetchesOfOneSessionDoNotShareMemory(t *testing.T) {
 	st := newSessionTest(t, 2)
 	id, _, _ := st.fetch(morning, fetchOf(0, 0, 0, 1), 5)
-	a, code := st.s.context(fetchOf(id, 1), 12, morning)
+	a, code := st.s.context(fetchOf(id, 1), 12, fetchReader{replica: -1}, morning)
 	require.Equal(t, errcode.None, code)
-	b, code := st.s.context(fetchOf(id, 2), 12, morning)
+	b, code := st.s.context(fetchOf(id, 2), 12, fetchReader{replica: -1}, morning)
 	require.Equal(t, errcode.None, code)
 	require.NotSame(t, &a.parts[0], &b.parts[0])
 	a.done()

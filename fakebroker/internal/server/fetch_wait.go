@@ -14,8 +14,9 @@ import (
 type fetchWait struct {
 	f     *fetch
 	op    purgatory.Operation
-	parts []awaitedPartition // in the order of the keys; the key of a follower's call comes behind them
-	bytes int                // the sum over parts
+	parts []awaitedPartition                     // in the order of the keys; those of a follower's call and of the session come behind them
+	late  map[*cachedPartition]*awaitedPartition // resting partitions of the session that were stirred
+	bytes int                                    // the sum over parts and late
 	few   [4]awaitedPartition
 }
 
@@ -29,7 +30,7 @@ func (f *fetch) wait(left time.Duration) {
 	f.release() // files are not held open over a wait: it ends with another read
 	w := &fetchWait{f: f}
 	w.parts = slices.Grow(w.few[:0], len(f.ctx.parts))
-	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+1)
+	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+2)
 	for i := range f.ctx.parts {
 		if fp := &f.ctx.parts[i]; fp.p != nil && fp.result.code == errcode.None && !fp.withheld {
 			w.parts, keys = append(w.parts, awaitedPartition{fetchPartition: fp}), append(keys, fp.p.replica)
@@ -37,6 +38,9 @@ func (f *fetch) wait(left time.Duration) {
 	}
 	if f.called != nil {
 		keys = append(keys, &f.called.key)
+	}
+	if s := f.ctx.session; s != nil {
+		keys = append(keys, &s.key)
 	}
 	w.op.Try, w.op.TryKey = w.arrived, w.arrivedAt
 	w.op.Done = func(o purgatory.Outcome) {
@@ -65,11 +69,40 @@ func (w *fetchWait) arrivedAt(i int) bool {
 		f.lost = true
 		return true
 	}
-	if i == len(w.parts) {
-		return false
+	if i >= len(w.parts) {
+		return f.ctx.incremental && w.arrivedLate()
 	}
-	a := &w.parts[i]
-	if a.p.mayRead(a.currentEpoch, f.leaderOnly()) != errcode.None {
+	return w.look(&w.parts[i])
+}
+
+// arrivedLate looks at the resting partitions of the session that have changed.
+func (w *fetchWait) arrivedLate() bool {
+	var few [2]fetchPartition
+	stirred, current := w.f.ctx.stirred(few[:0])
+	if !current {
+		w.f.lost = true
+		return true
+	}
+	for _, fp := range stirred {
+		a := w.late[fp.cached]
+		if a == nil {
+			if w.late == nil {
+				w.late = make(map[*cachedPartition]*awaitedPartition)
+			}
+			a = &awaitedPartition{fetchPartition: new(fp)}
+			w.late[fp.cached] = a
+		}
+		if w.look(a) {
+			return true
+		}
+	}
+	return false
+}
+
+// look counts what a partition has now, and reports whether the wait is over.
+func (w *fetchWait) look(a *awaitedPartition) bool {
+	f := w.f
+	if a.p == nil || a.p.mayRead(a.currentEpoch, f.leaderOnly()) != errcode.None {
 		f.lost = true
 		return true
 	}

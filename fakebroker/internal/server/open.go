@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -72,7 +73,9 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 		FailedAuthDelay: opts.FailedAuthDelay})
 	b.imitation = newImitation(opts.Profile)
 	if err := b.open(ctx); err != nil {
-		if vfs.IsFull(err) {
+		if vfs.IsOutOfFiles(err) {
+			err = fmt.Errorf("%s: %w", vfs.Lack(err), err)
+		} else if vfs.IsFull(err) {
 			err = fmt.Errorf("the disk is full%s, and this start has to write up to 100 kB: free some space and start again: %w", b.roomLeft(), err)
 		}
 		for i := range opts.Listeners {
@@ -137,7 +140,8 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := m.LoadLogs(func(topic string) storage.LogConfig { return b.topicConfig(img, topic).log }, now); err != nil {
 		return fmt.Errorf("load logs: %w", err)
 	}
-	b.sessions = newFetchSessions(int(b.Config().Int("max.incremental.fetch.session.cache.slots")), b.opts.Random)
+	b.sessions = newFetchSessions(int(b.Config().Int("max.incremental.fetch.session.cache.slots")), b.opts.Random,
+		func(key *replica.Partition) { b.waiting.Check(key) })
 	for i := range b.opts.Dirs {
 		kick := make(chan struct{}, 1)
 		b.upkeep = append(b.upkeep, kick)
@@ -212,6 +216,7 @@ func (b *Broker) storageOptions() storage.ManagerOptions {
 		MoveRate:     b.moveRate,
 		Cordoned:     b.cordoned,
 		OnDirFailure: b.logDirFailed,
+		OnClosing:    b.opts.Closing,
 	}
 }
 
@@ -305,7 +310,7 @@ func (b *Broker) shut(now time.Time) error {
 	}
 	all := errors.Join(errs...)
 	if vfs.IsFull(all) {
-		b.log.Warn("the disk is full, so the stop could not write all files: no record is lost, and the next start recovers the logs")
+		b.log.Warn("the stop could not write all files: no record is lost, and the next start recovers the logs", "reason", cmp.Or(vfs.Lack(all), "the disk is full"))
 	}
 	return vfs.BesidesFull(all)
 }

@@ -214,7 +214,11 @@ func (b *Broker) refuseBatch(t *topic, pr *message.PartitionProduceResponse, err
 		pr.ErrorMessage = &refusal.Message
 	}
 	code := storage.CodeOf(err)
-	if vfs.IsFull(err) { // storage says so in the log, once
+	if lack := vfs.Lack(err); lack != "" { // storage says so in the log, once
+		pr.ErrorMessage = new("The broker cannot store the records: " + lack)
+		return code
+	}
+	if vfs.IsFull(err) { // likewise
 		pr.ErrorMessage = new("The disk of the broker is full, nothing was written. Writes go on as soon as there is room.")
 		return code
 	}

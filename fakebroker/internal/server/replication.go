@@ -212,6 +212,7 @@ func (r *replication) close() {
 // changed wakes everything that waits for a partition: fetches, producers with acks=all, coordinators, and those who await records.
 // It is the one event that they all hang on.
 func (b *Broker) changed(p *replica.Partition) {
+	p.Stir()
 	b.waiting.Check(p)
 	if !p.Shared() { // what is written is committed already, and the coordinators know
 		return

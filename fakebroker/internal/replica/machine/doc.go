@@ -55,6 +55,7 @@
 //   - effects.go         what a Partition wants to be done
 //   - leader.go          what a leader knows of its followers; the high watermark; Fetch, the leader's side
 //   - isr.go             who joins and leaves the ISR; AlterPartition
+//   - idle.go            followers whose fetches leave a partition out
 //   - fetcher.go         Fetcher: its events and effects, the states of a partition
 //   - fetch_request.go   requests and fetch sessions
 //   - fetch_answer.go    records, watermarks, truncation

@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"slices"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -33,9 +31,13 @@ func (f *Fetcher) fetched(resp *message.FetchResponse) {
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			c := f.byKey[Key{t.TopicId, p.PartitionIndex}]
-			old := c != nil && c.LeaderEpoch != c.asked.CurrentLeaderEpoch && !f.o.Mistakes.Has(TakesOldAnswers)
-			if c == nil || c.phase != fetching || c.end != c.asked.FetchOffset || old {
-				f.session.lost() // it was removed, or added again, since the request was sent
+			if c == nil {
+				continue // it was removed, and the next request says so
+			}
+			f.touch(c)
+			old := c.LeaderEpoch != c.asked.CurrentLeaderEpoch && !f.o.Mistakes.Has(TakesOldAnswers)
+			if c.phase != fetching || c.end != c.asked.FetchOffset || old {
+				f.session.lost() // it was added again since the request was sent
 				continue
 			}
 			f.take(c, p)
@@ -143,11 +145,4 @@ func (f *Fetcher) whole(c *copying, records []byte) ([]byte, int64) {
 		return nil, next
 	}
 	return records[:size:size], next
-}
-
-// last has a partition that got records read after all others.
-func (f *Fetcher) last(c *copying) {
-	i := slices.Index(f.parts, c)
-	copy(f.parts[i:], f.parts[i+1:])
-	f.parts[len(f.parts)-1] = c
 }

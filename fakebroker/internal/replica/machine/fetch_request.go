@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -33,30 +34,38 @@ func (s *session) next() {
 	s.epoch++
 }
 
-// fetch asks for all partitions that can take something. Without one there is no request.
+// fetch asks for all partitions that can take something. Without one there is no request. An incremental request looks only at the
+// pending ones.
 func (f *Fetcher) fetch() {
-	ready, throttled := 0, false
 	full := f.session.epoch == 0
+	if full {
+		for _, c := range f.byKey {
+			c.member = false
+			f.touch(c)
+		}
+	}
+	slices.SortFunc(f.pending, func(a, b *copying) int { return cmp.Compare(a.turn, b.turn) })
 	req := message.NewFetchRequest()
 	req.ReplicaState.ReplicaId, req.ReplicaState.ReplicaEpoch = f.o.ID, f.o.BrokerEpoch()
 	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(f.o.FetchWaitMax.Milliseconds()), f.o.FetchMinBytes, f.o.FetchResponseMaxBytes
 	req.SessionId, req.SessionEpoch = f.session.id, f.session.epoch
-	forget := f.session.forget
-	for _, c := range f.parts {
-		if full {
-			c.member = false
-		}
+	left := make(map[Key]bool, len(f.session.forget))
+	for _, k := range f.session.forget {
+		left[k] = true
+	}
+	ready, throttled := len(f.byKey)-len(f.pending), false
+	for _, c := range f.pending {
 		// A replica in sync is never throttled: it would leave the ISR.
 		slow := c.lagging && f.o.Throttled != nil && f.o.Throttled(c.Key)
 		throttled = throttled || slow
 		if slow || c.phase != fetching || !f.due(c.restUntil) {
 			if c.member {
-				c.member, forget = false, append(forget, c.Key)
+				c.member, f.session.forget = false, append(f.session.forget, c.Key)
 			}
 			continue
 		}
 		ready++
-		if !c.member && slices.Contains(forget, c.Key) {
+		if !c.member && left[c.Key] {
 			// It left and is back, and the leader does not know that it left. What was told before may not be here.
 			f.session.lost()
 			f.fetch()
@@ -67,15 +76,18 @@ func (f *Fetcher) fetch() {
 			addPartition(req, c.Topic, q)
 		}
 	}
-	f.session.forget = forget
 	if ready == 0 {
 		if throttled {
 			f.due(f.now.Add(f.o.FetchBackoff))
 		}
 		return
 	}
+	f.pending = slices.DeleteFunc(f.pending, func(c *copying) bool {
+		c.pending = !c.member || c.lagging
+		return !c.pending
+	})
 	if !full {
-		for _, k := range forget {
+		for _, k := range f.session.forget {
 			addForgotten(req, k)
 		}
 	}

@@ -46,8 +46,10 @@ type copying struct {
 	lastEpoch int32 // of its last record
 	leaderEnd int64 // lost: the leader's log end; -1 until ListOffsets has said it
 
-	member bool // of the fetch session
-	asked  message.FetchRequestFetchPartition
+	member  bool // of the fetch session
+	asked   message.FetchRequestFetchPartition
+	turn    uint64 // who had records last is last: each gets its share of a small answer
+	pending bool   // in Fetcher.pending
 }
 
 type phase int8
@@ -66,8 +68,9 @@ type Fetcher struct {
 	o      *Options
 	leader int32
 
-	parts   []*copying // who had records last is last: each gets its share of a small answer
 	byKey   map[Key]*copying
+	pending []*copying // those that the next request has to look at; the session has all others as they are
+	turns   uint64
 	session session
 	call    *Call
 	calls   uint64
@@ -129,7 +132,7 @@ func NewFetcher(o *Options, leader int32) *Fetcher {
 }
 
 // Len returns how many partitions there are.
-func (f *Fetcher) Len() int { return len(f.parts) }
+func (f *Fetcher) Len() int { return len(f.byKey) }
 
 // Deadline is when Woke wants to be called; zero for never.
 func (f *Fetcher) Deadline() time.Time { return f.wake }
@@ -145,12 +148,15 @@ func (f *Fetcher) Add(now time.Time, parts ...Copy) FetcherEffects {
 		c := f.byKey[p.Key]
 		if c == nil {
 			c = &copying{Copy: Copy{Key: p.Key, LeaderEpoch: -1}}
-			f.byKey[p.Key], f.parts = c, append(f.parts, c)
+			f.byKey[p.Key] = c
+			f.last(c)
 		}
 		if c.LeaderEpoch == p.LeaderEpoch && c.phase != fenced {
 			continue
 		}
-		c.Copy, c.phase, c.restUntil, c.lagging = p, fetching, time.Time{}, true
+		c.Copy, c.phase, c.restUntil = p, fetching, time.Time{}
+		c.lagging = c.lagging || !c.member // the leader does not tell a member the same high watermark again
+		f.touch(c)
 		c.measure()
 		if high := p.Log.HighWatermark(); f.o.Mistakes.Has(CutsAtWatermark) && high < c.end {
 			f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, Cut: CutTo, Offset: high, LogStart: -1, Watermark: -1})
@@ -171,8 +177,28 @@ func (f *Fetcher) Remove(now time.Time, keys ...Key) FetcherEffects {
 			}
 		}
 	}
-	f.parts = slices.DeleteFunc(f.parts, func(c *copying) bool { return c.phase == removed })
+	f.pending = slices.DeleteFunc(f.pending, func(c *copying) bool { return c.phase == removed })
 	return f.finish(now)
+}
+
+// Moved says that a log begins at another offset, and not because of a Write. The next request tells the leader.
+func (f *Fetcher) Moved(k Key) {
+	if c := f.byKey[k]; c != nil {
+		f.touch(c)
+	}
+}
+
+// touch has the next request look at a partition. Whoever changes what a request says of it has to call it.
+func (f *Fetcher) touch(c *copying) {
+	if !c.pending {
+		c.pending, f.pending = true, append(f.pending, c)
+	}
+}
+
+// last has a partition read after all others.
+func (f *Fetcher) last(c *copying) {
+	f.turns++
+	c.turn = f.turns
 }
 
 // Written takes back the Writes, with their errors. A partition with one tries again after replica.fetch.backoff.ms: a disk that
@@ -186,6 +212,7 @@ func (f *Fetcher) Written(now time.Time, writes []Write) FetcherEffects {
 			continue
 		}
 		c.measure()
+		f.touch(c)
 		if w.Err != nil || w.LeaderEpoch != c.LeaderEpoch {
 			f.session.lost()
 		}

@@ -15,7 +15,7 @@ const (
 func (f *Fetcher) list() bool {
 	req := message.NewListOffsetsRequest()
 	req.ReplicaId = f.o.ID
-	for _, c := range f.parts {
+	for _, c := range f.pending {
 		if c.phase != lost || !f.due(c.restUntil) {
 			continue
 		}
@@ -54,7 +54,7 @@ func (f *Fetcher) listed(resp *message.ListOffsetsResponse) {
 
 // lost finds a partition that ListOffsets was sent for. There are few, if any.
 func (f *Fetcher) lost(topic string, index int32) *copying {
-	for _, c := range f.parts {
+	for _, c := range f.pending {
 		if c.phase == lost && c.Index == index && c.TopicName == topic && c.asked.CurrentLeaderEpoch == c.LeaderEpoch {
 			return c
 		}

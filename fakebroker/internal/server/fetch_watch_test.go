@@ -1,0 +1,288 @@
+package server
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// sessionClient fetches all partitions of "orders" in a session, as a consumer or a follower does.
+type sessionClient struct {
+	*admin
+	replica   int32
+	minBytes  int32
+	isolation int8
+	id, epoch int32
+	offsets   []int64
+	moved     []int32                              // partitions that the next request names
+	known     []message.FetchResponsePartitionData // the last that it was told of each
+}
+
+const fetchWaitInTests = 500 * time.Millisecond
+
+// resting returns a client whose partitions have all come to rest.
+func resting(a *admin, replica int32, change ...func(*sessionClient)) *sessionClient {
+	n := len(a.broker.table.named("orders").partitions)
+	c := &sessionClient{admin: a, replica: replica, minBytes: 1, offsets: make([]int64, n), known: make([]message.FetchResponsePartitionData, n)}
+	for i := range n {
+		c.moved = append(c.moved, int32(i))
+	}
+	for _, f := range change {
+		f(c)
+	}
+	c.settle()
+	return c
+}
+
+func (c *sessionClient) settle() {
+	for range 4 {
+		c.fetch()
+	}
+	reads := c.broker.fetchReads.Load()
+	c.fetch()
+	require.Equal(c.t, reads, c.broker.fetchReads.Load(), "an idle session reads nothing")
+}
+
+// fetch returns the partitions of the response.
+func (c *sessionClient) fetch() []message.FetchResponsePartitionData {
+	req := message.NewFetchRequest()
+	req.ReplicaId, req.SessionId, req.SessionEpoch, req.IsolationLevel = c.replica, c.id, c.epoch, c.isolation
+	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(fetchWaitInTests.Milliseconds()), c.minBytes, 1<<20
+	for _, i := range c.moved {
+		req.Topics = append(req.Topics, message.FetchRequestFetchTopic{Topic: "orders", Partitions: []message.FetchRequestFetchPartition{
+			{Partition: i, FetchOffset: c.offsets[i], CurrentLeaderEpoch: 0, LastFetchedEpoch: -1, PartitionMaxBytes: 1 << 20}}})
+	}
+	resp := ask[*message.FetchResponse](c.admin, 12, req)
+	require.Zero(c.t, resp.ErrorCode)
+	c.id, c.epoch, c.moved = resp.SessionId, c.epoch+1, nil
+	if len(resp.Responses) == 0 {
+		return nil
+	}
+	for _, p := range resp.Responses[0].Partitions {
+		c.known[p.PartitionIndex] = p
+		for one, rest, err := record.Next(p.Records); err == nil; one, rest, err = record.Next(rest) {
+			h, err := record.ParseHeader(one)
+			require.NoError(c.t, err)
+			c.offsets[p.PartitionIndex], c.moved = h.NextOffset(), append(c.moved, p.PartitionIndex)
+		}
+	}
+	return resp.Responses[0].Partitions
+}
+
+func (a *admin) orders(index int32) *partition {
+	return a.broker.table.named("orders").partition(index)
+}
+
+func withOrders(t *testing.T, partitions int32, test func(t *testing.T, a *admin)) {
+	synctest.Test(t, func(t *testing.T) {
+		b, conn := openBroker(t, vfs.NewMem(), nil)
+		defer b.Close()
+		defer conn.Close()
+		a := &admin{t: t, broker: b, conn: conn}
+		a.create("orders", partitions)
+		test(t, a)
+	})
+}
+
+// withFollower has broker 1 lead partitions that broker 2 has, too. Nobody fetches for that one but the test.
+func withFollower(t *testing.T, partitions int32, test func(t *testing.T, a *admin)) {
+	withNeighbour(t, nil, nil, func(t *testing.T, a *admin, _ *wiretest.Peer) {
+		topic := message.CreatableTopic{Name: "orders", NumPartitions: -1, ReplicationFactor: -1}
+		for i := range partitions {
+			topic.Assignments = append(topic.Assignments, message.CreatableReplicaAssignment{PartitionIndex: i, BrokerIds: []int32{1, 2}})
+		}
+		require.Zero(t, ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{topic}}).Topics[0].ErrorCode)
+		time.Sleep(callsFor) // from now on fetches wait as long as they ask for
+		test(t, a)
+	})
+}
+
+func TestAWriteCostsAFewReadsHoweverManyPartitionsAreIdle(t *testing.T) {
+	const partitions, writes = 300, 20
+	count := func(t *testing.T, c *sessionClient) {
+		before := c.broker.fetchReads.Load()
+		for i := range int32(writes) {
+			time.AfterFunc(time.Millisecond, func() { appendTo(t, c.orders(i*7), 10) })
+			began := time.Now()
+			got := c.fetch()
+			require.Equal(t, time.Millisecond, time.Since(began))
+			require.NotEmpty(t, got[len(got)-1].Records)
+		}
+		require.LessOrEqual(t, c.broker.fetchReads.Load()-before, int64(5*writes))
+	}
+	withOrders(t, partitions, func(t *testing.T, a *admin) { count(t, resting(a, -1)) })
+	withFollower(t, partitions, func(t *testing.T, a *admin) { count(t, resting(a, 2)) })
+}
+
+func TestChangesOfARestingPartitionAreTold(t *testing.T) {
+	const early = 100 * time.Millisecond
+	type data = message.FetchResponsePartitionData
+	fails := func(code errcode.Code) func(data) bool {
+		return func(p data) bool { return p.ErrorCode == int16(code) }
+	}
+	for name, c := range map[string]struct {
+		change func(t *testing.T, a *admin, p *partition)
+		after  time.Duration
+		told   func(data) bool
+	}{
+		"records": {func(t *testing.T, _ *admin, p *partition) { appendTo(t, p, 10) }, early, func(p data) bool { return len(p.Records) > 0 }},
+		"retention": {func(t *testing.T, _ *admin, p *partition) {
+			_, err := p.log.DeleteOldSegments(time.Now())
+			assert.NoError(t, err)
+		}, fetchWaitInTests, func(p data) bool { return p.LogStartOffset == 1 }},
+		"truncation": {func(t *testing.T, _ *admin, p *partition) { assert.NoError(t, p.log.TruncateTo(0, time.Now())) },
+			fetchWaitInTests, fails(errcode.OffsetOutOfRange)},
+		"leader epoch": {func(t *testing.T, _ *admin, p *partition) {
+			r := p.replica.Registration()
+			r.LeaderEpoch++
+			assert.NoError(t, p.replica.Become(time.Now(), r))
+		}, early, fails(errcode.FencedLeaderEpoch)},
+		"deletion": {func(t *testing.T, a *admin, _ *partition) {
+			_, err := a.broker.Propose(context.Background(), &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: new("orders")}}})
+			assert.NoError(t, err)
+		}, early, fails(errcode.UnknownTopicOrPartition)},
+		"a log that ends": {func(t *testing.T, _ *admin, p *partition) { assert.NoError(t, p.log.Close(time.Now())) },
+			fetchWaitInTests, fails(errcode.KafkaStorageError)},
+	} {
+		for _, waits := range []bool{true, false} {
+			withOrders(t, 3, func(t *testing.T, a *admin) {
+				p := a.orders(0)
+				appendTo(t, p, 10) // of 1970
+				client := resting(a, -1)
+				began := time.Now()
+				if waits {
+					time.AfterFunc(early, func() { c.change(t, a, p) })
+				} else {
+					c.change(t, a, p)
+				}
+				got := client.fetch()
+				require.True(t, len(got) > 0 && c.told(got[0]), "%s, during the wait: %t: %+v", name, waits, got)
+				if waits {
+					require.Equal(t, c.after, time.Since(began), name)
+				}
+			})
+		}
+	}
+}
+
+func TestRestingPartitionsAddUpToMinBytes(t *testing.T) {
+	withOrders(t, 4, func(t *testing.T, a *admin) {
+		c := resting(a, -1, func(c *sessionClient) { c.minBytes = 1000 })
+		for i, index := range []int32{0, 1, 0, 2} {
+			time.AfterFunc(time.Duration(i+1)*time.Millisecond, func() { appendTo(t, a.orders(index), 300) })
+		}
+		began := time.Now()
+		require.Len(t, c.fetch(), 2)
+		require.Equal(t, 3*time.Millisecond, time.Since(began))
+		time.Sleep(time.Second)
+	})
+}
+
+func TestAFaultRuleReachesRestingPartitions(t *testing.T) {
+	withOrders(t, 3, func(t *testing.T, a *admin) {
+		c := resting(a, -1)
+		a.broker.faults.Add(fault.Fetch().Error(errcode.NotLeaderOrFollower).Times(1))
+		require.Len(t, c.fetch(), 3)
+		require.EqualValues(t, errcode.NotLeaderOrFollower, c.known[2].ErrorCode)
+	})
+}
+
+// Whatever happens to the partitions, a session ends up knowing what their logs say.
+func TestASessionMissesNothing(t *testing.T) {
+	for seed := range uint64(6) {
+		withOrders(t, 5, func(t *testing.T, a *admin) {
+			rnd := rand.New(rand.NewPCG(seed, 1))
+			c := resting(a, -1, func(c *sessionClient) { c.isolation = int8(seed % 2) })
+			for range 60 {
+				p, kind := a.orders(rnd.Int32N(5)), rnd.IntN(4)
+				read := c.offsets[p.index]
+				time.AfterFunc(time.Duration(rnd.IntN(4))*fetchWaitInTests/2, func() {
+					switch kind {
+					case 0: // the watermark stays behind
+						r := record.NewBuilder(nil)
+						r.Append(1, nil, nil, nil)
+						_, err := p.log.AppendAsLeader(r.Seal(record.NoProducer()), 0, storage.FromClient, time.Now())
+						assert.NoError(t, err)
+					case 1:
+						p.replica.SetMinInSync(time.Now(), 1) // which moves it
+					case 2:
+						_, err := p.log.DeleteRecordsTo(read)
+						assert.NoError(t, err)
+					default:
+						appendTo(t, p, 10)
+					}
+				})
+				for range 1 + rnd.IntN(3) {
+					c.fetch()
+				}
+			}
+			time.Sleep(time.Second)
+			c.settle()
+			for i, got := range c.known {
+				start, _, high, _ := a.orders(int32(i)).log.Offsets()
+				require.Equal(t, []int64{start, high, high}, []int64{got.LogStartOffset, got.HighWatermark, c.offsets[i]}, "seed %d", seed)
+			}
+		})
+	}
+}
+
+func TestAnIdleFollowerStaysInSyncAndADeadOneLeavesOnTime(t *testing.T) {
+	withFollower(t, 2, func(t *testing.T, a *admin) {
+		const lag = 2 * time.Second
+		a.broker.replication.options.Machine.LagTimeMax = lag
+		c, p := resting(a, 2), a.orders(0)
+		inSync := func() bool {
+			p.replica.Tick(time.Now())
+			synctest.Wait()
+			return slices.Contains(p.replica.Registration().ISR, 2)
+		}
+		for range 2 * lag / fetchWaitInTests {
+			c.fetch()
+		}
+		appendTo(t, p, 10) // it never fetches again; its last request arrived one wait ago
+		time.Sleep(lag - fetchWaitInTests)
+		require.True(t, inSync())
+		time.Sleep(time.Millisecond)
+		require.False(t, inSync())
+	})
+}
+
+func TestARestingFollowerJoinsTheISRAgain(t *testing.T) {
+	withFollower(t, 2, func(t *testing.T, a *admin) {
+		c, p := resting(a, 2), a.orders(1)
+		r, epoch := p.replica.Registration(), a.broker.epoch.Load()
+		alter := message.NewAlterPartitionRequest()
+		alter.BrokerId, alter.BrokerEpoch = 1, epoch
+		alter.Topics = []message.AlterPartitionRequestTopicData{{TopicId: p.topic.id, Partitions: []message.AlterPartitionRequestPartitionData{{PartitionIndex: 1,
+			LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch, NewIsrWithEpochs: []message.BrokerState{{BrokerId: 1, BrokerEpoch: epoch}}}}}}
+		_, err := a.broker.Propose(t.Context(), alter)
+		require.NoError(t, err)
+		require.Equal(t, []int32{1}, p.replica.Registration().ISR)
+		c.fetch()
+		require.ElementsMatch(t, []int32{1, 2}, p.replica.Registration().ISR)
+	})
+}
+
+func TestSessionsDoNotKeepADeletedLog(t *testing.T) {
+	withOrders(t, 2, func(t *testing.T, a *admin) {
+		c := resting(a, -1)
+		a.delete("orders")
+		for _, cached := range a.broker.sessions.byID[c.id].parts {
+			require.Nil(t, cached.watched)
+		}
+	})
+}
