@@ -178,6 +178,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	if d := s.lab.Disk; d != nil {
 		b.fs = d(b.fs)
 	}
+	b.charge(b.k.memory)
 	process := vfs.NewProcess(b.fs)
 	b.process, b.killed = process, new(atomic.Bool)
 	log := slog.New(muzzled{s.Logger.Handler(), b.killed})
@@ -217,6 +218,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		Halt:            halt,
 		Resumes:         b.resumes,
 		Duplicate:       b.endSession,
+		Closing:         b.k.noteProgress,
 		Skew:            func() time.Duration { return time.Duration(b.skew.Load()) },
 		ReplicaMistakes: s.lab.ReplicaMistakes,
 		ReplicaObserver: watch.Replicas,

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"time"
+	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 // memoryDir is log.dirs of a broker in memory.
@@ -35,6 +36,8 @@ type Cluster struct {
 	asked     questions // of the authorizer
 	news      news
 	journal   journal
+	memory    *vfs.Quota   // counts the data in memory
+	progress  atomic.Int64 // counts the steps of stops
 }
 
 // TB is the part of testing.TB that Start and CheckLeaks need.
@@ -70,7 +73,9 @@ func New(opts ...Option) (*Cluster, error) { return open(context.Background(), N
 func open(ctx context.Context, s *Settings) (*Cluster, error) {
 	k, err := newCluster(s)
 	if err == nil {
-		err = k.start(ctx, k.brokers)
+		if err = k.start(ctx, k.brokers); err != nil {
+			k.discharge()
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("fakebroker: %w", err)
@@ -102,7 +107,7 @@ func newCluster(s *Settings) (*Cluster, error) {
 			s.MoreDirs = beside(s.Dir, len(s.MoreDirs))
 		}
 	}
-	k := &Cluster{settings: s, mesh: new(network.Mesh)}
+	k := &Cluster{settings: s, mesh: new(network.Mesh), memory: s.quota()}
 	if s.lab.Mesh != nil {
 		k.mesh = s.lab.Mesh
 	}
@@ -154,10 +159,11 @@ func about(what, id string, err error) error {
 	return nil
 }
 
-// Close stops all brokers for good, whatever contexts have ended. A cluster in memory loses its data. Close waits at most 30
-// s; Shutdown takes another limit. It does not wait for a disk that InjectDisk has made slow. A second call does nothing.
+// Close stops all brokers for good, whatever contexts have ended. A cluster in memory loses its data. Close gives up when the
+// brokers have made no progress for 30 s; Shutdown takes a limit of your own. It does not wait for a disk that InjectDisk has made slow.
+// A second call does nothing.
 func (k *Cluster) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := k.whileProgressing()
 	defer cancel()
 	return k.Shutdown(ctx)
 }
@@ -171,6 +177,7 @@ func (k *Cluster) Shutdown(ctx context.Context) error {
 		for _, b := range k.brokers {
 			b.closed = true
 		}
+		defer k.discharge()
 		return k.stop(ctx, k.brokers, ErrStopped)
 	}
 	release, err := hold(ctx, k.brokers)

@@ -38,6 +38,8 @@ type Settings struct {
 	Topics []TopicSpec
 	// Dir is the data folder. Empty: the data is in memory and is lost when the cluster closes.
 	Dir string
+	// MemoryLimit is how many bytes the brokers may hold in memory together. 0: see the option MemoryLimit.
+	MemoryLimit int64
 	// MoreDirs are log dirs besides the first, as with several disks. They are in memory, too, if Dir is empty.
 	MoreDirs []string
 	// Listeners are the addresses for clients. Empty: one listener in memory, for clients in this process.
@@ -242,7 +244,7 @@ func (s *Settings) validate() error {
 	if s.from != nil {
 		errs = append(errs, s.from.misfits(s)...)
 	}
-	errs = append(append(errs, s.validateBrokers()...), s.validateACLs()...)
+	errs = append(append(append(errs, s.validateMemory()), s.validateBrokers()...), s.validateACLs()...)
 	for _, q := range s.Quotas {
 		if len(q.request().Entries[0].Ops) == 0 {
 			errs = append(errs, fmt.Errorf("the quota of %s has no rate: set ProducerByteRate, for example", q))

@@ -105,6 +105,11 @@
 //
 // With [ACLs] the broker refuses what no rule allows, with Apache Kafka's errors, and [Cluster.Denied] says who needed what.
 //
+// # Limits
+//
+// Data in memory has a limit that acts like a full disk. By default it is a third of the memory that the process may use;
+// [MemoryLimit] sets another one. docs/limits.md has the details, and docs/performance.md the cost of many partitions.
+//
 // # Fork a cluster
 //
 // [Cluster.Fork] starts a copy of a cluster in a few milliseconds, with all records, groups and transactions. So a suite can fill

@@ -29,6 +29,9 @@ import (
 func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 	tb.Helper()
 	s := NewSettings(append(append([]Option{k.inherit}, opts...), k.listenAlike)...)
+	if s.Dir != "" && s.MemoryLimit == k.settings.MemoryLimit {
+		s.MemoryLimit = 0 // it was for the data in memory
+	}
 	copied, err := k.copy(context.Background(), s.Dir)
 	if err != nil {
 		tb.Fatalf("fakebroker.Fork: %v", err)

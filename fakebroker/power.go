@@ -29,7 +29,9 @@ func (k *Cluster) PowerOff(ctx context.Context, brokers ...int32) error {
 		err := k.kill(ctx, all, ErrStopped)
 		for _, b := range all {
 			if b.ending == nil {
+				b.charge(nil)
 				b.fs = b.fs.(*vfs.MemFS).Crash(nil)
+				b.charge(k.memory)
 			}
 		}
 		return err

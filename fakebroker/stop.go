@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 )
@@ -240,4 +242,30 @@ func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 		return errors.Join(first, err)
 	}
 	return first
+}
+
+// stopPatience is how long Close waits for the next step of a stop.
+const stopPatience = 30 * time.Second
+
+func (k *Cluster) noteProgress() { k.progress.Add(1) }
+
+// whileProgressing returns a context that ends when a whole stopPatience has passed without a step of a stop.
+func (k *Cluster) whileProgressing() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	var look func(seen int64)
+	var timer atomic.Pointer[time.Timer]
+	look = func(seen int64) {
+		timer.Store(time.AfterFunc(stopPatience, func() {
+			if steps := k.progress.Load(); steps != seen && ctx.Err() == nil {
+				look(steps)
+				return
+			}
+			cancel(fmt.Errorf("no progress for %s: %w", stopPatience, context.DeadlineExceeded))
+		}))
+	}
+	look(k.progress.Load())
+	return ctx, func() {
+		cancel(nil)
+		timer.Load().Stop()
+	}
 }

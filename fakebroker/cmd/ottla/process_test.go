@@ -201,6 +201,8 @@ func TestWrongUsageEndsWithTwoAndSaysWhatToWrite(t *testing.T) {
 		{[]string{"serve", "--topic", ":3"}, `expected NAME:PARTITIONS`},
 		{[]string{"serve", "--profile", "azure"}, `--profile: profile "azure" is not known: use one of 2.1, `},
 		{[]string{"serve", "--profile", "3.9", "--feature", "share.version=1"}, `profile 3.9 has feature share.version up to level 0`},
+		{[]string{"serve", "--memory-limit", "512"}, `expected a size of at least 1MB, such as 512MB or 2GiB`},
+		{[]string{"serve", "--memory-limit", "1.5GiB", "--data", "x"}, `--memory-limit is for data in memory`},
 		{[]string{"serve", "--sasl", "ann"}, `expected USER:PASSWORD`},
 		{[]string{"serve", "--port", "99999"}, `--port 99999: expected a TCP port up to 65535`},
 		{[]string{"serve", "--brokers", "0"}, `--brokers 0: expected at least 1`},

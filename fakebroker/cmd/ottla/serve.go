@@ -29,13 +29,14 @@ import (
 type serveCmd struct {
 	Properties string `arg:"" optional:"" name:"server.properties" help:"A configuration of Apache Kafka: its listeners, each with its own security, and all else."`
 
-	Brokers int               `default:"${brokers=1}" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
-	Port    int               `default:"9092" help:"TCP port on 127.0.0.1. 0 takes a free one."`
-	Data    *string           `placeholder:"DIR" help:"Keep the data in this folder, in Apache Kafka's format. With several disks: DIR,DIR,... Default: in memory, and lost at the end."`
-	Topic   []string          `placeholder:"NAME:PARTITIONS" help:"Create this topic if it does not exist (may be repeated)."`
-	Config  map[string]string `placeholder:"KEY=VALUE" help:"Set a broker configuration, as in server.properties (may be repeated)." mapsep:"none"`
-	Feature map[string]int16  `placeholder:"NAME=LEVEL" help:"Set the level of a feature in a new cluster, such as transaction.version=1 (may be repeated)." mapsep:"none"`
-	Profile string            `placeholder:"NAME" help:"Behave like an older Apache Kafka (2.1 to 4.3) or like a service: eventhubs, eventhubs-premium, msk, msk-serverless, confluent-cloud, redpanda or warpstream."`
+	Brokers     int               `default:"${brokers=1}" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
+	Port        int               `default:"9092" help:"TCP port on 127.0.0.1. 0 takes a free one."`
+	Data        *string           `placeholder:"DIR" help:"Keep the data in this folder, in Apache Kafka's format. With several disks: DIR,DIR,... Idle files are closed, so ulimit -n does not limit the partitions. Default: in memory, and lost at the end."`
+	MemoryLimit byteSize          `placeholder:"SIZE" help:"Without --data: refuse writes when the brokers hold so much, such as 512MB or 2GiB. Default: a third of the memory that the process may use."`
+	Topic       []string          `placeholder:"NAME:PARTITIONS" help:"Create this topic if it does not exist (may be repeated)."`
+	Config      map[string]string `placeholder:"KEY=VALUE" help:"Set a broker configuration, as in server.properties (may be repeated)." mapsep:"none"`
+	Feature     map[string]int16  `placeholder:"NAME=LEVEL" help:"Set the level of a feature in a new cluster, such as transaction.version=1 (may be repeated)." mapsep:"none"`
+	Profile     string            `placeholder:"NAME" help:"Behave like an older Apache Kafka (2.1 to 4.3) or like a service: eventhubs, eventhubs-premium, msk, msk-serverless, confluent-cloud, redpanda or warpstream."`
 	security
 	nodeFlags  `group:"A cluster of processes"`
 	properties map[string]string // of the file and --config
@@ -46,7 +47,7 @@ type serveCmd struct {
 	dev *devCmd // nil unless this is a part of 'ottla dev'
 }
 
-// closeTimeout bounds a clean stop; after it the next start recovers the logs as after a crash.
+// closeTimeout is how long a clean stop may show no sign of life; after it the next start recovers the logs as after a crash.
 const closeTimeout = 30 * time.Second
 
 // Run serves until ctx ends (SIGINT, SIGTERM), then stops cleanly: data flushed, folder marked as cleanly shut down.
@@ -79,7 +80,7 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 		c.security.explain(io.err)
 	}
 	if c.dev != nil {
-		return errors.Join(c.dev.beside(ctx, io, c.dev.brokersOf(cluster), page), cluster.Close())
+		return errors.Join(c.dev.beside(ctx, io, c.dev.brokersOf(cluster), page), closeCluster(cluster, io))
 	}
 	// The one line that scripts wait for; it is printed when the listeners answer requests.
 	page.serve(metricsHandler(cluster.WriteMetrics))
@@ -87,9 +88,7 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 	if why := cluster.AwaitStopped(ctx); ctx.Err() == nil {
 		return fmt.Errorf("serve: %w", why)
 	}
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
-	defer cancel()
-	if err := cluster.Shutdown(closing); err != nil {
+	if err := closeCluster(cluster, io); err != nil {
 		return fmt.Errorf("serve: stopping: %w", err)
 	}
 	return nil
@@ -165,6 +164,12 @@ func (c *serveCmd) options(io streams) ([]fakebroker.Option, error) {
 		for _, dir := range dirs[1:] {
 			opts = append(opts, fakebroker.AddLogDir(dir))
 		}
+	}
+	if c.MemoryLimit != 0 {
+		if c.Data != nil {
+			return nil, errors.New("--memory-limit is for data in memory, and --data keeps it on disk: leave out one of them")
+		}
+		opts = append(opts, fakebroker.MemoryLimit(int64(c.MemoryLimit)))
 	}
 	if _, err := image.ChosenLevels(c.Feature); err != nil {
 		return nil, fmt.Errorf("--feature: %w", err)

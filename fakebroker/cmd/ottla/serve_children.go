@@ -13,7 +13,9 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // childEnv tells a node that --procs has started it. It then stops when its stdin ends, so none is left when the parent is killed.
@@ -44,7 +46,8 @@ type child struct {
 	id    int
 	cmd   *exec.Cmd
 	stdin io.Closer
-	err   error // how it has ended
+	err   error                      // how it has ended
+	kill  atomic.Pointer[time.Timer] // set at the stop; the node puts it off while it makes progress
 }
 
 func newChildren(n int, stderr io.Writer) *children {
@@ -81,6 +84,9 @@ func (s *children) start(id int, args []string) error {
 				continue
 			}
 			s.log.Printf("node %d: %s", id, line)
+			if kill := c.kill.Load(); kill != nil && strings.HasPrefix(line, stillStopping) {
+				kill.Reset(closeTimeout)
+			}
 		}
 		c.err = c.cmd.Wait()
 		s.ended <- c
@@ -118,11 +124,10 @@ func (s *children) watch(ctx context.Context) {
 
 // stop has all nodes stop cleanly, and waits for them. One that does not is killed: somebody may have paused it.
 func (s *children) stop() (err error) {
-	late, cancel := context.WithTimeout(context.Background(), closeTimeout)
-	defer cancel()
 	for _, c := range s.all {
 		_ = c.stdin.Close() // it is closed already if the node has ended
-		defer context.AfterFunc(late, func() { _ = c.cmd.Process.Kill() })()
+		c.kill.Store(time.AfterFunc(closeTimeout, func() { _ = c.cmd.Process.Kill() }))
+		defer c.kill.Load().Stop()
 	}
 	for ; s.running > 0; s.running-- {
 		if c := <-s.ended; c.err != nil {

@@ -1,0 +1,47 @@
+package fakebroker
+
+import (
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+)
+
+// MemoryLimit sets how many bytes the brokers of a cluster in memory may hold together, replicas included. At the limit they act like a
+// full disk: producers get KAFKA_STORAGE_ERROR and retry, and reads go on. Deleting a topic makes room at once.
+//
+// Without this option, all clusters of the process share a third of the memory that the process may use. That is the lowest of
+// GOMEMLIMIT, ulimit -d, ulimit -v, the limit of a container, and the physical memory. A cluster with a Dir has no such limit.
+func MemoryLimit(bytes int64) Option {
+	return func(s *Settings) { s.MemoryLimit = bytes }
+}
+
+func (s *Settings) validateMemory() error {
+	switch {
+	case s.MemoryLimit < 0:
+		return fmt.Errorf("the memory limit is %d: want a number of bytes, or 0 for the default", s.MemoryLimit)
+	case s.MemoryLimit > 0 && s.Dir != "":
+		return fmt.Errorf("a memory limit is for data in memory, but the data is in %s: leave out one of them", s.Dir)
+	}
+	return nil
+}
+
+func (s *Settings) quota() *vfs.Quota {
+	if s.MemoryLimit == 0 {
+		return vfs.ProcessQuota
+	}
+	return vfs.NewQuota(s.MemoryLimit)
+}
+
+// charge has a quota count the data of a broker in memory; nil ends that.
+func (b *broker) charge(q *vfs.Quota) {
+	if disk, ok := b.fs.(*vfs.MemFS); ok && b.k.settings.lab.Disk == nil {
+		disk.Charge(q)
+	}
+}
+
+// discharge gives the memory of a cluster that has ended to the other clusters of the process.
+func (k *Cluster) discharge() {
+	for _, b := range k.brokers {
+		b.charge(nil)
+	}
+}
