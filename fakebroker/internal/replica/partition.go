@@ -1,11 +1,13 @@
 package replica
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -103,7 +105,9 @@ func (p *Partition) done(e machine.Effects) {
 
 // tell is the part of the effects that others hear of.
 func (p *Partition) tell(e machine.Effects) {
-	if e.Note != "" {
+	if e.Notable {
+		p.o.Logger.Log(context.Background(), loggers.Notice, "partition "+e.Note, "topic", p.Topic, "partition", p.Key.Index)
+	} else if e.Note != "" {
 		p.o.Logger.Info("partition "+e.Note, "topic", p.Topic, "partition", p.Key.Index)
 	}
 	if e.Watermark != 0 || e.Recheck {

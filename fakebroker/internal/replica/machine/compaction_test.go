@@ -20,8 +20,8 @@ func purged(o *Options) *Partition {
 }
 
 func startsOver(p *Partition, q *Fetch) bool {
-	a, _ := p.Fetched(at, q)
-	return a.Diverging == storage.EpochEnd{Epoch: 5, EndOffset: 0}
+	a, e := p.Fetched(at, q)
+	return e.Notable && a.Diverging == storage.EpochEnd{Epoch: 5, EndOffset: 0}
 }
 
 func TestAFollowerBelowAPurgeStartsOverOnce(t *testing.T) {

@@ -14,6 +14,8 @@ type Effects struct {
 	Alter *Alteration
 	// Note is a line for the broker's log.
 	Note string
+	// Notable says that an operator should see the Note at the default level.
+	Notable bool
 }
 
 // LogEnd is Effects.Watermark of a leader without followers: the log knows where that is, also if it is not open.

@@ -204,8 +204,8 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) 
 	}
 	intact := p.intact(f, q)
 	if !intact && !f.inSync { // a replica that the controller may elect keeps its log, and waits until it is out of sync
-		a.Diverging = p.startOver(q)
-		e.Note = fmt.Sprintf("broker %d starts over: compaction has removed tombstones or markers since its offset %d", f.id, q.Offset)
+		a.Diverging, e.Notable = p.startOver(q), true
+		e.Note = fmt.Sprintf("is copied again by broker %d: compaction has removed tombstones or markers behind its offset %d", f.id, q.Offset)
 		return a, e
 	}
 	e.Recheck = q.LogStart > f.start
