@@ -22,6 +22,7 @@ type claim struct {
 	state     machine.Claim
 	cell      *fetch.Cell // nil before it is read
 	start     where       // where the application sent it before it was read
+	startErr  error       // of the last attempt to find where it starts
 	committed position    // what the group has, as far as this consumer knows; Offset -1: nothing
 	repeatAt  time.Time   // when to commit that once more; zero: never
 	tried     position    // what a transaction under way has sent to be committed; Offset -1: nothing

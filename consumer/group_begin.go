@@ -25,6 +25,11 @@ func (g *group) begin(claims []*claim) {
 		if err == nil || stopped {
 			continue
 		}
+		g.mu.Lock()
+		for _, c := range open {
+			c.startErr = err
+		}
+		g.mu.Unlock()
 		g.c.driver.Report(g.groupError("finding where to start", err), false)
 		select {
 		case <-g.ctx.Done():

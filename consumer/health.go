@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -25,7 +26,7 @@ type Health struct {
 	// Halted are the partitions that are not read until Seek.
 	Halted []TopicPartition
 	// Problems say what keeps records from being processed, one sentence each. They are: a refusal by the group, Run or Serve that has
-	// failed, a topic that does not exist or may not be read, a halted partition, fetches that have failed for
+	// failed, a topic that does not exist or may not be read, a partition that is halted or cannot start, fetches that have failed for
 	// default.api.timeout.ms, and being Stuck for MaxPollInterval. The Health of the client has them too.
 	Problems []string
 }
@@ -42,6 +43,7 @@ func (c *Consumer) Health() Health {
 		h.Joined, h.Reading, ended = c.queue.health()
 	case c.group != nil:
 		h.Joined, ended = c.group.health()
+		h.Problems = c.group.cannotStart()
 	}
 	if ended != nil {
 		h.Problems = append(h.Problems, "reading has ended: "+ended.Error())
@@ -72,6 +74,19 @@ func (g *group) health() (joined bool, ended error) {
 	m, refusal, gaveUp := g.member, g.refusal, g.gaveUp
 	g.mu.Unlock()
 	return g.alone != nil || m != nil && refusal == nil && m.Generation().ID >= 0, cmp.Or(refusal, gaveUp)
+}
+
+// cannotStart names the partitions for which the committed offset, or the start, could not be found.
+func (g *group) cannotStart() (problems []string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for tp, c := range g.claims {
+		if c.startErr != nil && c.state.State() == machine.ClaimStarting {
+			problems = append(problems, fmt.Sprintf("%s cannot start: %v", tp, c.startErr))
+		}
+	}
+	slices.Sort(problems)
+	return problems
 }
 
 func (q *queue) health() (joined, reading bool, ended error) {

@@ -120,3 +120,16 @@ func TestAMemberWithoutPartitionsNoticesADeletedTopic(t *testing.T) {
 		requireProblem(t, b, "topic orders does not exist")
 	}, fakebroker.Config("auto.create.topics.enable", "false"))
 }
+
+func TestHealthKnowsOfPartitionsThatCannotStart(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, err := consumer.New(fl.cl, consumer.Group("g"), consumer.Assign("later", 0), func(c *consumer.Config) { c.APITimeout = 5 * time.Second })
+		require.NoError(t, err)
+		idle(t, c)
+		time.Sleep(10 * time.Second)
+		requireProblem(t, c, "later-0 cannot start")
+		require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "later", Partitions: 1}))
+		time.Sleep(10 * time.Second)
+		require.True(t, c.Health().OK)
+	}, fakebroker.Config("auto.create.topics.enable", "false"))
+}
