@@ -212,7 +212,7 @@ func (c *claim) news() (p position, news bool) {
 	p = c.done()
 	if p.Offset < 0 || p.Offset == c.committed.Offset {
 		mine := c.g.alone == nil || c.g.c.reader.Entered() // without membership, another consumer may have gone on since
-		return p, mine && p.Offset >= 0 && !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt)
+		return p, mine && p.Offset >= 0 && c.repeats()
 	}
 	return p, p.Offset > c.committed.Offset || c.cell.Position().Offset < c.committed.Offset
 }
@@ -220,6 +220,9 @@ func (c *claim) news() (p position, news bool) {
 // repeatAfter is when the last offset of a quiet partition is committed once more. A broker may apply a request that the client has
 // given up after newer ones, and nothing else would put that right. An offset with a text is not repeated, which would drop the text.
 const repeatAfter = 90 * time.Second
+
+// repeats tells that it is time for that. g.mu is held.
+func (c *claim) repeats() bool { return !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt) }
 
 // stored notes what the group has.
 func (g *group) stored(offsets map[TopicPartition]Offset) {
@@ -243,7 +246,7 @@ func (g *group) commitAsync() {
 	g.timed.Lock()
 	defer g.timed.Unlock()
 	g.mu.Lock()
-	busy, m := g.committing || g.intake != nil, g.member
+	busy, m := g.committing || g.transacted, g.member
 	g.mu.Unlock()
 	if busy || m == nil {
 		return

@@ -50,6 +50,7 @@ type group struct {
 	refusal    error                        // why the member has ended by itself; see rejoin
 	origins    origins                      // which partitions are younger than the group
 	intake     *intake                      // offsets are committed by transactions, nil when not
+	transacted bool                         // nobody has read without an intake since the last one, so automatic commits rest
 	changed    chan struct{}                // closed and replaced when something ended that a drain may wait for
 	reading    string                       // goroutine of the loop, as goroutineID has it
 	idle       bool                         // Close was called and no loop will ask for more

@@ -174,7 +174,7 @@ func (c *Consumer) unhold() {
 func (g *group) entered() {
 	id := goroutineID()
 	g.mu.Lock()
-	g.reading, g.gaveUp = id, nil
+	g.reading, g.gaveUp, g.transacted = id, nil, g.intake != nil
 	g.mu.Unlock()
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/door"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -13,7 +14,8 @@ import (
 
 // intake is seam.Intake.
 type intake struct {
-	g *group
+	g     *group
+	clear chan struct{} // closed when the plain commits from before have their outcome
 
 	// These belong to group.mu.
 	watches []*watch
@@ -25,6 +27,14 @@ type watch struct{ reading, handling context.CancelCauseFunc }
 
 func init() {
 	door.Intake = func(c any) (any, error) { return c.(*Consumer).handOver() }
+	door.AwaitCommits = func(ctx context.Context, in any) error {
+		select {
+		case <-in.(*intake).clear:
+			return nil
+		case <-ctx.Done():
+			return fmt.Errorf("consumer: a commit from before the transaction has no outcome yet: %w", context.Cause(ctx))
+		}
+	}
 }
 
 // handOver is seam.IntakeOf.
@@ -32,18 +42,25 @@ func (c *Consumer) handOver() (any, error) {
 	if c.cfg.UntilEnd {
 		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, and end ctx when there is enough")
 	}
-	g, _, err := c.joined()
+	g, m, err := c.joined()
 	if err != nil {
 		return nil, err
 	}
+	in := &intake{g: g, clear: make(chan struct{})}
+	g.timed.Lock() // an automatic commit that has begun is queued first
+	defer g.timed.Unlock()
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.intake != nil || g.engine != nil {
+	busy := g.intake != nil || g.engine != nil
+	if !busy {
+		g.intake, g.transacted = in, true
+		g.keep.Store(true)
+	}
+	g.mu.Unlock()
+	if busy {
 		return nil, ErrBusy
 	}
-	g.intake = &intake{g: g}
-	g.keep.Store(true)
-	return g.intake, nil
+	unobserved(m).CommitAsync(nil, func(error) { close(in.clear) }) // commits end in order, and an empty one sends nothing
+	return in, nil
 }
 
 // Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. It is also -1 from the loss of
@@ -111,7 +128,7 @@ func (in *intake) Portion() (door.Portion, error) {
 		c.seen = at.Offset
 		// Records in hand always bring their offset, even if the group has it already: only with offsets does the coordinator check that
 		// the partition is still this member's.
-		if at.Offset < 0 || c.outdated() || !held && (at.Offset == c.committed.Offset || at.Offset == 0) {
+		if at.Offset < 0 || c.outdated() || !held && (at.Offset == c.committed.Offset && !c.repeats() || at.Offset == 0) {
 			continue
 		}
 		c.tried = at
@@ -180,7 +197,7 @@ func (in *intake) Pending() bool {
 			continue
 		}
 		c.followTopic()
-		if at := c.cell.Position().Offset; c.cell.Held() || at > 0 && at != c.committed.Offset && !c.outdated() {
+		if at := c.cell.Position().Offset; c.cell.Held() || at > 0 && (at != c.committed.Offset || c.repeats()) && !c.outdated() {
 			return true
 		}
 	}
@@ -194,7 +211,9 @@ func (in *intake) Settle(p door.Portion) {
 	defer g.mu.Unlock()
 	for tp, o := range p.Offsets {
 		if c := g.claims[tp]; c != nil && c.cell != nil && c.tried.Offset == o.At {
-			c.committed = c.tried
+			if c.committed = c.tried; c.repeats() {
+				c.repeatAt = time.Time{}
+			}
 		}
 	}
 	for _, c := range g.claims {
@@ -358,7 +377,7 @@ func (in *intake) Release() {
 			c.tried, c.seen, c.sought = nowhere, -1, nil
 		}
 	}
-	g.intake = nil
+	g.intake, g.transacted = nil, !g.c.reader.Entered() // a loop may have begun while the last transaction had no outcome
 	g.keep.Store(false)
 	g.poke()
 }

@@ -53,6 +53,13 @@ func (c *Consumer) observed(m membership) membership {
 	return &observed{m, c.cfg.OnCommit}
 }
 
+func unobserved(m membership) membership {
+	if o, ok := m.(*observed); ok {
+		return o.membership
+	}
+	return m
+}
+
 func (o *observed) Commit(ctx context.Context, offsets map[TopicPartition]Offset) error {
 	began := time.Now()
 	err := o.membership.Commit(ctx, offsets)

@@ -224,7 +224,7 @@ func (s *standalone) commits() {
 		err := s.commit(c.offsets)
 		if err != nil {
 			meter.CommitErrors.Add(1)
-		} else {
+		} else if len(c.offsets) > 0 {
 			meter.Commits.Add(1)
 			meter.CommitLatency.Add(time.Since(began))
 		}

@@ -44,10 +44,7 @@ func (c *Consumer) subscriber() (*groupmember.Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o, ok := m.(*observed); ok {
-		m = o.membership
-	}
-	member, ok := m.(*groupmember.Member)
+	member, ok := unobserved(m).(*groupmember.Member)
 	if !ok {
 		return nil, fmt.Errorf("%w: the partitions of this one are assigned", ErrNoGroup)
 	}

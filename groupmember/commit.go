@@ -99,7 +99,7 @@ func (m *Member) commitPending() {
 		err := errors.Join(errs...)
 		if meter := seam.MeterOf(m.cl); err != nil {
 			meter.CommitErrors.Add(1)
-		} else {
+		} else if len(c.offsets) > 0 {
 			meter.Commits.Add(1)
 			meter.CommitLatency.Add(time.Since(began))
 		}

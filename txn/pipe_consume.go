@@ -195,6 +195,9 @@ func (x *intakes) send(ctx context.Context, tx *Tx) error {
 		if f.off != nil {
 			return fmt.Errorf("the consumer could not go back to the committed offsets after the last abort: %w", f.off)
 		}
+		if err := intake.AwaitCommits(ctx, f.in); err != nil {
+			return err
+		}
 		err := tx.sendOffsets(ctx, func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
 			var err error
 			f.sent, err = f.in.Portion()

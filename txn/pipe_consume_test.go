@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Pipe returns before its last transaction has an outcome. The consumer is its owner's again as soon as that is known.
@@ -42,4 +43,43 @@ func TestTheConsumerIsFreeWhenTheLastTransactionOfPipeEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A plain commit that reaches the coordinator after the offsets of a transaction wins over them. So the transaction waits for one that
+// is retried, and is repeated after one that the broker may apply late.
+func TestAnEarlierPlainCommitDoesNotUndoATransaction(t *testing.T) {
+	commit := fault.On(wire.KeyOffsetCommit)
+	for within, rule := range map[time.Duration]fault.Rule{
+		20 * time.Second: commit.Error(errcode.CoordinatorLoadInProgress).Times(6),
+		2 * time.Minute:  commit.Late(15 * time.Second).Times(1),
+	} {
+		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+			p.write(1)
+			w := p.reader("classic")
+			_, err := w.c.Poll(t.Context(), 1)
+			require.NoError(t, err)
+			p.k.Inject(rule)
+			p.k.Inject(fault.On(wire.KeyEndTxn).Delay(8 * time.Second).Times(1))
+			w.c.CommitAsync(nil)
+			p.write(3)
+			w = p.pipe(w, "a", nil)
+			time.Sleep(within)
+			require.Len(t, p.outcome(), 3)
+			require.Zero(t, p.lag(), rule)
+			w.stop(t)
+		})
+	}
+}
+
+// Between two pipes the consumer has nothing of its own to commit. Such a commit could be applied late, over that of a transaction.
+func TestNoPlainCommitBetweenTwoPipes(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		w := p.start("a", "classic", nil)
+		time.Sleep(time.Second)
+		w.cancel()
+		<-w.ended
+		time.Sleep(time.Minute)
+		require.Zero(t, p.k.Requests(wire.KeyOffsetCommit))
+		w.close(t)
+	})
 }

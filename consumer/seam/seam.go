@@ -20,6 +20,7 @@ type Portion = door.Portion
 //
 // txn.Session.Consume and txn.Session.Pipe do all of it. By hand, a transaction goes like this:
 //
+//	err := AwaitCommits(ctx, in)
 //	p, err := in.Portion()              // what was handed out, and the generation that it belongs to
 //	err = tx.SendOffsets(ctx, ...)      // TxnOffsetCommit with that generation: the coordinator refuses a zombie's (KIP-447)
 //	err = in.Err()                      // and nothing was lost meanwhile
@@ -68,6 +69,10 @@ func IntakeOf(c *consumer.Consumer) (Intake, error) {
 	}
 	return in.(Intake), nil
 }
+
+// AwaitCommits waits for the plain commits that the consumer had begun before IntakeOf. Call it before a transaction sends offsets: of
+// two commits the coordinator keeps the one that it got last, also if the other is of a transaction that ends later.
+func AwaitCommits(ctx context.Context, in Intake) error { return door.AwaitCommits(ctx, in) }
 
 // TopicIDOf is the id of the topic that a record was read from, which may be deleted by now. It is zero if the consumer has no group,
 // or the broker no ids.

@@ -14,6 +14,9 @@ import (
 // Intake makes a seam.Intake for a *consumer.Consumer.
 var Intake func(c any) (any, error)
 
+// AwaitCommits is seam.AwaitCommits.
+var AwaitCommits func(ctx context.Context, intake any) error
+
 // TopicID is seam.TopicIDOf for a *consumer.Record.
 var TopicID func(r any) wire.UUID
 

@@ -33,7 +33,7 @@
 //
 //	program_test.go draw_test.go profile_test.go    programs; the table of actions, and how a seed draws from it
 //	explore_test.go report_test.go shrink_test.go   flags, the loop over seeds, and what a failure prints
-//	open_test.go mistakes_test.go                   known faults of the SDK; planted mistakes that the checks must find
+//	fixed_test.go mistakes_test.go                  seeds of fixed faults; planted mistakes that the checks must find
 //	world_test.go                                   one run, and its time limits
 //	cluster_test.go topic_test.go input_test.go     the cluster, the life of its topics, and the records to read
 //	disturbance_test.go network_test.go             outages, permissions, quotas and addresses

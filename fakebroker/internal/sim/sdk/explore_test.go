@@ -61,11 +61,7 @@ func TestExplore(t *testing.T) {
 			reached[what] += times
 		}
 		if r.finding != nil {
-			if fault := openFault(seed, *r.finding); fault != "" && *only == "" && !*keepGoing {
-				t.Logf("seed %d has a known fault: %s", seed, fault)
-			} else {
-				report.add(t, seed, p, r)
-			}
+			report.add(t, seed, p, r)
 		} else if len(list) == 1 {
 			t.Logf("%v\n%s", p, strings.Join(r.trace, "\n"))
 		}

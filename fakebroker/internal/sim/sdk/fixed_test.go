@@ -3,28 +3,10 @@
 package sdk
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
-
-// openFaults are faults of the product that are known and not fixed. Each excuses only its seeds, and only in one
-// check. The flags -seed and -keep-going excuse nothing. Remove an entry with its fix.
-var openFaults = []struct {
-	fault, check string
-	seeds        []uint64
-}{}
-
-// openFault returns the known fault that explains a finding, or "".
-func openFault(seed uint64, f finding) string {
-	for _, open := range openFaults {
-		if open.check == f.check && slices.Contains(open.seeds, seed) {
-			return open.fault
-		}
-	}
-	return ""
-}
 
 // These seeds drew programs that failed, and that the sample does not have.
 func TestSeedsOfFixedFaults(t *testing.T) {
@@ -40,6 +22,8 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"Close while a loop asks for its ends":           {17758},
 		"Pipe ends before its abort":                     {4461, 7772},
 		"a commit is applied late":                       {7147},
+		"a plain commit overtakes a transaction":         {14797},
+		"a partition cannot start":                       {15555, 17194},
 		"a member without partitions":                    {1290, 6071},
 		"a ctx ends with the acknowledgement":            {16395},
 		"a follower loses its log start inside a batch":  {19340},
