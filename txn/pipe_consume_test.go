@@ -50,7 +50,7 @@ func TestTheConsumerIsFreeWhenTheLastTransactionOfPipeEnds(t *testing.T) {
 func TestAnEarlierPlainCommitDoesNotUndoATransaction(t *testing.T) {
 	commit := fault.On(wire.KeyOffsetCommit)
 	for within, rule := range map[time.Duration]fault.Rule{
-		20 * time.Second: commit.Error(errcode.CoordinatorLoadInProgress).Times(6),
+		20 * time.Second: commit.Error(errcode.CoordinatorLoadInProgress),
 		2 * time.Minute:  commit.Late(15 * time.Second).Times(1),
 	} {
 		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
@@ -58,8 +58,9 @@ func TestAnEarlierPlainCommitDoesNotUndoATransaction(t *testing.T) {
 			w := p.reader("classic")
 			_, err := w.c.Poll(t.Context(), 1)
 			require.NoError(t, err)
-			p.k.Inject(rule)
-			p.k.Inject(fault.On(wire.KeyEndTxn).Delay(8 * time.Second).Times(1))
+			injected := p.k.Inject(rule)
+			time.AfterFunc(time.Second, func() { injected.Remove() })
+			p.k.Inject(fault.On(wire.KeyEndTxn).Delay(2500 * time.Millisecond).Times(1))
 			w.c.CommitAsync(nil)
 			p.write(3)
 			w = p.pipe(w, "a", nil)
