@@ -7,7 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -47,4 +49,19 @@ func TestAMemoryLimitIsChecked(t *testing.T) {
 	require.ErrorContains(t, err, "the memory limit is -1")
 	_, err = fakebroker.New(fakebroker.MemoryLimit(1<<30), fakebroker.Dir(t.TempDir()))
 	require.ErrorContains(t, err, "a memory limit is for data in memory")
+}
+
+func TestAProducerThatGivesUpSaysThatMemoryIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.MemoryLimit(1), fakebroker.Topic("orders", 1))
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		defer p.Close()
+		_, err = p.Send(t.Context(), producer.Record{Topic: "orders"})
+		require.ErrorIs(t, err, producer.ErrDeliveryTimeout)
+		require.ErrorContains(t, err, "keep the data on disk with --data")
+	})
 }

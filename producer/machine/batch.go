@@ -60,6 +60,7 @@ type Batch struct {
 	verdict  Verdict
 	lastCode errcode.Code
 	lastErr  error
+	lastText string // what the broker said beside lastCode
 }
 
 // Partition is the queue the batch belongs to, nil before the machine saw it.

@@ -25,7 +25,7 @@ func (m *Machine) expire(now time.Time) {
 				next = earlier(next, at)
 				break
 			}
-			m.giveUp(p, b, Verdict{Expired: true, Code: b.lastCode, Err: b.lastErr})
+			m.giveUp(p, b, Verdict{Expired: true, Code: b.lastCode, Err: b.lastErr, Result: b.lastResult()})
 		}
 		m.deliver(p)
 		if len(m.eff.Verdicts) > n {
@@ -96,11 +96,22 @@ func (m *Machine) onAborted(now time.Time, e *Event) {
 	})
 }
 
+// lastResult has the broker's words for the error of the last attempt, such as why it cannot store records.
+func (b *Batch) lastResult() Result {
+	if b.lastCode == errcode.None || b.lastText == "" {
+		return Result{}
+	}
+	return Result{Complaint: &Complaint{Message: b.lastText}}
+}
+
 // abortedBy is cause with what the last attempt said.
 func (b *Batch) abortedBy(cause error) error {
 	last := b.lastErr
 	if b.lastCode != errcode.None {
 		last = b.lastCode
+	}
+	if said := b.lastResult().Complaint; said != nil {
+		last = fmt.Errorf("%w: %s", last, said.Message)
 	}
 	if last == nil {
 		return cause

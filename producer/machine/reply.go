@@ -58,6 +58,9 @@ func (m *Machine) lost(now time.Time, b *Batch, r *Request) {
 func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
 	t := classify(res.Code)
 	p := b.part
+	if b.lastText = ""; res.Complaint != nil {
+		b.lastText = res.Complaint.Message
+	}
 	if t&refused == 0 && t&success == 0 {
 		b.maybeWritten = true
 	}
@@ -161,7 +164,7 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	b.lastCode, b.lastErr = code, err
 	concurrent := code == errcode.ConcurrentTransactions
 	if b.Attempts > m.cfg.Retries && !concurrent || m.hopeless(b) {
-		m.fail(b, Verdict{Code: code, Err: err})
+		m.fail(b, Verdict{Code: code, Err: err, Result: b.lastResult()})
 		return
 	}
 	b.state = waiting
