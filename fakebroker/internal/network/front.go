@@ -3,6 +3,7 @@ package network
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -75,6 +77,9 @@ func (f *Front) accept(l Listener) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		default: // out of file descriptors, or a peer that gave up in the backlog: neither is a reason to stop for ever
+			if errors.Is(err, syscall.EMFILE) {
+				err = fmt.Errorf("%w: raise the limit with ulimit -n", err)
+			}
 			f.cfg.Logger.Warn("accept failed", "listener", l.Name, "err", err, "retry", pause)
 			select {
 			case <-time.After(pause):
