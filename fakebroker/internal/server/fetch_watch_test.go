@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -26,6 +28,7 @@ type sessionClient struct {
 	replica   int32
 	minBytes  int32
 	isolation int8
+	rack      string
 	id, epoch int32
 	offsets   []int64
 	moved     []int32                              // partitions that the next request names
@@ -61,6 +64,7 @@ func (c *sessionClient) settle() {
 func (c *sessionClient) fetch() []message.FetchResponsePartitionData {
 	req := message.NewFetchRequest()
 	req.ReplicaId, req.SessionId, req.SessionEpoch, req.IsolationLevel = c.replica, c.id, c.epoch, c.isolation
+	req.RackId = c.rack
 	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(fetchWaitInTests.Milliseconds()), c.minBytes, 1<<20
 	for _, i := range c.moved {
 		req.Topics = append(req.Topics, message.FetchRequestFetchTopic{Topic: "orders", Partitions: []message.FetchRequestFetchPartition{
@@ -198,6 +202,37 @@ func TestAFaultRuleReachesRestingPartitions(t *testing.T) {
 		a.broker.faults.Add(fault.Fetch().Error(errcode.NotLeaderOrFollower).Times(1))
 		require.Len(t, c.fetch(), 3)
 		require.EqualValues(t, errcode.NotLeaderOrFollower, c.known[2].ErrorCode)
+	})
+}
+
+func TestANewACLReachesRestingPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startAdmin(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"})
+		a.create("orders", 2)
+		c := resting(a, -1)
+		const topic, literal, read, deny = 2, 3, 3, 2
+		_, err := a.broker.Propose(t.Context(), &message.CreateAclsRequest{Creations: []message.AclCreation{{ResourceType: topic, ResourceName: "orders",
+			ResourcePatternType: literal, Principal: "User:*", Host: "*", Operation: read, PermissionType: deny}}})
+		require.NoError(t, err)
+		require.Len(t, c.fetch(), 2)
+		require.EqualValues(t, errcode.TopicAuthorizationFailed, c.known[1].ErrorCode)
+	})
+}
+
+func TestARestingConsumerIsSentToAFollowerThatAppears(t *testing.T) {
+	withFollower(t, 1, func(t *testing.T, a *admin) {
+		a.broker.sessions.random = rand.Int64N // two sessions need two ids
+		r := a.broker.replication
+		r.rackAware, r.options.Machine.Broker = true, func(id int32) machine.Broker {
+			b := r.broker(id)
+			b.Rack = fmt.Sprint("rack-", id)
+			return b
+		}
+		c := resting(a, -1, func(c *sessionClient) { c.rack = "rack-2" })
+		require.EqualValues(t, -1, c.known[0].PreferredReadReplica)
+		resting(a, 2)
+		c.fetch()
+		require.EqualValues(t, 2, c.known[0].PreferredReadReplica)
 	})
 }
 
