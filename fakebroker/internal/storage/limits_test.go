@@ -31,6 +31,14 @@ func TestTooManyOpenFilesNeverFailALogDir(t *testing.T) {
 					o.OnDirFailure = func(dir string, err error) { t.Errorf("seed %d: %s was given up: %v", seed, dir, err) }
 				})
 				l := create(t, m, "orders", 0)
+				until := time.Now().Add(5 * time.Second)
+				fs.Set(func(op vfs.Op) error {
+					if op.Kind == vfs.OpOpen && time.Now().Before(until) {
+						return syscall.EMFILE
+					}
+					return nil
+				})
+				require.EqualValues(t, len(acked), l.LogEndOffset(), "a log that is asleep waits for descriptors")
 				fs.Set(func(op vfs.Op) error { // a file without a descriptor needs one for any call
 					if op.Kind != vfs.OpRename && op.Kind != vfs.OpRemove && op.Kind != vfs.OpMkdir && rnd.IntN(12) == 0 {
 						return syscall.EMFILE
