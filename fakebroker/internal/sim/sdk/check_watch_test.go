@@ -133,6 +133,9 @@ func (w *world) watchLag(r *reader, states []consumer.PartitionState) {
 		if leader := w.k.Leader(inputTopic, state.Partition); leader == 0 || !w.undisturbed(leader, lagLimit) {
 			continue
 		}
+		if !w.undisturbed(state.Leader, lagLimit) {
+			continue // a former leader that is split off responds as ever, and a reader leaves it only after a minute
+		}
 		recent := func(d *disturbance) bool { return d.step.Do == "outage" && time.Since(d.until) < lagLimit }
 		if slices.ContainsFunc(w.ended, recent) {
 			continue // the leader may be new

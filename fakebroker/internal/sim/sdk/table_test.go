@@ -90,8 +90,11 @@ func (w *world) checkCaughtUp() {
 	case errors.Is(err, context.DeadlineExceeded):
 		w.fail("progress: CaughtUp does not return", "", "%v", err)
 	case err == nil:
-		if f := w.unread(); f != nil {
-			w.fail("truth: CaughtUp returns too early", "", "%s", f.detail)
+		for _, state := range readers[0].c.Partitions() { // the group may be about to give it more
+			var in *input
+			if w.locked(func() { in = w.waiting(readers[0].sub, state.Partition) }); in != nil && state.Topic == inputTopic {
+				w.fail("truth: CaughtUp returns too early", "", "%v is not handled; the consumer has %v", in, state)
+			}
 		}
 		w.reach("check: CaughtUp is right")
 	}
