@@ -64,7 +64,9 @@ func (k *keeper) unequal() string {
 // may start later than its leader: by its own retention, or by a deletion that it never confirmed while it led.
 func (k *keeper) differs(leader, follower *storage.Log) string {
 	start := follower.LogStartOffset()
-	if x, y := endsOf(leader), endsOf(follower); x != y || start < leader.LogStartOffset() {
+	_, stable, high, end := leader.Offsets()
+	stable = max(stable, start) // a last stable offset is never below the log start
+	if x, y := fmt.Sprint(stable, high, end), endsOf(follower); x != y || start < leader.LogStartOffset() {
 		return fmt.Sprintf("offsets %d %s and %d %s", leader.LogStartOffset(), x, start, y)
 	}
 	x, err := k.lastValues(leader, start)
