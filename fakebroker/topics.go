@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -20,6 +21,9 @@ func (k *Cluster) CreateTopic(ctx context.Context, t TopicSpec) error {
 func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist bool) error {
 	if len(topics) == 0 {
 		return nil
+	}
+	if n := oneRequest(topics); n < len(topics) {
+		return errors.Join(k.createTopics(ctx, topics[:n], mayExist), k.createTopics(ctx, topics[n:], mayExist))
 	}
 	req := message.NewCreateTopicsRequest()
 	for _, t := range topics {
@@ -66,6 +70,17 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// oneRequest is how many of the topics the controller takes at once, at least one.
+func oneRequest(topics []TopicSpec) int {
+	records := 0
+	for i, t := range topics {
+		if records += 1 + max(t.Partitions, 1) + len(t.Configs); records > controller.MaxBatchRecords && i > 0 {
+			return i
+		}
+	}
+	return len(topics)
 }
 
 // defaultReplicas is default.replication.factor, or the number of brokers if there are fewer.
