@@ -83,7 +83,7 @@ func (c *classic) synced(now time.Time, req *Request, resp *message.SyncGroupRes
 		c.common(now, req, code, nil, eff)
 		return
 	}
-	target, err := ParseAssignment(resp.Assignment)
+	target, userData, err := parseAssignment(resp.Assignment)
 	if err != nil {
 		c.end(c.refused("SyncGroup", err, ""), ErrLost, eff)
 		return
@@ -103,6 +103,9 @@ func (c *classic) synced(now time.Time, req *Request, resp *message.SyncGroupRes
 	c.assign(target, eff)
 	if c.leader != nil && c.leader.outdated(c.view) {
 		c.wish = "topics changed during the rebalance"
+	}
+	if c.leader != nil && c.leader.missed(userData) {
+		c.wish = "topics or partitions changed while the leader was away"
 	}
 }
 

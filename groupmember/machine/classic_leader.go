@@ -1,8 +1,10 @@
 package machine
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"hash/fnv"
 	"maps"
 	"slices"
 	"time"
@@ -81,9 +83,31 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 	var assignments []message.SyncGroupRequestAssignment
 	for i := range l.members {
 		id := l.members[i].MemberID
-		assignments = append(assignments, message.SyncGroupRequestAssignment{MemberId: id, Assignment: AppendAssignment(nil, subscriptionVersion, result[id], nil)})
+		var userData []byte
+		if id == c.generation.MemberID && c.cfg.InstanceID != "" {
+			userData = l.basis()
+		}
+		assignments = append(assignments, message.SyncGroupRequestAssignment{MemberId: id, Assignment: AppendAssignment(nil, subscriptionVersion, result[id], userData)})
 	}
 	c.sync(now, assignments, eff)
+}
+
+// basisPrefix marks user data that basis has made.
+const basisPrefix = "partitions:"
+
+// basis sums up how many partitions each topic has. A static leader keeps it in the user data of its own assignment. When it returns it
+// gets that back, but not the assignments of the others (KIP-814).
+func (l *leadership) basis() []byte {
+	sum := fnv.New64a()
+	for _, name := range slices.Sorted(maps.Keys(l.known)) {
+		fmt.Fprintf(sum, "%s %d\n", name, len(l.known[name].Racks))
+	}
+	return sum.Sum([]byte(basisPrefix))
+}
+
+// missed tells whether a static leader that has returned finds other partitions than it had assigned.
+func (l *leadership) missed(userData []byte) bool {
+	return l.skip && bytes.HasPrefix(userData, []byte(basisPrefix)) && !bytes.Equal(userData, l.basis())
 }
 
 // complete tells whether metadata has an answer for each topic.

@@ -63,7 +63,7 @@ func (m *Member) stall(now time.Time, eff *Effects) {
 	if m.stalled || m.leaving || !m.started {
 		return
 	}
-	req := m.rules.farewell(m.cfg.InstanceID != "")
+	req := m.rules.farewell(m.cfg.InstanceID != "" && !m.rules.owes()) // the return of a static member starts no rebalance
 	if req != nil && m.coordinator >= 0 {
 		m.inFlight = [kinds]*Request{}
 		m.send(now, req, eff)

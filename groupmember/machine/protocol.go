@@ -78,28 +78,32 @@ func AppendAssignment(dst []byte, version int16, list []TopicPartition, userData
 
 // ParseAssignment reads what AppendAssignment or another client wrote, sorted. No bytes at all mean no partitions.
 func ParseAssignment(b []byte) ([]TopicPartition, error) {
+	list, _, err := parseAssignment(b)
+	return list, err
+}
+
+func parseAssignment(b []byte) (list []TopicPartition, userData []byte, err error) {
 	if len(b) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	r := wire.NewReader(b)
 	version := r.Int16()
 	var m message.ConsumerProtocolAssignment
 	if err := r.Err(); err != nil {
-		return nil, fmt.Errorf("assignment of %d bytes: %w", len(b), err)
+		return nil, nil, fmt.Errorf("assignment of %d bytes: %w", len(b), err)
 	}
 	if version < 0 {
-		return nil, fmt.Errorf("assignment has version %d", version)
+		return nil, nil, fmt.Errorf("assignment has version %d", version)
 	}
 	if err := m.ReadFrom(r, min(version, subscriptionVersion)); err != nil {
-		return nil, fmt.Errorf("assignment of version %d: %w", version, err)
+		return nil, nil, fmt.Errorf("assignment of version %d: %w", version, err)
 	}
-	var out []TopicPartition
 	for _, a := range m.AssignedPartitions {
 		for _, p := range a.Partitions {
-			out = append(out, TopicPartition{Topic: a.Topic, Partition: p})
+			list = append(list, TopicPartition{Topic: a.Topic, Partition: p})
 		}
 	}
-	return sorted(out), nil
+	return sorted(list), m.UserData, nil
 }
 
 // group is a topic with some of its partitions.
