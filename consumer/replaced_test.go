@@ -206,3 +206,15 @@ func TestADeletedTopicIsAWarning(t *testing.T) {
 		require.Len(t, w.lines("WARN", "topic orders does not exist"), 1)
 	})
 }
+
+func TestAPatternHaltsAtATopicThatWasAwayForAWhile(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 1)
+		c, err := consumer.New(fl.cl, consumer.Pattern("ord.*"), consumer.From(consumer.Earliest), func(c *consumer.Config) { c.DiscoverEvery = 5 * time.Second })
+		require.NoError(t, err)
+		take(t, c, 1)
+		fl.recreate(20*time.Second, 1)
+		_, err = c.Poll(within(t, time.Minute), 1)
+		require.ErrorIs(t, err, consumer.ErrTopicReplaced)
+	}, fakebroker.Config("auto.create.topics.enable", "false"))
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -31,19 +32,24 @@ type follower struct {
 	pattern *regexp.Regexp // nil: topics are named
 	listed  bool           // topics have been looked for at least once
 	topics  map[string]*followed
+	deleted map[string]wire.UUID // topics that a pattern has lost. One that comes back has replaced them
 }
+
+// maxDeleted bounds follower.deleted; beyond it the memory starts anew.
+const maxDeleted = 10_000
 
 // followed is one topic that is read whole.
 type followed struct {
-	id         [16]byte
-	partitions int32 // how many of them are read
-	answered   bool  // the cluster has said whether it exists
-	late       bool  // it did not exist when it was asked for first: all of its records are new
+	id         wire.UUID
+	before     wire.UUID // of the topic that was read under this name earlier, zero none
+	partitions int32     // how many of them are read
+	answered   bool      // the cluster has said whether it exists
+	late       bool      // it did not exist when it was asked for first: all of its records are new
 }
 
 // follow begins to read whole topics.
 func follow(c *Consumer) *follower {
-	f := &follower{c: c, topics: map[string]*followed{}, look: make(chan struct{}, 1)}
+	f := &follower{c: c, topics: map[string]*followed{}, deleted: map[string]wire.UUID{}, look: make(chan struct{}, 1)}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	if c.cfg.Pattern == "" {
 		f.set(c.cfg.Topics, false)
@@ -62,12 +68,19 @@ func (f *follower) set(names []string, late bool) {
 	f.mu.Lock()
 	for _, name := range names {
 		if f.topics[name] == nil {
-			f.topics[name] = &followed{late: late}
+			f.topics[name] = &followed{late: late, before: f.deleted[name]}
+			delete(f.deleted, name)
 			add = append(add, name)
 		}
 	}
 	for name, t := range f.topics {
 		if !slices.Contains(names, name) {
+			if len(f.deleted) >= maxDeleted {
+				clear(f.deleted)
+			}
+			if late && !t.id.IsZero() {
+				f.deleted[name] = t.id
+			}
 			delete(f.topics, name)
 			remove = append(remove, name)
 			for p := range t.partitions {
@@ -111,9 +124,9 @@ func (f *follower) see(top *client.Topology) {
 			from = machine.Earliest // what was written before we heard of the partition is new to this consumer too
 		}
 		for ; t.partitions < int32(len(now.Partitions)); t.partitions++ {
-			f.c.driver.Step(machine.Added{TopicPartition: TopicPartition{Topic: name, Partition: t.partitions}, Start: from})
+			f.c.driver.Step(machine.Added{TopicPartition: TopicPartition{Topic: name, Partition: t.partitions}, Start: from, TopicID: t.before})
 		}
-		t.id, t.answered = now.ID, true
+		t.id, t.before, t.answered = now.ID, wire.UUID{}, true
 	}
 }
 
@@ -149,6 +162,7 @@ func (f *follower) discover() {
 func (f *follower) subscribe(names []string, pattern *regexp.Regexp) {
 	f.mu.Lock()
 	f.pattern, f.listed = pattern, false
+	clear(f.deleted)
 	f.mu.Unlock()
 	if pattern == nil {
 		f.set(names, false)
