@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -71,9 +72,10 @@ func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 		}
 		p.letters.own = true
 		defer func() {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeDrain)
+			// A letter that is still under way was given up: its record is not done, and comes again.
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 			defer cancel()
-			err = errors.Join(err, p.letters.p.Shutdown(ctx)) // nothing is under way: each record was waited for
+			_ = p.letters.p.Shutdown(ctx)
 		}()
 	}
 	if o.retryTopics != nil {
