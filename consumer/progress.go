@@ -52,8 +52,17 @@ func (c *Consumer) fetchesQueue() bool {
 	if c.queue == nil {
 		return false
 	}
-	joined, reading, _ := c.queue.health()
-	return joined && reading
+	q := c.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, s := range q.sessions {
+		for _, p := range s.parts {
+			if p.wanted {
+				return len(q.readers) > 0
+			}
+		}
+	}
+	return false
 }
 
 // pausedByProgram tells the partitions that Pause has paused, or whose retries are not due, from those whose handlers do not keep up.
