@@ -90,6 +90,9 @@ func (w *world) checkIdle() {
 	limit := int64(seconds*(4*w.brokers()+2) + 10)
 	if w.retries() { // a second consumer
 		limit *= 2
+		if w.UntilEnd {
+			limit += 10 // each call of Run joins the group of the retry topics
+		}
 	}
 	for who, p := range w.processes {
 		if p != nil && p.requests.Load()-before[who] > limit {

@@ -129,6 +129,9 @@ func (w *world) identify(rec consumer.Record) *input {
 // word.
 func (r *reader) checkReplaced(in *input) {
 	w := r.w
+	if w.retries() && in.life < w.input.life {
+		return // it may come from a retry topic, and then says nothing of what the consumer has read
+	}
 	if r.life >= 0 && in.life > r.life && r.sub.told <= r.life && !w.Adopt && !w.shares() && !r.sub.rewound && w.alone(r) {
 		w.failLocked("silence: a replaced topic is read on", "", "%v is of a new topic, and ReplacedStop has not halted", in)
 	}
