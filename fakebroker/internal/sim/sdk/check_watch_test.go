@@ -194,6 +194,9 @@ func (w *world) watchMissingTopic(r *reader) {
 		len(w.disturbances) > 1 || len(r.removed) > 0 || w.program.has("remove") || w.program.has("resubscribe") {
 		return
 	}
+	if slices.ContainsFunc(w.ended, func(d *disturbance) bool { return d.step.Do != "recreate" && time.Since(d.until) < lagLimit }) {
+		return // the client may not have reached a broker yet
+	}
 	w.reach("check: Health knows of a missing topic")
 	if h := w.health(r.p); h.OK || !strings.Contains(fmt.Sprint(h.Problems), inputTopic) {
 		w.fail("truth: Health does not name a missing topic", "", "%+v", h)

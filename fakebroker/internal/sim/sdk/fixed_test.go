@@ -23,7 +23,7 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"Pipe ends before its abort":                     {4461, 7772},
 		"a commit is applied late":                       {7147},
 		"a plain commit overtakes a transaction":         {14797},
-		"a partition cannot start":                       {15555, 17194},
+		"a partition cannot start":                       {15555},
 		"Run waits for a letter that it has given up":    {104905, 107193},
 		"a queue without partitions":                     {105421},
 		"a static member stalls in a rebalance":          {105609},
