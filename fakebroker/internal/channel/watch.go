@@ -128,10 +128,10 @@ func (w *Watch) note(c *Channel, n Node, since time.Time, err error, allowed tim
 	if news {
 		t.logged, t.probe = true, time.AfterFunc(probeEvery, func() { w.probe(c, n, t) }) // until forget
 	}
-	n = t.Node
+	known := t.Node
 	w.mu.Unlock()
 	if news {
-		w.log.Warn("a node is unreachable", append(n.attrs(), "err", err)...)
+		w.log.Warn("a node is unreachable", append(known.attrs(), "err", err)...)
 	}
 }
 
