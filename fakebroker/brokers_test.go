@@ -173,8 +173,9 @@ func TestFaultsOfOneBroker(t *testing.T) {
 
 		broken := k.InjectDisk(fakebroker.DiskFault{Broker: 3, Op: fakebroker.DiskWrite, Err: context.DeadlineExceeded})
 		for p := range int32(3) {
-			c := connectTo(t, k, k.Addrs()[k.Leader("orders", p)-1])
-			c.send(12, produceRequest("orders", p, -1, batch(t, "x"))) // broker 3 may not live long enough to answer
+			if leader := k.Leader("orders", p); leader == 1 || leader == 2 { // broker 3 ends when it copies the first record
+				connectTo(t, k, k.Addrs()[leader-1]).send(12, produceRequest("orders", p, -1, batch(t, "x")))
+			}
 		}
 		require.NoError(t, broken.Await(t.Context(), 1))
 		require.NotZero(t, k.Requests(wire.KeyMetadata, 1, 2), "the others run")

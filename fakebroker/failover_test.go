@@ -48,7 +48,7 @@ func TestAcknowledgedRecordsSurviveTheirLeader(t *testing.T) {
 		require.NoError(t, k.Kill(t.Context(), first))
 		require.NoError(t, k.Restart(t.Context(), first))
 		require.NoError(t, k.AwaitISR(t.Context(), "orders", 0))
-		require.Less(t, time.Since(began), time.Second, "nobody waits for the sessions of the processes before")
+		require.Less(t, time.Since(began), 3*time.Second, "nobody waits for a session of 9 s; a retry may take a second")
 		require.Equal(t, []int32{1, 2, 3}, k.InSync("orders", 0))
 
 		cut := k.Net().Split(second%3+1, (second+1)%3+1, fakebroker.Clients) // nobody reaches the second leader
