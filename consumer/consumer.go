@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -19,6 +20,7 @@ import (
 type Consumer struct {
 	cfg    Config
 	cl     *client.Client
+	made   time.Time
 	driver *fetch.Driver
 	reader *fetch.Reader
 
@@ -78,7 +80,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	for _, line := range cfg.Lint() {
 		cl.Logger().Warn("kafka consumer: " + line)
 	}
-	c := &Consumer{cfg: cfg, cl: cl}
+	c := &Consumer{cfg: cfg, cl: cl, made: time.Now()}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.driver = fetch.New(fetch.Options{
 		Client: cl, Machine: cfg.machine(of), MinBytes: int32(cfg.MinBytes), ReadCommitted: cfg.Isolation == ReadCommitted,

@@ -135,10 +135,20 @@ func (c *Consumer) wantedNow(ctx context.Context) (list []TopicPartition, topics
 	for _, tp := range list {
 		names = append(names, tp.Topic)
 	}
-	if slices.Sort(names); len(names) > 0 {
-		if topics, err = c.topicsNow(ctx, slices.Compact(names)); err != nil {
-			err = fmt.Errorf("consumer: finding the partitions to read: %w", err)
+	slices.Sort(names)
+	names, topics = slices.Compact(names), map[string]topicThen{}
+	for _, name := range names {
+		if t := c.cl.Topology().Topic(name); t != nil && len(t.Partitions) > 0 {
+			topics[name] = topicThen{id: t.ID}
 		}
+	}
+	// A new consumer is about to fetch, which tells it of a replaced topic. It need not depend on a broker that leads none of its
+	// partitions.
+	if len(names) == 0 || len(topics) == len(names) && time.Since(c.made) < c.cl.Config().RetryBackoff {
+		return list, topics, nil
+	}
+	if topics, err = c.topicsNow(ctx, names); err != nil {
+		err = fmt.Errorf("consumer: finding the partitions to read: %w", err)
 	}
 	return list, topics, err
 }
