@@ -111,7 +111,7 @@ func (r *tableReader[K, V]) decode(record Record) rowChange[K, V] {
 // loadingLines is how often the log says that a table is still being loaded.
 const loadingLines = 10 * time.Second
 
-// load waits until the rows have all that was committed before.
+// load waits until the rows have all records that are committed at the call.
 func (r *tableReader[K, V]) load(ctx context.Context) error {
 	loading, loaded := context.WithCancel(ctx)
 	var progress sync.WaitGroup

@@ -24,7 +24,7 @@
 //
 //	00000000000000000000.log .index .timeindex   the log, of package storage
 //	leader-epoch-checkpoint, partition.metadata  also storage's; the topic id is 1
-//	catching-up                                  empty; only until a static voter has copied the log (Apache Kafka ignores it)
+//	catching-up                                  empty; only until a static voter has copied the log
 //	quorum-state                                 JSON: newest epoch, its leader, my vote
 //	00000000000000000000-0000000000.checkpoint   what the folder was formatted with
 //	00000000000000000071-0000000001.checkpoint   image of offsets below 71; the epoch is that of offset 70
