@@ -5,9 +5,10 @@ import (
 	"crypto/subtle"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
 )
 
 // maxForm is the size of the largest form.
@@ -62,17 +63,11 @@ func (c *Console) stranger(q *http.Request) string {
 	}
 	// Any site can point its own name at 127.0.0.1, so the name counts as well as the peer.
 	for _, place := range []string{q.Host, q.RemoteAddr} {
-		if !local(place) {
+		if !hostguard.IsLocal(place) {
 			return fmt.Sprintf("Without a token the console only answers on localhost, and %q is not that. Start it with --token.", place)
 		}
 	}
 	return ""
-}
-
-func local(hostPort string) bool {
-	host := strings.ToLower((&url.URL{Host: hostPort}).Hostname())
-	ip, _ := netip.ParseAddr(host)
-	return host == "localhost" || strings.HasSuffix(host, ".localhost") || ip.IsLoopback()
 }
 
 // cookie proves that a browser has known the token. Cookies ignore ports, so the name has the port.

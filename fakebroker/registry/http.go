@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 )
 
@@ -88,6 +89,10 @@ func noAssociations(q *query) (any, error) {
 func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	if err := r.log.Err(); err != nil {
 		r.write(w, nil, fail(storeFailed, "%v", err))
+		return
+	}
+	if err := hostguard.Check(q); err != nil {
+		r.write(w, nil, fail(http.StatusForbidden, "HTTP 403 Forbidden: %v", err))
 		return
 	}
 	mime, _, _ := strings.Cut(q.Header.Get("Content-Type"), ";")

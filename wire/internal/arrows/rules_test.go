@@ -20,13 +20,14 @@ var rooms = map[string][]string{
 const serdes = "client/serde"
 
 // free are folders that may import any room.
-var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples"}
+var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples",
+	"fakebroker/internal/schemajson"}
 
 // floors are the packages below fakebroker/internal by height: each may import those of lower floors only, and what lies
 // below its own folder.
 var floors = [][]string{
 	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "bug", "replay", "loggers", "prometheus", "when",
-		"errno", "profile"},
+		"errno", "profile", "hostguard"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"}, // it speaks of a record's state in the words of share
@@ -72,7 +73,7 @@ var modules = map[string][]string{
 	// Readers of schemas, for the registry and the serde of each format: who imports client carries none of them.
 	"github.com/twmb/avro":                     {"fakebroker/registry", "client/serde/avroserde", testFiles},
 	"github.com/bufbuild/protocompile":         {"fakebroker/registry", "client/serde/protoserde", testFiles},
-	"google.golang.org/protobuf":               {"fakebroker/registry", "client/serde/protoserde", testFiles},
+	"google.golang.org/protobuf":               {"fakebroker/registry", "fakebroker/internal/schemajson", "client/serde/protoserde", testFiles},
 	"github.com/santhosh-tekuri/jsonschema/v6": {"fakebroker/registry", "client/serde/jsonserde", testFiles},
 }
 
