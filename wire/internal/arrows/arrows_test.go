@@ -47,7 +47,7 @@ func TestBrokerPackagesImportLowerFloors(t *testing.T) {
 			}
 		}
 		rest, ok := strings.CutPrefix(s.folder, internal)
-		if !ok {
+		if !ok || within(s.folder, free) { // not a part of the broker, which cannot import it: it has no floor
 			continue
 		}
 		from := room(rest)
@@ -67,7 +67,7 @@ func TestBrokerPackagesImportLowerFloors(t *testing.T) {
 				}
 				continue
 			}
-			if to := room(rest); to != from && (height[to] >= height[from] || slices.Contains(never[from], to)) {
+			if to := room(rest); within(folder, free) || to != from && (height[to] >= height[from] || slices.Contains(never[from], to)) {
 				t.Errorf("%s: %s may not import %s", &s, from, to)
 			}
 		}

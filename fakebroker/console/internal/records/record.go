@@ -20,6 +20,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
@@ -76,7 +77,7 @@ const (
 // Decode returns a record for people.
 func (s Source) Decode(ctx context.Context, r consumer.Record) Record {
 	out := Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Headers: []Header{},
-		Key: s.data(ctx, r, "key", r.Key), Value: s.data(ctx, r, "value", r.Value)}
+		Key: s.data(ctx, r, schemajson.Key, r.Key), Value: s.data(ctx, r, schemajson.Value, r.Value)}
 	if year := r.Timestamp.UTC().Year(); year >= 0 && year <= 9999 { // JSON has no others; some producers write nanoseconds
 		out.Time = r.Timestamp.UTC()
 	}
@@ -86,16 +87,13 @@ func (s Source) Decode(ctx context.Context, r consumer.Record) Record {
 	return out
 }
 
-func (s Source) data(ctx context.Context, r consumer.Record, side string, b []byte) Data {
-	if s.Registry == nil || b == nil {
+func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Side, b []byte) Data {
+	if s.Registry == nil {
 		return plain(b)
 	}
-	frame, err := s.Registry.Frame(ctx, r.Topic+"-"+side, b, r.Headers.Get("__"+side+"_schema_id"))
+	text, frame, err := schemajson.Decode(ctx, s.Registry, r.Topic, side, b, r.Headers)
 	if frame != nil {
-		var text []byte
-		if text, err = frame.Decode(b); err == nil {
-			return Data{Format: JSON, Text: string(text), Size: len(b), Schema: frame.String(), Frame: frame}
-		}
+		return Data{Format: JSON, Text: string(text), Size: len(b), Schema: frame.String(), Frame: frame}
 	}
 	d := plain(b)
 	if err != nil {
