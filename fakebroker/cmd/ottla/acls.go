@@ -39,25 +39,6 @@ func parseResource(text string) (r acl.Resource, err error) {
 	return r, nil
 }
 
-// parsePrincipal takes a name without a type for a user.
-func parsePrincipal(text string) string {
-	if text != "" && !strings.Contains(text, ":") {
-		return "User:" + text
-	}
-	return text
-}
-
-func parseOperations(names string) (all []acl.Operation, err error) {
-	for name := range strings.SplitSeq(names, ",") {
-		o, err := acl.ParseOperation(name)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, o)
-	}
-	return all, nil
-}
-
 func aclTable(rules acl.Rules) *table {
 	t := newTable("principal", "permission", "operation", "resource", "name", "pattern", "host")
 	for _, r := range rules {
@@ -82,7 +63,7 @@ func (c *aclsListCmd) Run(ctx context.Context, io streams) error {
 	if c.Resource != "" {
 		r, err := parseResource(c.Resource)
 		if err != nil {
-			return &exitError{exitUsage, fmt.Errorf("acls list: %w", err)}
+			return usageError(fmt.Errorf("acls list: %w", err))
 		}
 		filter.Type, filter.Name, filter.Pattern = r.Type, r.Name, acl.Match
 		if r.Pattern == acl.Prefixed {
@@ -117,7 +98,7 @@ func (c *aclsSetCmd) Run(ctx context.Context, io streams) error {
 	r, err := parseResource(c.Resource)
 	operations, err2 := parseOperations(c.Operations)
 	if err = errors.Join(err, err2); err != nil {
-		return &exitError{exitUsage, fmt.Errorf("acls set: %w", err)}
+		return usageError(fmt.Errorf("acls set: %w", err))
 	}
 	rules := acl.Allow(parsePrincipal(c.Principal), r, operations...)
 	if c.Deny {
@@ -163,7 +144,7 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io streams) error {
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
-		return &exitError{exitUsage, fmt.Errorf("acls delete: %w", err)}
+		return usageError(fmt.Errorf("acls delete: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		rules, err := s.adm.DescribeACLs(ctx, filter)
@@ -201,7 +182,7 @@ func (c *aclsCheckCmd) Run(ctx context.Context, io streams) error {
 		err = fmt.Errorf("%q is a pattern: name one resource", c.Resource)
 	}
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("acls check: %w", err)}
+		return usageError(fmt.Errorf("acls check: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		rules, err := s.adm.DescribeACLs(ctx, acl.Filter{Type: r.Type, Name: r.Name, Pattern: acl.Match})

@@ -26,10 +26,10 @@ type clientMetricsListCmd struct {
 
 // Run lists subscriptions by name.
 func (c *clientMetricsListCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error { return s.printClientMetrics(ctx, io, c.Output, c.Names...) })
+	return c.on(ctx, io, func(s *session) error { return printClientMetrics(ctx, s, io, c.Output, c.Names...) })
 }
 
-func (s *session) printClientMetrics(ctx context.Context, io streams, form string, names ...string) error {
+func printClientMetrics(ctx context.Context, s *session, io streams, form string, names ...string) error {
 	rows, err := s.adm.DescribeClientMetrics(ctx, names...)
 	t := newTable("name", "interval", "metrics", "match")
 	for _, r := range rows {
@@ -61,7 +61,7 @@ func (c *clientMetricsSetCmd) Run(ctx context.Context, io streams) error {
 		if err != nil {
 			return err
 		}
-		return s.printClientMetrics(ctx, io, c.Output, c.Name)
+		return printClientMetrics(ctx, s, io, c.Output, c.Name)
 	})
 }
 
@@ -75,16 +75,16 @@ type clientMetricsDeleteCmd struct {
 // Run deletes subscriptions and prints those that are left.
 func (c *clientMetricsDeleteCmd) Run(ctx context.Context, io streams) error {
 	return c.on(ctx, io, func(s *session) error {
-		err := s.knowsClientMetrics(ctx, c.Names)
+		err := checkSubscriptionsExist(ctx, s, c.Names)
 		if err == nil {
 			_, err = s.adm.DeleteClientMetrics(ctx, c.Names...)
 		}
-		return errors.Join(err, s.printClientMetrics(ctx, io, c.Output))
+		return errors.Join(err, printClientMetrics(ctx, s, io, c.Output))
 	})
 }
 
-// knowsClientMetrics returns an error if a subscription does not exist: brokers delete it without a word.
-func (s *session) knowsClientMetrics(ctx context.Context, names []string) error {
+// checkSubscriptionsExist returns an error if a subscription does not exist: brokers delete it without a word.
+func checkSubscriptionsExist(ctx context.Context, s *session, names []string) error {
 	all, err := s.adm.ListConfigResources(ctx, admin.ClientMetricsResource)
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (s *session) knowsClientMetrics(ctx context.Context, names []string) error 
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return &unknownName{kind: "subscription", name: name, meant: nearest(name, known), todo: "see 'ottla client-metrics list'"}
+			return notFound("subscription", name, known, "see 'ottla client-metrics list'", nil)
 		}
 	}
 	return nil

@@ -91,7 +91,7 @@ func typed(t *testing.T, stdin string, args ...string) (code int, stdout, stderr
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out, errs bytes.Buffer
-	code = run(ctx, args, streams{strings.NewReader(stdin), &out, &errs})
+	code = run(ctx, args, streams{in: strings.NewReader(stdin), out: &out, err: &errs})
 	return code, out.String(), errs.String()
 }
 

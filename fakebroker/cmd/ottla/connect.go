@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"os"
@@ -27,7 +28,7 @@ type connection struct {
 	CommandConfig string            `name:"command-config" placeholder:"FILE" help:"A properties file of a Java client, for TLS and logins, for example."`
 	Property      map[string]string `name:"property" short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set one property by Kafka's name. It wins over the file (may be repeated)."`
 
-	logger *slog.Logger // of the client. Nil: commands print what matters themselves
+	logger *slog.Logger `kong:"-"` // of the client. Nil: commands print what matters themselves
 }
 
 const (
@@ -100,7 +101,7 @@ func (c *connection) wrong(err error) error {
 	if c.CommandConfig != "" {
 		err = fmt.Errorf("%w\nottla: the properties come from %s and -X", err, c.CommandConfig)
 	}
-	return &exitError{exitUsage, err}
+	return usageError(err)
 }
 
 // configure writes properties to every configuration that they are for.
@@ -167,9 +168,9 @@ func (s *session) reach(ctx context.Context, io streams, patience time.Duration,
 				err = cause // what a connection failed of says more than that time is over
 			}
 			if errors.Is(err, client.ErrAuth) { // it says what to do
-				return &exitError{exitConnect, fmt.Errorf("cannot connect to %s: %w", seeds, err)}
+				return withExitCode(exitConnect, fmt.Errorf("cannot connect to %s: %w", seeds, err))
 			}
-			return &exitError{exitConnect, fmt.Errorf("cannot connect to %s: %w\nottla: is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or OTTLA_BOOTSTRAP for another one, and --command-config FILE or -X key=value for TLS and logins", seeds, err)}
+			return withExitCode(exitConnect, fmt.Errorf("cannot connect to %s: %w\nottla: is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or OTTLA_BOOTSTRAP for another one, and --command-config FILE or -X key=value for TLS and logins", seeds, err))
 		}
 	}
 }
@@ -211,7 +212,12 @@ func (c *connection) on(ctx context.Context, io streams, work func(s *session) e
 	defer s.close(ctx)
 	err = work(s)
 	if errors.Is(err, client.ErrAuth) {
-		return &exitError{exitConnect, err}
+		return withExitCode(exitConnect, err)
 	}
 	return err
+}
+
+// warningsTo is a logger for commands that wait for records, and have to say why none come.
+func warningsTo(w io.Writer) *slog.Logger {
+	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }

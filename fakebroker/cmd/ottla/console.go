@@ -37,7 +37,7 @@ func (c *consoleCmd) Run(ctx context.Context, io streams) error {
 	if errno.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("port %d for the console is taken: use another --port (0 takes a free one)", c.Port)
 	} else if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("--listen takes a host of this machine, and --port its port: %w", err)}
+		return usageError(fmt.Errorf("--listen takes a host of this machine, and --port its port: %w", err))
 	}
 	defer l.Close()
 	address := c.address(l.Addr().(*net.TCPAddr))
@@ -46,7 +46,7 @@ func (c *consoleCmd) Run(ctx context.Context, io streams) error {
 		pages, err := console.New(s.cl, console.RegistryClient(schemas), console.Token(c.Token), console.Logger(slog.New(log)),
 			func(cfg *console.Config) { cfg.ReadOnly = c.ReadOnly })
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return usageError(err)
 		}
 		defer pages.Close()
 		srv := &http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(log, slog.LevelWarn)}

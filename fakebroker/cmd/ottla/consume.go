@@ -33,11 +33,11 @@ type consumeCmd struct {
 func (c *consumeCmd) Run(ctx context.Context, std streams) error {
 	where, err := c.where(time.Now())
 	if err := cmp.Or(c.checkShare(), err); err != nil {
-		return &exitError{exitUsage, fmt.Errorf("consume: %w", err)}
+		return usageError(fmt.Errorf("consume: %w", err))
 	}
 	show, err := newPrinter(c.Output, c.Format, std.out)
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("consume: %w", err)}
+		return usageError(fmt.Errorf("consume: %w", err))
 	}
 	if c.ShareGroup != "" {
 		return c.share(ctx, std, show)
@@ -60,7 +60,7 @@ func (c *consumeCmd) Run(ctx context.Context, std streams) error {
 		}
 		r, err := consumer.New(s.cl, func(c *consumer.Config) { *c = cfg })
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return usageError(err)
 		}
 		err = c.read(ctx, r, show)
 		if ended := show.end(); err == nil {
@@ -73,7 +73,7 @@ func (c *consumeCmd) Run(ctx context.Context, std streams) error {
 // assign makes the consumer read partitions on its own.
 func (c *consumeCmd) assign(ctx context.Context, s *session, cfg *consumer.Config, where places) error {
 	cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
-	starts, err := s.starts(ctx, c.Topics, c.Partition, where, cfg.Isolation)
+	starts, err := startOffsets(ctx, s, c.Topics, c.Partition, where, cfg.Isolation)
 	cfg.Assigned = starts
 	return err
 }
@@ -105,8 +105,8 @@ func (c *consumeCmd) read(ctx context.Context, r *consumer.Consumer, show *print
 	return nil
 }
 
-// starts finds the partitions to read and where they start.
-func (s *session) starts(ctx context.Context, names []string, only []int32, from places, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
+// startOffsets finds the partitions to read and where they start.
+func startOffsets(ctx context.Context, s *session, names []string, only []int32, from places, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
 	topics, _ := s.adm.DescribeTopics(ctx, names...) // errors are in the rows
 	if err := s.topicErrors(ctx, topics); err != nil {
 		return nil, err

@@ -14,9 +14,9 @@ func (c *consumeCmd) subscribe(ctx context.Context, s *session, cfg *consumer.Co
 	cfg.Group.ID, cfg.Topics = c.Group, c.Topics
 	switch {
 	case len(c.Partition) > 0:
-		return &exitError{exitUsage, errors.New("consume: use either -p or -g: the group assigns the partitions")}
+		return usageError(errors.New("consume: use either -p or -g: the group assigns the partitions"))
 	case where.single != nil || where.kind == atOffset || where.kind == atLast:
-		return &exitError{exitUsage, fmt.Errorf("consume: with -g, -o can only be start, end or @TIME: to move committed offsets, use 'ottla groups reset-offsets %s'", c.Group)}
+		return usageError(fmt.Errorf("consume: with -g, -o can only be start, end or @TIME: to move committed offsets, use 'ottla groups reset-offsets %s'", c.Group))
 	case where.kind == atStart:
 		cfg.From = consumer.Earliest
 	case where.kind == atTime:

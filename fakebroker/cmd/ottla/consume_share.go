@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer"
@@ -41,20 +39,15 @@ func (c *consumeCmd) share(ctx context.Context, std streams, show *printer) erro
 		if err := s.topicErrors(ctx, topics); err != nil {
 			return err
 		}
-		_, err := s.takeFromQueue(ctx, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
+		_, err := takeFromQueue(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
 			return cmp.Or(show.record(&d.Record), show.flush())
 		})
 		return cmp.Or(err, show.end())
 	})
 }
 
-// warningsTo is a logger for commands that wait for records, and have to say why none come.
-func warningsTo(w io.Writer) *slog.Logger {
-	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
-}
-
 // takeFromQueue prints records, and answers for each when it is printed. It ends after count records, unless that is zero.
-func (s *session) takeFromQueue(ctx context.Context, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
+func takeFromQueue(ctx context.Context, s *session, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
 	cfg := s.consumer
 	cfg.Group.ID, cfg.ShareGroup, cfg.Topics = "", group, topics
 	if count > 0 { // a record that is fetched and not printed loses one of its deliveries
@@ -62,7 +55,7 @@ func (s *session) takeFromQueue(ctx context.Context, group string, topics []stri
 	}
 	r, err := consumer.New(s.cl, func(c *consumer.Config) { *c = cfg })
 	if err != nil {
-		return 0, &exitError{exitUsage, err}
+		return 0, usageError(err)
 	}
 	defer func() { err = cmp.Or(r.Close(), err) }()
 	for d, err := range r.Deliveries(ctx) {

@@ -27,8 +27,8 @@ type devCmd struct {
 	serveCmd
 	redpandaFlags
 
-	keptIn            string // the data folders that the user has named
-	setup             *compose.Setup
+	keptIn            string         // the data folders that the user has named
+	setup             *compose.Setup `kong:"-"`
 	registry, console site
 }
 
@@ -53,7 +53,7 @@ func (c *devCmd) Run(ctx context.Context, io streams) error {
 		fmt.Fprintf(io.err, "ottla: %s\n", warning)
 	}
 	if err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	defer c.registry.close()
 	if err := c.registry.listen(); err != nil {

@@ -22,7 +22,7 @@ import (
 // beside runs registry and console beside a cluster, until ctx ends.
 func (c *devCmd) beside(ctx context.Context, std streams, k devBrokers, page *metricsPage) error {
 	if len(k.addrs) == 0 {
-		return &exitError{exitUsage, errors.New("registry and console need a broker: run a controller alone with 'ottla serve'")}
+		return usageError(errors.New("registry and console need a broker: run a controller alone with 'ottla serve'"))
 	}
 	log := c.logger(std)
 	running, end := context.WithCancelCause(ctx)
@@ -36,7 +36,7 @@ func (c *devCmd) beside(ctx context.Context, std streams, k devBrokers, page *me
 	defer cl.Close()
 	for _, t := range c.setup.Topics {
 		if _, err := admin.New(cl).CreateTopics(ctx, t); err != nil && !errors.Is(err, errcode.TopicAlreadyExists) {
-			return &exitError{exitUsage, fmt.Errorf("KAFKA_CREATE_TOPICS: %w", err)}
+			return usageError(fmt.Errorf("KAFKA_CREATE_TOPICS: %w", err))
 		}
 	}
 	metrics := metricsHandler(k.metrics)

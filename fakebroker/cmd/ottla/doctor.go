@@ -95,7 +95,7 @@ func (v *visit) say(f finding) error {
 	if f.advice == "" {
 		f.advice = "the cause is above: " + f.step
 	}
-	return &exitError{cmp.Or(f.code, exitConnect), errors.New(f.advice)}
+	return withExitCode(cmp.Or(f.code, exitConnect), errors.New(f.advice))
 }
 
 func (v *visit) ok(step, format string, args ...any) error {

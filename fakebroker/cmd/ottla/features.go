@@ -47,7 +47,7 @@ func (c *featuresSetCmd) Run(ctx context.Context, io streams) error {
 		name, text, _ := strings.Cut(arg, "=")
 		level, err := strconv.ParseUint(text, 10, 15)
 		if err != nil {
-			return &exitError{exitUsage, fmt.Errorf("features set: %s: expected FEATURE=LEVEL, such as kraft.version=1", arg)}
+			return usageError(fmt.Errorf("features set: %s: expected FEATURE=LEVEL, such as kraft.version=1", arg))
 		}
 		changes = append(changes, admin.FeatureChange{Name: name, Level: int16(level)})
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 
 	"github.com/ottla-kafka/ottla/admin"
 )
@@ -23,8 +22,8 @@ type groupNames struct {
 	Groups []string `arg:"" optional:"" name:"group" help:"Group names. Default: all groups."`
 }
 
-// groupsAsked are the groups named, or all.
-func (s *session) groupsAsked(ctx context.Context, names []string) ([]string, error) {
+// namedOrAllGroups are the groups named, or all.
+func namedOrAllGroups(ctx context.Context, s *session, names []string) ([]string, error) {
 	if len(names) > 0 {
 		return names, nil
 	}
@@ -35,9 +34,9 @@ func (s *session) groupsAsked(ctx context.Context, names []string) ([]string, er
 	return names, err
 }
 
-// describe describes the groups asked for; those that failed are in the error, the others in the rows.
-func (s *session) describe(ctx context.Context, names []string) ([]admin.Group, error) {
-	asked, err := s.groupsAsked(ctx, names)
+// describeGroups describes the groups asked for; those that failed are in the error, the others in the rows.
+func describeGroups(ctx context.Context, s *session, names []string) ([]admin.Group, error) {
+	asked, err := namedOrAllGroups(ctx, s, names)
 	rows, _ := s.adm.DescribeGroups(ctx, asked...) // errors are in the rows
 	errs, good := []error{err}, rows[:0]
 	for _, g := range rows {
@@ -50,10 +49,10 @@ func (s *session) describe(ctx context.Context, names []string) ([]admin.Group, 
 	return good, joinLines(errs)
 }
 
-// lag is describe with lags. A group whose offsets cannot be read is left out, a partition of which something is not known
+// describeLag is describe with lags. A group whose offsets cannot be read is left out, a partition of which something is not known
 // is not.
-func (s *session) lag(ctx context.Context, names []string) ([]admin.GroupLag, error) {
-	asked, err := s.groupsAsked(ctx, names)
+func describeLag(ctx context.Context, s *session, names []string) ([]admin.GroupLag, error) {
+	asked, err := namedOrAllGroups(ctx, s, names)
 	rows, _ := s.adm.Lag(ctx, asked...) // errors are in the rows
 	errs, good := []error{err}, rows[:0]
 	for _, g := range rows {
@@ -67,18 +66,4 @@ func (s *session) lag(ctx context.Context, names []string) ([]admin.GroupLag, er
 		good = append(good, g)
 	}
 	return good, joinLines(unique(errs))
-}
-
-// unique drops errors that are there already: rows of one request share its error.
-func unique(errs []error) (out []error) {
-	for _, err := range errs {
-		seen := false
-		for _, other := range out {
-			seen = seen || errors.Is(other, err)
-		}
-		if !seen {
-			out = append(out, err)
-		}
-	}
-	return out
 }

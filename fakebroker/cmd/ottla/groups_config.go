@@ -23,7 +23,7 @@ func (c *groupsConfigCmd) Run(ctx context.Context, io streams) error {
 	for _, arg := range c.Set {
 		key, value, ok := strings.Cut(arg, "=")
 		if !ok {
-			return &exitError{exitUsage, fmt.Errorf("groups config: %s: expected KEY=VALUE", arg)}
+			return usageError(fmt.Errorf("groups config: %s: expected KEY=VALUE", arg))
 		}
 		change := admin.ConfigChange{Resource: admin.GroupConfigs(c.Group), Name: key, Value: value}
 		if value == "" {

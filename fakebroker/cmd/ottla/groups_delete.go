@@ -20,14 +20,14 @@ type groupsDeleteCmd struct {
 // Run prints state and offsets of the groups, and deletes them if told to. Those that fail do not keep the others.
 func (c *groupsDeleteCmd) Run(ctx context.Context, io streams) error {
 	return c.on(ctx, io, func(s *session) error {
-		groups, failed := s.describe(ctx, c.Groups)
+		groups, failed := describeGroups(ctx, s, c.Groups)
 		errs, names := []error{failed}, []string{}
 		for _, g := range groups {
 			names = append(names, g.ID)
 		}
 		offsets := map[string]int{}
 		for _, g := range groups {
-			n, err := s.countOffsets(ctx, g)
+			n, err := countOffsets(ctx, s, g)
 			offsets[g.ID], errs = n, append(errs, err)
 		}
 		deleted := map[string]bool{}
@@ -54,7 +54,7 @@ func (c *groupsDeleteCmd) Run(ctx context.Context, io streams) error {
 }
 
 // countOffsets counts the partitions in which a group has an offset.
-func (s *session) countOffsets(ctx context.Context, g admin.Group) (int, error) {
+func countOffsets(ctx context.Context, s *session, g admin.Group) (int, error) {
 	if g.Type == admin.ShareGroup {
 		rows, err := s.adm.ListShareGroupOffsets(ctx, g.ID)
 		return len(rows), err

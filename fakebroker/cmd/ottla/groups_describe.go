@@ -12,7 +12,7 @@ type groupsDescribeCmd struct {
 // Run prints what a group as a whole is like.
 func (c *groupsDescribeCmd) Run(ctx context.Context, io streams) error {
 	return c.on(ctx, io, func(s *session) error {
-		groups, err := s.lag(ctx, c.Groups)
+		groups, err := describeLag(ctx, s, c.Groups)
 		t := newTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator")
 		for _, row := range groups {
 			g := row.Group

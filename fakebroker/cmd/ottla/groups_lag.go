@@ -17,7 +17,7 @@ func (c *groupsLagCmd) Run(ctx context.Context, io streams) error {
 		wanted[t] = true
 	}
 	return c.on(ctx, io, func(s *session) error {
-		groups, err := s.lag(ctx, c.Groups)
+		groups, err := describeLag(ctx, s, c.Groups)
 		t := newTable("group", "topic", "partition", "committed", "end", "lag", "client_id", "host", "member_id")
 		for _, g := range groups {
 			for _, p := range g.Partitions {

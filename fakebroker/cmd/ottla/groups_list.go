@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
 )
@@ -24,30 +23,20 @@ var (
 	groupTypes  = []string{"Classic", "Consumer", "Share", "Streams"}
 )
 
-// oneOf is the word as it is in the list, whatever its case.
-func oneOf(flag, word string, list []string) (string, error) {
-	for _, known := range list {
-		if strings.EqualFold(word, known) {
-			return known, nil
-		}
-	}
-	return "", fmt.Errorf("%s %s: expected one of %s", flag, word, strings.Join(list, ", "))
-}
-
 // Run lists groups by name.
 func (c *groupsListCmd) Run(ctx context.Context, io streams) error {
 	filter := admin.GroupFilter{Protocols: c.Protocol}
 	for _, s := range c.State {
 		state, err := oneOf("--state", s, groupStates)
 		if err != nil {
-			return &exitError{exitUsage, fmt.Errorf("groups list: %w", err)}
+			return usageError(fmt.Errorf("groups list: %w", err))
 		}
 		filter.States = append(filter.States, admin.GroupState(state))
 	}
 	for _, t := range c.Type {
 		kind, err := oneOf("--type", t, groupTypes)
 		if err != nil {
-			return &exitError{exitUsage, fmt.Errorf("groups list: %w", err)}
+			return usageError(fmt.Errorf("groups list: %w", err))
 		}
 		filter.Types = append(filter.Types, admin.GroupType(kind))
 	}

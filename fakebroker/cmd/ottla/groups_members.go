@@ -12,7 +12,7 @@ type groupsMembersCmd struct {
 // Run prints the members by group and client.
 func (c *groupsMembersCmd) Run(ctx context.Context, io streams) error {
 	return c.on(ctx, io, func(s *session) error {
-		groups, err := s.describe(ctx, c.Groups)
+		groups, err := describeGroups(ctx, s, c.Groups)
 		t := newTable("group", "client_id", "host", "instance_id", "member_id", "epoch", "topics", "assigned", "target")
 		for _, g := range groups {
 			for _, m := range g.Members {

@@ -34,7 +34,7 @@ type resetPlace struct {
 func (c *groupsResetCmd) Run(ctx context.Context, io streams) error {
 	to, err := c.place(time.Now())
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("groups reset-offsets: %w", err)}
+		return usageError(fmt.Errorf("groups reset-offsets: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		partitions, err := s.partitionsOf(ctx, c.Topic)
@@ -85,25 +85,4 @@ func (c *resetPlace) place(now time.Time) (admin.Where, error) {
 		return admin.AtOffset(*c.ToOffset), nil
 	}
 	return admin.Where{}, errors.New("a place is missing: use --to-earliest, --to-latest, --to-current, --to-datetime, --by-duration, --shift-by or --to-offset")
-}
-
-// partitionsOf returns the partitions of --topic: all of a topic unless it names some.
-func (s *session) partitionsOf(ctx context.Context, args []string) (list []admin.TopicPartition, err error) {
-	for _, arg := range args {
-		some, name, err := topicOrPartitions(arg)
-		if err != nil {
-			return nil, &exitError{exitUsage, fmt.Errorf("--topic %s: %w", arg, err)}
-		}
-		if list = append(list, some...); name == "" {
-			continue
-		}
-		topics, _ := s.adm.DescribeTopics(ctx, name) // errors are in the rows
-		if err := s.topicErrors(ctx, topics); err != nil {
-			return nil, err
-		}
-		for _, p := range topics[0].Partitions {
-			list = append(list, admin.TopicPartition{Topic: name, Partition: p.ID})
-		}
-	}
-	return list, nil
 }

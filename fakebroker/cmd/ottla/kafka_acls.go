@@ -52,7 +52,7 @@ func (c *kafkaACLsCmd) Run(ctx context.Context, io streams) error {
 		err = c.check(on)
 	}
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("kafka-acls: %w", err)}
+		return usageError(fmt.Errorf("kafka-acls: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		switch {

@@ -54,7 +54,7 @@ func (c *kafkaClientMetricsCmd) check() error {
 // Run does one of the four.
 func (c *kafkaClientMetricsCmd) Run(ctx context.Context, io streams) error {
 	if err := c.check(); err != nil {
-		return &exitError{exitUsage, fmt.Errorf("kafka-client-metrics: %w", err)}
+		return usageError(fmt.Errorf("kafka-client-metrics: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		switch {

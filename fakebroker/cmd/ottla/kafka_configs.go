@@ -97,7 +97,7 @@ func (c *kafkaConfigsCmd) Run(ctx context.Context, io streams) error {
 		set, passwords, err = parseConfigs(strings.Join(c.AddConfig, ","))
 	}
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("kafka-configs: %w", err)}
+		return usageError(fmt.Errorf("kafka-configs: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		if c.Describe {
@@ -132,17 +132,17 @@ func (c *kafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *session, 
 		}
 	}
 	if len(passwords)+len(req.Deletions) > 0 && (len(on) > 1 || on[0].kind != "users" || on[0].name == admin.DefaultQuota) {
-		return &exitError{exitUsage, errors.New("kafka-configs: a password is for one user: --entity-type users --entity-name NAME")}
+		return usageError(errors.New("kafka-configs: a password is for one user: --entity-type users --entity-name NAME"))
 	}
 	for _, d := range req.Deletions { // a request may name a user once
-		if err := s.alterScram(ctx, &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{d}}); err != nil {
+		if err := alterScram(ctx, s, &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{d}}); err != nil {
 			return err
 		}
 	}
 	for _, p := range passwords {
 		up, err := p.credential(on[0].name)
 		if err == nil {
-			err = s.alterScram(ctx, &message.AlterUserScramCredentialsRequest{Upsertions: []message.ScramCredentialUpsertion{up}})
+			err = alterScram(ctx, s, &message.AlterUserScramCredentialsRequest{Upsertions: []message.ScramCredentialUpsertion{up}})
 		}
 		if err != nil {
 			return err
@@ -161,7 +161,7 @@ func (c *kafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *session, 
 	return nil
 }
 
-func (s *session) alterScram(ctx context.Context, req *message.AlterUserScramCredentialsRequest) error {
+func alterScram(ctx context.Context, s *session, req *message.AlterUserScramCredentialsRequest) error {
 	resp, err := s.cl.Request(ctx, client.Controller(), req)
 	if err != nil {
 		return err

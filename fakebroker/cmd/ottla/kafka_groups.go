@@ -62,11 +62,11 @@ func (o *optionalWord) Decode(ctx *kong.DecodeContext) error {
 func (c *kafkaGroups) run(ctx context.Context, std streams, kind admin.GroupType, topics bool, act func(context.Context, []admin.Group) error) error {
 	switch {
 	case !c.List && len(c.Group) == 0 && !c.AllGroups:
-		return &exitError{exitUsage, errors.New("name the groups with --group or --all-groups")}
+		return usageError(errors.New("name the groups with --group or --all-groups"))
 	case c.DeleteOffsets && len(c.Group) != 1:
-		return &exitError{exitUsage, errors.New("--delete-offsets takes one --group")}
+		return usageError(errors.New("--delete-offsets takes one --group"))
 	case !topics && (c.DeleteOffsets || c.ResetOffsets && c.FromFile == ""):
-		return &exitError{exitUsage, errors.New("name the topics whose offsets are meant; --help has the flags")}
+		return usageError(errors.New("name the topics whose offsets are meant; --help has the flags"))
 	}
 	return c.on(ctx, std, func(s *session) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Millisecond)

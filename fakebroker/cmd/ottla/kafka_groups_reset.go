@@ -48,13 +48,13 @@ func (c *kafkaGroups) plan(ctx context.Context, group string, partitions []admin
 	if c.FromFile == "" {
 		to, err := c.place(time.Now())
 		if err != nil {
-			return admin.ResetPlan{}, &exitError{exitUsage, err}
+			return admin.ResetPlan{}, usageError(err)
 		}
 		return c.s.adm.PlanReset(ctx, group, to, partitions...)
 	}
 	partitions, offsets, err := readExport(c.FromFile, group)
 	if err != nil {
-		return admin.ResetPlan{}, &exitError{exitUsage, fmt.Errorf("--from-file %s: %w", c.FromFile, err)}
+		return admin.ResetPlan{}, usageError(fmt.Errorf("--from-file %s: %w", c.FromFile, err))
 	}
 	plan, err := c.s.adm.PlanReset(ctx, group, admin.Latest, partitions...)
 	for i, r := range plan.Rows {

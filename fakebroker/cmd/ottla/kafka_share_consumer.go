@@ -64,7 +64,7 @@ func (c *kafkaShareConsumerCmd) format() (map[string]string, error) {
 func (c *kafkaShareConsumerCmd) Run(ctx context.Context, std streams) error {
 	format, err := c.format()
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("kafka-console-share-consumer: %w", err)}
+		return usageError(fmt.Errorf("kafka-console-share-consumer: %w", err))
 	}
 	ack := "accept"
 	if c.Reject {
@@ -82,7 +82,7 @@ func (c *kafkaShareConsumerCmd) Run(ctx context.Context, std streams) error {
 		defer stop(nil)
 		timer := time.AfterFunc(quiet, func() { stop(io.EOF) })
 		defer timer.Stop()
-		n, err := s.takeFromQueue(ctx, cmp.Or(c.Group, s.consumer.Group.ID, "console-share-consumer"), []string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
+		n, err := takeFromQueue(ctx, s, cmp.Or(c.Group, s.consumer.Group.ID, "console-share-consumer"), []string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
 			timer.Reset(quiet)
 			_, err := io.WriteString(std.out, consoleLine(format, d))
 			return err

@@ -53,7 +53,7 @@ func (c *kafkaTokensCmd) Run(ctx context.Context, io streams) error {
 		}
 	}
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("kafka-delegation-tokens: %w", err)}
+		return usageError(fmt.Errorf("kafka-delegation-tokens: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		switch {

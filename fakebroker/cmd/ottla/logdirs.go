@@ -74,7 +74,7 @@ func (c *logDirsMoveCmd) Run(ctx context.Context, io streams) error {
 			err = fmt.Errorf("expected NAME:P,P..., such as %s:0", whole)
 		}
 		if err != nil {
-			return &exitError{exitUsage, fmt.Errorf("log-dirs move: %s: %w", arg, err)}
+			return usageError(fmt.Errorf("log-dirs move: %s: %w", arg, err))
 		}
 		for _, p := range some {
 			paths[p] = c.To

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"reflect"
@@ -16,15 +15,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
-)
-
-// Exit codes, the same for every command.
-const (
-	exitOK          = 0
-	exitFailed      = 1
-	exitUsage       = 2
-	exitConnect     = 3
-	exitInterrupted = 130
 )
 
 // cli is the command line; kong derives parsing and help from it.
@@ -69,21 +59,6 @@ const examples = `Start a cluster, write a record and read it:
     echo book | ottla produce orders
     ottla consume orders -e`
 
-// streams are where a command reads and writes: results go to out, everything else to err.
-type streams struct {
-	in       io.Reader
-	out, err io.Writer
-}
-
-// exitError carries the exit code of a failure that is not plain exitFailed.
-type exitError struct {
-	code int
-	err  error
-}
-
-func (e *exitError) Error() string { return e.err.Error() }
-func (e *exitError) Unwrap() error { return e.err }
-
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == seeds.KeepCommand { // called by the go command, for `ottla test`
 		if err := seeds.Keep(os.Args[2:]); err != nil {
@@ -93,7 +68,7 @@ func main() {
 		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := run(ctx, os.Args[1:], streams{os.Stdin, os.Stdout, os.Stderr})
+	code := run(ctx, os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr})
 	stop()
 	os.Exit(code)
 }
@@ -133,10 +108,7 @@ func run(ctx context.Context, args []string, io streams) int {
 			return exitInterrupted // by the user, who knows
 		}
 		fmt.Fprintf(io.err, "ottla: %v\n", err)
-		if e := (*exitError)(nil); errors.As(err, &e) {
-			return e.code
-		}
-		return exitFailed
+		return exitCode(err)
 	}
 	return exitOK
 }

@@ -37,7 +37,7 @@ type produceCmd struct {
 func (c *produceCmd) Run(ctx context.Context, io streams) error {
 	headers, err := c.headers()
 	if err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	return c.on(ctx, io, func(s *session) error {
 		c.configure(&s.producer)

@@ -22,11 +22,11 @@ type sink struct {
 // sink is a plain producer, or with --txn-id or transactional.id one transaction.
 func (c *produceCmd) sink(ctx context.Context, s *session) (*sink, error) {
 	if id := cmp.Or(c.TxnID, s.txn.ID); id != "" {
-		return s.transaction(ctx, id)
+		return transactionSink(ctx, s, id)
 	}
 	p, err := producer.New(s.cl, func(c *producer.Config) { *c = s.producer })
 	if err != nil {
-		return nil, &exitError{exitUsage, err}
+		return nil, usageError(err)
 	}
 	return &sink{submit: p.Submit, end: func(ctx context.Context, _ bool) error { return p.Shutdown(ctx) }}, nil
 }
@@ -34,12 +34,12 @@ func (c *produceCmd) sink(ctx context.Context, s *session) (*sink, error) {
 // errAborted says that readers with isolation.level=read_committed see nothing of what was written.
 var errAborted = errors.New("the transaction was aborted: nothing was written")
 
-// transaction is a sink that commits when all was read and written, and else aborts.
-func (s *session) transaction(ctx context.Context, id string) (*sink, error) {
+// transactionSink is a sink that commits when all was read and written, and else aborts.
+func transactionSink(ctx context.Context, s *session, id string) (*sink, error) {
 	cfg := s.txn
 	cfg.ID, cfg.Producer = id, s.producer
 	if err := cfg.Validate(); err != nil {
-		return nil, &exitError{exitUsage, err}
+		return nil, usageError(err)
 	}
 	session, err := txn.New(ctx, s.cl, id, func(c *txn.Config) { *c = cfg })
 	if err != nil {

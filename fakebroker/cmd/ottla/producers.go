@@ -27,12 +27,12 @@ type producersDescribeCmd struct {
 func (c *producersDescribeCmd) Run(ctx context.Context, io streams) error {
 	for _, arg := range c.Topics {
 		if _, _, err := topicOrPartitions(arg); err != nil {
-			return &exitError{exitUsage, fmt.Errorf("producers describe: %s: %w", arg, err)}
+			return usageError(fmt.Errorf("producers describe: %s: %w", arg, err))
 		}
 	}
 	return c.on(ctx, io, func(s *session) error {
 		partitions, failed := c.partitions(ctx, s)
-		rows, err := s.producers(ctx, c.Broker, partitions)
+		rows, err := describeProducers(ctx, s, c.Broker, partitions)
 		t := newTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "last_sequence", "last_write", "txn_start_offset")
 		for _, r := range rows {
 			for _, p := range r.Producers {
@@ -63,8 +63,8 @@ func (c *producersDescribeCmd) partitions(ctx context.Context, s *session) (list
 	return list, joinLines(errs)
 }
 
-// producers asks; partitions that failed are in the error, the others in the rows.
-func (s *session) producers(ctx context.Context, broker *int32, partitions []admin.TopicPartition) ([]admin.PartitionProducers, error) {
+// describeProducers asks; partitions that failed are in the error, the others in the rows.
+func describeProducers(ctx context.Context, s *session, broker *int32, partitions []admin.TopicPartition) ([]admin.PartitionProducers, error) {
 	var rows []admin.PartitionProducers
 	if broker != nil {
 		rows, _ = s.adm.DescribeProducersOn(ctx, *broker, partitions...) // errors are in the rows

@@ -18,10 +18,10 @@ type quorumCmd struct {
 	RemoveVoter removeVoterCmd       `cmd:"" help:"Take the vote from a controller."`
 }
 
-// onQuorum calls work with the quorum as it is now.
-func (c *connection) onQuorum(ctx context.Context, io streams, work func(*session, admin.Quorum) error) error {
+// withQuorum calls work with the quorum as it is now.
+func withQuorum(ctx context.Context, c *connection, io streams, work func(*session, admin.Quorum) error) error {
 	return c.on(ctx, io, func(s *session) error {
-		q, err := s.describeQuorum(ctx, io)
+		q, err := describeQuorum(ctx, s, io)
 		if err != nil {
 			return err
 		}
@@ -30,7 +30,7 @@ func (c *connection) onQuorum(ctx context.Context, io streams, work func(*sessio
 }
 
 // describeQuorum says so if that takes long, and gives up as soon as a command that cannot connect.
-func (s *session) describeQuorum(ctx context.Context, io streams) (admin.Quorum, error) {
+func describeQuorum(ctx context.Context, s *session, io streams) (admin.Quorum, error) {
 	asking, cancel := context.WithTimeout(ctx, s.patience)
 	defer cancel()
 	said := make(chan struct{})
@@ -56,7 +56,7 @@ type quorumDescribeCmd struct {
 
 // Run prints one row.
 func (c *quorumDescribeCmd) Run(ctx context.Context, io streams) error {
-	return c.onQuorum(ctx, io, func(_ *session, q admin.Quorum) error {
+	return withQuorum(ctx, &c.connection, io, func(_ *session, q admin.Quorum) error {
 		t := newTable("leader", "epoch", "high_watermark", "voters", "observers")
 		t.add(q.Leader, q.Epoch, known(q.HighWatermark), nodeIDs(q.Voters), nodeIDs(q.Observers))
 		return t.print(io.out, c.Output)
@@ -74,7 +74,7 @@ type quorumReplicationCmd quorumDescribeCmd
 
 // Run prints the voters, then the observers. The lag is the committed records that a node lacks.
 func (c *quorumReplicationCmd) Run(ctx context.Context, io streams) error {
-	return c.onQuorum(ctx, io, func(_ *session, q admin.Quorum) error {
+	return withQuorum(ctx, &c.connection, io, func(_ *session, q admin.Quorum) error {
 		t := newTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
 		for i, r := range append(q.Voters, q.Observers...) {
 			var role, folder, lag, fetched any = "follower", nil, nil, nil
@@ -104,9 +104,9 @@ type addVoterCmd struct {
 // Run takes the directory id from the observer with this id.
 func (c *addVoterCmd) Run(ctx context.Context, io streams) error {
 	if host, port := splitPort(c.Address); host == "" || port <= 0 {
-		return &exitError{exitUsage, fmt.Errorf("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address)}
+		return usageError(fmt.Errorf("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address))
 	}
-	return c.onQuorum(ctx, io, func(s *session, q admin.Quorum) error {
+	return withQuorum(ctx, &c.connection, io, func(s *session, q admin.Quorum) error {
 		if _, votes := replicaOf(q.Voters, c.ID); votes {
 			return fmt.Errorf("node %d is a voter already: if it has a new disk, use remove-voter first", c.ID)
 		}
@@ -132,7 +132,7 @@ type removeVoterCmd struct {
 
 // Run takes the directory id from the voter with this id.
 func (c *removeVoterCmd) Run(ctx context.Context, io streams) error {
-	return c.onQuorum(ctx, io, func(s *session, q admin.Quorum) error {
+	return withQuorum(ctx, &c.connection, io, func(s *session, q admin.Quorum) error {
 		r, found := replicaOf(q.Voters, c.ID)
 		switch {
 		case !found:

@@ -30,7 +30,7 @@ func (e entity) admin() admin.QuotaEntity {
 
 func (e entity) check(command string) error {
 	if e == (entity{}) {
-		return &exitError{exitUsage, fmt.Errorf("%s: say for whom: --user, --client or --ip", command)}
+		return usageError(fmt.Errorf("%s: say for whom: --user, --client or --ip", command))
 	}
 	return nil
 }
@@ -44,10 +44,10 @@ type quotasListCmd struct {
 
 // Run lists quotas by entity.
 func (c *quotasListCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error { return s.printQuotas(ctx, io, c.Output, c.admin()) })
+	return c.on(ctx, io, func(s *session) error { return printQuotas(ctx, s, io, c.Output, c.admin()) })
 }
 
-func (s *session) printQuotas(ctx context.Context, io streams, form string, filter admin.QuotaEntity) error {
+func printQuotas(ctx context.Context, s *session, io streams, form string, filter admin.QuotaEntity) error {
 	rows, err := s.adm.DescribeQuotas(ctx, filter)
 	t := newTable("user", "client", "ip", "quota", "value")
 	for _, q := range rows {
@@ -73,7 +73,7 @@ func (c *quotasSetCmd) Run(ctx context.Context, io streams) error {
 	}
 	return c.on(ctx, io, func(s *session) error {
 		_, err := s.adm.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Set: c.Quotas})
-		return errors.Join(err, s.printQuotas(ctx, io, c.Output, c.admin()))
+		return errors.Join(err, printQuotas(ctx, s, io, c.Output, c.admin()))
 	})
 }
 
@@ -92,6 +92,6 @@ func (c *quotasDeleteCmd) Run(ctx context.Context, io streams) error {
 	}
 	return c.on(ctx, io, func(s *session) error {
 		_, err := s.adm.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Remove: c.Quotas})
-		return errors.Join(err, s.printQuotas(ctx, io, c.Output, c.admin()))
+		return errors.Join(err, printQuotas(ctx, s, io, c.Output, c.admin()))
 	})
 }

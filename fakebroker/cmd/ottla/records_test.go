@@ -153,7 +153,7 @@ func TestConsumeFollowsUntilInterrupted(t *testing.T) {
 	r, w := io.Pipe()
 	ended := make(chan int, 1)
 	go func() { // ends by interrupt
-		ended <- run(ctx, []string{"consume", "orders", "-o", "start"}, streams{strings.NewReader(""), w, io.Discard})
+		ended <- run(ctx, []string{"consume", "orders", "-o", "start"}, streams{in: strings.NewReader(""), out: w, err: io.Discard})
 		w.Close()
 	}()
 	for _, v := range []string{"one", "two"} {
@@ -203,7 +203,7 @@ func TestProduceEndsSoonWhenItIsInterrupted(t *testing.T) {
 	var said bytes.Buffer
 	ended := make(chan int, 1)
 	go func() { // ends by interrupt
-		ended <- run(ctx, []string{"produce", "orders"}, streams{strings.NewReader("a\nb\n"), io.Discard, &said})
+		ended <- run(ctx, []string{"produce", "orders"}, streams{in: strings.NewReader("a\nb\n"), out: io.Discard, err: &said})
 	}()
 	require.NoError(t, full.Await(t.Context(), 1))
 	interrupt()

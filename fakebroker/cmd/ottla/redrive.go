@@ -28,7 +28,7 @@ func (c *redriveCmd) Run(ctx context.Context, io streams) error {
 	others := 0
 	if c.Error != "" {
 		if c.Group == "" {
-			return &exitError{exitUsage, errors.New("redrive: --error needs --group: otherwise a later run would miss the records that this one skips")}
+			return usageError(errors.New("redrive: --error needs --group: otherwise a later run would miss the records that this one skips"))
 		}
 		opts = append(opts, consumer.RedriveIf(func(r consumer.Record) bool {
 			wanted := strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error)

@@ -1,62 +1,7 @@
 package main
 
-import (
-	"cmp"
-	"errors"
-	"fmt"
-
-	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/serde"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
-)
-
-// registryCmd are the commands about schemas; each has a file.
+// registryCmd groups the commands of the schema registry.
 type registryCmd struct {
-	Serve    registryServeCmd    `cmd:"" help:"Run a schema registry in front of any Kafka cluster. Ctrl-C stops it."`
-	Subjects registrySubjectsCmd `cmd:"" help:"List subjects with their newest versions."`
-	Schema   registrySchemaCmd   `cmd:"" help:"Print the schema of a subject."`
-	Check    registryCheckCmd    `cmd:"" help:"Ask whether the registry would accept schemas, without registering them."`
-}
-
-const defaultRegistry = "http://localhost:8081"
-
-// registryAddress are the flags of commands that send requests to a registry.
-type registryAddress struct {
-	Registry      string            `name:"registry" short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"The registry: Confluent's, or that of 'ottla registry serve' (default: schema.registry.url of the properties, or http://localhost:8081). Credentials may be in the URL: http://USER:PASSWORD@HOST."`
-	CommandConfig string            `name:"command-config" placeholder:"FILE" help:"A properties file of a Java client, with keys such as schema.registry.url and basic.auth.user.info."`
-	Property      map[string]string `name:"property" short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set one property. It wins over the file (may be repeated)."`
-}
-
-// ask does work with a client of the registry.
-func (a *registryAddress) ask(work func(*seam.Client) error) error {
-	flags := connection{CommandConfig: a.CommandConfig, Property: a.Property}
-	r, err := flags.registry(a.Registry, defaultRegistry)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	if err = work(seam.Wrap(r)); errors.Is(err, seam.ErrUnreachable) {
-		return &exitError{exitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. Use -r URL or SCHEMA_REGISTRY_URL for another one", err)}
-	}
-	return err
-}
-
-// registry returns a client with the settings of the properties. Its URL is that of the flag, of the properties, or fallback.
-// Without any it returns nil.
-func (c *connection) registry(flag, fallback string) (*serde.Registry, error) {
-	properties, err := c.properties()
-	if err != nil {
-		return nil, &exitError{exitUsage, err}
-	}
-	address := cmp.Or(flag, properties["schema.registry.url"], fallback)
-	if address == "" {
-		return nil, nil
-	}
-	r, err := seam.Connect(serde.Properties(properties), serde.URL(address))
-	if wrong, ok := errors.AsType[*client.FieldError](err); ok && flag != "" && wrong.Key == "schema.registry.url" {
-		return nil, &exitError{exitUsage, fmt.Errorf("--registry %s", wrong.Reason)}
-	} else if err != nil {
-		return nil, c.wrong(err)
-	}
-	return r, nil
+	Serve registryServeCmd `cmd:"" help:"Run a schema registry in front of any Kafka cluster. Ctrl-C stops it."`
+	schemaCommands
 }

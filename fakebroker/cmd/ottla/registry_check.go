@@ -25,14 +25,14 @@ var schemaTypes = map[string]string{".avsc": "AVRO", ".json": "JSON", ".proto": 
 // Run prints a line for each file. It fails if the registry would refuse one.
 func (c *registryCheckCmd) Run(ctx context.Context, io streams) error {
 	if c.Subject != "" && len(c.File) > 1 {
-		return &exitError{exitUsage, errors.New("--subject is for one file")}
+		return usageError(errors.New("--subject is for one file"))
 	}
 	var references []seam.Reference
 	for name, to := range c.Reference {
 		i := strings.LastIndexByte(to, ':')
 		version, err := strconv.Atoi(to[i+1:])
 		if i < 1 || err != nil {
-			return &exitError{exitUsage, fmt.Errorf("--reference %s=%s: expected NAME=SUBJECT:VERSION", name, to)}
+			return usageError(fmt.Errorf("--reference %s=%s: expected NAME=SUBJECT:VERSION", name, to))
 		}
 		references = append(references, seam.Reference{Name: name, Subject: to[:i], Version: version})
 	}
@@ -40,7 +40,7 @@ func (c *registryCheckCmd) Run(ctx context.Context, io streams) error {
 	for _, file := range c.File {
 		kind := schemaTypes[filepath.Ext(file)]
 		if kind == "" {
-			return &exitError{exitUsage, fmt.Errorf("%s: the name of a schema ends with .avsc, .json or .proto", file)}
+			return usageError(fmt.Errorf("%s: the name of a schema ends with .avsc, .json or .proto", file))
 		}
 		text, err := os.ReadFile(file)
 		if err != nil {

@@ -29,14 +29,14 @@ type registryServeCmd struct {
 func (c *registryServeCmd) Run(ctx context.Context, io streams) error {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		return &exitError{exitUsage, fmt.Errorf("--log-level: %w", err)}
+		return usageError(fmt.Errorf("--log-level: %w", err))
 	}
 	c.logger = slog.New(slog.NewTextHandler(io.err, &slog.HandlerOptions{Level: level}))
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Host, strconv.Itoa(c.Port)))
 	if errno.Is(err, syscall.EADDRINUSE) {
-		return &exitError{exitConnect, fmt.Errorf("registry serve: port %d is taken: stop the program that uses it, or use another --port (0 takes a free one)", c.Port)}
+		return withExitCode(exitConnect, fmt.Errorf("registry serve: port %d is taken: stop the program that uses it, or use another --port (0 takes a free one)", c.Port))
 	} else if err != nil {
-		return &exitError{exitConnect, fmt.Errorf("registry serve: %w", err)}
+		return withExitCode(exitConnect, fmt.Errorf("registry serve: %w", err))
 	}
 	defer l.Close()
 	return c.on(ctx, io, func(s *session) error {

@@ -25,7 +25,10 @@ func startSite(t *testing.T, args ...string) (url string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	out, in := io.Pipe()
 	ended := make(chan int, 1)
-	go func() { ended <- run(ctx, append(args, "--port", "0"), streams{nil, in, io.Discard}); in.Close() }()
+	go func() {
+		ended <- run(ctx, append(args, "--port", "0"), streams{in: nil, out: in, err: io.Discard})
+		in.Close()
+	}()
 	t.Cleanup(func() {
 		cancel()
 		require.Equal(t, exitOK, <-ended)

@@ -57,7 +57,7 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 		err = c.security.options(&opts, c)
 	}
 	if err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	if os.Getenv(childEnv) == "" { // else the parent has
 		c.security.warnOfMechanisms(io.err)
@@ -74,7 +74,7 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 	defer page.close()
 	cluster, err := c.start(ctx, opts)
 	if err != nil {
-		return &exitError{startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err))}
+		return withExitCode(startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err)))
 	}
 	if os.Getenv(childEnv) == "" { // else the parent does
 		c.security.explain(io.err)

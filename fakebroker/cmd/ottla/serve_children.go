@@ -101,7 +101,7 @@ func (s *children) awaitReady(ctx context.Context) error {
 		case <-s.ready:
 		case c := <-s.ended:
 			s.running--
-			return &exitError{max(exitFailed, c.cmd.ProcessState.ExitCode()), fmt.Errorf("serve: node %d did not start (%s)", c.id, c.cmd.ProcessState)}
+			return withExitCode(max(exitFailed, c.cmd.ProcessState.ExitCode()), fmt.Errorf("serve: node %d did not start (%s)", c.id, c.cmd.ProcessState))
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

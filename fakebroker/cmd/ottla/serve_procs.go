@@ -30,7 +30,7 @@ var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config",
 // runProcs runs a process for each broker until ctx ends. A node that ends is not started again: that is the user's experiment.
 func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 	if err := c.checkProcs(); err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	scratch, err := os.MkdirTemp("", "ottla-")
 	if err != nil {
@@ -47,7 +47,7 @@ func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 	if c.Port == 0 {
 		ports, err := reservePorts(c.Brokers + c.controllers())
 		if err != nil {
-			return &exitError{exitConnect, err}
+			return withExitCode(exitConnect, err)
 		}
 		defer ports.release()
 		c.Port = ports.first
@@ -68,7 +68,7 @@ func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 		return err
 	}
 	if err := c.createTopics(ctx, addrs); err != nil {
-		return &exitError{startCode(err), fmt.Errorf("serve: %w", err)}
+		return withExitCode(startCode(err), fmt.Errorf("serve: %w", err))
 	}
 	c.explain(io.err)
 	if c.dev != nil {
@@ -201,10 +201,3 @@ func (c *serveCmd) awaitAtAll(ctx context.Context, cl *client.Client, topic stri
 }
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
-
-// splitPort reads HOST:PORT. The port is 0 if addr is something else.
-func splitPort(addr string) (host string, port int) {
-	host, text, _ := net.SplitHostPort(addr)
-	port, _ = strconv.Atoi(text)
-	return host, port
-}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -16,6 +15,11 @@ import (
 type unknownName struct {
 	kind, name, meant, todo string
 	err                     error
+}
+
+// notFound reports that there is no such name. It suggests the closest of the existing ones, and adds advice.
+func notFound(kind, name string, existing []string, advice string, cause error) error {
+	return &unknownName{kind, name, nearest(name, existing), advice, cause}
 }
 
 func (e *unknownName) Error() string {
@@ -44,7 +48,7 @@ func (s *session) topicError(ctx context.Context, topic string, err error) error
 		}
 		names = append(names, t.Name)
 	}
-	return &unknownName{"topic", topic, nearest(topic, names), fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err}
+	return notFound("topic", topic, names, fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err)
 }
 
 // topicErrors does so for all rows.
@@ -68,29 +72,8 @@ func (s *session) groupError(ctx context.Context, group string, err error) error
 	for _, g := range rows {
 		names = append(names, g.ID)
 	}
-	return &unknownName{"group", group, nearest(group, names), "see 'ottla groups list'", err}
+	return notFound("group", group, names, "see 'ottla groups list'", err)
 }
-
-// joinLines is errors.Join with this command's name at the head of each line.
-func joinLines(errs []error) error {
-	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
-	if len(errs) < 2 {
-		return errors.Join(errs...)
-	}
-	return &lines{errs}
-}
-
-type lines struct{ errs []error }
-
-func (l *lines) Error() string {
-	texts := make([]string, len(l.errs))
-	for i, err := range l.errs {
-		texts[i] = err.Error()
-	}
-	return strings.Join(texts, "\nottla: ")
-}
-
-func (l *lines) Unwrap() []error { return l.errs }
 
 // nearest is the name that needs the fewest changes to become the given one, if a third of the letters are enough.
 func nearest(name string, names []string) string {
@@ -101,4 +84,20 @@ func nearest(name string, names []string) string {
 		}
 	}
 	return best
+}
+
+// brokerError tells that a broker does not exist.
+func (s *session) brokerError(ctx context.Context, id int32) error {
+	cluster, err := s.adm.DescribeCluster(ctx)
+	if err != nil {
+		return err
+	}
+	var ids []string
+	for _, b := range cluster.Brokers {
+		if b.ID == id {
+			return nil
+		}
+		ids = append(ids, fmt.Sprint(b.ID))
+	}
+	return fmt.Errorf("--broker-id %d: no such broker, the cluster has %s", id, strings.Join(ids, ", "))
 }

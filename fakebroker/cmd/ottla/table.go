@@ -191,3 +191,11 @@ func (a assignment) String() string {
 	}
 	return strings.Join(out, " ")
 }
+
+// count is a number with its noun.
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

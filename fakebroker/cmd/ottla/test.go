@@ -52,16 +52,16 @@ not run.`
 func (c *testCmd) Run(ctx context.Context, io streams) error {
 	first, last, err := c.seeds()
 	if err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	tests, err := c.build(ctx, io)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	} else if err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	if len(tests) == 0 {
-		return &exitError{exitUsage, errors.New("no tests to run")}
+		return usageError(errors.New("no tests to run"))
 	}
 	if c.Verbose {
 		return c.show(ctx, io, tests, first)
@@ -140,12 +140,4 @@ func (c *testCmd) show(ctx context.Context, io streams, tests []seeds.Test, seed
 		return fmt.Errorf("%s failed with seed %d", count(failed, "test"), seed)
 	}
 	return nil
-}
-
-// count is a number with its noun.
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }

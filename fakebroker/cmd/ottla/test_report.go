@@ -59,7 +59,7 @@ func (s *seedReport) run(ctx context.Context, tests []seeds.Test, first, last ui
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	} else if err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	return s.sum(len(seeded))
 }
@@ -177,7 +177,7 @@ func (s *seedReport) sum(seeded int) error {
 		return nil
 	}
 	fmt.Fprintf(s.io.out, "%s failed\n", count(len(s.failures), "test"))
-	return &exitError{exitFailed, errors.New("tests failed")}
+	return withExitCode(exitFailed, errors.New("tests failed"))
 }
 
 const (

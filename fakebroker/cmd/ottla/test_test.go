@@ -63,7 +63,7 @@ func findAndRepeat(t *testing.T, test, complaint string) {
 	t.Setenv("OTTLA_TEST_COMMAND", "1") // the go command calls this binary
 	failing := func(args ...string) string {
 		var stdout, stderr bytes.Buffer
-		code := run(t.Context(), append([]string{"test", "../../../examples/replay"}, args...), streams{strings.NewReader(""), &stdout, &stderr})
+		code := run(t.Context(), append([]string{"test", "../../../examples/replay"}, args...), streams{in: strings.NewReader(""), out: &stdout, err: &stderr})
 		require.Equal(t, exitFailed, code, "%s\n%s", &stdout, &stderr)
 		require.Contains(t, stdout.String(), complaint)
 		return stdout.String()

@@ -91,7 +91,7 @@ func lifeOf(flag, text string) (time.Duration, error) {
 		err = errors.New("expected more than nothing")
 	}
 	if err != nil {
-		return 0, &exitError{exitUsage, fmt.Errorf("%s: %w", flag, err)}
+		return 0, usageError(fmt.Errorf("%s: %w", flag, err))
 	}
 	return d, nil
 }
@@ -111,7 +111,7 @@ func (c *tokensRenewCmd) Run(ctx context.Context, io streams) error {
 		return err
 	}
 	return c.on(ctx, io, func(s *session) error {
-		tokens, err := s.tokens(ctx, c.Tokens)
+		tokens, err := findTokens(ctx, s, c.Tokens)
 		errs := []error{err}
 		for i := range tokens {
 			t := &tokens[i]
@@ -126,8 +126,8 @@ func (c *tokensRenewCmd) Run(ctx context.Context, io streams) error {
 	})
 }
 
-// tokens finds tokens by their ids: brokers know them by their passwords only.
-func (s *session) tokens(ctx context.Context, ids []string) ([]admin.Token, error) {
+// findTokens finds tokens by their ids: brokers know them by their passwords only.
+func findTokens(ctx context.Context, s *session, ids []string) ([]admin.Token, error) {
 	all, err := s.adm.DescribeTokens(ctx)
 	if err != nil {
 		return nil, err
@@ -158,7 +158,7 @@ type tokensExpireCmd struct {
 // Run shows the tokens and ends them if told to.
 func (c *tokensExpireCmd) Run(ctx context.Context, io streams) error {
 	return c.on(ctx, io, func(s *session) error {
-		tokens, err := s.tokens(ctx, c.Tokens)
+		tokens, err := findTokens(ctx, s, c.Tokens)
 		print := tokenRows(tokens).print(io.out, c.Output)
 		errs := []error{err}
 		for i := range tokens {

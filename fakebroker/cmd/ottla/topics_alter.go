@@ -24,7 +24,7 @@ type topicsAlterCmd struct {
 // Run changes configurations first, since those can be taken back.
 func (c *topicsAlterCmd) Run(ctx context.Context, io streams) error {
 	if c.Partitions == 0 && len(c.Config) == 0 && len(c.DeleteConfig) == 0 {
-		return &exitError{exitUsage, errors.New("topics alter: nothing to change: use --partitions, --config or --delete-config")}
+		return usageError(errors.New("topics alter: nothing to change: use --partitions, --config or --delete-config"))
 	}
 	var changes []admin.ConfigChange
 	for _, k := range sortedKeys(c.Config) {
@@ -71,7 +71,7 @@ func (c *topicsAlterCmd) known(ctx context.Context, s *session) error {
 	}
 	for _, k := range c.DeleteConfig {
 		if !slices.Contains(names, k) {
-			return &unknownName{"topic configuration", k, nearest(k, names), "", errcode.InvalidConfig}
+			return notFound("topic configuration", k, names, "", errcode.InvalidConfig)
 		}
 	}
 	return nil

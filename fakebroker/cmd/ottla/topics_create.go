@@ -27,7 +27,7 @@ type topicsCreateCmd struct {
 func (c *topicsCreateCmd) Run(ctx context.Context, io streams) error {
 	topics, err := newTopics(c.Topics, admin.NewTopic{Partitions: c.Partitions, Replicas: c.Replicas, Configs: c.Config})
 	if err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	return c.on(ctx, io, func(s *session) error {
 		create := s.adm.CreateTopics

@@ -22,7 +22,7 @@ type topicsElectCmd struct {
 // Run prints the partitions that get another leader.
 func (c *topicsElectCmd) Run(ctx context.Context, io streams) error {
 	return c.on(ctx, io, func(s *session) error {
-		chosen, now, err := s.choosePartitions(ctx, c.Partitions)
+		chosen, now, err := choosePartitions(ctx, s, c.Partitions)
 		if err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func changed(rows []admin.ChangedPartition) (all []admin.TopicPartition) {
 }
 
 // choosePartitions returns the partitions that arguments such as orders or orders:0,3 name, and their state. No argument means all.
-func (s *session) choosePartitions(ctx context.Context, args []string) (chosen []admin.TopicPartition, now map[admin.TopicPartition]admin.Partition, err error) {
+func choosePartitions(ctx context.Context, s *session, args []string) (chosen []admin.TopicPartition, now map[admin.TopicPartition]admin.Partition, err error) {
 	topics, err := s.adm.ListTopics(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -75,7 +75,7 @@ func (s *session) choosePartitions(ctx context.Context, args []string) (chosen [
 	for _, arg := range args {
 		some, _, err := topicOrPartitions(arg)
 		if err != nil {
-			return nil, nil, &exitError{exitUsage, fmt.Errorf("%s: %w", arg, err)}
+			return nil, nil, usageError(fmt.Errorf("%s: %w", arg, err))
 		}
 		topic, _, _ := strings.Cut(arg, ":")
 		if _, exists := now[admin.TopicPartition{Topic: topic}]; !exists {

@@ -31,7 +31,7 @@ Example: ottla topics ensure orders:6 payments:3 --config retention.ms=86400000 
 func (c *topicsEnsureCmd) Run(ctx context.Context, io streams) error {
 	topics, err := newTopics(c.Topics, admin.NewTopic{Partitions: c.Partitions, Replicas: c.Replicas, Configs: c.Config})
 	if err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	return c.on(ctx, io, func(s *session) error {
 		var opts []admin.EnsureOption

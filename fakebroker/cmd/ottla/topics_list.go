@@ -22,11 +22,3 @@ func (c *topicsListCmd) Run(ctx context.Context, io streams) error {
 		return printed(t.print(io.out, c.Output), err)
 	})
 }
-
-// printed is the error of a command whose rows are out: that of the work, or else that of the printing.
-func printed(print, work error) error {
-	if work != nil {
-		return work
-	}
-	return print
-}

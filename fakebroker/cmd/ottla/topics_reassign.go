@@ -24,13 +24,13 @@ type topicsReassignCmd struct {
 // Run begins or cancels moves, or lists them.
 func (c *topicsReassignCmd) Run(ctx context.Context, io streams) error {
 	if (len(c.Partitions) > 0) != (len(c.To) > 0 || c.Cancel) {
-		return &exitError{exitUsage, errors.New("topics reassign: name partitions together with --to or --cancel, such as orders:0 --to 2,3")}
+		return usageError(errors.New("topics reassign: name partitions together with --to or --cancel, such as orders:0 --to 2,3"))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		if len(c.Partitions) == 0 {
 			return c.list(ctx, io, s)
 		}
-		chosen, now, err := s.choosePartitions(ctx, c.Partitions)
+		chosen, now, err := choosePartitions(ctx, s, c.Partitions)
 		if err != nil {
 			return err
 		}

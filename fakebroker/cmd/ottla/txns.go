@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -48,24 +46,8 @@ func (f *searchFlags) search() (admin.HangingSearch, error) {
 	return out, nil
 }
 
-// topicOrPartitions reads NAME, which is a whole topic, or NAME:P,P...
-func topicOrPartitions(arg string) (list []admin.TopicPartition, whole string, err error) {
-	name, numbers, some := strings.Cut(arg, ":")
-	if !some {
-		return nil, name, nil
-	}
-	for n := range strings.SplitSeq(numbers, ",") {
-		p, err := strconv.ParseInt(n, 10, 32)
-		if err != nil || p < 0 {
-			return nil, "", errors.New("expected NAME or NAME:P,P..., such as orders:0,3")
-		}
-		list = append(list, admin.TopicPartition{Topic: name, Partition: int32(p)})
-	}
-	return list, "", nil
-}
-
-// hanging searches; topics that do not exist are told in the words of the other commands.
-func (s *session) hanging(ctx context.Context, search admin.HangingSearch) ([]admin.HangingTransaction, error) {
+// findHanging searches; topics that do not exist are told in the words of the other commands.
+func findHanging(ctx context.Context, s *session, search admin.HangingSearch) ([]admin.HangingTransaction, error) {
 	if b := search.Broker; b != nil { // no partition would have a replica there, so nothing would hang
 		if err := s.brokerError(ctx, *b); err != nil {
 			return nil, err
@@ -85,24 +67,8 @@ func (s *session) hanging(ctx context.Context, search admin.HangingSearch) ([]ad
 	return rows, err
 }
 
-// brokerError tells that a broker does not exist.
-func (s *session) brokerError(ctx context.Context, id int32) error {
-	cluster, err := s.adm.DescribeCluster(ctx)
-	if err != nil {
-		return err
-	}
-	var ids []string
-	for _, b := range cluster.Brokers {
-		if b.ID == id {
-			return nil
-		}
-		ids = append(ids, fmt.Sprint(b.ID))
-	}
-	return fmt.Errorf("--broker-id %d: no such broker, the cluster has %s", id, strings.Join(ids, ", "))
-}
-
 // txnError is the error of a row about a transactional id.
-func (s *session) txnError(ctx context.Context, id string, err error) error {
+func txnError(ctx context.Context, s *session, id string, err error) error {
 	if !errors.Is(err, errcode.TransactionalIdNotFound) {
 		return err
 	}
@@ -111,17 +77,17 @@ func (s *session) txnError(ctx context.Context, id string, err error) error {
 	for _, t := range rows {
 		names = append(names, t.ID)
 	}
-	return &unknownName{"transactional id", id, nearest(id, names), "see 'ottla txns list'", err}
+	return notFound("transactional id", id, names, "see 'ottla txns list'", err)
 }
 
 // describeTxns describes transactional ids; those that failed are in the error, the others in the rows.
-func (s *session) describeTxns(ctx context.Context, ids []string) ([]admin.Transaction, error) {
+func describeTxns(ctx context.Context, s *session, ids []string) ([]admin.Transaction, error) {
 	rows, _ := s.adm.DescribeTransactions(ctx, ids...) // errors are in the rows
 	var errs []error
 	good := rows[:0]
 	for _, t := range rows {
 		if t.Err != nil {
-			errs = append(errs, s.txnError(ctx, t.ID, t.Err))
+			errs = append(errs, txnError(ctx, s, t.ID, t.Err))
 			continue
 		}
 		good = append(good, t)

@@ -32,7 +32,7 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io streams) error {
 		err = c.check(search)
 	}
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("txns abort: %w", err)}
+		return usageError(fmt.Errorf("txns abort: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
 		t, failed := (*table)(nil), error(nil)
@@ -72,7 +72,7 @@ func (c *txnsAbortCmd) check(search admin.HangingSearch) error {
 // byID has coordinators abort what is open under ids. An id without an open transaction stays as it is, and so does one whose
 // transaction is at its end.
 func (c *txnsAbortCmd) byID(ctx context.Context, s *session) (*table, error) {
-	rows, err := s.describeTxns(ctx, c.IDs)
+	rows, err := describeTxns(ctx, s, c.IDs)
 	t, errs := newTable("transactional_id", "state", "producer_id", "epoch", "partitions", "aborted"), []error{err}
 	for _, r := range rows {
 		if r.State != admin.TransactionOngoing {
@@ -95,11 +95,11 @@ func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *session, search admi
 	if c.StartOffset != nil {
 		search.MaxTimeout = time.Nanosecond // it is named, so it need not be old
 	}
-	rows, err := s.hanging(ctx, search)
+	rows, err := findHanging(ctx, s, search)
 	if c.StartOffset != nil && err == nil {
 		rows = slices.DeleteFunc(rows, func(h admin.HangingTransaction) bool { return h.Producer.TxnStart != *c.StartOffset })
 		if len(rows) == 0 {
-			err = s.notHanging(ctx, search.Partitions[0], *c.StartOffset)
+			err = explainNotHanging(ctx, s, search.Partitions[0], *c.StartOffset)
 		}
 	}
 	t, errs := hangingTable("aborted"), []error{err}
@@ -114,8 +114,8 @@ func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *session, search admi
 	return t, joinLines(errs)
 }
 
-// notHanging says why what is open since an offset, if anything is, is not to be aborted past its coordinator.
-func (s *session) notHanging(ctx context.Context, p admin.TopicPartition, start int64) error {
+// explainNotHanging says why what is open since an offset, if anything is, is not to be aborted past its coordinator.
+func explainNotHanging(ctx context.Context, s *session, p admin.TopicPartition, start int64) error {
 	spec, err := s.adm.FindOpenTransaction(ctx, p, start)
 	if err != nil {
 		if errors.Is(err, errcode.UnknownTopicOrPartition) {

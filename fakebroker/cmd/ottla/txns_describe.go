@@ -25,7 +25,7 @@ func (c *txnsDescribeCmd) Run(ctx context.Context, io streams) error {
 				ids = append(ids, l.ID)
 			}
 		}
-		rows, err := s.describeTxns(ctx, ids)
+		rows, err := describeTxns(ctx, s, ids)
 		t, now := newTable("transactional_id", "state", "producer_id", "epoch", "timeout_ms", "started", "open_ms", "partitions", "coordinator"), time.Now()
 		for _, r := range rows {
 			open := any(nil)

@@ -18,10 +18,10 @@ type txnsHangingCmd struct {
 func (c *txnsHangingCmd) Run(ctx context.Context, io streams) error {
 	search, err := c.search()
 	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("txns hanging: %w", err)}
+		return usageError(fmt.Errorf("txns hanging: %w", err))
 	}
 	return c.on(ctx, io, func(s *session) error {
-		rows, err := s.hanging(ctx, search)
+		rows, err := findHanging(ctx, s, search)
 		t := hangingTable()
 		for _, h := range rows {
 			t.add(hangingCells(h)...)

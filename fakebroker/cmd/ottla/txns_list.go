@@ -26,7 +26,7 @@ func (c *txnsListCmd) Run(ctx context.Context, io streams) error {
 	if c.LongerThan != "" {
 		d, err := parseDuration(c.LongerThan)
 		if err != nil {
-			return &exitError{exitUsage, fmt.Errorf("txns list: --longer-than: %w", err)}
+			return usageError(fmt.Errorf("txns list: --longer-than: %w", err))
 		}
 		filter.LongerThan = d
 	}

@@ -61,14 +61,14 @@ func (c *usersSetCmd) Run(ctx context.Context, io streams) error {
 	for _, name := range c.Mechanism {
 		i := slices.IndexFunc(known, func(m admin.ScramMechanism) bool { return strings.EqualFold(m.String(), name) })
 		if i < 0 {
-			return &exitError{exitUsage, fmt.Errorf("users set: --mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", name)}
+			return usageError(fmt.Errorf("users set: --mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", name))
 		}
 		mechanisms = append(mechanisms, known[i])
 	}
 	line, _ := bufio.NewReader(io.in).ReadString('\n') // an end without a line break is an end, too
 	password := strings.TrimRight(line, "\r\n")
 	if password == "" {
-		return &exitError{exitUsage, errors.New("users set: there is no password on stdin: write it there, as in 'ottla users set alice < password.txt'")}
+		return usageError(errors.New("users set: there is no password on stdin: write it there, as in 'ottla users set alice < password.txt'"))
 	}
 	return c.on(ctx, io, func(s *session) error { return s.adm.SetPassword(ctx, c.User, password, mechanisms...) })
 }
