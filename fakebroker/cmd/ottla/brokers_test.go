@@ -44,7 +44,6 @@ func TestAPasswordThatEndsLikeAMechanismIsKeptWithAWarning(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "b:"+tail, users[0].password)
 		var out strings.Builder
-		s.accounts = users
 		s.warnOfMechanisms(&out)
 		require.Equal(t, warns, strings.Contains(out.String(), "password of ann"), tail)
 		if warns {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // places are what -o says.
@@ -79,7 +80,7 @@ func (p *places) parse(v string, now time.Time) (err error) {
 		p.kind = atEnd
 	case strings.HasPrefix(v, "@"):
 		p.kind = atTime
-		if p.at, err = parseTime(v[1:], now); err != nil {
+		if p.at, err = when.Time(v[1:], now); err != nil {
 			return fmt.Errorf("-o %s: %w", v, err)
 		}
 	default:

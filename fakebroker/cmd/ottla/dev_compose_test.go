@@ -45,7 +45,7 @@ func TestDevTakesTheSettingsOfComposeFiles(t *testing.T) {
 		c, err := settled(t, environ, args)
 		require.NoError(t, err, block)
 		blocks[i+1] = strings.Join(append([]string{block, fmt.Sprintf("brokers=%d listeners=%s advertised=%s registry=%s",
-			c.Brokers, c.Config["listeners"], c.Config["advertised.listeners"], strings.Join(c.registry.addrs, ","))}, c.setup.Warnings...), "\n> ")
+			c.Brokers, c.Config["listeners"], c.Config["advertised.listeners"], strings.Join(c.RegistryAddrs(), ","))}, c.setup.Warnings...), "\n> ")
 		t.Run(strings.Split(block, "/")[3], func(t *testing.T) {
 			if c.Config["log.dirs"] != "" {
 				environ = append(environ, "KAFKA_LOG_DIRS="+t.TempDir())
@@ -81,7 +81,7 @@ func TestAFlagWinsOverAVariableAndThatOverTheFile(t *testing.T) {
 	require.Equal(t, map[string]string{"log.retention.hours": "1", "num.partitions": "2", "num.io.threads": "3", "listener.name.a_b-c.max.connections": "5",
 		"listeners": "PLAINTEXT://0.0.0.0:11", "advertised.listeners": "PLAINTEXT://:11"}, c.Config)
 	require.Equal(t, 2, c.Brokers)
-	require.Equal(t, []string{"0.0.0.0:12"}, c.registry.addrs)
+	require.Equal(t, []string{"0.0.0.0:12"}, c.RegistryAddrs())
 	require.NotEmpty(t, c.Token, "a console beyond loopback")
 }
 

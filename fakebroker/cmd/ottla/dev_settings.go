@@ -141,3 +141,6 @@ func (c *devCmd) settleSites(m compose.Machine) (err error) {
 	c.registry.addrs = slices.Compact(c.registry.addrs)
 	return nil
 }
+
+// RegistryAddrs returns the addresses on which the registry listens.
+func (c *devCmd) RegistryAddrs() []string { return c.registry.addrs }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // groupsResetCmd moves the committed offsets of a group.
@@ -74,10 +75,10 @@ func (c *resetPlace) place(now time.Time) (admin.Where, error) {
 	case c.ToCurrent:
 		return admin.Committed, nil
 	case c.ToDatetime != "":
-		at, err := parseTime(c.ToDatetime, now)
+		at, err := when.Time(c.ToDatetime, now)
 		return admin.At(at), err
 	case c.ByDuration != "":
-		d, err := parseDuration(c.ByDuration)
+		d, err := when.Duration(c.ByDuration)
 		return admin.ByDuration(d), err
 	case c.ShiftBy != nil:
 		return admin.ShiftBy(*c.ShiftBy), nil

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // shop is a broker with a group that is asleep, and one that works.
@@ -93,17 +94,17 @@ func TestTimesAndDurationsAreReadInTheirUsualForms(t *testing.T) {
 		"-90m":                      noon.Add(-90 * time.Minute),
 		"-P1D":                      noon.Add(-24 * time.Hour),
 	} {
-		got, err := parseTime(text, now)
+		got, err := when.Time(text, now)
 		require.NoError(t, err, text)
 		require.True(t, want.Equal(got), "%s: %s", text, got)
 	}
 	for text, want := range map[string]time.Duration{"90m": 90 * time.Minute, "P1DT2H30M": 26*time.Hour + 30*time.Minute, "PT15M": 15 * time.Minute, "P2D": 48 * time.Hour} {
-		got, err := parseDuration(text)
+		got, err := when.Duration(text)
 		require.NoError(t, err, text)
 		require.Equal(t, want, got, text)
 	}
 	for _, text := range []string{"", "P", "soon", "P1Y", "-5m", "1D", "PT-5M"} {
-		_, err := parseDuration(text)
+		_, err := when.Duration(text)
 		require.Error(t, err, text)
 	}
 }

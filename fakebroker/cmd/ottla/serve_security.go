@@ -40,7 +40,6 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 	for _, u := range users {
 		*opts = append(*opts, fakebroker.User(u.name, u.password))
 	}
-	s.accounts = users
 	if len(users) == 0 && slices.Contains(c.given, "sasl") || s.TLS == "" && slices.Contains(c.given, "tls") { // an unset variable of a script
 		return errors.New("--sasl or --tls is empty: give it a value, or leave out the flag for a broker without this protection")
 	}
@@ -138,6 +137,7 @@ func (s *security) users() (all []userFlag, err error) {
 			s.mechanisms = append(s.mechanisms, m)
 		}
 	}
+	s.accounts = all
 	return all, nil
 }
 

@@ -69,7 +69,7 @@ func (c *testCmd) Run(ctx context.Context, io streams) error {
 	if c.Parallel <= 0 {
 		c.Parallel = runtime.NumCPU()
 	}
-	return (&seedReport{cmd: c, io: io, began: time.Now()}).run(ctx, tests, first, last)
+	return NewReport(c, io).run(ctx, tests, first, last)
 }
 
 // seeds are the first and the last seed to run.

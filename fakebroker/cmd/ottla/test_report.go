@@ -27,6 +27,11 @@ type seedReport struct {
 	failures  []*seedFailure
 }
 
+// NewReport returns a report of runs that start now.
+func NewReport(c *testCmd, io streams) *seedReport {
+	return &seedReport{cmd: c, io: io, began: time.Now()}
+}
+
 // seedFailure is a test that failed, with the first seed that showed it and how many others did.
 type seedFailure struct {
 	seeds.Run

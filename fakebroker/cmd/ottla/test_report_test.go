@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,7 +12,7 @@ import (
 
 func TestCtrlCKeepsTheSeedsThatHaveFailed(t *testing.T) {
 	var out strings.Builder
-	s := &seedReport{cmd: &testCmd{KeepGoing: true, Parallel: 1}, io: streams{out: &out, err: &out}, began: time.Now()}
+	s := NewReport(&testCmd{KeepGoing: true, Parallel: 1}, streams{out: &out, err: &out})
 	for _, seed := range []uint64{7, 19, 23} {
 		s.ended(seeds.Run{Test: seeds.Test{Name: "TestShip"}, Seed: seed, Result: seeds.Result{Failed: true}})
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // tokensCmd are the commands about delegation tokens.
@@ -86,7 +87,7 @@ func lifeOf(flag, text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
-	d, err := parseDuration(text)
+	d, err := when.Duration(text)
 	if err == nil && d < time.Millisecond {
 		err = errors.New("expected more than nothing")
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -28,7 +29,7 @@ type searchFlags struct {
 
 // search is where the flags say; its errors are usage errors.
 func (f *searchFlags) search() (admin.HangingSearch, error) {
-	most, err := parseDuration(f.MaxTimeout)
+	most, err := when.Duration(f.MaxTimeout)
 	if err != nil {
 		return admin.HangingSearch{}, fmt.Errorf("--max-transaction-timeout: %w", err)
 	}

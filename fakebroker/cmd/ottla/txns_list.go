@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // txnsListCmd prints a row for each transactional id.
@@ -24,7 +25,7 @@ func (c *txnsListCmd) Run(ctx context.Context, io streams) error {
 		filter.States = append(filter.States, admin.TransactionState(s))
 	}
 	if c.LongerThan != "" {
-		d, err := parseDuration(c.LongerThan)
+		d, err := when.Duration(c.LongerThan)
 		if err != nil {
 			return usageError(fmt.Errorf("txns list: --longer-than: %w", err))
 		}
