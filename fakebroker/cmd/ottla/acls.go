@@ -11,15 +11,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// aclsCmd are the commands about ACLs.
-type aclsCmd struct {
+// ACLsCmd are the commands about ACLs.
+type ACLsCmd struct {
 	List   aclsListCmd   `cmd:"" aliases:"describe" help:"List ACLs: all, those of a principal, or those that apply to a resource."`
 	Set    aclsSetCmd    `cmd:"" aliases:"create,add" help:"Allow something to a principal, or deny it."`
 	Delete aclsDeleteCmd `cmd:"" help:"Delete ACLs. Shows them first; --yes deletes them."`
 	Check  aclsCheckCmd  `cmd:"" help:"Say whether a principal may do something, and which ACL decides. The exit code is 1 for no."`
 }
 
-const resourceHelp = "topic:NAME, group:ID, transactional-id:ID or cluster. A * at the end stands for all names that begin so, a * alone for all."
+const ResourceHelp = "topic:NAME, group:ID, transactional-id:ID or cluster. A * at the end stands for all names that begin so, a * alone for all."
 
 // parseResource reads topic:orders, topic:orders-*, topic:* and cluster.
 func parseResource(text string) (r acl.Resource, err error) {
@@ -39,10 +39,10 @@ func parseResource(text string) (r acl.Resource, err error) {
 	return r, nil
 }
 
-func aclTable(rules acl.Rules) *table {
-	t := newTable("principal", "permission", "operation", "resource", "name", "pattern", "host")
+func aclTable(rules acl.Rules) *Table {
+	t := NewTable("principal", "permission", "operation", "resource", "name", "pattern", "host")
 	for _, r := range rules {
-		t.add(r.Principal, strings.ToLower(r.Permission.String()), strings.ToLower(r.Operation.String()), strings.ToLower(r.Type.String()), r.Name,
+		t.Add(r.Principal, strings.ToLower(r.Permission.String()), strings.ToLower(r.Operation.String()), strings.ToLower(r.Type.String()), r.Name,
 			strings.ToLower(r.Pattern.String()), r.Host)
 	}
 	return t
@@ -50,42 +50,42 @@ func aclTable(rules acl.Rules) *table {
 
 // aclsListCmd prints a row for each ACL.
 type aclsListCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Resource  string `arg:"" optional:"" help:"Show only ACLs that apply to this resource: topic:NAME, group:ID, transactional-id:ID or cluster."`
 	Principal string `placeholder:"NAME" help:"Show only ACLs of this principal, such as User:alice or alice."`
 	Commands  bool   `help:"Print commands for Apache Kafka's kafka-acls that create the same ACLs."`
 }
 
 // Run lists ACLs by principal and resource.
-func (c *aclsListCmd) Run(ctx context.Context, io streams) error {
-	filter := acl.Filter{Principal: parsePrincipal(c.Principal)}
+func (c *aclsListCmd) Run(ctx context.Context, io Streams) error {
+	filter := acl.Filter{Principal: ParsePrincipal(c.Principal)}
 	if c.Resource != "" {
 		r, err := parseResource(c.Resource)
 		if err != nil {
-			return usageError(fmt.Errorf("acls list: %w", err))
+			return UsageError(fmt.Errorf("acls list: %w", err))
 		}
 		filter.Type, filter.Name, filter.Pattern = r.Type, r.Name, acl.Match
 		if r.Pattern == acl.Prefixed {
 			filter.Pattern = acl.Prefixed
 		}
 	}
-	return c.on(ctx, io, func(s *session) error {
-		rules, err := s.adm.DescribeACLs(ctx, filter)
+	return c.WithSession(ctx, io, func(s *Session) error {
+		rules, err := s.Admin.DescribeACLs(ctx, filter)
 		if c.Commands {
 			for _, command := range rules.Commands() {
-				fmt.Fprintln(io.out, command)
+				fmt.Fprintln(io.Out, command)
 			}
 			return err
 		}
-		return printed(aclTable(rules).print(io.out, c.Output), err)
+		return WorkOrPrintError(aclTable(rules).Print(io.Out, c.Output), err)
 	})
 }
 
 // aclsSetCmd creates ACLs.
 type aclsSetCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Principal  string `arg:"" help:"Whom, such as User:alice or alice. User:* is everybody."`
 	Operations string `arg:"" help:"What, such as read or read,write. all is everything."`
 	Resource   string `arg:"" help:"${resource}"`
@@ -94,35 +94,35 @@ type aclsSetCmd struct {
 }
 
 // Run creates an ACL for each operation.
-func (c *aclsSetCmd) Run(ctx context.Context, io streams) error {
+func (c *aclsSetCmd) Run(ctx context.Context, io Streams) error {
 	r, err := parseResource(c.Resource)
-	operations, err2 := parseOperations(c.Operations)
+	operations, err2 := ParseOperations(c.Operations)
 	if err = errors.Join(err, err2); err != nil {
-		return usageError(fmt.Errorf("acls set: %w", err))
+		return UsageError(fmt.Errorf("acls set: %w", err))
 	}
-	rules := acl.Allow(parsePrincipal(c.Principal), r, operations...)
+	rules := acl.Allow(ParsePrincipal(c.Principal), r, operations...)
 	if c.Deny {
-		rules = acl.Deny(parsePrincipal(c.Principal), r, operations...)
+		rules = acl.Deny(ParsePrincipal(c.Principal), r, operations...)
 	}
 	for i := range rules {
 		rules[i].Host = c.Host
 	}
-	return c.on(ctx, io, func(s *session) error {
-		rows, err := s.adm.CreateACLs(ctx, rules...)
+	return c.WithSession(ctx, io, func(s *Session) error {
+		rows, err := s.Admin.CreateACLs(ctx, rules...)
 		var done acl.Rules
 		for _, row := range rows {
 			if row.Err == nil {
 				done = append(done, row.ACL)
 			}
 		}
-		return printed(aclTable(done).print(io.out, c.Output), err)
+		return WorkOrPrintError(aclTable(done).Print(io.Out, c.Output), err)
 	})
 }
 
 // aclsDeleteCmd deletes ACLs, after it has shown them.
 type aclsDeleteCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Principal string `arg:"" help:"Delete ACLs of this principal, such as User:alice or alice."`
 	Resource  string `arg:"" optional:"" help:"Delete only ACLs with exactly this resource, such as topic:orders or topic:orders-*."`
 	Operation string `help:"Delete only ACLs with this operation."`
@@ -130,8 +130,8 @@ type aclsDeleteCmd struct {
 }
 
 // Run shows the ACLs and deletes them if told to.
-func (c *aclsDeleteCmd) Run(ctx context.Context, io streams) error {
-	filter := acl.Filter{Principal: parsePrincipal(c.Principal)}
+func (c *aclsDeleteCmd) Run(ctx context.Context, io Streams) error {
+	filter := acl.Filter{Principal: ParsePrincipal(c.Principal)}
 	var errs []error
 	if c.Resource != "" {
 		r, err := parseResource(c.Resource)
@@ -144,26 +144,26 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io streams) error {
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
-		return usageError(fmt.Errorf("acls delete: %w", err))
+		return UsageError(fmt.Errorf("acls delete: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
-		rules, err := s.adm.DescribeACLs(ctx, filter)
+	return c.WithSession(ctx, io, func(s *Session) error {
+		rules, err := s.Admin.DescribeACLs(ctx, filter)
 		if c.Yes && err == nil {
-			rows, failed := s.adm.DeleteACLs(ctx, filter)
+			rows, failed := s.Admin.DeleteACLs(ctx, filter)
 			rules, err = rows[0].ACLs, failed
 		}
-		print := aclTable(rules).print(io.out, c.Output)
+		print := aclTable(rules).Print(io.Out, c.Output)
 		if !c.Yes && len(rules) > 0 {
-			fmt.Fprintln(io.err, "ottla: nothing was deleted: add --yes to delete these ACLs")
+			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these ACLs")
 		}
-		return printed(print, err)
+		return WorkOrPrintError(print, err)
 	})
 }
 
 // aclsCheckCmd answers a question to the ACLs.
 type aclsCheckCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Principal string `arg:"" help:"Who, such as User:alice or alice."`
 	Operation string `arg:"" help:"What, such as read."`
 	Resource  string `arg:"" help:"topic:NAME, group:ID, transactional-id:ID or cluster."`
@@ -175,29 +175,29 @@ var errNo = errors.New("no")
 
 // Run asks for the ACLs of the resource and decides as a broker does. super.users and allow.everyone.if.no.acl.found are settings of
 // brokers that nobody can ask for.
-func (c *aclsCheckCmd) Run(ctx context.Context, io streams) error {
+func (c *aclsCheckCmd) Run(ctx context.Context, io Streams) error {
 	r, err := parseResource(c.Resource)
 	o, err2 := acl.ParseOperation(c.Operation)
 	if err = errors.Join(err, err2); err == nil && (r.Pattern == acl.Prefixed || r.Name == "*") {
 		err = fmt.Errorf("%q is a pattern: name one resource", c.Resource)
 	}
 	if err != nil {
-		return usageError(fmt.Errorf("acls check: %w", err))
+		return UsageError(fmt.Errorf("acls check: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
-		rules, err := s.adm.DescribeACLs(ctx, acl.Filter{Type: r.Type, Name: r.Name, Pattern: acl.Match})
+	return c.WithSession(ctx, io, func(s *Session) error {
+		rules, err := s.Admin.DescribeACLs(ctx, acl.Filter{Type: r.Type, Name: r.Name, Pattern: acl.Match})
 		if err != nil {
 			return err
 		}
-		q := authorizer.Question{Principal: parsePrincipal(c.Principal), Host: c.Host, Operation: o, Type: r.Type, Name: r.Name}
+		q := authorizer.Question{Principal: ParsePrincipal(c.Principal), Host: c.Host, Operation: o, Type: r.Type, Name: r.Name}
 		d := authorizer.New(authorizer.Config{}, slices.Values(rules)).Decide(&q)
 		why := d.String()
 		if d.Reason == authorizer.NoneAtAll {
 			why = "the resource has no ACLs; with allow.everyone.if.no.acl.found=true the brokers allow it"
 		}
-		t := newTable("allowed", "because")
-		t.add(d.Allowed, why)
-		if err := t.print(io.out, c.Output); err != nil || d.Allowed {
+		t := NewTable("allowed", "because")
+		t.Add(d.Allowed, why)
+		if err := t.Print(io.Out, c.Output); err != nil || d.Allowed {
 			return err
 		}
 		return fmt.Errorf("%w: %s may not %s %s, unless super.users has it", errNo, q.Principal, o, r)

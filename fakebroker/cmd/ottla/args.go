@@ -12,15 +12,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// parsePrincipal takes a name without a type for a user.
-func parsePrincipal(text string) string {
+// ParsePrincipal takes a name without a type for a user.
+func ParsePrincipal(text string) string {
 	if text != "" && !strings.Contains(text, ":") {
 		return "User:" + text
 	}
 	return text
 }
 
-func parseOperations(names string) (all []acl.Operation, err error) {
+func ParseOperations(names string) (all []acl.Operation, err error) {
 	for name := range strings.SplitSeq(names, ",") {
 		o, err := acl.ParseOperation(name)
 		if err != nil {
@@ -31,8 +31,8 @@ func parseOperations(names string) (all []acl.Operation, err error) {
 	return all, nil
 }
 
-// topicOrPartitions reads NAME, which is a whole topic, or NAME:P,P...
-func topicOrPartitions(arg string) (list []admin.TopicPartition, whole string, err error) {
+// ParseTopicPartitions reads NAME, which is a whole topic, or NAME:P,P...
+func ParseTopicPartitions(arg string) (list []admin.TopicPartition, whole string, err error) {
 	name, numbers, some := strings.Cut(arg, ":")
 	if !some {
 		return nil, name, nil
@@ -47,18 +47,18 @@ func topicOrPartitions(arg string) (list []admin.TopicPartition, whole string, e
 	return list, "", nil
 }
 
-// partitionsOf returns the partitions of --topic: all of a topic unless it names some.
-func (s *session) partitionsOf(ctx context.Context, args []string) (list []admin.TopicPartition, err error) {
+// ResolvePartitions returns the partitions of --topic: all of a topic unless it names some.
+func (s *Session) ResolvePartitions(ctx context.Context, args []string) (list []admin.TopicPartition, err error) {
 	for _, arg := range args {
-		some, name, err := topicOrPartitions(arg)
+		some, name, err := ParseTopicPartitions(arg)
 		if err != nil {
-			return nil, usageError(fmt.Errorf("--topic %s: %w", arg, err))
+			return nil, UsageError(fmt.Errorf("--topic %s: %w", arg, err))
 		}
 		if list = append(list, some...); name == "" {
 			continue
 		}
-		topics, _ := s.adm.DescribeTopics(ctx, name) // errors are in the rows
-		if err := s.topicErrors(ctx, topics); err != nil {
+		topics, _ := s.Admin.DescribeTopics(ctx, name) // errors are in the rows
+		if err := s.TopicErrors(ctx, topics); err != nil {
 			return nil, err
 		}
 		for _, p := range topics[0].Partitions {
@@ -68,8 +68,8 @@ func (s *session) partitionsOf(ctx context.Context, args []string) (list []admin
 	return list, nil
 }
 
-// oneOf is the word as it is in the list, whatever its case.
-func oneOf(flag, word string, list []string) (string, error) {
+// OneOf is the word as it is in the list, whatever its case.
+func OneOf(flag, word string, list []string) (string, error) {
 	for _, known := range list {
 		if strings.EqualFold(word, known) {
 			return known, nil
@@ -78,8 +78,8 @@ func oneOf(flag, word string, list []string) (string, error) {
 	return "", fmt.Errorf("%s %s: expected one of %s", flag, word, strings.Join(list, ", "))
 }
 
-// splitPort reads HOST:PORT. The port is 0 if addr is something else.
-func splitPort(addr string) (host string, port int) {
+// SplitPort reads HOST:PORT. The port is 0 if addr is something else.
+func SplitPort(addr string) (host string, port int) {
 	host, text, _ := net.SplitHostPort(addr)
 	port, _ = strconv.Atoi(text)
 	return host, port

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 )
 
-// clientMetricsCmd are the commands about metrics that clients push to the cluster (KIP-714).
-type clientMetricsCmd struct {
+// ClientMetricsCmd are the commands about metrics that clients push to the cluster (KIP-714).
+type ClientMetricsCmd struct {
 	List   clientMetricsListCmd   `cmd:"" aliases:"describe" help:"List the subscriptions: which metrics which clients push."`
 	Set    clientMetricsSetCmd    `cmd:"" aliases:"alter,create,add" help:"Subscribe to metrics of clients, or replace a subscription."`
 	Delete clientMetricsDeleteCmd `cmd:"" help:"Delete subscriptions."`
@@ -19,35 +19,35 @@ type clientMetricsCmd struct {
 
 // clientMetricsListCmd prints a row for each subscription.
 type clientMetricsListCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Names []string `arg:"" optional:"" name:"name" help:"Names of subscriptions. Default: all."`
 }
 
 // Run lists subscriptions by name.
-func (c *clientMetricsListCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error { return printClientMetrics(ctx, s, io, c.Output, c.Names...) })
+func (c *clientMetricsListCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error { return printClientMetrics(ctx, s, io, c.Output, c.Names...) })
 }
 
-func printClientMetrics(ctx context.Context, s *session, io streams, form string, names ...string) error {
-	rows, err := s.adm.DescribeClientMetrics(ctx, names...)
-	t := newTable("name", "interval", "metrics", "match")
+func printClientMetrics(ctx context.Context, s *Session, io Streams, form string, names ...string) error {
+	rows, err := s.Admin.DescribeClientMetrics(ctx, names...)
+	t := NewTable("name", "interval", "metrics", "match")
 	for _, r := range rows {
 		var match []string
 		for _, key := range slices.Sorted(maps.Keys(r.Match)) {
 			match = append(match, key+"="+r.Match[key])
 		}
 		if r.Err == nil {
-			t.add(r.Name, r.Interval.String(), r.Metrics, match)
+			t.Add(r.Name, r.Interval.String(), r.Metrics, match)
 		}
 	}
-	return printed(t.print(io.out, form), err)
+	return WorkOrPrintError(t.Print(io.Out, form), err)
 }
 
 // clientMetricsSetCmd sets a subscription.
 type clientMetricsSetCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Name     string            `arg:"" help:"Name of the subscription."`
 	Metrics  []string          `required:"" placeholder:"PREFIX,..." help:"Beginnings of names, such as org.apache.kafka.producer. or '*' for all."`
 	Interval time.Duration     `default:"5m" help:"Time from one push to the next, from 100ms to 1h."`
@@ -55,9 +55,9 @@ type clientMetricsSetCmd struct {
 }
 
 // Run sets the subscription and prints it.
-func (c *clientMetricsSetCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
-		err := s.adm.SetClientMetrics(ctx, admin.ClientMetrics{Name: c.Name, Metrics: c.Metrics, Interval: c.Interval, Match: c.Match})
+func (c *clientMetricsSetCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
+		err := s.Admin.SetClientMetrics(ctx, admin.ClientMetrics{Name: c.Name, Metrics: c.Metrics, Interval: c.Interval, Match: c.Match})
 		if err != nil {
 			return err
 		}
@@ -67,25 +67,25 @@ func (c *clientMetricsSetCmd) Run(ctx context.Context, io streams) error {
 
 // clientMetricsDeleteCmd deletes subscriptions.
 type clientMetricsDeleteCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Names []string `arg:"" name:"name" help:"Names of subscriptions."`
 }
 
 // Run deletes subscriptions and prints those that are left.
-func (c *clientMetricsDeleteCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
+func (c *clientMetricsDeleteCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		err := checkSubscriptionsExist(ctx, s, c.Names)
 		if err == nil {
-			_, err = s.adm.DeleteClientMetrics(ctx, c.Names...)
+			_, err = s.Admin.DeleteClientMetrics(ctx, c.Names...)
 		}
 		return errors.Join(err, printClientMetrics(ctx, s, io, c.Output))
 	})
 }
 
 // checkSubscriptionsExist returns an error if a subscription does not exist: brokers delete it without a word.
-func checkSubscriptionsExist(ctx context.Context, s *session, names []string) error {
-	all, err := s.adm.ListConfigResources(ctx, admin.ClientMetricsResource)
+func checkSubscriptionsExist(ctx context.Context, s *Session, names []string) error {
+	all, err := s.Admin.ListConfigResources(ctx, admin.ClientMetricsResource)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func checkSubscriptionsExist(ctx context.Context, s *session, names []string) er
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return notFound("subscription", name, known, "see 'ottla client-metrics list'", nil)
+			return NotFound("subscription", name, known, "see 'ottla client-metrics list'", nil)
 		}
 	}
 	return nil

@@ -12,10 +12,10 @@ import (
 
 // registry returns a client with the settings of the properties. Its URL is that of the flag, of the properties, or fallback.
 // Without any it returns nil.
-func (c *connection) registry(flag, fallback string) (*serde.Registry, error) {
+func (c *Connection) RegistryClient(flag, fallback string) (*serde.Registry, error) {
 	properties, err := c.properties()
 	if err != nil {
-		return nil, usageError(err)
+		return nil, UsageError(err)
 	}
 	address := cmp.Or(flag, properties["schema.registry.url"], fallback)
 	if address == "" {
@@ -23,7 +23,7 @@ func (c *connection) registry(flag, fallback string) (*serde.Registry, error) {
 	}
 	r, err := seam.Connect(serde.Properties(properties), serde.URL(address))
 	if wrong, ok := errors.AsType[*client.FieldError](err); ok && flag != "" && wrong.Key == "schema.registry.url" {
-		return nil, usageError(fmt.Errorf("--registry %s", wrong.Reason))
+		return nil, UsageError(fmt.Errorf("--registry %s", wrong.Reason))
 	} else if err != nil {
 		return nil, c.wrong(err)
 	}

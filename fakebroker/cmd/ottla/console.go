@@ -17,9 +17,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
-// consoleCmd serves the web console for any cluster.
-type consoleCmd struct {
-	connection
+// ConsoleCmd serves the web console for any cluster.
+type ConsoleCmd struct {
+	Connection
 	Registry string `short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"A schema registry, to show its schemas and to decode records (default: schema.registry.url of the properties). A login goes into the URL: http://USER:PASSWORD@HOST."`
 	ReadOnly bool   `help:"Refuse all changes: no records are sent, no offsets reset, no topics created or changed."`
 	Listen   string `default:"127.0.0.1" placeholder:"HOST" help:"Listen on this address instead of 127.0.0.1. With 0.0.0.0 other machines can connect, and need the token."`
@@ -28,8 +28,8 @@ type consoleCmd struct {
 }
 
 // Run serves until ctx ends. Each change is logged to stderr.
-func (c *consoleCmd) Run(ctx context.Context, io streams) error {
-	schemas, err := c.registry(c.Registry, "")
+func (c *ConsoleCmd) Run(ctx context.Context, io Streams) error {
+	schemas, err := c.RegistryClient(c.Registry, "")
 	if err != nil {
 		return err
 	}
@@ -37,21 +37,21 @@ func (c *consoleCmd) Run(ctx context.Context, io streams) error {
 	if errno.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("port %d for the console is taken: use another --port (0 takes a free one)", c.Port)
 	} else if err != nil {
-		return usageError(fmt.Errorf("--listen takes a host of this machine, and --port its port: %w", err))
+		return UsageError(fmt.Errorf("--listen takes a host of this machine, and --port its port: %w", err))
 	}
 	defer l.Close()
 	address := c.address(l.Addr().(*net.TCPAddr))
-	return c.on(ctx, io, func(s *session) error {
-		log := slog.NewTextHandler(io.err, nil)
-		pages, err := console.New(s.cl, console.RegistryClient(schemas), console.Token(c.Token), console.Logger(slog.New(log)),
+	return c.WithSession(ctx, io, func(s *Session) error {
+		log := slog.NewTextHandler(io.Err, nil)
+		pages, err := console.New(s.Client, console.RegistryClient(schemas), console.Token(c.Token), console.Logger(slog.New(log)),
 			func(cfg *console.Config) { cfg.ReadOnly = c.ReadOnly })
 		if err != nil {
-			return usageError(err)
+			return UsageError(err)
 		}
 		defer pages.Close()
 		srv := &http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(log, slog.LevelWarn)}
 		defer context.AfterFunc(ctx, func() { srv.Close() })()
-		fmt.Fprintf(io.out, "ready console=%s\n", address) // the one line that scripts wait for
+		fmt.Fprintf(io.Out, "ready console=%s\n", address) // the one line that scripts wait for
 		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			return fmt.Errorf("console: %w", err)
 		}
@@ -60,7 +60,7 @@ func (c *consoleCmd) Run(ctx context.Context, io streams) error {
 }
 
 // address returns what a browser opens. Beyond loopback it makes a token, if there is none.
-func (c *consoleCmd) address(at *net.TCPAddr) string {
+func (c *ConsoleCmd) address(at *net.TCPAddr) string {
 	address := "http://" + at.String()
 	if at.IP.IsUnspecified() {
 		address = fmt.Sprint("http://localhost:", at.Port)

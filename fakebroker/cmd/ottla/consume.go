@@ -12,9 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// consumeCmd prints records.
-type consumeCmd struct {
-	connection
+// ConsumeCmd prints records.
+type ConsumeCmd struct {
+	Connection
 	Topics    []string `arg:"" name:"topic" help:"Topic names."`
 	Offset    []string `short:"o" sep:"none" placeholder:"WHERE" help:"Where to start: start, end, an offset, -N (the last N records of each partition), @TIME, @-1h (an hour ago), or P:N (only partition P, at offset N; may be repeated). Default: end, or start with -e. -o json and -o jsonl set the output format."`
 	Partition []int32  `short:"p" help:"Read only these partitions."`
@@ -30,20 +30,20 @@ type consumeCmd struct {
 }
 
 // Run prints records until it is interrupted, has printed enough, or is at the end.
-func (c *consumeCmd) Run(ctx context.Context, std streams) error {
+func (c *ConsumeCmd) Run(ctx context.Context, std Streams) error {
 	where, err := c.where(time.Now())
 	if err := cmp.Or(c.checkShare(), err); err != nil {
-		return usageError(fmt.Errorf("consume: %w", err))
+		return UsageError(fmt.Errorf("consume: %w", err))
 	}
-	show, err := newPrinter(c.Output, c.Format, std.out)
+	show, err := newPrinter(c.Output, c.Format, std.Out)
 	if err != nil {
-		return usageError(fmt.Errorf("consume: %w", err))
+		return UsageError(fmt.Errorf("consume: %w", err))
 	}
 	if c.ShareGroup != "" {
 		return c.share(ctx, std, show)
 	}
-	return c.on(ctx, std, func(s *session) error {
-		cfg := s.consumer
+	return c.WithSession(ctx, std, func(s *Session) error {
+		cfg := s.Consumer
 		switch c.Isolation {
 		case "read_committed":
 			cfg.Isolation = consumer.ReadCommitted
@@ -58,20 +58,20 @@ func (c *consumeCmd) Run(ctx context.Context, std streams) error {
 		if err := choose(ctx, s, &cfg, where); err != nil {
 			return err
 		}
-		r, err := consumer.New(s.cl, func(c *consumer.Config) { *c = cfg })
+		r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })
 		if err != nil {
-			return usageError(err)
+			return UsageError(err)
 		}
 		err = c.read(ctx, r, show)
 		if ended := show.end(); err == nil {
 			err = ended
 		}
-		return printed(c.leave(ctx, r, err), err) // a member commits what is printed, so it leaves last
+		return WorkOrPrintError(c.leave(ctx, r, err), err) // a member commits what is printed, so it leaves last
 	})
 }
 
 // assign makes the consumer read partitions on its own.
-func (c *consumeCmd) assign(ctx context.Context, s *session, cfg *consumer.Config, where places) error {
+func (c *ConsumeCmd) assign(ctx context.Context, s *Session, cfg *consumer.Config, where places) error {
 	cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
 	starts, err := startOffsets(ctx, s, c.Topics, c.Partition, where, cfg.Isolation)
 	cfg.Assigned = starts
@@ -79,7 +79,7 @@ func (c *consumeCmd) assign(ctx context.Context, s *session, cfg *consumer.Confi
 }
 
 // read prints until one of the ends. Records of one poll are flushed together, so that a pipe gets them when they come.
-func (c *consumeCmd) read(ctx context.Context, r *consumer.Consumer, show *printer) error {
+func (c *ConsumeCmd) read(ctx context.Context, r *consumer.Consumer, show *printer) error {
 	for n := int64(0); c.Count == 0 || n < c.Count; {
 		most := 0
 		if c.Count > 0 {
@@ -106,9 +106,9 @@ func (c *consumeCmd) read(ctx context.Context, r *consumer.Consumer, show *print
 }
 
 // startOffsets finds the partitions to read and where they start.
-func startOffsets(ctx context.Context, s *session, names []string, only []int32, from places, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
-	topics, _ := s.adm.DescribeTopics(ctx, names...) // errors are in the rows
-	if err := s.topicErrors(ctx, topics); err != nil {
+func startOffsets(ctx context.Context, s *Session, names []string, only []int32, from places, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
+	topics, _ := s.Admin.DescribeTopics(ctx, names...) // errors are in the rows
+	if err := s.TopicErrors(ctx, topics); err != nil {
 		return nil, err
 	}
 	var list []admin.TopicPartition
@@ -123,17 +123,17 @@ func startOffsets(ctx context.Context, s *session, names []string, only []int32,
 	if isolation == consumer.ReadCommitted {
 		last = admin.LastStable
 	}
-	starts, err := s.adm.ListOffsets(ctx, admin.Earliest, list...)
+	starts, err := s.Admin.ListOffsets(ctx, admin.Earliest, list...)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := s.adm.ListOffsets(ctx, last, list...)
+	ends, err := s.Admin.ListOffsets(ctx, last, list...)
 	if err != nil {
 		return nil, err
 	}
 	times := ends
 	if !from.at.IsZero() {
-		if times, err = s.adm.ListOffsets(ctx, admin.At(from.at), list...); err != nil {
+		if times, err = s.Admin.ListOffsets(ctx, admin.At(from.at), list...); err != nil {
 			return nil, err
 		}
 	}

@@ -10,13 +10,13 @@ import (
 )
 
 // subscribe makes the consumer a member of the group. The places apply to partitions without a committed offset.
-func (c *consumeCmd) subscribe(ctx context.Context, s *session, cfg *consumer.Config, where places) error {
+func (c *ConsumeCmd) subscribe(ctx context.Context, s *Session, cfg *consumer.Config, where places) error {
 	cfg.Group.ID, cfg.Topics = c.Group, c.Topics
 	switch {
 	case len(c.Partition) > 0:
-		return usageError(errors.New("consume: use either -p or -g: the group assigns the partitions"))
+		return UsageError(errors.New("consume: use either -p or -g: the group assigns the partitions"))
 	case where.single != nil || where.kind == atOffset || where.kind == atLast:
-		return usageError(fmt.Errorf("consume: with -g, -o can only be start, end or @TIME: to move committed offsets, use 'ottla groups reset-offsets %s'", c.Group))
+		return UsageError(fmt.Errorf("consume: with -g, -o can only be start, end or @TIME: to move committed offsets, use 'ottla groups reset-offsets %s'", c.Group))
 	case where.kind == atStart:
 		cfg.From = consumer.Earliest
 	case where.kind == atTime:
@@ -24,12 +24,12 @@ func (c *consumeCmd) subscribe(ctx context.Context, s *session, cfg *consumer.Co
 	default:
 		cfg.From = consumer.Latest
 	}
-	topics, _ := s.adm.DescribeTopics(ctx, c.Topics...) // errors are in the rows
-	return s.topicErrors(ctx, topics)
+	topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+	return s.TopicErrors(ctx, topics)
 }
 
 // leave commits what a member has printed, unless that is switched off or the printing failed, and closes the consumer.
-func (c *consumeCmd) leave(ctx context.Context, r *consumer.Consumer, failed error) error {
+func (c *ConsumeCmd) leave(ctx context.Context, r *consumer.Consumer, failed error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	var err error

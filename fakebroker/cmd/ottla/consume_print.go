@@ -119,7 +119,7 @@ func field(r *consumer.Record, letter byte) []byte {
 	case 'o':
 		return strconv.AppendInt(nil, r.Offset, 10)
 	case 'T':
-		return strconv.AppendInt(nil, timestampMs(r), 10)
+		return strconv.AppendInt(nil, TimestampMs(r), 10)
 	case 'k':
 		return r.Key
 	case 's':
@@ -139,8 +139,8 @@ func field(r *consumer.Record, letter byte) []byte {
 	return b
 }
 
-// timestampMs is in milliseconds, -1 if the record has none.
-func timestampMs(r *consumer.Record) int64 {
+// TimestampMs is in milliseconds, -1 if the record has none.
+func TimestampMs(r *consumer.Record) int64 {
 	if r.Timestamp.IsZero() {
 		return -1
 	}

@@ -14,7 +14,7 @@ import (
 var answers = map[string]func(consumer.Delivery){"accept": consumer.Delivery.Accept, "release": consumer.Delivery.Release, "reject": consumer.Delivery.Reject}
 
 // checkShare refuses flags that do not fit a queue.
-func (c *consumeCmd) checkShare() error {
+func (c *ConsumeCmd) checkShare() error {
 	places := slices.ContainsFunc(c.Offset, func(o string) bool { return o != "json" && o != "jsonl" })
 	switch {
 	case c.ShareGroup == "" && c.Ack != "":
@@ -32,30 +32,30 @@ func (c *consumeCmd) checkShare() error {
 }
 
 // share prints the records of a queue.
-func (c *consumeCmd) share(ctx context.Context, std streams, show *printer) error {
-	c.logger = warningsTo(std.err)
-	return c.on(ctx, std, func(s *session) error {
-		topics, _ := s.adm.DescribeTopics(ctx, c.Topics...) // errors are in the rows
-		if err := s.topicErrors(ctx, topics); err != nil {
+func (c *ConsumeCmd) share(ctx context.Context, std Streams, show *printer) error {
+	c.Logger = WarningLogger(std.Err)
+	return c.WithSession(ctx, std, func(s *Session) error {
+		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+		if err := s.TopicErrors(ctx, topics); err != nil {
 			return err
 		}
-		_, err := takeFromQueue(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
+		_, err := ConsumeShared(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
 			return cmp.Or(show.record(&d.Record), show.flush())
 		})
 		return cmp.Or(err, show.end())
 	})
 }
 
-// takeFromQueue prints records, and answers for each when it is printed. It ends after count records, unless that is zero.
-func takeFromQueue(ctx context.Context, s *session, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
-	cfg := s.consumer
+// ConsumeShared prints records, and answers for each when it is printed. It ends after count records, unless that is zero.
+func ConsumeShared(ctx context.Context, s *Session, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
+	cfg := s.Consumer
 	cfg.Group.ID, cfg.ShareGroup, cfg.Topics = "", group, topics
 	if count > 0 { // a record that is fetched and not printed loses one of its deliveries
 		cfg.Group.AcquireMode, cfg.MaxPollRecords = "record_limit", 1
 	}
-	r, err := consumer.New(s.cl, func(c *consumer.Config) { *c = cfg })
+	r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })
 	if err != nil {
-		return 0, usageError(err)
+		return 0, UsageError(err)
 	}
 	defer func() { err = cmp.Or(r.Close(), err) }()
 	for d, err := range r.Deliveries(ctx) {

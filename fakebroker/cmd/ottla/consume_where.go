@@ -31,7 +31,7 @@ const (
 )
 
 // where reads the values of -o, and takes those out that are about the output.
-func (c *consumeCmd) where(now time.Time) (p places, err error) {
+func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 	if c.Exit {
 		p.kind = atStart // the end would be nothing at all
 	}

@@ -15,25 +15,25 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
-// devCmd is 'ottla serve' with a schema registry and a console. dev_settings.go reads flags and variables, dev_parts.go starts what runs
+// DevCmd is 'ottla serve' with a schema registry and a console. dev_settings.go reads flags and variables, dev_parts.go starts what runs
 // beside the brokers, and dev_site.go serves HTTP.
-type devCmd struct {
+type DevCmd struct {
 	Listen       string `placeholder:"HOST" help:"Listen on this address instead of 127.0.0.1. With 0.0.0.0, containers and other machines can connect; the console then needs a token, and the registry has no login."`
 	NoRegistry   bool   `help:"Run no schema registry."`
 	RegistryPort uint16 `default:"8081" help:"TCP port of the registry. 0 takes a free one, and so does --port 0."`
 	NoConsole    bool   `help:"Run no console."`
 	ConsolePort  uint16 `default:"8080" help:"TCP port of the console. 0 takes a free one, and so does --port 0."`
 	Token        string `env:"OTTLA_CONSOLE_TOKEN" help:"Secret that opens the console. Default: none on loopback, otherwise a random one"`
-	serveCmd
+	ServeCmd
 	redpandaFlags
 
 	keptIn            string         // the data folders that the user has named
-	setup             *compose.Setup `kong:"-"`
+	Setup             *compose.Setup `kong:"-"`
 	registry, console site
 }
 
 // Help is the long text of --help.
-func (*devCmd) Help() string {
+func (*DevCmd) Help() string {
 	return `The environment variables of your compose file work here, too. A flag wins over a variable, and a variable wins over the file.
 
     KAFKA_NUM_PARTITIONS=3       any setting of a broker; _ is ".", __ is "_", ___ is "-"
@@ -47,13 +47,13 @@ Registry and console need no Kafka login, and ACLs do not limit them. Both serve
 }
 
 // Run takes all ports, and then serves until ctx ends.
-func (c *devCmd) Run(ctx context.Context, io streams) error {
-	err := c.settle(os.Environ(), compose.Locator(ctx))
-	for _, warning := range c.setup.Warnings {
-		fmt.Fprintf(io.err, "ottla: %s\n", warning)
+func (c *DevCmd) Run(ctx context.Context, io Streams) error {
+	err := c.Settle(os.Environ(), compose.Locator(ctx))
+	for _, warning := range c.Setup.Warnings {
+		fmt.Fprintf(io.Err, "ottla: %s\n", warning)
 	}
 	if err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
 	defer c.registry.close()
 	if err := c.registry.listen(); err != nil {
@@ -63,7 +63,7 @@ func (c *devCmd) Run(ctx context.Context, io streams) error {
 	if err := c.console.listen(); err != nil {
 		return cannotListen(err, "the console", "--console-port 0 or --no-console")
 	}
-	switch err := c.serveCmd.Run(ctx, io); {
+	switch err := c.ServeCmd.Run(ctx, io); {
 	case errno.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(err.Error(), "--metrics"):
 		return cannotListen(err, "the metrics", "another --metrics")
 	case errno.Is(err, syscall.EADDRINUSE):
@@ -84,18 +84,18 @@ func cannotListen(err error, part, flags string) error {
 }
 
 // withSources adds to an error of the broker which variables have set the properties that it names.
-func (c *devCmd) withSources(err error) error {
+func (c *DevCmd) withSources(err error) error {
 	words := strings.FieldsFunc(err.Error(), func(r rune) bool { return strings.ContainsRune(" \n:=,'\"", r) })
-	for _, key := range slices.Sorted(maps.Keys(c.setup.From)) {
+	for _, key := range slices.Sorted(maps.Keys(c.Setup.From)) {
 		if slices.Contains(words, key) {
-			err = fmt.Errorf("%w\nottla: %s comes from %s", err, key, c.setup.From[key])
+			err = fmt.Errorf("%w\nottla: %s comes from %s", err, key, c.Setup.From[key])
 		}
 	}
 	return err
 }
 
 // host is where all parts listen, unless variables say otherwise. c is nil for 'ottla serve'.
-func (c *devCmd) host() string {
+func (c *DevCmd) host() string {
 	if c == nil || c.Listen == "" {
 		return "127.0.0.1"
 	}

@@ -20,7 +20,7 @@ type devBrokers struct {
 }
 
 // brokersOf returns the brokers of this process.
-func (c *devCmd) brokersOf(k *fakebroker.Cluster) devBrokers {
+func (c *DevCmd) brokersOf(k *fakebroker.Cluster) devBrokers {
 	b := devBrokers{addrs: k.Addrs(), connect: c.asFirstUser(k.Addrs()), metrics: k.WriteMetrics,
 		watch: func(ctx context.Context) error { return k.AwaitStopped(ctx) }}
 	if c.amongOthers() {
@@ -34,7 +34,7 @@ func (c *devCmd) brokersOf(k *fakebroker.Cluster) devBrokers {
 }
 
 // brokersIn returns the brokers of --procs. Each serves its own metrics, with --metrics.
-func (c *serveCmd) brokersIn(nodes *children, addrs []string) devBrokers {
+func (c *ServeCmd) brokersIn(nodes *children, addrs []string) devBrokers {
 	return devBrokers{addrs: addrs, connect: c.asFirstUser(addrs),
 		metrics: func(context.Context, io.Writer) error { return nil },
 		watch:   func(ctx context.Context) error { nodes.watch(ctx); return nil }}

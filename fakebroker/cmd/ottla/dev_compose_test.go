@@ -19,11 +19,11 @@ func laptop(host string) compose.Where {
 		"192.168.99.100": compose.Elsewhere}[host]
 }
 
-func settled(t *testing.T, environ, args []string) (*devCmd, error) {
-	var c cli
+func settled(t *testing.T, environ, args []string) (*DevCmd, error) {
+	var c commandLine
 	_, err := kong.Must(&c, kong.Vars{"resource": ""}).Parse(append([]string{"dev"}, args...))
 	require.NoError(t, err)
-	return &c.Dev, c.Dev.settle(environ, laptop)
+	return &c.Dev, c.Dev.Settle(environ, laptop)
 }
 
 // The table shows that names and ports stay. The process then runs on free ports of loopback, and in a folder of the test.
@@ -45,7 +45,7 @@ func TestDevTakesTheSettingsOfComposeFiles(t *testing.T) {
 		c, err := settled(t, environ, args)
 		require.NoError(t, err, block)
 		blocks[i+1] = strings.Join(append([]string{block, fmt.Sprintf("brokers=%d listeners=%s advertised=%s registry=%s",
-			c.Brokers, c.Config["listeners"], c.Config["advertised.listeners"], strings.Join(c.RegistryAddrs(), ","))}, c.setup.Warnings...), "\n> ")
+			c.Brokers, c.Config["listeners"], c.Config["advertised.listeners"], strings.Join(c.RegistryAddrs(), ","))}, c.Setup.Warnings...), "\n> ")
 		t.Run(strings.Split(block, "/")[3], func(t *testing.T) {
 			if c.Config["log.dirs"] != "" {
 				environ = append(environ, "KAFKA_LOG_DIRS="+t.TempDir())
@@ -55,8 +55,8 @@ func TestDevTakesTheSettingsOfComposeFiles(t *testing.T) {
 			cluster, err := adm.DescribeCluster(t.Context())
 			require.NoError(t, err)
 			require.Len(t, cluster.Brokers, c.Brokers)
-			require.Contains(t, cluster.ID, c.setup.ClusterID)
-			for _, want := range c.setup.Topics {
+			require.Contains(t, cluster.ID, c.Setup.ClusterID)
+			for _, want := range c.Setup.Topics {
 				got, err := adm.DescribeTopics(t.Context(), want.Name)
 				require.NoError(t, err)
 				require.Len(t, got[0].Partitions, want.Partitions)

@@ -20,9 +20,9 @@ import (
 )
 
 // beside runs registry and console beside a cluster, until ctx ends.
-func (c *devCmd) beside(ctx context.Context, std streams, k devBrokers, page *metricsPage) error {
+func (c *DevCmd) beside(ctx context.Context, std Streams, k devBrokers, page *metricsPage) error {
 	if len(k.addrs) == 0 {
-		return usageError(errors.New("registry and console need a broker: run a controller alone with 'ottla serve'"))
+		return UsageError(errors.New("registry and console need a broker: run a controller alone with 'ottla serve'"))
 	}
 	log := c.logger(std)
 	running, end := context.WithCancelCause(ctx)
@@ -34,16 +34,16 @@ func (c *devCmd) beside(ctx context.Context, std streams, k devBrokers, page *me
 		return err
 	}
 	defer cl.Close()
-	for _, t := range c.setup.Topics {
+	for _, t := range c.Setup.Topics {
 		if _, err := admin.New(cl).CreateTopics(ctx, t); err != nil && !errors.Is(err, errcode.TopicAlreadyExists) {
-			return usageError(fmt.Errorf("KAFKA_CREATE_TOPICS: %w", err))
+			return UsageError(fmt.Errorf("KAFKA_CREATE_TOPICS: %w", err))
 		}
 	}
 	metrics := metricsHandler(k.metrics)
 	opts := []console.Option{console.Faults(k.whole), console.Bootstrap(localName(k.addrs[0])), console.Token(c.Token), console.Logger(log)}
 	if !c.NoRegistry {
 		r, err := registry.New(ctx, cl, registry.Logger(log), func(cfg *registry.Config) {
-			cfg.Topic, cfg.Compatibility = cmp.Or(c.setup.Registry.Topic, cfg.Topic), cmp.Or(c.setup.Registry.Compatibility, cfg.Compatibility)
+			cfg.Topic, cfg.Compatibility = cmp.Or(c.Setup.Registry.Topic, cfg.Topic), cmp.Or(c.Setup.Registry.Compatibility, cfg.Compatibility)
 		})
 		if err != nil {
 			return err
@@ -65,7 +65,7 @@ func (c *devCmd) beside(ctx context.Context, std streams, k devBrokers, page *me
 	}
 	page.serve(metrics)
 	log.Info("Transitioning from RECOVERY to RUNNING") // Apache Kafka's words, for which testcontainers waits
-	fmt.Fprint(std.out, c.summary(k.addrs, page))
+	fmt.Fprint(std.Out, c.summary(k.addrs, page))
 	if end(k.watch(running)); ctx.Err() != nil {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (c *devCmd) beside(ctx context.Context, std streams, k devBrokers, page *me
 }
 
 // summary says where the parts are. Scripts can wait for its last line, which begins with Data.
-func (c *devCmd) summary(addrs []string, page *metricsPage) string {
+func (c *DevCmd) summary(addrs []string, page *metricsPage) string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 45, 0, 2, ' ', 0)
 	row := func(part, where, hint string) { fmt.Fprintf(w, "%-11s%s\t%s\n", part, where, hint) }

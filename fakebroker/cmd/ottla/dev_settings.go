@@ -28,15 +28,15 @@ type redpandaFlags struct {
 var idleFlags = strings.Fields("smp memory reserve-memory mode default-log-level pandaproxy-addr advertise-pandaproxy-addr rpc-addr advertise-rpc-addr overprovisioned check")
 
 // has reports whether a flag stands on the command line.
-func (c *devCmd) has(flag string) bool { return slices.Contains(c.given, flag) }
+func (c *DevCmd) has(flag string) bool { return slices.Contains(c.given, flag) }
 
 // settle merges flags, variables and the file into the flags of 'ottla serve'. Its errors are about usage.
-func (c *devCmd) settle(environ []string, locate func(string) compose.Where) (err error) {
+func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (err error) {
 	c.dev = c
-	if c.setup, err = compose.Read(environ); err != nil {
+	if c.Setup, err = compose.Read(environ); err != nil {
 		return err
 	}
-	s := c.setup
+	s := c.Setup
 	s.Redpanda(c.KafkaAddr, c.AdvertiseKafkaAddr)
 	var idle []string
 	for _, flag := range idleFlags {
@@ -68,8 +68,8 @@ func (c *devCmd) settle(environ []string, locate func(string) compose.Where) (er
 }
 
 // settleBrokers decides how many brokers run, and where they listen.
-func (c *devCmd) settleBrokers(m compose.Machine) error {
-	s := c.setup
+func (c *DevCmd) settleBrokers(m compose.Machine) error {
+	s := c.Setup
 	if c.byFlags() { // one node of a cluster, as with 'ottla serve'
 		return nil
 	}
@@ -106,7 +106,7 @@ func otherNodes(setting string) error {
 }
 
 // settleSites decides where registry and console listen.
-func (c *devCmd) settleSites(m compose.Machine) (err error) {
+func (c *DevCmd) settleSites(m compose.Machine) (err error) {
 	port := func(flag string, value uint16, otherwise string) string {
 		switch {
 		case m.Port == "0" && !c.has(flag):
@@ -125,7 +125,7 @@ func (c *devCmd) settleSites(m compose.Machine) (err error) {
 	if c.NoRegistry {
 		return nil
 	}
-	addrs := c.setup.Registry.Addrs
+	addrs := c.Setup.Registry.Addrs
 	if c.SchemaRegistryAddr != "" {
 		if addrs, err = compose.RegistryAddrs(c.SchemaRegistryAddr); err != nil {
 			return fmt.Errorf("--schema-registry-addr: %w", err)
@@ -136,11 +136,11 @@ func (c *devCmd) settleSites(m compose.Machine) (err error) {
 	}
 	for _, addr := range addrs {
 		host, asked, _ := net.SplitHostPort(addr)
-		c.registry.addrs = append(c.registry.addrs, net.JoinHostPort(c.setup.Host(m, "registry", host), port("registry-port", c.RegistryPort, asked)))
+		c.registry.addrs = append(c.registry.addrs, net.JoinHostPort(c.Setup.Host(m, "registry", host), port("registry-port", c.RegistryPort, asked)))
 	}
 	c.registry.addrs = slices.Compact(c.registry.addrs)
 	return nil
 }
 
 // RegistryAddrs returns the addresses on which the registry listens.
-func (c *devCmd) RegistryAddrs() []string { return c.registry.addrs }
+func (c *DevCmd) RegistryAddrs() []string { return c.registry.addrs }

@@ -12,10 +12,10 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// doctorCmd connects step by step and says what is wrong.
-type doctorCmd struct {
-	connection
-	output
+// DoctorCmd connects step by step and says what is wrong.
+type DoctorCmd struct {
+	Connection
+	OutputFlag
 	Config string   `placeholder:"FILE" help:"The same as --command-config."`
 	Read   []string `placeholder:"TOPIC" help:"Also check that you may read this topic (may be repeated)."`
 	Write  []string `placeholder:"TOPIC" help:"Also check that you may write to this topic (may be repeated)."`
@@ -27,37 +27,37 @@ type finding struct {
 	step, found string
 	err         error
 	advice      string
-	code        int // for the end of the command; exitConnect if zero
+	code        int // for the end of the command; ExitConnect if zero
 }
 
 // visit is one run of the doctor.
 type visit struct {
-	cmd       *doctorCmd
-	io        streams
+	cmd       *DoctorCmd
+	io        Streams
 	cl        *client.Client
 	principal string // who the client is for the brokers
-	rows      *table
+	rows      *Table
 }
 
 // Run checks each address of the command line, then the brokers that they name, then permissions.
-func (c *doctorCmd) Run(ctx context.Context, io streams) error {
+func (c *DoctorCmd) Run(ctx context.Context, io Streams) error {
 	if c.Config != "" {
 		c.CommandConfig = c.Config
 	}
-	s, _, err := c.prepare(client.NopObserver{})
+	s, _, err := c.Prepare(client.NopObserver{})
 	if err != nil {
 		return err
 	}
-	defer s.close(ctx)
-	v := &visit{cmd: c, io: io, cl: s.cl, rows: newTable("step", "ok", "found", "advice")}
+	defer s.Close(ctx)
+	v := &visit{cmd: c, io: io, cl: s.Client, rows: NewTable("step", "ok", "found", "advice")}
 	err = v.examine(ctx, s)
 	if c.Output != "table" {
-		err = errors.Join(v.rows.print(io.out, c.Output), err)
+		err = errors.Join(v.rows.Print(io.Out, c.Output), err)
 	}
 	return err
 }
 
-func (v *visit) examine(ctx context.Context, s *session) error {
+func (v *visit) examine(ctx context.Context, s *Session) error {
 	for i := range v.cl.Config().Seeds {
 		if err := v.seed(ctx, int32(-1-i)); err != nil {
 			return err
@@ -81,13 +81,13 @@ func (v *visit) say(f finding) error {
 	if sick {
 		f.found = strings.ReplaceAll(f.err.Error(), "; hint: "+f.advice, "")
 	}
-	v.rows.add(f.step, !sick, f.found, named(f.advice))
+	v.rows.Add(f.step, !sick, f.found, NilIfEmpty(f.advice))
 	if v.cmd.Output == "table" {
 		word := "ok"
 		if sick {
 			word = "WRONG"
 		}
-		fmt.Fprintf(v.io.out, "%-6s %-12s %s\n", word, f.step, cellText(f.found))
+		fmt.Fprintf(v.io.Out, "%-6s %-12s %s\n", word, f.step, CellText(f.found))
 	}
 	if !sick {
 		return nil
@@ -95,7 +95,7 @@ func (v *visit) say(f finding) error {
 	if f.advice == "" {
 		f.advice = "the cause is above: " + f.step
 	}
-	return withExitCode(cmp.Or(f.code, exitConnect), errors.New(f.advice))
+	return WithExitCode(cmp.Or(f.code, ExitConnect), errors.New(f.advice))
 }
 
 func (v *visit) ok(step, format string, args ...any) error {
@@ -124,8 +124,8 @@ func (v *visit) diagnose(ctx context.Context, broker int32) (d client.Diagnosis,
 	select {
 	case <-done:
 		return d, err
-	case <-time.After(silence):
-		fmt.Fprintf(v.io.err, "ottla: still waiting for %s\n", v.cl.BrokerName(broker))
+	case <-time.After(NoticeDelay):
+		fmt.Fprintf(v.io.Err, "ottla: still waiting for %s\n", v.cl.BrokerName(broker))
 	}
 	<-done
 	return d, err
@@ -169,7 +169,7 @@ func (v *visit) seed(ctx context.Context, broker int32) error {
 	if security.UsesSASL() {
 		v.ok("login", "%s by %s (%s); this port takes %s", v.principal, v.cl.Config().SASL.Name(), short(d.Login), strings.Join(d.Mechanisms, ", "))
 	}
-	return v.ok("metadata", "cluster %s with %s (%s)", d.ClusterID, count(len(d.Brokers), "broker"), short(d.Metadata))
+	return v.ok("metadata", "cluster %s with %s (%s)", d.ClusterID, Count(len(d.Brokers), "broker"), short(d.Metadata))
 }
 
 // advertised checks the address that a broker tells clients to use.

@@ -13,15 +13,15 @@ import (
 )
 
 // permissions checks what the flags ask for.
-func (v *visit) permissions(ctx context.Context, s *session) error {
-	topics, err := s.adm.ListTopics(ctx)
+func (v *visit) permissions(ctx context.Context, s *Session) error {
+	topics, err := s.Admin.ListTopics(ctx)
 	if err != nil {
 		return v.failed("topics", err)
 	}
 	if len(topics) == 0 {
 		v.ok("topics", "%s sees no topic: there is none, or ACLs do not allow DESCRIBE on any", v.principal)
 	} else {
-		v.ok("topics", "%s sees %s", v.principal, count(len(topics), "topic"))
+		v.ok("topics", "%s sees %s", v.principal, Count(len(topics), "topic"))
 	}
 	for _, topic := range v.cmd.Read {
 		if err := v.mayTopic(ctx, s, acl.Read, topic); err != nil {
@@ -42,7 +42,7 @@ func (v *visit) permissions(ctx context.Context, s *session) error {
 }
 
 // mayTopic asks the broker what this client may do with a topic. Nothing is read or written.
-func (v *visit) mayTopic(ctx context.Context, s *session, o acl.Operation, topic string) error {
+func (v *visit) mayTopic(ctx context.Context, s *Session, o acl.Operation, topic string) error {
 	req := message.NewMetadataRequest()
 	req.Topics = []message.MetadataRequestTopic{{Name: &topic}}
 	req.AllowAutoTopicCreation, req.IncludeTopicAuthorizedOperations = false, true
@@ -58,9 +58,9 @@ func (v *visit) mayTopic(ctx context.Context, s *session, o acl.Operation, topic
 		case code == errcode.TopicAuthorizationFailed:
 			return v.denied(acl.Describe, o, acl.Topic(topic))
 		case code != errcode.None:
-			err := s.topicError(ctx, topic, code)
+			err := s.TopicError(ctx, topic, code)
 			what, advice, _ := strings.Cut(err.Error(), "\nottla: ")
-			return v.say(finding{step: "permission", err: errors.New(what), advice: advice, code: exitFailed})
+			return v.say(finding{step: "permission", err: errors.New(what), advice: advice, code: ExitFailed})
 		case t.TopicAuthorizedOperations&(1<<o) == 0:
 			return v.denied(o, o, acl.Topic(topic))
 		}
@@ -88,6 +88,6 @@ func (v *visit) denied(missing, wanted acl.Operation, r acl.Resource) error {
 	if !strings.HasPrefix(who, "User:") {
 		who = "User:NAME"
 	}
-	return v.say(finding{step: "permission", err: fmt.Errorf("%s may not %s %s", v.principal, missing, r), code: exitFailed,
+	return v.say(finding{step: "permission", err: fmt.Errorf("%s may not %s %s", v.principal, missing, r), code: ExitFailed,
 		advice: fmt.Sprintf("an administrator can allow it: ottla acls set %s %s %s", who, strings.ToLower(wanted.String()), what)})
 }

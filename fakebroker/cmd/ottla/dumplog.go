@@ -21,14 +21,14 @@ type dumpLogCmd struct {
 
 // Run prints all files in the order of the command line. One that cannot be read does not keep the others from being
 // printed: the errors are told at the end, together.
-func (c *dumpLogCmd) Run(io streams) error {
+func (c *dumpLogCmd) Run(io Streams) error {
 	files, err := expandFolders(c.Files)
 	if err != nil {
 		return fmt.Errorf("dump-log: %w", err)
 	}
 	var failed []error
 	for _, file := range files {
-		err := dump.File(io.out, vfs.OSFS{}, file, dump.Options{Records: c.Records, Verify: c.Verify})
+		err := dump.File(io.Out, vfs.OSFS{}, file, dump.Options{Records: c.Records, Verify: c.Verify})
 		if err != nil {
 			failed = append(failed, err)
 		}

@@ -9,20 +9,20 @@ import (
 
 // Exit codes, the same for every command.
 const (
-	exitOK          = 0
-	exitFailed      = 1
-	exitUsage       = 2
-	exitConnect     = 3
-	exitInterrupted = 130
+	ExitOK          = 0
+	ExitFailed      = 1
+	ExitUsage       = 2
+	ExitConnect     = 3
+	ExitInterrupted = 130
 )
 
-// streams are where a command reads and writes: results go to out, everything else to err.
-type streams struct {
-	in       io.Reader
-	out, err io.Writer
+// Streams are where a command reads and writes: results go to out, everything else to err.
+type Streams struct {
+	In       io.Reader
+	Out, Err io.Writer
 }
 
-// exitError carries the exit code of a failure that is not plain exitFailed.
+// exitError carries the exit code of a failure that is not plain ExitFailed.
 type exitError struct {
 	code int
 	err  error
@@ -32,8 +32,8 @@ func (e *exitError) Error() string { return e.err.Error() }
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// joinLines is errors.Join with this command's name at the head of each line.
-func joinLines(errs []error) error {
+// JoinErrors is errors.Join with this command's name at the head of each line.
+func JoinErrors(errs []error) error {
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	if len(errs) < 2 {
 		return errors.Join(errs...)
@@ -53,16 +53,16 @@ func (l *lines) Error() string {
 
 func (l *lines) Unwrap() []error { return l.errs }
 
-// printed is the error of a command whose rows are out: that of the work, or else that of the printing.
-func printed(print, work error) error {
+// WorkOrPrintError is the error of a command whose rows are out: that of the work, or else that of the printing.
+func WorkOrPrintError(print, work error) error {
 	if work != nil {
 		return work
 	}
 	return print
 }
 
-// unique drops errors that are there already: rows of one request share its error.
-func unique(errs []error) (out []error) {
+// UniqueErrors drops errors that are there already: rows of one request share its error.
+func UniqueErrors(errs []error) (out []error) {
 	for _, err := range errs {
 		seen := false
 		for _, other := range out {
@@ -75,16 +75,16 @@ func unique(errs []error) (out []error) {
 	return out
 }
 
-// withExitCode returns err with the exit code that the command ends with.
-func withExitCode(code int, err error) error { return &exitError{code, err} }
+// WithExitCode returns err with the exit code that the command ends with.
+func WithExitCode(code int, err error) error { return &exitError{code, err} }
 
-// usageError marks err as a mistake in the command line or in the properties.
-func usageError(err error) error { return withExitCode(exitUsage, err) }
+// UsageError marks err as a mistake in the command line or in the properties.
+func UsageError(err error) error { return WithExitCode(ExitUsage, err) }
 
-// exitCode returns the exit code for an error.
-func exitCode(err error) int {
+// ExitCode returns the exit code for an error.
+func ExitCode(err error) int {
 	if e, ok := errors.AsType[*exitError](err); ok {
 		return e.code
 	}
-	return exitFailed
+	return ExitFailed
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 )
 
-// groupsCmd are the commands about groups; each has a file.
-type groupsCmd struct {
+// GroupsCmd are the commands about groups; each has a file.
+type GroupsCmd struct {
 	List         groupsListCmd     `cmd:"" help:"List groups."`
 	Describe     groupsDescribeCmd `cmd:"" help:"Show the state, assignor, coordinator and lag of groups."`
 	Members      groupsMembersCmd  `cmd:"" help:"Show the members of groups and their partitions."`
@@ -23,11 +23,11 @@ type groupNames struct {
 }
 
 // namedOrAllGroups are the groups named, or all.
-func namedOrAllGroups(ctx context.Context, s *session, names []string) ([]string, error) {
+func namedOrAllGroups(ctx context.Context, s *Session, names []string) ([]string, error) {
 	if len(names) > 0 {
 		return names, nil
 	}
-	rows, err := s.adm.ListGroups(ctx, admin.GroupFilter{Types: nil})
+	rows, err := s.Admin.ListGroups(ctx, admin.GroupFilter{Types: nil})
 	for _, g := range rows {
 		names = append(names, g.ID)
 	}
@@ -35,35 +35,35 @@ func namedOrAllGroups(ctx context.Context, s *session, names []string) ([]string
 }
 
 // describeGroups describes the groups asked for; those that failed are in the error, the others in the rows.
-func describeGroups(ctx context.Context, s *session, names []string) ([]admin.Group, error) {
+func describeGroups(ctx context.Context, s *Session, names []string) ([]admin.Group, error) {
 	asked, err := namedOrAllGroups(ctx, s, names)
-	rows, _ := s.adm.DescribeGroups(ctx, asked...) // errors are in the rows
+	rows, _ := s.Admin.DescribeGroups(ctx, asked...) // errors are in the rows
 	errs, good := []error{err}, rows[:0]
 	for _, g := range rows {
 		if g.Err != nil {
-			errs = append(errs, s.groupError(ctx, g.ID, g.Err))
+			errs = append(errs, s.GroupError(ctx, g.ID, g.Err))
 			continue
 		}
 		good = append(good, g)
 	}
-	return good, joinLines(errs)
+	return good, JoinErrors(errs)
 }
 
 // describeLag is describe with lags. A group whose offsets cannot be read is left out, a partition of which something is not known
 // is not.
-func describeLag(ctx context.Context, s *session, names []string) ([]admin.GroupLag, error) {
+func describeLag(ctx context.Context, s *Session, names []string) ([]admin.GroupLag, error) {
 	asked, err := namedOrAllGroups(ctx, s, names)
-	rows, _ := s.adm.Lag(ctx, asked...) // errors are in the rows
+	rows, _ := s.Admin.Lag(ctx, asked...) // errors are in the rows
 	errs, good := []error{err}, rows[:0]
 	for _, g := range rows {
 		for _, p := range g.Partitions {
 			errs = append(errs, p.Err)
 		}
 		if g.Err != nil {
-			errs = append(errs, s.groupError(ctx, g.Group.ID, g.Err))
+			errs = append(errs, s.GroupError(ctx, g.Group.ID, g.Err))
 			continue
 		}
 		good = append(good, g)
 	}
-	return good, joinLines(unique(errs))
+	return good, JoinErrors(UniqueErrors(errs))
 }

@@ -10,41 +10,41 @@ import (
 
 // groupsConfigCmd shows and changes the configs of a group.
 type groupsConfigCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Group string   `arg:"" help:"Group name. The group need not exist yet."`
 	Set   []string `arg:"" optional:"" name:"key=value" help:"Configs to set, such as share.auto.offset.reset=earliest. KEY= goes back to the default."`
 }
 
 // Run prints all configs, or those that it has changed.
-func (c *groupsConfigCmd) Run(ctx context.Context, io streams) error {
+func (c *groupsConfigCmd) Run(ctx context.Context, io Streams) error {
 	var changes []admin.ConfigChange
-	t := newTable("group", "config", "value")
+	t := NewTable("group", "config", "value")
 	for _, arg := range c.Set {
 		key, value, ok := strings.Cut(arg, "=")
 		if !ok {
-			return usageError(fmt.Errorf("groups config: %s: expected KEY=VALUE", arg))
+			return UsageError(fmt.Errorf("groups config: %s: expected KEY=VALUE", arg))
 		}
 		change := admin.ConfigChange{Resource: admin.GroupConfigs(c.Group), Name: key, Value: value}
 		if value == "" {
 			change.Op = admin.DeleteConfig
 		}
 		changes = append(changes, change)
-		t.add(c.Group, key, named(value))
+		t.Add(c.Group, key, NilIfEmpty(value))
 	}
-	c.logger = warningsTo(io.err) // of a dead letter topic that cannot be used
-	return c.on(ctx, io, func(s *session) error {
+	c.Logger = WarningLogger(io.Err) // of a dead letter topic that cannot be used
+	return c.WithSession(ctx, io, func(s *Session) error {
 		if len(changes) > 0 {
-			if _, err := s.adm.AlterConfigs(ctx, changes...); err != nil {
+			if _, err := s.Admin.AlterConfigs(ctx, changes...); err != nil {
 				return err
 			}
-			return t.print(io.out, c.Output)
+			return t.Print(io.Out, c.Output)
 		}
-		rows, err := s.adm.DescribeConfigs(ctx, admin.GroupConfigs(c.Group))
+		rows, err := s.Admin.DescribeConfigs(ctx, admin.GroupConfigs(c.Group))
 		for _, e := range rows[0].Entries {
 			value, _ := rows[0].Get(e.Name)
-			t.add(c.Group, e.Name, named(value))
+			t.Add(c.Group, e.Name, NilIfEmpty(value))
 		}
-		return printed(t.print(io.out, c.Output), err)
+		return WorkOrPrintError(t.Print(io.Out, c.Output), err)
 	})
 }

@@ -11,15 +11,15 @@ import (
 
 // groupsDeleteCmd deletes groups, after it has shown what goes with them.
 type groupsDeleteCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Groups []string `arg:"" name:"group" help:"Group names."`
 	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
 }
 
 // Run prints state and offsets of the groups, and deletes them if told to. Those that fail do not keep the others.
-func (c *groupsDeleteCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
+func (c *groupsDeleteCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		groups, failed := describeGroups(ctx, s, c.Groups)
 		errs, names := []error{failed}, []string{}
 		for _, g := range groups {
@@ -32,7 +32,7 @@ func (c *groupsDeleteCmd) Run(ctx context.Context, io streams) error {
 		}
 		deleted := map[string]bool{}
 		if c.Yes && len(names) > 0 {
-			rows, _ := s.adm.DeleteGroups(ctx, names...) // errors are in the rows
+			rows, _ := s.Admin.DeleteGroups(ctx, names...) // errors are in the rows
 			for _, r := range rows {
 				deleted[r.ID] = r.Err == nil
 				if errors.Is(r.Err, errcode.NonEmptyGroup) {
@@ -41,24 +41,24 @@ func (c *groupsDeleteCmd) Run(ctx context.Context, io streams) error {
 				errs = append(errs, r.Err)
 			}
 		}
-		t := newTable("group", "state", "members", "offsets", "deleted")
+		t := NewTable("group", "state", "members", "offsets", "deleted")
 		for _, g := range groups {
-			t.add(g.ID, named(g.State), len(g.Members), offsets[g.ID], deleted[g.ID])
+			t.Add(g.ID, NilIfEmpty(g.State), len(g.Members), offsets[g.ID], deleted[g.ID])
 		}
-		err := t.print(io.out, c.Output)
+		err := t.Print(io.Out, c.Output)
 		if !c.Yes && len(names) > 0 {
-			fmt.Fprintln(io.err, "ottla: nothing was deleted: add --yes to delete these groups with their committed offsets")
+			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these groups with their committed offsets")
 		}
-		return printed(err, joinLines(errs))
+		return WorkOrPrintError(err, JoinErrors(errs))
 	})
 }
 
 // countOffsets counts the partitions in which a group has an offset.
-func countOffsets(ctx context.Context, s *session, g admin.Group) (int, error) {
+func countOffsets(ctx context.Context, s *Session, g admin.Group) (int, error) {
 	if g.Type == admin.ShareGroup {
-		rows, err := s.adm.ListShareGroupOffsets(ctx, g.ID)
+		rows, err := s.Admin.ListShareGroupOffsets(ctx, g.ID)
 		return len(rows), err
 	}
-	rows, err := s.adm.ListGroupOffsetsNow(ctx, g.ID)
+	rows, err := s.Admin.ListGroupOffsetsNow(ctx, g.ID)
 	return len(rows), err
 }

@@ -4,20 +4,20 @@ import "context"
 
 // groupsDescribeCmd prints a row for each group.
 type groupsDescribeCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	groupNames
 }
 
 // Run prints what a group as a whole is like.
-func (c *groupsDescribeCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
+func (c *groupsDescribeCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		groups, err := describeLag(ctx, s, c.Groups)
-		t := newTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator")
+		t := NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator")
 		for _, row := range groups {
 			g := row.Group
-			t.add(g.ID, named(g.Type), named(g.State), named(g.Assignor), known(g.Epoch), len(g.Members), len(row.Partitions), row.Total(), g.Coordinator.Addr())
+			t.Add(g.ID, NilIfEmpty(g.Type), NilIfEmpty(g.State), NilIfEmpty(g.Assignor), NilIfNegative(g.Epoch), len(g.Members), len(row.Partitions), row.Total(), g.Coordinator.Addr())
 		}
-		return printed(t.print(io.out, c.Output), err)
+		return WorkOrPrintError(t.Print(io.Out, c.Output), err)
 	})
 }

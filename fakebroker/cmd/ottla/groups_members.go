@@ -4,16 +4,16 @@ import "context"
 
 // groupsMembersCmd prints a row for each member.
 type groupsMembersCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	groupNames
 }
 
 // Run prints the members by group and client.
-func (c *groupsMembersCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
+func (c *groupsMembersCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		groups, err := describeGroups(ctx, s, c.Groups)
-		t := newTable("group", "client_id", "host", "instance_id", "member_id", "epoch", "topics", "assigned", "target")
+		t := NewTable("group", "client_id", "host", "instance_id", "member_id", "epoch", "topics", "assigned", "target")
 		for _, g := range groups {
 			for _, m := range g.Members {
 				topics := m.Topics
@@ -22,11 +22,11 @@ func (c *groupsMembersCmd) Run(ctx context.Context, io streams) error {
 				}
 				var target any // only a consumer group has one that may differ
 				if m.Target != nil {
-					target = assignment(m.Target)
+					target = Assignment(m.Target)
 				}
-				t.add(g.ID, m.ClientID, m.Host, named(m.InstanceID), m.ID, known(m.Epoch), topics, assignment(m.Assigned), target)
+				t.Add(g.ID, m.ClientID, m.Host, NilIfEmpty(m.InstanceID), m.ID, NilIfNegative(m.Epoch), topics, Assignment(m.Assigned), target)
 			}
 		}
-		return printed(t.print(io.out, c.Output), err)
+		return WorkOrPrintError(t.Print(io.Out, c.Output), err)
 	})
 }

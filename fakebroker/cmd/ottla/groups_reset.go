@@ -12,16 +12,16 @@ import (
 
 // groupsResetCmd moves the committed offsets of a group.
 type groupsResetCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
 	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
-	resetPlace
+	ResetTarget
 	Execute bool `help:"Do it. Without it, the command only shows what it would do."`
 }
 
-// resetPlace are the flags that say where offsets move to.
-type resetPlace struct {
+// ResetTarget are the flags that say where offsets move to.
+type ResetTarget struct {
 	ToEarliest bool   `xor:"to" help:"Move to the first record."`
 	ToLatest   bool   `xor:"to" help:"Move to the end."`
 	ToCurrent  bool   `xor:"to" help:"Stay at the committed offset. Partitions without one move to the end."`
@@ -32,41 +32,41 @@ type resetPlace struct {
 }
 
 // Run prints the plan and executes it if told to. It exits with 1 when the plan cannot be executed, also without --execute.
-func (c *groupsResetCmd) Run(ctx context.Context, io streams) error {
-	to, err := c.place(time.Now())
+func (c *groupsResetCmd) Run(ctx context.Context, io Streams) error {
+	to, err := c.Where(time.Now())
 	if err != nil {
-		return usageError(fmt.Errorf("groups reset-offsets: %w", err))
+		return UsageError(fmt.Errorf("groups reset-offsets: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
-		partitions, err := s.partitionsOf(ctx, c.Topic)
+	return c.WithSession(ctx, io, func(s *Session) error {
+		partitions, err := s.ResolvePartitions(ctx, c.Topic)
 		if err != nil {
 			return err
 		}
-		plan, planErr := s.adm.PlanReset(ctx, c.Group, to, partitions...)
+		plan, planErr := s.Admin.PlanReset(ctx, c.Group, to, partitions...)
 		executed := false
 		if c.Execute && planErr == nil {
-			_, planErr = plan.Execute(ctx, s.adm)
+			_, planErr = plan.Execute(ctx, s.Admin)
 			executed = planErr == nil
 		}
-		t := newTable("group", "topic", "partition", "committed", "new_offset", "lag", "executed")
+		t := NewTable("group", "topic", "partition", "committed", "new_offset", "lag", "executed")
 		for _, r := range plan.Rows {
-			t.add(plan.Group, r.Topic, r.Partition, known(r.Committed), known(r.Offset), known(r.Lag()), executed)
+			t.Add(plan.Group, r.Topic, r.Partition, NilIfNegative(r.Committed), NilIfNegative(r.Offset), NilIfNegative(r.Lag()), executed)
 			if r.Clamped {
-				fmt.Fprintf(io.err, "ottla: %v has offsets %d to %d: it moves to %d\n", r.TopicPartition, r.Start, r.End, r.Offset)
+				fmt.Fprintf(io.Err, "ottla: %v has offsets %d to %d: it moves to %d\n", r.TopicPartition, r.Start, r.End, r.Offset)
 			}
 		}
 		if len(plan.Rows) > 0 {
-			err = t.print(io.out, c.Output)
+			err = t.Print(io.Out, c.Output)
 		}
 		if !c.Execute && planErr == nil {
-			fmt.Fprintln(io.err, "ottla: nothing was changed: add --execute to commit these offsets")
+			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to commit these offsets")
 		}
-		return printed(err, planErr)
+		return WorkOrPrintError(err, planErr)
 	})
 }
 
 // place is the one that the flags name.
-func (c *resetPlace) place(now time.Time) (admin.Where, error) {
+func (c *ResetTarget) Where(now time.Time) (admin.Where, error) {
 	switch {
 	case c.ToEarliest:
 		return admin.Earliest, nil

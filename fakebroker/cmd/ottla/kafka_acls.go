@@ -11,9 +11,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// kafkaACLsCmd is Apache Kafka's kafka-acls, with its flags and its output. 'ottla acls' does the same with less typing.
-type kafkaACLsCmd struct {
-	connection
+// KafkaACLsCmd is Apache Kafka's kafka-acls, with its flags and its output. 'ottla acls' does the same with less typing.
+type KafkaACLsCmd struct {
+	Connection
 	Add    bool `help:"Add ACLs."`
 	Remove bool `help:"Remove ACLs."`
 	List   bool `help:"List ACLs."`
@@ -46,15 +46,15 @@ type aclsOf struct {
 }
 
 // Run adds, removes or lists ACLs.
-func (c *kafkaACLsCmd) Run(ctx context.Context, io streams) error {
+func (c *KafkaACLsCmd) Run(ctx context.Context, io Streams) error {
 	on, err := c.resources()
 	if err == nil {
 		err = c.check(on)
 	}
 	if err != nil {
-		return usageError(fmt.Errorf("kafka-acls: %w", err))
+		return UsageError(fmt.Errorf("kafka-acls: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		switch {
 		case c.List:
 			return c.list(ctx, io, s, on)
@@ -63,15 +63,15 @@ func (c *kafkaACLsCmd) Run(ctx context.Context, io streams) error {
 		}
 		var all acl.Rules
 		for _, r := range on {
-			fmt.Fprintf(io.out, "Adding ACLs for resource `%s`: \n %s\n", patternText(r.Resource), entries(r.rules))
+			fmt.Fprintf(io.Out, "Adding ACLs for resource `%s`: \n %s\n", patternText(r.Resource), entries(r.rules))
 			all = append(all, r.rules...)
 		}
-		_, err := s.adm.CreateACLs(ctx, all...)
+		_, err := s.Admin.CreateACLs(ctx, all...)
 		return err
 	})
 }
 
-func (c *kafkaACLsCmd) check(on []aclsOf) error {
+func (c *KafkaACLsCmd) check(on []aclsOf) error {
 	actions := 0
 	for _, set := range []bool{c.Add, c.Remove, c.List} {
 		if set {
@@ -106,12 +106,12 @@ func (c *kafkaACLsCmd) check(on []aclsOf) error {
 }
 
 // resources reads the flags that name something, with the rules for each.
-func (c *kafkaACLsCmd) resources() (on []aclsOf, err error) {
+func (c *KafkaACLsCmd) resources() (on []aclsOf, err error) {
 	pattern := slices.Index([]string{"any", "match", "literal", "prefixed"}, strings.ToLower(c.PatternType)) + 1
 	if pattern == 0 || c.Add && acl.Pattern(pattern) < acl.Literal {
 		return nil, fmt.Errorf("--resource-pattern-type %s: expected literal or prefixed; to list and remove also match and any", c.PatternType)
 	}
-	operations, err := parseOperations(strings.Join(c.Operation, ","))
+	operations, err := ParseOperations(strings.Join(c.Operation, ","))
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (c *kafkaACLsCmd) resources() (on []aclsOf, err error) {
 }
 
 // rules combines principals, hosts and operations.
-func (c *kafkaACLsCmd) rules(r acl.Resource, operations []acl.Operation) (all acl.Rules) {
+func (c *KafkaACLsCmd) rules(r acl.Resource, operations []acl.Operation) (all acl.Rules) {
 	combine := func(p acl.Permission, principals, hosts []string) {
 		if len(hosts) == 0 {
 			hosts = []string{acl.Everywhere}
@@ -169,7 +169,7 @@ func (r aclsOf) filter() acl.Filter {
 	return acl.Filter{Type: r.Type, Name: r.Name, Pattern: r.Pattern}
 }
 
-func (c *kafkaACLsCmd) list(ctx context.Context, io streams, s *session, on []aclsOf) error {
+func (c *KafkaACLsCmd) list(ctx context.Context, io Streams, s *Session, on []aclsOf) error {
 	filters := []acl.Filter{{}}
 	if len(on) > 0 {
 		filters = nil
@@ -179,7 +179,7 @@ func (c *kafkaACLsCmd) list(ctx context.Context, io streams, s *session, on []ac
 	}
 	var all acl.Rules
 	for _, f := range filters {
-		rules, err := s.adm.DescribeACLs(ctx, f)
+		rules, err := s.Admin.DescribeACLs(ctx, f)
 		if err != nil {
 			return err
 		}
@@ -189,16 +189,16 @@ func (c *kafkaACLsCmd) list(ctx context.Context, io streams, s *session, on []ac
 		printACLs(io, all)
 	}
 	for _, who := range c.Principal {
-		fmt.Fprintf(io.out, "ACLs for principal `%s`\n", who)
+		fmt.Fprintf(io.Out, "ACLs for principal `%s`\n", who)
 		printACLs(io, slices.DeleteFunc(slices.Clone(all), func(a acl.ACL) bool { return a.Principal != who }))
 	}
 	return nil
 }
 
 // remove deletes the rules that the flags describe, or all of the resource.
-func (c *kafkaACLsCmd) remove(ctx context.Context, io streams, s *session, on []aclsOf) error {
+func (c *KafkaACLsCmd) remove(ctx context.Context, io Streams, s *Session, on []aclsOf) error {
 	var filters []acl.Filter
-	answers := bufio.NewReader(io.in)
+	answers := bufio.NewReader(io.In)
 	for _, r := range on {
 		for _, rule := range r.rules {
 			filters = append(filters, rule.Exactly())
@@ -213,24 +213,24 @@ func (c *kafkaACLsCmd) remove(ctx context.Context, io streams, s *session, on []
 		if len(r.rules) > 0 {
 			what = "Are you sure you want to remove ACLs: \n " + entries(r.rules) + " from resource filter `%s`? (y/n)\n"
 		}
-		fmt.Fprintf(io.out, what, patternText(r.Resource))
+		fmt.Fprintf(io.Out, what, patternText(r.Resource))
 		if answer, _ := answers.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(answer), "y") {
 			return nil
 		}
 	}
-	_, err := s.adm.DeleteACLs(ctx, filters...)
+	_, err := s.Admin.DeleteACLs(ctx, filters...)
 	return err
 }
 
 // printACLs prints rules by resource.
-func printACLs(io streams, all acl.Rules) {
+func printACLs(io Streams, all acl.Rules) {
 	slices.SortStableFunc(all, func(a, b acl.ACL) int { return strings.Compare(patternText(a.Resource), patternText(b.Resource)) })
 	for len(all) > 0 {
 		n := 1
 		for n < len(all) && all[n].Resource == all[0].Resource {
 			n++
 		}
-		fmt.Fprintf(io.out, "Current ACLs for resource `%s`:\n%s\n", patternText(all[0].Resource), entries(all[:n]))
+		fmt.Fprintf(io.Out, "Current ACLs for resource `%s`:\n%s\n", patternText(all[0].Resource), entries(all[:n]))
 		all = all[n:]
 	}
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// kafkaClientMetricsCmd is Apache Kafka's kafka-client-metrics, with its flags and its output.
-type kafkaClientMetricsCmd struct {
-	connection
+// KafkaClientMetricsCmd is Apache Kafka's kafka-client-metrics, with its flags and its output.
+type KafkaClientMetricsCmd struct {
+	Connection
 	Alter    bool `help:"Create or change a subscription."`
 	Delete   bool `help:"Delete a subscription."`
 	Describe bool `help:"Show subscriptions."`
@@ -26,7 +26,7 @@ type kafkaClientMetricsCmd struct {
 	Match        *string `placeholder:"K1=V1,K2=V2" help:"Which clients are meant: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port."`
 }
 
-func (c *kafkaClientMetricsCmd) check() error {
+func (c *KafkaClientMetricsCmd) check() error {
 	actions := 0
 	for _, set := range []bool{c.Alter, c.Delete, c.Describe, c.List} {
 		if set {
@@ -52,22 +52,22 @@ func (c *kafkaClientMetricsCmd) check() error {
 }
 
 // Run does one of the four.
-func (c *kafkaClientMetricsCmd) Run(ctx context.Context, io streams) error {
+func (c *KafkaClientMetricsCmd) Run(ctx context.Context, io Streams) error {
 	if err := c.check(); err != nil {
-		return usageError(fmt.Errorf("kafka-client-metrics: %w", err))
+		return UsageError(fmt.Errorf("kafka-client-metrics: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		switch {
 		case c.Alter:
 			return c.alter(ctx, io, s)
 		case c.Delete:
-			if _, err := s.adm.DeleteClientMetrics(ctx, c.Name); err != nil {
+			if _, err := s.Admin.DeleteClientMetrics(ctx, c.Name); err != nil {
 				return err
 			}
-			fmt.Fprintf(io.out, "Deleted client metrics config for %s.\n", c.Name)
+			fmt.Fprintf(io.Out, "Deleted client metrics config for %s.\n", c.Name)
 			return nil
 		}
-		all, err := s.adm.ListConfigResources(ctx, admin.ClientMetricsResource)
+		all, err := s.Admin.ListConfigResources(ctx, admin.ClientMetricsResource)
 		if err != nil {
 			return err
 		}
@@ -76,30 +76,30 @@ func (c *kafkaClientMetricsCmd) Run(ctx context.Context, io streams) error {
 		}
 		if c.List {
 			for _, r := range all {
-				fmt.Fprintln(io.out, r.Name)
+				fmt.Fprintln(io.Out, r.Name)
 			}
 			if len(all) == 0 {
-				fmt.Fprintln(io.out)
+				fmt.Fprintln(io.Out)
 			}
 			return nil
 		}
 		if c.Name != "" && len(all) == 0 {
-			fmt.Fprintf(io.out, "The client metric resource %s doesn't exist and doesn't have dynamic config.\n", c.Name)
+			fmt.Fprintf(io.Out, "The client metric resource %s doesn't exist and doesn't have dynamic config.\n", c.Name)
 			return nil
 		}
-		rows, err := s.adm.DescribeConfigs(ctx, all...)
+		rows, err := s.Admin.DescribeConfigs(ctx, all...)
 		for _, r := range rows {
-			fmt.Fprintf(io.out, "Client metrics configs for %s are:\n", r.Resource.Name)
+			fmt.Fprintf(io.Out, "Client metrics configs for %s are:\n", r.Resource.Name)
 			for _, e := range r.Entries {
 				value, _ := r.Get(e.Name)
-				fmt.Fprintf(io.out, "  %s=%s\n", e.Name, value)
+				fmt.Fprintf(io.Out, "  %s=%s\n", e.Name, value)
 			}
 		}
 		return err
 	})
 }
 
-func (c *kafkaClientMetricsCmd) alter(ctx context.Context, io streams, s *session) error {
+func (c *KafkaClientMetricsCmd) alter(ctx context.Context, io Streams, s *Session) error {
 	name := c.Name
 	if c.GenerateName {
 		id, err := wire.RandomUUID(rand.Reader)
@@ -122,9 +122,9 @@ func (c *kafkaClientMetricsCmd) alter(ctx context.Context, io streams, s *sessio
 		}
 		changes = append(changes, change)
 	}
-	if _, err := s.adm.AlterConfigs(ctx, changes...); err != nil {
+	if _, err := s.Admin.AlterConfigs(ctx, changes...); err != nil {
 		return err
 	}
-	fmt.Fprintf(io.out, "Altered client metrics config for %s.\n", name)
+	fmt.Fprintf(io.Out, "Altered client metrics config for %s.\n", name)
 	return nil
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// kafkaConfigsCmd is Apache Kafka's kafka-configs for users, clients and addresses, with its flags and its output.
-type kafkaConfigsCmd struct {
-	connection
+// KafkaConfigsCmd is Apache Kafka's kafka-configs for users, clients and addresses, with its flags and its output.
+type KafkaConfigsCmd struct {
+	Connection
 	Alter    bool `help:"Change quotas or passwords."`
 	Describe bool `help:"Show them."`
 
@@ -45,7 +45,7 @@ var configEntities = map[string]struct{ one, described string }{
 }
 
 // entities reads the flags that say for whom.
-func (c *kafkaConfigsCmd) entities() (all []configEntity, err error) {
+func (c *KafkaConfigsCmd) entities() (all []configEntity, err error) {
 	names := slices.Clone(c.EntityName)
 	for range c.EntityDefault {
 		names = append(names, admin.DefaultQuota)
@@ -89,7 +89,7 @@ func (c *kafkaConfigsCmd) entities() (all []configEntity, err error) {
 }
 
 // Run changes or describes.
-func (c *kafkaConfigsCmd) Run(ctx context.Context, io streams) error {
+func (c *KafkaConfigsCmd) Run(ctx context.Context, io Streams) error {
 	on, err := c.entities()
 	var set map[string]float64
 	var passwords []scramPassword
@@ -97,13 +97,13 @@ func (c *kafkaConfigsCmd) Run(ctx context.Context, io streams) error {
 		set, passwords, err = parseConfigs(strings.Join(c.AddConfig, ","))
 	}
 	if err != nil {
-		return usageError(fmt.Errorf("kafka-configs: %w", err))
+		return UsageError(fmt.Errorf("kafka-configs: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		if c.Describe {
-			return describeConfigs(ctx, io.out, s, on)
+			return describeConfigs(ctx, io.Out, s, on)
 		}
-		return c.alter(ctx, io.out, s, on, set, passwords)
+		return c.alter(ctx, io.Out, s, on, set, passwords)
 	})
 }
 
@@ -121,7 +121,7 @@ func quotaEntity(on []configEntity) (q admin.QuotaEntity) {
 	return q
 }
 
-func (c *kafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *session, on []configEntity, set map[string]float64, passwords []scramPassword) error {
+func (c *KafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *Session, on []configEntity, set map[string]float64, passwords []scramPassword) error {
 	change := admin.QuotaChange{Entity: quotaEntity(on), Set: set}
 	req := message.NewAlterUserScramCredentialsRequest()
 	for _, key := range c.DeleteConfig {
@@ -132,7 +132,7 @@ func (c *kafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *session, 
 		}
 	}
 	if len(passwords)+len(req.Deletions) > 0 && (len(on) > 1 || on[0].kind != "users" || on[0].name == admin.DefaultQuota) {
-		return usageError(errors.New("kafka-configs: a password is for one user: --entity-type users --entity-name NAME"))
+		return UsageError(errors.New("kafka-configs: a password is for one user: --entity-type users --entity-name NAME"))
 	}
 	for _, d := range req.Deletions { // a request may name a user once
 		if err := alterScram(ctx, s, &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{d}}); err != nil {
@@ -149,7 +149,7 @@ func (c *kafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *session, 
 		}
 	}
 	if len(change.Set)+len(change.Remove) > 0 {
-		if _, err := s.adm.AlterQuotas(ctx, change); err != nil {
+		if _, err := s.Admin.AlterQuotas(ctx, change); err != nil {
 			return err
 		}
 	}
@@ -161,8 +161,8 @@ func (c *kafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *session, 
 	return nil
 }
 
-func alterScram(ctx context.Context, s *session, req *message.AlterUserScramCredentialsRequest) error {
-	resp, err := s.cl.Request(ctx, client.Controller(), req)
+func alterScram(ctx context.Context, s *Session, req *message.AlterUserScramCredentialsRequest) error {
+	resp, err := s.Client.Request(ctx, client.Controller(), req)
 	if err != nil {
 		return err
 	}
@@ -175,8 +175,8 @@ func alterScram(ctx context.Context, s *session, req *message.AlterUserScramCred
 }
 
 // describeConfigs prints the quotas of all entities of these types and names, and the mechanisms of users.
-func describeConfigs(ctx context.Context, out io.Writer, s *session, on []configEntity) error {
-	rows, err := s.adm.DescribeQuotas(ctx, quotaEntity(on))
+func describeConfigs(ctx context.Context, out io.Writer, s *Session, on []configEntity) error {
+	rows, err := s.Admin.DescribeQuotas(ctx, quotaEntity(on))
 	if err != nil {
 		return err
 	}
@@ -215,7 +215,7 @@ func describeConfigs(ctx context.Context, out io.Writer, s *session, on []config
 	if on[0].name != "" {
 		names = []string{on[0].name}
 	}
-	users, err := s.adm.DescribeUsers(ctx, names...)
+	users, err := s.Admin.DescribeUsers(ctx, names...)
 	for _, u := range users {
 		var credentials []string
 		for i, m := range u.Mechanisms {

@@ -18,7 +18,7 @@ import (
 
 // kafkaGroups is what Apache Kafka's kafka-share-groups and kafka-streams-groups have in common.
 type kafkaGroups struct {
-	connection
+	Connection
 	List          bool `xor:"action" required:"" help:"List the groups."`
 	Describe      bool `xor:"action" required:"" help:"Show offsets, members or states."`
 	Delete        bool `xor:"action" required:"" help:"Delete groups."`
@@ -33,14 +33,14 @@ type kafkaGroups struct {
 	Verbose   bool         `help:"Show the epochs, too."`
 	Timeout   int64        `default:"30000" placeholder:"MS" help:"How long the command may take."`
 
-	resetPlace
+	ResetTarget
 	FromFile string `xor:"to" placeholder:"FILE" help:"Move to the offsets in a file of --export."`
 	DryRun   bool   `xor:"do" help:"Only show the new offsets (default)."`
 	Execute  bool   `xor:"do" help:"Move the offsets."`
 	Export   bool   `help:"Print the new offsets as CSV."`
 
 	kind     admin.GroupType
-	s        *session
+	s        *Session
 	out, err io.Writer
 }
 
@@ -59,19 +59,19 @@ func (o *optionalWord) Decode(ctx *kong.DecodeContext) error {
 }
 
 // run lists groups, or calls act with the groups of the command line. topics says whether that names any.
-func (c *kafkaGroups) run(ctx context.Context, std streams, kind admin.GroupType, topics bool, act func(context.Context, []admin.Group) error) error {
+func (c *kafkaGroups) run(ctx context.Context, std Streams, kind admin.GroupType, topics bool, act func(context.Context, []admin.Group) error) error {
 	switch {
 	case !c.List && len(c.Group) == 0 && !c.AllGroups:
-		return usageError(errors.New("name the groups with --group or --all-groups"))
+		return UsageError(errors.New("name the groups with --group or --all-groups"))
 	case c.DeleteOffsets && len(c.Group) != 1:
-		return usageError(errors.New("--delete-offsets takes one --group"))
+		return UsageError(errors.New("--delete-offsets takes one --group"))
 	case !topics && (c.DeleteOffsets || c.ResetOffsets && c.FromFile == ""):
-		return usageError(errors.New("name the topics whose offsets are meant; --help has the flags"))
+		return UsageError(errors.New("name the topics whose offsets are meant; --help has the flags"))
 	}
-	return c.on(ctx, std, func(s *session) error {
+	return c.WithSession(ctx, std, func(s *Session) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Millisecond)
 		defer cancel()
-		if c.kind, c.s, c.out, c.err = kind, s, std.out, std.err; c.List {
+		if c.kind, c.s, c.out, c.err = kind, s, std.Out, std.Err; c.List {
 			return c.list(ctx)
 		}
 		groups, err := c.groups(ctx)
@@ -79,7 +79,7 @@ func (c *kafkaGroups) run(ctx context.Context, std streams, kind admin.GroupType
 			return err
 		}
 		if c.ResetOffsets && !c.Execute && !c.DryRun {
-			fmt.Fprintln(std.err, "ottla: nothing is changed: add --execute to move the offsets")
+			fmt.Fprintln(std.Err, "ottla: nothing is changed: add --execute to move the offsets")
 		}
 		return act(ctx, groups)
 	})
@@ -88,13 +88,13 @@ func (c *kafkaGroups) run(ctx context.Context, std streams, kind admin.GroupType
 func (c *kafkaGroups) list(ctx context.Context) error {
 	filter := admin.GroupFilter{Types: []admin.GroupType{c.kind}}
 	for word := range strings.FieldsFuncSeq(c.State.word, func(r rune) bool { return r == ',' || r == ' ' }) {
-		state, err := oneOf("--state", word, groupStates)
+		state, err := OneOf("--state", word, States)
 		if err != nil {
 			return err
 		}
 		filter.States = append(filter.States, admin.GroupState(state))
 	}
-	groups, err := c.s.adm.ListGroups(ctx, filter)
+	groups, err := c.s.Admin.ListGroups(ctx, filter)
 	var rows [][]any
 	for _, g := range groups {
 		if rows = append(rows, []any{g.ID, g.State}); !c.State.set {
@@ -111,7 +111,7 @@ func (c *kafkaGroups) list(ctx context.Context) error {
 func (c *kafkaGroups) groups(ctx context.Context) ([]admin.Group, error) {
 	names := slices.Sorted(slices.Values(c.Group))
 	if c.AllGroups {
-		all, err := c.s.adm.ListGroups(ctx, admin.GroupFilter{Types: []admin.GroupType{c.kind}})
+		all, err := c.s.Admin.ListGroups(ctx, admin.GroupFilter{Types: []admin.GroupType{c.kind}})
 		if err != nil {
 			return nil, err
 		}
@@ -119,12 +119,12 @@ func (c *kafkaGroups) groups(ctx context.Context) ([]admin.Group, error) {
 			names = append(names, g.ID)
 		}
 	}
-	groups, _ := c.s.adm.DescribeGroups(ctx, names...) // errors are in the rows
+	groups, _ := c.s.Admin.DescribeGroups(ctx, names...) // errors are in the rows
 	for _, g := range groups {
 		switch {
 		case errors.Is(g.Err, errcode.GroupIdNotFound) && c.ResetOffsets && c.kind == admin.ShareGroup:
 		case g.Err != nil:
-			return nil, c.s.groupError(ctx, g.ID, g.Err)
+			return nil, c.s.GroupError(ctx, g.ID, g.Err)
 		case g.Type != c.kind:
 			return nil, fmt.Errorf("group %s is of type %s, and this command is for type %s: 'ottla groups' takes every type", g.ID, g.Type, c.kind)
 		}
@@ -138,7 +138,7 @@ func (c *kafkaGroups) delete(ctx context.Context, groups []admin.Group) (string,
 	for _, g := range groups {
 		names = append(names, g.ID)
 	}
-	if _, err := c.s.adm.DeleteGroups(ctx, names...); err != nil {
+	if _, err := c.s.Admin.DeleteGroups(ctx, names...); err != nil {
 		return "", err
 	}
 	list := "'" + strings.Join(names, "', '") + "'"
@@ -159,8 +159,8 @@ func (c *kafkaGroups) table(heads string, rows [][]any) {
 		width, _ := strconv.Atoi(number) // the last column has none
 		cells := []string{name}
 		for _, row := range rows {
-			cells = append(cells, cellText(row[i]))
-			width = max(width, len(cellText(row[i])))
+			cells = append(cells, CellText(row[i]))
+			width = max(width, len(CellText(row[i])))
 		}
 		for n, cell := range cells {
 			lines[n] += fmt.Sprintf("%-*s ", width, cell)

@@ -14,7 +14,7 @@ import (
 
 // reset moves the offsets of groups in topics, or without any in all that have an offset.
 func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []string, heads string) error {
-	partitions, err := c.s.partitionsOf(ctx, topics)
+	partitions, err := c.s.ResolvePartitions(ctx, topics)
 	if err != nil {
 		return err
 	}
@@ -23,7 +23,7 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 	for _, g := range groups {
 		plan, err := c.plan(ctx, g.ID, partitions)
 		if plan.Share = c.kind == admin.ShareGroup; err == nil && c.Execute {
-			_, err = plan.Execute(ctx, c.s.adm)
+			_, err = plan.Execute(ctx, c.s.Admin)
 		}
 		if err != nil {
 			return err
@@ -46,17 +46,17 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 
 func (c *kafkaGroups) plan(ctx context.Context, group string, partitions []admin.TopicPartition) (admin.ResetPlan, error) {
 	if c.FromFile == "" {
-		to, err := c.place(time.Now())
+		to, err := c.Where(time.Now())
 		if err != nil {
-			return admin.ResetPlan{}, usageError(err)
+			return admin.ResetPlan{}, UsageError(err)
 		}
-		return c.s.adm.PlanReset(ctx, group, to, partitions...)
+		return c.s.Admin.PlanReset(ctx, group, to, partitions...)
 	}
 	partitions, offsets, err := readExport(c.FromFile, group)
 	if err != nil {
-		return admin.ResetPlan{}, usageError(fmt.Errorf("--from-file %s: %w", c.FromFile, err))
+		return admin.ResetPlan{}, UsageError(fmt.Errorf("--from-file %s: %w", c.FromFile, err))
 	}
-	plan, err := c.s.adm.PlanReset(ctx, group, admin.Latest, partitions...)
+	plan, err := c.s.Admin.PlanReset(ctx, group, admin.Latest, partitions...)
 	for i, r := range plan.Rows {
 		plan.Rows[i].Offset = min(max(offsets[r.TopicPartition], r.Start), r.End)
 	}

@@ -41,7 +41,7 @@ func TestKafkaACLsTakesOfficialFlags(t *testing.T) {
 		"User:":                      {"--add", "--allow-principal", "a", "--topic", "t"},
 		"--consumer needs a --group": {"--add", "--allow-principal", "User:a", "--topic", "t", "--consumer"},
 	} {
-		require.Contains(t, fails(t, exitUsage, append([]string{"kafka-acls"}, args...)...), says)
+		require.Contains(t, fails(t, ExitUsage, append([]string{"kafka-acls"}, args...)...), says)
 	}
 }
 
@@ -76,7 +76,7 @@ func TestKafkaConfigsTakesOfficialFlags(t *testing.T) {
 		"--alter needs an --entity-name":         {"--alter", "--entity-type", "users", "--add-config", "producer_byte_rate=1"},
 		"--alter needs --add-config or --delete": {"--alter", "--user", "a"},
 	} {
-		errs := fails(t, exitUsage, append([]string{"kafka-configs"}, args...)...)
+		errs := fails(t, ExitUsage, append([]string{"kafka-configs"}, args...)...)
 		require.Contains(t, errs, says)
 		require.NotContains(t, errs, "canary")
 	}
@@ -90,7 +90,7 @@ func TestKafkaDelegationTokensSaysWhatIsWrong(t *testing.T) {
 		"expected base64":                 {"--expire", "--hmac", "canary!"},
 		`"ann" is no principal`:           {"--describe", "--owner-principal", "ann"},
 	} {
-		require.Contains(t, fails(t, exitUsage, append([]string{"kafka-delegation-tokens"}, args...)...), says)
+		require.Contains(t, fails(t, ExitUsage, append([]string{"kafka-delegation-tokens"}, args...)...), says)
 	}
-	require.Contains(t, fails(t, exitFailed, "kafka-delegation-tokens", "--create", "-b", k.Addrs()[0]), "CreateDelegationToken")
+	require.Contains(t, fails(t, ExitFailed, "kafka-delegation-tokens", "--create", "-b", k.Addrs()[0]), "CreateDelegationToken")
 }

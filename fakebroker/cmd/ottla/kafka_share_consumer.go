@@ -16,9 +16,9 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// kafkaShareConsumerCmd is Apache Kafka's kafka-console-share-consumer, with its flags and its output. There --property is for the
+// KafkaShareConsumerCmd is Apache Kafka's kafka-console-share-consumer, with its flags and its output. There --property is for the
 // formatter, so it has connection flags of its own.
-type kafkaShareConsumerCmd struct {
+type KafkaShareConsumerCmd struct {
 	BootstrapServer string            `env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to."`
 	CommandConfig   string            `aliases:"consumer-config" placeholder:"FILE" help:"A properties file of a Java consumer."`
 	CommandProperty map[string]string `aliases:"consumer-property" mapsep:"none" placeholder:"KEY=VALUE" help:"One property of the consumer (may be repeated)."`
@@ -41,7 +41,7 @@ type kafkaShareConsumerCmd struct {
 }
 
 // format returns the properties of the formatter.
-func (c *kafkaShareConsumerCmd) format() (map[string]string, error) {
+func (c *KafkaShareConsumerCmd) format() (map[string]string, error) {
 	all := map[string]string{"print.value": "true", "key.separator": "\t", "line.separator": "\n", "headers.separator": ",", "null.literal": "null"}
 	if c.FormatterConfig != "" {
 		text, unread := os.ReadFile(c.FormatterConfig)
@@ -61,10 +61,10 @@ func (c *kafkaShareConsumerCmd) format() (map[string]string, error) {
 }
 
 // Run prints records until it has enough, none come, or it is interrupted.
-func (c *kafkaShareConsumerCmd) Run(ctx context.Context, std streams) error {
+func (c *KafkaShareConsumerCmd) Run(ctx context.Context, std Streams) error {
 	format, err := c.format()
 	if err != nil {
-		return usageError(fmt.Errorf("kafka-console-share-consumer: %w", err))
+		return UsageError(fmt.Errorf("kafka-console-share-consumer: %w", err))
 	}
 	ack := "accept"
 	if c.Reject {
@@ -76,20 +76,20 @@ func (c *kafkaShareConsumerCmd) Run(ctx context.Context, std streams) error {
 	if c.TimeoutMs > 0 {
 		quiet = time.Duration(c.TimeoutMs) * time.Millisecond
 	}
-	to := connection{Bootstrap: c.BootstrapServer, CommandConfig: c.CommandConfig, Property: c.CommandProperty, logger: warningsTo(std.err)}
-	return to.on(ctx, std, func(s *session) error {
+	to := Connection{Bootstrap: c.BootstrapServer, CommandConfig: c.CommandConfig, Property: c.CommandProperty, Logger: WarningLogger(std.Err)}
+	return to.WithSession(ctx, std, func(s *Session) error {
 		ctx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)
 		timer := time.AfterFunc(quiet, func() { stop(io.EOF) })
 		defer timer.Stop()
-		n, err := takeFromQueue(ctx, s, cmp.Or(c.Group, s.consumer.Group.ID, "console-share-consumer"), []string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
+		n, err := ConsumeShared(ctx, s, cmp.Or(c.Group, s.Consumer.Group.ID, "console-share-consumer"), []string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
 			timer.Reset(quiet)
-			_, err := io.WriteString(std.out, consoleLine(format, d))
+			_, err := io.WriteString(std.Out, consoleLine(format, d))
 			return err
 		})
-		fmt.Fprintf(std.err, "Processed a total of %d messages\n", n)
+		fmt.Fprintf(std.Err, "Processed a total of %d messages\n", n)
 		if c.EnableSystestEvents {
-			fmt.Fprintln(std.out, "shutdown_complete")
+			fmt.Fprintln(std.Out, "shutdown_complete")
 		}
 		if err == io.EOF {
 			return nil
@@ -111,7 +111,7 @@ func consoleLine(format map[string]string, d consumer.Delivery) string {
 		headers = append(headers, h.Key+":"+text(h.Value))
 	}
 	for _, f := range [][2]string{
-		{"timestamp", fmt.Sprintf("%s:%d", d.TimestampType, timestampMs(&d.Record))}, {"partition", fmt.Sprint("Partition:", d.Partition)},
+		{"timestamp", fmt.Sprintf("%s:%d", d.TimestampType, TimestampMs(&d.Record))}, {"partition", fmt.Sprint("Partition:", d.Partition)},
 		{"offset", fmt.Sprint("Offset:", d.Offset)}, {"delivery", fmt.Sprint("Delivery:", d.Count)}, {"epoch", "Epoch:NOT_PRESENT"},
 		{"headers", cmp.Or(strings.Join(headers, format["headers.separator"]), "NO_HEADERS")}, {"key", text(d.Key)}, {"value", text(d.Value)},
 	} {

@@ -9,15 +9,15 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 )
 
-// kafkaShareGroupsCmd is Apache Kafka's kafka-share-groups, with its flags and its tables.
-type kafkaShareGroupsCmd struct {
+// KafkaShareGroupsCmd is Apache Kafka's kafka-share-groups, with its flags and its tables.
+type KafkaShareGroupsCmd struct {
 	kafkaGroups
 	Topic     []string `xor:"topics" sep:"none" placeholder:"NAME[:P,P...]" help:"A topic whose offsets are moved or deleted (may be repeated)."`
 	AllTopics bool     `xor:"topics" help:"Move the offsets of all topics of the group."`
 }
 
 // Run does one of the five actions.
-func (c *kafkaShareGroupsCmd) Run(ctx context.Context, std streams) error {
+func (c *KafkaShareGroupsCmd) Run(ctx context.Context, std Streams) error {
 	return c.run(ctx, std, admin.ShareGroup, len(c.Topic) > 0 || c.AllTopics && c.ResetOffsets, func(ctx context.Context, groups []admin.Group) (err error) {
 		switch {
 		case c.Delete:
@@ -35,8 +35,8 @@ func (c *kafkaShareGroupsCmd) Run(ctx context.Context, std streams) error {
 	})
 }
 
-func (c *kafkaShareGroupsCmd) deleteOffsets(ctx context.Context) error {
-	deleted, err := c.s.adm.DeleteShareGroupOffsets(ctx, c.Group[0], c.Topic...)
+func (c *KafkaShareGroupsCmd) deleteOffsets(ctx context.Context) error {
+	deleted, err := c.s.Admin.DeleteShareGroupOffsets(ctx, c.Group[0], c.Topic...)
 	var rows [][]any
 	for _, d := range deleted {
 		rows = append(rows, []any{d.Topic, statusText(d.Err)})
@@ -46,7 +46,7 @@ func (c *kafkaShareGroupsCmd) deleteOffsets(ctx context.Context) error {
 	return err
 }
 
-func (c *kafkaShareGroupsCmd) describe(ctx context.Context, g admin.Group) error {
+func (c *KafkaShareGroupsCmd) describe(ctx context.Context, g admin.Group) error {
 	var rows [][]any
 	fmt.Fprintln(c.out)
 	switch {
@@ -61,7 +61,7 @@ func (c *kafkaShareGroupsCmd) describe(ctx context.Context, g admin.Group) error
 		}
 		c.table("GROUP:15|CONSUMER-ID:15|HOST:15|CLIENT-ID:15|#PARTITIONS:12|+MEMBER-EPOCH:13|ASSIGNMENT", rows)
 	default:
-		offsets, err := c.s.adm.ListShareGroupOffsets(ctx, g.ID)
+		offsets, err := c.s.Admin.ListShareGroupOffsets(ctx, g.ID)
 		if err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (c *kafkaShareGroupsCmd) describe(ctx context.Context, g admin.Group) error
 			if o.Start < 0 {
 				o.LeaderEpoch = -1
 			}
-			rows = append(rows, []any{g.ID, o.Topic, o.Partition, known(o.LeaderEpoch), known(o.Start), known(o.Lag)})
+			rows = append(rows, []any{g.ID, o.Topic, o.Partition, NilIfNegative(o.LeaderEpoch), NilIfNegative(o.Start), NilIfNegative(o.Lag)})
 		}
 		if len(rows) == 0 {
 			fmt.Fprintf(c.out, "Share group '%s' has no offset information.\n", g.ID)

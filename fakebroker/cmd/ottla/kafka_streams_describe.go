@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func (c *kafkaStreamsGroupsCmd) describe(ctx context.Context, g admin.Group) error {
+func (c *KafkaStreamsGroupsCmd) describe(ctx context.Context, g admin.Group) error {
 	switch {
 	case c.Topology:
 		return c.topology(ctx, g.ID)
@@ -57,16 +57,16 @@ func tasksText(role string, tasks []admin.Task) (text string) {
 }
 
 // offsets prints the lag. Without a committed offset that is the whole partition.
-func (c *kafkaStreamsGroupsCmd) offsets(ctx context.Context, group string) error {
-	lags, err := c.s.adm.Lag(ctx, group)
+func (c *KafkaStreamsGroupsCmd) offsets(ctx context.Context, group string) error {
+	lags, err := c.s.Admin.Lag(ctx, group)
 	var rows [][]any
 	for _, p := range lags[0].Partitions {
 		if p.Committed < 0 && err == nil {
 			var starts []admin.Offset
-			starts, err = c.s.adm.ListOffsets(ctx, admin.Earliest, p.TopicPartition)
+			starts, err = c.s.Admin.ListOffsets(ctx, admin.Earliest, p.TopicPartition)
 			p.Lag = p.End - starts[0].Offset
 		}
-		rows = append(rows, []any{group, p.Topic, p.Partition, known(p.Committed), known(p.LeaderEpoch), p.End, p.Lag})
+		rows = append(rows, []any{group, p.Topic, p.Partition, NilIfNegative(p.Committed), NilIfNegative(p.LeaderEpoch), p.End, p.Lag})
 	}
 	if err == nil {
 		c.table("GROUP:15|TOPIC:15|PARTITION:10|+CURRENT-OFFSET:15|+LEADER-EPOCH:15|+LOG-END-OFFSET:15|OFFSET-LAG", rows)
@@ -77,8 +77,8 @@ func (c *kafkaStreamsGroupsCmd) offsets(ctx context.Context, group string) error
 type topologyNode = message.StreamsGroupDescribeResponseTopologyDescriptionNode
 
 // topology prints the description that a member has left with the broker (KIP-1331).
-func (c *kafkaStreamsGroupsCmd) topology(ctx context.Context, group string) error {
-	resp, err := c.s.cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group), &message.StreamsGroupDescribeRequest{GroupIds: []string{group}, IncludeTopologyDescription: true})
+func (c *KafkaStreamsGroupsCmd) topology(ctx context.Context, group string) error {
+	resp, err := c.s.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, group), &message.StreamsGroupDescribeRequest{GroupIds: []string{group}, IncludeTopologyDescription: true})
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (c *kafkaStreamsGroupsCmd) topology(ctx context.Context, group string) erro
 	return nil
 }
 
-func (c *kafkaStreamsGroupsCmd) nodes(all []topologyNode) {
+func (c *KafkaStreamsGroupsCmd) nodes(all []topologyNode) {
 	const source, sink = 1, 3
 	list := func(names []string) string { return strings.Join(names, ", ") }
 	for _, n := range all {

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 )
 
-// kafkaStreamsGroupsCmd is Apache Kafka's kafka-streams-groups, with its flags and its tables.
-type kafkaStreamsGroupsCmd struct {
+// KafkaStreamsGroupsCmd is Apache Kafka's kafka-streams-groups, with its flags and its tables.
+type KafkaStreamsGroupsCmd struct {
 	kafkaGroups
 	Topology                bool     `xor:"view" help:"Describe the topology, if the broker keeps descriptions."`
 	InputTopic              []string `xor:"topics" sep:"none" placeholder:"NAME[:P,P...]" help:"A topic whose offsets are moved or deleted (may be repeated)."`
@@ -22,7 +22,7 @@ type kafkaStreamsGroupsCmd struct {
 }
 
 // Run does one of the five actions.
-func (c *kafkaStreamsGroupsCmd) Run(ctx context.Context, std streams) error {
+func (c *KafkaStreamsGroupsCmd) Run(ctx context.Context, std Streams) error {
 	return c.run(ctx, std, admin.StreamsGroup, len(c.InputTopic) > 0 || c.AllInputTopics, func(ctx context.Context, groups []admin.Group) error {
 		doomed, err := c.internalTopics(groups)
 		switch {
@@ -30,13 +30,13 @@ func (c *kafkaStreamsGroupsCmd) Run(ctx context.Context, std streams) error {
 		case c.Delete:
 			var names string
 			if names, err = c.delete(ctx, groups); err == nil && len(doomed) > 0 {
-				if _, err = c.s.adm.DeleteTopics(ctx, doomed...); err == nil {
+				if _, err = c.s.Admin.DeleteTopics(ctx, doomed...); err == nil {
 					fmt.Fprintf(c.out, "Deletion of associated internal topics of the streams groups (%s) was successful.\n", names)
 				}
 			}
 		case c.ResetOffsets:
 			if err = c.reset(ctx, groups, c.InputTopic, "GROUP:30|TOPIC:30|PARTITION:10|NEW-OFFSET"); err == nil && c.Execute && len(doomed) > 0 {
-				_, err = c.s.adm.DeleteTopics(ctx, doomed...)
+				_, err = c.s.Admin.DeleteTopics(ctx, doomed...)
 			}
 		case c.DeleteOffsets:
 			err = c.deleteOffsets(ctx, c.Group[0])
@@ -54,7 +54,7 @@ var internalName = regexp.MustCompile(`-(changelog|repartition|(?i:subscription-
 
 // internalTopics returns the internal topics that the flags ask to delete. A topology may use a topic of the user as a changelog. So
 // only topics count that are named after the group.
-func (c *kafkaStreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, err error) {
+func (c *KafkaStreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, err error) {
 	for _, g := range groups {
 		for _, part := range g.Topology {
 			for _, name := range slices.Concat(part.Changelogs, part.Sinks) {
@@ -77,11 +77,11 @@ func (c *kafkaStreamsGroupsCmd) internalTopics(groups []admin.Group) (all []stri
 	return c.DeleteInternalTopic, nil
 }
 
-func (c *kafkaStreamsGroupsCmd) deleteOffsets(ctx context.Context, group string) error {
-	partitions, err := c.s.partitionsOf(ctx, c.InputTopic)
+func (c *KafkaStreamsGroupsCmd) deleteOffsets(ctx context.Context, group string) error {
+	partitions, err := c.s.ResolvePartitions(ctx, c.InputTopic)
 	if c.AllInputTopics {
 		var committed []admin.GroupOffset
-		committed, err = c.s.adm.ListGroupOffsetsNow(ctx, group)
+		committed, err = c.s.Admin.ListGroupOffsetsNow(ctx, group)
 		for _, o := range committed {
 			partitions = append(partitions, o.TopicPartition)
 		}
@@ -89,7 +89,7 @@ func (c *kafkaStreamsGroupsCmd) deleteOffsets(ctx context.Context, group string)
 	if err != nil {
 		return err
 	}
-	deleted, err := c.s.adm.DeleteGroupOffsets(ctx, group, partitions...)
+	deleted, err := c.s.Admin.DeleteGroupOffsets(ctx, group, partitions...)
 	if err == nil {
 		fmt.Fprintf(c.out, "Request succeeded for deleting offsets from group %s.\n\n", group)
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// kafkaTokensCmd is Apache Kafka's kafka-delegation-tokens, with its flags and its output. Only the HMAC that was given is not printed again:
+// KafkaTokensCmd is Apache Kafka's kafka-delegation-tokens, with its flags and its output. Only the HMAC that was given is not printed again:
 // it is a password.
-type kafkaTokensCmd struct {
-	connection
+type KafkaTokensCmd struct {
+	Connection
 	Create   bool `help:"Create a token for the user of this login."`
 	Renew    bool `help:"Renew a token."`
 	Expire   bool `help:"Let a token end."`
@@ -31,7 +31,7 @@ type kafkaTokensCmd struct {
 }
 
 // Run sends one request about tokens.
-func (c *kafkaTokensCmd) Run(ctx context.Context, io streams) error {
+func (c *KafkaTokensCmd) Run(ctx context.Context, io Streams) error {
 	actions := 0
 	for _, set := range []bool{c.Create, c.Renew, c.Expire, c.Describe} {
 		if set {
@@ -53,30 +53,30 @@ func (c *kafkaTokensCmd) Run(ctx context.Context, io streams) error {
 		}
 	}
 	if err != nil {
-		return usageError(fmt.Errorf("kafka-delegation-tokens: %w", err))
+		return UsageError(fmt.Errorf("kafka-delegation-tokens: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		switch {
 		case c.Create:
-			return c.create(ctx, io.out, s)
+			return c.create(ctx, io.Out, s)
 		case c.Describe:
-			return c.describe(ctx, io.out, s)
+			return c.describe(ctx, io.Out, s)
 		case c.Renew:
-			resp, err := s.cl.Request(ctx, client.Controller(), &message.RenewDelegationTokenRequest{Hmac: hmac, RenewPeriodMs: c.RenewTime})
+			resp, err := s.Client.Request(ctx, client.Controller(), &message.RenewDelegationTokenRequest{Hmac: hmac, RenewPeriodMs: c.RenewTime})
 			if err == nil {
-				fmt.Fprintf(io.out, "Completed renew operation. New expiry date : %s\n", minute(resp.(*message.RenewDelegationTokenResponse).ExpiryTimestampMs))
+				fmt.Fprintf(io.Out, "Completed renew operation. New expiry date : %s\n", minute(resp.(*message.RenewDelegationTokenResponse).ExpiryTimestampMs))
 			}
 			return err
 		}
-		resp, err := s.cl.Request(ctx, client.Controller(), &message.ExpireDelegationTokenRequest{Hmac: hmac, ExpiryTimePeriodMs: c.ExpiryTime})
+		resp, err := s.Client.Request(ctx, client.Controller(), &message.ExpireDelegationTokenRequest{Hmac: hmac, ExpiryTimePeriodMs: c.ExpiryTime})
 		if err == nil {
-			fmt.Fprintf(io.out, "Completed expire operation. New expiry date : %s\n", minute(resp.(*message.ExpireDelegationTokenResponse).ExpiryTimestampMs))
+			fmt.Fprintf(io.Out, "Completed expire operation. New expiry date : %s\n", minute(resp.(*message.ExpireDelegationTokenResponse).ExpiryTimestampMs))
 		}
 		return err
 	})
 }
 
-func (c *kafkaTokensCmd) create(ctx context.Context, out io.Writer, s *session) error {
+func (c *KafkaTokensCmd) create(ctx context.Context, out io.Writer, s *Session) error {
 	req := message.NewCreateDelegationTokenRequest()
 	req.MaxLifetimeMs = c.MaxLifeTime
 	for _, p := range c.Renewer {
@@ -90,7 +90,7 @@ func (c *kafkaTokensCmd) create(ctx context.Context, out io.Writer, s *session) 
 		to = to.Versions(3, 0) // older brokers would make it for this login
 	}
 	fmt.Fprintf(out, "Calling create token operation with renewers :%s , max-life-time-period :%d\n", javaList(c.Renewer), c.MaxLifeTime)
-	answer, err := s.cl.Request(ctx, to, req)
+	answer, err := s.Client.Request(ctx, to, req)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (c *kafkaTokensCmd) create(ctx context.Context, out io.Writer, s *session) 
 	return nil
 }
 
-func (c *kafkaTokensCmd) describe(ctx context.Context, out io.Writer, s *session) error {
+func (c *KafkaTokensCmd) describe(ctx context.Context, out io.Writer, s *Session) error {
 	req := message.NewDescribeDelegationTokenRequest()
 	req.Owners = nil // all that this login may see
 	text := "Calling describe token operation for current user."
@@ -110,7 +110,7 @@ func (c *kafkaTokensCmd) describe(ctx context.Context, out io.Writer, s *session
 		req.Owners = append(req.Owners, message.DescribeDelegationTokenOwner{PrincipalType: kind, PrincipalName: name})
 		text = "Calling describe token operation for owners: " + javaList(c.Owner)
 	}
-	answer, err := s.cl.Request(ctx, client.AnyBroker(), req)
+	answer, err := s.Client.Request(ctx, client.AnyBroker(), req)
 	if err != nil {
 		return err
 	}

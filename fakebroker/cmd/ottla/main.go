@@ -17,38 +17,38 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
-// cli is the command line; kong derives parsing and help from it.
-type cli struct {
-	Dev                devCmd                `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
-	Serve              serveCmd              `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
-	Topics             topicsCmd             `cmd:"" help:"List, create, change and delete topics."`
-	Produce            produceCmd            `cmd:"" help:"Write lines or JSON records to a topic."`
-	Consume            consumeCmd            `cmd:"" help:"Print the records of topics."`
-	Groups             groupsCmd             `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
-	Redrive            redriveCmd            `cmd:"" help:"Send dead letters back to the topics that they came from."`
-	Txns               txnsCmd               `cmd:"" help:"Show transactions, find hanging ones, abort them."`
-	Producers          producersCmd          `cmd:"" help:"Show who writes to a partition."`
-	LogDirs            logDirsCmd            `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
-	Brokers            brokersCmd            `cmd:"" help:"Show the brokers, and unregister one that is gone for good."`
-	Quorum             quorumCmd             `cmd:"" help:"Show the controllers, add and remove them."`
-	Features           featuresCmd           `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
-	ACLs               aclsCmd               `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`
-	Users              usersCmd              `cmd:"" help:"List SCRAM users, set their passwords, delete them."`
-	Tokens             tokensCmd             `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
-	Quotas             quotasCmd             `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
+// commandLine is the command line; kong derives parsing and help from it.
+type commandLine struct {
+	Dev                DevCmd                `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
+	Serve              ServeCmd              `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
+	Topics             TopicsCmd             `cmd:"" help:"List, create, change and delete topics."`
+	Produce            ProduceCmd            `cmd:"" help:"Write lines or JSON records to a topic."`
+	Consume            ConsumeCmd            `cmd:"" help:"Print the records of topics."`
+	Groups             GroupsCmd             `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
+	Redrive            RedriveCmd            `cmd:"" help:"Send dead letters back to the topics that they came from."`
+	Txns               TxnsCmd               `cmd:"" help:"Show transactions, find hanging ones, abort them."`
+	Producers          ProducersCmd          `cmd:"" help:"Show who writes to a partition."`
+	LogDirs            LogDirsCmd            `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
+	Brokers            BrokersCmd            `cmd:"" help:"Show the brokers, and unregister one that is gone for good."`
+	Quorum             QuorumCmd             `cmd:"" help:"Show the controllers, add and remove them."`
+	Features           FeaturesCmd           `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
+	ACLs               ACLsCmd               `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`
+	Users              UsersCmd              `cmd:"" help:"List SCRAM users, set their passwords, delete them."`
+	Tokens             TokensCmd             `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
+	Quotas             QuotasCmd             `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
 	Registry           registryCmd           `cmd:"" help:"Run a schema registry, show its schemas, check new ones."`
-	Console            consoleCmd            `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
-	ClientMetrics      clientMetricsCmd      `cmd:"" help:"Say which metrics clients push to the cluster."`
-	Doctor             doctorCmd             `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
-	Test               testCmd               `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`
+	Console            ConsoleCmd            `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
+	ClientMetrics      ClientMetricsCmd      `cmd:"" help:"Say which metrics clients push to the cluster."`
+	Doctor             DoctorCmd             `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
+	Test               TestCmd               `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`
 	DumpLog            dumpLogCmd            `cmd:"" name:"dump-log" help:"Print the files of a broker: .log .index .timeindex .txnindex .snapshot .checkpoint."`
-	KafkaACLs          kafkaACLsCmd          `cmd:"" name:"kafka-acls" hidden:"" help:"Apache Kafka's kafka-acls, with the same flags and output. 'ottla acls' is shorter."`
-	KafkaConfigs       kafkaConfigsCmd       `cmd:"" name:"kafka-configs" hidden:"" help:"Apache Kafka's kafka-configs for users, clients and addresses, with the same flags and output. 'ottla quotas' and 'ottla users' are shorter."`
-	KafkaTokens        kafkaTokensCmd        `cmd:"" name:"kafka-delegation-tokens" hidden:"" help:"Apache Kafka's kafka-delegation-tokens, with the same flags and output. 'ottla tokens' is shorter."`
-	KafkaClientMetrics kafkaClientMetricsCmd `cmd:"" name:"kafka-client-metrics" hidden:"" help:"Apache Kafka's kafka-client-metrics, with the same flags and output. 'ottla client-metrics' is shorter."`
-	KafkaShareGroups   kafkaShareGroupsCmd   `cmd:"" name:"kafka-share-groups" hidden:"" help:"Apache Kafka's kafka-share-groups, with the same flags and output. 'ottla groups' is shorter."`
-	KafkaStreamsGroups kafkaStreamsGroupsCmd `cmd:"" name:"kafka-streams-groups" hidden:"" help:"Apache Kafka's kafka-streams-groups, with the same flags and output. 'ottla groups' is shorter."`
-	KafkaShareConsumer kafkaShareConsumerCmd `cmd:"" name:"kafka-console-share-consumer" hidden:"" help:"Apache Kafka's kafka-console-share-consumer, with the same flags and output. 'ottla consume --share-group' is shorter."`
+	KafkaACLs          KafkaACLsCmd          `cmd:"" name:"kafka-acls" hidden:"" help:"Apache Kafka's kafka-acls, with the same flags and output. 'ottla acls' is shorter."`
+	KafkaConfigs       KafkaConfigsCmd       `cmd:"" name:"kafka-configs" hidden:"" help:"Apache Kafka's kafka-configs for users, clients and addresses, with the same flags and output. 'ottla quotas' and 'ottla users' are shorter."`
+	KafkaTokens        KafkaTokensCmd        `cmd:"" name:"kafka-delegation-tokens" hidden:"" help:"Apache Kafka's kafka-delegation-tokens, with the same flags and output. 'ottla tokens' is shorter."`
+	KafkaClientMetrics KafkaClientMetricsCmd `cmd:"" name:"kafka-client-metrics" hidden:"" help:"Apache Kafka's kafka-client-metrics, with the same flags and output. 'ottla client-metrics' is shorter."`
+	KafkaShareGroups   KafkaShareGroupsCmd   `cmd:"" name:"kafka-share-groups" hidden:"" help:"Apache Kafka's kafka-share-groups, with the same flags and output. 'ottla groups' is shorter."`
+	KafkaStreamsGroups KafkaStreamsGroupsCmd `cmd:"" name:"kafka-streams-groups" hidden:"" help:"Apache Kafka's kafka-streams-groups, with the same flags and output. 'ottla groups' is shorter."`
+	KafkaShareConsumer KafkaShareConsumerCmd `cmd:"" name:"kafka-console-share-consumer" hidden:"" help:"Apache Kafka's kafka-console-share-consumer, with the same flags and output. 'ottla consume --share-group' is shorter."`
 	Version            versionCmd            `cmd:"" help:"Print the version of ottla and of the Kafka protocol."`
 }
 
@@ -63,35 +63,35 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == seeds.KeepCommand { // called by the go command, for `ottla test`
 		if err := seeds.Keep(os.Args[2:]); err != nil {
 			fmt.Fprintf(os.Stderr, "ottla: %v\n", err)
-			os.Exit(exitFailed)
+			os.Exit(ExitFailed)
 		}
 		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := run(ctx, os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr})
+	code := run(ctx, os.Args[1:], Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	stop()
 	os.Exit(code)
 }
 
 // run executes one command line and returns the exit code. It is main without the process, for tests.
-func run(ctx context.Context, args []string, io streams) int {
-	var c cli
+func run(ctx context.Context, args []string, io Streams) int {
+	var c commandLine
 	done := -1
 	args = habits(args)
 	parser, err := kong.New(&c,
 		kong.Name("ottla"),
 		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),
-		kong.Writers(io.out, io.err),
+		kong.Writers(io.Out, io.Err),
 		kong.Exit(func(code int) { done = code }),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(io),
 		only(args[0]),
-		kong.Vars{"resource": resourceHelp},
+		kong.Vars{"resource": ResourceHelp},
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 	)
 	if err != nil {
-		fmt.Fprintf(io.err, "ottla: %v\n", err)
-		return exitFailed
+		fmt.Fprintf(io.Err, "ottla: %v\n", err)
+		return ExitFailed
 	}
 	parser.Model.HelpFlag.Help = "Show this help."
 	parser.Model.Detail = examples
@@ -100,31 +100,31 @@ func run(ctx context.Context, args []string, io streams) int {
 		return done
 	}
 	if err != nil {
-		io.err.Write([]byte(usage(err, args)))
-		return exitUsage
+		io.Err.Write([]byte(usage(err, args)))
+		return ExitUsage
 	}
 	if err := parsed.Run(); err != nil {
 		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
-			return exitInterrupted // by the user, who knows
+			return ExitInterrupted // by the user, who knows
 		}
-		fmt.Fprintf(io.err, "ottla: %v\n", err)
-		return exitCode(err)
+		fmt.Fprintf(io.Err, "ottla: %v\n", err)
+		return ExitCode(err)
 	}
-	return exitOK
+	return ExitOK
 }
 
-// only leaves all other commands out of the parser, if this one is a field of cli. Reading their flags takes as long as starting a cluster.
+// only leaves all other commands out of the parser, if this one is a field of commandLine. Reading their flags takes as long as starting a cluster.
 func only(command string) kong.Option {
 	var others []string
-	for f := range reflect.TypeFor[cli]().Fields() {
+	for f := range reflect.TypeFor[commandLine]().Fields() {
 		if cmp.Or(f.Tag.Get("name"), strings.ToLower(f.Name)) != command {
 			others = append(others, f.Name)
 		}
 	}
-	if len(others) == reflect.TypeFor[cli]().NumField() {
+	if len(others) == reflect.TypeFor[commandLine]().NumField() {
 		return kong.IgnoreFields()
 	}
-	return kong.IgnoreFields(`^cli\.(` + strings.Join(others, "|") + `)$`)
+	return kong.IgnoreFields(`^commandLine\.(` + strings.Join(others, "|") + `)$`)
 }
 
 // habits are command lines of other tools, and what they are here.

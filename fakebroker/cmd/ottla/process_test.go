@@ -26,10 +26,10 @@ import (
 
 // TestMain is the command itself when a test asks for a process of its own.
 func TestMain(m *testing.M) {
-	if os.Getenv("OTTLA_TEST_COMMAND") == "1" || os.Getenv(childEnv) != "" {
+	if os.Getenv("OTTLA_TEST_COMMAND") == "1" || os.Getenv(ChildEnv) != "" {
 		// The hosts of compose files must not go to a name server. On Windows only the system's resolver knows
 		// localhost, which tests of serve use.
-		if runtime.GOOS != "windows" || os.Args[1] != "serve" || os.Getenv(childEnv) != "" {
+		if runtime.GOOS != "windows" || os.Args[1] != "serve" || os.Getenv(ChildEnv) != "" {
 			refuse := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
 			net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: refuse}
 		}
@@ -67,7 +67,7 @@ type served struct {
 	more   string // of the ready line
 }
 
-func serve(t *testing.T, args ...string) *served {
+func startServe(t *testing.T, args ...string) *served {
 	t.Helper()
 	return launch(t, append([]string{"serve", "--port", "0"}, args...)...).ready(t)
 }
@@ -112,11 +112,11 @@ func (s *served) terminate(t *testing.T) {
 
 func TestServeEndsWithZeroOnSIGTERMAndKeepsItsData(t *testing.T) {
 	data := t.TempDir() + "," + t.TempDir()
-	first := serve(t, "--data", data, "--topic", "orders:3")
+	first := startServe(t, "--data", data, "--topic", "orders:3")
 	require.Equal(t, int64(0), produce(t, first.addr, "orders", "one", "two"))
 	first.terminate(t)
 
-	again := serve(t, "--data", data)
+	again := startServe(t, "--data", data)
 	require.Equal(t, int64(2), produce(t, again.addr, "orders", "three"), "offset behind what the first process wrote")
 	again.terminate(t)
 }
@@ -124,7 +124,7 @@ func TestServeEndsWithZeroOnSIGTERMAndKeepsItsData(t *testing.T) {
 func TestServeRunsSeveralBrokers(t *testing.T) {
 	data := t.TempDir()
 	for round := range int64(2) {
-		s := serve(t, "--brokers", "3", "--data", data, "--topic", "orders:3")
+		s := startServe(t, "--brokers", "3", "--data", data, "--topic", "orders:3")
 		addrs := strings.Split(s.addr, ",")
 		require.Len(t, addrs, 3)
 		for i, addr := range addrs {
@@ -146,7 +146,7 @@ func TestServeRunsSeveralBrokers(t *testing.T) {
 		s.terminate(t)
 	}
 	code, _, errs := command(t, "serve", "--port", "0", "--data", data)
-	require.Equal(t, exitFailed, code)
+	require.Equal(t, ExitFailed, code)
 	require.Contains(t, errs, "has the data of 3 brokers, not of 1: start as many, or use another folder")
 }
 
@@ -157,21 +157,21 @@ func TestServeSaysWhichPortIsTaken(t *testing.T) {
 	defer other.Close()
 	port := other.Addr().(*net.TCPAddr).Port
 	code, _, errs := command(t, "serve", "--brokers", "2", "--port", fmt.Sprint(port))
-	require.Equal(t, exitConnect, code)
+	require.Equal(t, ExitConnect, code)
 	require.Contains(t, errs, fmt.Sprintf("broker 1: listener PLAINTEXT: listen tcp 127.0.0.1:%d: bind: %s\nottla: another program uses this port: "+
 		"stop it, or use another --port with 2 free ones from there on", port, saysInUse))
 }
 
 func TestServeInMemoryForgets(t *testing.T) {
 	for range 2 {
-		s := serve(t, "--topic", "orders")
+		s := startServe(t, "--topic", "orders")
 		require.Equal(t, int64(0), produce(t, s.addr, "orders", "one"))
 		s.terminate(t)
 	}
 }
 
 func TestServeListensOnLoopbackOnly(t *testing.T) {
-	s := serve(t)
+	s := startServe(t)
 	host, _, err := net.SplitHostPort(s.addr)
 	require.NoError(t, err)
 	require.Equal(t, "127.0.0.1", host)
@@ -184,7 +184,7 @@ func command(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out, errs bytes.Buffer
-	code = run(ctx, args, streams{in: strings.NewReader(""), out: &out, err: &errs})
+	code = run(ctx, args, Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	return code, out.String(), errs.String()
 }
 
@@ -240,7 +240,7 @@ func TestWrongUsageEndsWithTwoAndSaysWhatToWrite(t *testing.T) {
 		{[]string{"dump-log"}, `<file> ...`},
 	} {
 		code, out, errs := command(t, c.args...)
-		require.Equal(t, exitUsage, code, "%v: %s", c.args, errs)
+		require.Equal(t, ExitUsage, code, "%v: %s", c.args, errs)
 		require.Contains(t, errs, c.say, "%v", c.args)
 		require.Empty(t, out, "%v", c.args)
 	}
@@ -251,7 +251,7 @@ func TestAddressInUseEndsWithThree(t *testing.T) {
 	require.NoError(t, err)
 	defer l.Close()
 	code, out, errs := command(t, "serve", "--port", fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
-	require.Equal(t, exitConnect, code, errs)
+	require.Equal(t, ExitConnect, code, errs)
 	require.Contains(t, errs, saysInUse)
 	require.Contains(t, errs, "\nottla: another program uses this port")
 	require.Empty(t, out)
@@ -259,9 +259,9 @@ func TestAddressInUseEndsWithThree(t *testing.T) {
 
 func TestFolderInUseEndsWithOne(t *testing.T) {
 	data := t.TempDir()
-	s := serve(t, "--data", data)
+	s := startServe(t, "--data", data)
 	code, out, errs := command(t, "serve", "--port", "0", "--data", data)
-	require.Equal(t, exitFailed, code, errs)
+	require.Equal(t, ExitFailed, code, errs)
 	require.Contains(t, errs, data)
 	require.Contains(t, errs, "\nottla: a broker is running on this data folder")
 	require.Empty(t, out)
@@ -272,7 +272,7 @@ func TestADataFolderThatIsNoneEndsWithOne(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	code, _, errs := command(t, "serve", "--port", "0", "--data", file)
-	require.Equal(t, exitFailed, code, errs)
+	require.Equal(t, ExitFailed, code, errs)
 	require.Contains(t, errs, file)
 	require.Contains(t, errs, "\nottla: --data needs a folder")
 
@@ -282,7 +282,7 @@ func TestADataFolderThatIsNoneEndsWithOne(t *testing.T) {
 	locked := t.TempDir()
 	require.NoError(t, os.Chmod(locked, 0))
 	code, _, errs = command(t, "serve", "--port", "0", "--data", locked)
-	require.Equal(t, exitFailed, code, errs)
+	require.Equal(t, ExitFailed, code, errs)
 	require.Contains(t, errs, locked)
 	require.Contains(t, errs, "\nottla: you may not read and write the data folder")
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// produceCmd writes lines, or records in JSON, to a topic.
-type produceCmd struct {
-	connection
-	output
+// ProduceCmd writes lines, or records in JSON, to a topic.
+type ProduceCmd struct {
+	Connection
+	OutputFlag
 	Topic         string   `arg:"" help:"Name of the topic. It must exist."`
 	Files         []string `arg:"" optional:"" name:"file" help:"Files to write. Default: stdin, also written as -."`
 	KeySeparator  string   `short:"k" placeholder:"SEP" help:"Split each line at the first SEP into key and value. Default: records have no key."`
@@ -34,15 +34,15 @@ type produceCmd struct {
 
 // Run writes everything and waits for the acknowledgements. What was written is printed by partition; a record that could
 // not be is an error, and does not keep the others.
-func (c *produceCmd) Run(ctx context.Context, io streams) error {
+func (c *ProduceCmd) Run(ctx context.Context, io Streams) error {
 	headers, err := c.headers()
 	if err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
-	return c.on(ctx, io, func(s *session) error {
-		c.configure(&s.producer)
-		topics, _ := s.adm.DescribeTopics(ctx, c.Topic) // errors are in the rows
-		if err := s.topicErrors(ctx, topics); err != nil {
+	return c.WithSession(ctx, io, func(s *Session) error {
+		c.configure(&s.Producer)
+		topics, _ := s.Admin.DescribeTopics(ctx, c.Topic) // errors are in the rows
+		if err := s.TopicErrors(ctx, topics); err != nil {
 			return err
 		}
 		to, err := c.sink(ctx, s)
@@ -54,24 +54,24 @@ func (c *produceCmd) Run(ctx context.Context, io streams) error {
 			rec.Topic, rec.Headers = c.Topic, append(rec.Headers, headers...)
 			return to.submit(ctx, rec, func(a producer.Ack, err error) { t.verdict(a, err, at) })
 		})
-		ending, over := lastCall(ctx, io.err)
+		ending, over := lastCall(ctx, io.Err)
 		closed := to.end(ending, failed != nil)
 		over()
 		if closed != nil && to.atomic {
 			t.parts = nil // what was acknowledged is not there, or nobody knows
 		}
-		if err := t.table().print(io.out, c.Output); failed == nil && closed == nil {
+		if err := t.table().Print(io.Out, c.Output); failed == nil && closed == nil {
 			closed = err
 		}
 		if ctx.Err() != nil && t.failed > 0 { // else nobody would hear of them
-			fmt.Fprintf(io.err, "ottla: %v\n", t.err())
+			fmt.Fprintf(io.Err, "ottla: %v\n", t.err())
 		}
-		return joinLines([]error{failed, t.err(), closedError(closed, t)})
+		return JoinErrors([]error{failed, t.err(), closedError(closed, t)})
 	})
 }
 
-// afterInterruption is how long produce waits for answers when it is interrupted.
-var afterInterruption = 5 * time.Second
+// InterruptGrace is how long produce waits for answers when it is interrupted.
+var InterruptGrace = 5 * time.Second
 
 // lastCall returns a context for the end of produce. It outlives ctx a little: records that were sent may still be acknowledged.
 func lastCall(ctx context.Context, stderr io.Writer) (ending context.Context, over func()) {
@@ -79,15 +79,15 @@ func lastCall(ctx context.Context, stderr io.Writer) (ending context.Context, ov
 	ended := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() { // ends with over, which waits for it
 		defer close(ended)
-		late := time.NewTimer(afterInterruption / 5)
+		late := time.NewTimer(InterruptGrace / 5)
 		defer late.Stop()
 		select {
 		case <-ending.Done():
 			return
 		case <-late.C:
-			fmt.Fprintf(stderr, "ottla: interrupted, waiting up to %v for the records that are not acknowledged yet\n", afterInterruption)
+			fmt.Fprintf(stderr, "ottla: interrupted, waiting up to %v for the records that are not acknowledged yet\n", InterruptGrace)
 		}
-		late.Reset(afterInterruption - afterInterruption/5)
+		late.Reset(InterruptGrace - InterruptGrace/5)
 		select {
 		case <-ending.Done():
 		case <-late.C:
@@ -111,7 +111,7 @@ func closedError(err error, t *tally) error {
 }
 
 // headers are those of the command line.
-func (c *produceCmd) headers() (list []producer.Header, err error) {
+func (c *ProduceCmd) headers() (list []producer.Header, err error) {
 	for _, h := range c.Header {
 		name, value, ok := strings.Cut(h, "=")
 		if !ok {
@@ -123,7 +123,7 @@ func (c *produceCmd) headers() (list []producer.Header, err error) {
 }
 
 // configure puts the flags over the properties.
-func (c *produceCmd) configure(cfg *producer.Config) {
+func (c *ProduceCmd) configure(cfg *producer.Config) {
 	switch c.Acks {
 	case "all", "-1":
 		cfg.Acks = producer.AcksAll
@@ -138,13 +138,13 @@ func (c *produceCmd) configure(cfg *producer.Config) {
 }
 
 // feed reads all inputs and hands out their records, each with the place of its line.
-func (c *produceCmd) feed(ctx context.Context, in streams, submit func(rec producer.Record, at string) error) error {
+func (c *ProduceCmd) feed(ctx context.Context, in Streams, submit func(rec producer.Record, at string) error) error {
 	files := c.Files
 	if len(files) == 0 {
 		files = []string{"-"}
 	}
 	for _, name := range files {
-		r, place := in.in, "stdin"
+		r, place := in.In, "stdin"
 		if name != "-" {
 			f, err := os.Open(name)
 			if err != nil {
@@ -179,7 +179,7 @@ func (c *produceCmd) feed(ctx context.Context, in streams, submit func(rec produ
 }
 
 // record makes a record of a line.
-func (c *produceCmd) record(line []byte) (rec producer.Record, err error) {
+func (c *ProduceCmd) record(line []byte) (rec producer.Record, err error) {
 	if c.Input == "jsonl" {
 		if rec, err = recordFromJSON(line); err != nil {
 			return rec, err
@@ -234,15 +234,15 @@ func (t *tally) verdict(a producer.Ack, err error, at string) {
 }
 
 // table is a row for each partition that got records.
-func (t *tally) table() *table {
-	out := newTable("topic", "partition", "records", "first_offset", "last_offset")
+func (t *tally) table() *Table {
+	out := NewTable("topic", "partition", "records", "first_offset", "last_offset")
 	var partitions []int32
 	for p := range t.parts {
 		partitions = append(partitions, p)
 	}
 	slices.Sort(partitions)
 	for _, p := range partitions {
-		out.add(t.topic, p, t.parts[p].records, known(t.parts[p].first), known(t.parts[p].last))
+		out.Add(t.topic, p, t.parts[p].records, NilIfNegative(t.parts[p].first), NilIfNegative(t.parts[p].last))
 	}
 	return out
 }
@@ -256,5 +256,5 @@ func (t *tally) err() error {
 	if t.failed > len(errs) {
 		errs = append(errs, errors.New("... and more"))
 	}
-	return joinLines(append(errs, fmt.Errorf("%d records were not written", t.failed)))
+	return JoinErrors(append(errs, fmt.Errorf("%d records were not written", t.failed)))
 }

@@ -20,13 +20,13 @@ type sink struct {
 }
 
 // sink is a plain producer, or with --txn-id or transactional.id one transaction.
-func (c *produceCmd) sink(ctx context.Context, s *session) (*sink, error) {
-	if id := cmp.Or(c.TxnID, s.txn.ID); id != "" {
+func (c *ProduceCmd) sink(ctx context.Context, s *Session) (*sink, error) {
+	if id := cmp.Or(c.TxnID, s.Txn.ID); id != "" {
 		return transactionSink(ctx, s, id)
 	}
-	p, err := producer.New(s.cl, func(c *producer.Config) { *c = s.producer })
+	p, err := producer.New(s.Client, func(c *producer.Config) { *c = s.Producer })
 	if err != nil {
-		return nil, usageError(err)
+		return nil, UsageError(err)
 	}
 	return &sink{submit: p.Submit, end: func(ctx context.Context, _ bool) error { return p.Shutdown(ctx) }}, nil
 }
@@ -35,13 +35,13 @@ func (c *produceCmd) sink(ctx context.Context, s *session) (*sink, error) {
 var errAborted = errors.New("the transaction was aborted: nothing was written")
 
 // transactionSink is a sink that commits when all was read and written, and else aborts.
-func transactionSink(ctx context.Context, s *session, id string) (*sink, error) {
-	cfg := s.txn
-	cfg.ID, cfg.Producer = id, s.producer
+func transactionSink(ctx context.Context, s *Session, id string) (*sink, error) {
+	cfg := s.Txn
+	cfg.ID, cfg.Producer = id, s.Producer
 	if err := cfg.Validate(); err != nil {
-		return nil, usageError(err)
+		return nil, UsageError(err)
 	}
-	session, err := txn.New(ctx, s.cl, id, func(c *txn.Config) { *c = cfg })
+	session, err := txn.New(ctx, s.Client, id, func(c *txn.Config) { *c = cfg })
 	if err != nil {
 		return nil, fmt.Errorf("--txn-id %s: %w", id, err)
 	}
@@ -61,9 +61,9 @@ func transactionSink(ctx context.Context, s *session, id string) (*sink, error) 
 			return err
 		}
 		if failed := tx.Abort(ctx); failed != nil {
-			return joinLines([]error{err, failed})
+			return JoinErrors([]error{err, failed})
 		}
-		return joinLines([]error{err, errAborted})
+		return JoinErrors([]error{err, errAborted})
 	}
 	return &sink{submit: tx.Submit, atomic: true, end: func(ctx context.Context, spoilt bool) error {
 		err := end(ctx, spoilt)

@@ -9,74 +9,74 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// producersCmd are the commands about producers.
-type producersCmd struct {
+// ProducersCmd are the commands about producers.
+type ProducersCmd struct {
 	Describe producersDescribeCmd `cmd:"" help:"Show the idempotent and transactional producers of partitions."`
 }
 
 // producersDescribeCmd prints a row for each producer of a partition.
 type producersDescribeCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Topics []string `arg:"" name:"topic" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders or orders:0,3."`
 	Broker *int32   `name:"broker-id" placeholder:"ID" help:"Ask this broker instead of the leaders."`
 	Open   bool     `help:"Show only producers with an open transaction."`
 }
 
 // Run prints producers by partition and id.
-func (c *producersDescribeCmd) Run(ctx context.Context, io streams) error {
+func (c *producersDescribeCmd) Run(ctx context.Context, io Streams) error {
 	for _, arg := range c.Topics {
-		if _, _, err := topicOrPartitions(arg); err != nil {
-			return usageError(fmt.Errorf("producers describe: %s: %w", arg, err))
+		if _, _, err := ParseTopicPartitions(arg); err != nil {
+			return UsageError(fmt.Errorf("producers describe: %s: %w", arg, err))
 		}
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		partitions, failed := c.partitions(ctx, s)
 		rows, err := describeProducers(ctx, s, c.Broker, partitions)
-		t := newTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "last_sequence", "last_write", "txn_start_offset")
+		t := NewTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "last_sequence", "last_write", "txn_start_offset")
 		for _, r := range rows {
 			for _, p := range r.Producers {
 				if c.Open && !p.Open() {
 					continue
 				}
-				t.add(r.Topic, r.Partition, p.ID, int32(p.Epoch), known(p.CoordinatorEpoch), known(p.LastSequence), instant(p.LastTimestamp), known(p.TxnStart))
+				t.Add(r.Topic, r.Partition, p.ID, int32(p.Epoch), NilIfNegative(p.CoordinatorEpoch), NilIfNegative(p.LastSequence), instant(p.LastTimestamp), NilIfNegative(p.TxnStart))
 			}
 		}
-		return printed(t.print(io.out, c.Output), joinLines([]error{failed, err}))
+		return WorkOrPrintError(t.Print(io.Out, c.Output), JoinErrors([]error{failed, err}))
 	})
 }
 
 // partitions are those of the command line.
-func (c *producersDescribeCmd) partitions(ctx context.Context, s *session) (list []admin.TopicPartition, err error) {
+func (c *producersDescribeCmd) partitions(ctx context.Context, s *Session) (list []admin.TopicPartition, err error) {
 	var errs []error
 	for _, arg := range c.Topics {
-		some, whole, _ := topicOrPartitions(arg)
+		some, whole, _ := ParseTopicPartitions(arg)
 		if list = append(list, some...); whole == "" {
 			continue
 		}
-		topics, _ := s.adm.DescribeTopics(ctx, whole) // errors are in the rows
-		errs = append(errs, s.topicErrors(ctx, topics))
+		topics, _ := s.Admin.DescribeTopics(ctx, whole) // errors are in the rows
+		errs = append(errs, s.TopicErrors(ctx, topics))
 		for _, p := range topics[0].Partitions {
 			list = append(list, admin.TopicPartition{Topic: whole, Partition: p.ID})
 		}
 	}
-	return list, joinLines(errs)
+	return list, JoinErrors(errs)
 }
 
 // describeProducers asks; partitions that failed are in the error, the others in the rows.
-func describeProducers(ctx context.Context, s *session, broker *int32, partitions []admin.TopicPartition) ([]admin.PartitionProducers, error) {
+func describeProducers(ctx context.Context, s *Session, broker *int32, partitions []admin.TopicPartition) ([]admin.PartitionProducers, error) {
 	var rows []admin.PartitionProducers
 	if broker != nil {
-		rows, _ = s.adm.DescribeProducersOn(ctx, *broker, partitions...) // errors are in the rows
+		rows, _ = s.Admin.DescribeProducersOn(ctx, *broker, partitions...) // errors are in the rows
 	} else {
-		rows, _ = s.adm.DescribeProducers(ctx, partitions...)
+		rows, _ = s.Admin.DescribeProducers(ctx, partitions...)
 	}
 	var errs []error
 	for _, r := range rows {
 		if errors.Is(r.Err, errcode.UnknownTopicOrPartition) {
-			r.Err = s.topicError(ctx, r.Topic, r.Err)
+			r.Err = s.TopicError(ctx, r.Topic, r.Err)
 		}
 		errs = append(errs, r.Err)
 	}
-	return rows, joinLines(unique(errs))
+	return rows, JoinErrors(UniqueErrors(errs))
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// quorumCmd are the commands about the controllers.
-type quorumCmd struct {
+// QuorumCmd are the commands about the controllers.
+type QuorumCmd struct {
 	Describe    quorumDescribeCmd    `cmd:"" help:"Show the active controller, the voters and the observers."`
 	Replication quorumReplicationCmd `cmd:"" help:"Show how far each node has copied the metadata."`
 	AddVoter    addVoterCmd          `cmd:"" help:"Give a running controller a vote. The quorum must be dynamic (kraft.version 1)."`
@@ -19,8 +19,8 @@ type quorumCmd struct {
 }
 
 // withQuorum calls work with the quorum as it is now.
-func withQuorum(ctx context.Context, c *connection, io streams, work func(*session, admin.Quorum) error) error {
-	return c.on(ctx, io, func(s *session) error {
+func withQuorum(ctx context.Context, c *Connection, io Streams, work func(*Session, admin.Quorum) error) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		q, err := describeQuorum(ctx, s, io)
 		if err != nil {
 			return err
@@ -30,36 +30,36 @@ func withQuorum(ctx context.Context, c *connection, io streams, work func(*sessi
 }
 
 // describeQuorum says so if that takes long, and gives up as soon as a command that cannot connect.
-func describeQuorum(ctx context.Context, s *session, io streams) (admin.Quorum, error) {
-	asking, cancel := context.WithTimeout(ctx, s.patience)
+func describeQuorum(ctx context.Context, s *Session, io Streams) (admin.Quorum, error) {
+	asking, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	said := make(chan struct{})
-	slow := time.AfterFunc(silence, func() {
+	slow := time.AfterFunc(NoticeDelay, func() {
 		defer close(said)
-		fmt.Fprintln(io.err, "ottla: still waiting for an active controller")
+		fmt.Fprintln(io.Err, "ottla: still waiting for an active controller")
 	})
-	q, err := s.adm.DescribeQuorum(asking)
+	q, err := s.Admin.DescribeQuorum(asking)
 	if !slow.Stop() {
 		<-said
 	}
 	if err != nil && ctx.Err() == nil && (asking.Err() != nil || errors.Is(err, client.ErrTimeout)) {
 		err = fmt.Errorf("no broker has reached an active controller within %s (default.api.timeout.ms): most of the voters have to run and reach each other; "+
-			"the logs of the nodes say which are unreachable", s.patience)
+			"the logs of the nodes say which are unreachable", s.Timeout)
 	}
 	return q, err
 }
 
 type quorumDescribeCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 }
 
 // Run prints one row.
-func (c *quorumDescribeCmd) Run(ctx context.Context, io streams) error {
-	return withQuorum(ctx, &c.connection, io, func(_ *session, q admin.Quorum) error {
-		t := newTable("leader", "epoch", "high_watermark", "voters", "observers")
-		t.add(q.Leader, q.Epoch, known(q.HighWatermark), nodeIDs(q.Voters), nodeIDs(q.Observers))
-		return t.print(io.out, c.Output)
+func (c *quorumDescribeCmd) Run(ctx context.Context, io Streams) error {
+	return withQuorum(ctx, &c.Connection, io, func(_ *Session, q admin.Quorum) error {
+		t := NewTable("leader", "epoch", "high_watermark", "voters", "observers")
+		t.Add(q.Leader, q.Epoch, NilIfNegative(q.HighWatermark), nodeIDs(q.Voters), nodeIDs(q.Observers))
+		return t.Print(io.Out, c.Output)
 	})
 }
 
@@ -73,9 +73,9 @@ func nodeIDs(all []admin.QuorumReplica) (ids []int32) {
 type quorumReplicationCmd quorumDescribeCmd
 
 // Run prints the voters, then the observers. The lag is the committed records that a node lacks.
-func (c *quorumReplicationCmd) Run(ctx context.Context, io streams) error {
-	return withQuorum(ctx, &c.connection, io, func(_ *session, q admin.Quorum) error {
-		t := newTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
+func (c *quorumReplicationCmd) Run(ctx context.Context, io Streams) error {
+	return withQuorum(ctx, &c.Connection, io, func(_ *Session, q admin.Quorum) error {
+		t := NewTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
 		for i, r := range append(q.Voters, q.Observers...) {
 			var role, folder, lag, fetched any = "follower", nil, nil, nil
 			if i >= len(q.Voters) {
@@ -89,24 +89,24 @@ func (c *quorumReplicationCmd) Run(ctx context.Context, io streams) error {
 			if !r.LastFetch.IsZero() {
 				lag, fetched = max(0, q.HighWatermark-r.LogEndOffset), r.LastFetch.UTC().Format(time.RFC3339)
 			}
-			t.add(r.ID, role, named(r.Addr), folder, known(r.LogEndOffset), lag, fetched)
+			t.Add(r.ID, role, NilIfEmpty(r.Addr), folder, NilIfNegative(r.LogEndOffset), lag, fetched)
 		}
-		return t.print(io.out, c.Output)
+		return t.Print(io.Out, c.Output)
 	})
 }
 
 type addVoterCmd struct {
-	connection
+	Connection
 	ID      int32  `arg:"" name:"node" help:"The id of the controller."`
 	Address string `arg:"" help:"HOST:PORT of its controller listener."`
 }
 
 // Run takes the directory id from the observer with this id.
-func (c *addVoterCmd) Run(ctx context.Context, io streams) error {
-	if host, port := splitPort(c.Address); host == "" || port <= 0 {
-		return usageError(fmt.Errorf("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address))
+func (c *addVoterCmd) Run(ctx context.Context, io Streams) error {
+	if host, port := SplitPort(c.Address); host == "" || port <= 0 {
+		return UsageError(fmt.Errorf("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address))
 	}
-	return withQuorum(ctx, &c.connection, io, func(s *session, q admin.Quorum) error {
+	return withQuorum(ctx, &c.Connection, io, func(s *Session, q admin.Quorum) error {
 		if _, votes := replicaOf(q.Voters, c.ID); votes {
 			return fmt.Errorf("node %d is a voter already: if it has a new disk, use remove-voter first", c.ID)
 		}
@@ -116,23 +116,23 @@ func (c *addVoterCmd) Run(ctx context.Context, io streams) error {
 		}
 		leader, _ := replicaOf(q.Voters, q.Leader)
 		r.Addr, r.Listener = c.Address, leader.Listener
-		if err := s.adm.AddVoter(ctx, r.Voter); err != nil {
+		if err := s.Admin.AddVoter(ctx, r.Voter); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.out, "node %d is a voter: %s\n", c.ID, survives(len(q.Voters)+1))
+		fmt.Fprintf(io.Out, "node %d is a voter: %s\n", c.ID, survives(len(q.Voters)+1))
 		return nil
 	})
 }
 
 type removeVoterCmd struct {
-	connection
+	Connection
 	ID      int32 `arg:"" name:"node" help:"The id of the controller."`
 	Execute bool  `help:"Do it. Without it, the command only shows what it would do."`
 }
 
 // Run takes the directory id from the voter with this id.
-func (c *removeVoterCmd) Run(ctx context.Context, io streams) error {
-	return withQuorum(ctx, &c.connection, io, func(s *session, q admin.Quorum) error {
+func (c *removeVoterCmd) Run(ctx context.Context, io Streams) error {
+	return withQuorum(ctx, &c.Connection, io, func(s *Session, q admin.Quorum) error {
 		r, found := replicaOf(q.Voters, c.ID)
 		switch {
 		case !found:
@@ -142,13 +142,13 @@ func (c *removeVoterCmd) Run(ctx context.Context, io streams) error {
 		case r.DirectoryID.IsZero():
 			return fmt.Errorf("the voters %v are static: run 'ottla features set kraft.version=1' first", nodeIDs(q.Voters))
 		case !c.Execute:
-			fmt.Fprintf(io.err, "ottla: nothing was changed: add --execute to remove voter %d; %s\n", c.ID, survives(len(q.Voters)-1))
+			fmt.Fprintf(io.Err, "ottla: nothing was changed: add --execute to remove voter %d; %s\n", c.ID, survives(len(q.Voters)-1))
 			return nil
 		}
-		if err := s.adm.RemoveVoter(ctx, r.Voter); err != nil {
+		if err := s.Admin.RemoveVoter(ctx, r.Voter); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.out, "node %d is no voter any more: %s\n", c.ID, survives(len(q.Voters)-1))
+		fmt.Fprintf(io.Out, "node %d is no voter any more: %s\n", c.ID, survives(len(q.Voters)-1))
 		return nil
 	})
 }

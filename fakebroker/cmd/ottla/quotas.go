@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 )
 
-// quotasCmd are the commands about client quotas.
-type quotasCmd struct {
+// QuotasCmd are the commands about client quotas.
+type QuotasCmd struct {
 	List   quotasListCmd   `cmd:"" aliases:"describe" help:"List quotas: all, or those with a user, a client id or an address."`
 	Set    quotasSetCmd    `cmd:"" aliases:"create" help:"Set quotas of a user, a client id, both, or an address."`
 	Delete quotasDeleteCmd `cmd:"" help:"Delete quotas."`
@@ -30,68 +30,68 @@ func (e entity) admin() admin.QuotaEntity {
 
 func (e entity) check(command string) error {
 	if e == (entity{}) {
-		return usageError(fmt.Errorf("%s: say for whom: --user, --client or --ip", command))
+		return UsageError(fmt.Errorf("%s: say for whom: --user, --client or --ip", command))
 	}
 	return nil
 }
 
 // quotasListCmd prints a row for each quota.
 type quotasListCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	entity
 }
 
 // Run lists quotas by entity.
-func (c *quotasListCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error { return printQuotas(ctx, s, io, c.Output, c.admin()) })
+func (c *quotasListCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error { return printQuotas(ctx, s, io, c.Output, c.admin()) })
 }
 
-func printQuotas(ctx context.Context, s *session, io streams, form string, filter admin.QuotaEntity) error {
-	rows, err := s.adm.DescribeQuotas(ctx, filter)
-	t := newTable("user", "client", "ip", "quota", "value")
+func printQuotas(ctx context.Context, s *Session, io Streams, form string, filter admin.QuotaEntity) error {
+	rows, err := s.Admin.DescribeQuotas(ctx, filter)
+	t := NewTable("user", "client", "ip", "quota", "value")
 	for _, q := range rows {
 		for _, key := range slices.Sorted(maps.Keys(q.Values)) {
-			t.add(named(q.Entity.User), named(q.Entity.ClientID), named(q.Entity.IP), key, q.Values[key])
+			t.Add(NilIfEmpty(q.Entity.User), NilIfEmpty(q.Entity.ClientID), NilIfEmpty(q.Entity.IP), key, q.Values[key])
 		}
 	}
-	return printed(t.print(io.out, form), err)
+	return WorkOrPrintError(t.Print(io.Out, form), err)
 }
 
 // quotasSetCmd sets quotas.
 type quotasSetCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	entity
 	Quotas map[string]float64 `arg:"" name:"quota=value" help:"Such as producer_byte_rate=1000000, consumer_byte_rate, request_percentage, controller_mutation_rate; connection_creation_rate of an address."`
 }
 
 // Run sets the quotas and prints all quotas of the entity.
-func (c *quotasSetCmd) Run(ctx context.Context, io streams) error {
+func (c *quotasSetCmd) Run(ctx context.Context, io Streams) error {
 	if err := c.check("quotas set"); err != nil {
 		return err
 	}
-	return c.on(ctx, io, func(s *session) error {
-		_, err := s.adm.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Set: c.Quotas})
+	return c.WithSession(ctx, io, func(s *Session) error {
+		_, err := s.Admin.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Set: c.Quotas})
 		return errors.Join(err, printQuotas(ctx, s, io, c.Output, c.admin()))
 	})
 }
 
 // quotasDeleteCmd deletes quotas.
 type quotasDeleteCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	entity
 	Quotas []string `arg:"" name:"quota" help:"Such as producer_byte_rate."`
 }
 
 // Run deletes the quotas and prints those that are left.
-func (c *quotasDeleteCmd) Run(ctx context.Context, io streams) error {
+func (c *quotasDeleteCmd) Run(ctx context.Context, io Streams) error {
 	if err := c.check("quotas delete"); err != nil {
 		return err
 	}
-	return c.on(ctx, io, func(s *session) error {
-		_, err := s.adm.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Remove: c.Quotas})
+	return c.WithSession(ctx, io, func(s *Session) error {
+		_, err := s.Admin.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Remove: c.Quotas})
 		return errors.Join(err, printQuotas(ctx, s, io, c.Output, c.admin()))
 	})
 }

@@ -47,7 +47,7 @@ func textOrBytes(b []byte) (text json.RawMessage, base64 []byte) {
 	case b == nil:
 		return json.RawMessage("null"), nil
 	case utf8.Valid(b):
-		return jsonOf(string(b)), nil
+		return JSON(string(b)), nil
 	}
 	return nil, b
 }
@@ -75,7 +75,7 @@ func (b *bytesJSON) pair() (key, value []byte, err error) {
 func recordToJSON(r *consumer.Record) []byte {
 	out := recordJSON{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, LogAppendTime: r.TimestampType == consumer.LogAppendTime}
 	if r.TimestampType != consumer.NoTimestamp {
-		ms := timestampMs(r)
+		ms := TimestampMs(r)
 		out.Timestamp = &ms
 	}
 	out.Key, out.KeyBase64 = textOrBytes(r.Key)
@@ -86,7 +86,7 @@ func recordToJSON(r *consumer.Record) []byte {
 		h.Value, h.ValueBase64 = textOrBytes(header.Value)
 		out.Headers = append(out.Headers, h)
 	}
-	return jsonOf(out)
+	return JSON(out)
 }
 
 // recordFromJSON reads a line.

@@ -11,10 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// redriveCmd sends dead letters back.
-type redriveCmd struct {
-	connection
-	output
+// RedriveCmd sends dead letters back.
+type RedriveCmd struct {
+	Connection
+	OutputFlag
 	Topic   string `arg:"" help:"The dead-letter topic. Nothing is deleted from it."`
 	To      string `placeholder:"TOPIC" help:"Send them to this retry topic of the group in which they have failed. Then other groups do not get them again."`
 	Group   string `short:"g" placeholder:"ID" help:"The group that remembers what was sent, so that the next run goes on there (default: TOPIC-redrive)."`
@@ -23,12 +23,12 @@ type redriveCmd struct {
 }
 
 // Run prints how many records go to each topic, also after an error.
-func (c *redriveCmd) Run(ctx context.Context, io streams) error {
+func (c *RedriveCmd) Run(ctx context.Context, io Streams) error {
 	opts := []consumer.RedriveOption{consumer.RedriveTo(c.To), consumer.RedriveGroup(c.Group)}
 	others := 0
 	if c.Error != "" {
 		if c.Group == "" {
-			return usageError(errors.New("redrive: --error needs --group: otherwise a later run would miss the records that this one skips"))
+			return UsageError(errors.New("redrive: --error needs --group: otherwise a later run would miss the records that this one skips"))
 		}
 		opts = append(opts, consumer.RedriveIf(func(r consumer.Record) bool {
 			wanted := strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error)
@@ -41,26 +41,26 @@ func (c *redriveCmd) Run(ctx context.Context, io streams) error {
 	if !c.Execute {
 		opts = append(opts, consumer.RedriveDryRun())
 	}
-	return c.on(ctx, io, func(s *session) error {
-		if topics, _ := s.adm.DescribeTopics(ctx, c.Topic); topics[0].Err != nil {
-			return s.topicErrors(ctx, topics)
+	return c.WithSession(ctx, io, func(s *Session) error {
+		if topics, _ := s.Admin.DescribeTopics(ctx, c.Topic); topics[0].Err != nil {
+			return s.TopicErrors(ctx, topics)
 		}
-		result, failed := consumer.Redrive(ctx, s.cl, c.Topic, opts...)
-		t := newTable("topic", "records", "sent")
+		result, failed := consumer.Redrive(ctx, s.Client, c.Topic, opts...)
+		t := NewTable("topic", "records", "sent")
 		for _, topic := range slices.Sorted(maps.Keys(result.Sent)) {
-			t.add(topic, result.Sent[topic], c.Execute)
+			t.Add(topic, result.Sent[topic], c.Execute)
 		}
-		err := t.print(io.out, c.Output)
+		err := t.Print(io.Out, c.Output)
 		if n := result.Skipped - others; n > 0 {
-			fmt.Fprintf(io.err, "ottla: %d records are skipped: they lack the header %s, or a copy of what has failed\n", n, consumer.HeaderDeadTopic)
+			fmt.Fprintf(io.Err, "ottla: %d records are skipped: they lack the header %s, or a copy of what has failed\n", n, consumer.HeaderDeadTopic)
 		}
 		switch {
 		case failed != nil:
 		case len(result.Sent) == 0:
-			fmt.Fprintln(io.err, "ottla: there are no new dead letters to send; with another --group, the command starts at the oldest one")
+			fmt.Fprintln(io.Err, "ottla: there are no new dead letters to send; with another --group, the command starts at the oldest one")
 		case !c.Execute:
-			fmt.Fprintln(io.err, "ottla: nothing was sent: add --execute to send these records")
+			fmt.Fprintln(io.Err, "ottla: nothing was sent: add --execute to send these records")
 		}
-		return printed(err, failed)
+		return WorkOrPrintError(err, failed)
 	})
 }

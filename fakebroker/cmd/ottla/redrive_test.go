@@ -28,8 +28,8 @@ func TestRedriveShowsFirstAndSendsOnce(t *testing.T) {
 	require.Contains(t, errs, "add --execute")
 	require.Empty(t, sent())
 
-	require.Contains(t, fails(t, exitUsage, "redrive", "dead", "--error", "timeout"), "needs --group")
-	require.Contains(t, fails(t, exitFailed, "redrive", "deda"), "deda")
+	require.Contains(t, fails(t, ExitUsage, "redrive", "dead", "--error", "timeout"), "needs --group")
+	require.Contains(t, fails(t, ExitFailed, "redrive", "deda"), "deda")
 	succeeds(t, "redrive", "dead", "--error", "timeout", "-g", "timeouts", "--execute")
 	require.Equal(t, []string{"book"}, sent())
 

@@ -23,16 +23,16 @@ type registryCheckCmd struct {
 var schemaTypes = map[string]string{".avsc": "AVRO", ".json": "JSON", ".proto": "PROTOBUF"}
 
 // Run prints a line for each file. It fails if the registry would refuse one.
-func (c *registryCheckCmd) Run(ctx context.Context, io streams) error {
+func (c *registryCheckCmd) Run(ctx context.Context, io Streams) error {
 	if c.Subject != "" && len(c.File) > 1 {
-		return usageError(errors.New("--subject is for one file"))
+		return UsageError(errors.New("--subject is for one file"))
 	}
 	var references []seam.Reference
 	for name, to := range c.Reference {
 		i := strings.LastIndexByte(to, ':')
 		version, err := strconv.Atoi(to[i+1:])
 		if i < 1 || err != nil {
-			return usageError(fmt.Errorf("--reference %s=%s: expected NAME=SUBJECT:VERSION", name, to))
+			return UsageError(fmt.Errorf("--reference %s=%s: expected NAME=SUBJECT:VERSION", name, to))
 		}
 		references = append(references, seam.Reference{Name: name, Subject: to[:i], Version: version})
 	}
@@ -40,7 +40,7 @@ func (c *registryCheckCmd) Run(ctx context.Context, io streams) error {
 	for _, file := range c.File {
 		kind := schemaTypes[filepath.Ext(file)]
 		if kind == "" {
-			return usageError(fmt.Errorf("%s: the name of a schema ends with .avsc, .json or .proto", file))
+			return UsageError(fmt.Errorf("%s: the name of a schema ends with .avsc, .json or .proto", file))
 		}
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -59,11 +59,11 @@ func (c *registryCheckCmd) Run(ctx context.Context, io streams) error {
 			return fmt.Errorf("%s: %w", file, err)
 		}
 		if len(problems) == 0 {
-			fmt.Fprintf(io.out, "ok      %s: %s accepts it\n", file, subject)
+			fmt.Fprintf(io.Out, "ok      %s: %s accepts it\n", file, subject)
 			continue
 		}
 		refused++
-		fmt.Fprintf(io.out, "REFUSED %s: %s\n        %s\n", file, subject, strings.Join(problems, "\n        "))
+		fmt.Fprintf(io.Out, "REFUSED %s: %s\n        %s\n", file, subject, strings.Join(problems, "\n        "))
 	}
 	if refused > 0 {
 		return fmt.Errorf("the registry would refuse %d of %d schemas", refused, len(c.File))

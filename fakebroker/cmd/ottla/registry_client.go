@@ -18,20 +18,20 @@ type registryAddress struct {
 
 // ask does work with a client of the registry.
 func (a *registryAddress) ask(work func(*seam.Client) error) error {
-	flags := connection{CommandConfig: a.CommandConfig, Property: a.Property}
-	r, err := flags.registry(a.Registry, defaultRegistry)
+	flags := Connection{CommandConfig: a.CommandConfig, Property: a.Property}
+	r, err := flags.RegistryClient(a.Registry, defaultRegistry)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	if err = work(seam.Wrap(r)); errors.Is(err, seam.ErrUnreachable) {
-		return withExitCode(exitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. Use -r URL or SCHEMA_REGISTRY_URL for another one", err))
+		return WithExitCode(ExitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. Use -r URL or SCHEMA_REGISTRY_URL for another one", err))
 	}
 	return err
 }
 
-// schemaCommands are the commands that send requests to a registry.
-type schemaCommands struct {
+// Commands are the commands that send requests to a registry.
+type Commands struct {
 	Subjects registrySubjectsCmd `cmd:"" help:"List subjects with their newest versions."`
 	Schema   registrySchemaCmd   `cmd:"" help:"Print the schema of a subject."`
 	Check    registryCheckCmd    `cmd:"" help:"Ask whether the registry would accept schemas, without registering them."`

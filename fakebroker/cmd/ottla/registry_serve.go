@@ -15,9 +15,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
-// registryServeCmd runs a registry.
-type registryServeCmd struct {
-	connection
+// RegistryServeCmd runs a registry.
+type RegistryServeCmd struct {
+	Connection
 	Host          string `default:"127.0.0.1" help:"Address to listen on. Others than this machine's own need 0.0.0.0; the registry has no login."`
 	Port          int    `default:"8081" help:"TCP port. 0 takes a free one."`
 	SchemasTopic  string `default:"_schemas" placeholder:"NAME" help:"Topic with the schemas. It is made if it is missing."`
@@ -26,29 +26,29 @@ type registryServeCmd struct {
 }
 
 // Run serves until ctx ends, then answers what it has begun to answer.
-func (c *registryServeCmd) Run(ctx context.Context, io streams) error {
+func (c *RegistryServeCmd) Run(ctx context.Context, io Streams) error {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		return usageError(fmt.Errorf("--log-level: %w", err))
+		return UsageError(fmt.Errorf("--log-level: %w", err))
 	}
-	c.logger = slog.New(slog.NewTextHandler(io.err, &slog.HandlerOptions{Level: level}))
+	c.Logger = slog.New(slog.NewTextHandler(io.Err, &slog.HandlerOptions{Level: level}))
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Host, strconv.Itoa(c.Port)))
 	if errno.Is(err, syscall.EADDRINUSE) {
-		return withExitCode(exitConnect, fmt.Errorf("registry serve: port %d is taken: stop the program that uses it, or use another --port (0 takes a free one)", c.Port))
+		return WithExitCode(ExitConnect, fmt.Errorf("registry serve: port %d is taken: stop the program that uses it, or use another --port (0 takes a free one)", c.Port))
 	} else if err != nil {
-		return withExitCode(exitConnect, fmt.Errorf("registry serve: %w", err))
+		return WithExitCode(ExitConnect, fmt.Errorf("registry serve: %w", err))
 	}
 	defer l.Close()
-	return c.on(ctx, io, func(s *session) error {
-		r, err := registry.New(ctx, s.cl, registry.Topic(c.SchemasTopic), registry.Compatibility(c.Compatibility), registry.Logger(c.logger))
+	return c.WithSession(ctx, io, func(s *Session) error {
+		r, err := registry.New(ctx, s.Client, registry.Topic(c.SchemasTopic), registry.Compatibility(c.Compatibility), registry.Logger(c.Logger))
 		if err != nil {
 			return err
 		}
-		srv := &http.Server{Handler: r, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, ErrorLog: slog.NewLogLogger(c.logger.Handler(), slog.LevelWarn)}
+		srv := &http.Server{Handler: r, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelWarn)}
 		ended := make(chan error, 1)
 		go func() { ended <- srv.Serve(l) }() // Shutdown ends it
 		// The one line that scripts wait for.
-		fmt.Fprintf(io.out, "ready registry=http://%s\n", l.Addr())
+		fmt.Fprintf(io.Out, "ready registry=http://%s\n", l.Addr())
 		select {
 		case err = <-ended:
 			err = fmt.Errorf("registry serve: %w", err)

@@ -10,20 +10,20 @@ import (
 // registrySubjectsCmd prints a row for each subject.
 type registrySubjectsCmd struct {
 	registryAddress
-	output
+	OutputFlag
 }
 
 // Run lists subjects by name.
-func (c *registrySubjectsCmd) Run(ctx context.Context, io streams) error {
+func (c *registrySubjectsCmd) Run(ctx context.Context, io Streams) error {
 	var all []seam.Version
 	if err := c.ask(func(r *seam.Client) (err error) { all, err = r.Subjects(ctx); return err }); err != nil {
 		return err
 	}
-	t := newTable("subject", "version", "id", "type")
+	t := NewTable("subject", "version", "id", "type")
 	for _, v := range all {
-		t.add(v.Subject, v.Version, v.ID, v.Kind())
+		t.Add(v.Subject, v.Version, v.ID, v.Kind())
 	}
-	return t.print(io.out, c.Output)
+	return t.Print(io.Out, c.Output)
 }
 
 // registrySchemaCmd prints one schema.
@@ -35,16 +35,16 @@ type registrySchemaCmd struct {
 }
 
 // Run prints the schema, as it can be written to a file.
-func (c *registrySchemaCmd) Run(ctx context.Context, io streams) error {
+func (c *registrySchemaCmd) Run(ctx context.Context, io Streams) error {
 	var v seam.Version
 	if err := c.ask(func(r *seam.Client) (err error) { v, err = r.Version(ctx, c.Subject, c.Version); return err }); err != nil {
 		return err
 	}
 	if c.Output == "json" {
 		v.Type = v.Kind()
-		_, err := fmt.Fprintf(io.out, "%s\n", jsonOf(v))
+		_, err := fmt.Fprintf(io.Out, "%s\n", JSON(v))
 		return err
 	}
-	_, err := fmt.Fprintln(io.out, v.Readable())
+	_, err := fmt.Fprintln(io.Out, v.Readable())
 	return err
 }

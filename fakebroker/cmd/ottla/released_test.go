@@ -33,7 +33,7 @@ func releasedList(t *testing.T, name string) []string {
 
 // commandLines returns each command, flag and argument of the parser, with the properties that scripts rely on.
 func commandLines(t *testing.T) map[string][]string {
-	parser, err := kong.New(&cli{}, kong.Name("ottla"), kong.Vars{"resource": resourceHelp})
+	parser, err := kong.New(&commandLine{}, kong.Name("ottla"), kong.Vars{"resource": ResourceHelp})
 	require.NoError(t, err)
 	all := map[string][]string{}
 	var visit func(name string, n *kong.Node)

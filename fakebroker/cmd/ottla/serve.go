@@ -25,8 +25,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// serveCmd runs a cluster in this process, on 127.0.0.1 unless its properties say otherwise.
-type serveCmd struct {
+// ServeCmd runs a cluster in this process, on 127.0.0.1 unless its properties say otherwise.
+type ServeCmd struct {
 	Properties string `arg:"" optional:"" name:"server.properties" help:"A configuration of Apache Kafka: its listeners, each with its own security, and all else."`
 
 	Brokers     int               `default:"${brokers=1}" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
@@ -37,35 +37,35 @@ type serveCmd struct {
 	Config      map[string]string `placeholder:"KEY=VALUE" help:"Set a broker configuration, as in server.properties (may be repeated)." mapsep:"none"`
 	Feature     map[string]int16  `placeholder:"NAME=LEVEL" help:"Set the level of a feature in a new cluster, such as transaction.version=1 (may be repeated)." mapsep:"none"`
 	Profile     string            `placeholder:"NAME" help:"Behave like an older Apache Kafka (2.1 to 4.3) or like a service: eventhubs, eventhubs-premium, msk, msk-serverless, confluent-cloud, redpanda or warpstream."`
-	security
+	Security
 	nodeFlags  `group:"A cluster of processes"`
 	properties map[string]string // of the file and --config
 
 	Metrics  string `placeholder:"HOST:PORT" help:"Serve metrics for Prometheus at http://HOST:PORT/metrics."`
 	LogLevel string `default:"notice" enum:"debug,info,notice,warn,error" help:"Log to stderr from this level on: debug, info, notice, warn or error."`
 
-	dev *devCmd // nil unless this is a part of 'ottla dev'
+	dev *DevCmd // nil unless this is a part of 'ottla dev'
 }
 
 // closeTimeout is how long a clean stop may show no sign of life; after it the next start recovers the logs as after a crash.
 const closeTimeout = 30 * time.Second
 
 // Run serves until ctx ends (SIGINT, SIGTERM), then stops cleanly: data flushed, folder marked as cleanly shut down.
-func (c *serveCmd) Run(ctx context.Context, io streams) error {
+func (c *ServeCmd) Run(ctx context.Context, io Streams) error {
 	opts, err := c.options(io)
 	if err == nil {
-		err = c.security.options(&opts, c)
+		err = c.Security.options(&opts, c)
 	}
 	if err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
-	if os.Getenv(childEnv) == "" { // else the parent has
-		c.security.warnOfMechanisms(io.err)
+	if os.Getenv(ChildEnv) == "" { // else the parent has
+		c.Security.WarnOfMechanisms(io.Err)
 	}
 	if c.Procs {
 		return c.runProcs(ctx, io)
 	}
-	ctx, stop := withParent(ctx, io.in)
+	ctx, stop := withParent(ctx, io.In)
 	defer stop()
 	page, err := listenMetrics(c.Metrics)
 	if err != nil {
@@ -74,17 +74,17 @@ func (c *serveCmd) Run(ctx context.Context, io streams) error {
 	defer page.close()
 	cluster, err := c.start(ctx, opts)
 	if err != nil {
-		return withExitCode(startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err)))
+		return WithExitCode(startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err)))
 	}
-	if os.Getenv(childEnv) == "" { // else the parent does
-		c.security.explain(io.err)
+	if os.Getenv(ChildEnv) == "" { // else the parent does
+		c.Security.explain(io.Err)
 	}
 	if c.dev != nil {
 		return errors.Join(c.dev.beside(ctx, io, c.dev.brokersOf(cluster), page), closeCluster(cluster, io))
 	}
 	// The one line that scripts wait for; it is printed when the listeners answer requests.
 	page.serve(metricsHandler(cluster.WriteMetrics))
-	fmt.Fprintf(io.out, "ready %s%s%s\n", c.addresses(cluster), c.security.ready(), page.ready())
+	fmt.Fprintf(io.Out, "ready %s%s%s\n", c.addresses(cluster), c.Security.ready(), page.ready())
 	if why := cluster.AwaitStopped(ctx); ctx.Err() == nil {
 		return fmt.Errorf("serve: %w", why)
 	}
@@ -102,15 +102,15 @@ func startCode(err error) int {
 	var address *net.OpError
 	switch {
 	case errors.As(err, &unknown), errors.As(err, &invalid), errors.Is(err, errcode.InvalidTopicException):
-		return exitUsage
+		return ExitUsage
 	case errors.As(err, &address):
-		return exitConnect
+		return ExitConnect
 	}
-	return exitFailed
+	return ExitFailed
 }
 
 // advice is a line on what to do, where there is something.
-func (c *serveCmd) advice(err error) string {
+func (c *ServeCmd) advice(err error) string {
 	line := ""
 	switch {
 	case errno.Is(err, syscall.EADDRINUSE):
@@ -136,7 +136,7 @@ func (c *serveCmd) advice(err error) string {
 }
 
 // options turns flags into broker options; its errors are usage errors.
-func (c *serveCmd) options(io streams) ([]fakebroker.Option, error) {
+func (c *ServeCmd) options(io Streams) ([]fakebroker.Option, error) {
 	var err error
 	if c.properties, err = c.read(); err != nil {
 		return nil, err
@@ -201,12 +201,12 @@ func (c *serveCmd) options(io streams) ([]fakebroker.Option, error) {
 }
 
 // logger writes to stderr from --log-level on.
-func (c *serveCmd) logger(io streams) *slog.Logger {
+func (c *ServeCmd) logger(io Streams) *slog.Logger {
 	level := loggers.Notice
 	if c.LogLevel != "notice" {
 		_ = level.UnmarshalText([]byte(c.LogLevel)) // kong has checked it
 	}
-	return loggers.Text(io.err, level)
+	return loggers.Text(io.Err, level)
 }
 
 // parseTopic reads NAME or NAME:PARTITIONS. A topic name holds no colon, so the first one ends it.

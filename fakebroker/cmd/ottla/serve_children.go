@@ -18,13 +18,13 @@ import (
 	"time"
 )
 
-// childEnv tells a node that --procs has started it. It then stops when its stdin ends, so none is left when the parent is killed.
-const childEnv = "OTTLA_CHILD"
+// ChildEnv tells a node that --procs has started it. It then stops when its stdin ends, so none is left when the parent is killed.
+const ChildEnv = "OTTLA_CHILD"
 
 // withParent returns a context that also ends with the parent, if there is one.
 func withParent(ctx context.Context, stdin io.Reader) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	if os.Getenv(childEnv) != "" {
+	if os.Getenv(ChildEnv) != "" {
 		signal.Ignore(syscall.SIGPIPE) // a line to a parent that is gone must not end the clean stop
 		go func() {                    // ends with the parent, or with this process
 			_, _ = io.Copy(io.Discard, stdin)
@@ -61,7 +61,7 @@ func (s *children) start(id int, args []string) error {
 		return err
 	}
 	c := &child{id: id, cmd: exec.Command(exe, args...)}
-	c.cmd.Env = append(os.Environ(), childEnv+"=1")
+	c.cmd.Env = append(os.Environ(), ChildEnv+"=1")
 	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (s *children) awaitReady(ctx context.Context) error {
 		case <-s.ready:
 		case c := <-s.ended:
 			s.running--
-			return withExitCode(max(exitFailed, c.cmd.ProcessState.ExitCode()), fmt.Errorf("serve: node %d did not start (%s)", c.id, c.cmd.ProcessState))
+			return WithExitCode(max(ExitFailed, c.cmd.ProcessState.ExitCode()), fmt.Errorf("serve: node %d did not start (%s)", c.id, c.cmd.ProcessState))
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

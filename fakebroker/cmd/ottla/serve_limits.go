@@ -34,7 +34,7 @@ func (s *byteSize) UnmarshalText(text []byte) error {
 const stillStopping = "ottla: still stopping"
 
 // closeCluster stops a cluster cleanly, as long as that makes progress, and says so when it takes long.
-func closeCluster(cluster *fakebroker.Cluster, io streams) error {
+func closeCluster(cluster *fakebroker.Cluster, io Streams) error {
 	closed := make(chan error, 1)
 	go func() { closed <- cluster.Close() }() // ends with Close
 	began := time.Now()
@@ -45,7 +45,7 @@ func closeCluster(cluster *fakebroker.Cluster, io streams) error {
 		case err := <-closed:
 			return err
 		case <-every.C:
-			fmt.Fprintf(io.err, "%s after %s: the logs are being written to disk\n", stillStopping, time.Since(began).Round(time.Second))
+			fmt.Fprintf(io.Err, "%s after %s: the logs are being written to disk\n", stillStopping, time.Since(began).Round(time.Second))
 		}
 	}
 }

@@ -25,11 +25,11 @@ func listenMetrics(addr string) (*metricsPage, error) {
 		return &metricsPage{}, nil
 	}
 	if _, _, err := net.SplitHostPort(addr); err != nil {
-		return nil, usageError(fmt.Errorf("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404", addr))
+		return nil, UsageError(fmt.Errorf("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404", addr))
 	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return nil, withExitCode(exitConnect, fmt.Errorf("--metrics: %w", err))
+		return nil, WithExitCode(ExitConnect, fmt.Errorf("--metrics: %w", err))
 	}
 	return &metricsPage{listener: l}, nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestServeHasMetricsForPrometheus(t *testing.T) {
-	s := serve(t, "--topic", "orders:3", "--metrics", "127.0.0.1:0")
+	s := startServe(t, "--topic", "orders:3", "--metrics", "127.0.0.1:0")
 	url, ok := strings.CutPrefix(s.more, "metrics=")
 	require.True(t, ok, s.more)
 	resp, err := http.Get(url)
@@ -22,5 +22,5 @@ func TestServeHasMetricsForPrometheus(t *testing.T) {
 	require.Contains(t, resp.Header.Get("Content-Type"), "version=0.0.4")
 	require.Contains(t, string(text), "\nkafka_topic_partitions{topic=\"orders\"} 3\n")
 	s.terminate(t)
-	require.Contains(t, fails(t, exitUsage, "serve", "--metrics", "9404"), "expected HOST:PORT")
+	require.Contains(t, fails(t, ExitUsage, "serve", "--metrics", "9404"), "expected HOST:PORT")
 }

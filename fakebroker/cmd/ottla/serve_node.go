@@ -50,7 +50,7 @@ func (f *nodeFlags) AfterApply(line *kong.Context) error {
 func (f *nodeFlags) byFlags() bool { return f.Voters != "" || f.Join != "" || f.Controller != "" }
 
 // place turns the flags of a node into server properties, and checks them.
-func (c *serveCmd) place() error {
+func (c *ServeCmd) place() error {
 	p := c.properties
 	if c.NodeID != nil {
 		p["node.id"] = fmt.Sprint(*c.NodeID)
@@ -78,7 +78,7 @@ func (c *serveCmd) place() error {
 	return node.Check(layers)
 }
 
-func (c *serveCmd) placeByFlags() error {
+func (c *ServeCmd) placeByFlags() error {
 	p, controller := c.properties, c.Controller
 	switch {
 	case c.Voters != "" && (c.Join != "" || c.Controller != ""):
@@ -124,7 +124,7 @@ func (c *serveCmd) placeByFlags() error {
 func (f *nodeFlags) namedHosts() []string {
 	all := []string{f.Host}
 	for _, addr := range config.SplitList(f.Voters + "," + f.Join + "," + f.Controller) {
-		host, _ := splitPort(addr[strings.IndexByte(addr, '@')+1:])
+		host, _ := SplitPort(addr[strings.IndexByte(addr, '@')+1:])
 		all = append(all, host)
 	}
 	return slices.DeleteFunc(all, func(host string) bool { return host == "" })
@@ -132,7 +132,7 @@ func (f *nodeFlags) namedHosts() []string {
 
 // amongOthers reports whether this is one node of a cluster of processes. Apache Kafka's server.properties of a single node names a
 // controller, too, but only the node itself.
-func (c *serveCmd) amongOthers() bool {
+func (c *ServeCmd) amongOthers() bool {
 	p := c.properties
 	controllers := config.SplitList(cmp.Or(p["controller.quorum.voters"], p["controller.quorum.bootstrap.servers"]))
 	if c.byFlags() || len(config.SplitList(p["process.roles"])) == 1 || len(controllers) > 1 || p["metadata.log.dir"] != "" {
@@ -152,7 +152,7 @@ func (c *serveCmd) amongOthers() bool {
 }
 
 // start starts the cluster, or this node of it.
-func (c *serveCmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
+func (c *ServeCmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
 	opts = append(opts, fakebroker.ClusterID(c.ClusterID))
 	if !c.amongOthers() {
 		return fakebroker.New(append(opts, func(s *fakebroker.Settings) { door.Of(s).Inside = c.dev != nil })...)
@@ -170,7 +170,7 @@ func (c *serveCmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebr
 }
 
 // addresses is the first part of the ready line. A node that is only a controller has no address for clients.
-func (c *serveCmd) addresses(k *fakebroker.Cluster) string {
+func (c *ServeCmd) addresses(k *fakebroker.Cluster) string {
 	var parts []string
 	if addrs := k.Addrs(); len(addrs) > 0 {
 		parts = append(parts, "bootstrap="+strings.Join(addrs, ","))

@@ -13,14 +13,14 @@ import (
 
 // secureNode gives both listeners of a node the security of the flags. Nodes log in at each other as the first user, and trust ca.pem.
 // Properties that the user has set stay.
-func (c *serveCmd) secureNode() error {
+func (c *ServeCmd) secureNode() error {
 	if err := c.checkNodeUser(); err != nil || c.protocol() == "PLAINTEXT" {
 		return err
 	}
 	protocol := c.protocol()
 	c.properties["listeners"] = strings.Replace(c.properties["listeners"], "PLAINTEXT://", protocol+"://", 1)
 	more := map[string]string{"listener.security.protocol.map": fmt.Sprintf("%s:%[1]s,CONTROLLER:%[1]s", protocol), "inter.broker.listener.name": protocol}
-	for _, p := range c.clientProperties(c.first().password) {
+	for _, p := range c.clientProperties(c.first().Password) {
 		switch key, value := p[0], p[1]; key {
 		case "security.protocol":
 		case "sasl.mechanism":
@@ -50,13 +50,13 @@ func (c *serveCmd) secureNode() error {
 }
 
 // checkNodeUser refuses ACLs that would keep the nodes from replicating.
-func (c *serveCmd) checkNodeUser() error {
+func (c *ServeCmd) checkNodeUser() error {
 	name := c.first().name
 	switch {
 	case !c.ACL || c.properties["super.users"] != "": // the node checks the property
 	case name == "":
 		return errors.New("--acl with several processes needs --sasl: the nodes log in at each other as the first user")
-	case !slices.ContainsFunc(c.Superuser, func(u string) bool { return parsePrincipal(u) == "User:"+name }):
+	case !slices.ContainsFunc(c.Superuser, func(u string) bool { return ParsePrincipal(u) == "User:"+name }):
 		return fmt.Errorf("the nodes log in at each other as %s, the first user of --sasl: add --superuser %[1]s, or name a superuser first", name)
 	}
 	return nil
@@ -64,7 +64,7 @@ func (c *serveCmd) checkNodeUser() error {
 
 // flagsForNodes returns the flags that give the nodes of --procs this security. Their command lines are printed, so the passwords go into
 // a file in dir.
-func (s *security) flagsForNodes(dir string) (args []string, err error) {
+func (s *Security) flagsForNodes(dir string) (args []string, err error) {
 	if s.TLS != "" {
 		args = append(args, "--tls", absolute(s.TLS))
 	}
@@ -85,9 +85,9 @@ func (s *security) flagsForNodes(dir string) (args []string, err error) {
 }
 
 // asFirstUser returns how this process connects to its nodes.
-func (s *security) asFirstUser(addrs []string) []client.Option {
+func (s *Security) asFirstUser(addrs []string) []client.Option {
 	all := map[string]string{}
-	for _, p := range s.clientProperties(s.first().password) {
+	for _, p := range s.clientProperties(s.first().Password) {
 		all[p[0]] = p[1]
 	}
 	return []client.Option{client.Seeds(addrs...), client.Properties(all)}

@@ -9,21 +9,21 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
-// portRange is a range of adjacent TCP ports, reserved for nodes that will listen there later.
+// PortRange is a range of adjacent TCP ports, reserved for nodes that will listen there later.
 //
 // The reservation is a UDP socket on each of the numbers. It leaves the TCP port to the node, keeps other ottla
 // processes from choosing the port while the node starts or is down, and ends with this process. Where
 // UDP is not available, the ports are only known to be free.
-type portRange struct {
-	first int
+type PortRange struct {
+	First int
 	held  []net.PacketConn
 }
 
-// reservePorts reserves n adjacent free ports. They are below those that the system gives to connections.
-func reservePorts(n int) (*portRange, error) {
+// ReservePorts reserves n adjacent free ports. They are below those that the system gives to connections.
+func ReservePorts(n int) (*PortRange, error) {
 	const lowest, highest = 20000, 32000
 	for range 100 {
-		if r := reservePortsAt(lowest+rand.IntN(highest-lowest), n); r != nil {
+		if r := ReservePortsAt(lowest+rand.IntN(highest-lowest), n); r != nil {
 			return r, nil
 		}
 	}
@@ -31,19 +31,19 @@ func reservePorts(n int) (*portRange, error) {
 		n, lowest, highest)
 }
 
-// reservePortsAt returns nil if one of the ports is reserved or in use.
-func reservePortsAt(first, n int) *portRange {
-	r := &portRange{first: first}
+// ReservePortsAt returns nil if one of the ports is reserved or in use.
+func ReservePortsAt(first, n int) *PortRange {
+	r := &PortRange{First: first}
 	for port := first; port < first+n; port++ {
-		if !r.add(loopback(port)) {
-			r.release()
+		if !r.add(Loopback(port)) {
+			r.Release()
 			return nil
 		}
 	}
 	return r
 }
 
-func (r *portRange) add(addr string) bool {
+func (r *PortRange) add(addr string) bool {
 	if held, err := net.ListenPacket("udp", addr); err == nil {
 		r.held = append(r.held, held)
 	} else if errno.Is(err, syscall.EADDRINUSE) {
@@ -53,7 +53,7 @@ func (r *portRange) add(addr string) bool {
 	return err == nil && l.Close() == nil
 }
 
-func (r *portRange) release() {
+func (r *PortRange) Release() {
 	for _, held := range r.held {
 		_ = held.Close() // nothing was sent
 	}

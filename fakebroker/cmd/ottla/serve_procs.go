@@ -28,9 +28,9 @@ var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config",
 	"tls", "sasl", "acl", "superuser", "no-registry", "registry-port", "no-console", "console-port", "token"}
 
 // runProcs runs a process for each broker until ctx ends. A node that ends is not started again: that is the user's experiment.
-func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
+func (c *ServeCmd) runProcs(ctx context.Context, io Streams) (err error) {
 	if err := c.checkProcs(); err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
 	scratch, err := os.MkdirTemp("", "ottla-")
 	if err != nil {
@@ -45,41 +45,41 @@ func (c *serveCmd) runProcs(ctx context.Context, io streams) (err error) {
 		return fmt.Errorf("serve: %w", err)
 	}
 	if c.Port == 0 {
-		ports, err := reservePorts(c.Brokers + c.controllers())
+		ports, err := ReservePorts(c.Brokers + c.controllers())
 		if err != nil {
-			return withExitCode(exitConnect, err)
+			return WithExitCode(ExitConnect, err)
 		}
-		defer ports.release()
-		c.Port = ports.first
+		defer ports.Release()
+		c.Port = ports.First
 	}
 	if err := c.adoptData(); err != nil {
 		return fmt.Errorf("serve: %w", err)
 	}
-	nodes := newChildren(c.Brokers, io.err)
+	nodes := newChildren(c.Brokers, io.Err)
 	defer func() { err = cmp.Or(err, nodes.stop()) }()
 	var addrs []string
 	for id := 1; id <= c.Brokers; id++ {
 		if err := nodes.start(id, append(c.nodeArgs(id), secured...)); err != nil {
 			return fmt.Errorf("serve: start node %d: %w", id, err)
 		}
-		addrs = append(addrs, loopback(c.Port+id-1))
+		addrs = append(addrs, Loopback(c.Port+id-1))
 	}
 	if err := nodes.awaitReady(ctx); err != nil {
 		return err
 	}
 	if err := c.createTopics(ctx, addrs); err != nil {
-		return withExitCode(startCode(err), fmt.Errorf("serve: %w", err))
+		return WithExitCode(startCode(err), fmt.Errorf("serve: %w", err))
 	}
-	c.explain(io.err)
+	c.explain(io.Err)
 	if c.dev != nil {
 		return c.dev.beside(ctx, io, c.brokersIn(nodes, addrs), &metricsPage{})
 	}
-	fmt.Fprintf(io.out, "ready bootstrap=%s pids=%s%s\n", strings.Join(addrs, ","), nodes.pids(), c.security.ready())
+	fmt.Fprintf(io.Out, "ready bootstrap=%s pids=%s%s\n", strings.Join(addrs, ","), nodes.pids(), c.Security.ready())
 	nodes.watch(ctx)
 	return nil
 }
 
-func (c *serveCmd) checkProcs() error {
+func (c *ServeCmd) checkProcs() error {
 	if err := c.checkNodeUser(); err != nil {
 		return err
 	}
@@ -96,17 +96,17 @@ func (c *serveCmd) checkProcs() error {
 	if last := c.Port + c.Brokers + c.controllers() - 1; c.Brokers > 100 || last > 65535 {
 		return fmt.Errorf("--procs with --brokers %d needs the ports up to %d: there can be 100 brokers and 65535 ports", c.Brokers, last)
 	}
-	if _, port := splitPort(c.Metrics); c.Metrics != "" && port <= 0 {
+	if _, port := SplitPort(c.Metrics); c.Metrics != "" && port <= 0 {
 		return fmt.Errorf("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404; the second node takes the next port", c.Metrics)
 	}
 	return nil
 }
 
 // controllers is how many of the brokers are controllers, too. It is the same as in one process, so both can use the same folder.
-func (c *serveCmd) controllers() int { return min(5, c.Brokers-(c.Brokers+1)%2) }
+func (c *ServeCmd) controllers() int { return min(5, c.Brokers-(c.Brokers+1)%2) }
 
 // adoptData takes the cluster id of an old folder.
-func (c *serveCmd) adoptData() error {
+func (c *ServeCmd) adoptData() error {
 	dir, _, _ := strings.Cut(*c.Data, ",")
 	if _, err := storage.ReadMetaProperties(vfs.OSFS{}, dir); err == nil {
 		return fmt.Errorf("the folder %s has the data of a single broker: leave out --procs, or use another folder", dir)
@@ -125,10 +125,10 @@ func absolute(path string) string {
 }
 
 // nodeArgs is the command line of a node. The controllers listen on the ports behind those of the brokers.
-func (c *serveCmd) nodeArgs(id int) []string {
+func (c *ServeCmd) nodeArgs(id int) []string {
 	var voters, dirs []string
 	for i := range c.controllers() {
-		voters = append(voters, fmt.Sprint(i+1, "@", loopback(c.Port+c.Brokers+i)))
+		voters = append(voters, fmt.Sprint(i+1, "@", Loopback(c.Port+c.Brokers+i)))
 	}
 	for dir := range strings.SplitSeq(*c.Data, ",") {
 		dirs = append(dirs, node.DirOf(absolute(dir), int32(id)))
@@ -139,7 +139,7 @@ func (c *serveCmd) nodeArgs(id int) []string {
 			args = append(args, more...)
 		}
 	}
-	host, port := splitPort(c.Metrics)
+	host, port := SplitPort(c.Metrics)
 	add(c.Metrics != "", "--metrics", net.JoinHostPort(host, fmt.Sprint(port+id-1)))
 	add(c.Brokers != len(voters), "--brokers", fmt.Sprint(c.Brokers))
 	add(c.Profile != "", "--profile", c.Profile)
@@ -156,7 +156,7 @@ func (c *serveCmd) nodeArgs(id int) []string {
 }
 
 // createTopics creates those of --topic, when all brokers can get replicas.
-func (c *serveCmd) createTopics(ctx context.Context, addrs []string) error {
+func (c *ServeCmd) createTopics(ctx context.Context, addrs []string) error {
 	cl, err := client.New(c.asFirstUser(addrs)...)
 	if err != nil {
 		return err
@@ -181,7 +181,7 @@ func (c *serveCmd) createTopics(ctx context.Context, addrs []string) error {
 }
 
 // awaitAtAll waits until each broker knows a new topic: after the ready line, a client may ask any of them.
-func (c *serveCmd) awaitAtAll(ctx context.Context, cl *client.Client, topic string) error {
+func (c *ServeCmd) awaitAtAll(ctx context.Context, cl *client.Client, topic string) error {
 	ctx, cancel := context.WithTimeout(ctx, cl.Config().APITimeout)
 	defer cancel()
 	req := message.NewMetadataRequest()
@@ -200,4 +200,4 @@ func (c *serveCmd) awaitAtAll(ctx context.Context, cl *client.Client, topic stri
 	return nil
 }
 
-func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+func Loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }

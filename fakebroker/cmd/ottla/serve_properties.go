@@ -17,7 +17,7 @@ import (
 const defaultPort = 9092
 
 // read returns the properties of the file, of the variables of 'ottla dev', and of --config. The later ones win.
-func (c *serveCmd) read() (map[string]string, error) {
+func (c *ServeCmd) read() (map[string]string, error) {
 	all := make(map[string]string)
 	if c.Properties != "" {
 		f, err := os.Open(c.Properties)
@@ -30,7 +30,7 @@ func (c *serveCmd) read() (map[string]string, error) {
 		}
 	}
 	if c.dev != nil {
-		maps.Copy(all, c.dev.setup.Properties)
+		maps.Copy(all, c.dev.Setup.Properties)
 	}
 	if c.Data != nil {
 		delete(all, "log.dir")
@@ -41,7 +41,7 @@ func (c *serveCmd) read() (map[string]string, error) {
 }
 
 // listen is where the broker listens: --port, unless the properties have listeners.
-func (c *serveCmd) listen() (fakebroker.Option, error) {
+func (c *ServeCmd) listen() (fakebroker.Option, error) {
 	_, given := c.properties["listeners"]
 	switch {
 	case given && c.Port != defaultPort:

@@ -17,8 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// security are the flags of 'ottla serve' about who may come in, and what for.
-type security struct {
+// Security are the flags of 'ottla serve' about who may come in, and what for.
+type Security struct {
 	Sasl      []string `env:"OTTLA_SASL" placeholder:"USER:PASSWORD[:MECHANISM]" sep:"none" help:"Add a user. Clients must then log in, by PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; if you name mechanisms, only by those. Everybody on this machine can read command lines. To hide passwords, use @FILE, with a user on each line, or the environment (may be repeated)"`
 	TLS       string   `name:"tls" placeholder:"DIR" help:"Use TLS with the certificate DIR/tls.crt and the key DIR/tls.key (PEM). If DIR is empty or does not exist, make them there, with an authority that clients can trust: DIR/ca.pem."`
 	ACL       bool     `name:"acl" help:"Refuse what no ACL allows. Add ACLs with 'ottla acls set', as a --superuser."`
@@ -32,13 +32,13 @@ type security struct {
 var saslMechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
 
 // options adds what the flags say. Its errors are about usage. No error has a password.
-func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
-	users, err := s.users()
+func (s *Security) options(opts *[]fakebroker.Option, c *ServeCmd) error {
+	users, err := s.Users()
 	if err != nil {
 		return err
 	}
 	for _, u := range users {
-		*opts = append(*opts, fakebroker.User(u.name, u.password))
+		*opts = append(*opts, fakebroker.User(u.name, u.Password))
 	}
 	if len(users) == 0 && slices.Contains(c.given, "sasl") || s.TLS == "" && slices.Contains(c.given, "tls") { // an unset variable of a script
 		return errors.New("--sasl or --tls is empty: give it a value, or leave out the flag for a broker without this protection")
@@ -64,7 +64,7 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 		*opts = append(*opts, fakebroker.ACLs())
 	}
 	for _, u := range s.Superuser {
-		*opts = append(*opts, fakebroker.SuperUser(parsePrincipal(u)))
+		*opts = append(*opts, fakebroker.SuperUser(ParsePrincipal(u)))
 	}
 	if c.listensByFlags {
 		return c.secureNode()
@@ -78,14 +78,14 @@ func (s *security) options(opts *[]fakebroker.Option, c *serveCmd) error {
 // likeMechanism matches what a mistyped mechanism looks like: a word in capitals, or one with a part of a mechanism's name.
 var likeMechanism = regexp.MustCompile(`^[A-Z]{4,}[A-Z0-9_-]*$|(?i:^(scram|sha|plain|gssapi|oauth)[\w -]*$)`)
 
-// warnOfMechanisms warns of passwords that seem to end with a mechanism. They may be real ones, so they count as they are, and are not shown.
-func (s *security) warnOfMechanisms(w io.Writer) {
+// WarnOfMechanisms warns of passwords that seem to end with a mechanism. They may be real ones, so they count as they are, and are not shown.
+func (s *Security) WarnOfMechanisms(w io.Writer) {
 	for _, u := range s.accounts {
-		i := strings.LastIndexByte(u.password, ':')
-		if i < 0 || !strings.HasSuffix(u.line, u.password) { // a mechanism follows
+		i := strings.LastIndexByte(u.Password, ':')
+		if i < 0 || !strings.HasSuffix(u.line, u.Password) { // a mechanism follows
 			continue
 		}
-		if tail := u.password[i+1:]; likeMechanism.MatchString(tail) || nearest(strings.ToUpper(tail), saslMechanisms) != "" {
+		if tail := u.Password[i+1:]; likeMechanism.MatchString(tail) || Nearest(strings.ToUpper(tail), saslMechanisms) != "" {
 			fmt.Fprintf(w, "ottla: --sasl: the password of %s includes its last colon and what follows, for that is no mechanism: there are %s\n",
 				u.name, strings.Join(saslMechanisms, ", "))
 		}
@@ -93,10 +93,10 @@ func (s *security) warnOfMechanisms(w io.Writer) {
 }
 
 // userFlag is a user, and the line of --sasl that names it.
-type userFlag struct{ name, password, line string }
+type userFlag struct{ name, Password, line string }
 
 // first is the first user. It has no name if there is none.
-func (s *security) first() userFlag {
+func (s *Security) first() userFlag {
 	if len(s.accounts) == 0 {
 		return userFlag{}
 	}
@@ -104,7 +104,7 @@ func (s *security) first() userFlag {
 }
 
 // users reads the values of --sasl, and collects the mechanisms.
-func (s *security) users() (all []userFlag, err error) {
+func (s *Security) Users() (all []userFlag, err error) {
 	named := map[string]bool{}
 	for _, value := range s.Sasl {
 		from := "--sasl"
@@ -142,7 +142,7 @@ func (s *security) users() (all []userFlag, err error) {
 }
 
 // certificate reads the files of --tls. It makes them if the folder has nothing at all.
-func (s *security) certificate(hosts ...string) (*tls.Config, error) {
+func (s *Security) certificate(hosts ...string) (*tls.Config, error) {
 	files, err := os.ReadDir(s.TLS)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(files) == 0 {
 		err = makeCertificates(s.TLS, hosts)
@@ -178,7 +178,7 @@ func makeCertificates(dir string, hosts []string) error {
 }
 
 // protocol is security.protocol for clients.
-func (s *security) protocol() string {
+func (s *Security) protocol() string {
 	switch {
 	case s.TLS != "" && len(s.accounts) > 0:
 		return "SASL_SSL"
@@ -191,7 +191,7 @@ func (s *security) protocol() string {
 }
 
 // ready is the rest of the ready line. Without security there is none.
-func (s *security) ready() string {
+func (s *Security) ready() string {
 	if s.protocol() == "PLAINTEXT" {
 		return ""
 	}
@@ -199,7 +199,7 @@ func (s *security) ready() string {
 }
 
 // explain prints the properties that clients need, without a password.
-func (s *security) explain(w io.Writer) {
+func (s *Security) explain(w io.Writer) {
 	if s.protocol() == "PLAINTEXT" {
 		return
 	}
@@ -210,7 +210,7 @@ func (s *security) explain(w io.Writer) {
 }
 
 // clientProperties are the keys and values with which the first user connects.
-func (s *security) clientProperties(password string) [][2]string {
+func (s *Security) clientProperties(password string) [][2]string {
 	all := [][2]string{{"security.protocol", s.protocol()}}
 	ca := filepath.ToSlash(absolute(filepath.Join(s.TLS, "ca.pem"))) // in properties a backslash is an escape
 	if _, err := os.Stat(ca); s.TLS != "" && err == nil {            // else the certificates are the user's own, and so is the authority
@@ -228,7 +228,7 @@ func (s *security) clientProperties(password string) [][2]string {
 }
 
 // mechanism is the best one that clients can use.
-func (s *security) mechanism() string {
+func (s *Security) mechanism() string {
 	for _, m := range slices.Backward(saslMechanisms) {
 		if slices.Contains(s.mechanisms, m) {
 			return m

@@ -17,7 +17,7 @@ func TestServeSaysHowToConnect(t *testing.T) {
 	users, certificates, properties := filepath.Join(dir, "users"), filepath.Join(dir, "new", "tls"), filepath.Join(dir, "client.properties")
 	require.NoError(t, os.WriteFile(users, []byte("ann:can:ary:scram-sha-512\nbob:canary\n"), 0o600))
 	flags := []string{"--tls", certificates, "--sasl", "@" + users, "--acl", "--superuser", "ann", "--topic", "orders", "--log-level", "debug"}
-	first := serve(t, flags...)
+	first := startServe(t, flags...)
 	require.Equal(t, "security.protocol=SASL_SSL", first.more)
 	first.terminate(t)
 	said := first.errs.String()
@@ -31,17 +31,17 @@ func TestServeSaysHowToConnect(t *testing.T) {
 		"\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"ann\" password=\"...\";\n", text)
 	require.NoError(t, os.WriteFile(properties, []byte(strings.Replace(text, "...", "can:ary", 1)), 0o600))
 
-	again := serve(t, flags...) // with the certificates of the first time
+	again := startServe(t, flags...) // with the certificates of the first time
 	require.Contains(t, succeeds(t, "doctor", "-b", again.addr, "--config", properties, "--write", "orders"), "User:ann may WRITE TOPIC orders")
 	bob := strings.NewReplacer("ann", "bob", "...", "canary").Replace(text)
 	require.NoError(t, os.WriteFile(properties, []byte(bob), 0o600))
-	require.Contains(t, fails(t, exitFailed, "doctor", "-b", again.addr, "--config", properties, "--write", "orders"), "ottla acls set User:bob write topic:orders")
+	require.Contains(t, fails(t, ExitFailed, "doctor", "-b", again.addr, "--config", properties, "--write", "orders"), "ottla acls set User:bob write topic:orders")
 	again.terminate(t)
 }
 
 func TestServeTakesUsersFromTheEnvironment(t *testing.T) {
 	t.Setenv("OTTLA_SASL", "ann:canary:PLAIN\nbob:b:PLAIN")
-	s := serve(t)
+	s := startServe(t)
 	require.Equal(t, "security.protocol=SASL_PLAINTEXT", s.more)
 	args := []string{"doctor", "-b", s.addr, "-X", "security.protocol=SASL_PLAINTEXT"}
 	for _, p := range jaas("PLAIN", "bob", "b") {
@@ -57,7 +57,7 @@ func TestServeTakesUsersFromTheEnvironment(t *testing.T) {
 func TestServeKeepsTheMechanismsOfItsProperties(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "server.properties")
 	require.NoError(t, os.WriteFile(file, []byte("sasl.enabled.mechanisms=PLAIN\n"), 0o600))
-	s := serve(t, file, "--sasl", "ann:canary")
+	s := startServe(t, file, "--sasl", "ann:canary")
 	args := []string{"doctor", "-b", s.addr, "-X", "security.protocol=SASL_PLAINTEXT"}
 	for _, p := range jaas("PLAIN", "ann", "canary") {
 		args = append(args, "-X", p)
@@ -68,17 +68,17 @@ func TestServeKeepsTheMechanismsOfItsProperties(t *testing.T) {
 
 func TestServeRefusesEmptySecurity(t *testing.T) {
 	for _, flag := range []string{"--sasl", "--tls"} {
-		require.Contains(t, fails(t, exitUsage, "serve", "--port", "0", flag, ""), "is empty: give it a value")
+		require.Contains(t, fails(t, ExitUsage, "serve", "--port", "0", flag, ""), "is empty: give it a value")
 	}
-	require.Contains(t, fails(t, exitUsage, "serve", "--port", "0", "--sasl", "@"+os.DevNull), "the file is empty")
-	require.Contains(t, fails(t, exitUsage, "serve", "--sasl", "ann:a", "--config", "listeners=PLAINTEXT://127.0.0.1:0"), "none of the listeners asks for a login")
+	require.Contains(t, fails(t, ExitUsage, "serve", "--port", "0", "--sasl", "@"+os.DevNull), "the file is empty")
+	require.Contains(t, fails(t, ExitUsage, "serve", "--sasl", "ann:a", "--config", "listeners=PLAINTEXT://127.0.0.1:0"), "none of the listeners asks for a login")
 }
 
 // Records are replicated between secured processes, and no port is open to strangers.
 func TestProcsAreSecured(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s := serve(t, "--procs", "--brokers", "3", "--topic", "orders", "--tls", dir+"/tls", "--sasl", `ann:canary"\n`, "--sasl", "bob:b", "--acl", "--superuser", "ann")
+	s := startServe(t, "--procs", "--brokers", "3", "--topic", "orders", "--tls", dir+"/tls", "--sasl", `ann:canary"\n`, "--sasl", "bob:b", "--acl", "--superuser", "ann")
 	require.Contains(t, s.more, "security.protocol=SASL_SSL")
 	as := func(user, password string, args ...string) []string {
 		return append(args, "-X", "security.protocol=SASL_SSL", "-X", "ssl.truststore.type=PEM", "-X", "ssl.truststore.location="+dir+"/tls/ca.pem",
@@ -88,8 +88,8 @@ func TestProcsAreSecured(t *testing.T) {
 	require.Zero(t, code, errs)
 	_, _, errs = typed(t, "two", as("bob", "b", "produce", "orders", "-b", s.addr)...)
 	require.Contains(t, errs, "AUTHORIZATION_FAILED")
-	_, port := splitPort(strings.Split(s.addr, ",")[0])
-	_, out, errs := command(t, as("ann", "wrong", "doctor", "-b", loopback(port+3))...)
+	_, port := SplitPort(strings.Split(s.addr, ",")[0])
+	_, out, errs := command(t, as("ann", "wrong", "doctor", "-b", Loopback(port+3))...)
 	require.Regexp(t, `WRONG +login.*SASL_AUTHENTICATION_FAILED`, out, "at the first controller: %s", errs)
 
 	s.terminate(t)

@@ -17,9 +17,9 @@ type unknownName struct {
 	err                     error
 }
 
-// notFound reports that there is no such name. It suggests the closest of the existing ones, and adds advice.
-func notFound(kind, name string, existing []string, advice string, cause error) error {
-	return &unknownName{kind, name, nearest(name, existing), advice, cause}
+// NotFound reports that there is no such name. It suggests the closest of the existing ones, and adds advice.
+func NotFound(kind, name string, existing []string, advice string, cause error) error {
+	return &unknownName{kind, name, Nearest(name, existing), advice, cause}
 }
 
 func (e *unknownName) Error() string {
@@ -35,12 +35,12 @@ func (e *unknownName) Error() string {
 
 func (e *unknownName) Unwrap() error { return e.err }
 
-// topicError is the error of a row about a topic, in better words if the topic does not exist.
-func (s *session) topicError(ctx context.Context, topic string, err error) error {
+// TopicError is the error of a row about a topic, in better words if the topic does not exist.
+func (s *Session) TopicError(ctx context.Context, topic string, err error) error {
 	if !errors.Is(err, errcode.UnknownTopicOrPartition) {
 		return err
 	}
-	rows, _ := s.adm.ListTopics(ctx)
+	rows, _ := s.Admin.ListTopics(ctx)
 	var names []string
 	for _, t := range rows {
 		if t.Name == topic {
@@ -48,35 +48,35 @@ func (s *session) topicError(ctx context.Context, topic string, err error) error
 		}
 		names = append(names, t.Name)
 	}
-	return notFound("topic", topic, names, fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err)
+	return NotFound("topic", topic, names, fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err)
 }
 
-// topicErrors does so for all rows.
-func (s *session) topicErrors(ctx context.Context, rows []admin.Topic) error {
+// TopicErrors does so for all rows.
+func (s *Session) TopicErrors(ctx context.Context, rows []admin.Topic) error {
 	var errs []error
 	for _, t := range rows {
 		if t.Err != nil {
-			errs = append(errs, s.topicError(ctx, t.Name, t.Err))
+			errs = append(errs, s.TopicError(ctx, t.Name, t.Err))
 		}
 	}
-	return joinLines(errs)
+	return JoinErrors(errs)
 }
 
-// groupError is the error of a row about a group.
-func (s *session) groupError(ctx context.Context, group string, err error) error {
+// GroupError is the error of a row about a group.
+func (s *Session) GroupError(ctx context.Context, group string, err error) error {
 	if !errors.Is(err, errcode.GroupIdNotFound) {
 		return err
 	}
-	rows, _ := s.adm.ListGroups(ctx, admin.GroupFilter{})
+	rows, _ := s.Admin.ListGroups(ctx, admin.GroupFilter{})
 	var names []string
 	for _, g := range rows {
 		names = append(names, g.ID)
 	}
-	return notFound("group", group, names, "see 'ottla groups list'", err)
+	return NotFound("group", group, names, "see 'ottla groups list'", err)
 }
 
-// nearest is the name that needs the fewest changes to become the given one, if a third of the letters are enough.
-func nearest(name string, names []string) string {
+// Nearest is the name that needs the fewest changes to become the given one, if a third of the letters are enough.
+func Nearest(name string, names []string) string {
 	best, distance := "", len(name)/3+2
 	for _, n := range names {
 		if d := config.Distance(strings.ToLower(name), strings.ToLower(n), distance); d < distance {
@@ -86,9 +86,9 @@ func nearest(name string, names []string) string {
 	return best
 }
 
-// brokerError tells that a broker does not exist.
-func (s *session) brokerError(ctx context.Context, id int32) error {
-	cluster, err := s.adm.DescribeCluster(ctx)
+// BrokerError tells that a broker does not exist.
+func (s *Session) BrokerError(ctx context.Context, id int32) error {
+	cluster, err := s.Admin.DescribeCluster(ctx)
 	if err != nil {
 		return err
 	}

@@ -12,30 +12,30 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 )
 
-// output is the flag of commands that print rows.
-type output struct {
+// OutputFlag is the flag of commands that print rows.
+type OutputFlag struct {
 	Output string `short:"o" default:"table" enum:"table,json,jsonl" help:"Print a table, json (one array) or jsonl (one object per line)."`
 }
 
-// table is rows under names. The names are JSON keys, and in capitals the heads of the columns, so that all forms of output
+// Table is rows under names. The names are JSON keys, and in capitals the heads of the columns, so that all forms of output
 // say the same. A cell is a string, number, bool, list or nil.
-type table struct {
-	columns []string
-	rows    [][]any
+type Table struct {
+	Columns []string
+	Rows    [][]any
 }
 
-func newTable(columns ...string) *table { return &table{columns: columns} }
+func NewTable(columns ...string) *Table { return &Table{Columns: columns} }
 
-func (t *table) add(cells ...any) { t.rows = append(t.rows, cells) }
+func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
 
 // print writes the table in the form asked for.
-func (t *table) print(w io.Writer, form string) error {
+func (t *Table) Print(w io.Writer, form string) error {
 	switch form {
 	case "json":
 		return t.printArray(w)
 	case "jsonl":
-		for _, row := range t.rows {
-			if _, err := fmt.Fprintf(w, "%s\n", t.object(row)); err != nil {
+		for _, row := range t.Rows {
+			if _, err := fmt.Fprintf(w, "%s\n", t.Object(row)); err != nil {
 				return err
 			}
 		}
@@ -44,17 +44,17 @@ func (t *table) print(w io.Writer, form string) error {
 	return t.printTable(w)
 }
 
-func (t *table) printArray(w io.Writer) error {
+func (t *Table) printArray(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("[")
-	for i, row := range t.rows {
+	for i, row := range t.Rows {
 		if i > 0 {
 			b.WriteString(",")
 		}
 		b.WriteString("\n  ")
-		b.Write(t.object(row))
+		b.Write(t.Object(row))
 	}
-	if len(t.rows) > 0 {
+	if len(t.Rows) > 0 {
 		b.WriteString("\n")
 	}
 	b.WriteString("]\n")
@@ -63,19 +63,19 @@ func (t *table) printArray(w io.Writer) error {
 }
 
 // object is a row with its keys in the order of the columns, which maps would not keep.
-func (t *table) object(row []any) []byte {
+func (t *Table) Object(row []any) []byte {
 	b := []byte("{")
 	for i, cell := range row {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = append(append(append(b, jsonOf(t.columns[i])...), ':'), jsonOf(cell)...)
+		b = append(append(append(b, JSON(t.Columns[i])...), ':'), JSON(cell)...)
 	}
 	return append(b, '}')
 }
 
-// jsonOf is JSON without the escapes that only HTML needs.
-func jsonOf(v any) []byte {
+// JSON is JSON without the escapes that only HTML needs.
+func JSON(v any) []byte {
 	if _, own := v.(json.Marshaler); own {
 		// it says itself what nothing is
 	} else if v := reflect.ValueOf(v); v.Kind() == reflect.Slice && v.IsNil() {
@@ -90,18 +90,18 @@ func jsonOf(v any) []byte {
 	return []byte(strings.TrimSuffix(b.String(), "\n"))
 }
 
-func (t *table) printTable(w io.Writer) error {
+func (t *Table) printTable(w io.Writer) error {
 	var b strings.Builder
 	tab := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	heads := make([]string, len(t.columns))
-	for i, c := range t.columns {
+	heads := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
 		heads[i] = strings.ToUpper(strings.ReplaceAll(c, "_", "-"))
 	}
 	fmt.Fprintln(tab, strings.Join(heads, "\t"))
-	for _, row := range t.rows {
+	for _, row := range t.Rows {
 		cells := make([]string, len(row))
 		for i, cell := range row {
-			cells[i] = cellText(cell)
+			cells[i] = CellText(cell)
 		}
 		fmt.Fprintln(tab, strings.Join(cells, "\t"))
 	}
@@ -114,10 +114,10 @@ func (t *table) printTable(w io.Writer) error {
 	return nil
 }
 
-// cellText is a cell for people: a dash for nothing, lists with commas, and no character that would break the table.
-func cellText(cell any) string {
+// CellText is a cell for people: a dash for nothing, lists with commas, and no character that would break the table.
+func CellText(cell any) string {
 	v := reflect.ValueOf(cell)
-	if a, ok := cell.(assignment); ok {
+	if a, ok := cell.(Assignment); ok {
 		cell, v = a.String(), reflect.ValueOf(a.String())
 	}
 	if f, ok := cell.(float64); ok { // 1000000, not 1e+06
@@ -129,7 +129,7 @@ func cellText(cell any) string {
 	case v.Kind() == reflect.Slice:
 		words := make([]string, v.Len())
 		for i := range words {
-			words[i] = cellText(v.Index(i).Interface())
+			words[i] = CellText(v.Index(i).Interface())
 		}
 		return strings.Join(words, ",")
 	}
@@ -141,27 +141,27 @@ func cellText(cell any) string {
 	}, fmt.Sprint(cell))
 }
 
-// known is a number that may not be: then nothing.
-func known[T int | int32 | int64](n T) any {
+// NilIfNegative is a number that may not be: then nothing.
+func NilIfNegative[T int | int32 | int64](n T) any {
 	if n < 0 {
 		return nil
 	}
 	return n
 }
 
-// named is a text that may not be: then nothing.
-func named[T ~string](s T) any {
+// NilIfEmpty is a text that may not be: then nothing.
+func NilIfEmpty[T ~string](s T) any {
 	if s == "" {
 		return nil
 	}
 	return string(s)
 }
 
-// assignment is a list of partitions by topic and number: for people orders:0-3,7, in JSON {"orders":[0,1,2,3,7]}.
-type assignment []admin.TopicPartition
+// Assignment is a list of partitions by topic and number: for people orders:0-3,7, in JSON {"orders":[0,1,2,3,7]}.
+type Assignment []admin.TopicPartition
 
 // MarshalJSON implements json.Marshaler.
-func (a assignment) MarshalJSON() ([]byte, error) {
+func (a Assignment) MarshalJSON() ([]byte, error) {
 	topics := map[string][]int32{}
 	for _, tp := range a {
 		topics[tp.Topic] = append(topics[tp.Topic], tp.Partition)
@@ -170,7 +170,7 @@ func (a assignment) MarshalJSON() ([]byte, error) {
 }
 
 // String puts partitions that follow each other together.
-func (a assignment) String() string {
+func (a Assignment) String() string {
 	var out []string
 	for i := 0; i < len(a); {
 		topic := a[i].Topic
@@ -192,8 +192,8 @@ func (a assignment) String() string {
 	return strings.Join(out, " ")
 }
 
-// count is a number with its noun.
-func count(n int, noun string) string {
+// Count is a number with its noun.
+func Count(n int, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}

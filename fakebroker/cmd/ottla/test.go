@@ -15,8 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
-// testCmd runs tests of any Go module under seeds.
-type testCmd struct {
+// TestCmd runs tests of any Go module under seeds.
+type TestCmd struct {
 	Packages  []string      `arg:"" optional:"" name:"package" help:"Packages to test, as for go test. Default: the one in this folder. Other flags of go test follow behind --."`
 	Seeds     string        `default:"100" placeholder:"N" help:"Run each test N times, with the seeds 1 to N. For others, name a range, as in 1001-2000 (default: 100)."`
 	Seed      *uint64       `placeholder:"N" help:"Run each test once, with this seed."`
@@ -29,7 +29,7 @@ type testCmd struct {
 }
 
 // Help is the rest of the help.
-func (testCmd) Help() string {
+func (TestCmd) Help() string {
 	return `A test inside testing/synctest takes its time from the test. With 'ottla test' it also takes from a seed what is left to chance: which
 goroutine runs next, which case of a select, the order of maps, math/rand and crypto/rand. The same seed gives the same run. The code
 under test needs no change.
@@ -49,19 +49,19 @@ not run.`
 }
 
 // Run builds the tests, runs them, and reports.
-func (c *testCmd) Run(ctx context.Context, io streams) error {
+func (c *TestCmd) Run(ctx context.Context, io Streams) error {
 	first, last, err := c.seeds()
 	if err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
 	tests, err := c.build(ctx, io)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	} else if err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
 	if len(tests) == 0 {
-		return usageError(errors.New("no tests to run"))
+		return UsageError(errors.New("no tests to run"))
 	}
 	if c.Verbose {
 		return c.show(ctx, io, tests, first)
@@ -69,11 +69,11 @@ func (c *testCmd) Run(ctx context.Context, io streams) error {
 	if c.Parallel <= 0 {
 		c.Parallel = runtime.NumCPU()
 	}
-	return NewReport(c, io).run(ctx, tests, first, last)
+	return NewReport(c, io).Run(ctx, tests, first, last)
 }
 
 // seeds are the first and the last seed to run.
-func (c *testCmd) seeds() (first, last uint64, err error) {
+func (c *TestCmd) seeds() (first, last uint64, err error) {
 	if c.Seed != nil {
 		return *c.Seed, *c.Seed, nil
 	}
@@ -93,7 +93,7 @@ func (c *testCmd) seeds() (first, last uint64, err error) {
 }
 
 // build returns the tests that the command line selects.
-func (c *testCmd) build(ctx context.Context, io streams) (tests []seeds.Test, err error) {
+func (c *TestCmd) build(ctx context.Context, io Streams) (tests []seeds.Test, err error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, err
@@ -104,13 +104,13 @@ func (c *testCmd) build(ctx context.Context, io streams) (tests []seeds.Test, er
 		return nil, err
 	}
 	if warning := tools.Warning(); warning != "" {
-		fmt.Fprintln(io.err, "ottla: "+warning)
+		fmt.Fprintln(io.Err, "ottla: "+warning)
 	}
 	slow := time.AfterFunc(3*time.Second, func() {
-		fmt.Fprintln(io.err, "ottla: compiling the tests; the first time also the standard library, about a minute")
+		fmt.Fprintln(io.Err, "ottla: compiling the tests; the first time also the standard library, about a minute")
 	})
 	defer slow.Stop()
-	packages, err := tools.Build(ctx, slices.Concat([]string{"-run=" + c.Pattern, "-timeout=" + c.Timeout.String()}, c.Packages, c.GoTest), cache, io.err)
+	packages, err := tools.Build(ctx, slices.Concat([]string{"-run=" + c.Pattern, "-timeout=" + c.Timeout.String()}, c.Packages, c.GoTest), cache, io.Err)
 	for _, p := range packages {
 		some, err := p.Tests(ctx)
 		if err != nil {
@@ -122,10 +122,10 @@ func (c *testCmd) build(ctx context.Context, io streams) (tests []seeds.Test, er
 }
 
 // show runs tests once and lets them print.
-func (c *testCmd) show(ctx context.Context, io streams, tests []seeds.Test, seed uint64) error {
+func (c *TestCmd) show(ctx context.Context, io Streams, tests []seeds.Test, seed uint64) error {
 	failed := 0
 	for _, t := range tests {
-		r, err := t.Run(ctx, seed, io.out)
+		r, err := t.Run(ctx, seed, io.Out)
 		if err != nil {
 			return err
 		}
@@ -133,11 +133,11 @@ func (c *testCmd) show(ctx context.Context, io streams, tests []seeds.Test, seed
 			failed++
 		}
 		if !r.Bubble {
-			fmt.Fprintf(io.err, "ottla: %s has no testing/synctest bubble: the seed changes nothing there\n", t.Name)
+			fmt.Fprintf(io.Err, "ottla: %s has no testing/synctest bubble: the seed changes nothing there\n", t.Name)
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("%s failed with seed %d", count(failed, "test"), seed)
+		return fmt.Errorf("%s failed with seed %d", Count(failed, "test"), seed)
 	}
 	return nil
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
-// seedReport tells people what seeds found.
-type seedReport struct {
-	cmd   *testCmd
-	io    streams
+// Report tells people what seeds found.
+type Report struct {
+	cmd   *TestCmd
+	io    Streams
 	began time.Time
 
 	runs, all uint64
@@ -28,8 +28,8 @@ type seedReport struct {
 }
 
 // NewReport returns a report of runs that start now.
-func NewReport(c *testCmd, io streams) *seedReport {
-	return &seedReport{cmd: c, io: io, began: time.Now()}
+func NewReport(c *TestCmd, io Streams) *Report {
+	return &Report{cmd: c, io: io, began: time.Now()}
 }
 
 // seedFailure is a test that failed, with the first seed that showed it and how many others did.
@@ -42,7 +42,7 @@ type seedFailure struct {
 const maxOtherSeeds = 50
 
 // run runs all seeds. Tests without a bubble run once.
-func (s *seedReport) run(ctx context.Context, tests []seeds.Test, first, last uint64) error {
+func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64) error {
 	s.all = uint64(len(tests)) * (last - first + 1)
 	var seeded []seeds.Test
 	err := seeds.Explore(ctx, tests, first, first, s.cmd.Parallel, func(r seeds.Run) bool {
@@ -52,10 +52,10 @@ func (s *seedReport) run(ctx context.Context, tests []seeds.Test, first, last ui
 			s.fixed = append(s.fixed, r.Test.Name)
 			s.all -= last - first
 		}
-		return s.ended(r)
+		return s.Add(r)
 	})
 	if err == nil && first < last && len(seeded) > 0 && (len(s.failures) == 0 || s.cmd.KeepGoing) {
-		err = seeds.Explore(ctx, seeded, first+1, last, s.cmd.Parallel, s.ended)
+		err = seeds.Explore(ctx, seeded, first+1, last, s.cmd.Parallel, s.Add)
 	}
 	s.clearLine()
 	for _, f := range s.failures { // also after Ctrl-C
@@ -64,13 +64,13 @@ func (s *seedReport) run(ctx context.Context, tests []seeds.Test, first, last ui
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	} else if err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
 	return s.sum(len(seeded))
 }
 
 // ended takes in one run. False stops the others.
-func (s *seedReport) ended(r seeds.Run) bool {
+func (s *Report) Add(r seeds.Run) bool {
 	s.runs++
 	s.progress()
 	if !r.Failed {
@@ -91,8 +91,8 @@ func (s *seedReport) ended(r seeds.Run) bool {
 }
 
 // progress says how far it is: each half a second on a terminal, otherwise each ten seconds.
-func (s *seedReport) progress() {
-	now, terminal := time.Now(), isTerminal(s.io.err)
+func (s *Report) progress() {
+	now, terminal := time.Now(), isTerminal(s.io.Err)
 	if s.told.IsZero() {
 		s.told = s.began
 	}
@@ -100,20 +100,20 @@ func (s *seedReport) progress() {
 		return
 	}
 	s.told = now
-	text := fmt.Sprintf("%d of %s, %.0f a second", s.runs, count(int(s.all), "run"), float64(s.runs)/now.Sub(s.began).Seconds())
+	text := fmt.Sprintf("%d of %s, %.0f a second", s.runs, Count(int(s.all), "run"), float64(s.runs)/now.Sub(s.began).Seconds())
 	if len(s.failures) > 0 {
-		text += ", " + count(len(s.failures), "test") + " failed"
+		text += ", " + Count(len(s.failures), "test") + " failed"
 	}
 	if terminal {
-		fmt.Fprintf(s.io.err, "\r\x1b[K%s", text)
+		fmt.Fprintf(s.io.Err, "\r\x1b[K%s", text)
 	} else {
-		fmt.Fprintf(s.io.err, "ottla: %s\n", text)
+		fmt.Fprintf(s.io.Err, "ottla: %s\n", text)
 	}
 }
 
-func (s *seedReport) clearLine() {
-	if isTerminal(s.io.err) {
-		fmt.Fprint(s.io.err, "\r\x1b[K")
+func (s *Report) clearLine() {
+	if isTerminal(s.io.Err) {
+		fmt.Fprint(s.io.Err, "\r\x1b[K")
 	}
 }
 
@@ -127,10 +127,10 @@ func isTerminal(w any) bool {
 }
 
 // describe prints a failure, whether it repeats, and how.
-func (s *seedReport) describe(ctx context.Context, f *seedFailure) {
-	fmt.Fprintf(s.io.out, "--- FAIL: %s with seed %d\n%s", f.Test.Name, f.Seed, excerpt(f.Output))
+func (s *Report) describe(ctx context.Context, f *seedFailure) {
+	fmt.Fprintf(s.io.Out, "--- FAIL: %s with seed %d\n%s", f.Test.Name, f.Seed, Excerpt(f.Output))
 	if f.more > 0 {
-		fmt.Fprintf(s.io.out, "%s more failed, first: %s\n", count(f.more, "seed"), strings.Join(f.others, " "))
+		fmt.Fprintf(s.io.Out, "%s more failed, first: %s\n", Count(f.more, "seed"), strings.Join(f.others, " "))
 	}
 	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.folder(f.Test.Package.Dir), f.Test.Name)
 	if len(s.cmd.GoTest) > 0 {
@@ -138,25 +138,25 @@ func (s *seedReport) describe(ctx context.Context, f *seedFailure) {
 	}
 	again, err := f.Test.Run(ctx, f.Seed, nil)
 	if f.Stuck {
-		fmt.Fprintln(s.io.out, "A goroutine ran for ten seconds without a pause. Such a run may not repeat.")
+		fmt.Fprintln(s.io.Out, "A goroutine ran for ten seconds without a pause. Such a run may not repeat.")
 	}
 	switch {
 	case err != nil:
 	case !f.Bubble:
-		fmt.Fprintf(s.io.out, "This test has no testing/synctest bubble: the seed changes nothing. Use go test.\n\n")
+		fmt.Fprintf(s.io.Out, "This test has no testing/synctest bubble: the seed changes nothing. Use go test.\n\n")
 		return
 	case again.Same(f.Result):
-		fmt.Fprintf(s.io.out, "The seed repeats it. To see everything:\n")
+		fmt.Fprintf(s.io.Out, "The seed repeats it. To see everything:\n")
 	case again.Failed:
-		fmt.Fprintf(s.io.out, "The same seed fails again, but not in the same way. To see everything:\n")
+		fmt.Fprintf(s.io.Out, "The same seed fails again, but not in the same way. To see everything:\n")
 	default:
-		fmt.Fprintf(s.io.out, "The same seed passed when it ran again: something outside the bubble plays a part, such as real time or the network. To try again:\n")
+		fmt.Fprintf(s.io.Out, "The same seed passed when it ran again: something outside the bubble plays a part, such as real time or the network. To try again:\n")
 	}
-	fmt.Fprintf(s.io.out, "\n    %s\n\n", command)
+	fmt.Fprintf(s.io.Out, "\n    %s\n\n", command)
 }
 
 // folder is a package as people write it.
-func (s *seedReport) folder(dir string) string {
+func (s *Report) folder(dir string) string {
 	if here, err := os.Getwd(); err == nil {
 		if rel, err := filepath.Rel(here, dir); err == nil && !strings.HasPrefix(rel, "..") {
 			return "." + strings.TrimPrefix("/"+filepath.ToSlash(rel), "/.")
@@ -166,34 +166,34 @@ func (s *seedReport) folder(dir string) string {
 }
 
 // sum prints the last lines.
-func (s *seedReport) sum(seeded int) error {
+func (s *Report) sum(seeded int) error {
 	if len(s.fixed) > 0 {
 		slices.Sort(s.fixed)
 		names := strings.Join(s.fixed[:min(len(s.fixed), 5)], ", ")
 		if more := len(s.fixed) - 5; more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		fmt.Fprintf(s.io.out, "%s without a testing/synctest bubble ran once, because seeds change nothing there: %s\n", count(len(s.fixed), "test"), names)
+		fmt.Fprintf(s.io.Out, "%s without a testing/synctest bubble ran once, because seeds change nothing there: %s\n", Count(len(s.fixed), "test"), names)
 	}
 	took := time.Since(s.began)
-	fmt.Fprintf(s.io.out, "%s of %s in %s, %.0f a second: ", count(int(s.runs), "run"), count(seeded+len(s.fixed), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
+	fmt.Fprintf(s.io.Out, "%s of %s in %s, %.0f a second: ", Count(int(s.runs), "run"), Count(seeded+len(s.fixed), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
 	if len(s.failures) == 0 {
-		fmt.Fprintln(s.io.out, "all passed")
+		fmt.Fprintln(s.io.Out, "all passed")
 		return nil
 	}
-	fmt.Fprintf(s.io.out, "%s failed\n", count(len(s.failures), "test"))
-	return withExitCode(exitFailed, errors.New("tests failed"))
+	fmt.Fprintf(s.io.Out, "%s failed\n", Count(len(s.failures), "test"))
+	return WithExitCode(ExitFailed, errors.New("tests failed"))
 }
 
 const (
-	excerptHead = 15
-	excerptTail = 45
+	ExcerptHead = 15
+	ExcerptTail = 45
 )
 
 var goroutine = regexp.MustCompile(`(?m)^goroutine \d+ .*:$`)
 
-// excerpt is what helps to understand a failure at first sight: the end of the output, without the stacks of all other goroutines.
-func excerpt(output []byte) string {
+// Excerpt is what helps to understand a failure at first sight: the end of the output, without the stacks of all other goroutines.
+func Excerpt(output []byte) string {
 	left := ""
 	if stacks := goroutine.FindAllIndex(output, -1); len(stacks) > 2 {
 		left = fmt.Sprintf("    ... and %d other goroutines\n", len(stacks)-2)
@@ -202,8 +202,8 @@ func excerpt(output []byte) string {
 	lines := bytes.SplitAfter(bytes.TrimRight(output, "\n"), []byte("\n"))
 	var out strings.Builder
 	for i, line := range lines {
-		if cut := len(lines) - excerptHead - excerptTail; cut > 0 && i >= excerptHead && i < excerptHead+cut {
-			if i == excerptHead {
+		if cut := len(lines) - ExcerptHead - ExcerptTail; cut > 0 && i >= ExcerptHead && i < ExcerptHead+cut {
+			if i == ExcerptHead {
 				fmt.Fprintf(&out, "    ... %d lines\n", cut)
 			}
 			continue

@@ -12,12 +12,12 @@ import (
 
 func TestCtrlCKeepsTheSeedsThatHaveFailed(t *testing.T) {
 	var out strings.Builder
-	s := NewReport(&testCmd{KeepGoing: true, Parallel: 1}, streams{out: &out, err: &out})
+	s := NewReport(&TestCmd{KeepGoing: true, Parallel: 1}, Streams{Out: &out, Err: &out})
 	for _, seed := range []uint64{7, 19, 23} {
-		s.ended(seeds.Run{Test: seeds.Test{Name: "TestShip"}, Seed: seed, Result: seeds.Result{Failed: true}})
+		s.Add(seeds.Run{Test: seeds.Test{Name: "TestShip"}, Seed: seed, Result: seeds.Result{Failed: true}})
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.ErrorIs(t, s.run(ctx, nil, 24, 100), context.Canceled)
+	require.ErrorIs(t, s.Run(ctx, nil, 24, 100), context.Canceled)
 	require.Regexp(t, `(?s)TestShip with seed 7.*first: 19 23.*ottla test --seed 7`, out.String())
 }

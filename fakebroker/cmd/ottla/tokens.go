@@ -12,18 +12,18 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// tokensCmd are the commands about delegation tokens.
-type tokensCmd struct {
+// TokensCmd are the commands about delegation tokens.
+type TokensCmd struct {
 	List   tokensListCmd   `cmd:"" aliases:"describe" help:"List the tokens that this login may see."`
 	Create tokensCreateCmd `cmd:"" help:"Create a token, and print its password, the HMAC."`
 	Renew  tokensRenewCmd  `cmd:"" help:"Let tokens expire later."`
 	Expire tokensExpireCmd `cmd:"" aliases:"delete" help:"End tokens. Shows them first; --yes ends them."`
 }
 
-func tokenRows(tokens []admin.Token) *table {
-	t := newTable("token", "owner", "renewers", "issued", "expires", "last")
+func tokenRows(tokens []admin.Token) *Table {
+	t := NewTable("token", "owner", "renewers", "issued", "expires", "last")
 	for _, k := range tokens {
-		t.add(k.ID, k.Owner, k.Renewers, second(k.Issued), second(k.Expires), second(k.Last))
+		t.Add(k.ID, k.Owner, k.Renewers, second(k.Issued), second(k.Expires), second(k.Last))
 	}
 	return t
 }
@@ -32,54 +32,54 @@ func second(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // tokensListCmd prints a row for each token, without its password.
 type tokensListCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Owner []string `sep:"none" placeholder:"USER" help:"Only tokens of this user (may be repeated)."`
 }
 
 // Run lists tokens.
-func (c *tokensListCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
-		tokens, err := s.adm.DescribeTokens(ctx, principals(c.Owner)...)
-		return printed(tokenRows(tokens).print(io.out, c.Output), err)
+func (c *tokensListCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
+		tokens, err := s.Admin.DescribeTokens(ctx, principals(c.Owner)...)
+		return WorkOrPrintError(tokenRows(tokens).Print(io.Out, c.Output), err)
 	})
 }
 
 func principals(names []string) (all []string) {
 	for _, n := range names {
-		all = append(all, parsePrincipal(n))
+		all = append(all, ParsePrincipal(n))
 	}
 	return all
 }
 
 // tokensCreateCmd creates a token.
 type tokensCreateCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Owner   string   `placeholder:"USER" help:"For whom. Default: the user of this login."`
 	Renewer []string `sep:"none" placeholder:"USER" help:"Who may renew the token, besides its owner (may be repeated)."`
 	Life    string   `placeholder:"DURATION" help:"Longest life with all renewals, such as 36h or P7D. Default: the broker's limit."`
 }
 
 // Run creates the token and prints how to log in with it.
-func (c *tokensCreateCmd) Run(ctx context.Context, io streams) error {
+func (c *tokensCreateCmd) Run(ctx context.Context, io Streams) error {
 	life, err := lifeOf("tokens create: --life", c.Life)
 	if err != nil {
 		return err
 	}
 	t := admin.NewToken{Renewers: principals(c.Renewer), Life: life}
 	if c.Owner != "" {
-		t.Owner = parsePrincipal(c.Owner)
+		t.Owner = ParsePrincipal(c.Owner)
 	}
-	return c.on(ctx, io, func(s *session) error {
-		made, err := s.adm.CreateToken(ctx, t)
+	return c.WithSession(ctx, io, func(s *Session) error {
+		made, err := s.Admin.CreateToken(ctx, t)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(io.err, "ottla: to log in with it, use SCRAM with the token as the user and the HMAC as the password, and tokenauth=\"true\" in sasl.jaas.config")
-		rows := newTable("token", "hmac", "owner", "expires", "last")
-		rows.add(made.ID, string(made.HMAC), made.Owner, second(made.Expires), second(made.Last))
-		return rows.print(io.out, c.Output)
+		fmt.Fprintln(io.Err, "ottla: to log in with it, use SCRAM with the token as the user and the HMAC as the password, and tokenauth=\"true\" in sasl.jaas.config")
+		rows := NewTable("token", "hmac", "owner", "expires", "last")
+		rows.Add(made.ID, string(made.HMAC), made.Owner, second(made.Expires), second(made.Last))
+		return rows.Print(io.Out, c.Output)
 	})
 }
 
@@ -92,44 +92,44 @@ func lifeOf(flag, text string) (time.Duration, error) {
 		err = errors.New("expected more than nothing")
 	}
 	if err != nil {
-		return 0, usageError(fmt.Errorf("%s: %w", flag, err))
+		return 0, UsageError(fmt.Errorf("%s: %w", flag, err))
 	}
 	return d, nil
 }
 
 // tokensRenewCmd renews tokens.
 type tokensRenewCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
 	For    string   `placeholder:"DURATION" help:"For how long from now, such as 24h. Default: the broker's delegation.token.expiry.time.ms."`
 }
 
 // Run renews tokens and prints when they expire.
-func (c *tokensRenewCmd) Run(ctx context.Context, io streams) error {
+func (c *tokensRenewCmd) Run(ctx context.Context, io Streams) error {
 	life, err := lifeOf("tokens renew: --for", c.For)
 	if err != nil {
 		return err
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		tokens, err := findTokens(ctx, s, c.Tokens)
 		errs := []error{err}
 		for i := range tokens {
 			t := &tokens[i]
-			expires, err := s.adm.RenewToken(ctx, *t, life)
+			expires, err := s.Admin.RenewToken(ctx, *t, life)
 			if err != nil {
 				errs = append(errs, fmt.Errorf("token %s: %w", t.ID, err))
 				continue
 			}
 			t.Expires = expires
 		}
-		return printed(tokenRows(tokens).print(io.out, c.Output), errors.Join(errs...))
+		return WorkOrPrintError(tokenRows(tokens).Print(io.Out, c.Output), errors.Join(errs...))
 	})
 }
 
 // findTokens finds tokens by their ids: brokers know them by their passwords only.
-func findTokens(ctx context.Context, s *session, ids []string) ([]admin.Token, error) {
-	all, err := s.adm.DescribeTokens(ctx)
+func findTokens(ctx context.Context, s *Session, ids []string) ([]admin.Token, error) {
+	all, err := s.Admin.DescribeTokens(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -150,26 +150,26 @@ func findTokens(ctx context.Context, s *session, ids []string) ([]admin.Token, e
 
 // tokensExpireCmd ends tokens, after it has shown them.
 type tokensExpireCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
 	Yes    bool     `short:"y" help:"End them. Without it, the command only shows what it would end."`
 }
 
 // Run shows the tokens and ends them if told to.
-func (c *tokensExpireCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
+func (c *tokensExpireCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		tokens, err := findTokens(ctx, s, c.Tokens)
-		print := tokenRows(tokens).print(io.out, c.Output)
+		print := tokenRows(tokens).Print(io.Out, c.Output)
 		errs := []error{err}
 		for i := range tokens {
 			if c.Yes {
-				errs = append(errs, s.adm.ExpireToken(ctx, tokens[i]))
+				errs = append(errs, s.Admin.ExpireToken(ctx, tokens[i]))
 			}
 		}
 		if !c.Yes && len(tokens) > 0 {
-			fmt.Fprintln(io.err, "ottla: nothing was ended: add --yes to end these tokens")
+			fmt.Fprintln(io.Err, "ottla: nothing was ended: add --yes to end these tokens")
 		}
-		return printed(print, errors.Join(errs...))
+		return WorkOrPrintError(print, errors.Join(errs...))
 	})
 }

@@ -1,7 +1,7 @@
 package main
 
-// topicsCmd are the commands about topics; each has a file.
-type topicsCmd struct {
+// TopicsCmd are the commands about topics; each has a file.
+type TopicsCmd struct {
 	List         topicsListCmd     `cmd:"" help:"List topics."`
 	Create       topicsCreateCmd   `cmd:"" help:"Create topics."`
 	Ensure       topicsEnsureCmd   `cmd:"" help:"Create missing topics, and change those that are different."`

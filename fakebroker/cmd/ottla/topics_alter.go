@@ -13,7 +13,7 @@ import (
 
 // topicsAlterCmd changes one topic.
 type topicsAlterCmd struct {
-	connection
+	Connection
 	Topic        string            `arg:"" help:"Topic name."`
 	Partitions   int               `short:"p" help:"New total number of partitions. Adding partitions moves keys to other partitions."`
 	Config       map[string]string `placeholder:"KEY=VALUE" mapsep:"none" help:"Set a configuration, such as retention.ms=86400000 (may be repeated)."`
@@ -22,9 +22,9 @@ type topicsAlterCmd struct {
 }
 
 // Run changes configurations first, since those can be taken back.
-func (c *topicsAlterCmd) Run(ctx context.Context, io streams) error {
+func (c *topicsAlterCmd) Run(ctx context.Context, io Streams) error {
 	if c.Partitions == 0 && len(c.Config) == 0 && len(c.DeleteConfig) == 0 {
-		return usageError(errors.New("topics alter: nothing to change: use --partitions, --config or --delete-config"))
+		return UsageError(errors.New("topics alter: nothing to change: use --partitions, --config or --delete-config"))
 	}
 	var changes []admin.ConfigChange
 	for _, k := range sortedKeys(c.Config) {
@@ -33,37 +33,37 @@ func (c *topicsAlterCmd) Run(ctx context.Context, io streams) error {
 	for _, k := range c.DeleteConfig {
 		changes = append(changes, admin.ConfigChange{Resource: admin.TopicConfigs(c.Topic), Op: admin.DeleteConfig, Name: k})
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		if err := c.known(ctx, s); err != nil {
 			return err
 		}
-		alter, grow, done := s.adm.AlterConfigs, s.adm.CreatePartitions, "altered"
+		alter, grow, done := s.Admin.AlterConfigs, s.Admin.CreatePartitions, "altered"
 		if c.DryRun {
-			alter, grow, done = s.adm.ValidateConfigs, s.adm.ValidatePartitions, "would be altered"
+			alter, grow, done = s.Admin.ValidateConfigs, s.Admin.ValidatePartitions, "would be altered"
 		}
 		if len(changes) > 0 {
 			if _, err := alter(ctx, changes...); err != nil {
-				return s.topicError(ctx, c.Topic, err)
+				return s.TopicError(ctx, c.Topic, err)
 			}
 		}
 		if c.Partitions != 0 {
 			if _, err := grow(ctx, admin.MorePartitions{Topic: c.Topic, Total: c.Partitions}); err != nil {
-				return s.topicError(ctx, c.Topic, err)
+				return s.TopicError(ctx, c.Topic, err)
 			}
 		}
-		fmt.Fprintf(io.err, "ottla: topic '%s' %s\n", c.Topic, done)
+		fmt.Fprintf(io.Err, "ottla: topic '%s' %s\n", c.Topic, done)
 		return nil
 	})
 }
 
 // known tells of configurations to be taken back that the topic cannot have: brokers think nothing of that.
-func (c *topicsAlterCmd) known(ctx context.Context, s *session) error {
+func (c *topicsAlterCmd) known(ctx context.Context, s *Session) error {
 	if len(c.DeleteConfig) == 0 {
 		return nil
 	}
-	rows, err := s.adm.DescribeConfigs(ctx, admin.TopicConfigs(c.Topic))
+	rows, err := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(c.Topic))
 	if err != nil {
-		return s.topicError(ctx, c.Topic, err)
+		return s.TopicError(ctx, c.Topic, err)
 	}
 	var names []string
 	for _, e := range rows[0].Entries {
@@ -71,7 +71,7 @@ func (c *topicsAlterCmd) known(ctx context.Context, s *session) error {
 	}
 	for _, k := range c.DeleteConfig {
 		if !slices.Contains(names, k) {
-			return notFound("topic configuration", k, names, "", errcode.InvalidConfig)
+			return NotFound("topic configuration", k, names, "", errcode.InvalidConfig)
 		}
 	}
 	return nil

@@ -13,8 +13,8 @@ import (
 
 // topicsCreateCmd creates topics that are all alike.
 type topicsCreateCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Topics      []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
 	Partitions  int               `short:"p" help:"Number of partitions (default: the broker's num.partitions)."`
 	Replicas    int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition (default: the broker's default.replication.factor)."`
@@ -24,18 +24,18 @@ type topicsCreateCmd struct {
 }
 
 // Run creates the topics and prints what became of them; those that failed are told on stderr.
-func (c *topicsCreateCmd) Run(ctx context.Context, io streams) error {
+func (c *topicsCreateCmd) Run(ctx context.Context, io Streams) error {
 	topics, err := newTopics(c.Topics, admin.NewTopic{Partitions: c.Partitions, Replicas: c.Replicas, Configs: c.Config})
 	if err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
-	return c.on(ctx, io, func(s *session) error {
-		create := s.adm.CreateTopics
+	return c.WithSession(ctx, io, func(s *Session) error {
+		create := s.Admin.CreateTopics
 		if c.DryRun {
-			create = s.adm.ValidateTopics
+			create = s.Admin.ValidateTopics
 		}
 		rows, _ := create(ctx, topics...) // errors are in the rows
-		t := newTable("name", "id", "partitions", "replicas")
+		t := NewTable("name", "id", "partitions", "replicas")
 		var errs []error
 		for _, r := range rows {
 			switch {
@@ -44,16 +44,16 @@ func (c *topicsCreateCmd) Run(ctx context.Context, io streams) error {
 				if !r.ID.IsZero() {
 					id = r.ID.String()
 				}
-				t.add(r.Name, id, known(r.Partitions), known(r.Replicas))
+				t.Add(r.Name, id, NilIfNegative(r.Partitions), NilIfNegative(r.Replicas))
 			case !c.IfNotExists || !errors.Is(r.Err, errcode.TopicAlreadyExists):
 				errs = append(errs, r.Err)
 			}
 		}
 		var err error
-		if len(t.rows) > 0 || c.Output != "table" {
-			err = t.print(io.out, c.Output)
+		if len(t.Rows) > 0 || c.Output != "table" {
+			err = t.Print(io.Out, c.Output)
 		}
-		return printed(err, joinLines(errs))
+		return WorkOrPrintError(err, JoinErrors(errs))
 	})
 }
 

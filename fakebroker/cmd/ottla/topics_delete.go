@@ -9,18 +9,18 @@ import (
 
 // topicsDeleteCmd deletes topics, after it has shown what goes with them.
 type topicsDeleteCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Topics []string `arg:"" name:"topic" help:"Topic names."`
 	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
 }
 
 // Run prints partitions and offsets of the topics, and deletes them if told to. Missing topics are errors, and do not keep
 // the others.
-func (c *topicsDeleteCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
-		topics, _ := s.adm.DescribeTopics(ctx, c.Topics...) // errors are in the rows
-		failed := []error{s.topicErrors(ctx, topics)}
+func (c *topicsDeleteCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
+		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+		failed := []error{s.TopicErrors(ctx, topics)}
 		var partitions []admin.TopicPartition
 		var names []string
 		for _, t := range topics {
@@ -31,18 +31,18 @@ func (c *topicsDeleteCmd) Run(ctx context.Context, io streams) error {
 				partitions = append(partitions, admin.TopicPartition{Topic: t.Name, Partition: p.ID})
 			}
 		}
-		starts, _ := s.adm.ListOffsets(ctx, admin.Earliest, partitions...) // a partition without a leader can be deleted, too
-		ends, _ := s.adm.ListOffsets(ctx, admin.Latest, partitions...)
+		starts, _ := s.Admin.ListOffsets(ctx, admin.Earliest, partitions...) // a partition without a leader can be deleted, too
+		ends, _ := s.Admin.ListOffsets(ctx, admin.Latest, partitions...)
 		count := map[string]int64{}
 		for i := range ends {
 			if ends[i].Err == nil && starts[i].Err == nil {
 				count[ends[i].Topic] += ends[i].Offset - starts[i].Offset
 			}
 		}
-		t := newTable("name", "partitions", "offsets", "deleted")
+		t := NewTable("name", "partitions", "offsets", "deleted")
 		deleted := map[string]bool{}
 		if c.Yes && len(names) > 0 {
-			rows, _ := s.adm.DeleteTopics(ctx, names...) // errors are in the rows
+			rows, _ := s.Admin.DeleteTopics(ctx, names...) // errors are in the rows
 			for _, r := range rows {
 				deleted[r.Name] = r.Err == nil
 				failed = append(failed, r.Err)
@@ -50,13 +50,13 @@ func (c *topicsDeleteCmd) Run(ctx context.Context, io streams) error {
 		}
 		for _, topic := range topics {
 			if topic.Err == nil {
-				t.add(topic.Name, len(topic.Partitions), count[topic.Name], deleted[topic.Name])
+				t.Add(topic.Name, len(topic.Partitions), count[topic.Name], deleted[topic.Name])
 			}
 		}
-		err := t.print(io.out, c.Output)
+		err := t.Print(io.Out, c.Output)
 		if !c.Yes && len(names) > 0 {
-			fmt.Fprintln(io.err, "ottla: nothing was deleted: add --yes to delete these topics with all their records")
+			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these topics with all their records")
 		}
-		return printed(err, joinLines(failed))
+		return WorkOrPrintError(err, JoinErrors(failed))
 	})
 }

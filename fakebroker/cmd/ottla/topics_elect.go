@@ -12,16 +12,16 @@ import (
 
 // topicsElectCmd elects leaders.
 type topicsElectCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3. Default: all."`
 	Unclean    bool     `help:"Give partitions without a leader any running replica. Records that it lacks are lost."`
 	Execute    bool     `help:"Do it. Without it, the command only shows the partitions that need an election."`
 }
 
 // Run prints the partitions that get another leader.
-func (c *topicsElectCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
+func (c *topicsElectCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		chosen, now, err := choosePartitions(ctx, s, c.Partitions)
 		if err != nil {
 			return err
@@ -32,19 +32,19 @@ func (c *topicsElectCmd) Run(ctx context.Context, io streams) error {
 		}
 		if c.Execute {
 			var rows []admin.ChangedPartition
-			rows, err = s.adm.ElectLeaders(ctx, kind, chosen...)
+			rows, err = s.Admin.ElectLeaders(ctx, kind, chosen...)
 			chosen = changed(rows)
 		} else {
-			fmt.Fprintln(io.err, "ottla: nothing was changed: add --execute to elect leaders for these partitions")
+			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to elect leaders for these partitions")
 			chosen = slices.DeleteFunc(chosen, func(tp admin.TopicPartition) bool {
 				return c.Unclean && now[tp].Leader >= 0 || slices.Index(now[tp].Replicas, now[tp].Leader) == 0
 			})
 		}
-		t := newTable("topic", "partition", "old_leader", "replicas")
+		t := NewTable("topic", "partition", "old_leader", "replicas")
 		for _, tp := range chosen {
-			t.add(tp.Topic, tp.Partition, known(now[tp].Leader), now[tp].Replicas)
+			t.Add(tp.Topic, tp.Partition, NilIfNegative(now[tp].Leader), now[tp].Replicas)
 		}
-		return printed(t.print(io.out, c.Output), err)
+		return WorkOrPrintError(t.Print(io.Out, c.Output), err)
 	})
 }
 
@@ -58,8 +58,8 @@ func changed(rows []admin.ChangedPartition) (all []admin.TopicPartition) {
 }
 
 // choosePartitions returns the partitions that arguments such as orders or orders:0,3 name, and their state. No argument means all.
-func choosePartitions(ctx context.Context, s *session, args []string) (chosen []admin.TopicPartition, now map[admin.TopicPartition]admin.Partition, err error) {
-	topics, err := s.adm.ListTopics(ctx)
+func choosePartitions(ctx context.Context, s *Session, args []string) (chosen []admin.TopicPartition, now map[admin.TopicPartition]admin.Partition, err error) {
+	topics, err := s.Admin.ListTopics(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -73,13 +73,13 @@ func choosePartitions(ctx context.Context, s *session, args []string) (chosen []
 		}
 	}
 	for _, arg := range args {
-		some, _, err := topicOrPartitions(arg)
+		some, _, err := ParseTopicPartitions(arg)
 		if err != nil {
-			return nil, nil, usageError(fmt.Errorf("%s: %w", arg, err))
+			return nil, nil, UsageError(fmt.Errorf("%s: %w", arg, err))
 		}
 		topic, _, _ := strings.Cut(arg, ":")
 		if _, exists := now[admin.TopicPartition{Topic: topic}]; !exists {
-			return nil, nil, s.topicError(ctx, topic, errcode.UnknownTopicOrPartition)
+			return nil, nil, s.TopicError(ctx, topic, errcode.UnknownTopicOrPartition)
 		}
 		for _, tp := range some {
 			if _, exists := now[tp]; !exists {

@@ -9,8 +9,8 @@ import (
 
 // topicsEnsureCmd creates and changes topics so that they are all alike.
 type topicsEnsureCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Topics     []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
 	Partitions int               `short:"p" help:"Have at least this many partitions. Adding partitions moves keys to other partitions. (Default: what an existing topic has, or the broker's num.partitions.)"`
 	Replicas   int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition of a new topic. An existing topic keeps its own. (Default: the broker's default.replication.factor.)"`
@@ -28,18 +28,18 @@ Example: ottla topics ensure orders:6 payments:3 --config retention.ms=86400000 
 }
 
 // Run prints a row for each topic. Errors go to stderr.
-func (c *topicsEnsureCmd) Run(ctx context.Context, io streams) error {
+func (c *topicsEnsureCmd) Run(ctx context.Context, io Streams) error {
 	topics, err := newTopics(c.Topics, admin.NewTopic{Partitions: c.Partitions, Replicas: c.Replicas, Configs: c.Config})
 	if err != nil {
-		return usageError(err)
+		return UsageError(err)
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		var opts []admin.EnsureOption
 		if c.DryRun {
 			opts = append(opts, admin.DryRun())
 		}
-		rows, _ := s.adm.EnsureTopics(ctx, topics, opts...) // errors are in the rows
-		t := newTable("name", "action", "changed", "left_alone")
+		rows, _ := s.Admin.EnsureTopics(ctx, topics, opts...) // errors are in the rows
+		t := NewTable("name", "action", "changed", "left_alone")
 		var errs []error
 		for _, r := range rows {
 			errs = append(errs, r.Err)
@@ -52,16 +52,16 @@ func (c *topicsEnsureCmd) Run(ctx context.Context, io streams) error {
 			case r.Err != nil:
 				continue
 			}
-			t.add(r.Name, action, settings(r.Changed, "->"), settings(r.Left, " not "))
+			t.Add(r.Name, action, settings(r.Changed, "->"), settings(r.Left, " not "))
 		}
 		var err error
-		if len(t.rows) > 0 || c.Output != "table" {
-			err = t.print(io.out, c.Output)
+		if len(t.Rows) > 0 || c.Output != "table" {
+			err = t.Print(io.Out, c.Output)
 		}
 		if c.DryRun {
-			fmt.Fprintln(io.err, "ottla: nothing was changed: leave out --dry-run to do it")
+			fmt.Fprintln(io.Err, "ottla: nothing was changed: leave out --dry-run to do it")
 		}
-		return printed(err, joinLines(errs))
+		return WorkOrPrintError(err, JoinErrors(errs))
 	})
 }
 

@@ -12,8 +12,8 @@ import (
 
 // topicsReassignCmd moves partitions between brokers.
 type topicsReassignCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3."`
 	To         []int32  `placeholder:"ID" xor:"to" help:"The brokers that get the replicas. The first one is the preferred leader."`
 	Cancel     bool     `xor:"to,wait" help:"Stop moving, and go back to the old replicas."`
@@ -22,11 +22,11 @@ type topicsReassignCmd struct {
 }
 
 // Run begins or cancels moves, or lists them.
-func (c *topicsReassignCmd) Run(ctx context.Context, io streams) error {
+func (c *topicsReassignCmd) Run(ctx context.Context, io Streams) error {
 	if (len(c.Partitions) > 0) != (len(c.To) > 0 || c.Cancel) {
-		return usageError(errors.New("topics reassign: name partitions together with --to or --cancel, such as orders:0 --to 2,3"))
+		return UsageError(errors.New("topics reassign: name partitions together with --to or --cancel, such as orders:0 --to 2,3"))
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		if len(c.Partitions) == 0 {
 			return c.list(ctx, io, s)
 		}
@@ -37,48 +37,48 @@ func (c *topicsReassignCmd) Run(ctx context.Context, io streams) error {
 		if c.Execute {
 			chosen, err = c.change(ctx, s, chosen)
 		} else {
-			fmt.Fprintln(io.err, "ottla: nothing was changed: add --execute to change these partitions")
+			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to change these partitions")
 		}
-		t := newTable("topic", "partition", "from", "to")
+		t := NewTable("topic", "partition", "from", "to")
 		for _, tp := range chosen {
-			t.add(tp.Topic, tp.Partition, now[tp].Replicas, c.To)
+			t.Add(tp.Topic, tp.Partition, now[tp].Replicas, c.To)
 		}
-		if err := printed(t.print(io.out, c.Output), err); err != nil || !c.Execute {
+		if err := WorkOrPrintError(t.Print(io.Out, c.Output), err); err != nil || !c.Execute {
 			return err
 		}
 		return c.await(ctx, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
 	})
 }
 
-func (c *topicsReassignCmd) change(ctx context.Context, s *session, chosen []admin.TopicPartition) ([]admin.TopicPartition, error) {
+func (c *topicsReassignCmd) change(ctx context.Context, s *Session, chosen []admin.TopicPartition) ([]admin.TopicPartition, error) {
 	if c.Cancel {
-		rows, err := s.adm.CancelReassignments(ctx, chosen...)
+		rows, err := s.Admin.CancelReassignments(ctx, chosen...)
 		return changed(rows), err
 	}
 	replicas := map[admin.TopicPartition][]int32{}
 	for _, tp := range chosen {
 		replicas[tp] = c.To
 	}
-	rows, err := s.adm.Reassign(ctx, replicas)
+	rows, err := s.Admin.Reassign(ctx, replicas)
 	return changed(rows), err
 }
 
-func (c *topicsReassignCmd) list(ctx context.Context, io streams, s *session) error {
-	rows, err := s.adm.ListReassignments(ctx)
-	t := newTable("topic", "partition", "replicas", "adding", "removing")
+func (c *topicsReassignCmd) list(ctx context.Context, io Streams, s *Session) error {
+	rows, err := s.Admin.ListReassignments(ctx)
+	t := NewTable("topic", "partition", "replicas", "adding", "removing")
 	for _, r := range rows {
-		t.add(r.Topic, r.Partition, r.Replicas, r.Adding, r.Removing)
+		t.Add(r.Topic, r.Partition, r.Replicas, r.Adding, r.Removing)
 	}
-	if err := printed(t.print(io.out, c.Output), err); err != nil {
+	if err := WorkOrPrintError(t.Print(io.Out, c.Output), err); err != nil {
 		return err
 	}
 	return c.await(ctx, s, func(admin.Reassignment) bool { return true })
 }
 
 // await returns, with --wait, when none of these moves runs any more.
-func (c *topicsReassignCmd) await(ctx context.Context, s *session, these func(admin.Reassignment) bool) error {
+func (c *topicsReassignCmd) await(ctx context.Context, s *Session, these func(admin.Reassignment) bool) error {
 	for c.Wait {
-		rows, err := s.adm.ListReassignments(ctx)
+		rows, err := s.Admin.ListReassignments(ctx)
 		if err != nil || !slices.ContainsFunc(rows, these) {
 			return err
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// txnsCmd are the commands about transactions; each has a file.
-type txnsCmd struct {
+// TxnsCmd are the commands about transactions; each has a file.
+type TxnsCmd struct {
 	List     txnsListCmd     `cmd:"" help:"List transactional ids."`
 	Describe txnsDescribeCmd `cmd:"" help:"Show the producers and open transactions of transactional ids."`
 	Hanging  txnsHangingCmd  `cmd:"" help:"Find transactions that never end, because no coordinator knows them."`
@@ -35,7 +35,7 @@ func (f *searchFlags) search() (admin.HangingSearch, error) {
 	}
 	out := admin.HangingSearch{Broker: f.Broker, MaxTimeout: max(most, time.Nanosecond)}
 	for _, arg := range f.Topic {
-		parts, whole, err := topicOrPartitions(arg)
+		parts, whole, err := ParseTopicPartitions(arg)
 		if err != nil {
 			return out, fmt.Errorf("--topic %s: %w", arg, err)
 		}
@@ -48,20 +48,20 @@ func (f *searchFlags) search() (admin.HangingSearch, error) {
 }
 
 // findHanging searches; topics that do not exist are told in the words of the other commands.
-func findHanging(ctx context.Context, s *session, search admin.HangingSearch) ([]admin.HangingTransaction, error) {
+func findHanging(ctx context.Context, s *Session, search admin.HangingSearch) ([]admin.HangingTransaction, error) {
 	if b := search.Broker; b != nil { // no partition would have a replica there, so nothing would hang
-		if err := s.brokerError(ctx, *b); err != nil {
+		if err := s.BrokerError(ctx, *b); err != nil {
 			return nil, err
 		}
 	}
-	rows, err := s.adm.HangingTransactions(ctx, search)
+	rows, err := s.Admin.HangingTransactions(ctx, search)
 	if errors.Is(err, errcode.UnknownTopicOrPartition) {
 		names := slices.Clone(search.Topics)
 		for _, p := range search.Partitions {
 			names = append(names, p.Topic)
 		}
-		topics, _ := s.adm.DescribeTopics(ctx, names...) // errors are in the rows
-		if missing := s.topicErrors(ctx, topics); missing != nil {
+		topics, _ := s.Admin.DescribeTopics(ctx, names...) // errors are in the rows
+		if missing := s.TopicErrors(ctx, topics); missing != nil {
 			err = missing
 		}
 	}
@@ -69,21 +69,21 @@ func findHanging(ctx context.Context, s *session, search admin.HangingSearch) ([
 }
 
 // txnError is the error of a row about a transactional id.
-func txnError(ctx context.Context, s *session, id string, err error) error {
+func txnError(ctx context.Context, s *Session, id string, err error) error {
 	if !errors.Is(err, errcode.TransactionalIdNotFound) {
 		return err
 	}
-	rows, _ := s.adm.ListTransactions(ctx, admin.TransactionFilter{})
+	rows, _ := s.Admin.ListTransactions(ctx, admin.TransactionFilter{})
 	var names []string
 	for _, t := range rows {
 		names = append(names, t.ID)
 	}
-	return notFound("transactional id", id, names, "see 'ottla txns list'", err)
+	return NotFound("transactional id", id, names, "see 'ottla txns list'", err)
 }
 
 // describeTxns describes transactional ids; those that failed are in the error, the others in the rows.
-func describeTxns(ctx context.Context, s *session, ids []string) ([]admin.Transaction, error) {
-	rows, _ := s.adm.DescribeTransactions(ctx, ids...) // errors are in the rows
+func describeTxns(ctx context.Context, s *Session, ids []string) ([]admin.Transaction, error) {
+	rows, _ := s.Admin.DescribeTransactions(ctx, ids...) // errors are in the rows
 	var errs []error
 	good := rows[:0]
 	for _, t := range rows {
@@ -93,7 +93,7 @@ func describeTxns(ctx context.Context, s *session, ids []string) ([]admin.Transa
 		}
 		good = append(good, t)
 	}
-	return good, joinLines(unique(errs))
+	return good, JoinErrors(UniqueErrors(errs))
 }
 
 // instant is a time in UTC to the millisecond, nothing for none.

@@ -13,8 +13,8 @@ import (
 
 // txnsAbortCmd ends transactions: through their coordinators by transactional id, or on one partition past any coordinator.
 type txnsAbortCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	searchFlags
 	IDs              []string `arg:"" optional:"" name:"transactional-id" help:"Abort the open transactions of these ids, and stop their producers."`
 	Hanging          bool     `xor:"what" help:"Abort all transactions that 'ottla txns hanging' finds with the same flags."`
@@ -26,16 +26,16 @@ type txnsAbortCmd struct {
 }
 
 // Run prints what there is to abort, and does it if told to. Those that fail do not keep the others.
-func (c *txnsAbortCmd) Run(ctx context.Context, io streams) error {
+func (c *txnsAbortCmd) Run(ctx context.Context, io Streams) error {
 	search, err := c.search()
 	if err == nil {
 		err = c.check(search)
 	}
 	if err != nil {
-		return usageError(fmt.Errorf("txns abort: %w", err))
+		return UsageError(fmt.Errorf("txns abort: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
-		t, failed := (*table)(nil), error(nil)
+	return c.WithSession(ctx, io, func(s *Session) error {
+		t, failed := (*Table)(nil), error(nil)
 		switch {
 		case len(c.IDs) > 0:
 			t, failed = c.byID(ctx, s)
@@ -44,14 +44,14 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io streams) error {
 		default:
 			t, failed = c.onPartitions(ctx, s, search)
 		}
-		err := t.print(io.out, c.Output)
+		err := t.Print(io.Out, c.Output)
 		switch {
-		case len(t.rows) == 0 && failed == nil:
-			fmt.Fprintln(io.err, "ottla: nothing to abort")
-		case !c.Execute && len(t.rows) > 0:
-			fmt.Fprintln(io.err, "ottla: nothing was aborted: add --execute to abort these transactions")
+		case len(t.Rows) == 0 && failed == nil:
+			fmt.Fprintln(io.Err, "ottla: nothing to abort")
+		case !c.Execute && len(t.Rows) > 0:
+			fmt.Fprintln(io.Err, "ottla: nothing was aborted: add --execute to abort these transactions")
 		}
-		return printed(err, failed)
+		return WorkOrPrintError(err, failed)
 	})
 }
 
@@ -71,9 +71,9 @@ func (c *txnsAbortCmd) check(search admin.HangingSearch) error {
 
 // byID has coordinators abort what is open under ids. An id without an open transaction stays as it is, and so does one whose
 // transaction is at its end.
-func (c *txnsAbortCmd) byID(ctx context.Context, s *session) (*table, error) {
+func (c *txnsAbortCmd) byID(ctx context.Context, s *Session) (*Table, error) {
 	rows, err := describeTxns(ctx, s, c.IDs)
-	t, errs := newTable("transactional_id", "state", "producer_id", "epoch", "partitions", "aborted"), []error{err}
+	t, errs := NewTable("transactional_id", "state", "producer_id", "epoch", "partitions", "aborted"), []error{err}
 	for _, r := range rows {
 		if r.State != admin.TransactionOngoing {
 			errs = append(errs, fmt.Errorf("transactional id '%s' has no open transaction: its state is %s", r.ID, r.State))
@@ -81,17 +81,17 @@ func (c *txnsAbortCmd) byID(ctx context.Context, s *session) (*table, error) {
 		}
 		aborted := false
 		if c.Execute {
-			err := s.adm.ForceTerminateTransaction(ctx, r.ID)
+			err := s.Admin.ForceTerminateTransaction(ctx, r.ID)
 			aborted, errs = err == nil, append(errs, err)
 		}
-		t.add(r.ID, string(r.State), known(r.ProducerID), known(int32(r.ProducerEpoch)), assignment(r.Partitions), aborted)
+		t.Add(r.ID, string(r.State), NilIfNegative(r.ProducerID), NilIfNegative(int32(r.ProducerEpoch)), Assignment(r.Partitions), aborted)
 	}
-	return t, joinLines(errs)
+	return t, JoinErrors(errs)
 }
 
 // onPartitions writes markers for what hangs. What a coordinator knows is left to it: a marker past it would tear the
 // transaction, whose other partitions may be committed.
-func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *session, search admin.HangingSearch) (*table, error) {
+func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *Session, search admin.HangingSearch) (*Table, error) {
 	if c.StartOffset != nil {
 		search.MaxTimeout = time.Nanosecond // it is named, so it need not be old
 	}
@@ -106,41 +106,41 @@ func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *session, search admi
 	for _, h := range rows {
 		aborted := false
 		if c.Execute {
-			err := s.adm.AbortTransaction(ctx, h.AbortSpec())
+			err := s.Admin.AbortTransaction(ctx, h.AbortSpec())
 			aborted, errs = err == nil, append(errs, err)
 		}
-		t.add(hangingCells(h, aborted)...)
+		t.Add(hangingCells(h, aborted)...)
 	}
-	return t, joinLines(errs)
+	return t, JoinErrors(errs)
 }
 
 // explainNotHanging says why what is open since an offset, if anything is, is not to be aborted past its coordinator.
-func explainNotHanging(ctx context.Context, s *session, p admin.TopicPartition, start int64) error {
-	spec, err := s.adm.FindOpenTransaction(ctx, p, start)
+func explainNotHanging(ctx context.Context, s *Session, p admin.TopicPartition, start int64) error {
+	spec, err := s.Admin.FindOpenTransaction(ctx, p, start)
 	if err != nil {
 		if errors.Is(err, errcode.UnknownTopicOrPartition) {
-			return s.topicError(ctx, p.Topic, err)
+			return s.TopicError(ctx, p.Topic, err)
 		}
 		return fmt.Errorf("%w; see 'ottla producers describe %s:%d'", err, p.Topic, p.Partition)
 	}
 	id := "ID"
-	if rows, err := s.adm.ListTransactions(ctx, admin.TransactionFilter{ProducerIDs: []int64{spec.ProducerID}}); err == nil && len(rows) > 0 {
+	if rows, err := s.Admin.ListTransactions(ctx, admin.TransactionFilter{ProducerIDs: []int64{spec.ProducerID}}); err == nil && len(rows) > 0 {
 		id = rows[0].ID
 	}
 	return fmt.Errorf("the transaction from offset %d of %v does not hang: its coordinator will end it\nottla: to abort it now, use 'ottla txns abort %s'", start, p, id)
 }
 
 // blindly writes a marker for what is named, unseen.
-func (c *txnsAbortCmd) blindly(ctx context.Context, s *session, p admin.TopicPartition) (*table, error) {
+func (c *txnsAbortCmd) blindly(ctx context.Context, s *Session, p admin.TopicPartition) (*Table, error) {
 	spec := admin.AbortSpec{TopicPartition: p, ProducerID: *c.ProducerID, ProducerEpoch: c.ProducerEpoch, CoordinatorEpoch: c.CoordinatorEpoch}
 	var err error
 	if c.Execute {
-		err = s.adm.AbortTransaction(ctx, spec)
+		err = s.Admin.AbortTransaction(ctx, spec)
 		if errors.Is(err, errcode.UnknownTopicOrPartition) {
-			err = s.topicError(ctx, p.Topic, err)
+			err = s.TopicError(ctx, p.Topic, err)
 		}
 	}
-	t := newTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "aborted")
-	t.add(p.Topic, p.Partition, spec.ProducerID, int32(spec.ProducerEpoch), spec.CoordinatorEpoch, c.Execute && err == nil)
+	t := NewTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "aborted")
+	t.Add(p.Topic, p.Partition, spec.ProducerID, int32(spec.ProducerEpoch), spec.CoordinatorEpoch, c.Execute && err == nil)
 	return t, err
 }

@@ -9,31 +9,31 @@ import (
 
 // txnsDescribeCmd prints a row for each transactional id.
 type txnsDescribeCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	IDs []string `arg:"" optional:"" name:"transactional-id" help:"Transactional ids. Default: all."`
 }
 
 // Run prints what the coordinators know of the ids.
-func (c *txnsDescribeCmd) Run(ctx context.Context, io streams) error {
-	return c.on(ctx, io, func(s *session) error {
+func (c *txnsDescribeCmd) Run(ctx context.Context, io Streams) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		ids, failed := c.IDs, error(nil)
 		if len(ids) == 0 {
 			var listed []admin.ListedTransaction
-			listed, failed = s.adm.ListTransactions(ctx, admin.TransactionFilter{})
+			listed, failed = s.Admin.ListTransactions(ctx, admin.TransactionFilter{})
 			for _, l := range listed {
 				ids = append(ids, l.ID)
 			}
 		}
 		rows, err := describeTxns(ctx, s, ids)
-		t, now := newTable("transactional_id", "state", "producer_id", "epoch", "timeout_ms", "started", "open_ms", "partitions", "coordinator"), time.Now()
+		t, now := NewTable("transactional_id", "state", "producer_id", "epoch", "timeout_ms", "started", "open_ms", "partitions", "coordinator"), time.Now()
 		for _, r := range rows {
 			open := any(nil)
 			if !r.Start.IsZero() {
 				open = r.Age(now).Milliseconds()
 			}
-			t.add(r.ID, string(r.State), known(r.ProducerID), known(int32(r.ProducerEpoch)), r.Timeout.Milliseconds(), instant(r.Start), open, assignment(r.Partitions), r.Coordinator.Addr())
+			t.Add(r.ID, string(r.State), NilIfNegative(r.ProducerID), NilIfNegative(int32(r.ProducerEpoch)), r.Timeout.Milliseconds(), instant(r.Start), open, Assignment(r.Partitions), r.Coordinator.Addr())
 		}
-		return printed(t.print(io.out, c.Output), joinLines([]error{failed, err}))
+		return WorkOrPrintError(t.Print(io.Out, c.Output), JoinErrors([]error{failed, err}))
 	})
 }

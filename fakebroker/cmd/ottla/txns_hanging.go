@@ -9,35 +9,35 @@ import (
 
 // txnsHangingCmd prints a row for each hanging transaction on a partition.
 type txnsHangingCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	searchFlags
 }
 
 // Run searches. That nothing hangs is no failure.
-func (c *txnsHangingCmd) Run(ctx context.Context, io streams) error {
+func (c *txnsHangingCmd) Run(ctx context.Context, io Streams) error {
 	search, err := c.search()
 	if err != nil {
-		return usageError(fmt.Errorf("txns hanging: %w", err))
+		return UsageError(fmt.Errorf("txns hanging: %w", err))
 	}
-	return c.on(ctx, io, func(s *session) error {
+	return c.WithSession(ctx, io, func(s *Session) error {
 		rows, err := findHanging(ctx, s, search)
 		t := hangingTable()
 		for _, h := range rows {
-			t.add(hangingCells(h)...)
+			t.Add(hangingCells(h)...)
 		}
 		if len(rows) > 0 {
-			fmt.Fprintln(io.err, "ottla: consumers with read_committed stop at these offsets: abort the transactions with 'ottla txns abort --hanging'")
+			fmt.Fprintln(io.Err, "ottla: consumers with read_committed stop at these offsets: abort the transactions with 'ottla txns abort --hanging'")
 		}
-		return printed(t.print(io.out, c.Output), err)
+		return WorkOrPrintError(t.Print(io.Out, c.Output), err)
 	})
 }
 
-func hangingTable(more ...string) *table {
-	return newTable(append([]string{"topic", "partition", "start_offset", "producer_id", "epoch", "coordinator_epoch", "transactional_id", "last_write", "idle_ms"}, more...)...)
+func hangingTable(more ...string) *Table {
+	return NewTable(append([]string{"topic", "partition", "start_offset", "producer_id", "epoch", "coordinator_epoch", "transactional_id", "last_write", "idle_ms"}, more...)...)
 }
 
 func hangingCells(h admin.HangingTransaction, more ...any) []any {
 	p := h.Producer
-	return append([]any{h.Topic, h.Partition, p.TxnStart, p.ID, int32(p.Epoch), known(p.CoordinatorEpoch), named(h.TransactionalID), instant(p.LastTimestamp), h.Idle.Milliseconds()}, more...)
+	return append([]any{h.Topic, h.Partition, p.TxnStart, p.ID, int32(p.Epoch), NilIfNegative(p.CoordinatorEpoch), NilIfEmpty(h.TransactionalID), instant(p.LastTimestamp), h.Idle.Milliseconds()}, more...)
 }

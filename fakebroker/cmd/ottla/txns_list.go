@@ -10,8 +10,8 @@ import (
 
 // txnsListCmd prints a row for each transactional id.
 type txnsListCmd struct {
-	connection
-	output
+	Connection
+	OutputFlag
 	State      []string `placeholder:"STATE" help:"Show only ids in one of these states, such as Ongoing or PrepareCommit."`
 	ProducerID []int64  `name:"producer-id" placeholder:"N" help:"Show only ids with these producer ids."`
 	LongerThan string   `aliases:"duration-filter" placeholder:"DURATION" help:"Show only transactions that have been open for longer, such as 90s or PT5M."`
@@ -19,7 +19,7 @@ type txnsListCmd struct {
 }
 
 // Run lists transactional ids by name.
-func (c *txnsListCmd) Run(ctx context.Context, io streams) error {
+func (c *txnsListCmd) Run(ctx context.Context, io Streams) error {
 	filter := admin.TransactionFilter{ProducerIDs: c.ProducerID, Pattern: c.Pattern}
 	for _, s := range c.State {
 		filter.States = append(filter.States, admin.TransactionState(s))
@@ -27,16 +27,16 @@ func (c *txnsListCmd) Run(ctx context.Context, io streams) error {
 	if c.LongerThan != "" {
 		d, err := when.Duration(c.LongerThan)
 		if err != nil {
-			return usageError(fmt.Errorf("txns list: --longer-than: %w", err))
+			return UsageError(fmt.Errorf("txns list: --longer-than: %w", err))
 		}
 		filter.LongerThan = d
 	}
-	return c.on(ctx, io, func(s *session) error {
-		rows, err := s.adm.ListTransactions(ctx, filter)
-		t := newTable("transactional_id", "state", "producer_id", "coordinator")
+	return c.WithSession(ctx, io, func(s *Session) error {
+		rows, err := s.Admin.ListTransactions(ctx, filter)
+		t := NewTable("transactional_id", "state", "producer_id", "coordinator")
 		for _, r := range rows {
-			t.add(r.ID, string(r.State), known(r.ProducerID), r.Coordinator)
+			t.Add(r.ID, string(r.State), NilIfNegative(r.ProducerID), r.Coordinator)
 		}
-		return printed(t.print(io.out, c.Output), err)
+		return WorkOrPrintError(t.Print(io.Out, c.Output), err)
 	})
 }

@@ -13,11 +13,11 @@ const kafkaVersion = "4.4.0"
 type versionCmd struct{}
 
 // Run prints one line: own version, Kafka's, Go's.
-func (versionCmd) Run(io streams) error {
+func (versionCmd) Run(io Streams) error {
 	own := "devel"
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		own = info.Main.Version
 	}
-	_, err := fmt.Fprintf(io.out, "ottla %s (Apache Kafka %s protocol, %s)\n", own, kafkaVersion, runtime.Version())
+	_, err := fmt.Fprintf(io.Out, "ottla %s (Apache Kafka %s protocol, %s)\n", own, kafkaVersion, runtime.Version())
 	return err
 }
