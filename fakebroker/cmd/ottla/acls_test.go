@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func TestACLsAreSetCheckedAndDeleted(t *testing.T) {
@@ -19,12 +20,12 @@ func TestACLsAreSetCheckedAndDeleted(t *testing.T) {
 
 	require.Equal(t, "ALLOWED  BECAUSE\ntrue     ALLOW User:alice READ TOPIC orders-*\n", succeeds(t, "acls", "check", "alice", "describe", "topic:orders-eu"))
 	code, out, errs := typed(t, "", "acls", "check", "alice", "write", "topic:orders-eu", "--host", "10.1.1.1")
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Equal(t, "ALLOWED  BECAUSE\nfalse    DENY User:* WRITE TOPIC orders-eu from 10.0.0.0/8\n", out)
 	require.Contains(t, errs, "no: User:alice may not WRITE TOPIC orders-eu, unless super.users has it")
-	require.Contains(t, fails(t, ExitFailed, "acls", "check", "alice", "read", "group:billing"), "no: ")
-	require.Contains(t, fails(t, ExitUsage, "acls", "check", "alice", "fly", "topic:orders"), `"fly" is no operation of Kafka`)
-	require.Contains(t, fails(t, ExitUsage, "acls", "check", "alice", "read", "topic:*"), "is a pattern")
+	require.Contains(t, fails(t, cli.ExitFailed, "acls", "check", "alice", "read", "group:billing"), "no: ")
+	require.Contains(t, fails(t, cli.ExitUsage, "acls", "check", "alice", "fly", "topic:orders"), `"fly" is no operation of Kafka`)
+	require.Contains(t, fails(t, cli.ExitUsage, "acls", "check", "alice", "read", "topic:*"), "is a pattern")
 
 	code, out, errs = typed(t, "", "acls", "delete", "alice", "topic:orders-*", "--operation", "read")
 	require.Zero(t, code)
@@ -41,8 +42,8 @@ func TestUsersAreSetAndDeleted(t *testing.T) {
 	code, _, errs = typed(t, "another", "users", "set", "bob", "--mechanism", "scram-sha-512")
 	require.Zero(t, code, errs)
 	golden(t, "users_list.table", succeeds(t, "users", "list"))
-	require.Contains(t, fails(t, ExitUsage, "users", "set", "carol"), "no password on stdin")
-	require.Contains(t, fails(t, ExitFailed, "users", "list", "carol"), "does not exist: carol")
+	require.Contains(t, fails(t, cli.ExitUsage, "users", "set", "carol"), "no password on stdin")
+	require.Contains(t, fails(t, cli.ExitFailed, "users", "list", "carol"), "does not exist: carol")
 	succeeds(t, "users", "delete", "alice", "--yes")
 	require.NotContains(t, succeeds(t, "user", "ls"), "alice")
 }
@@ -54,6 +55,6 @@ func TestQuotasAreSetAndDeleted(t *testing.T) {
 	succeeds(t, "quotas", "set", "connection_creation_rate=10", "--ip", "10.0.0.1")
 	golden(t, "quotas_list.table", succeeds(t, "quotas", "list"))
 	require.NotContains(t, succeeds(t, "quotas", "delete", "request_percentage", "--user", "alice"), "request_percentage")
-	require.Contains(t, fails(t, ExitUsage, "quotas", "set", "producer_byte_rate=1"), "say for whom: --user, --client or --ip")
-	require.Contains(t, fails(t, ExitFailed, "quotas", "set", "speed=1", "--user", "alice"), "Invalid configuration key speed")
+	require.Contains(t, fails(t, cli.ExitUsage, "quotas", "set", "producer_byte_rate=1"), "say for whom: --user, --client or --ip")
+	require.Contains(t, fails(t, cli.ExitFailed, "quotas", "set", "speed=1", "--user", "alice"), "Invalid configuration key speed")
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func TestClientMetrics(t *testing.T) {
@@ -11,9 +13,9 @@ func TestClientMetrics(t *testing.T) {
 	require.Equal(t, "NAME  INTERVAL  METRICS                         MATCH\nslow  10s       org.apache.kafka.producer.,com  client_id=shop.*,client_software_name=ottla\n",
 		succeeds(t, "client-metrics", "set", "slow", "--metrics", "org.apache.kafka.producer.,com", "--interval", "10s", "--match", "client_id=shop.*,client_software_name=ottla"))
 	require.Equal(t, `{"name":"slow","interval":"5m0s","metrics":["*"],"match":[]}`+"\n", succeeds(t, "client-metrics", "set", "slow", "--metrics", "*", "-o", "jsonl"))
-	require.Contains(t, fails(t, ExitFailed, "client-metrics", "set", "slow", "--metrics", "*", "--match", "client-id=a"), "did you mean client_id?")
-	require.Contains(t, fails(t, ExitFailed, "client-metrics", "set", "slow", "--metrics", "*", "--interval", "2h"), "between 100 and 3600000")
-	require.Contains(t, fails(t, ExitFailed, "client-metrics", "delete", "slwo"), "did you mean 'slow'?")
+	require.Contains(t, fails(t, cli.ExitFailed, "client-metrics", "set", "slow", "--metrics", "*", "--match", "client-id=a"), "did you mean client_id?")
+	require.Contains(t, fails(t, cli.ExitFailed, "client-metrics", "set", "slow", "--metrics", "*", "--interval", "2h"), "between 100 and 3600000")
+	require.Contains(t, fails(t, cli.ExitFailed, "client-metrics", "delete", "slwo"), "did you mean 'slow'?")
 	require.Equal(t, "NAME  INTERVAL  METRICS  MATCH\n", succeeds(t, "client-metrics", "delete", "slow"))
 }
 
@@ -45,6 +47,6 @@ func TestKafkaClientMetricsTakesOfficialFlags(t *testing.T) {
 		"needs the --name":                     {"--delete"},
 		"--list takes no --name":               {"--list", "--name", "a"},
 	} {
-		require.Contains(t, fails(t, ExitUsage, append([]string{"kafka-client-metrics"}, args...)...), says)
+		require.Contains(t, fails(t, cli.ExitUsage, append([]string{"kafka-client-metrics"}, args...)...), says)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -91,7 +92,7 @@ func typed(t *testing.T, stdin string, args ...string) (code int, stdout, stderr
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out, errs bytes.Buffer
-	code = run(ctx, args, Streams{In: strings.NewReader(stdin), Out: &out, Err: &errs})
+	code = run(ctx, args, cli.Streams{In: strings.NewReader(stdin), Out: &out, Err: &errs})
 	return code, out.String(), errs.String()
 }
 
@@ -143,7 +144,7 @@ func TestNoBrokerEndsWithThreeAndSaysWhatToDo(t *testing.T) {
 	defer held.Close()
 	addr := held.LocalAddr().String() // nobody listens there, and nobody else can while the connection has it
 	for _, args := range [][]string{{"topics", "list"}, {"groups", "lag", "g"}, {"consume", "orders"}, {"produce", "orders"}} {
-		errs := fails(t, ExitConnect, append(args, "-b", addr, "-X", "default.api.timeout.ms=250", "-X", "reconnect.backoff.ms=5")...)
+		errs := fails(t, cli.ExitConnect, append(args, "-b", addr, "-X", "default.api.timeout.ms=250", "-X", "reconnect.backoff.ms=5")...)
 		require.Contains(t, errs, "cannot connect to "+addr)
 		require.Contains(t, errs, "refused")
 		require.Contains(t, errs, "-b HOST:PORT")
@@ -158,13 +159,13 @@ func TestPropertiesComeFromAFileAndTheCommandLine(t *testing.T) {
 	t.Setenv("OTTLA_BOOTSTRAP", "")
 	require.Contains(t, succeeds(t, "topics", "list", "--command-config", file), "orders")
 
-	errs := fails(t, ExitConnect, "topics", "list", "--command-config", file, "-X",
+	errs := fails(t, cli.ExitConnect, "topics", "list", "--command-config", file, "-X",
 		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="wrong";`)
 	require.Contains(t, errs, "Authentication failed")
 	require.Contains(t, errs, "check the password of ann")
 	require.Equal(t, 1, strings.Count(errs, "\n"), errs)
 	require.NotContains(t, errs, "wrong\"")
-	require.Contains(t, fails(t, ExitUsage, "topics", "list", "-X", "boostrap.servers=x"), "did you mean bootstrap.servers?")
-	require.Contains(t, fails(t, ExitUsage, "topics", "list", "--command-config", file, "-X", "linger.msx=1"), "ottla: the properties come from "+file+" and -X")
-	require.Contains(t, fails(t, ExitUsage, "topics", "list", "--command-config", file+".missing"), saysNoSuchFile)
+	require.Contains(t, fails(t, cli.ExitUsage, "topics", "list", "-X", "boostrap.servers=x"), "did you mean bootstrap.servers?")
+	require.Contains(t, fails(t, cli.ExitUsage, "topics", "list", "--command-config", file, "-X", "linger.msx=1"), "ottla: the properties come from "+file+" and -X")
+	require.Contains(t, fails(t, cli.ExitUsage, "topics", "list", "--command-config", file+".missing"), saysNoSuchFile)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func browse(t *testing.T, address string, status int) string {
@@ -34,8 +35,8 @@ func TestConsoleNeedsATokenBeyondLoopback(t *testing.T) {
 	at, err := url.Parse(address)
 	require.NoError(t, err)
 	require.Contains(t, browse(t, "http://"+at.Host, 403), "needs its token")
-	require.Contains(t, fails(t, ExitFailed, "console", "--listen", "0.0.0.0", "--port", at.Port()), "port "+at.Port()+" for the console is taken")
-	require.Contains(t, fails(t, ExitUsage, "console", "--port", "0", "--registry", "localhost"), "is no URL")
+	require.Contains(t, fails(t, cli.ExitFailed, "console", "--listen", "0.0.0.0", "--port", at.Port()), "port "+at.Port()+" for the console is taken")
+	require.Contains(t, fails(t, cli.ExitUsage, "console", "--port", "0", "--registry", "localhost"), "is no URL")
 }
 
 func TestTheCommandThatTheConsoleCopiesSendsTheSameRecord(t *testing.T) {

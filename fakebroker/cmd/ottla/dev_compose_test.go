@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
 )
 
 // laptop is a machine outside of the network of the containers.
@@ -19,7 +20,7 @@ func laptop(host string) compose.Where {
 		"192.168.99.100": compose.Elsewhere}[host]
 }
 
-func settled(t *testing.T, environ, args []string) (*DevCmd, error) {
+func settled(t *testing.T, environ, args []string) (*serve.DevCmd, error) {
 	var c commandLine
 	_, err := kong.Must(&c, kong.Vars{"resource": ""}).Parse(append([]string{"dev"}, args...))
 	require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -185,6 +186,6 @@ func TestDevSaysWhichPortIsTaken(t *testing.T) {
 		"--port 0 --metrics 127.0.0.1:":                          {port, "the metrics", "another --metrics"},
 		"--brokers 1 --registry-port 0 --console-port 0 --port ": {port, "Kafka", "another --port, or --port 0"},
 	} {
-		require.Equal(t, fmt.Sprintf("ottla: port %s for %s is taken: stop the program that has it, or use %s\n", say...), fails(t, ExitFailed, strings.Fields("dev "+flags+port)...))
+		require.Equal(t, fmt.Sprintf("ottla: port %s for %s is taken: stop the program that has it, or use %s\n", say...), fails(t, cli.ExitFailed, strings.Fields("dev "+flags+port)...))
 	}
 }

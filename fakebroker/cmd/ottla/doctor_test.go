@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
@@ -68,7 +69,7 @@ func TestDoctorNamesTheRightProtocol(t *testing.T) {
 				require.NotContains(t, succeeds(t, args...), "WRONG")
 				continue
 			}
-			_, advice := sick(t, ExitConnect, k.Addrs()[0], properties)
+			_, advice := sick(t, cli.ExitConnect, k.Addrs()[0], properties)
 			require.Contains(t, advice, "set security.protocol="+port+" ", "%s at %s", protocol, port)
 			if strings.HasPrefix(port, "SASL") {
 				require.Contains(t, advice, "wants a SASL login (PLAIN, SCRAM-SHA-256, SCRAM-SHA-512)")
@@ -87,7 +88,7 @@ func TestDoctorExplainsRefusedLogins(t *testing.T) {
 		{"SCRAM-SHA-512", "eve", "login to ADDR failed: SASL SCRAM-SHA-512: Authentication failed", "check the password of eve (sasl.jaas.config), and that this user exists for SCRAM-SHA-512"},
 		{"SCRAM-SHA-256", "ann", "does not offer SASL SCRAM-SHA-256 here; it offers PLAIN, SCRAM-SHA-512", "set sasl.mechanism to PLAIN or SCRAM-SHA-512"},
 	} {
-		found, advice := sick(t, ExitConnect, k.Addrs()[0], append(jaas(c.mechanism, c.user, "canary"), "security.protocol=SASL_PLAINTEXT"))
+		found, advice := sick(t, cli.ExitConnect, k.Addrs()[0], append(jaas(c.mechanism, c.user, "canary"), "security.protocol=SASL_PLAINTEXT"))
 		require.Contains(t, strings.ReplaceAll(found, k.Addrs()[0], "ADDR"), c.found)
 		require.Contains(t, advice, c.advice)
 	}
@@ -123,7 +124,7 @@ func TestDoctorExplainsCertificates(t *testing.T) {
 			if c.keys != "" {
 				properties = append(properties, "ssl.keystore.location="+c.keys)
 			}
-			_, advice := sick(t, ExitConnect, k.Addrs()[0], properties)
+			_, advice := sick(t, cli.ExitConnect, k.Addrs()[0], properties)
 			for _, says := range c.advice {
 				require.Contains(t, advice, says)
 			}
@@ -136,7 +137,7 @@ func TestDoctorFindsAdvertisedAddressesThatCannotBeReached(t *testing.T) {
 	k := fakebroker.Start(t, fakebroker.AddListener(fakebroker.Listener{Addr: "127.0.0.1:0", Advertised: "kafka..internal:0"}))
 	_, port, err := net.SplitHostPort(k.Addrs()[0])
 	require.NoError(t, err)
-	found, advice := sick(t, ExitConnect, "127.0.0.1:"+port, nil)
+	found, advice := sick(t, cli.ExitConnect, "127.0.0.1:"+port, nil)
 	require.Contains(t, found, "broker 1")
 	require.Contains(t, found, "kafka..internal:"+port)
 	require.Contains(t, advice, "the name does not resolve here; broker 1 tells clients to use this address: set advertised.listeners")
@@ -156,18 +157,18 @@ func TestDoctorSeesWhatIsNoBroker(t *testing.T) {
 			defer nc.Close()
 		}
 	}()
-	found, advice := sick(t, ExitConnect, held.Addr().String(), nil)
+	found, advice := sick(t, cli.ExitConnect, held.Addr().String(), nil)
 	require.Contains(t, found, "protocol")
 	require.Contains(t, advice, "this port speaks HTTP, not Kafka")
 
 	out, err := net.Dial("tcp", held.Addr().String())
 	require.NoError(t, err)
 	defer out.Close()
-	found, advice = sick(t, ExitConnect, out.LocalAddr().String(), nil) // nobody listens there, and nobody else can while the connection has it
+	found, advice = sick(t, cli.ExitConnect, out.LocalAddr().String(), nil) // nobody listens there, and nobody else can while the connection has it
 	require.Contains(t, found, "port")
 	require.Contains(t, advice, "nothing listens on that port: the broker is not running, or the address is wrong; check bootstrap.servers")
 
-	found, advice = sick(t, ExitConnect, "no..name:9092", nil)
+	found, advice = sick(t, cli.ExitConnect, "no..name:9092", nil)
 	require.Contains(t, found, "name")
 	require.Contains(t, advice, "the name does not resolve here; check bootstrap.servers")
 }
@@ -193,7 +194,7 @@ func TestDoctorFindsMissingPermissions(t *testing.T) {
 		{"--read=secrets", "User:ann may not DESCRIBE TOPIC secrets", "ottla acls set User:ann read topic:secrets"},
 		{"--group=shipping", "User:ann may not READ GROUP shipping", "ottla acls set User:ann read group:shipping"},
 	} {
-		found, advice := sick(t, ExitFailed, k.Addrs()[0], properties, c[0])
+		found, advice := sick(t, cli.ExitFailed, k.Addrs()[0], properties, c[0])
 		require.Contains(t, found, c[1])
 		require.Contains(t, advice, c[2])
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/dump"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
@@ -21,7 +22,7 @@ type dumpLogCmd struct {
 
 // Run prints all files in the order of the command line. One that cannot be read does not keep the others from being
 // printed: the errors are told at the end, together.
-func (c *dumpLogCmd) Run(io Streams) error {
+func (c *dumpLogCmd) Run(io cli.Streams) error {
 	files, err := expandFolders(c.Files)
 	if err != nil {
 		return fmt.Errorf("dump-log: %w", err)

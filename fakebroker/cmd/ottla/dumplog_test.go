@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 // unpack puts Apache Kafka's own data folder on the disk and returns where.
@@ -88,7 +90,7 @@ func TestDumpLogVerifiesIndexes(t *testing.T) {
 	}
 	require.NotEmpty(t, broken)
 	code, out, errs := command(t, "dump-log", "--verify-index-only", broken)
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, out, "Mismatches in :"+broken)
 	require.Contains(t, errs, "does not fit its log")
 }
@@ -99,11 +101,11 @@ func TestDumpLogGoesOnBehindAFileThatItCannotRead(t *testing.T) {
 	require.NoError(t, os.WriteFile(bad, []byte("x"), 0o644))
 	good := filepath.Join(dir, "plain-0", "00000000000000000000.log")
 	code, out, errs := command(t, "dump-log", bad, good)
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, bad)
 	require.Contains(t, out, "Dumping "+good)
 
 	code, _, errs = command(t, "dump-log", filepath.Join(dir, "nothing"))
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, "no such file")
 }

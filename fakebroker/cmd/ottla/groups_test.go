@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
@@ -31,7 +32,7 @@ func TestGroupsArePrintedInEveryForm(t *testing.T) {
 	require.Contains(t, succeeds(t, "groups", "list", "--state", "stable"), "packing", "in any case")
 	require.NotContains(t, succeeds(t, "groups", "list", "--type", "Share"), "billing")
 	require.NotContains(t, succeeds(t, "groups", "lag", "billing"), "packing")
-	errs := fails(t, ExitFailed, "groups", "describe", "biling", "packing")
+	errs := fails(t, cli.ExitFailed, "groups", "describe", "biling", "packing")
 	require.Contains(t, errs, "group 'biling' does not exist; did you mean 'billing'?\nottla: see 'ottla groups list'")
 }
 
@@ -59,13 +60,13 @@ func TestOffsetsAreResetAfterALook(t *testing.T) {
 	}
 	require.Contains(t, succeeds(t, "groups", "reset-offsets", "new", "--to-latest", "--topic", "orders", "-o", "jsonl"), `"partition":2`)
 
-	errs = fails(t, ExitFailed, "groups", "reset-offsets", "packing", "--to-latest", "--execute")
+	errs = fails(t, cli.ExitFailed, "groups", "reset-offsets", "packing", "--to-latest", "--execute")
 	require.Contains(t, errs, "it is Stable with 1 members: stop its consumers")
-	require.Contains(t, fails(t, ExitFailed, "groups", "reset-offsets", "new", "--to-latest"), "name the partitions")
-	require.Contains(t, fails(t, ExitUsage, "groups", "reset-offsets", "billing"), "a place is missing")
-	require.Contains(t, fails(t, ExitUsage, "groups", "reset-offsets", "billing", "--to-latest", "--to-earliest"), "can't be used together")
-	require.Contains(t, fails(t, ExitUsage, "groups", "reset-offsets", "billing", "--by-duration", "soon"), "is not a duration")
-	require.Contains(t, fails(t, ExitUsage, "groups", "reset-offsets", "billing", "--to-latest", "--topic", "orders:x"), "expected NAME or NAME:P")
+	require.Contains(t, fails(t, cli.ExitFailed, "groups", "reset-offsets", "new", "--to-latest"), "name the partitions")
+	require.Contains(t, fails(t, cli.ExitUsage, "groups", "reset-offsets", "billing"), "a place is missing")
+	require.Contains(t, fails(t, cli.ExitUsage, "groups", "reset-offsets", "billing", "--to-latest", "--to-earliest"), "can't be used together")
+	require.Contains(t, fails(t, cli.ExitUsage, "groups", "reset-offsets", "billing", "--by-duration", "soon"), "is not a duration")
+	require.Contains(t, fails(t, cli.ExitUsage, "groups", "reset-offsets", "billing", "--to-latest", "--topic", "orders:x"), "expected NAME or NAME:P")
 }
 
 func TestGroupsAreDeletedAfterALook(t *testing.T) {
@@ -74,7 +75,7 @@ func TestGroupsAreDeletedAfterALook(t *testing.T) {
 	require.Zero(t, code, errs)
 	require.Contains(t, errs, "nothing was deleted: add --yes")
 	golden(t, "groups_delete.table", out)
-	errs = fails(t, ExitFailed, "groups", "delete", "billing", "packing", "gone", "--yes")
+	errs = fails(t, cli.ExitFailed, "groups", "delete", "billing", "packing", "gone", "--yes")
 	require.Contains(t, errs, "NON_EMPTY_GROUP")
 	require.Contains(t, errs, "'ottla groups members packing' shows them")
 	require.Contains(t, errs, "group 'gone' does not exist")

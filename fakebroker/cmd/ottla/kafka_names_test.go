@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 // The texts are those of Apache Kafka 4.4.0's tools; fakebroker/interop runs both.
@@ -41,7 +42,7 @@ func TestKafkaACLsTakesOfficialFlags(t *testing.T) {
 		"User:":                      {"--add", "--allow-principal", "a", "--topic", "t"},
 		"--consumer needs a --group": {"--add", "--allow-principal", "User:a", "--topic", "t", "--consumer"},
 	} {
-		require.Contains(t, fails(t, ExitUsage, append([]string{"kafka-acls"}, args...)...), says)
+		require.Contains(t, fails(t, cli.ExitUsage, append([]string{"kafka-acls"}, args...)...), says)
 	}
 }
 
@@ -76,7 +77,7 @@ func TestKafkaConfigsTakesOfficialFlags(t *testing.T) {
 		"--alter needs an --entity-name":         {"--alter", "--entity-type", "users", "--add-config", "producer_byte_rate=1"},
 		"--alter needs --add-config or --delete": {"--alter", "--user", "a"},
 	} {
-		errs := fails(t, ExitUsage, append([]string{"kafka-configs"}, args...)...)
+		errs := fails(t, cli.ExitUsage, append([]string{"kafka-configs"}, args...)...)
 		require.Contains(t, errs, says)
 		require.NotContains(t, errs, "canary")
 	}
@@ -90,7 +91,7 @@ func TestKafkaDelegationTokensSaysWhatIsWrong(t *testing.T) {
 		"expected base64":                 {"--expire", "--hmac", "canary!"},
 		`"ann" is no principal`:           {"--describe", "--owner-principal", "ann"},
 	} {
-		require.Contains(t, fails(t, ExitUsage, append([]string{"kafka-delegation-tokens"}, args...)...), says)
+		require.Contains(t, fails(t, cli.ExitUsage, append([]string{"kafka-delegation-tokens"}, args...)...), says)
 	}
-	require.Contains(t, fails(t, ExitFailed, "kafka-delegation-tokens", "--create", "-b", k.Addrs()[0]), "CreateDelegationToken")
+	require.Contains(t, fails(t, cli.ExitFailed, "kafka-delegation-tokens", "--create", "-b", k.Addrs()[0]), "CreateDelegationToken")
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func TestLogDirsAreShownAndPartitionsMoved(t *testing.T) {
@@ -22,9 +23,9 @@ func TestLogDirsAreShownAndPartitionsMoved(t *testing.T) {
 		code int
 		say  string
 	}{
-		{[]string{"move", "orders", "--to", "/disk2", "--broker-id", "1"}, ExitUsage, "expected NAME:P,P..., such as orders:0"},
-		{[]string{"move", "orders:1", "--to", "/x", "--broker-id", "1", "--execute"}, ExitFailed, "broker 1 has no log dir /x"},
-		{[]string{"describe", "--broker-id", "7"}, ExitFailed, "7"},
+		{[]string{"move", "orders", "--to", "/disk2", "--broker-id", "1"}, cli.ExitUsage, "expected NAME:P,P..., such as orders:0"},
+		{[]string{"move", "orders:1", "--to", "/x", "--broker-id", "1", "--execute"}, cli.ExitFailed, "broker 1 has no log dir /x"},
+		{[]string{"describe", "--broker-id", "7"}, cli.ExitFailed, "7"},
 	} {
 		code, _, errs := command(t, append([]string{"log-dirs"}, c.args...)...)
 		require.Equal(t, c.code, code, errs)

@@ -14,42 +14,51 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/doctor"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/kafkacli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/manage"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/seedtest"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/topics"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
 // commandLine is the command line; kong derives parsing and help from it.
 type commandLine struct {
-	Dev                DevCmd                `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
-	Serve              ServeCmd              `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
-	Topics             TopicsCmd             `cmd:"" help:"List, create, change and delete topics."`
-	Produce            ProduceCmd            `cmd:"" help:"Write lines or JSON records to a topic."`
-	Consume            ConsumeCmd            `cmd:"" help:"Print the records of topics."`
-	Groups             GroupsCmd             `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
-	Redrive            RedriveCmd            `cmd:"" help:"Send dead letters back to the topics that they came from."`
-	Txns               TxnsCmd               `cmd:"" help:"Show transactions, find hanging ones, abort them."`
-	Producers          ProducersCmd          `cmd:"" help:"Show who writes to a partition."`
-	LogDirs            LogDirsCmd            `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
-	Brokers            BrokersCmd            `cmd:"" help:"Show the brokers, and unregister one that is gone for good."`
-	Quorum             QuorumCmd             `cmd:"" help:"Show the controllers, add and remove them."`
-	Features           FeaturesCmd           `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
-	ACLs               ACLsCmd               `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`
-	Users              UsersCmd              `cmd:"" help:"List SCRAM users, set their passwords, delete them."`
-	Tokens             TokensCmd             `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
-	Quotas             QuotasCmd             `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
-	Registry           registryCmd           `cmd:"" help:"Run a schema registry, show its schemas, check new ones."`
-	Console            ConsoleCmd            `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
-	ClientMetrics      ClientMetricsCmd      `cmd:"" help:"Say which metrics clients push to the cluster."`
-	Doctor             DoctorCmd             `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
-	Test               TestCmd               `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`
-	DumpLog            dumpLogCmd            `cmd:"" name:"dump-log" help:"Print the files of a broker: .log .index .timeindex .txnindex .snapshot .checkpoint."`
-	KafkaACLs          KafkaACLsCmd          `cmd:"" name:"kafka-acls" hidden:"" help:"Apache Kafka's kafka-acls, with the same flags and output. 'ottla acls' is shorter."`
-	KafkaConfigs       KafkaConfigsCmd       `cmd:"" name:"kafka-configs" hidden:"" help:"Apache Kafka's kafka-configs for users, clients and addresses, with the same flags and output. 'ottla quotas' and 'ottla users' are shorter."`
-	KafkaTokens        KafkaTokensCmd        `cmd:"" name:"kafka-delegation-tokens" hidden:"" help:"Apache Kafka's kafka-delegation-tokens, with the same flags and output. 'ottla tokens' is shorter."`
-	KafkaClientMetrics KafkaClientMetricsCmd `cmd:"" name:"kafka-client-metrics" hidden:"" help:"Apache Kafka's kafka-client-metrics, with the same flags and output. 'ottla client-metrics' is shorter."`
-	KafkaShareGroups   KafkaShareGroupsCmd   `cmd:"" name:"kafka-share-groups" hidden:"" help:"Apache Kafka's kafka-share-groups, with the same flags and output. 'ottla groups' is shorter."`
-	KafkaStreamsGroups KafkaStreamsGroupsCmd `cmd:"" name:"kafka-streams-groups" hidden:"" help:"Apache Kafka's kafka-streams-groups, with the same flags and output. 'ottla groups' is shorter."`
-	KafkaShareConsumer KafkaShareConsumerCmd `cmd:"" name:"kafka-console-share-consumer" hidden:"" help:"Apache Kafka's kafka-console-share-consumer, with the same flags and output. 'ottla consume --share-group' is shorter."`
-	Version            versionCmd            `cmd:"" help:"Print the version of ottla and of the Kafka protocol."`
+	Dev                serve.DevCmd                   `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
+	Serve              serve.ServeCmd                 `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
+	Topics             topics.TopicsCmd               `cmd:"" help:"List, create, change and delete topics."`
+	Produce            records.ProduceCmd             `cmd:"" help:"Write lines or JSON records to a topic."`
+	Consume            records.ConsumeCmd             `cmd:"" help:"Print the records of topics."`
+	Groups             groups.GroupsCmd               `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
+	Redrive            records.RedriveCmd             `cmd:"" help:"Send dead letters back to the topics that they came from."`
+	Txns               manage.TxnsCmd                 `cmd:"" help:"Show transactions, find hanging ones, abort them."`
+	Producers          manage.ProducersCmd            `cmd:"" help:"Show who writes to a partition."`
+	LogDirs            manage.LogDirsCmd              `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
+	Brokers            manage.BrokersCmd              `cmd:"" help:"Show the brokers, and unregister one that is gone for good."`
+	Quorum             manage.QuorumCmd               `cmd:"" help:"Show the controllers, add and remove them."`
+	Features           manage.FeaturesCmd             `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
+	ACLs               manage.ACLsCmd                 `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`
+	Users              manage.UsersCmd                `cmd:"" help:"List SCRAM users, set their passwords, delete them."`
+	Tokens             manage.TokensCmd               `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
+	Quotas             manage.QuotasCmd               `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
+	Registry           registryCmd                    `cmd:"" help:"Run a schema registry, show its schemas, check new ones."`
+	Console            serve.ConsoleCmd               `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
+	ClientMetrics      manage.ClientMetricsCmd        `cmd:"" help:"Say which metrics clients push to the cluster."`
+	Doctor             doctor.DoctorCmd               `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
+	Test               seedtest.TestCmd               `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`
+	DumpLog            dumpLogCmd                     `cmd:"" name:"dump-log" help:"Print the files of a broker: .log .index .timeindex .txnindex .snapshot .checkpoint."`
+	KafkaACLs          kafkacli.KafkaACLsCmd          `cmd:"" name:"kafka-acls" hidden:"" help:"Apache Kafka's kafka-acls, with the same flags and output. 'ottla acls' is shorter."`
+	KafkaConfigs       kafkacli.KafkaConfigsCmd       `cmd:"" name:"kafka-configs" hidden:"" help:"Apache Kafka's kafka-configs for users, clients and addresses, with the same flags and output. 'ottla quotas' and 'ottla users' are shorter."`
+	KafkaTokens        kafkacli.KafkaTokensCmd        `cmd:"" name:"kafka-delegation-tokens" hidden:"" help:"Apache Kafka's kafka-delegation-tokens, with the same flags and output. 'ottla tokens' is shorter."`
+	KafkaClientMetrics kafkacli.KafkaClientMetricsCmd `cmd:"" name:"kafka-client-metrics" hidden:"" help:"Apache Kafka's kafka-client-metrics, with the same flags and output. 'ottla client-metrics' is shorter."`
+	KafkaShareGroups   kafkacli.KafkaShareGroupsCmd   `cmd:"" name:"kafka-share-groups" hidden:"" help:"Apache Kafka's kafka-share-groups, with the same flags and output. 'ottla groups' is shorter."`
+	KafkaStreamsGroups kafkacli.KafkaStreamsGroupsCmd `cmd:"" name:"kafka-streams-groups" hidden:"" help:"Apache Kafka's kafka-streams-groups, with the same flags and output. 'ottla groups' is shorter."`
+	KafkaShareConsumer kafkacli.KafkaShareConsumerCmd `cmd:"" name:"kafka-console-share-consumer" hidden:"" help:"Apache Kafka's kafka-console-share-consumer, with the same flags and output. 'ottla consume --share-group' is shorter."`
+	Version            versionCmd                     `cmd:"" help:"Print the version of ottla and of the Kafka protocol."`
 }
 
 // examples are a part of the first help.
@@ -63,18 +72,18 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == seeds.KeepCommand { // called by the go command, for `ottla test`
 		if err := seeds.Keep(os.Args[2:]); err != nil {
 			fmt.Fprintf(os.Stderr, "ottla: %v\n", err)
-			os.Exit(ExitFailed)
+			os.Exit(cli.ExitFailed)
 		}
 		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := run(ctx, os.Args[1:], Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	code := run(ctx, os.Args[1:], cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	stop()
 	os.Exit(code)
 }
 
 // run executes one command line and returns the exit code. It is main without the process, for tests.
-func run(ctx context.Context, args []string, io Streams) int {
+func run(ctx context.Context, args []string, io cli.Streams) int {
 	var c commandLine
 	done := -1
 	args = habits(args)
@@ -86,12 +95,12 @@ func run(ctx context.Context, args []string, io Streams) int {
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(io),
 		only(args[0]),
-		kong.Vars{"resource": ResourceHelp},
+		kong.Vars{"resource": manage.ResourceHelp},
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 	)
 	if err != nil {
 		fmt.Fprintf(io.Err, "ottla: %v\n", err)
-		return ExitFailed
+		return cli.ExitFailed
 	}
 	parser.Model.HelpFlag.Help = "Show this help."
 	parser.Model.Detail = examples
@@ -101,16 +110,16 @@ func run(ctx context.Context, args []string, io Streams) int {
 	}
 	if err != nil {
 		io.Err.Write([]byte(usage(err, args)))
-		return ExitUsage
+		return cli.ExitUsage
 	}
 	if err := parsed.Run(); err != nil {
 		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
-			return ExitInterrupted // by the user, who knows
+			return cli.ExitInterrupted // by the user, who knows
 		}
 		fmt.Fprintf(io.Err, "ottla: %v\n", err)
-		return ExitCode(err)
+		return cli.ExitCode(err)
 	}
-	return ExitOK
+	return cli.ExitOK
 }
 
 // only leaves all other commands out of the parser, if this one is a field of commandLine. Reading their flags takes as long as starting a cluster.

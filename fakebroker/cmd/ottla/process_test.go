@@ -21,15 +21,17 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
 // TestMain is the command itself when a test asks for a process of its own.
 func TestMain(m *testing.M) {
-	if os.Getenv("OTTLA_TEST_COMMAND") == "1" || os.Getenv(ChildEnv) != "" {
+	if os.Getenv("OTTLA_TEST_COMMAND") == "1" || os.Getenv(serve.ChildEnv) != "" {
 		// The hosts of compose files must not go to a name server. On Windows only the system's resolver knows
 		// localhost, which tests of serve use.
-		if runtime.GOOS != "windows" || os.Args[1] != "serve" || os.Getenv(ChildEnv) != "" {
+		if runtime.GOOS != "windows" || os.Args[1] != "serve" || os.Getenv(serve.ChildEnv) != "" {
 			refuse := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
 			net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: refuse}
 		}
@@ -146,7 +148,7 @@ func TestServeRunsSeveralBrokers(t *testing.T) {
 		s.terminate(t)
 	}
 	code, _, errs := command(t, "serve", "--port", "0", "--data", data)
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, "has the data of 3 brokers, not of 1: start as many, or use another folder")
 }
 
@@ -157,7 +159,7 @@ func TestServeSaysWhichPortIsTaken(t *testing.T) {
 	defer other.Close()
 	port := other.Addr().(*net.TCPAddr).Port
 	code, _, errs := command(t, "serve", "--brokers", "2", "--port", fmt.Sprint(port))
-	require.Equal(t, ExitConnect, code)
+	require.Equal(t, cli.ExitConnect, code)
 	require.Contains(t, errs, fmt.Sprintf("broker 1: listener PLAINTEXT: listen tcp 127.0.0.1:%d: bind: %s\nottla: another program uses this port: "+
 		"stop it, or use another --port with 2 free ones from there on", port, saysInUse))
 }
@@ -184,7 +186,7 @@ func command(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out, errs bytes.Buffer
-	code = run(ctx, args, Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
+	code = run(ctx, args, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	return code, out.String(), errs.String()
 }
 
@@ -240,7 +242,7 @@ func TestWrongUsageEndsWithTwoAndSaysWhatToWrite(t *testing.T) {
 		{[]string{"dump-log"}, `<file> ...`},
 	} {
 		code, out, errs := command(t, c.args...)
-		require.Equal(t, ExitUsage, code, "%v: %s", c.args, errs)
+		require.Equal(t, cli.ExitUsage, code, "%v: %s", c.args, errs)
 		require.Contains(t, errs, c.say, "%v", c.args)
 		require.Empty(t, out, "%v", c.args)
 	}
@@ -251,7 +253,7 @@ func TestAddressInUseEndsWithThree(t *testing.T) {
 	require.NoError(t, err)
 	defer l.Close()
 	code, out, errs := command(t, "serve", "--port", fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
-	require.Equal(t, ExitConnect, code, errs)
+	require.Equal(t, cli.ExitConnect, code, errs)
 	require.Contains(t, errs, saysInUse)
 	require.Contains(t, errs, "\nottla: another program uses this port")
 	require.Empty(t, out)
@@ -261,7 +263,7 @@ func TestFolderInUseEndsWithOne(t *testing.T) {
 	data := t.TempDir()
 	s := startServe(t, "--data", data)
 	code, out, errs := command(t, "serve", "--port", "0", "--data", data)
-	require.Equal(t, ExitFailed, code, errs)
+	require.Equal(t, cli.ExitFailed, code, errs)
 	require.Contains(t, errs, data)
 	require.Contains(t, errs, "\nottla: a broker is running on this data folder")
 	require.Empty(t, out)
@@ -272,7 +274,7 @@ func TestADataFolderThatIsNoneEndsWithOne(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	code, _, errs := command(t, "serve", "--port", "0", "--data", file)
-	require.Equal(t, ExitFailed, code, errs)
+	require.Equal(t, cli.ExitFailed, code, errs)
 	require.Contains(t, errs, file)
 	require.Contains(t, errs, "\nottla: --data needs a folder")
 
@@ -282,7 +284,7 @@ func TestADataFolderThatIsNoneEndsWithOne(t *testing.T) {
 	locked := t.TempDir()
 	require.NoError(t, os.Chmod(locked, 0))
 	code, _, errs = command(t, "serve", "--port", "0", "--data", locked)
-	require.Equal(t, ExitFailed, code, errs)
+	require.Equal(t, cli.ExitFailed, code, errs)
 	require.Contains(t, errs, locked)
 	require.Contains(t, errs, "\nottla: you may not read and write the data folder")
 }

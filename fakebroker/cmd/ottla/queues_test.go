@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 // TestAQueueFromTheShell goes through the life of a share group. fakebroker/interop holds Apache Kafka's names against its tools.
@@ -31,7 +33,7 @@ func TestAQueueFromTheShell(t *testing.T) {
 	says("kafka-share-groups --describe --group q", "q +jobs +0 +3 +1\n")
 	says("kafka-share-groups --state --list", "q +Empty\n")
 	says("kafka-share-groups --list --state stable", "STATE\n$")
-	require.Contains(t, fails(t, ExitFailed, words("kafka-streams-groups --delete --group q")...), "is of type Share")
+	require.Contains(t, fails(t, cli.ExitFailed, words("kafka-streams-groups --delete --group q")...), "is of type Share")
 	says("groups delete q --yes", "q +Empty +0 +1 +true")
 	for line, want := range map[string]string{
 		"consume jobs --ack reject":                               "needs --share-group",
@@ -42,6 +44,6 @@ func TestAQueueFromTheShell(t *testing.T) {
 		"kafka-streams-groups --delete-offsets --group q":         "name the topics",
 		"kafka-console-share-consumer --topic jobs --formatter X": "Java class",
 	} {
-		require.Contains(t, fails(t, ExitUsage, words(line)...), want)
+		require.Contains(t, fails(t, cli.ExitUsage, words(line)...), want)
 	}
 }

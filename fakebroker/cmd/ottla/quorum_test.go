@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func TestPartitionsMoveAndGetLeaders(t *testing.T) {
@@ -42,10 +43,10 @@ func TestPartitionsMoveAndGetLeaders(t *testing.T) {
 		"features set craft.version=1":            "there is no feature craft.version",
 		"features set kraft.version=2":            "only supports versions 0-1",
 	} {
-		require.Contains(t, fails(t, ExitFailed, strings.Fields(line)...), say, line)
+		require.Contains(t, fails(t, cli.ExitFailed, strings.Fields(line)...), say, line)
 	}
 	for _, line := range []string{"topics reassign orders", "topics reassign --to 1", "quorum add-voter 4 localhost", "features set kraft.version"} {
-		require.Contains(t, fails(t, ExitUsage, strings.Fields(line)...), "such as", line)
+		require.Contains(t, fails(t, cli.ExitUsage, strings.Fields(line)...), "such as", line)
 	}
 }
 

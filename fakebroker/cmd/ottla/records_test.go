@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -43,25 +45,25 @@ func TestLinesBecomeRecords(t *testing.T) {
 func TestWhatCannotBeProducedIsNamed(t *testing.T) {
 	startBroker(t, fakebroker.Topic("orders", 1), fakebroker.TopicWith(fakebroker.TopicSpec{Name: "small", Partitions: 1, Configs: map[string]string{"max.message.bytes": "200"}}))
 	code, out, errs := typed(t, "a:1\nno key\nb:2\n", "produce", "orders", "-k", ":")
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, `stdin:2: this line has no key separator ":"`)
 	require.Contains(t, out, "orders", "what came before is written")
 
 	code, _, errs = typed(t, strings.Repeat("x", 1000)+"\n", "produce", "small")
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, "stdin:1: ")
 	require.Contains(t, errs, "max.message.bytes")
 	require.Contains(t, errs, "1 records were not written")
 	code, _, errs = typed(t, `{"key":"k","valeu":"v"}`, "produce", "orders", "--input", "jsonl")
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, `unknown field "valeu"`)
 	code, _, errs = typed(t, `{"value":"v"}{"value":"w"}`, "produce", "orders", "--input", "jsonl")
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, "one record per line")
-	require.Contains(t, fails(t, ExitFailed, "produce", "orders", "no-such-file"), saysNoSuchFile)
-	require.Contains(t, fails(t, ExitUsage, "produce", "orders", "-H", "x"), "expected NAME=VALUE")
-	require.Contains(t, fails(t, ExitUsage, "produce", "orders", "-z", "rar"), "rar")
-	require.Contains(t, fails(t, ExitUsage, "produce", "orders", "--acks", "2"), "--acks")
+	require.Contains(t, fails(t, cli.ExitFailed, "produce", "orders", "no-such-file"), saysNoSuchFile)
+	require.Contains(t, fails(t, cli.ExitUsage, "produce", "orders", "-H", "x"), "expected NAME=VALUE")
+	require.Contains(t, fails(t, cli.ExitUsage, "produce", "orders", "-z", "rar"), "rar")
+	require.Contains(t, fails(t, cli.ExitUsage, "produce", "orders", "--acks", "2"), "--acks")
 }
 
 // What one cluster's records print as JSON makes the same records in another topic: nulls, bytes that are no text,
@@ -108,7 +110,7 @@ func TestConsumeStartsWhereItIsTold(t *testing.T) {
 		{"start", "abcde"}, {"end", ""}, {"-2", "de"}, {"-99", "abcde"}, {"3", "de"}, {"0:3", "de"}, {"@1700000120000", "cde"}, {"@2023-11-14T22:15:20Z", "cde"}, {"@-1h", ""},
 	} {
 		if c.where == "3" {
-			require.Contains(t, fails(t, ExitFailed, "consume", "orders", "-e", "-o", c.where), "orders-1 has offsets 0 to 0, not 3")
+			require.Contains(t, fails(t, cli.ExitFailed, "consume", "orders", "-e", "-o", c.where), "orders-1 has offsets 0 to 0, not 3")
 			c.want = "de"
 			require.Equal(t, c.want, strings.ReplaceAll(succeeds(t, "consume", "orders", "-e", "-p", "0", "-o", c.where), "\n", ""), c.where)
 			continue
@@ -117,11 +119,11 @@ func TestConsumeStartsWhereItIsTold(t *testing.T) {
 	}
 	require.Equal(t, "abcde", strings.ReplaceAll(succeeds(t, "consume", "orders", "-e"), "\n", ""), "-e alone starts at the start")
 	require.Equal(t, "ab", strings.ReplaceAll(succeeds(t, "consume", "orders", "-o", "start", "-n", "2"), "\n", ""))
-	require.Contains(t, fails(t, ExitUsage, "consume", "orders", "-o", "somewhere"), "expected start, end")
-	require.Contains(t, fails(t, ExitUsage, "consume", "orders", "-o", "start", "-o", "end"), "use only one of them")
-	require.Contains(t, fails(t, ExitUsage, "consume", "orders", "-o", "@yesterday"), "is not a time")
-	require.Contains(t, fails(t, ExitFailed, "consume", "orders", "-p", "7"), "but no partition 7")
-	require.Contains(t, fails(t, ExitFailed, "consume", "orders", "-o", "0:77"), "orders-0 has offsets 0 to 5, not 77")
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "-o", "somewhere"), "expected start, end")
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "-o", "start", "-o", "end"), "use only one of them")
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "-o", "@yesterday"), "is not a time")
+	require.Contains(t, fails(t, cli.ExitFailed, "consume", "orders", "-p", "7"), "but no partition 7")
+	require.Contains(t, fails(t, cli.ExitFailed, "consume", "orders", "-o", "0:77"), "orders-0 has offsets 0 to 5, not 77")
 }
 
 func TestRecordsArePrintedInEveryForm(t *testing.T) {
@@ -140,9 +142,9 @@ func TestRecordsArePrintedInEveryForm(t *testing.T) {
 	require.Equal(t, "orders/0/0@1700000000000 k(1)=one(3) a=1,b=2 100%\t!\x00\n",
 		succeeds(t, "consume", "orders", "-n", "1", "-o", "start", "-f", `%t/%p/%o@%T %k(%K)=%s(%S) %h 100%%\t!\x00\n`))
 	require.Equal(t, "gone -1\n", succeeds(t, "consume", "orders", "-e", "-o", "-1", "-f", `%k %S\n`))
-	require.Contains(t, fails(t, ExitUsage, "consume", "orders", "-f", "%z"), "expected %t")
-	require.Contains(t, fails(t, ExitUsage, "consume", "orders", "-f", `\x9`), "hexadecimal")
-	require.Contains(t, fails(t, ExitUsage, "consume", "orders", "-f", "%s", "-o", "json"), "-f works only with text output")
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "-f", "%z"), "expected %t")
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "-f", `\x9`), "hexadecimal")
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "-f", "%s", "-o", "json"), "-f works only with text output")
 }
 
 // An endless consume gives out what it has as it comes, and ends when the user ends it.
@@ -153,7 +155,7 @@ func TestConsumeFollowsUntilInterrupted(t *testing.T) {
 	r, w := io.Pipe()
 	ended := make(chan int, 1)
 	go func() { // ends by interrupt
-		ended <- run(ctx, []string{"consume", "orders", "-o", "start"}, Streams{In: strings.NewReader(""), Out: w, Err: io.Discard})
+		ended <- run(ctx, []string{"consume", "orders", "-o", "start"}, cli.Streams{In: strings.NewReader(""), Out: w, Err: io.Discard})
 		w.Close()
 	}()
 	for _, v := range []string{"one", "two"} {
@@ -164,7 +166,7 @@ func TestConsumeFollowsUntilInterrupted(t *testing.T) {
 		require.Equal(t, v+"\n", string(line))
 	}
 	interrupt()
-	require.Equal(t, ExitInterrupted, <-ended)
+	require.Equal(t, cli.ExitInterrupted, <-ended)
 }
 
 // A member of a group goes on where the group was, and commits what it has printed.
@@ -187,15 +189,15 @@ func TestConsumeAsAMemberOfAGroup(t *testing.T) {
 	require.Equal(t, "abcde", read("-e"), "nothing was committed")
 
 	for _, args := range [][]string{{"-o", "3"}, {"-o", "-1"}, {"-o", "0:3"}} {
-		require.Contains(t, fails(t, ExitUsage, append([]string{"consume", "orders", "-g", "billing"}, args...)...), "ottla groups reset-offsets billing")
+		require.Contains(t, fails(t, cli.ExitUsage, append([]string{"consume", "orders", "-g", "billing"}, args...)...), "ottla groups reset-offsets billing")
 	}
-	require.Contains(t, fails(t, ExitUsage, "consume", "orders", "-g", "billing", "-p", "0"), "the group assigns the partitions")
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "-g", "billing", "-p", "0"), "the group assigns the partitions")
 }
 
 // An interrupted produce does not wait until delivery.timeout.ms for a broker that cannot write, and says what was not written.
 func TestProduceEndsSoonWhenItIsInterrupted(t *testing.T) {
-	defer func(d time.Duration) { InterruptGrace = d }(InterruptGrace)
-	InterruptGrace = time.Second / 2
+	defer func(d time.Duration) { records.InterruptGrace = d }(records.InterruptGrace)
+	records.InterruptGrace = time.Second / 2
 	k := startBroker(t, fakebroker.Topic("orders", 1))
 	full := k.InjectDisk(fakebroker.DiskFault{Op: fakebroker.DiskWrite, Err: syscall.ENOSPC})
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -203,7 +205,7 @@ func TestProduceEndsSoonWhenItIsInterrupted(t *testing.T) {
 	var said bytes.Buffer
 	ended := make(chan int, 1)
 	go func() { // ends by interrupt
-		ended <- run(ctx, []string{"produce", "orders"}, Streams{In: strings.NewReader("a\nb\n"), Out: io.Discard, Err: &said})
+		ended <- run(ctx, []string{"produce", "orders"}, cli.Streams{In: strings.NewReader("a\nb\n"), Out: io.Discard, Err: &said})
 	}()
 	require.NoError(t, full.Await(t.Context(), 1))
 	interrupt()

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func TestRedriveShowsFirstAndSendsOnce(t *testing.T) {
@@ -28,8 +29,8 @@ func TestRedriveShowsFirstAndSendsOnce(t *testing.T) {
 	require.Contains(t, errs, "add --execute")
 	require.Empty(t, sent())
 
-	require.Contains(t, fails(t, ExitUsage, "redrive", "dead", "--error", "timeout"), "needs --group")
-	require.Contains(t, fails(t, ExitFailed, "redrive", "deda"), "deda")
+	require.Contains(t, fails(t, cli.ExitUsage, "redrive", "dead", "--error", "timeout"), "needs --group")
+	require.Contains(t, fails(t, cli.ExitFailed, "redrive", "deda"), "deda")
 	succeeds(t, "redrive", "dead", "--error", "timeout", "-g", "timeouts", "--execute")
 	require.Equal(t, []string{"book"}, sent())
 

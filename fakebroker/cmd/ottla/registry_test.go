@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 // startRegistry runs 'ottla registry serve' in this process, for the commands of a test.
@@ -26,12 +28,12 @@ func startSite(t *testing.T, args ...string) (url string) {
 	out, in := io.Pipe()
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, append(args, "--port", "0"), Streams{In: nil, Out: in, Err: io.Discard})
+		ended <- run(ctx, append(args, "--port", "0"), cli.Streams{In: nil, Out: in, Err: io.Discard})
 		in.Close()
 	}()
 	t.Cleanup(func() {
 		cancel()
-		require.Equal(t, ExitOK, <-ended)
+		require.Equal(t, cli.ExitOK, <-ended)
 	})
 	line := make([]byte, 100)
 	n, err := out.Read(line)
@@ -49,7 +51,7 @@ func TestRegistryChecksSchemas(t *testing.T) {
 	res.Body.Close()
 	require.Equal(t, "SUBJECT       VERSION  ID  TYPE\norders-value  1        1   AVRO\n", succeeds(t, "registry", "subjects"))
 	require.Contains(t, succeeds(t, "registry", "schema", "orders-value"), "\n  \"name\": \"Order\",\n")
-	require.Contains(t, fails(t, ExitFailed, "registry", "schema", "order"), "Subject 'order' not found")
+	require.Contains(t, fails(t, cli.ExitFailed, "registry", "schema", "order"), "Subject 'order' not found")
 
 	file := filepath.Join(t.TempDir(), "orders-value.avsc")
 	write := func(fields string) {
@@ -59,12 +61,12 @@ func TestRegistryChecksSchemas(t *testing.T) {
 	require.Contains(t, succeeds(t, "registry", "check", file), "ok ")
 	write(`{"name":"currency","type":"string"}`)
 	code, out, _ := typed(t, "", "registry", "check", file)
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, out, "accepted: add a default to 'currency'")
 }
 
 func TestNoRegistryEndsWithThreeAndSaysWhatToDo(t *testing.T) {
-	require.Contains(t, fails(t, ExitConnect, "registry", "subjects", "-r", "http://ann:secret@127.0.0.1:1"), "is it running?")
+	require.Contains(t, fails(t, cli.ExitConnect, "registry", "subjects", "-r", "http://ann:secret@127.0.0.1:1"), "is it running?")
 }
 
 // One file, as Confluent Cloud hands it out, serves the commands for the cluster and those for the registry.
@@ -83,8 +85,8 @@ func TestRegistryCommandsReadTheProperties(t *testing.T) {
 		"\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=ann:sesame\n"), 0o600))
 	succeeds(t, "topics", "list", "--command-config", file)
 	require.Contains(t, succeeds(t, "registry", "subjects", "--command-config", file), "orders-value  2        7   AVRO")
-	refused := fails(t, ExitFailed, "registry", "subjects", "--command-config", file, "-X", "basic.auth.user.info=ann:barley")
+	refused := fails(t, cli.ExitFailed, "registry", "subjects", "--command-config", file, "-X", "basic.auth.user.info=ann:barley")
 	require.Contains(t, refused, "401 Unauthorized; check the credentials")
 	require.NotContains(t, refused, "barley")
-	require.Contains(t, fails(t, ExitUsage, "registry", "subjects", "-r", "nowhere"), `--registry "nowhere" is no URL`)
+	require.Contains(t, fails(t, cli.ExitUsage, "registry", "subjects", "-r", "nowhere"), `--registry "nowhere" is no URL`)
 }

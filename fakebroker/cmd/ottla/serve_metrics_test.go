@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func TestServeHasMetricsForPrometheus(t *testing.T) {
@@ -22,5 +24,5 @@ func TestServeHasMetricsForPrometheus(t *testing.T) {
 	require.Contains(t, resp.Header.Get("Content-Type"), "version=0.0.4")
 	require.Contains(t, string(text), "\nkafka_topic_partitions{topic=\"orders\"} 3\n")
 	s.terminate(t)
-	require.Contains(t, fails(t, ExitUsage, "serve", "--metrics", "9404"), "expected HOST:PORT")
+	require.Contains(t, fails(t, cli.ExitUsage, "serve", "--metrics", "9404"), "expected HOST:PORT")
 }

@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
 )
 
 // soon repeats a command until it succeeds and prints something that matches.
@@ -29,7 +32,7 @@ func soon(t *testing.T, pattern string, args ...string) {
 }
 
 func ports(t *testing.T, n int) int {
-	r, err := ReservePorts(n)
+	r, err := serve.ReservePorts(n)
 	require.NoError(t, err)
 	t.Cleanup(r.Release)
 	return r.First
@@ -38,9 +41,9 @@ func ports(t *testing.T, n int) int {
 // Two clusters that start at the same time must not choose the same ports, although no node listens there yet.
 func TestReservedPortsAreNotChosenAgain(t *testing.T) {
 	first := ports(t, 3)
-	require.Nil(t, ReservePortsAt(first+2, 2))
-	require.Nil(t, ReservePortsAt(first-1, 2))
-	l, err := net.Listen("tcp", Loopback(first))
+	require.Nil(t, serve.ReservePortsAt(first+2, 2))
+	require.Nil(t, serve.ReservePortsAt(first-1, 2))
+	l, err := net.Listen("tcp", serve.Loopback(first))
 	require.NoError(t, err, "a node can listen there")
 	require.NoError(t, l.Close())
 }
@@ -52,9 +55,9 @@ func TestProcsSurviveAKilledNode(t *testing.T) {
 	s := startServe(t, "--procs", "--brokers", "3", "--data", data, "--topic", "orders",
 		"--config", "broker.session.timeout.ms=2000", "--config", "broker.heartbeat.interval.ms=200")
 	addrs := strings.Split(s.addr, ",")
-	_, port := SplitPort(addrs[0])
-	require.Equal(t, []string{Loopback(port), Loopback(port + 1), Loopback(port + 2)}, addrs)
-	soon(t, `(?m)^3 +\w+ +`+Loopback(port+5), "quorum", "replication", "-b", s.addr)
+	_, port := cli.SplitPort(addrs[0])
+	require.Equal(t, []string{serve.Loopback(port), serve.Loopback(port + 1), serve.Loopback(port + 2)}, addrs)
+	soon(t, `(?m)^3 +\w+ +`+serve.Loopback(port+5), "quorum", "replication", "-b", s.addr)
 	write := func(value string) {
 		code, _, errs := typed(t, value, "produce", "orders", "-b", addrs[0])
 		require.Zero(t, code, errs)
@@ -111,12 +114,12 @@ func TestProcsEndWithTheirParent(t *testing.T) {
 func TestProcsSayWhichNodeDidNotStart(t *testing.T) {
 	t.Parallel()
 	port := ports(t, 3)
-	other, err := net.Listen("tcp", Loopback(port+1))
+	other, err := net.Listen("tcp", serve.Loopback(port+1))
 	require.NoError(t, err)
 	defer other.Close()
 	s := launch(t, "serve", "--procs", "--brokers", "2", "--port", fmt.Sprint(port))
 	require.Error(t, s.cmd.Wait())
-	require.Equal(t, ExitConnect, s.cmd.ProcessState.ExitCode())
+	require.Equal(t, cli.ExitConnect, s.cmd.ProcessState.ExitCode())
 	require.Regexp(t, `(?s)node 2: .*`+regexp.QuoteMeta(saysInUse)+`.*node 2 did not start`, s.errs.String())
 }
 
@@ -131,7 +134,7 @@ func TestFromAStaticToADynamicQuorum(t *testing.T) {
 	for i := range 4 {
 		swaps = append(swaps, fmt.Sprint(9091+i), fmt.Sprint(port+i), fmt.Sprint(9191+i), fmt.Sprint(port+4+i))
 	}
-	nodes, second := map[string]*served{}, Loopback(port+1)
+	nodes, second := map[string]*served{}, serve.Loopback(port+1)
 	for _, line := range regexp.MustCompile(`//\tottla (.*)`).FindAllStringSubmatch(strings.NewReplacer(swaps...).Replace(text), -1) {
 		args := strings.Fields(line[1])
 		if args[0] != "serve" {
@@ -159,7 +162,7 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 	t.Parallel()
 	dir, port := t.TempDir(), ports(t, 3)
 	properties := func(name string, lines ...string) string {
-		lines = append(lines, "controller.listener.names=QUORUM", "controller.quorum.bootstrap.servers="+Loopback(port+1), "log.dirs="+filepath.Join(dir, name))
+		lines = append(lines, "controller.listener.names=QUORUM", "controller.quorum.bootstrap.servers="+serve.Loopback(port+1), "log.dirs="+filepath.Join(dir, name))
 		lines = append(lines, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,QUORUM:SASL_PLAINTEXT", "sasl.mechanism.controller.protocol=PLAIN",
 			"listener.name.quorum.sasl.enabled.mechanisms=PLAIN",
 			`listener.name.quorum.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="n" password="pw" user_n="pw";`)
@@ -168,15 +171,15 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		return file
 	}
-	b := launch(t, "serve", "--topic", "orders", properties("broker", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://"+Loopback(port), "metadata.log.dir="+dir+"/metadata"))
-	file := properties("controller", "process.roles=controller", "node.id=1", "listeners=QUORUM://"+Loopback(port+1))
-	c := launch(t, "serve", file, "--metrics", Loopback(port+2))
-	metrics := "http://" + Loopback(port+2) + "/metrics"
+	b := launch(t, "serve", "--topic", "orders", properties("broker", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://"+serve.Loopback(port), "metadata.log.dir="+dir+"/metadata"))
+	file := properties("controller", "process.roles=controller", "node.id=1", "listeners=QUORUM://"+serve.Loopback(port+1))
+	c := launch(t, "serve", file, "--metrics", serve.Loopback(port+2))
+	metrics := "http://" + serve.Loopback(port+2) + "/metrics"
 	line, _ := c.out.ReadString('\n')
-	require.Equal(t, "ready controller="+Loopback(port+1)+" metrics="+metrics+"\n", line, "%s", &c.errs)
+	require.Equal(t, "ready controller="+serve.Loopback(port+1)+" metrics="+metrics+"\n", line, "%s", &c.errs)
 	require.EqualValues(t, 0, produce(t, b.ready(t).addr, "orders", "one"))
 	require.Contains(t, succeeds(t, "quorum", "describe", "-o", "jsonl", "-b", b.addr), `"voters":[1],"observers":[2]`)
-	require.Contains(t, fails(t, ExitFailed, "serve", "--node-id", "3", "--port", "0", "--data", dir+"/stranger", "--join", Loopback(port+1), "--log-level", "error",
+	require.Contains(t, fails(t, cli.ExitFailed, "serve", "--node-id", "3", "--port", "0", "--data", dir+"/stranger", "--join", serve.Loopback(port+1), "--log-level", "error",
 		"--config", "initial.broker.registration.timeout.ms=1"), "ask the controllers for the cluster id", "without a login")
 	resp, err := http.Get(metrics)
 	require.NoError(t, err)
@@ -189,7 +192,7 @@ func TestAControllerAndABrokerByTheirProperties(t *testing.T) {
 	require.DirExists(t, dir+"/metadata/__cluster_metadata-0")
 	require.NoDirExists(t, dir+"/broker/__cluster_metadata-0")
 	require.DirExists(t, dir+"/broker/orders-0")
-	require.Contains(t, fails(t, ExitFailed, "serve", file, "--config", "metadata.log.dir="+dir+"/other"),
+	require.Contains(t, fails(t, cli.ExitFailed, "serve", file, "--config", "metadata.log.dir="+dir+"/other"),
 		"set metadata.log.dir="+filepath.Join(dir, "controller"))
 }
 
@@ -205,9 +208,9 @@ func TestTheFirstNodeOfADynamicQuorumKeepsItsHostName(t *testing.T) {
 func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
 	t.Parallel()
 	port := ports(t, 2)
-	code, _, errs := command(t, "serve", "--node-id", "1", "--port", "0", "--data", t.TempDir(), "--voters", "1@"+Loopback(port)+",2@"+Loopback(port+1),
+	code, _, errs := command(t, "serve", "--node-id", "1", "--port", "0", "--data", t.TempDir(), "--voters", "1@"+serve.Loopback(port)+",2@"+serve.Loopback(port+1),
 		"--config", "initial.broker.registration.timeout.ms=50", "--config", "controller.quorum.request.timeout.ms=50")
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, "a quorum of 2 voters survives the failure of 0, as a quorum of 1 does")
 	require.Contains(t, errs, "within 50ms (initial.broker.registration.timeout.ms): most of the controllers have to run")
 }
@@ -235,8 +238,8 @@ func TestWrongFlagsOfNodes(t *testing.T) {
 		"--config zookeeper.connect=a:2181":                    "migrate to KRaft with Apache Kafka 3.9 first",
 		"--join a:1 --node-id 2 --data d --config controller.quorum.auto.join.enable=true": "is for controllers",
 	} {
-		require.Contains(t, fails(t, ExitUsage, strings.Fields("serve "+line)...), say, line)
+		require.Contains(t, fails(t, cli.ExitUsage, strings.Fields("serve "+line)...), say, line)
 	}
 	require.NoError(t, os.WriteFile("meta.properties", []byte("version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n"), 0o600))
-	require.Contains(t, fails(t, ExitFailed, "serve", "--port", "0", "--data", "."), "ZooKeeper")
+	require.Contains(t, fails(t, cli.ExitFailed, "serve", "--port", "0", "--data", "."), "ZooKeeper")
 }

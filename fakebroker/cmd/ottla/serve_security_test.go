@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
 )
 
 // What serve prints for clients is enough for them. The password comes from a file, and is printed nowhere.
@@ -35,7 +38,7 @@ func TestServeSaysHowToConnect(t *testing.T) {
 	require.Contains(t, succeeds(t, "doctor", "-b", again.addr, "--config", properties, "--write", "orders"), "User:ann may WRITE TOPIC orders")
 	bob := strings.NewReplacer("ann", "bob", "...", "canary").Replace(text)
 	require.NoError(t, os.WriteFile(properties, []byte(bob), 0o600))
-	require.Contains(t, fails(t, ExitFailed, "doctor", "-b", again.addr, "--config", properties, "--write", "orders"), "ottla acls set User:bob write topic:orders")
+	require.Contains(t, fails(t, cli.ExitFailed, "doctor", "-b", again.addr, "--config", properties, "--write", "orders"), "ottla acls set User:bob write topic:orders")
 	again.terminate(t)
 }
 
@@ -68,10 +71,10 @@ func TestServeKeepsTheMechanismsOfItsProperties(t *testing.T) {
 
 func TestServeRefusesEmptySecurity(t *testing.T) {
 	for _, flag := range []string{"--sasl", "--tls"} {
-		require.Contains(t, fails(t, ExitUsage, "serve", "--port", "0", flag, ""), "is empty: give it a value")
+		require.Contains(t, fails(t, cli.ExitUsage, "serve", "--port", "0", flag, ""), "is empty: give it a value")
 	}
-	require.Contains(t, fails(t, ExitUsage, "serve", "--port", "0", "--sasl", "@"+os.DevNull), "the file is empty")
-	require.Contains(t, fails(t, ExitUsage, "serve", "--sasl", "ann:a", "--config", "listeners=PLAINTEXT://127.0.0.1:0"), "none of the listeners asks for a login")
+	require.Contains(t, fails(t, cli.ExitUsage, "serve", "--port", "0", "--sasl", "@"+os.DevNull), "the file is empty")
+	require.Contains(t, fails(t, cli.ExitUsage, "serve", "--sasl", "ann:a", "--config", "listeners=PLAINTEXT://127.0.0.1:0"), "none of the listeners asks for a login")
 }
 
 // Records are replicated between secured processes, and no port is open to strangers.
@@ -88,8 +91,8 @@ func TestProcsAreSecured(t *testing.T) {
 	require.Zero(t, code, errs)
 	_, _, errs = typed(t, "two", as("bob", "b", "produce", "orders", "-b", s.addr)...)
 	require.Contains(t, errs, "AUTHORIZATION_FAILED")
-	_, port := SplitPort(strings.Split(s.addr, ",")[0])
-	_, out, errs := command(t, as("ann", "wrong", "doctor", "-b", Loopback(port+3))...)
+	_, port := cli.SplitPort(strings.Split(s.addr, ",")[0])
+	_, out, errs := command(t, as("ann", "wrong", "doctor", "-b", serve.Loopback(port+3))...)
 	require.Regexp(t, `WRONG +login.*SASL_AUTHENTICATION_FAILED`, out, "at the first controller: %s", errs)
 
 	s.terminate(t)

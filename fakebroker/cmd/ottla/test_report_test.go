@@ -7,12 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/seedtest"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
 func TestCtrlCKeepsTheSeedsThatHaveFailed(t *testing.T) {
 	var out strings.Builder
-	s := NewReport(&TestCmd{KeepGoing: true, Parallel: 1}, Streams{Out: &out, Err: &out})
+	s := seedtest.NewReport(&seedtest.TestCmd{KeepGoing: true, Parallel: 1}, cli.Streams{Out: &out, Err: &out})
 	for _, seed := range []uint64{7, 19, 23} {
 		s.Add(seeds.Run{Test: seeds.Test{Name: "TestShip"}, Seed: seed, Result: seeds.Result{Failed: true}})
 	}

@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/seedtest"
 )
 
 var replay = flag.Bool("replay", false, "have 'ottla test' look for the mistake in examples/replay; the standard library is compiled for it, about a minute the first time")
@@ -22,7 +25,7 @@ func TestWrongTestCommandLines(t *testing.T) {
 		{"--paralel 2", `did you mean "--parallel"?`},
 	} {
 		code, _, stderr := command(t, append([]string{"test"}, strings.Fields(c.args)...)...)
-		require.Equal(t, ExitUsage, code, c.args)
+		require.Equal(t, cli.ExitUsage, code, c.args)
 		require.Contains(t, stderr, c.say, c.args)
 	}
 }
@@ -33,10 +36,10 @@ func TestFlagsOfGoTestNeedOneDash(t *testing.T) {
 }
 
 func TestExcerptShowsWhatMatters(t *testing.T) {
-	require.Equal(t, "    one\n    two\n", Excerpt([]byte("one\ntwo\n")))
+	require.Equal(t, "    one\n    two\n", seedtest.Excerpt([]byte("one\ntwo\n")))
 
-	long := Excerpt([]byte(strings.Repeat("line\n", 100) + "the failure\n"))
-	require.Equal(t, ExcerptHead+ExcerptTail+1, strings.Count(long, "\n"))
+	long := seedtest.Excerpt([]byte(strings.Repeat("line\n", 100) + "the failure\n"))
+	require.Equal(t, seedtest.ExcerptHead+seedtest.ExcerptTail+1, strings.Count(long, "\n"))
 	require.Contains(t, long, "    ... 41 lines\n")
 	require.True(t, strings.HasSuffix(long, "    the failure\n"))
 
@@ -44,7 +47,7 @@ func TestExcerptShowsWhatMatters(t *testing.T) {
 	for i := range 20 {
 		dump += fmt.Sprintf("goroutine %d [running]:\nmain.f()\n\n", i+1)
 	}
-	require.Equal(t, "    panic: boom\n    \n    goroutine 1 [running]:\n    main.f()\n    \n    goroutine 2 [running]:\n    main.f()\n    ... and 18 other goroutines\n", Excerpt([]byte(dump)))
+	require.Equal(t, "    panic: boom\n    \n    goroutine 1 [running]:\n    main.f()\n    \n    goroutine 2 [running]:\n    main.f()\n    ... and 18 other goroutines\n", seedtest.Excerpt([]byte(dump)))
 }
 
 // The mistake of the example shows once in hundreds of runs. Seeds find it, and the printed command repeats it each time.
@@ -63,8 +66,8 @@ func findAndRepeat(t *testing.T, test, complaint string) {
 	t.Setenv("OTTLA_TEST_COMMAND", "1") // the go command calls this binary
 	failing := func(args ...string) string {
 		var stdout, stderr bytes.Buffer
-		code := run(t.Context(), append([]string{"test", "../../../examples/replay"}, args...), Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr})
-		require.Equal(t, ExitFailed, code, "%s\n%s", &stdout, &stderr)
+		code := run(t.Context(), append([]string{"test", "../../../examples/replay"}, args...), cli.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr})
+		require.Equal(t, cli.ExitFailed, code, "%s\n%s", &stdout, &stderr)
 		require.Contains(t, stdout.String(), complaint)
 		return stdout.String()
 	}

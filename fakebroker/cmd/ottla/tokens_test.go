@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func TestTokensAreCreatedRenewedAndExpired(t *testing.T) {
@@ -30,13 +31,13 @@ func TestTokensAreCreatedRenewedAndExpired(t *testing.T) {
 
 	byToken := jaas(`username="` + made.Token + `" password="` + made.HMAC + `" tokenauth="true"`)
 	succeeds(t, append([]string{"topics", "list"}, byToken...)...)
-	require.Contains(t, fails(t, ExitFailed, append([]string{"tokens", "create"}, byToken...)...), "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED")
+	require.Contains(t, fails(t, cli.ExitFailed, append([]string{"tokens", "create"}, byToken...)...), "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED")
 
 	renewed := succeeds(t, alice("renew", made.Token, "--for", "1h")...)
 	require.NotContains(t, renewed, made.Expires)
 	require.Contains(t, renewed, made.Last)
-	require.Contains(t, fails(t, ExitFailed, alice("renew", "other")...), "this login sees no token other")
-	require.Contains(t, fails(t, ExitUsage, alice("renew", made.Token, "--for", "soon")...), `"soon" is not a duration`)
+	require.Contains(t, fails(t, cli.ExitFailed, alice("renew", "other")...), "this login sees no token other")
+	require.Contains(t, fails(t, cli.ExitUsage, alice("renew", made.Token, "--for", "soon")...), `"soon" is not a duration`)
 
 	code, out, errs := typed(t, "", alice("expire", made.Token)...)
 	require.Zero(t, code)

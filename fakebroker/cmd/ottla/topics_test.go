@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 func TestTopicsArePrintedInEveryForm(t *testing.T) {
@@ -28,7 +29,7 @@ func TestTopicsAreCreatedAlteredAndDeleted(t *testing.T) {
 	k := startBroker(t, fakebroker.Topic("old", 1))
 	golden(t, "topics_create.table", succeeds(t, "topics", "create", "orders", "users", "-p", "2", "--config", "retention.ms=1000", "--config", "cleanup.policy=compact,delete"))
 	require.Contains(t, succeeds(t, "topics", "describe", "users"), "configs cleanup.policy=compact,delete retention.ms=1000")
-	require.Contains(t, fails(t, ExitFailed, "topics", "create", "old", "new"), "Topic 'old' already exists.")
+	require.Contains(t, fails(t, cli.ExitFailed, "topics", "create", "old", "new"), "Topic 'old' already exists.")
 	require.Contains(t, succeeds(t, "topics", "list"), "new", "what could be created is")
 	require.Empty(t, succeeds(t, "topics", "create", "old", "--if-not-exists"))
 	require.Contains(t, succeeds(t, "topics", "create", "only-a-test", "--dry-run"), "only-a-test")
@@ -38,10 +39,10 @@ func TestTopicsAreCreatedAlteredAndDeleted(t *testing.T) {
 	out := succeeds(t, "topics", "describe", "orders")
 	require.Contains(t, out, "partitions 4")
 	require.Contains(t, out, "configs retention.ms=5\n")
-	require.Contains(t, fails(t, ExitFailed, "topics", "alter", "orders", "-p", "1"), "INVALID_PARTITIONS")
-	require.Contains(t, fails(t, ExitUsage, "topics", "alter", "orders"), "nothing to change")
-	require.Contains(t, fails(t, ExitFailed, "topics", "alter", "orders", "--delete-config", "retention.msx"), "topic configuration 'retention.msx' does not exist; did you mean 'retention.ms'?")
-	require.Contains(t, fails(t, ExitFailed, "topics", "alter", "ordrs", "--delete-config", "retention.ms"), "topic 'ordrs' does not exist")
+	require.Contains(t, fails(t, cli.ExitFailed, "topics", "alter", "orders", "-p", "1"), "INVALID_PARTITIONS")
+	require.Contains(t, fails(t, cli.ExitUsage, "topics", "alter", "orders"), "nothing to change")
+	require.Contains(t, fails(t, cli.ExitFailed, "topics", "alter", "orders", "--delete-config", "retention.msx"), "topic configuration 'retention.msx' does not exist; did you mean 'retention.ms'?")
+	require.Contains(t, fails(t, cli.ExitFailed, "topics", "alter", "ordrs", "--delete-config", "retention.ms"), "topic 'ordrs' does not exist")
 
 	k.send(t, "orders", time.Now(), "a", "b")
 	code, plan, errs := typed(t, "", "topics", "delete", "orders", "users")
@@ -64,20 +65,20 @@ func TestTopicsAreEnsured(t *testing.T) {
 	require.Equal(t, plan, succeeds(t, ensure...), "the same table, and now it is done")
 	require.Equal(t, "NAME    ACTION  CHANGED  LEFT-ALONE\norders  none    -        partitions=4 not 2,retention.ms=1000\n", succeeds(t, "topics", "ensure", "orders", "-p", "2"))
 	golden(t, "topics_ensure.jsonl", succeeds(t, "topics", "ensure", "orders", "new", "-r", "1", "-p", "2", "-o", "jsonl"))
-	require.Contains(t, fails(t, ExitFailed, "topics", "ensure", "users", "--config", "retention.msx=1"), "INVALID_CONFIG")
+	require.Contains(t, fails(t, cli.ExitFailed, "topics", "ensure", "users", "--config", "retention.msx=1"), "INVALID_CONFIG")
 	require.Equal(t, "NAME    ACTION  CHANGED                  LEFT-ALONE\norders  change  partitions=4->6          retention.ms=1000\nlogs    create  partitions=2,replicas=1  -\n",
 		succeeds(t, "topics", "ensure", "orders:6", "logs:2"))
-	require.Contains(t, fails(t, ExitUsage, "topics", "create", "x:many"), "expected NAME or NAME:PARTITIONS")
+	require.Contains(t, fails(t, cli.ExitUsage, "topics", "create", "x:many"), "expected NAME or NAME:PARTITIONS")
 }
 
 func TestAMisspeltTopicIsAnswered(t *testing.T) {
 	startBroker(t, fakebroker.Topic("orders", 1), fakebroker.Topic("users", 1))
 	for _, args := range [][]string{{"topics", "describe", "ordrs"}, {"topics", "delete", "ordrs"}, {"topics", "alter", "ordrs", "-p", "3"}, {"produce", "ordrs"}, {"consume", "ordrs"},
 		{"groups", "reset-offsets", "g", "--to-latest", "--topic", "ordrs"}} {
-		errs := fails(t, ExitFailed, args...)
+		errs := fails(t, cli.ExitFailed, args...)
 		require.True(t, strings.HasPrefix(errs, "ottla: topic 'ordrs' does not exist; did you mean 'orders'?\nottla: create it with 'ottla topics create ordrs'"), errs)
 	}
-	require.NotContains(t, fails(t, ExitFailed, "topics", "describe", "something-else"), "did you mean")
-	out := fails(t, ExitFailed, "topics", "describe", "ordrs", "users")
+	require.NotContains(t, fails(t, cli.ExitFailed, "topics", "describe", "something-else"), "did you mean")
+	out := fails(t, cli.ExitFailed, "topics", "describe", "ordrs", "users")
 	require.Equal(t, 2, strings.Count(out, "\n"), "one line what failed, one line what to do")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 )
@@ -70,14 +71,14 @@ func TestTransactionsArePrintedInEveryForm(t *testing.T) {
 		require.Equal(t, c.ids != "", strings.Contains(out, `{"transactional_id":"`+c.ids+`"`), "%+v: %s", c, out)
 		require.Equal(t, min(len(c.ids), 1), strings.Count(out, "\n"), "%+v: %s", c, out)
 	}
-	require.Contains(t, fails(t, ExitFailed, "txns", "list", "--state", "Asleep"), "the broker does not know the state Asleep")
-	require.Contains(t, fails(t, ExitFailed, "txns", "list", "--pattern", "("), "INVALID_REGULAR_EXPRESSION")
-	require.Contains(t, fails(t, ExitUsage, "txns", "list", "--longer-than", "soon"), "is not a duration")
-	require.Contains(t, fails(t, ExitFailed, "txns", "describe", "biling", "packing"), "transactional id 'biling' does not exist; did you mean 'billing'?\nottla: see 'ottla txns list'")
-	require.Contains(t, fails(t, ExitFailed, "producers", "describe", "ordes"), "topic 'ordes' does not exist; did you mean 'orders'?")
-	require.Contains(t, fails(t, ExitFailed, "producers", "describe", "orders:7"), "orders-7: UNKNOWN_TOPIC_OR_PARTITION")
-	require.Contains(t, fails(t, ExitUsage, "producers", "describe", "orders:x"), "expected NAME or NAME:P")
-	require.Contains(t, fails(t, ExitFailed, "producers", "describe", "orders", "--broker-id", "7"), "broker 7")
+	require.Contains(t, fails(t, cli.ExitFailed, "txns", "list", "--state", "Asleep"), "the broker does not know the state Asleep")
+	require.Contains(t, fails(t, cli.ExitFailed, "txns", "list", "--pattern", "("), "INVALID_REGULAR_EXPRESSION")
+	require.Contains(t, fails(t, cli.ExitUsage, "txns", "list", "--longer-than", "soon"), "is not a duration")
+	require.Contains(t, fails(t, cli.ExitFailed, "txns", "describe", "biling", "packing"), "transactional id 'biling' does not exist; did you mean 'billing'?\nottla: see 'ottla txns list'")
+	require.Contains(t, fails(t, cli.ExitFailed, "producers", "describe", "ordes"), "topic 'ordes' does not exist; did you mean 'orders'?")
+	require.Contains(t, fails(t, cli.ExitFailed, "producers", "describe", "orders:7"), "orders-7: UNKNOWN_TOPIC_OR_PARTITION")
+	require.Contains(t, fails(t, cli.ExitUsage, "producers", "describe", "orders:x"), "expected NAME or NAME:P")
+	require.Contains(t, fails(t, cli.ExitFailed, "producers", "describe", "orders", "--broker-id", "7"), "broker 7")
 }
 
 func TestTransactionsAreAbortedAfterALook(t *testing.T) {
@@ -86,14 +87,14 @@ func TestTransactionsAreAbortedAfterALook(t *testing.T) {
 	require.Zero(t, code, errs)
 	require.Contains(t, errs, "nothing was aborted: add --execute")
 	golden(t, "txns_abort.table", out)
-	errs = fails(t, ExitFailed, "txns", "abort", "--topic", "orders:1", "--start-offset", "0", "--execute")
+	errs = fails(t, cli.ExitFailed, "txns", "abort", "--topic", "orders:1", "--start-offset", "0", "--execute")
 	require.Contains(t, errs, "the transaction from offset 0 of orders-1 does not hang")
 	require.Contains(t, errs, "'ottla txns abort packing'")
 	found, err := k.Transaction(t.Context(), "packing")
 	require.NoError(t, err)
 	require.Equal(t, fakebroker.TransactionOngoing, found.State, "until now nothing was done")
 
-	errs = fails(t, ExitFailed, "txns", "abort", "packing", "billing", "nobody", "--execute")
+	errs = fails(t, cli.ExitFailed, "txns", "abort", "packing", "billing", "nobody", "--execute")
 	require.Contains(t, errs, "transactional id 'billing' has no open transaction: its state is CompleteCommit")
 	require.Contains(t, errs, "transactional id 'nobody' does not exist")
 	fenced := (*txn.FencedError)(nil)
@@ -114,9 +115,9 @@ func TestTransactionsAreAbortedAfterALook(t *testing.T) {
 		{"can't be used together", []string{"--hanging", "--producer-id", "3"}},
 		{"is not a duration", []string{"--hanging", "--max-transaction-timeout", "soon"}},
 	} {
-		require.Contains(t, fails(t, ExitUsage, append([]string{"txns", "abort"}, c.args...)...), c.say)
+		require.Contains(t, fails(t, cli.ExitUsage, append([]string{"txns", "abort"}, c.args...)...), c.say)
 	}
-	errs = fails(t, ExitFailed, "txns", "abort", "--topic", "orders:0", "--start-offset", "9")
+	errs = fails(t, cli.ExitFailed, "txns", "abort", "--topic", "orders:0", "--start-offset", "9")
 	require.Contains(t, errs, "no transaction is open since offset 9 of orders-0; see 'ottla producers describe orders:0'")
 }
 
@@ -136,9 +137,9 @@ func TestHangingTransactionsAreAbortedAfterALook(t *testing.T) {
 	require.NotContains(t, succeeds(t, "txns", "hanging", "--topic", "orders:0,1"), "payments")
 	require.NotContains(t, succeeds(t, "txns", "hanging", "--broker-id", "1", "--topic", "payments"), "orders")
 	require.NotContains(t, succeeds(t, "txns", "hanging", "--max-transaction-timeout", "876000h"), "orders")
-	require.Contains(t, fails(t, ExitFailed, "txns", "hanging", "--topic", "ordes"), "did you mean 'orders'?")
-	require.Contains(t, fails(t, ExitFailed, "txns", "hanging", "--broker-id", "7"), "--broker-id 7: no such broker, the cluster has 1")
-	require.Contains(t, fails(t, ExitUsage, "txns", "hanging", "--topic", "orders:x"), "expected NAME or NAME:P")
+	require.Contains(t, fails(t, cli.ExitFailed, "txns", "hanging", "--topic", "ordes"), "did you mean 'orders'?")
+	require.Contains(t, fails(t, cli.ExitFailed, "txns", "hanging", "--broker-id", "7"), "--broker-id 7: no such broker, the cluster has 1")
+	require.Contains(t, fails(t, cli.ExitUsage, "txns", "hanging", "--topic", "orders:x"), "expected NAME or NAME:P")
 
 	_, out, errs := typed(t, "", "txns", "abort", "--hanging", "-o", "jsonl")
 	require.Contains(t, errs, "nothing was aborted: add --execute")
@@ -162,7 +163,7 @@ func TestProduceInOneTransaction(t *testing.T) {
 	require.Zero(t, code, errs)
 	require.Equal(t, `{"topic":"orders","partition":0,"records":2,"first_offset":0,"last_offset":1}`+"\n", out)
 	code, out, errs = typed(t, "z:3\nno key\n", "produce", "orders", "-k", ":", "--txn-id", "shop", "-o", "jsonl")
-	require.Equal(t, ExitFailed, code)
+	require.Equal(t, cli.ExitFailed, code)
 	require.Contains(t, errs, "stdin:2: this line has no key separator")
 	require.Contains(t, errs, "the transaction was aborted: nothing was written")
 	require.Empty(t, out)
@@ -177,6 +178,6 @@ func TestProduceInOneTransaction(t *testing.T) {
 	require.Zero(t, code, errs)
 	require.Contains(t, succeeds(t, "txns", "describe", "till", "-o", "jsonl"), `"timeout_ms":9000`)
 	code, _, errs = typed(t, "x\n", "produce", "orders", "--txn-id", "till", "--acks", "1")
-	require.Equal(t, ExitUsage, code, errs)
+	require.Equal(t, cli.ExitUsage, code, errs)
 	require.Contains(t, errs, "acks")
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 // kafkaVersion is the release whose protocol definitions, defaults and answers this build follows.
@@ -13,7 +15,7 @@ const kafkaVersion = "4.4.0"
 type versionCmd struct{}
 
 // Run prints one line: own version, Kafka's, Go's.
-func (versionCmd) Run(io Streams) error {
+func (versionCmd) Run(io cli.Streams) error {
 	own := "devel"
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		own = info.Main.Version

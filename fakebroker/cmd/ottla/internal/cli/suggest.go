@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// unknownName is the error about something that does not exist, with what was probably meant and what to do.
+type unknownName struct {
+	kind, name, meant, todo string
+	err                     error
+}
+
+// NotFound reports that there is no such name. It suggests the closest of the existing ones, and adds advice.
+func NotFound(kind, name string, existing []string, advice string, cause error) error {
+	return &unknownName{kind, name, Nearest(name, existing), advice, cause}
+}
+
+func (e *unknownName) Error() string {
+	text := fmt.Sprintf("%s '%s' does not exist", e.kind, e.name)
+	if e.meant != "" {
+		text += fmt.Sprintf("; did you mean '%s'?", e.meant)
+	}
+	if e.todo != "" {
+		text += "\nottla: " + e.todo
+	}
+	return text
+}
+
+func (e *unknownName) Unwrap() error { return e.err }
+
+// TopicError is the error of a row about a topic, in better words if the topic does not exist.
+func (s *Session) TopicError(ctx context.Context, topic string, err error) error {
+	if !errors.Is(err, errcode.UnknownTopicOrPartition) {
+		return err
+	}
+	rows, _ := s.Admin.ListTopics(ctx)
+	var names []string
+	for _, t := range rows {
+		if t.Name == topic {
+			return err // it is the partition that is missing
+		}
+		names = append(names, t.Name)
+	}
+	return NotFound("topic", topic, names, fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err)
+}
+
+// TopicErrors does so for all rows.
+func (s *Session) TopicErrors(ctx context.Context, rows []admin.Topic) error {
+	var errs []error
+	for _, t := range rows {
+		if t.Err != nil {
+			errs = append(errs, s.TopicError(ctx, t.Name, t.Err))
+		}
+	}
+	return JoinErrors(errs)
+}
+
+// GroupError is the error of a row about a group.
+func (s *Session) GroupError(ctx context.Context, group string, err error) error {
+	if !errors.Is(err, errcode.GroupIdNotFound) {
+		return err
+	}
+	rows, _ := s.Admin.ListGroups(ctx, admin.GroupFilter{})
+	var names []string
+	for _, g := range rows {
+		names = append(names, g.ID)
+	}
+	return NotFound("group", group, names, "see 'ottla groups list'", err)
+}
+
+// Nearest is the name that needs the fewest changes to become the given one, if a third of the letters are enough.
+func Nearest(name string, names []string) string {
+	best, distance := "", len(name)/3+2
+	for _, n := range names {
+		if d := config.Distance(strings.ToLower(name), strings.ToLower(n), distance); d < distance {
+			best, distance = n, d
+		}
+	}
+	return best
+}
+
+// BrokerError tells that a broker does not exist.
+func (s *Session) BrokerError(ctx context.Context, id int32) error {
+	cluster, err := s.Admin.DescribeCluster(ctx)
+	if err != nil {
+		return err
+	}
+	var ids []string
+	for _, b := range cluster.Brokers {
+		if b.ID == id {
+			return nil
+		}
+		ids = append(ids, fmt.Sprint(b.ID))
+	}
+	return fmt.Errorf("--broker-id %d: no such broker, the cluster has %s", id, strings.Join(ids, ", "))
+}

@@ -1,0 +1,201 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"reflect"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/ottla-kafka/ottla/admin"
+)
+
+// OutputFlag is the flag of commands that print rows.
+type OutputFlag struct {
+	Output string `short:"o" default:"table" enum:"table,json,jsonl" help:"Print a table, json (one array) or jsonl (one object per line)."`
+}
+
+// Table is rows under names. The names are JSON keys, and in capitals the heads of the columns, so that all forms of output
+// say the same. A cell is a string, number, bool, list or nil.
+type Table struct {
+	Columns []string
+	Rows    [][]any
+}
+
+func NewTable(columns ...string) *Table { return &Table{Columns: columns} }
+
+func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
+
+// print writes the table in the form asked for.
+func (t *Table) Print(w io.Writer, form string) error {
+	switch form {
+	case "json":
+		return t.printArray(w)
+	case "jsonl":
+		for _, row := range t.Rows {
+			if _, err := fmt.Fprintf(w, "%s\n", t.Object(row)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return t.printTable(w)
+}
+
+func (t *Table) printArray(w io.Writer) error {
+	var b strings.Builder
+	b.WriteString("[")
+	for i, row := range t.Rows {
+		if i > 0 {
+			b.WriteString(",")
+		}
+		b.WriteString("\n  ")
+		b.Write(t.Object(row))
+	}
+	if len(t.Rows) > 0 {
+		b.WriteString("\n")
+	}
+	b.WriteString("]\n")
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// object is a row with its keys in the order of the columns, which maps would not keep.
+func (t *Table) Object(row []any) []byte {
+	b := []byte("{")
+	for i, cell := range row {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = append(append(append(b, JSON(t.Columns[i])...), ':'), JSON(cell)...)
+	}
+	return append(b, '}')
+}
+
+// JSON is JSON without the escapes that only HTML needs.
+func JSON(v any) []byte {
+	if _, own := v.(json.Marshaler); own {
+		// it says itself what nothing is
+	} else if v := reflect.ValueOf(v); v.Kind() == reflect.Slice && v.IsNil() {
+		return []byte("[]") // an empty list, however it came about
+	}
+	var b strings.Builder
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
+		panic(fmt.Sprintf("ottla: a cell of type %T is no JSON: %v", v, err))
+	}
+	return []byte(strings.TrimSuffix(b.String(), "\n"))
+}
+
+func (t *Table) printTable(w io.Writer) error {
+	var b strings.Builder
+	tab := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	heads := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
+		heads[i] = strings.ToUpper(strings.ReplaceAll(c, "_", "-"))
+	}
+	fmt.Fprintln(tab, strings.Join(heads, "\t"))
+	for _, row := range t.Rows {
+		cells := make([]string, len(row))
+		for i, cell := range row {
+			cells[i] = CellText(cell)
+		}
+		fmt.Fprintln(tab, strings.Join(cells, "\t"))
+	}
+	tab.Flush()
+	for line := range strings.Lines(b.String()) { // no blanks behind a short last cell
+		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CellText is a cell for people: a dash for nothing, lists with commas, and no character that would break the table.
+func CellText(cell any) string {
+	v := reflect.ValueOf(cell)
+	if a, ok := cell.(Assignment); ok {
+		cell, v = a.String(), reflect.ValueOf(a.String())
+	}
+	if f, ok := cell.(float64); ok { // 1000000, not 1e+06
+		return strconv.FormatFloat(f, 'f', -1, 64)
+	}
+	switch {
+	case cell == nil || v.Kind() == reflect.Slice && v.Len() == 0 || v.Kind() == reflect.String && v.Len() == 0:
+		return "-"
+	case v.Kind() == reflect.Slice:
+		words := make([]string, v.Len())
+		for i := range words {
+			words[i] = CellText(v.Index(i).Interface())
+		}
+		return strings.Join(words, ",")
+	}
+	return strings.Map(func(r rune) rune {
+		if r < ' ' || r == 0x7f {
+			return '\uFFFD'
+		}
+		return r
+	}, fmt.Sprint(cell))
+}
+
+// NilIfNegative is a number that may not be: then nothing.
+func NilIfNegative[T int | int32 | int64](n T) any {
+	if n < 0 {
+		return nil
+	}
+	return n
+}
+
+// NilIfEmpty is a text that may not be: then nothing.
+func NilIfEmpty[T ~string](s T) any {
+	if s == "" {
+		return nil
+	}
+	return string(s)
+}
+
+// Assignment is a list of partitions by topic and number: for people orders:0-3,7, in JSON {"orders":[0,1,2,3,7]}.
+type Assignment []admin.TopicPartition
+
+// MarshalJSON implements json.Marshaler.
+func (a Assignment) MarshalJSON() ([]byte, error) {
+	topics := map[string][]int32{}
+	for _, tp := range a {
+		topics[tp.Topic] = append(topics[tp.Topic], tp.Partition)
+	}
+	return json.Marshal(topics)
+}
+
+// String puts partitions that follow each other together.
+func (a Assignment) String() string {
+	var out []string
+	for i := 0; i < len(a); {
+		topic := a[i].Topic
+		var parts []string
+		for i < len(a) && a[i].Topic == topic {
+			first := a[i].Partition
+			last := first
+			for i++; i < len(a) && a[i].Topic == topic && a[i].Partition == last+1; i++ {
+				last++
+			}
+			if first == last {
+				parts = append(parts, fmt.Sprint(first))
+			} else {
+				parts = append(parts, fmt.Sprintf("%d-%d", first, last))
+			}
+		}
+		out = append(out, topic+":"+strings.Join(parts, ","))
+	}
+	return strings.Join(out, " ")
+}
+
+// Count is a number with its noun.
+func Count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

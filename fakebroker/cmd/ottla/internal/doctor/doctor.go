@@ -1,0 +1,184 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// DoctorCmd connects step by step and says what is wrong.
+type DoctorCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Config string   `placeholder:"FILE" help:"The same as --command-config."`
+	Read   []string `placeholder:"TOPIC" help:"Also check that you may read this topic (may be repeated)."`
+	Write  []string `placeholder:"TOPIC" help:"Also check that you may write to this topic (may be repeated)."`
+	Group  []string `short:"g" placeholder:"ID" help:"Also check that you may join this consumer group (may be repeated)."`
+}
+
+// finding is what one step found out. The first one with an error is the last.
+type finding struct {
+	step, found string
+	err         error
+	advice      string
+	code        int // for the end of the command; ExitConnect if zero
+}
+
+// visit is one run of the doctor.
+type visit struct {
+	cmd       *DoctorCmd
+	io        cli.Streams
+	cl        *client.Client
+	principal string // who the client is for the brokers
+	rows      *cli.Table
+}
+
+// Run checks each address of the command line, then the brokers that they name, then permissions.
+func (c *DoctorCmd) Run(ctx context.Context, io cli.Streams) error {
+	if c.Config != "" {
+		c.CommandConfig = c.Config
+	}
+	s, _, err := c.Prepare(client.NopObserver{})
+	if err != nil {
+		return err
+	}
+	defer s.Close(ctx)
+	v := &visit{cmd: c, io: io, cl: s.Client, rows: cli.NewTable("step", "ok", "found", "advice")}
+	err = v.examine(ctx, s)
+	if c.Output != "table" {
+		err = errors.Join(v.rows.Print(io.Out, c.Output), err)
+	}
+	return err
+}
+
+func (v *visit) examine(ctx context.Context, s *cli.Session) error {
+	for i := range v.cl.Config().Seeds {
+		if err := v.seed(ctx, int32(-1-i)); err != nil {
+			return err
+		}
+	}
+	top, err := v.cl.AwaitTopics(ctx)
+	if err != nil {
+		return v.failed("metadata", err)
+	}
+	for _, n := range top.Nodes() {
+		if err := v.advertised(ctx, n); err != nil {
+			return err
+		}
+	}
+	return v.permissions(ctx, s)
+}
+
+// say prints a finding, and returns the error that ends the command if it is a bad one.
+func (v *visit) say(f finding) error {
+	sick := f.err != nil
+	if sick {
+		f.found = strings.ReplaceAll(f.err.Error(), "; hint: "+f.advice, "")
+	}
+	v.rows.Add(f.step, !sick, f.found, cli.NilIfEmpty(f.advice))
+	if v.cmd.Output == "table" {
+		word := "ok"
+		if sick {
+			word = "WRONG"
+		}
+		fmt.Fprintf(v.io.Out, "%-6s %-12s %s\n", word, f.step, cli.CellText(f.found))
+	}
+	if !sick {
+		return nil
+	}
+	if f.advice == "" {
+		f.advice = "the cause is above: " + f.step
+	}
+	return cli.WithExitCode(cmp.Or(f.code, cli.ExitConnect), errors.New(f.advice))
+}
+
+func (v *visit) ok(step, format string, args ...any) error {
+	return v.say(finding{step: step, found: fmt.Sprintf(format, args...)})
+}
+
+// failed puts what the client says about an error into words. The client has the advice, too.
+func (v *visit) failed(step string, err error) error {
+	f := finding{step: step, err: err}
+	if op := (*client.OpError)(nil); errors.As(err, &op) {
+		f.advice = op.Hint
+		if op.Op == "Diagnose" {
+			f.err = op.Err
+		}
+	}
+	return v.say(f)
+}
+
+// diagnose is Client.Diagnose, not in silence.
+func (v *visit) diagnose(ctx context.Context, broker int32) (d client.Diagnosis, err error) {
+	done := make(chan struct{})
+	go func() { // ends with the diagnosis, which has a limit
+		defer close(done)
+		d, err = v.cl.Diagnose(ctx, broker)
+	}()
+	select {
+	case <-done:
+		return d, err
+	case <-time.After(cli.NoticeDelay):
+		fmt.Fprintf(v.io.Err, "ottla: still waiting for %s\n", v.cl.BrokerName(broker))
+	}
+	<-done
+	return d, err
+}
+
+// seed checks an address of the command line.
+func (v *visit) seed(ctx context.Context, broker int32) error {
+	addr := v.cl.Config().Seeds[-1-broker]
+	host, _, _ := net.SplitHostPort(addr)
+	if net.ParseIP(host) == nil {
+		if ips, err := net.DefaultResolver.LookupHost(ctx, host); err == nil { // else the diagnosis says it
+			v.ok("name", "%s is %s", host, strings.Join(ips, " and "))
+		}
+	}
+	d, err := v.diagnose(ctx, broker)
+	if d.Connect == 0 {
+		if errors.As(err, new(*net.DNSError)) {
+			return v.failed("name", err)
+		}
+		return v.failed("port", err)
+	}
+	v.ok("port", "%s takes connections (%s)", addr, short(d.Connect))
+	security := v.cl.Config().Security
+	if security.UsesTLS() {
+		if d.TLS == nil {
+			return v.failed("TLS", err)
+		}
+		v.ok("TLS", "%s (%s)", tlsText(d.TLS, time.Now()), short(d.Encrypt))
+	}
+	if d.Login == 0 {
+		if errors.Is(err, client.ErrAuth) {
+			return v.failed("login", err)
+		}
+		return v.failed("protocol", err)
+	}
+	v.ok("protocol", "%s; the broker is like Apache Kafka %s", security, d.Release)
+	if err != nil {
+		return v.failed("login", err)
+	}
+	v.principal = principalOf(d, v.cl.Config())
+	if security.UsesSASL() {
+		v.ok("login", "%s by %s (%s); this port takes %s", v.principal, v.cl.Config().SASL.Name(), short(d.Login), strings.Join(d.Mechanisms, ", "))
+	}
+	return v.ok("metadata", "cluster %s with %s (%s)", d.ClusterID, cli.Count(len(d.Brokers), "broker"), short(d.Metadata))
+}
+
+// advertised checks the address that a broker tells clients to use.
+func (v *visit) advertised(ctx context.Context, n client.Node) error {
+	step := fmt.Sprintf("broker %d", n.ID)
+	d, err := v.diagnose(ctx, n.ID)
+	if err != nil {
+		return v.failed(step, err)
+	}
+	return v.ok(step, "clients are sent to %s, which answers (%s)", n.Addr(), short(d.Connect+d.Encrypt+d.Login+d.Metadata))
+}

@@ -1,0 +1,94 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// permissions checks what the flags ask for.
+func (v *visit) permissions(ctx context.Context, s *cli.Session) error {
+	topics, err := s.Admin.ListTopics(ctx)
+	if err != nil {
+		return v.failed("topics", err)
+	}
+	if len(topics) == 0 {
+		v.ok("topics", "%s sees no topic: there is none, or ACLs do not allow DESCRIBE on any", v.principal)
+	} else {
+		v.ok("topics", "%s sees %s", v.principal, cli.Count(len(topics), "topic"))
+	}
+	for _, topic := range v.cmd.Read {
+		if err := v.mayTopic(ctx, s, acl.Read, topic); err != nil {
+			return err
+		}
+	}
+	for _, topic := range v.cmd.Write {
+		if err := v.mayTopic(ctx, s, acl.Write, topic); err != nil {
+			return err
+		}
+	}
+	for _, group := range v.cmd.Group {
+		if err := v.mayJoin(ctx, group); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mayTopic asks the broker what this client may do with a topic. Nothing is read or written.
+func (v *visit) mayTopic(ctx context.Context, s *cli.Session, o acl.Operation, topic string) error {
+	req := message.NewMetadataRequest()
+	req.Topics = []message.MetadataRequestTopic{{Name: &topic}}
+	req.AllowAutoTopicCreation, req.IncludeTopicAuthorizedOperations = false, true
+	resp, err := v.cl.Request(ctx, client.AnyBroker().Versions(8, 0), req)
+	if errors.Is(err, client.ErrUnsupportedVersion) {
+		return v.ok("permission", "brokers before 2.3 do not tell who may %s topic %s", o, topic)
+	}
+	if err != nil {
+		return v.failed("permission", err)
+	}
+	for _, t := range resp.(*message.MetadataResponse).Topics {
+		switch code := errcode.Code(t.ErrorCode); {
+		case code == errcode.TopicAuthorizationFailed:
+			return v.denied(acl.Describe, o, acl.Topic(topic))
+		case code != errcode.None:
+			err := s.TopicError(ctx, topic, code)
+			what, advice, _ := strings.Cut(err.Error(), "\nottla: ")
+			return v.say(finding{step: "permission", err: errors.New(what), advice: advice, code: cli.ExitFailed})
+		case t.TopicAuthorizedOperations&(1<<o) == 0:
+			return v.denied(o, o, acl.Topic(topic))
+		}
+	}
+	return v.ok("permission", "%s may %s %s", v.principal, o, acl.Topic(topic))
+}
+
+// mayJoin sends the heartbeat of a member that does not exist. A broker looks at the permission first.
+func (v *visit) mayJoin(ctx context.Context, group string) error {
+	req := message.NewHeartbeatRequest()
+	req.GroupId, req.MemberId, req.GenerationId = group, "ottla-doctor", -1
+	_, err := v.cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group), req)
+	switch {
+	case errors.Is(err, errcode.GroupAuthorizationFailed):
+		return v.denied(acl.Read, acl.Read, acl.Group(group))
+	case errors.Is(err, errcode.UnknownMemberId):
+		return v.ok("permission", "%s may %s %s", v.principal, acl.Read, acl.Group(group))
+	}
+	return v.failed("permission", err)
+}
+
+// denied says which permission is missing, and how to allow what was asked for.
+func (v *visit) denied(missing, wanted acl.Operation, r acl.Resource) error {
+	who, what := v.principal, strings.ToLower(r.Type.String())+":"+r.Name
+	if !strings.HasPrefix(who, "User:") {
+		who = "User:NAME"
+	}
+	return v.say(finding{step: "permission", err: fmt.Errorf("%s may not %s %s", v.principal, missing, r), code: cli.ExitFailed,
+		advice: fmt.Sprintf("an administrator can allow it: ottla acls set %s %s %s", who, strings.ToLower(wanted.String()), what)})
+}

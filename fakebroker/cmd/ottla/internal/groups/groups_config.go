@@ -1,0 +1,51 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// groupsConfigCmd shows and changes the configs of a group.
+type groupsConfigCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Group string   `arg:"" help:"Group name. The group need not exist yet."`
+	Set   []string `arg:"" optional:"" name:"key=value" help:"Configs to set, such as share.auto.offset.reset=earliest. KEY= goes back to the default."`
+}
+
+// Run prints all configs, or those that it has changed.
+func (c *groupsConfigCmd) Run(ctx context.Context, io cli.Streams) error {
+	var changes []admin.ConfigChange
+	t := cli.NewTable("group", "config", "value")
+	for _, arg := range c.Set {
+		key, value, ok := strings.Cut(arg, "=")
+		if !ok {
+			return cli.UsageError(fmt.Errorf("groups config: %s: expected KEY=VALUE", arg))
+		}
+		change := admin.ConfigChange{Resource: admin.GroupConfigs(c.Group), Name: key, Value: value}
+		if value == "" {
+			change.Op = admin.DeleteConfig
+		}
+		changes = append(changes, change)
+		t.Add(c.Group, key, cli.NilIfEmpty(value))
+	}
+	c.Logger = cli.WarningLogger(io.Err) // of a dead letter topic that cannot be used
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		if len(changes) > 0 {
+			if _, err := s.Admin.AlterConfigs(ctx, changes...); err != nil {
+				return err
+			}
+			return t.Print(io.Out, c.Output)
+		}
+		rows, err := s.Admin.DescribeConfigs(ctx, admin.GroupConfigs(c.Group))
+		for _, e := range rows[0].Entries {
+			value, _ := rows[0].Get(e.Name)
+			t.Add(c.Group, e.Name, cli.NilIfEmpty(value))
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}

@@ -1,0 +1,65 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// groupsDeleteCmd deletes groups, after it has shown what goes with them.
+type groupsDeleteCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Groups []string `arg:"" name:"group" help:"Group names."`
+	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
+}
+
+// Run prints state and offsets of the groups, and deletes them if told to. Those that fail do not keep the others.
+func (c *groupsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		groups, failed := describeGroups(ctx, s, c.Groups)
+		errs, names := []error{failed}, []string{}
+		for _, g := range groups {
+			names = append(names, g.ID)
+		}
+		offsets := map[string]int{}
+		for _, g := range groups {
+			n, err := countOffsets(ctx, s, g)
+			offsets[g.ID], errs = n, append(errs, err)
+		}
+		deleted := map[string]bool{}
+		if c.Yes && len(names) > 0 {
+			rows, _ := s.Admin.DeleteGroups(ctx, names...) // errors are in the rows
+			for _, r := range rows {
+				deleted[r.ID] = r.Err == nil
+				if errors.Is(r.Err, errcode.NonEmptyGroup) {
+					r.Err = fmt.Errorf("%w\nottla: stop its consumers first: 'ottla groups members %s' shows them", r.Err, r.ID)
+				}
+				errs = append(errs, r.Err)
+			}
+		}
+		t := cli.NewTable("group", "state", "members", "offsets", "deleted")
+		for _, g := range groups {
+			t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), offsets[g.ID], deleted[g.ID])
+		}
+		err := t.Print(io.Out, c.Output)
+		if !c.Yes && len(names) > 0 {
+			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these groups with their committed offsets")
+		}
+		return cli.WorkOrPrintError(err, cli.JoinErrors(errs))
+	})
+}
+
+// countOffsets counts the partitions in which a group has an offset.
+func countOffsets(ctx context.Context, s *cli.Session, g admin.Group) (int, error) {
+	if g.Type == admin.ShareGroup {
+		rows, err := s.Admin.ListShareGroupOffsets(ctx, g.ID)
+		return len(rows), err
+	}
+	rows, err := s.Admin.ListGroupOffsetsNow(ctx, g.ID)
+	return len(rows), err
+}

@@ -1,0 +1,27 @@
+package groups
+
+import (
+	"context"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// groupsDescribeCmd prints a row for each group.
+type groupsDescribeCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	groupNames
+}
+
+// Run prints what a group as a whole is like.
+func (c *groupsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		groups, err := describeLag(ctx, s, c.Groups)
+		t := cli.NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator")
+		for _, row := range groups {
+			g := row.Group
+			t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.State), cli.NilIfEmpty(g.Assignor), cli.NilIfNegative(g.Epoch), len(g.Members), len(row.Partitions), row.Total(), g.Coordinator.Addr())
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}

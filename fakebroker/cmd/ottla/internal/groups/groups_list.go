@@ -1,0 +1,52 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// groupsListCmd prints a row for each group.
+type groupsListCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	State    []string `placeholder:"STATE" help:"Show only groups in one of these states, such as Stable or Empty."`
+	Type     []string `placeholder:"TYPE" help:"Show only groups of these types: Classic, Consumer, Share, Streams."`
+	Protocol []string `placeholder:"NAME" help:"Show only groups of these protocol types, such as consumer or connect."`
+}
+
+// What Apache Kafka calls states and types of groups. Brokers leave out what they do not know, so a misspelt one would find
+// nothing.
+var (
+	States     = []string{"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"}
+	groupTypes = []string{"Classic", "Consumer", "Share", "Streams"}
+)
+
+// Run lists groups by name.
+func (c *groupsListCmd) Run(ctx context.Context, io cli.Streams) error {
+	filter := admin.GroupFilter{Protocols: c.Protocol}
+	for _, s := range c.State {
+		state, err := cli.OneOf("--state", s, States)
+		if err != nil {
+			return cli.UsageError(fmt.Errorf("groups list: %w", err))
+		}
+		filter.States = append(filter.States, admin.GroupState(state))
+	}
+	for _, t := range c.Type {
+		kind, err := cli.OneOf("--type", t, groupTypes)
+		if err != nil {
+			return cli.UsageError(fmt.Errorf("groups list: %w", err))
+		}
+		filter.Types = append(filter.Types, admin.GroupType(kind))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		groups, err := s.Admin.ListGroups(ctx, filter)
+		t := cli.NewTable("group", "type", "protocol", "state", "coordinator")
+		for _, g := range groups {
+			t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.ProtocolType), cli.NilIfEmpty(g.State), g.Coordinator)
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}

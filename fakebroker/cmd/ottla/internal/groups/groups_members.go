@@ -1,0 +1,36 @@
+package groups
+
+import (
+	"context"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// groupsMembersCmd prints a row for each member.
+type groupsMembersCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	groupNames
+}
+
+// Run prints the members by group and client.
+func (c *groupsMembersCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		groups, err := describeGroups(ctx, s, c.Groups)
+		t := cli.NewTable("group", "client_id", "host", "instance_id", "member_id", "epoch", "topics", "assigned", "target")
+		for _, g := range groups {
+			for _, m := range g.Members {
+				topics := m.Topics
+				if m.Pattern != "" {
+					topics = append(topics[:len(topics):len(topics)], "/"+m.Pattern+"/")
+				}
+				var target any // only a consumer group has one that may differ
+				if m.Target != nil {
+					target = cli.Assignment(m.Target)
+				}
+				t.Add(g.ID, m.ClientID, m.Host, cli.NilIfEmpty(m.InstanceID), m.ID, cli.NilIfNegative(m.Epoch), topics, cli.Assignment(m.Assigned), target)
+			}
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}

@@ -1,0 +1,90 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+)
+
+// groupsResetCmd moves the committed offsets of a group.
+type groupsResetCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
+	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
+	ResetTarget
+	Execute bool `help:"Do it. Without it, the command only shows what it would do."`
+}
+
+// ResetTarget are the flags that say where offsets move to.
+type ResetTarget struct {
+	ToEarliest bool   `xor:"to" help:"Move to the first record."`
+	ToLatest   bool   `xor:"to" help:"Move to the end."`
+	ToCurrent  bool   `xor:"to" help:"Stay at the committed offset. Partitions without one move to the end."`
+	ToDatetime string `xor:"to" placeholder:"TIME" help:"Move to the first record at TIME or later, such as 2026-01-31T09:00:00 (UTC, unless you add a zone)."`
+	ByDuration string `xor:"to" placeholder:"DURATION" help:"Move back in time by DURATION from now, such as 90m, 36h or P1DT2H."`
+	ShiftBy    *int64 `xor:"to" placeholder:"N" help:"Move N records forward, or back if N is negative."`
+	ToOffset   *int64 `xor:"to" placeholder:"OFFSET" help:"Move to OFFSET. If it does not exist, move to the nearest one."`
+}
+
+// Run prints the plan and executes it if told to. It exits with 1 when the plan cannot be executed, also without --execute.
+func (c *groupsResetCmd) Run(ctx context.Context, io cli.Streams) error {
+	to, err := c.Where(time.Now())
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("groups reset-offsets: %w", err))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		partitions, err := s.ResolvePartitions(ctx, c.Topic)
+		if err != nil {
+			return err
+		}
+		plan, planErr := s.Admin.PlanReset(ctx, c.Group, to, partitions...)
+		executed := false
+		if c.Execute && planErr == nil {
+			_, planErr = plan.Execute(ctx, s.Admin)
+			executed = planErr == nil
+		}
+		t := cli.NewTable("group", "topic", "partition", "committed", "new_offset", "lag", "executed")
+		for _, r := range plan.Rows {
+			t.Add(plan.Group, r.Topic, r.Partition, cli.NilIfNegative(r.Committed), cli.NilIfNegative(r.Offset), cli.NilIfNegative(r.Lag()), executed)
+			if r.Clamped {
+				fmt.Fprintf(io.Err, "ottla: %v has offsets %d to %d: it moves to %d\n", r.TopicPartition, r.Start, r.End, r.Offset)
+			}
+		}
+		if len(plan.Rows) > 0 {
+			err = t.Print(io.Out, c.Output)
+		}
+		if !c.Execute && planErr == nil {
+			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to commit these offsets")
+		}
+		return cli.WorkOrPrintError(err, planErr)
+	})
+}
+
+// place is the one that the flags name.
+func (c *ResetTarget) Where(now time.Time) (admin.Where, error) {
+	switch {
+	case c.ToEarliest:
+		return admin.Earliest, nil
+	case c.ToLatest:
+		return admin.Latest, nil
+	case c.ToCurrent:
+		return admin.Committed, nil
+	case c.ToDatetime != "":
+		at, err := when.Time(c.ToDatetime, now)
+		return admin.At(at), err
+	case c.ByDuration != "":
+		d, err := when.Duration(c.ByDuration)
+		return admin.ByDuration(d), err
+	case c.ShiftBy != nil:
+		return admin.ShiftBy(*c.ShiftBy), nil
+	case c.ToOffset != nil:
+		return admin.AtOffset(*c.ToOffset), nil
+	}
+	return admin.Where{}, errors.New("a place is missing: use --to-earliest, --to-latest, --to-current, --to-datetime, --by-duration, --shift-by or --to-offset")
+}

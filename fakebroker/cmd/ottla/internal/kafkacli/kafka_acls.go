@@ -1,0 +1,250 @@
+package kafkacli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/acl"
+)
+
+// KafkaACLsCmd is Apache Kafka's kafka-acls, with its flags and its output. 'ottla acls' does the same with less typing.
+type KafkaACLsCmd struct {
+	cli.Connection
+	Add    bool `help:"Add ACLs."`
+	Remove bool `help:"Remove ACLs."`
+	List   bool `help:"List ACLs."`
+
+	Topic           []string `sep:"none" placeholder:"NAME" help:"Topic; * is every topic."`
+	Group           []string `sep:"none" placeholder:"ID" help:"Consumer group; * is every group."`
+	TransactionalID []string `name:"transactional-id" sep:"none" placeholder:"ID" help:"Transactional id; * is every id."`
+	DelegationToken []string `sep:"none" placeholder:"ID" help:"Delegation token; * is every token."`
+	UserPrincipal   []string `sep:"none" placeholder:"NAME" help:"User, for operations on delegation tokens."`
+	Cluster         bool     `help:"The cluster."`
+	PatternType     string   `name:"resource-pattern-type" default:"literal" help:"literal or prefixed; to list and remove also match and any."`
+
+	AllowPrincipal []string `sep:"none" placeholder:"TYPE:NAME" help:"Allow it to this principal, such as User:alice."`
+	DenyPrincipal  []string `sep:"none" placeholder:"TYPE:NAME" help:"Deny it to this principal."`
+	AllowHost      []string `sep:"none" placeholder:"ADDRESS" help:"Only from this address (default: from everywhere)."`
+	DenyHost       []string `sep:"none" placeholder:"ADDRESS" help:"Deny it only from this address (default: from everywhere)."`
+	Operation      []string `sep:"none" default:"All" help:"Read, Write and others."`
+	Principal      []string `sep:"none" placeholder:"TYPE:NAME" help:"With --list: only ACLs of this principal."`
+
+	Producer   bool `help:"What a producer needs: WRITE, DESCRIBE and CREATE on the topic, WRITE and DESCRIBE on the transactional id."`
+	Consumer   bool `help:"What a consumer needs: READ and DESCRIBE on the topic, READ on the group."`
+	Idempotent bool `help:"With --producer: IDEMPOTENT_WRITE on the cluster, for brokers before 2.8."`
+	Force      bool `help:"Remove without a question."`
+}
+
+// aclsOf are the rules for a resource, as the flags ask for them.
+type aclsOf struct {
+	acl.Resource
+	rules acl.Rules
+}
+
+// Run adds, removes or lists ACLs.
+func (c *KafkaACLsCmd) Run(ctx context.Context, io cli.Streams) error {
+	on, err := c.resources()
+	if err == nil {
+		err = c.check(on)
+	}
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("kafka-acls: %w", err))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		switch {
+		case c.List:
+			return c.list(ctx, io, s, on)
+		case c.Remove:
+			return c.remove(ctx, io, s, on)
+		}
+		var all acl.Rules
+		for _, r := range on {
+			fmt.Fprintf(io.Out, "Adding ACLs for resource `%s`: \n %s\n", patternText(r.Resource), entries(r.rules))
+			all = append(all, r.rules...)
+		}
+		_, err := s.Admin.CreateACLs(ctx, all...)
+		return err
+	})
+}
+
+func (c *KafkaACLsCmd) check(on []aclsOf) error {
+	actions := 0
+	for _, set := range []bool{c.Add, c.Remove, c.List} {
+		if set {
+			actions++
+		}
+	}
+	switch {
+	case actions != 1:
+		return errors.New("choose one of --add, --remove and --list")
+	case len(on) == 0 && !c.List:
+		return errors.New("say for what: --topic, --group, --cluster, --transactional-id, --delegation-token or --user-principal")
+	case c.Add && len(c.AllowPrincipal)+len(c.DenyPrincipal) == 0:
+		return errors.New("say for whom: --allow-principal or --deny-principal")
+	case (c.Producer || c.Consumer) && (len(c.Topic) == 0 || len(c.DenyPrincipal) > 0 || !slices.Equal(c.Operation, []string{"All"})):
+		return errors.New("--producer and --consumer need a --topic and --allow-principal, and choose the operations themselves")
+	case c.Consumer && len(c.Group) == 0:
+		return errors.New("--consumer needs a --group")
+	case c.Idempotent && !c.Producer:
+		return errors.New("--idempotent is for --producer")
+	}
+	for _, r := range on {
+		for _, rule := range r.rules {
+			if err := rule.Check(); err != nil && c.Add {
+				return err
+			}
+			if known := r.Type.Operations(); rule.Operation != acl.All && !slices.Contains(known, rule.Operation) {
+				return fmt.Errorf("%s has no operation %s: expected ALL or one of %v", r.Type, rule.Operation, known)
+			}
+		}
+	}
+	return nil
+}
+
+// resources reads the flags that name something, with the rules for each.
+func (c *KafkaACLsCmd) resources() (on []aclsOf, err error) {
+	pattern := slices.Index([]string{"any", "match", "literal", "prefixed"}, strings.ToLower(c.PatternType)) + 1
+	if pattern == 0 || c.Add && acl.Pattern(pattern) < acl.Literal {
+		return nil, fmt.Errorf("--resource-pattern-type %s: expected literal or prefixed; to list and remove also match and any", c.PatternType)
+	}
+	operations, err := cli.ParseOperations(strings.Join(c.Operation, ","))
+	if err != nil {
+		return nil, err
+	}
+	add := func(kind acl.ResourceType, names []string, producer, consumer []acl.Operation) {
+		needs := operations
+		if c.Producer || c.Consumer {
+			needs = nil
+			if c.Producer {
+				needs = append(needs, producer...)
+			}
+			if c.Consumer {
+				needs = append(needs, consumer...)
+			}
+		}
+		for _, name := range names {
+			r := acl.Resource{Type: kind, Name: name, Pattern: acl.Pattern(pattern)}
+			if kind == acl.ClusterType {
+				r.Pattern = acl.Literal
+			}
+			on = append(on, aclsOf{r, c.rules(r, needs)})
+		}
+	}
+	add(acl.TopicType, c.Topic, []acl.Operation{acl.Create, acl.Write, acl.Describe}, []acl.Operation{acl.Read, acl.Describe})
+	add(acl.GroupType, c.Group, nil, []acl.Operation{acl.Read})
+	add(acl.TransactionalIDType, c.TransactionalID, []acl.Operation{acl.Write, acl.Describe}, nil)
+	if c.Cluster || c.Idempotent {
+		add(acl.ClusterType, []string{acl.ClusterName}, []acl.Operation{acl.IdempotentWrite}, nil)
+	}
+	add(acl.DelegationTokenType, c.DelegationToken, nil, nil)
+	add(acl.UserType, c.UserPrincipal, nil, nil)
+	return on, nil
+}
+
+// rules combines principals, hosts and operations.
+func (c *KafkaACLsCmd) rules(r acl.Resource, operations []acl.Operation) (all acl.Rules) {
+	combine := func(p acl.Permission, principals, hosts []string) {
+		if len(hosts) == 0 {
+			hosts = []string{acl.Everywhere}
+		}
+		for _, who := range principals {
+			for _, host := range hosts {
+				for _, o := range operations {
+					all = append(all, acl.ACL{Permission: p, Principal: who, Host: host, Operation: o, Resource: r})
+				}
+			}
+		}
+	}
+	combine(acl.Allowed, c.AllowPrincipal, c.AllowHost)
+	combine(acl.Denied, c.DenyPrincipal, c.DenyHost)
+	slices.SortFunc(all, acl.Compare)
+	return slices.Compact(all)
+}
+
+func (r aclsOf) filter() acl.Filter {
+	return acl.Filter{Type: r.Type, Name: r.Name, Pattern: r.Pattern}
+}
+
+func (c *KafkaACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
+	filters := []acl.Filter{{}}
+	if len(on) > 0 {
+		filters = nil
+		for _, r := range on {
+			filters = append(filters, r.filter())
+		}
+	}
+	var all acl.Rules
+	for _, f := range filters {
+		rules, err := s.Admin.DescribeACLs(ctx, f)
+		if err != nil {
+			return err
+		}
+		all = append(all, rules...)
+	}
+	if len(c.Principal) == 0 {
+		printACLs(io, all)
+	}
+	for _, who := range c.Principal {
+		fmt.Fprintf(io.Out, "ACLs for principal `%s`\n", who)
+		printACLs(io, slices.DeleteFunc(slices.Clone(all), func(a acl.ACL) bool { return a.Principal != who }))
+	}
+	return nil
+}
+
+// remove deletes the rules that the flags describe, or all of the resource.
+func (c *KafkaACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
+	var filters []acl.Filter
+	answers := bufio.NewReader(io.In)
+	for _, r := range on {
+		for _, rule := range r.rules {
+			filters = append(filters, rule.Exactly())
+		}
+		if len(r.rules) == 0 {
+			filters = append(filters, r.filter())
+		}
+		if c.Force {
+			continue
+		}
+		what := "Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)\n"
+		if len(r.rules) > 0 {
+			what = "Are you sure you want to remove ACLs: \n " + entries(r.rules) + " from resource filter `%s`? (y/n)\n"
+		}
+		fmt.Fprintf(io.Out, what, patternText(r.Resource))
+		if answer, _ := answers.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(answer), "y") {
+			return nil
+		}
+	}
+	_, err := s.Admin.DeleteACLs(ctx, filters...)
+	return err
+}
+
+// printACLs prints rules by resource.
+func printACLs(io cli.Streams, all acl.Rules) {
+	slices.SortStableFunc(all, func(a, b acl.ACL) int { return strings.Compare(patternText(a.Resource), patternText(b.Resource)) })
+	for len(all) > 0 {
+		n := 1
+		for n < len(all) && all[n].Resource == all[0].Resource {
+			n++
+		}
+		fmt.Fprintf(io.Out, "Current ACLs for resource `%s`:\n%s\n", patternText(all[0].Resource), entries(all[:n]))
+		all = all[n:]
+	}
+}
+
+// patternText and entries are Apache Kafka's forms.
+func patternText(r acl.Resource) string {
+	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", r.Type, r.Name, r.Pattern)
+}
+
+func entries(rules acl.Rules) string {
+	var b strings.Builder
+	for _, r := range rules {
+		fmt.Fprintf(&b, "\t(principal=%s, host=%s, operation=%s, permissionType=%s)\n", r.Principal, r.Host, r.Operation, r.Permission)
+	}
+	return b.String()
+}

@@ -1,0 +1,233 @@
+package kafkacli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// KafkaConfigsCmd is Apache Kafka's kafka-configs for users, clients and addresses, with its flags and its output.
+type KafkaConfigsCmd struct {
+	cli.Connection
+	Alter    bool `help:"Change quotas or passwords."`
+	Describe bool `help:"Show them."`
+
+	EntityType    []string `sep:"none" placeholder:"TYPE" help:"users, clients or ips; users and clients together."`
+	EntityName    []string `sep:"none" placeholder:"NAME" help:"Name for each --entity-type, in the same order."`
+	EntityDefault int      `type:"counter" help:"All names without a quota of their own, instead of an --entity-name."`
+	User          string   `placeholder:"NAME" help:"The same as --entity-type users --entity-name NAME."`
+	Client        string   `placeholder:"ID" help:"Likewise for clients."`
+	IP            string   `name:"ip" placeholder:"ADDRESS" help:"Likewise for ips."`
+	UserDefaults  bool     `help:"The same as --entity-type users --entity-default."`
+	ClientDefault bool     `name:"client-defaults" help:"Likewise for clients."`
+	IPDefaults    bool     `name:"ip-defaults" help:"Likewise for ips."`
+
+	AddConfig    []string `sep:"none" placeholder:"KEY=VALUE,..." help:"Set these: producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate; connection_creation_rate of addresses; SCRAM-SHA-256=[password=...] of users, and SCRAM-SHA-512."`
+	DeleteConfig []string `placeholder:"KEY,..." help:"Remove these."`
+}
+
+// configEntity is one part of whom a configuration is for. No name and no default stands for all names.
+type configEntity struct{ kind, name string }
+
+// configEntities are the types with their words in Apache Kafka's output.
+var configEntities = map[string]struct{ one, described string }{
+	"users": {"user", "user-principal"}, "clients": {"client", "client-id"}, "ips": {"ip", "ip"},
+}
+
+// entities reads the flags that say for whom.
+func (c *KafkaConfigsCmd) entities() (all []configEntity, err error) {
+	names := slices.Clone(c.EntityName)
+	for range c.EntityDefault {
+		names = append(names, admin.DefaultQuota)
+	}
+	for i, kind := range c.EntityType {
+		if configEntities[kind].one == "" {
+			return nil, fmt.Errorf("--entity-type %s: only users, clients and ips are here; for topics, use 'ottla topics alter'", kind)
+		}
+		e := configEntity{kind: kind}
+		if i < len(names) {
+			e.name = names[i]
+		}
+		all = append(all, e)
+	}
+	for _, f := range []struct {
+		kind, name string
+		all        bool
+	}{{"clients", c.Client, c.ClientDefault}, {"users", c.User, c.UserDefaults}, {"ips", c.IP, c.IPDefaults}} { // the first one is in the answer
+		if f.all {
+			f.name = admin.DefaultQuota
+		}
+		if f.name != "" {
+			all = append(all, configEntity{f.kind, f.name})
+		}
+	}
+	switch {
+	case c.EntityDefault > 0 && len(c.EntityName) > 0:
+		return nil, errors.New("which one is the default? Use --user, --client, --user-defaults and --client-defaults")
+	case len(all) == 0:
+		return nil, errors.New("say for whom: --entity-type with --entity-name, or --user, --client or --ip")
+	case len(names) > len(c.EntityType):
+		return nil, errors.New("there are more names than --entity-type")
+	case c.Alter == c.Describe:
+		return nil, errors.New("choose one of --alter and --describe")
+	case c.Alter && len(c.AddConfig)+len(c.DeleteConfig) == 0:
+		return nil, errors.New("--alter needs --add-config or --delete-config")
+	case c.Alter && slices.ContainsFunc(all, func(e configEntity) bool { return e.name == "" }):
+		return nil, errors.New("--alter needs an --entity-name or --entity-default for each --entity-type")
+	}
+	return all, nil
+}
+
+// Run changes or describes.
+func (c *KafkaConfigsCmd) Run(ctx context.Context, io cli.Streams) error {
+	on, err := c.entities()
+	var set map[string]float64
+	var passwords []scramPassword
+	if err == nil {
+		set, passwords, err = parseConfigs(strings.Join(c.AddConfig, ","))
+	}
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("kafka-configs: %w", err))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		if c.Describe {
+			return describeConfigs(ctx, io.Out, s, on)
+		}
+		return c.alter(ctx, io.Out, s, on, set, passwords)
+	})
+}
+
+func quotaEntity(on []configEntity) (q admin.QuotaEntity) {
+	for _, e := range on {
+		switch e.kind {
+		case "users":
+			q.User = e.name
+		case "clients":
+			q.ClientID = e.name
+		case "ips":
+			q.IP = e.name
+		}
+	}
+	return q
+}
+
+func (c *KafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *cli.Session, on []configEntity, set map[string]float64, passwords []scramPassword) error {
+	change := admin.QuotaChange{Entity: quotaEntity(on), Set: set}
+	req := message.NewAlterUserScramCredentialsRequest()
+	for _, key := range c.DeleteConfig {
+		if m := mechanismOf(key); m != 0 {
+			req.Deletions = append(req.Deletions, message.ScramCredentialDeletion{Name: on[0].name, Mechanism: int8(m)})
+		} else {
+			change.Remove = append(change.Remove, key)
+		}
+	}
+	if len(passwords)+len(req.Deletions) > 0 && (len(on) > 1 || on[0].kind != "users" || on[0].name == admin.DefaultQuota) {
+		return cli.UsageError(errors.New("kafka-configs: a password is for one user: --entity-type users --entity-name NAME"))
+	}
+	for _, d := range req.Deletions { // a request may name a user once
+		if err := alterScram(ctx, s, &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{d}}); err != nil {
+			return err
+		}
+	}
+	for _, p := range passwords {
+		up, err := p.credential(on[0].name)
+		if err == nil {
+			err = alterScram(ctx, s, &message.AlterUserScramCredentialsRequest{Upsertions: []message.ScramCredentialUpsertion{up}})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(change.Set)+len(change.Remove) > 0 {
+		if _, err := s.Admin.AlterQuotas(ctx, change); err != nil {
+			return err
+		}
+	}
+	if on[0].name == admin.DefaultQuota {
+		fmt.Fprintf(out, "Completed updating default config for %s in the cluster.\n", on[0].kind)
+	} else {
+		fmt.Fprintf(out, "Completed updating config for %s %s.\n", configEntities[on[0].kind].one, on[0].name)
+	}
+	return nil
+}
+
+func alterScram(ctx context.Context, s *cli.Session, req *message.AlterUserScramCredentialsRequest) error {
+	resp, err := s.Client.Request(ctx, client.Controller(), req)
+	if err != nil {
+		return err
+	}
+	for _, r := range resp.(*message.AlterUserScramCredentialsResponse).Results {
+		if r.ErrorCode != 0 {
+			return fmt.Errorf("user %s: %w: %s", r.User, errcode.Code(r.ErrorCode), *r.ErrorMessage)
+		}
+	}
+	return nil
+}
+
+// describeConfigs prints the quotas of all entities of these types and names, and the mechanisms of users.
+func describeConfigs(ctx context.Context, out io.Writer, s *cli.Session, on []configEntity) error {
+	rows, err := s.Admin.DescribeQuotas(ctx, quotaEntity(on))
+	if err != nil {
+		return err
+	}
+	for _, row := range rows {
+		values := map[string]string{"users": row.Entity.User, "clients": row.Entity.ClientID, "ips": row.Entity.IP}
+		maps.DeleteFunc(values, func(_, name string) bool { return name == "" })
+		var whom []string
+		for _, kind := range []string{"users", "clients", "ips"} {
+			asked := slices.ContainsFunc(on, func(e configEntity) bool { return e.kind == kind })
+			if name := values[kind]; asked != (name != "") {
+				whom = nil
+				break
+			} else if name == admin.DefaultQuota {
+				whom = append(whom, "the default "+configEntities[kind].described)
+			} else if name != "" {
+				whom = append(whom, fmt.Sprintf("%s '%s'", configEntities[kind].described, name))
+			}
+		}
+		if whom == nil {
+			continue // it has other types, too
+		}
+		var quotas []string
+		for _, key := range slices.Sorted(maps.Keys(row.Values)) {
+			text := strconv.FormatFloat(row.Values[key], 'f', -1, 64)
+			if !strings.Contains(text, ".") {
+				text += ".0"
+			}
+			quotas = append(quotas, key+"="+text)
+		}
+		fmt.Fprintf(out, "Quota configs for %s are %s\n", strings.Join(whom, ", "), strings.Join(quotas, ", "))
+	}
+	if len(on) > 1 || on[0].kind != "users" || on[0].name == admin.DefaultQuota {
+		return nil
+	}
+	var names []string
+	if on[0].name != "" {
+		names = []string{on[0].name}
+	}
+	users, err := s.Admin.DescribeUsers(ctx, names...)
+	for _, u := range users {
+		var credentials []string
+		for i, m := range u.Mechanisms {
+			credentials = append(credentials, fmt.Sprintf("%s=iterations=%d", m, u.Iterations[i]))
+		}
+		if len(credentials) > 0 {
+			fmt.Fprintf(out, "SCRAM credential configs for user-principal '%s' are %s\n", u.Name, strings.Join(credentials, ", "))
+		}
+	}
+	if errors.Is(err, errcode.ResourceNotFound) {
+		return nil // the user has no password here, and may have quotas
+	}
+	return err
+}

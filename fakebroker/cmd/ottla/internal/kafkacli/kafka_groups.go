@@ -1,0 +1,182 @@
+package kafkacli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// kafkaGroups is what Apache Kafka's kafka-share-groups and kafka-streams-groups have in common.
+type kafkaGroups struct {
+	cli.Connection
+	List          bool `xor:"action" required:"" help:"List the groups."`
+	Describe      bool `xor:"action" required:"" help:"Show offsets, members or states."`
+	Delete        bool `xor:"action" required:"" help:"Delete groups."`
+	ResetOffsets  bool `xor:"action" required:"" help:"Move the offsets of groups without members."`
+	DeleteOffsets bool `xor:"action" required:"" help:"Delete the offsets of topics in one group."`
+
+	Group     []string     `xor:"groups" sep:"none" help:"A group (may be repeated)."`
+	AllGroups bool         `xor:"groups" help:"All groups of this kind."`
+	Members   bool         `xor:"view" help:"Describe the members."`
+	Offsets   bool         `xor:"view" help:"Describe the offsets (default)."`
+	State     optionalWord `xor:"view" help:"Describe or list the states. With --list, states may follow, such as stable,empty."`
+	Verbose   bool         `help:"Show the epochs, too."`
+	Timeout   int64        `default:"30000" placeholder:"MS" help:"How long the command may take."`
+
+	groups.ResetTarget
+	FromFile string `xor:"to" placeholder:"FILE" help:"Move to the offsets in a file of --export."`
+	DryRun   bool   `xor:"do" help:"Only show the new offsets (default)."`
+	Execute  bool   `xor:"do" help:"Move the offsets."`
+	Export   bool   `help:"Print the new offsets as CSV."`
+
+	kind     admin.GroupType
+	s        *cli.Session
+	out, err io.Writer
+}
+
+// optionalWord is a flag whose value may be left out.
+type optionalWord struct {
+	set  bool
+	word string
+}
+
+// Decode implements kong.MapperValue.
+func (o *optionalWord) Decode(ctx *kong.DecodeContext) error {
+	if o.set = true; ctx.Scan.Peek().IsValue() {
+		return ctx.Scan.PopValueInto("value", &o.word)
+	}
+	return nil
+}
+
+// run lists groups, or calls act with the groups of the command line. topics says whether that names any.
+func (c *kafkaGroups) run(ctx context.Context, std cli.Streams, kind admin.GroupType, topics bool, act func(context.Context, []admin.Group) error) error {
+	switch {
+	case !c.List && len(c.Group) == 0 && !c.AllGroups:
+		return cli.UsageError(errors.New("name the groups with --group or --all-groups"))
+	case c.DeleteOffsets && len(c.Group) != 1:
+		return cli.UsageError(errors.New("--delete-offsets takes one --group"))
+	case !topics && (c.DeleteOffsets || c.ResetOffsets && c.FromFile == ""):
+		return cli.UsageError(errors.New("name the topics whose offsets are meant; --help has the flags"))
+	}
+	return c.WithSession(ctx, std, func(s *cli.Session) error {
+		ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Millisecond)
+		defer cancel()
+		if c.kind, c.s, c.out, c.err = kind, s, std.Out, std.Err; c.List {
+			return c.list(ctx)
+		}
+		groups, err := c.groups(ctx)
+		if err != nil {
+			return err
+		}
+		if c.ResetOffsets && !c.Execute && !c.DryRun {
+			fmt.Fprintln(std.Err, "ottla: nothing is changed: add --execute to move the offsets")
+		}
+		return act(ctx, groups)
+	})
+}
+
+func (c *kafkaGroups) list(ctx context.Context) error {
+	filter := admin.GroupFilter{Types: []admin.GroupType{c.kind}}
+	for word := range strings.FieldsFuncSeq(c.State.word, func(r rune) bool { return r == ',' || r == ' ' }) {
+		state, err := cli.OneOf("--state", word, groups.States)
+		if err != nil {
+			return err
+		}
+		filter.States = append(filter.States, admin.GroupState(state))
+	}
+	groups, err := c.s.Admin.ListGroups(ctx, filter)
+	var rows [][]any
+	for _, g := range groups {
+		if rows = append(rows, []any{g.ID, g.State}); !c.State.set {
+			fmt.Fprintln(c.out, g.ID)
+		}
+	}
+	if c.State.set {
+		c.table("GROUP:15|STATE", rows)
+	}
+	return err
+}
+
+// groups describes the groups of the command line. A reset may name a share group that does not exist yet.
+func (c *kafkaGroups) groups(ctx context.Context) ([]admin.Group, error) {
+	names := slices.Sorted(slices.Values(c.Group))
+	if c.AllGroups {
+		all, err := c.s.Admin.ListGroups(ctx, admin.GroupFilter{Types: []admin.GroupType{c.kind}})
+		if err != nil {
+			return nil, err
+		}
+		for _, g := range all {
+			names = append(names, g.ID)
+		}
+	}
+	groups, _ := c.s.Admin.DescribeGroups(ctx, names...) // errors are in the rows
+	for _, g := range groups {
+		switch {
+		case errors.Is(g.Err, errcode.GroupIdNotFound) && c.ResetOffsets && c.kind == admin.ShareGroup:
+		case g.Err != nil:
+			return nil, c.s.GroupError(ctx, g.ID, g.Err)
+		case g.Type != c.kind:
+			return nil, fmt.Errorf("group %s is of type %s, and this command is for type %s: 'ottla groups' takes every type", g.ID, g.Type, c.kind)
+		}
+	}
+	return groups, nil
+}
+
+// delete deletes groups, and returns their names as Apache Kafka's tools list them.
+func (c *kafkaGroups) delete(ctx context.Context, groups []admin.Group) (string, error) {
+	var names []string
+	for _, g := range groups {
+		names = append(names, g.ID)
+	}
+	if _, err := c.s.Admin.DeleteGroups(ctx, names...); err != nil {
+		return "", err
+	}
+	list := "'" + strings.Join(names, "', '") + "'"
+	fmt.Fprintf(c.out, "Deletion of requested %s groups (%s) was successful.\n", strings.ToLower(string(c.kind)), list)
+	return list, nil
+}
+
+// table prints rows under heads of the form NAME:WIDTH|NAME:WIDTH. A column grows with its cells. One whose name begins with + is
+// for --verbose only.
+func (c *kafkaGroups) table(heads string, rows [][]any) {
+	lines := make([]string, len(rows)+1)
+	for i, head := range strings.Split(heads, "|") {
+		head, verbose := strings.CutPrefix(head, "+")
+		if verbose && !c.Verbose {
+			continue
+		}
+		name, number, _ := strings.Cut(head, ":")
+		width, _ := strconv.Atoi(number) // the last column has none
+		cells := []string{name}
+		for _, row := range rows {
+			cells = append(cells, cli.CellText(row[i]))
+			width = max(width, len(cli.CellText(row[i])))
+		}
+		for n, cell := range cells {
+			lines[n] += fmt.Sprintf("%-*s ", width, cell)
+		}
+	}
+	for _, line := range lines {
+		fmt.Fprintln(c.out, strings.TrimRight(line, " "))
+	}
+}
+
+// statusText is the column STATUS.
+func statusText(err error) string {
+	if err != nil {
+		return "Error: " + err.Error()
+	}
+	return "Successful"
+}

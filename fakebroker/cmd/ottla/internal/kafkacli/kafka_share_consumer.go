@@ -1,0 +1,125 @@
+package kafkacli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
+)
+
+// KafkaShareConsumerCmd is Apache Kafka's kafka-console-share-consumer, with its flags and its output. There --property is for the
+// formatter, so it has connection flags of its own.
+type KafkaShareConsumerCmd struct {
+	BootstrapServer string            `env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to."`
+	CommandConfig   string            `aliases:"consumer-config" placeholder:"FILE" help:"A properties file of a Java consumer."`
+	CommandProperty map[string]string `aliases:"consumer-property" mapsep:"none" placeholder:"KEY=VALUE" help:"One property of the consumer (may be repeated)."`
+
+	Topic       string `required:"" help:"The topic to read."`
+	Group       string `help:"The share group (default: group.id of the properties, or console-share-consumer)."`
+	MaxMessages int64  `placeholder:"N" help:"Stop after N records."`
+	TimeoutMs   int64  `placeholder:"MS" help:"Stop when no record comes for so long."`
+	Reject      bool   `xor:"ack" help:"Reject the records."`
+	Release     bool   `xor:"ack" help:"Release the records."`
+
+	FormatterProperty map[string]string `aliases:"property" mapsep:"none" placeholder:"KEY=VALUE" help:"print.timestamp, print.partition, print.offset, print.delivery, print.epoch, print.headers, print.key, print.value, key.separator, line.separator, headers.separator, null.literal."`
+	FormatterConfig   string            `placeholder:"FILE" help:"A file with such properties."`
+
+	Formatter            string `hidden:""`
+	KeyDeserializer      string `hidden:""`
+	ValueDeserializer    string `hidden:""`
+	RejectMessageOnError bool   `hidden:""` // bytes can always be printed
+	EnableSystestEvents  bool   `hidden:""`
+}
+
+// format returns the properties of the formatter.
+func (c *KafkaShareConsumerCmd) format() (map[string]string, error) {
+	all := map[string]string{"print.value": "true", "key.separator": "\t", "line.separator": "\n", "headers.separator": ",", "null.literal": "null"}
+	if c.FormatterConfig != "" {
+		text, unread := os.ReadFile(c.FormatterConfig)
+		file, err := client.ReadProperties(bytes.NewReader(text))
+		if err := cmp.Or(unread, err); err != nil {
+			return nil, fmt.Errorf("--formatter-config: %w", err)
+		}
+		maps.Copy(all, file)
+	}
+	maps.Copy(all, c.FormatterProperty)
+	for _, class := range []string{c.Formatter, c.KeyDeserializer, c.ValueDeserializer, all["key.deserializer"], all["value.deserializer"], all["headers.deserializer"]} {
+		if class != "" && !strings.HasSuffix(class, ".DefaultMessageFormatter") && !strings.HasSuffix(class, ".StringDeserializer") {
+			return nil, fmt.Errorf("%s is a Java class, which ottla cannot load: use 'ottla consume --share-group' with -f or -o jsonl", class)
+		}
+	}
+	return all, nil
+}
+
+// Run prints records until it has enough, none come, or it is interrupted.
+func (c *KafkaShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
+	format, err := c.format()
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("kafka-console-share-consumer: %w", err))
+	}
+	ack := "accept"
+	if c.Reject {
+		ack = "reject"
+	} else if c.Release {
+		ack = "release"
+	}
+	quiet := time.Duration(math.MaxInt64)
+	if c.TimeoutMs > 0 {
+		quiet = time.Duration(c.TimeoutMs) * time.Millisecond
+	}
+	to := cli.Connection{Bootstrap: c.BootstrapServer, CommandConfig: c.CommandConfig, Property: c.CommandProperty, Logger: cli.WarningLogger(std.Err)}
+	return to.WithSession(ctx, std, func(s *cli.Session) error {
+		ctx, stop := context.WithCancelCause(ctx)
+		defer stop(nil)
+		timer := time.AfterFunc(quiet, func() { stop(io.EOF) })
+		defer timer.Stop()
+		n, err := records.ConsumeShared(ctx, s, cmp.Or(c.Group, s.Consumer.Group.ID, "console-share-consumer"), []string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
+			timer.Reset(quiet)
+			_, err := io.WriteString(std.Out, consoleLine(format, d))
+			return err
+		})
+		fmt.Fprintf(std.Err, "Processed a total of %d messages\n", n)
+		if c.EnableSystestEvents {
+			fmt.Fprintln(std.Out, "shutdown_complete")
+		}
+		if err == io.EOF {
+			return nil
+		}
+		return err
+	})
+}
+
+// consoleLine is a record as Apache Kafka's console consumers print it. Its share consumer never has an epoch.
+func consoleLine(format map[string]string, d consumer.Delivery) string {
+	text := func(b []byte) string {
+		if b == nil {
+			return format["null.literal"]
+		}
+		return string(b)
+	}
+	var headers, fields []string
+	for _, h := range d.Headers {
+		headers = append(headers, h.Key+":"+text(h.Value))
+	}
+	for _, f := range [][2]string{
+		{"timestamp", fmt.Sprintf("%s:%d", d.TimestampType, records.TimestampMs(&d.Record))}, {"partition", fmt.Sprint("Partition:", d.Partition)},
+		{"offset", fmt.Sprint("Offset:", d.Offset)}, {"delivery", fmt.Sprint("Delivery:", d.Count)}, {"epoch", "Epoch:NOT_PRESENT"},
+		{"headers", cmp.Or(strings.Join(headers, format["headers.separator"]), "NO_HEADERS")}, {"key", text(d.Key)}, {"value", text(d.Value)},
+	} {
+		if strings.EqualFold(format["print."+f[0]], "true") {
+			fields = append(fields, f[1])
+		}
+	}
+	return strings.Join(fields, format["key.separator"]) + format["line.separator"]
+}

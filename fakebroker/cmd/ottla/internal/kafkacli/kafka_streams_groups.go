@@ -1,0 +1,103 @@
+package kafkacli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// KafkaStreamsGroupsCmd is Apache Kafka's kafka-streams-groups, with its flags and its tables.
+type KafkaStreamsGroupsCmd struct {
+	kafkaGroups
+	Topology                bool     `xor:"view" help:"Describe the topology, if the broker keeps descriptions."`
+	InputTopic              []string `xor:"topics" sep:"none" placeholder:"NAME[:P,P...]" help:"A topic whose offsets are moved or deleted (may be repeated)."`
+	AllInputTopics          bool     `xor:"topics" help:"All topics with a committed offset."`
+	DeleteInternalTopic     []string `xor:"internal" placeholder:"NAME" help:"With --reset-offsets --execute: delete these internal topics."`
+	DeleteAllInternalTopics bool     `xor:"internal" help:"With --delete, or --reset-offsets --execute: delete all internal topics."`
+}
+
+// Run does one of the five actions.
+func (c *KafkaStreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
+	return c.run(ctx, std, admin.StreamsGroup, len(c.InputTopic) > 0 || c.AllInputTopics, func(ctx context.Context, groups []admin.Group) error {
+		doomed, err := c.internalTopics(groups)
+		switch {
+		case err != nil:
+		case c.Delete:
+			var names string
+			if names, err = c.delete(ctx, groups); err == nil && len(doomed) > 0 {
+				if _, err = c.s.Admin.DeleteTopics(ctx, doomed...); err == nil {
+					fmt.Fprintf(c.out, "Deletion of associated internal topics of the streams groups (%s) was successful.\n", names)
+				}
+			}
+		case c.ResetOffsets:
+			if err = c.reset(ctx, groups, c.InputTopic, "GROUP:30|TOPIC:30|PARTITION:10|NEW-OFFSET"); err == nil && c.Execute && len(doomed) > 0 {
+				_, err = c.s.Admin.DeleteTopics(ctx, doomed...)
+			}
+		case c.DeleteOffsets:
+			err = c.deleteOffsets(ctx, c.Group[0])
+		default:
+			for _, g := range groups {
+				err = errors.Join(err, c.describe(ctx, g))
+			}
+		}
+		return err
+	})
+}
+
+// internalName matches the ends of the names that Kafka Streams gives to internal topics.
+var internalName = regexp.MustCompile(`-(changelog|repartition|(?i:subscription-(registration|response))(-\d+)?-topic)$`)
+
+// internalTopics returns the internal topics that the flags ask to delete. A topology may use a topic of the user as a changelog. So
+// only topics count that are named after the group.
+func (c *KafkaStreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, err error) {
+	for _, g := range groups {
+		for _, part := range g.Topology {
+			for _, name := range slices.Concat(part.Changelogs, part.Sinks) {
+				if strings.HasPrefix(name, g.ID+"-") && internalName.MatchString(name) {
+					all = append(all, name)
+				} else if c.DeleteAllInternalTopics {
+					fmt.Fprintf(c.err, "ottla: topic %s stays: its name is not that of an internal topic of group %s\n", name, g.ID)
+				}
+			}
+		}
+	}
+	if c.DeleteAllInternalTopics {
+		return all, nil
+	}
+	for _, name := range c.DeleteInternalTopic {
+		if !slices.Contains(all, name) {
+			return nil, fmt.Errorf("--delete-internal-topic %s: the internal topics are %v", name, all)
+		}
+	}
+	return c.DeleteInternalTopic, nil
+}
+
+func (c *KafkaStreamsGroupsCmd) deleteOffsets(ctx context.Context, group string) error {
+	partitions, err := c.s.ResolvePartitions(ctx, c.InputTopic)
+	if c.AllInputTopics {
+		var committed []admin.GroupOffset
+		committed, err = c.s.Admin.ListGroupOffsetsNow(ctx, group)
+		for _, o := range committed {
+			partitions = append(partitions, o.TopicPartition)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	deleted, err := c.s.Admin.DeleteGroupOffsets(ctx, group, partitions...)
+	if err == nil {
+		fmt.Fprintf(c.out, "Request succeeded for deleting offsets from group %s.\n\n", group)
+	}
+	var rows [][]any
+	for _, d := range deleted {
+		rows = append(rows, []any{d.Topic, d.Partition, statusText(d.Err)})
+	}
+	c.table("TOPIC:15|PARTITION:10|STATUS", rows)
+	return err
+}

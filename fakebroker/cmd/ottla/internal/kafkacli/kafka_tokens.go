@@ -1,0 +1,149 @@
+package kafkacli
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// KafkaTokensCmd is Apache Kafka's kafka-delegation-tokens, with its flags and its output. Only the HMAC that was given is not printed again:
+// it is a password.
+type KafkaTokensCmd struct {
+	cli.Connection
+	Create   bool `help:"Create a token for the user of this login."`
+	Renew    bool `help:"Renew a token."`
+	Expire   bool `help:"Let a token end."`
+	Describe bool `help:"List tokens."`
+
+	MaxLifeTime int64    `name:"max-life-time-period" default:"-1" help:"Longest life of the token in ms. -1 is the broker's limit."`
+	Renewer     []string `name:"renewer-principal" sep:"none" placeholder:"TYPE:NAME" help:"Who may renew the token, besides its owner."`
+	Owner       []string `name:"owner-principal" sep:"none" placeholder:"TYPE:NAME" help:"Whose tokens to list, or for whom to create one."`
+	HMAC        string   `name:"hmac" placeholder:"BASE64" help:"HMAC of the token to renew or to let end."`
+	RenewTime   int64    `name:"renew-time-period" default:"-1" help:"For how long to renew, in ms. -1 is the broker's default."`
+	ExpiryTime  int64    `name:"expiry-time-period" default:"-1" help:"After what time the token ends, in ms. -1 is at once."`
+}
+
+// Run sends one request about tokens.
+func (c *KafkaTokensCmd) Run(ctx context.Context, io cli.Streams) error {
+	actions := 0
+	for _, set := range []bool{c.Create, c.Renew, c.Expire, c.Describe} {
+		if set {
+			actions++
+		}
+	}
+	hmac, err := base64.StdEncoding.DecodeString(c.HMAC)
+	switch {
+	case actions != 1:
+		err = errors.New("choose one of --create, --renew, --expire and --describe")
+	case err != nil:
+		err = errors.New("--hmac: expected base64, as --create and --describe print it")
+	case (c.Renew || c.Expire) && len(hmac) == 0:
+		err = errors.New("--renew and --expire need the --hmac of the token")
+	}
+	for _, p := range append(c.Renewer[:len(c.Renewer):len(c.Renewer)], c.Owner...) {
+		if kind, name, _ := strings.Cut(p, ":"); kind == "" || name == "" {
+			err = fmt.Errorf("%q is no principal: expected TYPE:NAME, such as User:alice", p)
+		}
+	}
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("kafka-delegation-tokens: %w", err))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		switch {
+		case c.Create:
+			return c.create(ctx, io.Out, s)
+		case c.Describe:
+			return c.describe(ctx, io.Out, s)
+		case c.Renew:
+			resp, err := s.Client.Request(ctx, client.Controller(), &message.RenewDelegationTokenRequest{Hmac: hmac, RenewPeriodMs: c.RenewTime})
+			if err == nil {
+				fmt.Fprintf(io.Out, "Completed renew operation. New expiry date : %s\n", minute(resp.(*message.RenewDelegationTokenResponse).ExpiryTimestampMs))
+			}
+			return err
+		}
+		resp, err := s.Client.Request(ctx, client.Controller(), &message.ExpireDelegationTokenRequest{Hmac: hmac, ExpiryTimePeriodMs: c.ExpiryTime})
+		if err == nil {
+			fmt.Fprintf(io.Out, "Completed expire operation. New expiry date : %s\n", minute(resp.(*message.ExpireDelegationTokenResponse).ExpiryTimestampMs))
+		}
+		return err
+	})
+}
+
+func (c *KafkaTokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) error {
+	req := message.NewCreateDelegationTokenRequest()
+	req.MaxLifetimeMs = c.MaxLifeTime
+	for _, p := range c.Renewer {
+		kind, name, _ := strings.Cut(p, ":")
+		req.Renewers = append(req.Renewers, message.CreatableRenewers{PrincipalType: kind, PrincipalName: name})
+	}
+	to := client.Controller()
+	if len(c.Owner) > 0 {
+		kind, name, _ := strings.Cut(c.Owner[0], ":")
+		req.OwnerPrincipalType, req.OwnerPrincipalName = &kind, &name
+		to = to.Versions(3, 0) // older brokers would make it for this login
+	}
+	fmt.Fprintf(out, "Calling create token operation with renewers :%s , max-life-time-period :%d\n", javaList(c.Renewer), c.MaxLifeTime)
+	answer, err := s.Client.Request(ctx, to, req)
+	if err != nil {
+		return err
+	}
+	r := answer.(*message.CreateDelegationTokenResponse)
+	fmt.Fprintf(out, "Created delegation token with tokenId : %s\n", r.TokenId)
+	tokenTable(out, []string{r.TokenId, base64.StdEncoding.EncodeToString(r.Hmac), r.PrincipalType + ":" + r.PrincipalName,
+		r.TokenRequesterPrincipalType + ":" + r.TokenRequesterPrincipalName, javaList(c.Renewer), minute(r.IssueTimestampMs), minute(r.ExpiryTimestampMs), minute(r.MaxTimestampMs)})
+	return nil
+}
+
+func (c *KafkaTokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session) error {
+	req := message.NewDescribeDelegationTokenRequest()
+	req.Owners = nil // all that this login may see
+	text := "Calling describe token operation for current user."
+	for _, p := range c.Owner {
+		kind, name, _ := strings.Cut(p, ":")
+		req.Owners = append(req.Owners, message.DescribeDelegationTokenOwner{PrincipalType: kind, PrincipalName: name})
+		text = "Calling describe token operation for owners: " + javaList(c.Owner)
+	}
+	answer, err := s.Client.Request(ctx, client.AnyBroker(), req)
+	if err != nil {
+		return err
+	}
+	tokens := answer.(*message.DescribeDelegationTokenResponse).Tokens
+	fmt.Fprintf(out, "%s\nTotal number of tokens : %d", text, len(tokens)) // the table begins a line
+	var rows [][]string
+	for _, t := range tokens {
+		var renewers []string
+		for _, r := range t.Renewers {
+			renewers = append(renewers, r.PrincipalType+":"+r.PrincipalName)
+		}
+		rows = append(rows, []string{t.TokenId, base64.StdEncoding.EncodeToString(t.Hmac), t.PrincipalType + ":" + t.PrincipalName,
+			t.TokenRequesterPrincipalType + ":" + t.TokenRequesterPrincipalName, javaList(renewers), minute(t.IssueTimestamp), minute(t.ExpiryTimestamp), minute(t.MaxTimestamp)})
+	}
+	tokenTable(out, rows...)
+	return nil
+}
+
+// tokenTable has Apache Kafka's columns, and its empty line before each row.
+func tokenTable(out io.Writer, rows ...[]string) {
+	for _, row := range append([][]string{{"TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE"}}, rows...) {
+		fmt.Fprintln(out)
+		for i, width := range []int{15, 30, 15, 15, 25, 15, 15, 15} {
+			if i > 0 {
+				fmt.Fprint(out, " ")
+			}
+			fmt.Fprintf(out, "%-*s", width, row[i])
+		}
+		fmt.Fprintln(out)
+	}
+}
+
+func minute(ms int64) string { return time.UnixMilli(ms).Format("2006-01-02T15:04") }
+
+func javaList(items []string) string { return "[" + strings.Join(items, ", ") + "]" }

@@ -1,0 +1,206 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/authorizer"
+	"github.com/ottla-kafka/ottla/wire/acl"
+)
+
+// ACLsCmd are the commands about ACLs.
+type ACLsCmd struct {
+	List   aclsListCmd   `cmd:"" aliases:"describe" help:"List ACLs: all, those of a principal, or those that apply to a resource."`
+	Set    aclsSetCmd    `cmd:"" aliases:"create,add" help:"Allow something to a principal, or deny it."`
+	Delete aclsDeleteCmd `cmd:"" help:"Delete ACLs. Shows them first; --yes deletes them."`
+	Check  aclsCheckCmd  `cmd:"" help:"Say whether a principal may do something, and which ACL decides. The exit code is 1 for no."`
+}
+
+const ResourceHelp = "topic:NAME, group:ID, transactional-id:ID or cluster. A * at the end stands for all names that begin so, a * alone for all."
+
+// parseResource reads topic:orders, topic:orders-*, topic:* and cluster.
+func parseResource(text string) (r acl.Resource, err error) {
+	kind, name, named := strings.Cut(text, ":")
+	if r.Type, err = acl.ParseResourceType(kind); err != nil {
+		return r, err
+	}
+	r.Name, r.Pattern = name, acl.Literal
+	switch {
+	case r.Type == acl.ClusterType:
+		r.Name = acl.ClusterName
+	case !named || name == "":
+		return r, fmt.Errorf("%q has no name: expected %s:NAME", text, kind)
+	case name != "*" && strings.HasSuffix(name, "*"):
+		r.Name, r.Pattern = strings.TrimSuffix(name, "*"), acl.Prefixed
+	}
+	return r, nil
+}
+
+func aclTable(rules acl.Rules) *cli.Table {
+	t := cli.NewTable("principal", "permission", "operation", "resource", "name", "pattern", "host")
+	for _, r := range rules {
+		t.Add(r.Principal, strings.ToLower(r.Permission.String()), strings.ToLower(r.Operation.String()), strings.ToLower(r.Type.String()), r.Name,
+			strings.ToLower(r.Pattern.String()), r.Host)
+	}
+	return t
+}
+
+// aclsListCmd prints a row for each ACL.
+type aclsListCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Resource  string `arg:"" optional:"" help:"Show only ACLs that apply to this resource: topic:NAME, group:ID, transactional-id:ID or cluster."`
+	Principal string `placeholder:"NAME" help:"Show only ACLs of this principal, such as User:alice or alice."`
+	Commands  bool   `help:"Print commands for Apache Kafka's kafka-acls that create the same ACLs."`
+}
+
+// Run lists ACLs by principal and resource.
+func (c *aclsListCmd) Run(ctx context.Context, io cli.Streams) error {
+	filter := acl.Filter{Principal: cli.ParsePrincipal(c.Principal)}
+	if c.Resource != "" {
+		r, err := parseResource(c.Resource)
+		if err != nil {
+			return cli.UsageError(fmt.Errorf("acls list: %w", err))
+		}
+		filter.Type, filter.Name, filter.Pattern = r.Type, r.Name, acl.Match
+		if r.Pattern == acl.Prefixed {
+			filter.Pattern = acl.Prefixed
+		}
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		rules, err := s.Admin.DescribeACLs(ctx, filter)
+		if c.Commands {
+			for _, command := range rules.Commands() {
+				fmt.Fprintln(io.Out, command)
+			}
+			return err
+		}
+		return cli.WorkOrPrintError(aclTable(rules).Print(io.Out, c.Output), err)
+	})
+}
+
+// aclsSetCmd creates ACLs.
+type aclsSetCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Principal  string `arg:"" help:"Whom, such as User:alice or alice. User:* is everybody."`
+	Operations string `arg:"" help:"What, such as read or read,write. all is everything."`
+	Resource   string `arg:"" help:"${resource}"`
+	Deny       bool   `help:"Deny it. That wins against everything that is allowed."`
+	Host       string `default:"*" help:"Only for clients at this address, or in this range, such as 10.0.0.0/8."`
+}
+
+// Run creates an ACL for each operation.
+func (c *aclsSetCmd) Run(ctx context.Context, io cli.Streams) error {
+	r, err := parseResource(c.Resource)
+	operations, err2 := cli.ParseOperations(c.Operations)
+	if err = errors.Join(err, err2); err != nil {
+		return cli.UsageError(fmt.Errorf("acls set: %w", err))
+	}
+	rules := acl.Allow(cli.ParsePrincipal(c.Principal), r, operations...)
+	if c.Deny {
+		rules = acl.Deny(cli.ParsePrincipal(c.Principal), r, operations...)
+	}
+	for i := range rules {
+		rules[i].Host = c.Host
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		rows, err := s.Admin.CreateACLs(ctx, rules...)
+		var done acl.Rules
+		for _, row := range rows {
+			if row.Err == nil {
+				done = append(done, row.ACL)
+			}
+		}
+		return cli.WorkOrPrintError(aclTable(done).Print(io.Out, c.Output), err)
+	})
+}
+
+// aclsDeleteCmd deletes ACLs, after it has shown them.
+type aclsDeleteCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Principal string `arg:"" help:"Delete ACLs of this principal, such as User:alice or alice."`
+	Resource  string `arg:"" optional:"" help:"Delete only ACLs with exactly this resource, such as topic:orders or topic:orders-*."`
+	Operation string `help:"Delete only ACLs with this operation."`
+	Yes       bool   `short:"y" help:"Delete them. Without it, the command only shows what it would delete."`
+}
+
+// Run shows the ACLs and deletes them if told to.
+func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
+	filter := acl.Filter{Principal: cli.ParsePrincipal(c.Principal)}
+	var errs []error
+	if c.Resource != "" {
+		r, err := parseResource(c.Resource)
+		filter.Type, filter.Name, filter.Pattern = r.Type, r.Name, r.Pattern
+		errs = append(errs, err)
+	}
+	if c.Operation != "" {
+		o, err := acl.ParseOperation(c.Operation)
+		filter.Operation = o
+		errs = append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return cli.UsageError(fmt.Errorf("acls delete: %w", err))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		rules, err := s.Admin.DescribeACLs(ctx, filter)
+		if c.Yes && err == nil {
+			rows, failed := s.Admin.DeleteACLs(ctx, filter)
+			rules, err = rows[0].ACLs, failed
+		}
+		print := aclTable(rules).Print(io.Out, c.Output)
+		if !c.Yes && len(rules) > 0 {
+			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these ACLs")
+		}
+		return cli.WorkOrPrintError(print, err)
+	})
+}
+
+// aclsCheckCmd answers a question to the ACLs.
+type aclsCheckCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Principal string `arg:"" help:"Who, such as User:alice or alice."`
+	Operation string `arg:"" help:"What, such as read."`
+	Resource  string `arg:"" help:"topic:NAME, group:ID, transactional-id:ID or cluster."`
+	Host      string `default:"127.0.0.1" help:"The address of the client."`
+}
+
+// errNo ends a check whose answer is no.
+var errNo = errors.New("no")
+
+// Run asks for the ACLs of the resource and decides as a broker does. super.users and allow.everyone.if.no.acl.found are settings of
+// brokers that nobody can ask for.
+func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
+	r, err := parseResource(c.Resource)
+	o, err2 := acl.ParseOperation(c.Operation)
+	if err = errors.Join(err, err2); err == nil && (r.Pattern == acl.Prefixed || r.Name == "*") {
+		err = fmt.Errorf("%q is a pattern: name one resource", c.Resource)
+	}
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("acls check: %w", err))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		rules, err := s.Admin.DescribeACLs(ctx, acl.Filter{Type: r.Type, Name: r.Name, Pattern: acl.Match})
+		if err != nil {
+			return err
+		}
+		q := authorizer.Question{Principal: cli.ParsePrincipal(c.Principal), Host: c.Host, Operation: o, Type: r.Type, Name: r.Name}
+		d := authorizer.New(authorizer.Config{}, slices.Values(rules)).Decide(&q)
+		why := d.String()
+		if d.Reason == authorizer.NoneAtAll {
+			why = "the resource has no ACLs; with allow.everyone.if.no.acl.found=true the brokers allow it"
+		}
+		t := cli.NewTable("allowed", "because")
+		t.Add(d.Allowed, why)
+		if err := t.Print(io.Out, c.Output); err != nil || d.Allowed {
+			return err
+		}
+		return fmt.Errorf("%w: %s may not %s %s, unless super.users has it", errNo, q.Principal, o, r)
+	})
+}

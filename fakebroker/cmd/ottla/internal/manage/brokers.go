@@ -1,0 +1,81 @@
+package manage
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// BrokersCmd are the commands about the brokers of a cluster.
+type BrokersCmd struct {
+	List       brokersListCmd       `cmd:"" help:"Show the registered brokers, also those that do not run."`
+	Unregister brokersUnregisterCmd `cmd:"" help:"Remove a stopped broker for good, so that new topics get no replicas there."`
+}
+
+type brokersListCmd struct {
+	cli.Connection
+	cli.OutputFlag
+}
+
+// Run prints the brokers by id.
+func (c *brokersListCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		cluster, err := s.Admin.DescribeCluster(ctx)
+		if err != nil {
+			return err
+		}
+		t := cli.NewTable("broker", "address", "rack", "fenced")
+		for _, b := range cluster.Brokers {
+			t.Add(b.ID, b.Addr(), cli.NilIfEmpty(b.Rack), b.Fenced)
+		}
+		return t.Print(io.Out, c.Output)
+	})
+}
+
+type brokersUnregisterCmd struct {
+	cli.Connection
+	ID      int32 `arg:"" name:"broker" help:"The id of the broker."`
+	Force   bool  `help:"Also if partitions still have a replica there. They lack it until you reassign them."`
+	Execute bool  `help:"Do it. Without it, the command only shows what it would do."`
+}
+
+// Run refuses a broker that still runs: it would go on without a part in the cluster.
+func (c *brokersUnregisterCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		cluster, err := s.Admin.DescribeCluster(ctx)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(cluster.Brokers, func(b admin.Broker) bool { return b.ID == c.ID && !b.Fenced }) {
+			return fmt.Errorf("broker %d still runs: move its replicas with 'ottla topics reassign', and stop it first", c.ID)
+		}
+		topics, err := s.Admin.ListTopics(ctx)
+		if err != nil {
+			return err
+		}
+		var hosted []admin.TopicPartition
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				if slices.Contains(p.Replicas, c.ID) {
+					hosted = append(hosted, admin.TopicPartition{Topic: t.Name, Partition: p.ID})
+				}
+			}
+		}
+		switch {
+		case len(hosted) > 0 && !c.Force:
+			return fmt.Errorf("broker %d still has replicas (%d, the first of %s:%d): move them with 'ottla topics reassign', or add --force",
+				c.ID, len(hosted), hosted[0].Topic, hosted[0].Partition)
+		case !c.Execute:
+			fmt.Fprintf(io.Err, "ottla: nothing was changed: add --execute to unregister broker %d\n", c.ID)
+			return nil
+		}
+		if err := s.Admin.UnregisterBroker(ctx, c.ID); err != nil {
+			return err
+		}
+		fmt.Fprintf(io.Out, "broker %d is unregistered\n", c.ID)
+		return nil
+	})
+}

@@ -1,0 +1,79 @@
+package manage
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// FeaturesCmd are the commands about the levels of features.
+type FeaturesCmd struct {
+	List featuresListCmd `cmd:"" help:"Show the level of each feature, and the levels that it can have."`
+	Set  featuresSetCmd  `cmd:"" help:"Raise or lower levels. Some cannot be lowered again."`
+}
+
+type featuresListCmd struct {
+	cli.Connection
+	cli.OutputFlag
+}
+
+// Run prints the features by name.
+func (c *featuresListCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		rows, err := s.Admin.DescribeFeatures(ctx)
+		t := cli.NewTable("feature", "level", "min", "max")
+		for _, f := range rows {
+			t.Add(f.Name, f.Level, f.Min, f.Max)
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}
+
+type featuresSetCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Levels  []string `arg:"" name:"feature=level" help:"Such as kraft.version=1."`
+	Execute bool     `help:"Do it. Without it, the cluster only checks the change."`
+}
+
+// Run changes all levels, or none.
+func (c *featuresSetCmd) Run(ctx context.Context, io cli.Streams) error {
+	var changes []admin.FeatureChange
+	for _, arg := range c.Levels {
+		name, text, _ := strings.Cut(arg, "=")
+		level, err := strconv.ParseUint(text, 10, 15)
+		if err != nil {
+			return cli.UsageError(fmt.Errorf("features set: %s: expected FEATURE=LEVEL, such as kraft.version=1", arg))
+		}
+		changes = append(changes, admin.FeatureChange{Name: name, Level: int16(level)})
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		now, err := s.Admin.DescribeFeatures(ctx)
+		if err != nil {
+			return err
+		}
+		t := cli.NewTable("feature", "from", "to")
+		for i, change := range changes {
+			at := slices.IndexFunc(now, func(f admin.Feature) bool { return f.Name == change.Name })
+			if at < 0 {
+				return fmt.Errorf("there is no feature %s: 'ottla features list' shows them", change.Name)
+			}
+			changes[i].Downgrade = change.Level < now[at].Level
+			t.Add(change.Name, now[at].Level, change.Level)
+		}
+		if c.Execute {
+			err = s.Admin.UpdateFeatures(ctx, changes...)
+		} else if err = s.Admin.ValidateFeatures(ctx, changes...); err == nil {
+			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to set these levels")
+		}
+		if err != nil {
+			return err
+		}
+		return t.Print(io.Out, c.Output)
+	})
+}

@@ -1,0 +1,109 @@
+package manage
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// LogDirsCmd are the commands about the disks of brokers.
+type LogDirsCmd struct {
+	Describe logDirsDescribeCmd `cmd:"" help:"Show the disks of the brokers and the size of each partition."`
+	Move     logDirsMoveCmd     `cmd:"" help:"Move partitions of a broker to another of its disks."`
+}
+
+// logDirsDescribeCmd prints a row for each replica in a log dir, and one for a log dir without any.
+type logDirsDescribeCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Topics []string `arg:"" optional:"" name:"topic" placeholder:"NAME" help:"Show only these topics."`
+	Broker *int32   `name:"broker-id" placeholder:"ID" help:"Show only this broker."`
+}
+
+// Run prints log dirs by broker and path.
+func (c *logDirsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		if c.Broker != nil {
+			if err := s.BrokerError(ctx, *c.Broker); err != nil {
+				return err
+			}
+		}
+		rows, err := s.Admin.DescribeLogDirs(ctx)
+		t := cli.NewTable("broker", "log_dir", "usable_bytes", "total_bytes", "topic", "partition", "bytes", "moving", "offset_lag")
+		for _, d := range rows {
+			if c.Broker != nil && *c.Broker != d.Broker {
+				continue
+			}
+			c.add(t, d)
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}
+
+func (c *logDirsDescribeCmd) add(t *cli.Table, d admin.LogDir) {
+	usable, total := cli.NilIfNegative(d.UsableBytes), cli.NilIfNegative(d.TotalBytes)
+	if len(d.Replicas) == 0 && len(c.Topics) == 0 {
+		t.Add(d.Broker, d.Path, usable, total, nil, nil, nil, nil, nil)
+	}
+	for _, r := range d.Replicas {
+		if len(c.Topics) == 0 || slices.Contains(c.Topics, r.Topic) {
+			t.Add(d.Broker, d.Path, usable, total, r.Topic, r.Partition, r.Bytes, r.Future, r.OffsetLag)
+		}
+	}
+}
+
+// logDirsMoveCmd moves replicas between the log dirs of one broker.
+type logDirsMoveCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Partitions []string `arg:"" name:"partition" placeholder:"NAME:P[,P...]" help:"Partitions, such as orders:0,3."`
+	To         string   `required:"" placeholder:"PATH" help:"The log dir to move them to, as 'ottla log-dirs describe' names it."`
+	Broker     int32    `name:"broker-id" required:"" placeholder:"ID" help:"The broker."`
+	Execute    bool     `help:"Do it. Without it, the command only shows what it would do."`
+}
+
+// Run begins the moves and does not wait for them.
+func (c *logDirsMoveCmd) Run(ctx context.Context, io cli.Streams) error {
+	paths := map[admin.TopicPartition]string{}
+	for _, arg := range c.Partitions {
+		some, whole, err := cli.ParseTopicPartitions(arg)
+		if err == nil && whole != "" {
+			err = fmt.Errorf("expected NAME:P,P..., such as %s:0", whole)
+		}
+		if err != nil {
+			return cli.UsageError(fmt.Errorf("log-dirs move: %s: %w", arg, err))
+		}
+		for _, p := range some {
+			paths[p] = c.To
+		}
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		if !c.Execute {
+			return c.preview(io.Out, io.Err, paths)
+		}
+		rows, err := s.Admin.AlterReplicaLogDirs(ctx, c.Broker, paths)
+		t := cli.NewTable("topic", "partition", "log_dir")
+		for _, r := range rows {
+			if r.Err == nil {
+				t.Add(r.Topic, r.Partition, r.Path)
+			}
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}
+
+func (c *logDirsMoveCmd) preview(out, errs io.Writer, paths map[admin.TopicPartition]string) error {
+	t := cli.NewTable("topic", "partition", "log_dir")
+	for _, arg := range c.Partitions {
+		some, _, _ := cli.ParseTopicPartitions(arg)
+		for _, p := range some {
+			t.Add(p.Topic, p.Partition, paths[p])
+		}
+	}
+	fmt.Fprintln(errs, "ottla: nothing was moved: add --execute to move these partitions")
+	return t.Print(out, c.Output)
+}

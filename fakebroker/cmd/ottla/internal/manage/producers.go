@@ -1,0 +1,83 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// ProducersCmd are the commands about producers.
+type ProducersCmd struct {
+	Describe producersDescribeCmd `cmd:"" help:"Show the idempotent and transactional producers of partitions."`
+}
+
+// producersDescribeCmd prints a row for each producer of a partition.
+type producersDescribeCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Topics []string `arg:"" name:"topic" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders or orders:0,3."`
+	Broker *int32   `name:"broker-id" placeholder:"ID" help:"Ask this broker instead of the leaders."`
+	Open   bool     `help:"Show only producers with an open transaction."`
+}
+
+// Run prints producers by partition and id.
+func (c *producersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
+	for _, arg := range c.Topics {
+		if _, _, err := cli.ParseTopicPartitions(arg); err != nil {
+			return cli.UsageError(fmt.Errorf("producers describe: %s: %w", arg, err))
+		}
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		partitions, failed := c.partitions(ctx, s)
+		rows, err := describeProducers(ctx, s, c.Broker, partitions)
+		t := cli.NewTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "last_sequence", "last_write", "txn_start_offset")
+		for _, r := range rows {
+			for _, p := range r.Producers {
+				if c.Open && !p.Open() {
+					continue
+				}
+				t.Add(r.Topic, r.Partition, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch), cli.NilIfNegative(p.LastSequence), instant(p.LastTimestamp), cli.NilIfNegative(p.TxnStart))
+			}
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), cli.JoinErrors([]error{failed, err}))
+	})
+}
+
+// partitions are those of the command line.
+func (c *producersDescribeCmd) partitions(ctx context.Context, s *cli.Session) (list []admin.TopicPartition, err error) {
+	var errs []error
+	for _, arg := range c.Topics {
+		some, whole, _ := cli.ParseTopicPartitions(arg)
+		if list = append(list, some...); whole == "" {
+			continue
+		}
+		topics, _ := s.Admin.DescribeTopics(ctx, whole) // errors are in the rows
+		errs = append(errs, s.TopicErrors(ctx, topics))
+		for _, p := range topics[0].Partitions {
+			list = append(list, admin.TopicPartition{Topic: whole, Partition: p.ID})
+		}
+	}
+	return list, cli.JoinErrors(errs)
+}
+
+// describeProducers asks; partitions that failed are in the error, the others in the rows.
+func describeProducers(ctx context.Context, s *cli.Session, broker *int32, partitions []admin.TopicPartition) ([]admin.PartitionProducers, error) {
+	var rows []admin.PartitionProducers
+	if broker != nil {
+		rows, _ = s.Admin.DescribeProducersOn(ctx, *broker, partitions...) // errors are in the rows
+	} else {
+		rows, _ = s.Admin.DescribeProducers(ctx, partitions...)
+	}
+	var errs []error
+	for _, r := range rows {
+		if errors.Is(r.Err, errcode.UnknownTopicOrPartition) {
+			r.Err = s.TopicError(ctx, r.Topic, r.Err)
+		}
+		errs = append(errs, r.Err)
+	}
+	return rows, cli.JoinErrors(cli.UniqueErrors(errs))
+}

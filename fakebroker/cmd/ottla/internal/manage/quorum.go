@@ -1,0 +1,169 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// QuorumCmd are the commands about the controllers.
+type QuorumCmd struct {
+	Describe    quorumDescribeCmd    `cmd:"" help:"Show the active controller, the voters and the observers."`
+	Replication quorumReplicationCmd `cmd:"" help:"Show how far each node has copied the metadata."`
+	AddVoter    addVoterCmd          `cmd:"" help:"Give a running controller a vote. The quorum must be dynamic (kraft.version 1)."`
+	RemoveVoter removeVoterCmd       `cmd:"" help:"Take the vote from a controller."`
+}
+
+// withQuorum calls work with the quorum as it is now.
+func withQuorum(ctx context.Context, c *cli.Connection, io cli.Streams, work func(*cli.Session, admin.Quorum) error) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		q, err := describeQuorum(ctx, s, io)
+		if err != nil {
+			return err
+		}
+		return work(s, q)
+	})
+}
+
+// describeQuorum says so if that takes long, and gives up as soon as a command that cannot connect.
+func describeQuorum(ctx context.Context, s *cli.Session, io cli.Streams) (admin.Quorum, error) {
+	asking, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	said := make(chan struct{})
+	slow := time.AfterFunc(cli.NoticeDelay, func() {
+		defer close(said)
+		fmt.Fprintln(io.Err, "ottla: still waiting for an active controller")
+	})
+	q, err := s.Admin.DescribeQuorum(asking)
+	if !slow.Stop() {
+		<-said
+	}
+	if err != nil && ctx.Err() == nil && (asking.Err() != nil || errors.Is(err, client.ErrTimeout)) {
+		err = fmt.Errorf("no broker has reached an active controller within %s (default.api.timeout.ms): most of the voters have to run and reach each other; "+
+			"the logs of the nodes say which are unreachable", s.Timeout)
+	}
+	return q, err
+}
+
+type quorumDescribeCmd struct {
+	cli.Connection
+	cli.OutputFlag
+}
+
+// Run prints one row.
+func (c *quorumDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
+	return withQuorum(ctx, &c.Connection, io, func(_ *cli.Session, q admin.Quorum) error {
+		t := cli.NewTable("leader", "epoch", "high_watermark", "voters", "observers")
+		t.Add(q.Leader, q.Epoch, cli.NilIfNegative(q.HighWatermark), nodeIDs(q.Voters), nodeIDs(q.Observers))
+		return t.Print(io.Out, c.Output)
+	})
+}
+
+func nodeIDs(all []admin.QuorumReplica) (ids []int32) {
+	for _, r := range all {
+		ids = append(ids, r.ID)
+	}
+	return ids
+}
+
+type quorumReplicationCmd quorumDescribeCmd
+
+// Run prints the voters, then the observers. The lag is the committed records that a node lacks.
+func (c *quorumReplicationCmd) Run(ctx context.Context, io cli.Streams) error {
+	return withQuorum(ctx, &c.Connection, io, func(_ *cli.Session, q admin.Quorum) error {
+		t := cli.NewTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
+		for i, r := range append(q.Voters, q.Observers...) {
+			var role, folder, lag, fetched any = "follower", nil, nil, nil
+			if i >= len(q.Voters) {
+				role = "observer"
+			} else if r.ID == q.Leader {
+				role = "leader"
+			}
+			if !r.DirectoryID.IsZero() {
+				folder = r.DirectoryID.String()
+			}
+			if !r.LastFetch.IsZero() {
+				lag, fetched = max(0, q.HighWatermark-r.LogEndOffset), r.LastFetch.UTC().Format(time.RFC3339)
+			}
+			t.Add(r.ID, role, cli.NilIfEmpty(r.Addr), folder, cli.NilIfNegative(r.LogEndOffset), lag, fetched)
+		}
+		return t.Print(io.Out, c.Output)
+	})
+}
+
+type addVoterCmd struct {
+	cli.Connection
+	ID      int32  `arg:"" name:"node" help:"The id of the controller."`
+	Address string `arg:"" help:"HOST:PORT of its controller listener."`
+}
+
+// Run takes the directory id from the observer with this id.
+func (c *addVoterCmd) Run(ctx context.Context, io cli.Streams) error {
+	if host, port := cli.SplitPort(c.Address); host == "" || port <= 0 {
+		return cli.UsageError(fmt.Errorf("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address))
+	}
+	return withQuorum(ctx, &c.Connection, io, func(s *cli.Session, q admin.Quorum) error {
+		if _, votes := replicaOf(q.Voters, c.ID); votes {
+			return fmt.Errorf("node %d is a voter already: if it has a new disk, use remove-voter first", c.ID)
+		}
+		r, found := replicaOf(q.Observers, c.ID)
+		if !found {
+			return fmt.Errorf("node %d is not among the observers %v: start the controller first", c.ID, nodeIDs(q.Observers))
+		}
+		leader, _ := replicaOf(q.Voters, q.Leader)
+		r.Addr, r.Listener = c.Address, leader.Listener
+		if err := s.Admin.AddVoter(ctx, r.Voter); err != nil {
+			return err
+		}
+		fmt.Fprintf(io.Out, "node %d is a voter: %s\n", c.ID, survives(len(q.Voters)+1))
+		return nil
+	})
+}
+
+type removeVoterCmd struct {
+	cli.Connection
+	ID      int32 `arg:"" name:"node" help:"The id of the controller."`
+	Execute bool  `help:"Do it. Without it, the command only shows what it would do."`
+}
+
+// Run takes the directory id from the voter with this id.
+func (c *removeVoterCmd) Run(ctx context.Context, io cli.Streams) error {
+	return withQuorum(ctx, &c.Connection, io, func(s *cli.Session, q admin.Quorum) error {
+		r, found := replicaOf(q.Voters, c.ID)
+		switch {
+		case !found:
+			return fmt.Errorf("node %d is not among the voters %v", c.ID, nodeIDs(q.Voters))
+		case len(q.Voters) == 1:
+			return fmt.Errorf("node %d is the only voter: add another one first", c.ID)
+		case r.DirectoryID.IsZero():
+			return fmt.Errorf("the voters %v are static: run 'ottla features set kraft.version=1' first", nodeIDs(q.Voters))
+		case !c.Execute:
+			fmt.Fprintf(io.Err, "ottla: nothing was changed: add --execute to remove voter %d; %s\n", c.ID, survives(len(q.Voters)-1))
+			return nil
+		}
+		if err := s.Admin.RemoveVoter(ctx, r.Voter); err != nil {
+			return err
+		}
+		fmt.Fprintf(io.Out, "node %d is no voter any more: %s\n", c.ID, survives(len(q.Voters)-1))
+		return nil
+	})
+}
+
+// replicaOf finds a node. After a change of its disk it is listed twice: the one that has fetched last counts.
+func replicaOf(all []admin.QuorumReplica, id int32) (last admin.QuorumReplica, found bool) {
+	for _, r := range all {
+		if r.ID == id && !r.LastFetch.Before(last.LastFetch) {
+			last, found = r, true
+		}
+	}
+	return last, found
+}
+
+func survives(voters int) string {
+	return fmt.Sprintf("a quorum of %d survives the failure of %d", voters, (voters-1)/2)
+}

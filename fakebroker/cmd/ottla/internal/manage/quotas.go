@@ -1,0 +1,98 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// QuotasCmd are the commands about client quotas.
+type QuotasCmd struct {
+	List   quotasListCmd   `cmd:"" aliases:"describe" help:"List quotas: all, or those with a user, a client id or an address."`
+	Set    quotasSetCmd    `cmd:"" aliases:"create" help:"Set quotas of a user, a client id, both, or an address."`
+	Delete quotasDeleteCmd `cmd:"" help:"Delete quotas."`
+}
+
+// entity are the flags that say whom a quota is for.
+type entity struct {
+	User   string `placeholder:"NAME" help:"User name. <default> stands for all users without a quota of their own."`
+	Client string `placeholder:"ID" help:"Client id, or <default>."`
+	IP     string `name:"ip" placeholder:"ADDRESS" help:"IP address, or <default>."`
+}
+
+func (e entity) admin() admin.QuotaEntity {
+	return admin.QuotaEntity{User: e.User, ClientID: e.Client, IP: e.IP}
+}
+
+func (e entity) check(command string) error {
+	if e == (entity{}) {
+		return cli.UsageError(fmt.Errorf("%s: say for whom: --user, --client or --ip", command))
+	}
+	return nil
+}
+
+// quotasListCmd prints a row for each quota.
+type quotasListCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	entity
+}
+
+// Run lists quotas by entity.
+func (c *quotasListCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error { return printQuotas(ctx, s, io, c.Output, c.admin()) })
+}
+
+func printQuotas(ctx context.Context, s *cli.Session, io cli.Streams, form string, filter admin.QuotaEntity) error {
+	rows, err := s.Admin.DescribeQuotas(ctx, filter)
+	t := cli.NewTable("user", "client", "ip", "quota", "value")
+	for _, q := range rows {
+		for _, key := range slices.Sorted(maps.Keys(q.Values)) {
+			t.Add(cli.NilIfEmpty(q.Entity.User), cli.NilIfEmpty(q.Entity.ClientID), cli.NilIfEmpty(q.Entity.IP), key, q.Values[key])
+		}
+	}
+	return cli.WorkOrPrintError(t.Print(io.Out, form), err)
+}
+
+// quotasSetCmd sets quotas.
+type quotasSetCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	entity
+	Quotas map[string]float64 `arg:"" name:"quota=value" help:"Such as producer_byte_rate=1000000, consumer_byte_rate, request_percentage, controller_mutation_rate; connection_creation_rate of an address."`
+}
+
+// Run sets the quotas and prints all quotas of the entity.
+func (c *quotasSetCmd) Run(ctx context.Context, io cli.Streams) error {
+	if err := c.check("quotas set"); err != nil {
+		return err
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		_, err := s.Admin.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Set: c.Quotas})
+		return errors.Join(err, printQuotas(ctx, s, io, c.Output, c.admin()))
+	})
+}
+
+// quotasDeleteCmd deletes quotas.
+type quotasDeleteCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	entity
+	Quotas []string `arg:"" name:"quota" help:"Such as producer_byte_rate."`
+}
+
+// Run deletes the quotas and prints those that are left.
+func (c *quotasDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
+	if err := c.check("quotas delete"); err != nil {
+		return err
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		_, err := s.Admin.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Remove: c.Quotas})
+		return errors.Join(err, printQuotas(ctx, s, io, c.Output, c.admin()))
+	})
+}

@@ -1,0 +1,176 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+)
+
+// TokensCmd are the commands about delegation tokens.
+type TokensCmd struct {
+	List   tokensListCmd   `cmd:"" aliases:"describe" help:"List the tokens that this login may see."`
+	Create tokensCreateCmd `cmd:"" help:"Create a token, and print its password, the HMAC."`
+	Renew  tokensRenewCmd  `cmd:"" help:"Let tokens expire later."`
+	Expire tokensExpireCmd `cmd:"" aliases:"delete" help:"End tokens. Shows them first; --yes ends them."`
+}
+
+func tokenRows(tokens []admin.Token) *cli.Table {
+	t := cli.NewTable("token", "owner", "renewers", "issued", "expires", "last")
+	for _, k := range tokens {
+		t.Add(k.ID, k.Owner, k.Renewers, second(k.Issued), second(k.Expires), second(k.Last))
+	}
+	return t
+}
+
+func second(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// tokensListCmd prints a row for each token, without its password.
+type tokensListCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Owner []string `sep:"none" placeholder:"USER" help:"Only tokens of this user (may be repeated)."`
+}
+
+// Run lists tokens.
+func (c *tokensListCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		tokens, err := s.Admin.DescribeTokens(ctx, principals(c.Owner)...)
+		return cli.WorkOrPrintError(tokenRows(tokens).Print(io.Out, c.Output), err)
+	})
+}
+
+func principals(names []string) (all []string) {
+	for _, n := range names {
+		all = append(all, cli.ParsePrincipal(n))
+	}
+	return all
+}
+
+// tokensCreateCmd creates a token.
+type tokensCreateCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Owner   string   `placeholder:"USER" help:"For whom. Default: the user of this login."`
+	Renewer []string `sep:"none" placeholder:"USER" help:"Who may renew the token, besides its owner (may be repeated)."`
+	Life    string   `placeholder:"DURATION" help:"Longest life with all renewals, such as 36h or P7D. Default: the broker's limit."`
+}
+
+// Run creates the token and prints how to log in with it.
+func (c *tokensCreateCmd) Run(ctx context.Context, io cli.Streams) error {
+	life, err := lifeOf("tokens create: --life", c.Life)
+	if err != nil {
+		return err
+	}
+	t := admin.NewToken{Renewers: principals(c.Renewer), Life: life}
+	if c.Owner != "" {
+		t.Owner = cli.ParsePrincipal(c.Owner)
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		made, err := s.Admin.CreateToken(ctx, t)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(io.Err, "ottla: to log in with it, use SCRAM with the token as the user and the HMAC as the password, and tokenauth=\"true\" in sasl.jaas.config")
+		rows := cli.NewTable("token", "hmac", "owner", "expires", "last")
+		rows.Add(made.ID, string(made.HMAC), made.Owner, second(made.Expires), second(made.Last))
+		return rows.Print(io.Out, c.Output)
+	})
+}
+
+func lifeOf(flag, text string) (time.Duration, error) {
+	if text == "" {
+		return 0, nil
+	}
+	d, err := when.Duration(text)
+	if err == nil && d < time.Millisecond {
+		err = errors.New("expected more than nothing")
+	}
+	if err != nil {
+		return 0, cli.UsageError(fmt.Errorf("%s: %w", flag, err))
+	}
+	return d, nil
+}
+
+// tokensRenewCmd renews tokens.
+type tokensRenewCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
+	For    string   `placeholder:"DURATION" help:"For how long from now, such as 24h. Default: the broker's delegation.token.expiry.time.ms."`
+}
+
+// Run renews tokens and prints when they expire.
+func (c *tokensRenewCmd) Run(ctx context.Context, io cli.Streams) error {
+	life, err := lifeOf("tokens renew: --for", c.For)
+	if err != nil {
+		return err
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		tokens, err := findTokens(ctx, s, c.Tokens)
+		errs := []error{err}
+		for i := range tokens {
+			t := &tokens[i]
+			expires, err := s.Admin.RenewToken(ctx, *t, life)
+			if err != nil {
+				errs = append(errs, fmt.Errorf("token %s: %w", t.ID, err))
+				continue
+			}
+			t.Expires = expires
+		}
+		return cli.WorkOrPrintError(tokenRows(tokens).Print(io.Out, c.Output), errors.Join(errs...))
+	})
+}
+
+// findTokens finds tokens by their ids: brokers know them by their passwords only.
+func findTokens(ctx context.Context, s *cli.Session, ids []string) ([]admin.Token, error) {
+	all, err := s.Admin.DescribeTokens(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var found []admin.Token
+	var missing []string
+	for _, id := range ids {
+		if i := slices.IndexFunc(all, func(t admin.Token) bool { return t.ID == id }); i >= 0 {
+			found = append(found, all[i])
+		} else {
+			missing = append(missing, id)
+		}
+	}
+	if len(missing) > 0 {
+		return found, fmt.Errorf("this login sees no token %s: 'ottla tokens list' shows those that it does", strings.Join(missing, ", "))
+	}
+	return found, nil
+}
+
+// tokensExpireCmd ends tokens, after it has shown them.
+type tokensExpireCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
+	Yes    bool     `short:"y" help:"End them. Without it, the command only shows what it would end."`
+}
+
+// Run shows the tokens and ends them if told to.
+func (c *tokensExpireCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		tokens, err := findTokens(ctx, s, c.Tokens)
+		print := tokenRows(tokens).Print(io.Out, c.Output)
+		errs := []error{err}
+		for i := range tokens {
+			if c.Yes {
+				errs = append(errs, s.Admin.ExpireToken(ctx, tokens[i]))
+			}
+		}
+		if !c.Yes && len(tokens) > 0 {
+			fmt.Fprintln(io.Err, "ottla: nothing was ended: add --yes to end these tokens")
+		}
+		return cli.WorkOrPrintError(print, errors.Join(errs...))
+	})
+}

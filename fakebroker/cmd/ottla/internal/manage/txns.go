@@ -1,0 +1,106 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// TxnsCmd are the commands about transactions; each has a file.
+type TxnsCmd struct {
+	List     txnsListCmd     `cmd:"" help:"List transactional ids."`
+	Describe txnsDescribeCmd `cmd:"" help:"Show the producers and open transactions of transactional ids."`
+	Hanging  txnsHangingCmd  `cmd:"" help:"Find transactions that never end, because no coordinator knows them."`
+	Abort    txnsAbortCmd    `cmd:"" help:"Abort open transactions. Shows them first; --execute aborts them."`
+}
+
+// searchFlags say where to look for hanging transactions.
+type searchFlags struct {
+	Topic      []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Search only these topics or partitions, such as orders or orders:0,3 (may be repeated)."`
+	Broker     *int32   `name:"broker-id" placeholder:"ID" help:"Search only partitions with a replica on this broker."`
+	MaxTimeout string   `name:"max-transaction-timeout" aliases:"max-timeout" default:"15m" placeholder:"DURATION" help:"Ignore younger transactions. Use transaction.max.timeout.ms of the brokers (default: 15m)."`
+}
+
+// search is where the flags say; its errors are usage errors.
+func (f *searchFlags) search() (admin.HangingSearch, error) {
+	most, err := when.Duration(f.MaxTimeout)
+	if err != nil {
+		return admin.HangingSearch{}, fmt.Errorf("--max-transaction-timeout: %w", err)
+	}
+	out := admin.HangingSearch{Broker: f.Broker, MaxTimeout: max(most, time.Nanosecond)}
+	for _, arg := range f.Topic {
+		parts, whole, err := cli.ParseTopicPartitions(arg)
+		if err != nil {
+			return out, fmt.Errorf("--topic %s: %w", arg, err)
+		}
+		out.Partitions = append(out.Partitions, parts...)
+		if whole != "" {
+			out.Topics = append(out.Topics, whole)
+		}
+	}
+	return out, nil
+}
+
+// findHanging searches; topics that do not exist are told in the words of the other commands.
+func findHanging(ctx context.Context, s *cli.Session, search admin.HangingSearch) ([]admin.HangingTransaction, error) {
+	if b := search.Broker; b != nil { // no partition would have a replica there, so nothing would hang
+		if err := s.BrokerError(ctx, *b); err != nil {
+			return nil, err
+		}
+	}
+	rows, err := s.Admin.HangingTransactions(ctx, search)
+	if errors.Is(err, errcode.UnknownTopicOrPartition) {
+		names := slices.Clone(search.Topics)
+		for _, p := range search.Partitions {
+			names = append(names, p.Topic)
+		}
+		topics, _ := s.Admin.DescribeTopics(ctx, names...) // errors are in the rows
+		if missing := s.TopicErrors(ctx, topics); missing != nil {
+			err = missing
+		}
+	}
+	return rows, err
+}
+
+// txnError is the error of a row about a transactional id.
+func txnError(ctx context.Context, s *cli.Session, id string, err error) error {
+	if !errors.Is(err, errcode.TransactionalIdNotFound) {
+		return err
+	}
+	rows, _ := s.Admin.ListTransactions(ctx, admin.TransactionFilter{})
+	var names []string
+	for _, t := range rows {
+		names = append(names, t.ID)
+	}
+	return cli.NotFound("transactional id", id, names, "see 'ottla txns list'", err)
+}
+
+// describeTxns describes transactional ids; those that failed are in the error, the others in the rows.
+func describeTxns(ctx context.Context, s *cli.Session, ids []string) ([]admin.Transaction, error) {
+	rows, _ := s.Admin.DescribeTransactions(ctx, ids...) // errors are in the rows
+	var errs []error
+	good := rows[:0]
+	for _, t := range rows {
+		if t.Err != nil {
+			errs = append(errs, txnError(ctx, s, t.ID, t.Err))
+			continue
+		}
+		good = append(good, t)
+	}
+	return good, cli.JoinErrors(cli.UniqueErrors(errs))
+}
+
+// instant is a time in UTC to the millisecond, nothing for none.
+func instant(t time.Time) any {
+	if t.IsZero() {
+		return nil
+	}
+	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+}

@@ -1,0 +1,147 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// txnsAbortCmd ends transactions: through their coordinators by transactional id, or on one partition past any coordinator.
+type txnsAbortCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	searchFlags
+	IDs              []string `arg:"" optional:"" name:"transactional-id" help:"Abort the open transactions of these ids, and stop their producers."`
+	Hanging          bool     `xor:"what" help:"Abort all transactions that 'ottla txns hanging' finds with the same flags."`
+	StartOffset      *int64   `xor:"what" placeholder:"OFFSET" help:"Abort the transaction that starts at OFFSET in the partition of --topic NAME:P."`
+	ProducerID       *int64   `name:"producer-id" xor:"what" placeholder:"N" help:"Abort the transaction of this producer in the partition of --topic NAME:P, without any check."`
+	ProducerEpoch    int16    `default:"0" placeholder:"N" help:"Epoch of the producer, for --producer-id."`
+	CoordinatorEpoch int32    `default:"0" placeholder:"N" help:"Epoch of the coordinator, for --producer-id."`
+	Execute          bool     `help:"Do it. Without it, the command only shows what it would do."`
+}
+
+// Run prints what there is to abort, and does it if told to. Those that fail do not keep the others.
+func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
+	search, err := c.search()
+	if err == nil {
+		err = c.check(search)
+	}
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("txns abort: %w", err))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		t, failed := (*cli.Table)(nil), error(nil)
+		switch {
+		case len(c.IDs) > 0:
+			t, failed = c.byID(ctx, s)
+		case c.ProducerID != nil:
+			t, failed = c.blindly(ctx, s, search.Partitions[0])
+		default:
+			t, failed = c.onPartitions(ctx, s, search)
+		}
+		err := t.Print(io.Out, c.Output)
+		switch {
+		case len(t.Rows) == 0 && failed == nil:
+			fmt.Fprintln(io.Err, "ottla: nothing to abort")
+		case !c.Execute && len(t.Rows) > 0:
+			fmt.Fprintln(io.Err, "ottla: nothing was aborted: add --execute to abort these transactions")
+		}
+		return cli.WorkOrPrintError(err, failed)
+	})
+}
+
+// check tells what the flags lack.
+func (c *txnsAbortCmd) check(search admin.HangingSearch) error {
+	onOne := c.StartOffset != nil || c.ProducerID != nil
+	switch {
+	case len(c.IDs) > 0 && (c.Hanging || onOne || len(c.Topic) > 0):
+		return errors.New("use only one of: transactional ids, --hanging, or --topic NAME:P with --start-offset or --producer-id")
+	case len(c.IDs) == 0 && !c.Hanging && !onOne:
+		return errors.New("name transactional ids, or use --hanging, or --topic NAME:P with --start-offset or --producer-id")
+	case onOne && (len(search.Partitions) != 1 || len(search.Topics) > 0):
+		return errors.New("--start-offset and --producer-id need one --topic NAME:P, such as orders:3")
+	}
+	return nil
+}
+
+// byID has coordinators abort what is open under ids. An id without an open transaction stays as it is, and so does one whose
+// transaction is at its end.
+func (c *txnsAbortCmd) byID(ctx context.Context, s *cli.Session) (*cli.Table, error) {
+	rows, err := describeTxns(ctx, s, c.IDs)
+	t, errs := cli.NewTable("transactional_id", "state", "producer_id", "epoch", "partitions", "aborted"), []error{err}
+	for _, r := range rows {
+		if r.State != admin.TransactionOngoing {
+			errs = append(errs, fmt.Errorf("transactional id '%s' has no open transaction: its state is %s", r.ID, r.State))
+			continue
+		}
+		aborted := false
+		if c.Execute {
+			err := s.Admin.ForceTerminateTransaction(ctx, r.ID)
+			aborted, errs = err == nil, append(errs, err)
+		}
+		t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), cli.NilIfNegative(int32(r.ProducerEpoch)), cli.Assignment(r.Partitions), aborted)
+	}
+	return t, cli.JoinErrors(errs)
+}
+
+// onPartitions writes markers for what hangs. What a coordinator knows is left to it: a marker past it would tear the
+// transaction, whose other partitions may be committed.
+func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *cli.Session, search admin.HangingSearch) (*cli.Table, error) {
+	if c.StartOffset != nil {
+		search.MaxTimeout = time.Nanosecond // it is named, so it need not be old
+	}
+	rows, err := findHanging(ctx, s, search)
+	if c.StartOffset != nil && err == nil {
+		rows = slices.DeleteFunc(rows, func(h admin.HangingTransaction) bool { return h.Producer.TxnStart != *c.StartOffset })
+		if len(rows) == 0 {
+			err = explainNotHanging(ctx, s, search.Partitions[0], *c.StartOffset)
+		}
+	}
+	t, errs := hangingTable("aborted"), []error{err}
+	for _, h := range rows {
+		aborted := false
+		if c.Execute {
+			err := s.Admin.AbortTransaction(ctx, h.AbortSpec())
+			aborted, errs = err == nil, append(errs, err)
+		}
+		t.Add(hangingCells(h, aborted)...)
+	}
+	return t, cli.JoinErrors(errs)
+}
+
+// explainNotHanging says why what is open since an offset, if anything is, is not to be aborted past its coordinator.
+func explainNotHanging(ctx context.Context, s *cli.Session, p admin.TopicPartition, start int64) error {
+	spec, err := s.Admin.FindOpenTransaction(ctx, p, start)
+	if err != nil {
+		if errors.Is(err, errcode.UnknownTopicOrPartition) {
+			return s.TopicError(ctx, p.Topic, err)
+		}
+		return fmt.Errorf("%w; see 'ottla producers describe %s:%d'", err, p.Topic, p.Partition)
+	}
+	id := "ID"
+	if rows, err := s.Admin.ListTransactions(ctx, admin.TransactionFilter{ProducerIDs: []int64{spec.ProducerID}}); err == nil && len(rows) > 0 {
+		id = rows[0].ID
+	}
+	return fmt.Errorf("the transaction from offset %d of %v does not hang: its coordinator will end it\nottla: to abort it now, use 'ottla txns abort %s'", start, p, id)
+}
+
+// blindly writes a marker for what is named, unseen.
+func (c *txnsAbortCmd) blindly(ctx context.Context, s *cli.Session, p admin.TopicPartition) (*cli.Table, error) {
+	spec := admin.AbortSpec{TopicPartition: p, ProducerID: *c.ProducerID, ProducerEpoch: c.ProducerEpoch, CoordinatorEpoch: c.CoordinatorEpoch}
+	var err error
+	if c.Execute {
+		err = s.Admin.AbortTransaction(ctx, spec)
+		if errors.Is(err, errcode.UnknownTopicOrPartition) {
+			err = s.TopicError(ctx, p.Topic, err)
+		}
+	}
+	t := cli.NewTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "aborted")
+	t.Add(p.Topic, p.Partition, spec.ProducerID, int32(spec.ProducerEpoch), spec.CoordinatorEpoch, c.Execute && err == nil)
+	return t, err
+}

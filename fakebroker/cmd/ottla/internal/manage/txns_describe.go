@@ -1,0 +1,40 @@
+package manage
+
+import (
+	"context"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// txnsDescribeCmd prints a row for each transactional id.
+type txnsDescribeCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	IDs []string `arg:"" optional:"" name:"transactional-id" help:"Transactional ids. Default: all."`
+}
+
+// Run prints what the coordinators know of the ids.
+func (c *txnsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		ids, failed := c.IDs, error(nil)
+		if len(ids) == 0 {
+			var listed []admin.ListedTransaction
+			listed, failed = s.Admin.ListTransactions(ctx, admin.TransactionFilter{})
+			for _, l := range listed {
+				ids = append(ids, l.ID)
+			}
+		}
+		rows, err := describeTxns(ctx, s, ids)
+		t, now := cli.NewTable("transactional_id", "state", "producer_id", "epoch", "timeout_ms", "started", "open_ms", "partitions", "coordinator"), time.Now()
+		for _, r := range rows {
+			open := any(nil)
+			if !r.Start.IsZero() {
+				open = r.Age(now).Milliseconds()
+			}
+			t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), cli.NilIfNegative(int32(r.ProducerEpoch)), r.Timeout.Milliseconds(), instant(r.Start), open, cli.Assignment(r.Partitions), r.Coordinator.Addr())
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), cli.JoinErrors([]error{failed, err}))
+	})
+}

@@ -1,0 +1,97 @@
+package manage
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// UsersCmd are the commands about SCRAM users.
+type UsersCmd struct {
+	List   usersListCmd   `cmd:"" aliases:"describe" help:"List the users that the cluster keeps."`
+	Set    usersSetCmd    `cmd:"" aliases:"create,add" help:"Create a user, or give it a new password. Reads the password from stdin."`
+	Delete usersDeleteCmd `cmd:"" help:"Delete users. Shows them first; --yes deletes them."`
+}
+
+// usersListCmd prints a row for each user.
+type usersListCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Users []string `arg:"" optional:"" name:"user" help:"User names. Default: all."`
+}
+
+func userTable(users []admin.User) *cli.Table {
+	t := cli.NewTable("user", "mechanisms", "iterations")
+	for _, u := range users {
+		if u.Err == nil {
+			names := make([]string, len(u.Mechanisms))
+			for i, m := range u.Mechanisms {
+				names[i] = m.String()
+			}
+			t.Add(u.Name, names, u.Iterations)
+		}
+	}
+	return t
+}
+
+// Run lists users by name.
+func (c *usersListCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		users, err := s.Admin.DescribeUsers(ctx, c.Users...)
+		return cli.WorkOrPrintError(userTable(users).Print(io.Out, c.Output), err)
+	})
+}
+
+// usersSetCmd sets a password.
+type usersSetCmd struct {
+	cli.Connection
+	User      string   `arg:"" help:"User name."`
+	Mechanism []string `placeholder:"NAME" help:"Only for this mechanism, SCRAM-SHA-256 or SCRAM-SHA-512 (may be repeated). Default: both."`
+}
+
+// Run reads a line, the password: on a command line everybody could see it.
+func (c *usersSetCmd) Run(ctx context.Context, io cli.Streams) error {
+	var mechanisms []admin.ScramMechanism
+	known := []admin.ScramMechanism{admin.ScramSHA256, admin.ScramSHA512}
+	for _, name := range c.Mechanism {
+		i := slices.IndexFunc(known, func(m admin.ScramMechanism) bool { return strings.EqualFold(m.String(), name) })
+		if i < 0 {
+			return cli.UsageError(fmt.Errorf("users set: --mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", name))
+		}
+		mechanisms = append(mechanisms, known[i])
+	}
+	line, _ := bufio.NewReader(io.In).ReadString('\n') // an end without a line break is an end, too
+	password := strings.TrimRight(line, "\r\n")
+	if password == "" {
+		return cli.UsageError(errors.New("users set: there is no password on stdin: write it there, as in 'ottla users set alice < password.txt'"))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error { return s.Admin.SetPassword(ctx, c.User, password, mechanisms...) })
+}
+
+// usersDeleteCmd deletes users, after it has shown them.
+type usersDeleteCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Users []string `arg:"" name:"user" help:"User names."`
+	Yes   bool     `short:"y" help:"Delete them. Without it, the command only shows what it would delete."`
+}
+
+// Run shows the users and deletes them if told to.
+func (c *usersDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		users, err := s.Admin.DescribeUsers(ctx, c.Users...)
+		print := userTable(users).Print(io.Out, c.Output)
+		if c.Yes {
+			_, err = s.Admin.DeleteUsers(ctx, c.Users...)
+		} else if len(users) > 0 {
+			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these users")
+		}
+		return cli.WorkOrPrintError(print, err)
+	})
+}

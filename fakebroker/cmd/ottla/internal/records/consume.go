@@ -1,0 +1,150 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// ConsumeCmd prints records.
+type ConsumeCmd struct {
+	cli.Connection
+	Topics    []string `arg:"" name:"topic" help:"Topic names."`
+	Offset    []string `short:"o" sep:"none" placeholder:"WHERE" help:"Where to start: start, end, an offset, -N (the last N records of each partition), @TIME, @-1h (an hour ago), or P:N (only partition P, at offset N; may be repeated). Default: end, or start with -e. -o json and -o jsonl set the output format."`
+	Partition []int32  `short:"p" help:"Read only these partitions."`
+	Group     string   `short:"g" placeholder:"GROUP" help:"Read as a member of this consumer group: start at its committed offsets, and commit the records that were printed. -o then applies only to partitions without a committed offset."`
+	Count     int64    `short:"n" placeholder:"N" help:"Stop after N records."`
+	Exit      bool     `short:"e" help:"Stop at the current end of the topics."`
+	Format    string   `short:"f" placeholder:"FORMAT" help:"Print each record in this format, as kcat does: %t topic, %p partition, %o offset, %T timestamp in ms, %k key, %s value, %h headers, %K key size, %S value size; \\n, \\t and \\xHH."`
+	Output    string   `default:"text" enum:"text,json,jsonl" help:"Print text (values, or the format of -f), jsonl (one object per line) or json (one array)."`
+	Isolation string   `default:"" enum:",read_committed,read_uncommitted" placeholder:"LEVEL" help:"read_committed skips records of open and aborted transactions; read_uncommitted prints them (default: isolation.level of the properties)."`
+
+	ShareGroup string `placeholder:"GROUP" help:"Read the topics as a queue, as a member of this share group."`
+	Ack        string `default:"" enum:",accept,release,reject" placeholder:"ANSWER" help:"With --share-group: accept, release or reject each record that was printed (default: accept)."`
+}
+
+// Run prints records until it is interrupted, has printed enough, or is at the end.
+func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
+	where, err := c.where(time.Now())
+	if err := cmp.Or(c.checkShare(), err); err != nil {
+		return cli.UsageError(fmt.Errorf("consume: %w", err))
+	}
+	show, err := newPrinter(c.Output, c.Format, std.Out)
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("consume: %w", err))
+	}
+	if c.ShareGroup != "" {
+		return c.share(ctx, std, show)
+	}
+	return c.WithSession(ctx, std, func(s *cli.Session) error {
+		cfg := s.Consumer
+		switch c.Isolation {
+		case "read_committed":
+			cfg.Isolation = consumer.ReadCommitted
+		case "read_uncommitted":
+			cfg.Isolation = consumer.ReadUncommitted
+		}
+		cfg.FailFast, cfg.UntilEnd = true, c.Exit
+		choose := c.assign
+		if c.Group != "" {
+			choose = c.subscribe
+		}
+		if err := choose(ctx, s, &cfg, where); err != nil {
+			return err
+		}
+		r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })
+		if err != nil {
+			return cli.UsageError(err)
+		}
+		err = c.read(ctx, r, show)
+		if ended := show.end(); err == nil {
+			err = ended
+		}
+		return cli.WorkOrPrintError(c.leave(ctx, r, err), err) // a member commits what is printed, so it leaves last
+	})
+}
+
+// assign makes the consumer read partitions on its own.
+func (c *ConsumeCmd) assign(ctx context.Context, s *cli.Session, cfg *consumer.Config, where places) error {
+	cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
+	starts, err := startOffsets(ctx, s, c.Topics, c.Partition, where, cfg.Isolation)
+	cfg.Assigned = starts
+	return err
+}
+
+// read prints until one of the ends. Records of one poll are flushed together, so that a pipe gets them when they come.
+func (c *ConsumeCmd) read(ctx context.Context, r *consumer.Consumer, show *printer) error {
+	for n := int64(0); c.Count == 0 || n < c.Count; {
+		most := 0
+		if c.Count > 0 {
+			most = int(min(c.Count-n, 500))
+		}
+		records, err := r.Poll(ctx, most)
+		for i := range records {
+			if err := show.record(&records[i]); err != nil {
+				return err
+			}
+			n++
+		}
+		if flushed := show.flush(); flushed != nil {
+			return flushed
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// startOffsets finds the partitions to read and where they start.
+func startOffsets(ctx context.Context, s *cli.Session, names []string, only []int32, from places, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
+	topics, _ := s.Admin.DescribeTopics(ctx, names...) // errors are in the rows
+	if err := s.TopicErrors(ctx, topics); err != nil {
+		return nil, err
+	}
+	var list []admin.TopicPartition
+	for _, t := range topics {
+		some, err := from.partitions(t, only)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, some...)
+	}
+	last := admin.Latest
+	if isolation == consumer.ReadCommitted {
+		last = admin.LastStable
+	}
+	starts, err := s.Admin.ListOffsets(ctx, admin.Earliest, list...)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := s.Admin.ListOffsets(ctx, last, list...)
+	if err != nil {
+		return nil, err
+	}
+	times := ends
+	if !from.at.IsZero() {
+		if times, err = s.Admin.ListOffsets(ctx, admin.At(from.at), list...); err != nil {
+			return nil, err
+		}
+	}
+	out := make([]consumer.Assignment, len(list))
+	for i, tp := range list {
+		start, err := from.start(tp, starts[i].Offset, ends[i].Offset, times[i].Offset)
+		if err != nil {
+			return nil, err
+		}
+		out[i] = consumer.Assignment{TopicPartition: tp, Start: consumer.AtOffset(start)}
+	}
+	return out, nil
+}

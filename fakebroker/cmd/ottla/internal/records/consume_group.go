@@ -1,0 +1,47 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// subscribe makes the consumer a member of the group. The places apply to partitions without a committed offset.
+func (c *ConsumeCmd) subscribe(ctx context.Context, s *cli.Session, cfg *consumer.Config, where places) error {
+	cfg.Group.ID, cfg.Topics = c.Group, c.Topics
+	switch {
+	case len(c.Partition) > 0:
+		return cli.UsageError(errors.New("consume: use either -p or -g: the group assigns the partitions"))
+	case where.single != nil || where.kind == atOffset || where.kind == atLast:
+		return cli.UsageError(fmt.Errorf("consume: with -g, -o can only be start, end or @TIME: to move committed offsets, use 'ottla groups reset-offsets %s'", c.Group))
+	case where.kind == atStart:
+		cfg.From = consumer.Earliest
+	case where.kind == atTime:
+		cfg.From = consumer.At(where.at)
+	default:
+		cfg.From = consumer.Latest
+	}
+	topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+	return s.TopicErrors(ctx, topics)
+}
+
+// leave commits what a member has printed, unless that is switched off or the printing failed, and closes the consumer.
+func (c *ConsumeCmd) leave(ctx context.Context, r *consumer.Consumer, failed error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	defer cancel()
+	var err error
+	if c.Group != "" && r.Config().Group.AutoCommit && (failed == nil || errors.Is(failed, context.Canceled)) {
+		err = r.Commit(ctx)
+	}
+	if closed := r.Shutdown(ctx); err == nil {
+		err = closed
+	}
+	return err
+}
+
+// leaveTimeout bounds the end of a command that reads.
+const leaveTimeout = 10 * time.Second

@@ -1,0 +1,75 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// answers are the values of --ack.
+var answers = map[string]func(consumer.Delivery){"accept": consumer.Delivery.Accept, "release": consumer.Delivery.Release, "reject": consumer.Delivery.Reject}
+
+// checkShare refuses flags that do not fit a queue.
+func (c *ConsumeCmd) checkShare() error {
+	places := slices.ContainsFunc(c.Offset, func(o string) bool { return o != "json" && o != "jsonl" })
+	switch {
+	case c.ShareGroup == "" && c.Ack != "":
+		return errors.New("--ack needs --share-group")
+	case c.ShareGroup == "":
+		return nil
+	case c.Group != "" || len(c.Partition) > 0:
+		return errors.New("--share-group cannot be combined with -g or -p: the share group hands out the records")
+	case c.Exit:
+		return errors.New("--share-group cannot be combined with -e: a queue has no end; use -n")
+	case places || c.Isolation != "":
+		return fmt.Errorf("the start and the isolation of a share group are its configs: use 'ottla groups config %s share.auto.offset.reset=earliest', or share.isolation.level", c.ShareGroup)
+	}
+	return nil
+}
+
+// share prints the records of a queue.
+func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) error {
+	c.Logger = cli.WarningLogger(std.Err)
+	return c.WithSession(ctx, std, func(s *cli.Session) error {
+		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+		if err := s.TopicErrors(ctx, topics); err != nil {
+			return err
+		}
+		_, err := ConsumeShared(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
+			return cmp.Or(show.record(&d.Record), show.flush())
+		})
+		return cmp.Or(err, show.end())
+	})
+}
+
+// ConsumeShared prints records, and answers for each when it is printed. It ends after count records, unless that is zero.
+func ConsumeShared(ctx context.Context, s *cli.Session, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
+	cfg := s.Consumer
+	cfg.Group.ID, cfg.ShareGroup, cfg.Topics = "", group, topics
+	if count > 0 { // a record that is fetched and not printed loses one of its deliveries
+		cfg.Group.AcquireMode, cfg.MaxPollRecords = "record_limit", 1
+	}
+	r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })
+	if err != nil {
+		return 0, cli.UsageError(err)
+	}
+	defer func() { err = cmp.Or(r.Close(), err) }()
+	for d, err := range r.Deliveries(ctx) {
+		if err == nil {
+			err = show(d)
+		}
+		if err != nil {
+			return n, err
+		}
+		answers[ack](d)
+		if n++; n == count {
+			break
+		}
+	}
+	return n, r.Confirm(ctx)
+}

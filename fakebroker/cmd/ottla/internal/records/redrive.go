@@ -1,0 +1,67 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// RedriveCmd sends dead letters back.
+type RedriveCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Topic   string `arg:"" help:"The dead-letter topic. Nothing is deleted from it."`
+	To      string `placeholder:"TOPIC" help:"Send them to this retry topic of the group in which they have failed. Then other groups do not get them again."`
+	Group   string `short:"g" placeholder:"ID" help:"The group that remembers what was sent, so that the next run goes on there (default: TOPIC-redrive)."`
+	Error   string `placeholder:"TEXT" help:"Send only those whose error contains TEXT. The group moves past the others, so name a new one with --group."`
+	Execute bool   `aliases:"yes" help:"Do it. Without it, the command only shows what it would send."`
+}
+
+// Run prints how many records go to each topic, also after an error.
+func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
+	opts := []consumer.RedriveOption{consumer.RedriveTo(c.To), consumer.RedriveGroup(c.Group)}
+	others := 0
+	if c.Error != "" {
+		if c.Group == "" {
+			return cli.UsageError(errors.New("redrive: --error needs --group: otherwise a later run would miss the records that this one skips"))
+		}
+		opts = append(opts, consumer.RedriveIf(func(r consumer.Record) bool {
+			wanted := strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error)
+			if !wanted {
+				others++
+			}
+			return wanted
+		}))
+	}
+	if !c.Execute {
+		opts = append(opts, consumer.RedriveDryRun())
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		if topics, _ := s.Admin.DescribeTopics(ctx, c.Topic); topics[0].Err != nil {
+			return s.TopicErrors(ctx, topics)
+		}
+		result, failed := consumer.Redrive(ctx, s.Client, c.Topic, opts...)
+		t := cli.NewTable("topic", "records", "sent")
+		for _, topic := range slices.Sorted(maps.Keys(result.Sent)) {
+			t.Add(topic, result.Sent[topic], c.Execute)
+		}
+		err := t.Print(io.Out, c.Output)
+		if n := result.Skipped - others; n > 0 {
+			fmt.Fprintf(io.Err, "ottla: %d records are skipped: they lack the header %s, or a copy of what has failed\n", n, consumer.HeaderDeadTopic)
+		}
+		switch {
+		case failed != nil:
+		case len(result.Sent) == 0:
+			fmt.Fprintln(io.Err, "ottla: there are no new dead letters to send; with another --group, the command starts at the oldest one")
+		case !c.Execute:
+			fmt.Fprintln(io.Err, "ottla: nothing was sent: add --execute to send these records")
+		}
+		return cli.WorkOrPrintError(err, failed)
+	})
+}

@@ -1,0 +1,39 @@
+package schemas
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+)
+
+const defaultRegistry = "http://localhost:8081"
+
+// registryAddress are the flags of commands that send requests to a registry.
+type registryAddress struct {
+	Registry      string            `name:"registry" short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"The registry: Confluent's, or that of 'ottla registry serve' (default: schema.registry.url of the properties, or http://localhost:8081). Credentials may be in the URL: http://USER:PASSWORD@HOST."`
+	CommandConfig string            `name:"command-config" placeholder:"FILE" help:"A properties file of a Java client, with keys such as schema.registry.url and basic.auth.user.info."`
+	Property      map[string]string `name:"property" short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set one property. It wins over the file (may be repeated)."`
+}
+
+// ask does work with a client of the registry.
+func (a *registryAddress) ask(work func(*seam.Client) error) error {
+	flags := cli.Connection{CommandConfig: a.CommandConfig, Property: a.Property}
+	r, err := flags.RegistryClient(a.Registry, defaultRegistry)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if err = work(seam.Wrap(r)); errors.Is(err, seam.ErrUnreachable) {
+		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. Use -r URL or SCHEMA_REGISTRY_URL for another one", err))
+	}
+	return err
+}
+
+// Commands are the commands that send requests to a registry.
+type Commands struct {
+	Subjects registrySubjectsCmd `cmd:"" help:"List subjects with their newest versions."`
+	Schema   registrySchemaCmd   `cmd:"" help:"Print the schema of a subject."`
+	Check    registryCheckCmd    `cmd:"" help:"Ask whether the registry would accept schemas, without registering them."`
+}

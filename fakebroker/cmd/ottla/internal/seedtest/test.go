@@ -1,0 +1,144 @@
+package seedtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
+)
+
+// TestCmd runs tests of any Go module under seeds.
+type TestCmd struct {
+	Packages  []string      `arg:"" optional:"" name:"package" help:"Packages to test, as for go test. Default: the one in this folder. Other flags of go test follow behind --."`
+	Seeds     string        `default:"100" placeholder:"N" help:"Run each test N times, with the seeds 1 to N. For others, name a range, as in 1001-2000 (default: 100)."`
+	Seed      *uint64       `placeholder:"N" help:"Run each test once, with this seed."`
+	Pattern   string        `name:"run" placeholder:"REGEXP" help:"Run only tests whose names match, as in go test."`
+	Verbose   bool          `short:"v" help:"Print all that the tests print. Needs --seed."`
+	KeepGoing bool          `help:"Go on after a failure, and count the seeds that fail."`
+	Parallel  int           `placeholder:"N" help:"Run N tests at the same time (default: the number of processors)."`
+	GoTest    []string      `hidden:"" sep:"none" help:"Flags for go test, which people write behind --."`
+	Timeout   time.Duration `default:"1m" help:"Stop a test that takes longer than this with one seed, in real time."`
+}
+
+// Help is the rest of the help.
+func (TestCmd) Help() string {
+	return `A test inside testing/synctest takes its time from the test. With 'ottla test' it also takes from a seed what is left to chance: which
+goroutine runs next, which case of a select, the order of maps, math/rand and crypto/rand. The same seed gives the same run. The code
+under test needs no change.
+
+    ottla test --seeds 1000 ./orders                   look for a seed that fails
+    ottla test --seed 217 ./orders -run TestShip -v    run it again, and show everything
+    ottla test ./orders -- -race -tags integration     flags of go test
+
+A test can see its seed in the environment variable OTTLA_SEED.
+
+What the seed cannot decide: real networks and files, other processes, goroutines outside the bubble, C code; and a run that allocates
+more than 256 MB meets the garbage collector, after which it may differ. It repeats on the same machine, with the same Go and the same
+code. This is proven on Linux. Everywhere, each failure runs a second time, and the report says whether it repeats.
+
+The first run compiles the standard library, about a minute. The exit code is 0 if all passed, 1 if a test failed, 2 if the tests could
+not run.`
+}
+
+// Run builds the tests, runs them, and reports.
+func (c *TestCmd) Run(ctx context.Context, io cli.Streams) error {
+	first, last, err := c.seeds()
+	if err != nil {
+		return cli.UsageError(err)
+	}
+	tests, err := c.build(ctx, io)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	} else if err != nil {
+		return cli.UsageError(err)
+	}
+	if len(tests) == 0 {
+		return cli.UsageError(errors.New("no tests to run"))
+	}
+	if c.Verbose {
+		return c.show(ctx, io, tests, first)
+	}
+	if c.Parallel <= 0 {
+		c.Parallel = runtime.NumCPU()
+	}
+	return NewReport(c, io).Run(ctx, tests, first, last)
+}
+
+// seeds are the first and the last seed to run.
+func (c *TestCmd) seeds() (first, last uint64, err error) {
+	if c.Seed != nil {
+		return *c.Seed, *c.Seed, nil
+	}
+	if c.Verbose {
+		return 0, 0, errors.New("-v shows one run: name it with --seed N")
+	}
+	from, to, isRange := strings.Cut(c.Seeds, "-")
+	if !isRange {
+		from, to = "1", c.Seeds
+	}
+	first, wrongFirst := strconv.ParseUint(from, 10, 63)
+	last, wrongLast := strconv.ParseUint(to, 10, 63)
+	if wrongFirst != nil || wrongLast != nil || first > last {
+		return 0, 0, fmt.Errorf("--seeds %s: expected a number above 0, or a range such as 1001-2000", c.Seeds)
+	}
+	return first, last, nil
+}
+
+// build returns the tests that the command line selects.
+func (c *TestCmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, err error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return nil, err
+	}
+	cache = filepath.Join(cache, "ottla", "test")
+	tools, err := seeds.Prepare(ctx, ".", cache)
+	if err != nil {
+		return nil, err
+	}
+	if warning := tools.Warning(); warning != "" {
+		fmt.Fprintln(io.Err, "ottla: "+warning)
+	}
+	slow := time.AfterFunc(3*time.Second, func() {
+		fmt.Fprintln(io.Err, "ottla: compiling the tests; the first time also the standard library, about a minute")
+	})
+	defer slow.Stop()
+	packages, err := tools.Build(ctx, slices.Concat([]string{"-run=" + c.Pattern, "-timeout=" + c.Timeout.String()}, c.Packages, c.GoTest), cache, io.Err)
+	for _, p := range packages {
+		some, err := p.Tests(ctx)
+		if err != nil {
+			return nil, err
+		}
+		tests = append(tests, some...)
+	}
+	return tests, err
+}
+
+// show runs tests once and lets them print.
+func (c *TestCmd) show(ctx context.Context, io cli.Streams, tests []seeds.Test, seed uint64) error {
+	failed := 0
+	for _, t := range tests {
+		r, err := t.Run(ctx, seed, io.Out)
+		if err != nil {
+			return err
+		}
+		if r.Failed {
+			failed++
+		}
+		if !r.Bubble {
+			fmt.Fprintf(io.Err, "ottla: %s has no testing/synctest bubble: the seed changes nothing there\n", t.Name)
+		}
+	}
+	if failed > 0 {
+		return fmt.Errorf("%s failed with seed %d", cli.Count(failed, "test"), seed)
+	}
+	return nil
+}

@@ -1,0 +1,215 @@
+package seedtest
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
+)
+
+// Report tells people what seeds found.
+type Report struct {
+	cmd   *TestCmd
+	io    cli.Streams
+	began time.Time
+
+	runs, all uint64
+	told      time.Time // when progress was printed last
+	fixed     []string  // tests without a bubble
+	failures  []*seedFailure
+}
+
+// NewReport returns a report of runs that start now.
+func NewReport(c *TestCmd, io cli.Streams) *Report {
+	return &Report{cmd: c, io: io, began: time.Now()}
+}
+
+// seedFailure is a test that failed, with the first seed that showed it and how many others did.
+type seedFailure struct {
+	seeds.Run
+	more   int
+	others []string // the first of these
+}
+
+const maxOtherSeeds = 50
+
+// run runs all seeds. Tests without a bubble run once.
+func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64) error {
+	s.all = uint64(len(tests)) * (last - first + 1)
+	var seeded []seeds.Test
+	err := seeds.Explore(ctx, tests, first, first, s.cmd.Parallel, func(r seeds.Run) bool {
+		if r.Bubble {
+			seeded = append(seeded, r.Test)
+		} else {
+			s.fixed = append(s.fixed, r.Test.Name)
+			s.all -= last - first
+		}
+		return s.Add(r)
+	})
+	if err == nil && first < last && len(seeded) > 0 && (len(s.failures) == 0 || s.cmd.KeepGoing) {
+		err = seeds.Explore(ctx, seeded, first+1, last, s.cmd.Parallel, s.Add)
+	}
+	s.clearLine()
+	for _, f := range s.failures { // also after Ctrl-C
+		s.describe(ctx, f)
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	} else if err != nil {
+		return cli.UsageError(err)
+	}
+	return s.sum(len(seeded))
+}
+
+// ended takes in one run. False stops the others.
+func (s *Report) Add(r seeds.Run) bool {
+	s.runs++
+	s.progress()
+	if !r.Failed {
+		return true
+	}
+	i := slices.IndexFunc(s.failures, func(f *seedFailure) bool {
+		return f.Test.Name == r.Test.Name && f.Test.Package.Dir == r.Test.Package.Dir
+	})
+	if i >= 0 {
+		f := s.failures[i]
+		if f.more++; f.more <= maxOtherSeeds {
+			f.others = append(f.others, fmt.Sprint(r.Seed))
+		}
+	} else {
+		s.failures = append(s.failures, &seedFailure{Run: r})
+	}
+	return s.cmd.KeepGoing
+}
+
+// progress says how far it is: each half a second on a terminal, otherwise each ten seconds.
+func (s *Report) progress() {
+	now, terminal := time.Now(), isTerminal(s.io.Err)
+	if s.told.IsZero() {
+		s.told = s.began
+	}
+	if pause := now.Sub(s.told); pause < 500*time.Millisecond || !terminal && pause < 10*time.Second {
+		return
+	}
+	s.told = now
+	text := fmt.Sprintf("%d of %s, %.0f a second", s.runs, cli.Count(int(s.all), "run"), float64(s.runs)/now.Sub(s.began).Seconds())
+	if len(s.failures) > 0 {
+		text += ", " + cli.Count(len(s.failures), "test") + " failed"
+	}
+	if terminal {
+		fmt.Fprintf(s.io.Err, "\r\x1b[K%s", text)
+	} else {
+		fmt.Fprintf(s.io.Err, "ottla: %s\n", text)
+	}
+}
+
+func (s *Report) clearLine() {
+	if isTerminal(s.io.Err) {
+		fmt.Fprint(s.io.Err, "\r\x1b[K")
+	}
+}
+
+func isTerminal(w any) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+// describe prints a failure, whether it repeats, and how.
+func (s *Report) describe(ctx context.Context, f *seedFailure) {
+	fmt.Fprintf(s.io.Out, "--- FAIL: %s with seed %d\n%s", f.Test.Name, f.Seed, Excerpt(f.Output))
+	if f.more > 0 {
+		fmt.Fprintf(s.io.Out, "%s more failed, first: %s\n", cli.Count(f.more, "seed"), strings.Join(f.others, " "))
+	}
+	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.folder(f.Test.Package.Dir), f.Test.Name)
+	if len(s.cmd.GoTest) > 0 {
+		command += " -- " + strings.Join(s.cmd.GoTest, " ")
+	}
+	again, err := f.Test.Run(ctx, f.Seed, nil)
+	if f.Stuck {
+		fmt.Fprintln(s.io.Out, "A goroutine ran for ten seconds without a pause. Such a run may not repeat.")
+	}
+	switch {
+	case err != nil:
+	case !f.Bubble:
+		fmt.Fprintf(s.io.Out, "This test has no testing/synctest bubble: the seed changes nothing. Use go test.\n\n")
+		return
+	case again.Same(f.Result):
+		fmt.Fprintf(s.io.Out, "The seed repeats it. To see everything:\n")
+	case again.Failed:
+		fmt.Fprintf(s.io.Out, "The same seed fails again, but not in the same way. To see everything:\n")
+	default:
+		fmt.Fprintf(s.io.Out, "The same seed passed when it ran again: something outside the bubble plays a part, such as real time or the network. To try again:\n")
+	}
+	fmt.Fprintf(s.io.Out, "\n    %s\n\n", command)
+}
+
+// folder is a package as people write it.
+func (s *Report) folder(dir string) string {
+	if here, err := os.Getwd(); err == nil {
+		if rel, err := filepath.Rel(here, dir); err == nil && !strings.HasPrefix(rel, "..") {
+			return "." + strings.TrimPrefix("/"+filepath.ToSlash(rel), "/.")
+		}
+	}
+	return dir
+}
+
+// sum prints the last lines.
+func (s *Report) sum(seeded int) error {
+	if len(s.fixed) > 0 {
+		slices.Sort(s.fixed)
+		names := strings.Join(s.fixed[:min(len(s.fixed), 5)], ", ")
+		if more := len(s.fixed) - 5; more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		fmt.Fprintf(s.io.Out, "%s without a testing/synctest bubble ran once, because seeds change nothing there: %s\n", cli.Count(len(s.fixed), "test"), names)
+	}
+	took := time.Since(s.began)
+	fmt.Fprintf(s.io.Out, "%s of %s in %s, %.0f a second: ", cli.Count(int(s.runs), "run"), cli.Count(seeded+len(s.fixed), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
+	if len(s.failures) == 0 {
+		fmt.Fprintln(s.io.Out, "all passed")
+		return nil
+	}
+	fmt.Fprintf(s.io.Out, "%s failed\n", cli.Count(len(s.failures), "test"))
+	return cli.WithExitCode(cli.ExitFailed, errors.New("tests failed"))
+}
+
+const (
+	ExcerptHead = 15
+	ExcerptTail = 45
+)
+
+var goroutine = regexp.MustCompile(`(?m)^goroutine \d+ .*:$`)
+
+// Excerpt is what helps to understand a failure at first sight: the end of the output, without the stacks of all other goroutines.
+func Excerpt(output []byte) string {
+	left := ""
+	if stacks := goroutine.FindAllIndex(output, -1); len(stacks) > 2 {
+		left = fmt.Sprintf("    ... and %d other goroutines\n", len(stacks)-2)
+		output = output[:stacks[2][0]]
+	}
+	lines := bytes.SplitAfter(bytes.TrimRight(output, "\n"), []byte("\n"))
+	var out strings.Builder
+	for i, line := range lines {
+		if cut := len(lines) - ExcerptHead - ExcerptTail; cut > 0 && i >= ExcerptHead && i < ExcerptHead+cut {
+			if i == ExcerptHead {
+				fmt.Fprintf(&out, "    ... %d lines\n", cut)
+			}
+			continue
+		}
+		out.WriteString("    " + strings.TrimRight(string(line), "\n") + "\n")
+	}
+	return out.String() + left
+}

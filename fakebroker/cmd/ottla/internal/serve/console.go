@@ -1,0 +1,76 @@
+package serve
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/console"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
+)
+
+// ConsoleCmd serves the web console for any cluster.
+type ConsoleCmd struct {
+	cli.Connection
+	Registry string `short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"A schema registry, to show its schemas and to decode records (default: schema.registry.url of the properties). A login goes into the URL: http://USER:PASSWORD@HOST."`
+	ReadOnly bool   `help:"Refuse all changes: no records are sent, no offsets reset, no topics created or changed."`
+	Listen   string `default:"127.0.0.1" placeholder:"HOST" help:"Listen on this address instead of 127.0.0.1. With 0.0.0.0 other machines can connect, and need the token."`
+	Port     uint16 `default:"8080" help:"TCP port. 0 takes a free one."`
+	Token    string `env:"OTTLA_CONSOLE_TOKEN" placeholder:"SECRET" help:"Secret that opens the console. Default: none on loopback, otherwise a random one."`
+}
+
+// Run serves until ctx ends. Each change is logged to stderr.
+func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
+	schemas, err := c.RegistryClient(c.Registry, "")
+	if err != nil {
+		return err
+	}
+	l, err := net.Listen("tcp", net.JoinHostPort(c.Listen, strconv.Itoa(int(c.Port))))
+	if errno.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("port %d for the console is taken: use another --port (0 takes a free one)", c.Port)
+	} else if err != nil {
+		return cli.UsageError(fmt.Errorf("--listen takes a host of this machine, and --port its port: %w", err))
+	}
+	defer l.Close()
+	address := c.address(l.Addr().(*net.TCPAddr))
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		log := slog.NewTextHandler(io.Err, nil)
+		pages, err := console.New(s.Client, console.RegistryClient(schemas), console.Token(c.Token), console.Logger(slog.New(log)),
+			func(cfg *console.Config) { cfg.ReadOnly = c.ReadOnly })
+		if err != nil {
+			return cli.UsageError(err)
+		}
+		defer pages.Close()
+		srv := &http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(log, slog.LevelWarn)}
+		defer context.AfterFunc(ctx, func() { srv.Close() })()
+		fmt.Fprintf(io.Out, "ready console=%s\n", address) // the one line that scripts wait for
+		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			return fmt.Errorf("console: %w", err)
+		}
+		return nil
+	})
+}
+
+// address returns what a browser opens. Beyond loopback it makes a token, if there is none.
+func (c *ConsoleCmd) address(at *net.TCPAddr) string {
+	address := "http://" + at.String()
+	if at.IP.IsUnspecified() {
+		address = fmt.Sprint("http://localhost:", at.Port)
+	}
+	if c.Token == "" && !at.IP.IsLoopback() {
+		c.Token = rand.Text()
+	}
+	if c.Token != "" {
+		address += "/?token=" + url.QueryEscape(c.Token)
+	}
+	return address
+}

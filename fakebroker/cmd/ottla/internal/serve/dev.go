@@ -1,0 +1,104 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
+)
+
+// DevCmd is 'ottla serve' with a schema registry and a console. dev_settings.go reads flags and variables, dev_parts.go starts what runs
+// beside the brokers, and dev_site.go serves HTTP.
+type DevCmd struct {
+	Listen       string `placeholder:"HOST" help:"Listen on this address instead of 127.0.0.1. With 0.0.0.0, containers and other machines can connect; the console then needs a token, and the registry has no login."`
+	NoRegistry   bool   `help:"Run no schema registry."`
+	RegistryPort uint16 `default:"8081" help:"TCP port of the registry. 0 takes a free one, and so does --port 0."`
+	NoConsole    bool   `help:"Run no console."`
+	ConsolePort  uint16 `default:"8080" help:"TCP port of the console. 0 takes a free one, and so does --port 0."`
+	Token        string `env:"OTTLA_CONSOLE_TOKEN" help:"Secret that opens the console. Default: none on loopback, otherwise a random one"`
+	ServeCmd
+	redpandaFlags
+
+	keptIn            string         // the data folders that the user has named
+	Setup             *compose.Setup `kong:"-"`
+	registry, console site
+}
+
+// Help is the long text of --help.
+func (*DevCmd) Help() string {
+	return `The environment variables of your compose file work here, too. A flag wins over a variable, and a variable wins over the file.
+
+    KAFKA_NUM_PARTITIONS=3       any setting of a broker; _ is ".", __ is "_", ___ is "-"
+    KAFKA_CFG_NUM_PARTITIONS=3   the same, as Bitnami writes it
+    KAFKA_CREATE_TOPICS=a:3:1    topics with partitions and replicas
+    CLUSTER_ID, SCHEMA_REGISTRY_LISTENERS, SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL
+
+So do Redpanda's flags --kafka-addr, --advertise-kafka-addr and --schema-registry-addr. Settings with a node id or with listeners describe one broker, so one starts. Hosts that exist only between containers are replaced, with a warning.
+
+Registry and console need no Kafka login, and ACLs do not limit them. Both serve /metrics for Prometheus, without a token.`
+}
+
+// Run takes all ports, and then serves until ctx ends.
+func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
+	err := c.Settle(os.Environ(), compose.Locator(ctx))
+	for _, warning := range c.Setup.Warnings {
+		fmt.Fprintf(io.Err, "ottla: %s\n", warning)
+	}
+	if err != nil {
+		return cli.UsageError(err)
+	}
+	defer c.registry.close()
+	if err := c.registry.listen(); err != nil {
+		return cannotListen(err, "the registry", "--registry-port 0 or --no-registry")
+	}
+	defer c.console.close()
+	if err := c.console.listen(); err != nil {
+		return cannotListen(err, "the console", "--console-port 0 or --no-console")
+	}
+	switch err := c.ServeCmd.Run(ctx, io); {
+	case errno.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(err.Error(), "--metrics"):
+		return cannotListen(err, "the metrics", "another --metrics")
+	case errno.Is(err, syscall.EADDRINUSE):
+		return cannotListen(err, "Kafka", "another --port, or --port 0")
+	case err != nil:
+		return c.withSources(err)
+	}
+	return nil
+}
+
+// cannotListen is the error for a port that a part cannot have.
+func cannotListen(err error, part, flags string) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok && errno.Is(err, syscall.EADDRINUSE) {
+		_, port, _ := net.SplitHostPort(op.Addr.String())
+		return fmt.Errorf("port %s for %s is taken: stop the program that has it, or use %s", port, part, flags)
+	}
+	return fmt.Errorf("%s: %v; check --listen, or use %s", part, err, flags)
+}
+
+// withSources adds to an error of the broker which variables have set the properties that it names.
+func (c *DevCmd) withSources(err error) error {
+	words := strings.FieldsFunc(err.Error(), func(r rune) bool { return strings.ContainsRune(" \n:=,'\"", r) })
+	for _, key := range slices.Sorted(maps.Keys(c.Setup.From)) {
+		if slices.Contains(words, key) {
+			err = fmt.Errorf("%w\nottla: %s comes from %s", err, key, c.Setup.From[key])
+		}
+	}
+	return err
+}
+
+// host is where all parts listen, unless variables say otherwise. c is nil for 'ottla serve'.
+func (c *DevCmd) host() string {
+	if c == nil || c.Listen == "" {
+		return "127.0.0.1"
+	}
+	return c.Listen
+}

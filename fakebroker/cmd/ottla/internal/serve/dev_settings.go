@@ -1,0 +1,146 @@
+package serve
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
+)
+
+// redpandaFlags are those of 'redpanda start'.
+type redpandaFlags struct {
+	KafkaAddr          string `hidden:""`
+	AdvertiseKafkaAddr string `hidden:""`
+	SchemaRegistryAddr string `hidden:""`
+
+	Smp, Memory, ReserveMemory, Mode, DefaultLogLevel                  string `hidden:""`
+	PandaproxyAddr, AdvertisePandaproxyAddr, RPCAddr, AdvertiseRPCAddr string `hidden:""`
+	Overprovisioned, Check                                             bool   `hidden:""`
+}
+
+// idleFlags are those of redpandaFlags that have no effect.
+var idleFlags = strings.Fields("smp memory reserve-memory mode default-log-level pandaproxy-addr advertise-pandaproxy-addr rpc-addr advertise-rpc-addr overprovisioned check")
+
+// has reports whether a flag stands on the command line.
+func (c *DevCmd) has(flag string) bool { return slices.Contains(c.given, flag) }
+
+// settle merges flags, variables and the file into the flags of 'ottla serve'. Its errors are about usage.
+func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (err error) {
+	c.dev = c
+	if c.Setup, err = compose.Read(environ); err != nil {
+		return err
+	}
+	s := c.Setup
+	s.Redpanda(c.KafkaAddr, c.AdvertiseKafkaAddr)
+	var idle []string
+	for _, flag := range idleFlags {
+		if c.has(flag) {
+			idle = append(idle, "--"+flag)
+		}
+	}
+	if idle != nil {
+		s.Warnings = append(s.Warnings, "without effect, because they are Redpanda's own: "+strings.Join(idle, ", "))
+	}
+	if s.Properties, err = c.read(); err != nil {
+		return err
+	}
+	for key := range c.Config {
+		delete(s.From, key)
+	}
+	c.Properties, c.Config, c.ClusterID = "", s.Properties, cmp.Or(c.ClusterID, s.ClusterID)
+	if c.keptIn = cmp.Or(c.Config["log.dirs"], c.Config["log.dir"]); c.Data != nil {
+		c.keptIn = *c.Data
+	}
+	if locate(c.Listen) < compose.Here {
+		return fmt.Errorf("--listen %s: expected an address of this machine without a port, such as 0.0.0.0", c.Listen)
+	}
+	m := compose.Machine{Host: c.Listen, Locate: locate}
+	if c.has("port") {
+		m.Port = strconv.Itoa(c.Port)
+	}
+	return errors.Join(c.settleBrokers(m), c.settleSites(m))
+}
+
+// settleBrokers decides how many brokers run, and where they listen.
+func (c *DevCmd) settleBrokers(m compose.Machine) error {
+	s := c.Setup
+	if c.byFlags() { // one node of a cluster, as with 'ottla serve'
+		return nil
+	}
+	if roles := c.Config["process.roles"]; roles != "" && !strings.Contains(roles, ",") {
+		return otherNodes(s.Source("process.roles"))
+	}
+	for _, key := range []string{"controller.quorum.voters", "controller.quorum.bootstrap.servers"} {
+		id, _, voter := strings.Cut(c.Config[key], "@")
+		if own := c.Config["node.id"]; strings.Contains(c.Config[key], ",") || voter && own != "" && id != own {
+			return otherNodes(s.Source(key))
+		}
+		delete(c.Config, key)
+	}
+	if err := s.Place(m); err != nil {
+		return err
+	}
+	if c.Config["listeners"] != "" {
+		c.Port = defaultPort // the listeners have it now
+	} else {
+		delete(c.Config, "controller.listener.names")
+		delete(c.Config, "listener.security.protocol.map")
+	}
+	if !c.has("brokers") && (c.NodeID != nil || c.Config["node.id"]+c.Config["listeners"] != "") {
+		c.Brokers = 1
+	}
+	if c.Brokers > 1 {
+		delete(c.Config, "node.id")
+	}
+	return nil
+}
+
+func otherNodes(setting string) error {
+	return fmt.Errorf("%s needs other nodes, and 'ottla dev' runs a whole cluster: remove it, or run each node with 'ottla serve --voters'", setting)
+}
+
+// settleSites decides where registry and console listen.
+func (c *DevCmd) settleSites(m compose.Machine) (err error) {
+	port := func(flag string, value uint16, otherwise string) string {
+		switch {
+		case m.Port == "0" && !c.has(flag):
+			return "0"
+		case otherwise != "" && !c.has(flag):
+			return otherwise
+		}
+		return strconv.Itoa(int(value))
+	}
+	if !c.NoConsole {
+		c.console.addrs = []string{net.JoinHostPort(c.host(), port("console-port", c.ConsolePort, ""))}
+		if c.Token == "" && m.Locate(c.host()) != compose.Loopback {
+			c.Token = rand.Text()
+		}
+	}
+	if c.NoRegistry {
+		return nil
+	}
+	addrs := c.Setup.Registry.Addrs
+	if c.SchemaRegistryAddr != "" {
+		if addrs, err = compose.RegistryAddrs(c.SchemaRegistryAddr); err != nil {
+			return fmt.Errorf("--schema-registry-addr: %w", err)
+		}
+	}
+	if len(addrs) == 0 {
+		addrs = []string{net.JoinHostPort(c.host(), "")}
+	}
+	for _, addr := range addrs {
+		host, asked, _ := net.SplitHostPort(addr)
+		c.registry.addrs = append(c.registry.addrs, net.JoinHostPort(c.Setup.Host(m, "registry", host), port("registry-port", c.RegistryPort, asked)))
+	}
+	c.registry.addrs = slices.Compact(c.registry.addrs)
+	return nil
+}
+
+// RegistryAddrs returns the addresses on which the registry listens.
+func (c *DevCmd) RegistryAddrs() []string { return c.registry.addrs }

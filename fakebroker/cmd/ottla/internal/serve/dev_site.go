@@ -1,0 +1,55 @@
+package serve
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+)
+
+// site is a part of 'ottla dev' that speaks HTTP. Without addresses it is turned off.
+type site struct {
+	addrs     []string
+	listeners []net.Listener
+	server    http.Server
+}
+
+// listen takes the ports. Clients that come early wait until serve.
+func (s *site) listen() error {
+	for _, addr := range s.addrs {
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			return err
+		}
+		s.listeners = append(s.listeners, l)
+	}
+	return nil
+}
+
+// serve answers until close. It calls ended when a listener stops.
+func (s *site) serve(part, metrics http.Handler, log *slog.Logger, ended func(error)) {
+	mux := http.NewServeMux()
+	mux.Handle("/", part)
+	mux.Handle("GET /metrics", metrics)
+	s.server = http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
+	for _, l := range s.listeners {
+		go func() { ended(s.server.Serve(l)) }() // close ends it
+	}
+}
+
+func (s *site) close() {
+	_ = s.server.Close()
+	for _, l := range s.listeners {
+		_ = l.Close() // the server has closed it, if it ran
+	}
+}
+
+func (s *site) url() string { return "http://" + localName(s.listeners[0].Addr().String()) }
+
+// localName writes an address as people type it on this machine.
+func localName(addr string) string {
+	if host, port, _ := net.SplitHostPort(addr); host == "127.0.0.1" || net.ParseIP(host).IsUnspecified() {
+		return "localhost:" + port
+	}
+	return addr
+}

@@ -1,0 +1,63 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
+	"github.com/ottla-kafka/ottla/fakebroker/registry"
+)
+
+// RegistryServeCmd runs a registry.
+type RegistryServeCmd struct {
+	cli.Connection
+	Host          string `default:"127.0.0.1" help:"Address to listen on. Others than this machine's own need 0.0.0.0; the registry has no login."`
+	Port          int    `default:"8081" help:"TCP port. 0 takes a free one."`
+	SchemasTopic  string `default:"_schemas" placeholder:"NAME" help:"Topic with the schemas. It is made if it is missing."`
+	Compatibility string `default:"BACKWARD" placeholder:"LEVEL" help:"Level of subjects without one: NONE, BACKWARD, FORWARD, FULL, or one of the last three with _TRANSITIVE."`
+	LogLevel      string `default:"warn" enum:"debug,info,warn,error" help:"Log to stderr from this level on: debug, info, warn or error."`
+}
+
+// Run serves until ctx ends, then answers what it has begun to answer.
+func (c *RegistryServeCmd) Run(ctx context.Context, io cli.Streams) error {
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
+		return cli.UsageError(fmt.Errorf("--log-level: %w", err))
+	}
+	c.Logger = slog.New(slog.NewTextHandler(io.Err, &slog.HandlerOptions{Level: level}))
+	l, err := net.Listen("tcp", net.JoinHostPort(c.Host, strconv.Itoa(c.Port)))
+	if errno.Is(err, syscall.EADDRINUSE) {
+		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("registry serve: port %d is taken: stop the program that uses it, or use another --port (0 takes a free one)", c.Port))
+	} else if err != nil {
+		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("registry serve: %w", err))
+	}
+	defer l.Close()
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		r, err := registry.New(ctx, s.Client, registry.Topic(c.SchemasTopic), registry.Compatibility(c.Compatibility), registry.Logger(c.Logger))
+		if err != nil {
+			return err
+		}
+		srv := &http.Server{Handler: r, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelWarn)}
+		ended := make(chan error, 1)
+		go func() { ended <- srv.Serve(l) }() // Shutdown ends it
+		// The one line that scripts wait for.
+		fmt.Fprintf(io.Out, "ready registry=http://%s\n", l.Addr())
+		select {
+		case err = <-ended:
+			err = fmt.Errorf("registry serve: %w", err)
+		case <-ctx.Done():
+			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+			defer cancel()
+			err = srv.Shutdown(closing)
+		}
+		return errors.Join(err, r.Close())
+	})
+}

@@ -1,0 +1,224 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// ServeCmd runs a cluster in this process, on 127.0.0.1 unless its properties say otherwise.
+type ServeCmd struct {
+	Properties string `arg:"" optional:"" name:"server.properties" help:"A configuration of Apache Kafka: its listeners, each with its own security, and all else."`
+
+	Brokers     int               `default:"${brokers=1}" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
+	Port        int               `default:"9092" help:"TCP port on 127.0.0.1. 0 takes a free one."`
+	Data        *string           `placeholder:"DIR" help:"Keep the data in this folder, in Apache Kafka's format. With several disks: DIR,DIR,... Idle files are closed, so ulimit -n does not limit the partitions. Default: in memory, and lost at the end."`
+	MemoryLimit byteSize          `placeholder:"SIZE" help:"Without --data: refuse writes when the brokers hold so much, such as 512MB or 2GiB. Default: a third of the memory that the process may use."`
+	Topic       []string          `placeholder:"NAME:PARTITIONS" help:"Create this topic if it does not exist (may be repeated)."`
+	Config      map[string]string `placeholder:"KEY=VALUE" help:"Set a broker configuration, as in server.properties (may be repeated)." mapsep:"none"`
+	Feature     map[string]int16  `placeholder:"NAME=LEVEL" help:"Set the level of a feature in a new cluster, such as transaction.version=1 (may be repeated)." mapsep:"none"`
+	Profile     string            `placeholder:"NAME" help:"Behave like an older Apache Kafka (2.1 to 4.3) or like a service: eventhubs, eventhubs-premium, msk, msk-serverless, confluent-cloud, redpanda or warpstream."`
+	Security
+	nodeFlags  `group:"A cluster of processes"`
+	properties map[string]string // of the file and --config
+
+	Metrics  string `placeholder:"HOST:PORT" help:"Serve metrics for Prometheus at http://HOST:PORT/metrics."`
+	LogLevel string `default:"notice" enum:"debug,info,notice,warn,error" help:"Log to stderr from this level on: debug, info, notice, warn or error."`
+
+	dev *DevCmd // nil unless this is a part of 'ottla dev'
+}
+
+// closeTimeout is how long a clean stop may show no sign of life; after it the next start recovers the logs as after a crash.
+const closeTimeout = 30 * time.Second
+
+// Run serves until ctx ends (SIGINT, SIGTERM), then stops cleanly: data flushed, folder marked as cleanly shut down.
+func (c *ServeCmd) Run(ctx context.Context, io cli.Streams) error {
+	opts, err := c.options(io)
+	if err == nil {
+		err = c.Security.options(&opts, c)
+	}
+	if err != nil {
+		return cli.UsageError(err)
+	}
+	if os.Getenv(ChildEnv) == "" { // else the parent has
+		c.Security.WarnOfMechanisms(io.Err)
+	}
+	if c.Procs {
+		return c.runProcs(ctx, io)
+	}
+	ctx, stop := withParent(ctx, io.In)
+	defer stop()
+	page, err := listenMetrics(c.Metrics)
+	if err != nil {
+		return err
+	}
+	defer page.close()
+	cluster, err := c.start(ctx, opts)
+	if err != nil {
+		return cli.WithExitCode(startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err)))
+	}
+	if os.Getenv(ChildEnv) == "" { // else the parent does
+		c.Security.explain(io.Err)
+	}
+	if c.dev != nil {
+		return errors.Join(c.dev.beside(ctx, io, c.dev.brokersOf(cluster), page), closeCluster(cluster, io))
+	}
+	// The one line that scripts wait for; it is printed when the listeners answer requests.
+	page.serve(metricsHandler(cluster.WriteMetrics))
+	fmt.Fprintf(io.Out, "ready %s%s%s\n", c.addresses(cluster), c.Security.ready(), page.ready())
+	if why := cluster.AwaitStopped(ctx); ctx.Err() == nil {
+		return fmt.Errorf("serve: %w", why)
+	}
+	if err := closeCluster(cluster, io); err != nil {
+		return fmt.Errorf("serve: stopping: %w", err)
+	}
+	return nil
+}
+
+// startCode is the exit code for a broker that did not start: usage for a wrong key or value, connect for an address that
+// cannot be had, failed for the rest, such as a data folder in use.
+func startCode(err error) int {
+	var unknown *config.UnknownKeyError
+	var invalid *config.InvalidValueError
+	var address *net.OpError
+	switch {
+	case errors.As(err, &unknown), errors.As(err, &invalid), errors.Is(err, errcode.InvalidTopicException):
+		return cli.ExitUsage
+	case errors.As(err, &address):
+		return cli.ExitConnect
+	}
+	return cli.ExitFailed
+}
+
+// advice is a line on what to do, where there is something.
+func (c *ServeCmd) advice(err error) string {
+	line := ""
+	switch {
+	case errno.Is(err, syscall.EADDRINUSE):
+		line = "another program uses this port: stop it, or use another --port (0 takes a free one)"
+		if c.Brokers > 1 {
+			line = fmt.Sprintf("another program uses this port: stop it, or use another --port with %d free ones from there on (0 takes any)", c.Brokers)
+		}
+	case runtime.GOOS == "windows" && errno.Is(err, syscall.EACCES):
+		line = "Windows or another program has reserved this port: use another --port (0 takes a free one)"
+	case errors.Is(err, vfs.ErrLocked):
+		line = "a broker is running on this data folder: stop it, or use another folder with --data"
+	case c.Data != nil && errors.Is(err, fs.ErrPermission):
+		line = "you may not read and write the data folder: check its owner and mode, or use another folder with --data"
+	case c.Data != nil && errors.Is(err, syscall.ENOTDIR):
+		line = "--data needs a folder, which may be new"
+	case errors.Is(err, fs.ErrPermission):
+		line = "you may not listen on this port: use a --port from 1024 on"
+	}
+	if line != "" {
+		line = "\nottla: " + line
+	}
+	return line
+}
+
+// options turns flags into broker options; its errors are usage errors.
+func (c *ServeCmd) options(io cli.Streams) ([]fakebroker.Option, error) {
+	var err error
+	if c.properties, err = c.read(); err != nil {
+		return nil, err
+	}
+	listen, err := c.listen()
+	if err != nil {
+		return nil, err
+	}
+	if err := c.place(); err != nil {
+		return nil, err
+	}
+	if c.Brokers < 1 {
+		return nil, fmt.Errorf("--brokers %d: expected at least 1", c.Brokers)
+	}
+	opts := []fakebroker.Option{listen, fakebroker.Brokers(c.Brokers), fakebroker.Properties(c.properties), fakebroker.Logger(c.logger(io))}
+	if c.Data != nil {
+		if *c.Data == "" { // an unset variable of a script, most likely, whose data would be gone at the end
+			return nil, errors.New("--data is empty: name a folder, or leave out the flag to keep the data in memory")
+		}
+		dirs := strings.Split(*c.Data, ",")
+		if slices.Contains(dirs, "") {
+			return nil, fmt.Errorf("--data %s: a folder between the commas has no name", *c.Data)
+		}
+		opts = append(opts, fakebroker.Dir(dirs[0]))
+		for _, dir := range dirs[1:] {
+			opts = append(opts, fakebroker.AddLogDir(dir))
+		}
+	}
+	if c.MemoryLimit != 0 {
+		if c.Data != nil {
+			return nil, errors.New("--memory-limit is for data in memory, and --data keeps it on disk: leave out one of them")
+		}
+		opts = append(opts, fakebroker.MemoryLimit(int64(c.MemoryLimit)))
+	}
+	if _, err := image.ChosenLevels(c.Feature); err != nil {
+		return nil, fmt.Errorf("--feature: %w", err)
+	}
+	p, err := profile.Find(c.Profile)
+	if err == nil {
+		_, err = p.Levels(c.Feature)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--profile: %w", err)
+	}
+	opts = append(opts, fakebroker.Profile(c.Profile))
+	for name, level := range c.Feature {
+		opts = append(opts, fakebroker.Feature(name, level))
+	}
+	topics := map[string]bool{}
+	for _, t := range c.Topic {
+		name, partitions, err := parseTopic(t)
+		if err == nil && topics[name] {
+			err = fmt.Errorf("--topic %s is given twice", name)
+		}
+		if err != nil {
+			return nil, err
+		}
+		topics[name] = true
+		opts = append(opts, fakebroker.Topic(name, partitions))
+	}
+	return opts, nil
+}
+
+// logger writes to stderr from --log-level on.
+func (c *ServeCmd) logger(io cli.Streams) *slog.Logger {
+	level := loggers.Notice
+	if c.LogLevel != "notice" {
+		_ = level.UnmarshalText([]byte(c.LogLevel)) // kong has checked it
+	}
+	return loggers.Text(io.Err, level)
+}
+
+// parseTopic reads NAME or NAME:PARTITIONS. A topic name holds no colon, so the first one ends it.
+func parseTopic(s string) (name string, partitions int, err error) {
+	name, count, ok := strings.Cut(s, ":")
+	if !ok {
+		return name, 1, nil
+	}
+	partitions, err = strconv.Atoi(count)
+	if err != nil || partitions < 1 || name == "" {
+		return "", 0, fmt.Errorf("--topic %q: expected NAME:PARTITIONS, such as orders:6", s)
+	}
+	return name, partitions, nil
+}

@@ -1,0 +1,170 @@
+package serve
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"os/exec"
+	"os/signal"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// ChildEnv tells a node that --procs has started it. It then stops when its stdin ends, so none is left when the parent is killed.
+const ChildEnv = "OTTLA_CHILD"
+
+// withParent returns a context that also ends with the parent, if there is one.
+func withParent(ctx context.Context, stdin io.Reader) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	if os.Getenv(ChildEnv) != "" {
+		signal.Ignore(syscall.SIGPIPE) // a line to a parent that is gone must not end the clean stop
+		go func() {                    // ends with the parent, or with this process
+			_, _ = io.Copy(io.Discard, stdin)
+			cancel()
+		}()
+	}
+	return ctx, cancel
+}
+
+// children are the processes of --procs. One goroutine uses them.
+type children struct {
+	log          *log.Logger // keeps lines whole
+	all          []*child
+	running      int
+	ready, ended chan *child // each has room for all
+}
+
+type child struct {
+	id    int
+	cmd   *exec.Cmd
+	stdin io.Closer
+	err   error                      // how it has ended
+	kill  atomic.Pointer[time.Timer] // set at the stop; the node puts it off while it makes progress
+}
+
+func newChildren(n int, stderr io.Writer) *children {
+	return &children{log: log.New(stderr, "", 0), ready: make(chan *child, n), ended: make(chan *child, n)}
+}
+
+// start runs this program again, as a node. Its lines get its id in front.
+func (s *children) start(id int, args []string) error {
+	exe, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	c := &child{id: id, cmd: exec.Command(exe, args...)}
+	c.cmd.Env = append(os.Environ(), ChildEnv+"=1")
+	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
+		return err
+	}
+	out, err := c.cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	c.cmd.Stderr = c.cmd.Stdout
+	if err := c.cmd.Start(); err != nil {
+		return err
+	}
+	s.all, s.running = append(s.all, c), s.running+1
+	s.log.Printf("ottla: node %d is process %d: %s", id, c.cmd.Process.Pid, c.commandLine())
+	go func() { // ends with the child
+		lines, ready := bufio.NewReader(out), false
+		for line, err := lines.ReadString('\n'); err == nil; line, err = lines.ReadString('\n') {
+			if !ready && strings.HasPrefix(line, "ready ") {
+				ready = true
+				s.ready <- c
+				continue
+			}
+			s.log.Printf("node %d: %s", id, line)
+			if kill := c.kill.Load(); kill != nil && strings.HasPrefix(line, stillStopping) {
+				kill.Reset(closeTimeout)
+			}
+		}
+		c.err = c.cmd.Wait()
+		s.ended <- c
+	}()
+	return nil
+}
+
+// awaitReady waits for the ready lines of all. If one ends first, the error has its exit code.
+func (s *children) awaitReady(ctx context.Context) error {
+	for range s.all {
+		select {
+		case <-s.ready:
+		case c := <-s.ended:
+			s.running--
+			return cli.WithExitCode(max(cli.ExitFailed, c.cmd.ProcessState.ExitCode()), fmt.Errorf("serve: node %d did not start (%s)", c.id, c.cmd.ProcessState))
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// watch reports nodes that end, until ctx does.
+func (s *children) watch(ctx context.Context) {
+	for {
+		select {
+		case c := <-s.ended:
+			s.running--
+			s.log.Printf("ottla: node %d has ended (%s). To start it again: %s", c.id, c.cmd.ProcessState, c.commandLine())
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// stop has all nodes stop cleanly, and waits for them. One that does not is killed: somebody may have paused it.
+func (s *children) stop() (err error) {
+	for _, c := range s.all {
+		_ = c.stdin.Close() // it is closed already if the node has ended
+		c.kill.Store(time.AfterFunc(closeTimeout, func() { _ = c.cmd.Process.Kill() }))
+		defer c.kill.Load().Stop()
+	}
+	for ; s.running > 0; s.running-- {
+		if c := <-s.ended; c.err != nil {
+			err = errors.Join(err, fmt.Errorf("serve: node %d: %w", c.id, c.err))
+		}
+	}
+	return err
+}
+
+func (s *children) pids() string {
+	var all []string
+	for _, c := range s.all {
+		all = append(all, fmt.Sprint(c.cmd.Process.Pid))
+	}
+	return strings.Join(all, ",")
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// commandLine is the command of the node, for a shell.
+func (c *child) commandLine() string {
+	var words []string
+	for _, word := range c.cmd.Args {
+		words = append(words, quoteWord(word))
+	}
+	return strings.Join(words, " ")
+}
+
+// quoteWord quotes a word for a POSIX shell, or on Windows for cmd.exe.
+func quoteWord(word string) string {
+	switch {
+	case runtime.GOOS == "windows" && !plainWord.MatchString(strings.NewReplacer(`\`, "/", "~", "/").Replace(word)):
+		return `"` + strings.ReplaceAll(word, `"`, `""`) + `"`
+	case runtime.GOOS != "windows" && !plainWord.MatchString(word):
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	return word
+}

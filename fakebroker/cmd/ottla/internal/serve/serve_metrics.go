@@ -1,0 +1,80 @@
+package serve
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
+)
+
+// metricsPage serves the metrics of a broker to Prometheus.
+type metricsPage struct {
+	listener net.Listener // nil without --metrics
+	server   http.Server
+}
+
+// listenMetrics takes the address before the broker starts: a port that cannot be had is known at once.
+func listenMetrics(addr string) (*metricsPage, error) {
+	if addr == "" {
+		return &metricsPage{}, nil
+	}
+	if _, _, err := net.SplitHostPort(addr); err != nil {
+		return nil, cli.UsageError(fmt.Errorf("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404", addr))
+	}
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, cli.WithExitCode(cli.ExitConnect, fmt.Errorf("--metrics: %w", err))
+	}
+	return &metricsPage{listener: l}, nil
+}
+
+// ready is what the ready line says of it.
+func (m *metricsPage) ready() string {
+	if m.listener == nil {
+		return ""
+	}
+	return fmt.Sprintf(" metrics=http://%s/metrics", m.listener.Addr())
+}
+
+// serve answers until close.
+func (m *metricsPage) serve(metrics http.Handler) {
+	if m.listener == nil {
+		return
+	}
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", metrics)
+	m.server = http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	go func() { // ends with close
+		if err := m.server.Serve(m.listener); !errors.Is(err, http.ErrServerClosed) {
+			_ = m.listener.Close()
+		}
+	}()
+}
+
+func (m *metricsPage) close() {
+	if m.listener != nil {
+		_, _ = m.server.Close(), m.listener.Close()
+	}
+}
+
+// metricsHandler answers with the text of write. While all brokers are stopped the answer is 503.
+func metricsHandler(write func(context.Context, io.Writer) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
+		defer cancel()
+		var page bytes.Buffer
+		if err := write(ctx, &page); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		w.Header().Set("Content-Type", prometheus.ContentType)
+		_, _ = w.Write(page.Bytes()) // who has gone needs no answer
+	}
+}

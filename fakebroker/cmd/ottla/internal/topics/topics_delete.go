@@ -1,0 +1,63 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// topicsDeleteCmd deletes topics, after it has shown what goes with them.
+type topicsDeleteCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Topics []string `arg:"" name:"topic" help:"Topic names."`
+	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
+}
+
+// Run prints partitions and offsets of the topics, and deletes them if told to. Missing topics are errors, and do not keep
+// the others.
+func (c *topicsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+		failed := []error{s.TopicErrors(ctx, topics)}
+		var partitions []admin.TopicPartition
+		var names []string
+		for _, t := range topics {
+			if t.Err == nil {
+				names = append(names, t.Name)
+			}
+			for _, p := range t.Partitions {
+				partitions = append(partitions, admin.TopicPartition{Topic: t.Name, Partition: p.ID})
+			}
+		}
+		starts, _ := s.Admin.ListOffsets(ctx, admin.Earliest, partitions...) // a partition without a leader can be deleted, too
+		ends, _ := s.Admin.ListOffsets(ctx, admin.Latest, partitions...)
+		count := map[string]int64{}
+		for i := range ends {
+			if ends[i].Err == nil && starts[i].Err == nil {
+				count[ends[i].Topic] += ends[i].Offset - starts[i].Offset
+			}
+		}
+		t := cli.NewTable("name", "partitions", "offsets", "deleted")
+		deleted := map[string]bool{}
+		if c.Yes && len(names) > 0 {
+			rows, _ := s.Admin.DeleteTopics(ctx, names...) // errors are in the rows
+			for _, r := range rows {
+				deleted[r.Name] = r.Err == nil
+				failed = append(failed, r.Err)
+			}
+		}
+		for _, topic := range topics {
+			if topic.Err == nil {
+				t.Add(topic.Name, len(topic.Partitions), count[topic.Name], deleted[topic.Name])
+			}
+		}
+		err := t.Print(io.Out, c.Output)
+		if !c.Yes && len(names) > 0 {
+			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these topics with all their records")
+		}
+		return cli.WorkOrPrintError(err, cli.JoinErrors(failed))
+	})
+}

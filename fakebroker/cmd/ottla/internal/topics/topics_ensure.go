@@ -1,0 +1,102 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// topicsEnsureCmd creates and changes topics so that they are all alike.
+type topicsEnsureCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Topics     []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
+	Partitions int               `short:"p" help:"Have at least this many partitions. Adding partitions moves keys to other partitions. (Default: what an existing topic has, or the broker's num.partitions.)"`
+	Replicas   int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition of a new topic. An existing topic keeps its own. (Default: the broker's default.replication.factor.)"`
+	Config     map[string]string `placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic configuration by Kafka's name, such as retention.ms=86400000 (may be repeated)."`
+	DryRun     bool              `help:"Change nothing. Print what would change."`
+}
+
+// Help is the text below the usage line.
+func (*topicsEnsureCmd) Help() string {
+	return `Ensure creates missing topics, adds missing partitions and sets the configurations that you name. You can run it again at any time: if nothing differs, it changes nothing.
+
+It never removes partitions, never moves replicas and never resets a configuration that you do not name. It prints these differences under LEFT-ALONE.
+
+Example: ottla topics ensure orders:6 payments:3 --config retention.ms=86400000 --dry-run`
+}
+
+// Run prints a row for each topic. Errors go to stderr.
+func (c *topicsEnsureCmd) Run(ctx context.Context, io cli.Streams) error {
+	topics, err := newTopics(c.Topics, admin.NewTopic{Partitions: c.Partitions, Replicas: c.Replicas, Configs: c.Config})
+	if err != nil {
+		return cli.UsageError(err)
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		var opts []admin.EnsureOption
+		if c.DryRun {
+			opts = append(opts, admin.DryRun())
+		}
+		rows, _ := s.Admin.EnsureTopics(ctx, topics, opts...) // errors are in the rows
+		t := cli.NewTable("name", "action", "changed", "left_alone")
+		var errs []error
+		for _, r := range rows {
+			errs = append(errs, r.Err)
+			action := "none"
+			switch {
+			case r.Created:
+				action = "create"
+			case len(r.Changed) > 0:
+				action = "change"
+			case r.Err != nil:
+				continue
+			}
+			t.Add(r.Name, action, settings(r.Changed, "->"), settings(r.Left, " not "))
+		}
+		var err error
+		if len(t.Rows) > 0 || c.Output != "table" {
+			err = t.Print(io.Out, c.Output)
+		}
+		if c.DryRun {
+			fmt.Fprintln(io.Err, "ottla: nothing was changed: leave out --dry-run to do it")
+		}
+		return cli.WorkOrPrintError(err, cli.JoinErrors(errs))
+	})
+}
+
+// setting is a property of a topic with the value before and the value that was asked for.
+type setting struct {
+	Name  string  `json:"name"`
+	Found *string `json:"found"` // null: the topic had none
+	Asked *string `json:"asked"` // null: not asked for
+	link  string  // between both values in a table
+}
+
+func settings(differences []admin.TopicDifference, link string) []setting {
+	out := make([]setting, len(differences))
+	for i, d := range differences {
+		out[i].Name, out[i].link = d.Name, link
+		if d.Found != "" {
+			out[i].Found = &d.Found
+		}
+		if d.Asked != "" {
+			out[i].Asked = &d.Asked
+		}
+	}
+	return out
+}
+
+// String is the setting in a table, such as partitions=3->6.
+func (s setting) String() string {
+	switch {
+	case s.Found == nil && s.Asked == nil:
+		return s.Name + "="
+	case s.Found == nil:
+		return fmt.Sprintf("%s=%s", s.Name, *s.Asked)
+	case s.Asked == nil:
+		return fmt.Sprintf("%s=%s", s.Name, *s.Found)
+	}
+	return fmt.Sprintf("%s=%s%s%s", s.Name, *s.Found, s.link, *s.Asked)
+}

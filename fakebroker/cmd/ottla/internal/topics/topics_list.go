@@ -1,0 +1,28 @@
+package topics
+
+import (
+	"context"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// topicsListCmd prints a row for each topic.
+type topicsListCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	ExcludeInternal bool `help:"Skip topics that Kafka made for itself, such as __consumer_offsets."`
+}
+
+// Run lists topics by name.
+func (c *topicsListCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		topics, err := s.Admin.ListTopics(ctx)
+		t := cli.NewTable("name", "partitions", "replicas", "internal")
+		for _, topic := range topics {
+			if !topic.Internal || !c.ExcludeInternal {
+				t.Add(topic.Name, len(topic.Partitions), topic.Replicas(), topic.Internal)
+			}
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}
