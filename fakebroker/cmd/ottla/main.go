@@ -28,37 +28,37 @@ import (
 
 // commandLine is the command line; kong derives parsing and help from it.
 type commandLine struct {
-	Dev                serve.DevCmd                   `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
-	Serve              serve.ServeCmd                 `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
-	Topics             topics.TopicsCmd               `cmd:"" help:"List, create, change and delete topics."`
-	Produce            records.ProduceCmd             `cmd:"" help:"Write lines or JSON records to a topic."`
-	Consume            records.ConsumeCmd             `cmd:"" help:"Print the records of topics."`
-	Groups             groups.GroupsCmd               `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
-	Redrive            records.RedriveCmd             `cmd:"" help:"Send dead letters back to the topics that they came from."`
-	Txns               manage.TxnsCmd                 `cmd:"" help:"Show transactions, find hanging ones, abort them."`
-	Producers          manage.ProducersCmd            `cmd:"" help:"Show who writes to a partition."`
-	LogDirs            manage.LogDirsCmd              `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
-	Brokers            manage.BrokersCmd              `cmd:"" help:"Show the brokers, and unregister one that is gone for good."`
-	Quorum             manage.QuorumCmd               `cmd:"" help:"Show the controllers, add and remove them."`
-	Features           manage.FeaturesCmd             `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
-	ACLs               manage.ACLsCmd                 `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`
-	Users              manage.UsersCmd                `cmd:"" help:"List SCRAM users, set their passwords, delete them."`
-	Tokens             manage.TokensCmd               `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
-	Quotas             manage.QuotasCmd               `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
-	Registry           registryCmd                    `cmd:"" help:"Run a schema registry, show its schemas, check new ones."`
-	Console            serve.ConsoleCmd               `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
-	ClientMetrics      manage.ClientMetricsCmd        `cmd:"" help:"Say which metrics clients push to the cluster."`
-	Doctor             doctor.DoctorCmd               `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
-	Test               seedtest.TestCmd               `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`
-	DumpLog            dumpLogCmd                     `cmd:"" name:"dump-log" help:"Print the files of a broker: .log .index .timeindex .txnindex .snapshot .checkpoint."`
-	KafkaACLs          kafkacli.KafkaACLsCmd          `cmd:"" name:"kafka-acls" hidden:"" help:"Apache Kafka's kafka-acls, with the same flags and output. 'ottla acls' is shorter."`
-	KafkaConfigs       kafkacli.KafkaConfigsCmd       `cmd:"" name:"kafka-configs" hidden:"" help:"Apache Kafka's kafka-configs for users, clients and addresses, with the same flags and output. 'ottla quotas' and 'ottla users' are shorter."`
-	KafkaTokens        kafkacli.KafkaTokensCmd        `cmd:"" name:"kafka-delegation-tokens" hidden:"" help:"Apache Kafka's kafka-delegation-tokens, with the same flags and output. 'ottla tokens' is shorter."`
-	KafkaClientMetrics kafkacli.KafkaClientMetricsCmd `cmd:"" name:"kafka-client-metrics" hidden:"" help:"Apache Kafka's kafka-client-metrics, with the same flags and output. 'ottla client-metrics' is shorter."`
-	KafkaShareGroups   kafkacli.KafkaShareGroupsCmd   `cmd:"" name:"kafka-share-groups" hidden:"" help:"Apache Kafka's kafka-share-groups, with the same flags and output. 'ottla groups' is shorter."`
-	KafkaStreamsGroups kafkacli.KafkaStreamsGroupsCmd `cmd:"" name:"kafka-streams-groups" hidden:"" help:"Apache Kafka's kafka-streams-groups, with the same flags and output. 'ottla groups' is shorter."`
-	KafkaShareConsumer kafkacli.KafkaShareConsumerCmd `cmd:"" name:"kafka-console-share-consumer" hidden:"" help:"Apache Kafka's kafka-console-share-consumer, with the same flags and output. 'ottla consume --share-group' is shorter."`
-	Version            versionCmd                     `cmd:"" help:"Print the version of ottla and of the Kafka protocol."`
+	Dev                serve.DevCmd              `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
+	Serve              serve.Cmd                 `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
+	Topics             topics.Cmd                `cmd:"" help:"List, create, change and delete topics."`
+	Produce            records.ProduceCmd        `cmd:"" help:"Write lines or JSON records to a topic."`
+	Consume            records.ConsumeCmd        `cmd:"" help:"Print the records of topics."`
+	Groups             groups.Cmd                `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
+	Redrive            records.RedriveCmd        `cmd:"" help:"Send dead letters back to the topics that they came from."`
+	Txns               manage.TxnsCmd            `cmd:"" help:"Show transactions, find hanging ones, abort them."`
+	Producers          manage.ProducersCmd       `cmd:"" help:"Show who writes to a partition."`
+	LogDirs            manage.LogDirsCmd         `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
+	Brokers            manage.BrokersCmd         `cmd:"" help:"Show the brokers, and unregister one that is gone for good."`
+	Quorum             manage.QuorumCmd          `cmd:"" help:"Show the controllers, add and remove them."`
+	Features           manage.FeaturesCmd        `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
+	ACLs               manage.ACLsCmd            `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`
+	Users              manage.UsersCmd           `cmd:"" help:"List SCRAM users, set their passwords, delete them."`
+	Tokens             manage.TokensCmd          `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
+	Quotas             manage.QuotasCmd          `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
+	Registry           registryCmd               `cmd:"" help:"Run a schema registry, show its schemas, check new ones."`
+	Console            serve.ConsoleCmd          `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
+	ClientMetrics      manage.ClientMetricsCmd   `cmd:"" help:"Say which metrics clients push to the cluster."`
+	Doctor             doctor.Cmd                `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
+	Test               seedtest.Cmd              `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`
+	DumpLog            dumpLogCmd                `cmd:"" name:"dump-log" help:"Print the files of a broker: .log .index .timeindex .txnindex .snapshot .checkpoint."`
+	KafkaACLs          kafkacli.ACLsCmd          `cmd:"" name:"kafka-acls" hidden:"" help:"Apache Kafka's kafka-acls, with the same flags and output. 'ottla acls' is shorter."`
+	KafkaConfigs       kafkacli.ConfigsCmd       `cmd:"" name:"kafka-configs" hidden:"" help:"Apache Kafka's kafka-configs for users, clients and addresses, with the same flags and output. 'ottla quotas' and 'ottla users' are shorter."`
+	KafkaTokens        kafkacli.TokensCmd        `cmd:"" name:"kafka-delegation-tokens" hidden:"" help:"Apache Kafka's kafka-delegation-tokens, with the same flags and output. 'ottla tokens' is shorter."`
+	KafkaClientMetrics kafkacli.ClientMetricsCmd `cmd:"" name:"kafka-client-metrics" hidden:"" help:"Apache Kafka's kafka-client-metrics, with the same flags and output. 'ottla client-metrics' is shorter."`
+	KafkaShareGroups   kafkacli.ShareGroupsCmd   `cmd:"" name:"kafka-share-groups" hidden:"" help:"Apache Kafka's kafka-share-groups, with the same flags and output. 'ottla groups' is shorter."`
+	KafkaStreamsGroups kafkacli.StreamsGroupsCmd `cmd:"" name:"kafka-streams-groups" hidden:"" help:"Apache Kafka's kafka-streams-groups, with the same flags and output. 'ottla groups' is shorter."`
+	KafkaShareConsumer kafkacli.ShareConsumerCmd `cmd:"" name:"kafka-console-share-consumer" hidden:"" help:"Apache Kafka's kafka-console-share-consumer, with the same flags and output. 'ottla consume --share-group' is shorter."`
+	Version            versionCmd                `cmd:"" help:"Print the version of ottla and of the Kafka protocol."`
 }
 
 // examples are a part of the first help.

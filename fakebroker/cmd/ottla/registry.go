@@ -7,6 +7,6 @@ import (
 
 // registryCmd groups the commands of the schema registry.
 type registryCmd struct {
-	Serve serve.RegistryServeCmd `cmd:"" help:"Run a schema registry in front of any Kafka cluster. Ctrl-C stops it."`
+	Serve serve.RegistryCmd `cmd:"" help:"Run a schema registry in front of any Kafka cluster. Ctrl-C stops it."`
 	schemas.Commands
 }

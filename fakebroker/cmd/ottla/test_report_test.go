@@ -14,7 +14,7 @@ import (
 
 func TestCtrlCKeepsTheSeedsThatHaveFailed(t *testing.T) {
 	var out strings.Builder
-	s := seedtest.NewReport(&seedtest.TestCmd{KeepGoing: true, Parallel: 1}, cli.Streams{Out: &out, Err: &out})
+	s := seedtest.NewReport(&seedtest.Cmd{KeepGoing: true, Parallel: 1}, cli.Streams{Out: &out, Err: &out})
 	for _, seed := range []uint64{7, 19, 23} {
 		s.Add(seeds.Run{Test: seeds.Test{Name: "TestShip"}, Seed: seed, Result: seeds.Result{Failed: true}})
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// DoctorCmd connects step by step and says what is wrong.
-type DoctorCmd struct {
+// Cmd connects step by step and says what is wrong.
+type Cmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Config string   `placeholder:"FILE" help:"The same as --command-config."`
@@ -33,7 +33,7 @@ type finding struct {
 
 // visit is one run of the doctor.
 type visit struct {
-	cmd       *DoctorCmd
+	cmd       *Cmd
 	io        cli.Streams
 	cl        *client.Client
 	principal string // who the client is for the brokers
@@ -41,7 +41,7 @@ type visit struct {
 }
 
 // Run checks each address of the command line, then the brokers that they name, then permissions.
-func (c *DoctorCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Config != "" {
 		c.CommandConfig = c.Config
 	}

@@ -7,15 +7,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// GroupsCmd are the commands about groups; each has a file.
-type GroupsCmd struct {
-	List         groupsListCmd     `cmd:"" help:"List groups."`
-	Describe     groupsDescribeCmd `cmd:"" help:"Show the state, assignor, coordinator and lag of groups."`
-	Members      groupsMembersCmd  `cmd:"" help:"Show the members of groups and their partitions."`
-	Lag          groupsLagCmd      `cmd:"" help:"Show the committed offsets and the lag of groups, by partition."`
-	ResetOffsets groupsResetCmd    `cmd:"" name:"reset-offsets" help:"Move the committed offsets of a group. Shows the plan first; --execute does it."`
-	Config       groupsConfigCmd   `cmd:"" help:"Show or set the configs of a group, such as where a share group starts."`
-	Delete       groupsDeleteCmd   `cmd:"" help:"Delete groups with their committed offsets. Shows the groups first; --yes deletes them."`
+// Cmd are the commands about groups; each has a file.
+type Cmd struct {
+	List         listCmd     `cmd:"" help:"List groups."`
+	Describe     describeCmd `cmd:"" help:"Show the state, assignor, coordinator and lag of groups."`
+	Members      membersCmd  `cmd:"" help:"Show the members of groups and their partitions."`
+	Lag          lagCmd      `cmd:"" help:"Show the committed offsets and the lag of groups, by partition."`
+	ResetOffsets resetCmd    `cmd:"" name:"reset-offsets" help:"Move the committed offsets of a group. Shows the plan first; --execute does it."`
+	Config       configCmd   `cmd:"" help:"Show or set the configs of a group, such as where a share group starts."`
+	Delete       deleteCmd   `cmd:"" help:"Delete groups with their committed offsets. Shows the groups first; --yes deletes them."`
 }
 
 // groupNames are groups on a command line.

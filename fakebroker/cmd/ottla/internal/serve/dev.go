@@ -25,7 +25,7 @@ type DevCmd struct {
 	NoConsole    bool   `help:"Run no console."`
 	ConsolePort  uint16 `default:"8080" help:"TCP port of the console. 0 takes a free one, and so does --port 0."`
 	Token        string `env:"OTTLA_CONSOLE_TOKEN" help:"Secret that opens the console. Default: none on loopback, otherwise a random one"`
-	ServeCmd
+	Cmd
 	redpandaFlags
 
 	keptIn            string         // the data folders that the user has named
@@ -64,7 +64,7 @@ func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err := c.console.listen(); err != nil {
 		return cannotListen(err, "the console", "--console-port 0 or --no-console")
 	}
-	switch err := c.ServeCmd.Run(ctx, io); {
+	switch err := c.Cmd.Run(ctx, io); {
 	case errno.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(err.Error(), "--metrics"):
 		return cannotListen(err, "the metrics", "another --metrics")
 	case errno.Is(err, syscall.EADDRINUSE):

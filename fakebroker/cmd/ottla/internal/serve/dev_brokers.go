@@ -34,7 +34,7 @@ func (c *DevCmd) brokersOf(k *fakebroker.Cluster) devBrokers {
 }
 
 // brokersIn returns the brokers of --procs. Each serves its own metrics, with --metrics.
-func (c *ServeCmd) brokersIn(nodes *children, addrs []string) devBrokers {
+func (c *Cmd) brokersIn(nodes *children, addrs []string) devBrokers {
 	return devBrokers{addrs: addrs, connect: c.asFirstUser(addrs),
 		metrics: func(context.Context, io.Writer) error { return nil },
 		watch:   func(ctx context.Context) error { nodes.watch(ctx); return nil }}

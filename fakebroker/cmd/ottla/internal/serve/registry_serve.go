@@ -16,8 +16,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
-// RegistryServeCmd runs a registry.
-type RegistryServeCmd struct {
+// RegistryCmd runs a registry.
+type RegistryCmd struct {
 	cli.Connection
 	Host          string `default:"127.0.0.1" help:"Address to listen on. Others than this machine's own need 0.0.0.0; the registry has no login."`
 	Port          int    `default:"8081" help:"TCP port. 0 takes a free one."`
@@ -27,7 +27,7 @@ type RegistryServeCmd struct {
 }
 
 // Run serves until ctx ends, then answers what it has begun to answer.
-func (c *RegistryServeCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *RegistryCmd) Run(ctx context.Context, io cli.Streams) error {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
 		return cli.UsageError(fmt.Errorf("--log-level: %w", err))

@@ -26,8 +26,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// ServeCmd runs a cluster in this process, on 127.0.0.1 unless its properties say otherwise.
-type ServeCmd struct {
+// Cmd runs a cluster in this process, on 127.0.0.1 unless its properties say otherwise.
+type Cmd struct {
 	Properties string `arg:"" optional:"" name:"server.properties" help:"A configuration of Apache Kafka: its listeners, each with its own security, and all else."`
 
 	Brokers     int               `default:"${brokers=1}" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
@@ -52,7 +52,7 @@ type ServeCmd struct {
 const closeTimeout = 30 * time.Second
 
 // Run serves until ctx ends (SIGINT, SIGTERM), then stops cleanly: data flushed, folder marked as cleanly shut down.
-func (c *ServeCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	opts, err := c.options(io)
 	if err == nil {
 		err = c.Security.options(&opts, c)
@@ -111,7 +111,7 @@ func startCode(err error) int {
 }
 
 // advice is a line on what to do, where there is something.
-func (c *ServeCmd) advice(err error) string {
+func (c *Cmd) advice(err error) string {
 	line := ""
 	switch {
 	case errno.Is(err, syscall.EADDRINUSE):
@@ -137,7 +137,7 @@ func (c *ServeCmd) advice(err error) string {
 }
 
 // options turns flags into broker options; its errors are usage errors.
-func (c *ServeCmd) options(io cli.Streams) ([]fakebroker.Option, error) {
+func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
 	var err error
 	if c.properties, err = c.read(); err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ func (c *ServeCmd) options(io cli.Streams) ([]fakebroker.Option, error) {
 }
 
 // logger writes to stderr from --log-level on.
-func (c *ServeCmd) logger(io cli.Streams) *slog.Logger {
+func (c *Cmd) logger(io cli.Streams) *slog.Logger {
 	level := loggers.Notice
 	if c.LogLevel != "notice" {
 		_ = level.UnmarshalText([]byte(c.LogLevel)) // kong has checked it

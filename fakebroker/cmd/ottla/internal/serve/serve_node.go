@@ -51,7 +51,7 @@ func (f *nodeFlags) AfterApply(line *kong.Context) error {
 func (f *nodeFlags) byFlags() bool { return f.Voters != "" || f.Join != "" || f.Controller != "" }
 
 // place turns the flags of a node into server properties, and checks them.
-func (c *ServeCmd) place() error {
+func (c *Cmd) place() error {
 	p := c.properties
 	if c.NodeID != nil {
 		p["node.id"] = fmt.Sprint(*c.NodeID)
@@ -79,7 +79,7 @@ func (c *ServeCmd) place() error {
 	return node.Check(layers)
 }
 
-func (c *ServeCmd) placeByFlags() error {
+func (c *Cmd) placeByFlags() error {
 	p, controller := c.properties, c.Controller
 	switch {
 	case c.Voters != "" && (c.Join != "" || c.Controller != ""):
@@ -133,7 +133,7 @@ func (f *nodeFlags) namedHosts() []string {
 
 // amongOthers reports whether this is one node of a cluster of processes. Apache Kafka's server.properties of a single node names a
 // controller, too, but only the node itself.
-func (c *ServeCmd) amongOthers() bool {
+func (c *Cmd) amongOthers() bool {
 	p := c.properties
 	controllers := config.SplitList(cmp.Or(p["controller.quorum.voters"], p["controller.quorum.bootstrap.servers"]))
 	if c.byFlags() || len(config.SplitList(p["process.roles"])) == 1 || len(controllers) > 1 || p["metadata.log.dir"] != "" {
@@ -153,7 +153,7 @@ func (c *ServeCmd) amongOthers() bool {
 }
 
 // start starts the cluster, or this node of it.
-func (c *ServeCmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
+func (c *Cmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
 	opts = append(opts, fakebroker.ClusterID(c.ClusterID))
 	if !c.amongOthers() {
 		return fakebroker.New(append(opts, func(s *fakebroker.Settings) { door.Of(s).Inside = c.dev != nil })...)
@@ -171,7 +171,7 @@ func (c *ServeCmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebr
 }
 
 // addresses is the first part of the ready line. A node that is only a controller has no address for clients.
-func (c *ServeCmd) addresses(k *fakebroker.Cluster) string {
+func (c *Cmd) addresses(k *fakebroker.Cluster) string {
 	var parts []string
 	if addrs := k.Addrs(); len(addrs) > 0 {
 		parts = append(parts, "bootstrap="+strings.Join(addrs, ","))

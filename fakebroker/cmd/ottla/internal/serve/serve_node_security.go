@@ -14,7 +14,7 @@ import (
 
 // secureNode gives both listeners of a node the security of the flags. Nodes log in at each other as the first user, and trust ca.pem.
 // Properties that the user has set stay.
-func (c *ServeCmd) secureNode() error {
+func (c *Cmd) secureNode() error {
 	if err := c.checkNodeUser(); err != nil || c.protocol() == "PLAINTEXT" {
 		return err
 	}
@@ -51,7 +51,7 @@ func (c *ServeCmd) secureNode() error {
 }
 
 // checkNodeUser refuses ACLs that would keep the nodes from replicating.
-func (c *ServeCmd) checkNodeUser() error {
+func (c *Cmd) checkNodeUser() error {
 	name := c.first().name
 	switch {
 	case !c.ACL || c.properties["super.users"] != "": // the node checks the property

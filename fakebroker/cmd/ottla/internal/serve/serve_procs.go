@@ -29,7 +29,7 @@ var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config",
 	"tls", "sasl", "acl", "superuser", "no-registry", "registry-port", "no-console", "console-port", "token"}
 
 // runProcs runs a process for each broker until ctx ends. A node that ends is not started again: that is the user's experiment.
-func (c *ServeCmd) runProcs(ctx context.Context, io cli.Streams) (err error) {
+func (c *Cmd) runProcs(ctx context.Context, io cli.Streams) (err error) {
 	if err := c.checkProcs(); err != nil {
 		return cli.UsageError(err)
 	}
@@ -80,7 +80,7 @@ func (c *ServeCmd) runProcs(ctx context.Context, io cli.Streams) (err error) {
 	return nil
 }
 
-func (c *ServeCmd) checkProcs() error {
+func (c *Cmd) checkProcs() error {
 	if err := c.checkNodeUser(); err != nil {
 		return err
 	}
@@ -104,10 +104,10 @@ func (c *ServeCmd) checkProcs() error {
 }
 
 // controllers is how many of the brokers are controllers, too. It is the same as in one process, so both can use the same folder.
-func (c *ServeCmd) controllers() int { return min(5, c.Brokers-(c.Brokers+1)%2) }
+func (c *Cmd) controllers() int { return min(5, c.Brokers-(c.Brokers+1)%2) }
 
 // adoptData takes the cluster id of an old folder.
-func (c *ServeCmd) adoptData() error {
+func (c *Cmd) adoptData() error {
 	dir, _, _ := strings.Cut(*c.Data, ",")
 	if _, err := storage.ReadMetaProperties(vfs.OSFS{}, dir); err == nil {
 		return fmt.Errorf("the folder %s has the data of a single broker: leave out --procs, or use another folder", dir)
@@ -126,7 +126,7 @@ func absolute(path string) string {
 }
 
 // nodeArgs is the command line of a node. The controllers listen on the ports behind those of the brokers.
-func (c *ServeCmd) nodeArgs(id int) []string {
+func (c *Cmd) nodeArgs(id int) []string {
 	var voters, dirs []string
 	for i := range c.controllers() {
 		voters = append(voters, fmt.Sprint(i+1, "@", Loopback(c.Port+c.Brokers+i)))
@@ -157,7 +157,7 @@ func (c *ServeCmd) nodeArgs(id int) []string {
 }
 
 // createTopics creates those of --topic, when all brokers can get replicas.
-func (c *ServeCmd) createTopics(ctx context.Context, addrs []string) error {
+func (c *Cmd) createTopics(ctx context.Context, addrs []string) error {
 	cl, err := client.New(c.asFirstUser(addrs)...)
 	if err != nil {
 		return err
@@ -182,7 +182,7 @@ func (c *ServeCmd) createTopics(ctx context.Context, addrs []string) error {
 }
 
 // awaitAtAll waits until each broker knows a new topic: after the ready line, a client may ask any of them.
-func (c *ServeCmd) awaitAtAll(ctx context.Context, cl *client.Client, topic string) error {
+func (c *Cmd) awaitAtAll(ctx context.Context, cl *client.Client, topic string) error {
 	ctx, cancel := context.WithTimeout(ctx, cl.Config().APITimeout)
 	defer cancel()
 	req := message.NewMetadataRequest()

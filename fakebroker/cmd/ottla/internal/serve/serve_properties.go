@@ -17,7 +17,7 @@ import (
 const defaultPort = 9092
 
 // read returns the properties of the file, of the variables of 'ottla dev', and of --config. The later ones win.
-func (c *ServeCmd) read() (map[string]string, error) {
+func (c *Cmd) read() (map[string]string, error) {
 	all := make(map[string]string)
 	if c.Properties != "" {
 		f, err := os.Open(c.Properties)
@@ -41,7 +41,7 @@ func (c *ServeCmd) read() (map[string]string, error) {
 }
 
 // listen is where the broker listens: --port, unless the properties have listeners.
-func (c *ServeCmd) listen() (fakebroker.Option, error) {
+func (c *Cmd) listen() (fakebroker.Option, error) {
 	_, given := c.properties["listeners"]
 	switch {
 	case given && c.Port != defaultPort:

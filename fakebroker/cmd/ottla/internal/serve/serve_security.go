@@ -33,7 +33,7 @@ type Security struct {
 var saslMechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
 
 // options adds what the flags say. Its errors are about usage. No error has a password.
-func (s *Security) options(opts *[]fakebroker.Option, c *ServeCmd) error {
+func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	users, err := s.Users()
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 
 // Report tells people what seeds found.
 type Report struct {
-	cmd   *TestCmd
+	cmd   *Cmd
 	io    cli.Streams
 	began time.Time
 
@@ -29,7 +29,7 @@ type Report struct {
 }
 
 // NewReport returns a report of runs that start now.
-func NewReport(c *TestCmd, io cli.Streams) *Report {
+func NewReport(c *Cmd, io cli.Streams) *Report {
 	return &Report{cmd: c, io: io, began: time.Now()}
 }
 

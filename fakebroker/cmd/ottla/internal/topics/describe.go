@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// topicsDescribeCmd shows topics in full.
-type topicsDescribeCmd struct {
+// describeCmd shows topics in full.
+type describeCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Topics          []string `arg:"" optional:"" name:"topic" help:"Topic names. Default: all topics."`
@@ -19,7 +19,7 @@ type topicsDescribeCmd struct {
 }
 
 // Run prints, for people, a line for each topic and a table of its partitions; otherwise an object for each topic.
-func (c *topicsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		topics, err := s.Admin.ListTopics(ctx)
 		if len(c.Topics) > 0 {
@@ -76,7 +76,7 @@ type rawJSON []byte
 func (r rawJSON) MarshalJSON() ([]byte, error) { return r, nil }
 
 // partitions is the table of a topic's partitions.
-func (c *topicsDescribeCmd) partitions(topic admin.Topic) *cli.Table {
+func (c *describeCmd) partitions(topic admin.Topic) *cli.Table {
 	t := cli.NewTable("partition", "leader", "leader_epoch", "replicas", "isr", "offline")
 	for _, p := range topic.Partitions {
 		if c.UnderReplicated && !p.UnderReplicated() || c.Unavailable && p.Leader >= 0 {

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// topicsReassignCmd moves partitions between brokers.
-type topicsReassignCmd struct {
+// reassignCmd moves partitions between brokers.
+type reassignCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3."`
@@ -23,7 +23,7 @@ type topicsReassignCmd struct {
 }
 
 // Run begins or cancels moves, or lists them.
-func (c *topicsReassignCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 	if (len(c.Partitions) > 0) != (len(c.To) > 0 || c.Cancel) {
 		return cli.UsageError(errors.New("topics reassign: name partitions together with --to or --cancel, such as orders:0 --to 2,3"))
 	}
@@ -51,7 +51,7 @@ func (c *topicsReassignCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-func (c *topicsReassignCmd) change(ctx context.Context, s *cli.Session, chosen []admin.TopicPartition) ([]admin.TopicPartition, error) {
+func (c *reassignCmd) change(ctx context.Context, s *cli.Session, chosen []admin.TopicPartition) ([]admin.TopicPartition, error) {
 	if c.Cancel {
 		rows, err := s.Admin.CancelReassignments(ctx, chosen...)
 		return changed(rows), err
@@ -64,7 +64,7 @@ func (c *topicsReassignCmd) change(ctx context.Context, s *cli.Session, chosen [
 	return changed(rows), err
 }
 
-func (c *topicsReassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Session) error {
+func (c *reassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Session) error {
 	rows, err := s.Admin.ListReassignments(ctx)
 	t := cli.NewTable("topic", "partition", "replicas", "adding", "removing")
 	for _, r := range rows {
@@ -77,7 +77,7 @@ func (c *topicsReassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Ses
 }
 
 // await returns, with --wait, when none of these moves runs any more.
-func (c *topicsReassignCmd) await(ctx context.Context, s *cli.Session, these func(admin.Reassignment) bool) error {
+func (c *reassignCmd) await(ctx context.Context, s *cli.Session, these func(admin.Reassignment) bool) error {
 	for c.Wait {
 		rows, err := s.Admin.ListReassignments(ctx)
 		if err != nil || !slices.ContainsFunc(rows, these) {

@@ -14,9 +14,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// KafkaTokensCmd is Apache Kafka's kafka-delegation-tokens, with its flags and its output. Only the HMAC that was given is not printed again:
+// TokensCmd is Apache Kafka's kafka-delegation-tokens, with its flags and its output. Only the HMAC that was given is not printed again:
 // it is a password.
-type KafkaTokensCmd struct {
+type TokensCmd struct {
 	cli.Connection
 	Create   bool `help:"Create a token for the user of this login."`
 	Renew    bool `help:"Renew a token."`
@@ -32,7 +32,7 @@ type KafkaTokensCmd struct {
 }
 
 // Run sends one request about tokens.
-func (c *KafkaTokensCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *TokensCmd) Run(ctx context.Context, io cli.Streams) error {
 	actions := 0
 	for _, set := range []bool{c.Create, c.Renew, c.Expire, c.Describe} {
 		if set {
@@ -77,7 +77,7 @@ func (c *KafkaTokensCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-func (c *KafkaTokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) error {
+func (c *TokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) error {
 	req := message.NewCreateDelegationTokenRequest()
 	req.MaxLifetimeMs = c.MaxLifeTime
 	for _, p := range c.Renewer {
@@ -102,7 +102,7 @@ func (c *KafkaTokensCmd) create(ctx context.Context, out io.Writer, s *cli.Sessi
 	return nil
 }
 
-func (c *KafkaTokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session) error {
+func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session) error {
 	req := message.NewDescribeDelegationTokenRequest()
 	req.Owners = nil // all that this login may see
 	text := "Calling describe token operation for current user."

@@ -6,15 +6,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// groupsDescribeCmd prints a row for each group.
-type groupsDescribeCmd struct {
+// describeCmd prints a row for each group.
+type describeCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	groupNames
 }
 
 // Run prints what a group as a whole is like.
-func (c *groupsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		groups, err := describeLag(ctx, s, c.Groups)
 		t := cli.NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator")

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// groupsResetCmd moves the committed offsets of a group.
-type groupsResetCmd struct {
+// resetCmd moves the committed offsets of a group.
+type resetCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
@@ -33,7 +33,7 @@ type ResetTarget struct {
 }
 
 // Run prints the plan and executes it if told to. It exits with 1 when the plan cannot be executed, also without --execute.
-func (c *groupsResetCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 	to, err := c.Where(time.Now())
 	if err != nil {
 		return cli.UsageError(fmt.Errorf("groups reset-offsets: %w", err))

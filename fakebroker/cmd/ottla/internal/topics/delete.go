@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// topicsDeleteCmd deletes topics, after it has shown what goes with them.
-type topicsDeleteCmd struct {
+// deleteCmd deletes topics, after it has shown what goes with them.
+type deleteCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Topics []string `arg:"" name:"topic" help:"Topic names."`
@@ -18,7 +18,7 @@ type topicsDeleteCmd struct {
 
 // Run prints partitions and offsets of the topics, and deletes them if told to. Missing topics are errors, and do not keep
 // the others.
-func (c *topicsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
 		failed := []error{s.TopicErrors(ctx, topics)}

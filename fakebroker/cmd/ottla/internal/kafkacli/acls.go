@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// KafkaACLsCmd is Apache Kafka's kafka-acls, with its flags and its output. 'ottla acls' does the same with less typing.
-type KafkaACLsCmd struct {
+// ACLsCmd is Apache Kafka's kafka-acls, with its flags and its output. 'ottla acls' does the same with less typing.
+type ACLsCmd struct {
 	cli.Connection
 	Add    bool `help:"Add ACLs."`
 	Remove bool `help:"Remove ACLs."`
@@ -47,7 +47,7 @@ type aclsOf struct {
 }
 
 // Run adds, removes or lists ACLs.
-func (c *KafkaACLsCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *ACLsCmd) Run(ctx context.Context, io cli.Streams) error {
 	on, err := c.resources()
 	if err == nil {
 		err = c.check(on)
@@ -72,7 +72,7 @@ func (c *KafkaACLsCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-func (c *KafkaACLsCmd) check(on []aclsOf) error {
+func (c *ACLsCmd) check(on []aclsOf) error {
 	actions := 0
 	for _, set := range []bool{c.Add, c.Remove, c.List} {
 		if set {
@@ -107,7 +107,7 @@ func (c *KafkaACLsCmd) check(on []aclsOf) error {
 }
 
 // resources reads the flags that name something, with the rules for each.
-func (c *KafkaACLsCmd) resources() (on []aclsOf, err error) {
+func (c *ACLsCmd) resources() (on []aclsOf, err error) {
 	pattern := slices.Index([]string{"any", "match", "literal", "prefixed"}, strings.ToLower(c.PatternType)) + 1
 	if pattern == 0 || c.Add && acl.Pattern(pattern) < acl.Literal {
 		return nil, fmt.Errorf("--resource-pattern-type %s: expected literal or prefixed; to list and remove also match and any", c.PatternType)
@@ -147,7 +147,7 @@ func (c *KafkaACLsCmd) resources() (on []aclsOf, err error) {
 }
 
 // rules combines principals, hosts and operations.
-func (c *KafkaACLsCmd) rules(r acl.Resource, operations []acl.Operation) (all acl.Rules) {
+func (c *ACLsCmd) rules(r acl.Resource, operations []acl.Operation) (all acl.Rules) {
 	combine := func(p acl.Permission, principals, hosts []string) {
 		if len(hosts) == 0 {
 			hosts = []string{acl.Everywhere}
@@ -170,7 +170,7 @@ func (r aclsOf) filter() acl.Filter {
 	return acl.Filter{Type: r.Type, Name: r.Name, Pattern: r.Pattern}
 }
 
-func (c *KafkaACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
+func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
 	filters := []acl.Filter{{}}
 	if len(on) > 0 {
 		filters = nil
@@ -197,7 +197,7 @@ func (c *KafkaACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session,
 }
 
 // remove deletes the rules that the flags describe, or all of the resource.
-func (c *KafkaACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
+func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
 	var filters []acl.Filter
 	answers := bufio.NewReader(io.In)
 	for _, r := range on {

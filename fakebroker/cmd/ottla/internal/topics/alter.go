@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// topicsAlterCmd changes one topic.
-type topicsAlterCmd struct {
+// alterCmd changes one topic.
+type alterCmd struct {
 	cli.Connection
 	Topic        string            `arg:"" help:"Topic name."`
 	Partitions   int               `short:"p" help:"New total number of partitions. Adding partitions moves keys to other partitions."`
@@ -23,7 +23,7 @@ type topicsAlterCmd struct {
 }
 
 // Run changes configurations first, since those can be taken back.
-func (c *topicsAlterCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Partitions == 0 && len(c.Config) == 0 && len(c.DeleteConfig) == 0 {
 		return cli.UsageError(errors.New("topics alter: nothing to change: use --partitions, --config or --delete-config"))
 	}
@@ -58,7 +58,7 @@ func (c *topicsAlterCmd) Run(ctx context.Context, io cli.Streams) error {
 }
 
 // known tells of configurations to be taken back that the topic cannot have: brokers think nothing of that.
-func (c *topicsAlterCmd) known(ctx context.Context, s *cli.Session) error {
+func (c *alterCmd) known(ctx context.Context, s *cli.Session) error {
 	if len(c.DeleteConfig) == 0 {
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// groupsConfigCmd shows and changes the configs of a group.
-type groupsConfigCmd struct {
+// configCmd shows and changes the configs of a group.
+type configCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Group string   `arg:"" help:"Group name. The group need not exist yet."`
@@ -18,7 +18,7 @@ type groupsConfigCmd struct {
 }
 
 // Run prints all configs, or those that it has changed.
-func (c *groupsConfigCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *configCmd) Run(ctx context.Context, io cli.Streams) error {
 	var changes []admin.ConfigChange
 	t := cli.NewTable("group", "config", "value")
 	for _, arg := range c.Set {

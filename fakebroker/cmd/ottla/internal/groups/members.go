@@ -6,15 +6,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// groupsMembersCmd prints a row for each member.
-type groupsMembersCmd struct {
+// membersCmd prints a row for each member.
+type membersCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	groupNames
 }
 
 // Run prints the members by group and client.
-func (c *groupsMembersCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *membersCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		groups, err := describeGroups(ctx, s, c.Groups)
 		t := cli.NewTable("group", "client_id", "host", "instance_id", "member_id", "epoch", "topics", "assigned", "target")

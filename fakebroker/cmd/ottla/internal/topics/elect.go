@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// topicsElectCmd elects leaders.
-type topicsElectCmd struct {
+// electCmd elects leaders.
+type electCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3. Default: all."`
@@ -21,7 +21,7 @@ type topicsElectCmd struct {
 }
 
 // Run prints the partitions that get another leader.
-func (c *topicsElectCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *electCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		chosen, now, err := choosePartitions(ctx, s, c.Partitions)
 		if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// topicsEnsureCmd creates and changes topics so that they are all alike.
-type topicsEnsureCmd struct {
+// ensureCmd creates and changes topics so that they are all alike.
+type ensureCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Topics     []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
@@ -20,7 +20,7 @@ type topicsEnsureCmd struct {
 }
 
 // Help is the text below the usage line.
-func (*topicsEnsureCmd) Help() string {
+func (*ensureCmd) Help() string {
 	return `Ensure creates missing topics, adds missing partitions and sets the configurations that you name. You can run it again at any time: if nothing differs, it changes nothing.
 
 It never removes partitions, never moves replicas and never resets a configuration that you do not name. It prints these differences under LEFT-ALONE.
@@ -29,7 +29,7 @@ Example: ottla topics ensure orders:6 payments:3 --config retention.ms=86400000 
 }
 
 // Run prints a row for each topic. Errors go to stderr.
-func (c *topicsEnsureCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 	topics, err := newTopics(c.Topics, admin.NewTopic{Partitions: c.Partitions, Replicas: c.Replicas, Configs: c.Config})
 	if err != nil {
 		return cli.UsageError(err)

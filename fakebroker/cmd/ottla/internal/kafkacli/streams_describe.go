@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func (c *KafkaStreamsGroupsCmd) describe(ctx context.Context, g admin.Group) error {
+func (c *StreamsGroupsCmd) describe(ctx context.Context, g admin.Group) error {
 	switch {
 	case c.Topology:
 		return c.topology(ctx, g.ID)
@@ -58,7 +58,7 @@ func tasksText(role string, tasks []admin.Task) (text string) {
 }
 
 // offsets prints the lag. Without a committed offset that is the whole partition.
-func (c *KafkaStreamsGroupsCmd) offsets(ctx context.Context, group string) error {
+func (c *StreamsGroupsCmd) offsets(ctx context.Context, group string) error {
 	lags, err := c.s.Admin.Lag(ctx, group)
 	var rows [][]any
 	for _, p := range lags[0].Partitions {
@@ -78,7 +78,7 @@ func (c *KafkaStreamsGroupsCmd) offsets(ctx context.Context, group string) error
 type topologyNode = message.StreamsGroupDescribeResponseTopologyDescriptionNode
 
 // topology prints the description that a member has left with the broker (KIP-1331).
-func (c *KafkaStreamsGroupsCmd) topology(ctx context.Context, group string) error {
+func (c *StreamsGroupsCmd) topology(ctx context.Context, group string) error {
 	resp, err := c.s.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, group), &message.StreamsGroupDescribeRequest{GroupIds: []string{group}, IncludeTopologyDescription: true})
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (c *KafkaStreamsGroupsCmd) topology(ctx context.Context, group string) erro
 	return nil
 }
 
-func (c *KafkaStreamsGroupsCmd) nodes(all []topologyNode) {
+func (c *StreamsGroupsCmd) nodes(all []topologyNode) {
 	const source, sink = 1, 3
 	list := func(names []string) string { return strings.Join(names, ", ") }
 	for _, n := range all {

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// KafkaClientMetricsCmd is Apache Kafka's kafka-client-metrics, with its flags and its output.
-type KafkaClientMetricsCmd struct {
+// ClientMetricsCmd is Apache Kafka's kafka-client-metrics, with its flags and its output.
+type ClientMetricsCmd struct {
 	cli.Connection
 	Alter    bool `help:"Create or change a subscription."`
 	Delete   bool `help:"Delete a subscription."`
@@ -27,7 +27,7 @@ type KafkaClientMetricsCmd struct {
 	Match        *string `placeholder:"K1=V1,K2=V2" help:"Which clients are meant: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port."`
 }
 
-func (c *KafkaClientMetricsCmd) check() error {
+func (c *ClientMetricsCmd) check() error {
 	actions := 0
 	for _, set := range []bool{c.Alter, c.Delete, c.Describe, c.List} {
 		if set {
@@ -53,7 +53,7 @@ func (c *KafkaClientMetricsCmd) check() error {
 }
 
 // Run does one of the four.
-func (c *KafkaClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err := c.check(); err != nil {
 		return cli.UsageError(fmt.Errorf("kafka-client-metrics: %w", err))
 	}
@@ -100,7 +100,7 @@ func (c *KafkaClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-func (c *KafkaClientMetricsCmd) alter(ctx context.Context, io cli.Streams, s *cli.Session) error {
+func (c *ClientMetricsCmd) alter(ctx context.Context, io cli.Streams, s *cli.Session) error {
 	name := c.Name
 	if c.GenerateName {
 		id, err := wire.RandomUUID(rand.Reader)

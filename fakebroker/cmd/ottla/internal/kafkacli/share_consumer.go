@@ -18,9 +18,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
 )
 
-// KafkaShareConsumerCmd is Apache Kafka's kafka-console-share-consumer, with its flags and its output. There --property is for the
+// ShareConsumerCmd is Apache Kafka's kafka-console-share-consumer, with its flags and its output. There --property is for the
 // formatter, so it has connection flags of its own.
-type KafkaShareConsumerCmd struct {
+type ShareConsumerCmd struct {
 	BootstrapServer string            `env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to."`
 	CommandConfig   string            `aliases:"consumer-config" placeholder:"FILE" help:"A properties file of a Java consumer."`
 	CommandProperty map[string]string `aliases:"consumer-property" mapsep:"none" placeholder:"KEY=VALUE" help:"One property of the consumer (may be repeated)."`
@@ -43,7 +43,7 @@ type KafkaShareConsumerCmd struct {
 }
 
 // format returns the properties of the formatter.
-func (c *KafkaShareConsumerCmd) format() (map[string]string, error) {
+func (c *ShareConsumerCmd) format() (map[string]string, error) {
 	all := map[string]string{"print.value": "true", "key.separator": "\t", "line.separator": "\n", "headers.separator": ",", "null.literal": "null"}
 	if c.FormatterConfig != "" {
 		text, unread := os.ReadFile(c.FormatterConfig)
@@ -63,7 +63,7 @@ func (c *KafkaShareConsumerCmd) format() (map[string]string, error) {
 }
 
 // Run prints records until it has enough, none come, or it is interrupted.
-func (c *KafkaShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
+func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 	format, err := c.format()
 	if err != nil {
 		return cli.UsageError(fmt.Errorf("kafka-console-share-consumer: %w", err))

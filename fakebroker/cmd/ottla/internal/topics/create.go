@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// topicsCreateCmd creates topics that are all alike.
-type topicsCreateCmd struct {
+// createCmd creates topics that are all alike.
+type createCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Topics      []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
@@ -25,7 +25,7 @@ type topicsCreateCmd struct {
 }
 
 // Run creates the topics and prints what became of them; those that failed are told on stderr.
-func (c *topicsCreateCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *createCmd) Run(ctx context.Context, io cli.Streams) error {
 	topics, err := newTopics(c.Topics, admin.NewTopic{Partitions: c.Partitions, Replicas: c.Replicas, Configs: c.Config})
 	if err != nil {
 		return cli.UsageError(err)

@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// groupsLagCmd prints a row for each partition that a group has committed or is assigned.
-type groupsLagCmd struct {
+// lagCmd prints a row for each partition that a group has committed or is assigned.
+type lagCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	groupNames
@@ -15,7 +15,7 @@ type groupsLagCmd struct {
 }
 
 // Run prints the columns of Kafka's own tool under shorter names.
-func (c *groupsLagCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 	wanted := map[string]bool{}
 	for _, t := range c.Topic {
 		wanted[t] = true

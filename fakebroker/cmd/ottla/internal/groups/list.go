@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// groupsListCmd prints a row for each group.
-type groupsListCmd struct {
+// listCmd prints a row for each group.
+type listCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	State    []string `placeholder:"STATE" help:"Show only groups in one of these states, such as Stable or Empty."`
@@ -25,7 +25,7 @@ var (
 )
 
 // Run lists groups by name.
-func (c *groupsListCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *listCmd) Run(ctx context.Context, io cli.Streams) error {
 	filter := admin.GroupFilter{Protocols: c.Protocol}
 	for _, s := range c.State {
 		state, err := cli.OneOf("--state", s, States)

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// KafkaStreamsGroupsCmd is Apache Kafka's kafka-streams-groups, with its flags and its tables.
-type KafkaStreamsGroupsCmd struct {
+// StreamsGroupsCmd is Apache Kafka's kafka-streams-groups, with its flags and its tables.
+type StreamsGroupsCmd struct {
 	kafkaGroups
 	Topology                bool     `xor:"view" help:"Describe the topology, if the broker keeps descriptions."`
 	InputTopic              []string `xor:"topics" sep:"none" placeholder:"NAME[:P,P...]" help:"A topic whose offsets are moved or deleted (may be repeated)."`
@@ -23,7 +23,7 @@ type KafkaStreamsGroupsCmd struct {
 }
 
 // Run does one of the five actions.
-func (c *KafkaStreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
+func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 	return c.run(ctx, std, admin.StreamsGroup, len(c.InputTopic) > 0 || c.AllInputTopics, func(ctx context.Context, groups []admin.Group) error {
 		doomed, err := c.internalTopics(groups)
 		switch {
@@ -55,7 +55,7 @@ var internalName = regexp.MustCompile(`-(changelog|repartition|(?i:subscription-
 
 // internalTopics returns the internal topics that the flags ask to delete. A topology may use a topic of the user as a changelog. So
 // only topics count that are named after the group.
-func (c *KafkaStreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, err error) {
+func (c *StreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, err error) {
 	for _, g := range groups {
 		for _, part := range g.Topology {
 			for _, name := range slices.Concat(part.Changelogs, part.Sinks) {
@@ -78,7 +78,7 @@ func (c *KafkaStreamsGroupsCmd) internalTopics(groups []admin.Group) (all []stri
 	return c.DeleteInternalTopic, nil
 }
 
-func (c *KafkaStreamsGroupsCmd) deleteOffsets(ctx context.Context, group string) error {
+func (c *StreamsGroupsCmd) deleteOffsets(ctx context.Context, group string) error {
 	partitions, err := c.s.ResolvePartitions(ctx, c.InputTopic)
 	if c.AllInputTopics {
 		var committed []admin.GroupOffset

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// groupsDeleteCmd deletes groups, after it has shown what goes with them.
-type groupsDeleteCmd struct {
+// deleteCmd deletes groups, after it has shown what goes with them.
+type deleteCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Groups []string `arg:"" name:"group" help:"Group names."`
@@ -19,7 +19,7 @@ type groupsDeleteCmd struct {
 }
 
 // Run prints state and offsets of the groups, and deletes them if told to. Those that fail do not keep the others.
-func (c *groupsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		groups, failed := describeGroups(ctx, s, c.Groups)
 		errs, names := []error{failed}, []string{}

@@ -17,8 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// KafkaConfigsCmd is Apache Kafka's kafka-configs for users, clients and addresses, with its flags and its output.
-type KafkaConfigsCmd struct {
+// ConfigsCmd is Apache Kafka's kafka-configs for users, clients and addresses, with its flags and its output.
+type ConfigsCmd struct {
 	cli.Connection
 	Alter    bool `help:"Change quotas or passwords."`
 	Describe bool `help:"Show them."`
@@ -46,7 +46,7 @@ var configEntities = map[string]struct{ one, described string }{
 }
 
 // entities reads the flags that say for whom.
-func (c *KafkaConfigsCmd) entities() (all []configEntity, err error) {
+func (c *ConfigsCmd) entities() (all []configEntity, err error) {
 	names := slices.Clone(c.EntityName)
 	for range c.EntityDefault {
 		names = append(names, admin.DefaultQuota)
@@ -90,7 +90,7 @@ func (c *KafkaConfigsCmd) entities() (all []configEntity, err error) {
 }
 
 // Run changes or describes.
-func (c *KafkaConfigsCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *ConfigsCmd) Run(ctx context.Context, io cli.Streams) error {
 	on, err := c.entities()
 	var set map[string]float64
 	var passwords []scramPassword
@@ -122,7 +122,7 @@ func quotaEntity(on []configEntity) (q admin.QuotaEntity) {
 	return q
 }
 
-func (c *KafkaConfigsCmd) alter(ctx context.Context, out io.Writer, s *cli.Session, on []configEntity, set map[string]float64, passwords []scramPassword) error {
+func (c *ConfigsCmd) alter(ctx context.Context, out io.Writer, s *cli.Session, on []configEntity, set map[string]float64, passwords []scramPassword) error {
 	change := admin.QuotaChange{Entity: quotaEntity(on), Set: set}
 	req := message.NewAlterUserScramCredentialsRequest()
 	for _, key := range c.DeleteConfig {

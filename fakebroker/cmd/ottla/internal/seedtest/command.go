@@ -16,8 +16,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
-// TestCmd runs tests of any Go module under seeds.
-type TestCmd struct {
+// Cmd runs tests of any Go module under seeds.
+type Cmd struct {
 	Packages  []string      `arg:"" optional:"" name:"package" help:"Packages to test, as for go test. Default: the one in this folder. Other flags of go test follow behind --."`
 	Seeds     string        `default:"100" placeholder:"N" help:"Run each test N times, with the seeds 1 to N. For others, name a range, as in 1001-2000 (default: 100)."`
 	Seed      *uint64       `placeholder:"N" help:"Run each test once, with this seed."`
@@ -30,7 +30,7 @@ type TestCmd struct {
 }
 
 // Help is the rest of the help.
-func (TestCmd) Help() string {
+func (Cmd) Help() string {
 	return `A test inside testing/synctest takes its time from the test. With 'ottla test' it also takes from a seed what is left to chance: which
 goroutine runs next, which case of a select, the order of maps, math/rand and crypto/rand. The same seed gives the same run. The code
 under test needs no change.
@@ -50,7 +50,7 @@ not run.`
 }
 
 // Run builds the tests, runs them, and reports.
-func (c *TestCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	first, last, err := c.seeds()
 	if err != nil {
 		return cli.UsageError(err)
@@ -74,7 +74,7 @@ func (c *TestCmd) Run(ctx context.Context, io cli.Streams) error {
 }
 
 // seeds are the first and the last seed to run.
-func (c *TestCmd) seeds() (first, last uint64, err error) {
+func (c *Cmd) seeds() (first, last uint64, err error) {
 	if c.Seed != nil {
 		return *c.Seed, *c.Seed, nil
 	}
@@ -94,7 +94,7 @@ func (c *TestCmd) seeds() (first, last uint64, err error) {
 }
 
 // build returns the tests that the command line selects.
-func (c *TestCmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, err error) {
+func (c *Cmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, err error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ func (c *TestCmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test
 }
 
 // show runs tests once and lets them print.
-func (c *TestCmd) show(ctx context.Context, io cli.Streams, tests []seeds.Test, seed uint64) error {
+func (c *Cmd) show(ctx context.Context, io cli.Streams, tests []seeds.Test, seed uint64) error {
 	failed := 0
 	for _, t := range tests {
 		r, err := t.Run(ctx, seed, io.Out)

@@ -6,15 +6,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// topicsListCmd prints a row for each topic.
-type topicsListCmd struct {
+// listCmd prints a row for each topic.
+type listCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	ExcludeInternal bool `help:"Skip topics that Kafka made for itself, such as __consumer_offsets."`
 }
 
 // Run lists topics by name.
-func (c *topicsListCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *listCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		topics, err := s.Admin.ListTopics(ctx)
 		t := cli.NewTable("name", "partitions", "replicas", "internal")

@@ -10,15 +10,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// KafkaShareGroupsCmd is Apache Kafka's kafka-share-groups, with its flags and its tables.
-type KafkaShareGroupsCmd struct {
+// ShareGroupsCmd is Apache Kafka's kafka-share-groups, with its flags and its tables.
+type ShareGroupsCmd struct {
 	kafkaGroups
 	Topic     []string `xor:"topics" sep:"none" placeholder:"NAME[:P,P...]" help:"A topic whose offsets are moved or deleted (may be repeated)."`
 	AllTopics bool     `xor:"topics" help:"Move the offsets of all topics of the group."`
 }
 
 // Run does one of the five actions.
-func (c *KafkaShareGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
+func (c *ShareGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 	return c.run(ctx, std, admin.ShareGroup, len(c.Topic) > 0 || c.AllTopics && c.ResetOffsets, func(ctx context.Context, groups []admin.Group) (err error) {
 		switch {
 		case c.Delete:
@@ -36,7 +36,7 @@ func (c *KafkaShareGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 	})
 }
 
-func (c *KafkaShareGroupsCmd) deleteOffsets(ctx context.Context) error {
+func (c *ShareGroupsCmd) deleteOffsets(ctx context.Context) error {
 	deleted, err := c.s.Admin.DeleteShareGroupOffsets(ctx, c.Group[0], c.Topic...)
 	var rows [][]any
 	for _, d := range deleted {
@@ -47,7 +47,7 @@ func (c *KafkaShareGroupsCmd) deleteOffsets(ctx context.Context) error {
 	return err
 }
 
-func (c *KafkaShareGroupsCmd) describe(ctx context.Context, g admin.Group) error {
+func (c *ShareGroupsCmd) describe(ctx context.Context, g admin.Group) error {
 	var rows [][]any
 	fmt.Fprintln(c.out)
 	switch {
