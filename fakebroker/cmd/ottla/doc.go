@@ -158,10 +158,4 @@
 //
 // The exit code is 0 for success, 1 if the operation failed, also in part, 2 for a wrong command line or tests that cannot run, 3 if ottla cannot connect, log in
 // or listen, and 130 after Ctrl-C.
-//
-// # For maintainers
-//
-// Commands parse flags, call the SDK and print. main.go has the command line, usage.go its errors, connect.go the connection, table.go
-// the output, suggest.go the errors about unknown names, when.go times. Each command has a file. The doctor asks Client.Diagnose, whose errors
-// say what to change. What 'ottla test' does is in fakebroker/internal/replay. The variables of 'ottla dev' are in internal/compose.
 package main

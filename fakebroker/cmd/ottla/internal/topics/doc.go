@@ -1,0 +1,2 @@
+// Package topics implements 'ottla topics'.
+package topics
