@@ -58,3 +58,19 @@ func TestQuotasAreSetAndDeleted(t *testing.T) {
 	require.Contains(t, fails(t, cli.ExitUsage, "quotas", "set", "producer_byte_rate=1"), "say for whom: --user, --client or --ip")
 	require.Contains(t, fails(t, cli.ExitFailed, "quotas", "set", "speed=1", "--user", "alice"), "Invalid configuration key speed")
 }
+
+func TestACommaSeparatesPrincipalsExceptInADistinguishedName(t *testing.T) {
+	for value, want := range map[string][]string{
+		"User:CN=admin,OU=ops":           {"User:CN=admin,OU=ops"},
+		"CN=admin,CN=Users,DC=example":   {"User:CN=admin,CN=Users,DC=example"},
+		`User:CN=admin\,OU=ops`:          {"User:CN=admin,OU=ops"},
+		`CN=a,O=Acme\, Inc.,C=US`:        {`User:CN=a,O=Acme\, Inc.,C=US`},
+		`CN=a,O="Acme, Inc."`:            {`User:CN=a,O="Acme, Inc."`},
+		"CN=urn:app,OU=ops":              {"User:CN=urn:app,OU=ops"},
+		"ann, bob,":                      {"User:ann", "User:bob"},
+		`ann\,bob`:                       {"User:ann,bob"},
+		"ann,CN=a,OU=b,User:CN=c,OU=d,e": {"User:ann", "User:CN=a,OU=b", "User:CN=c,OU=d", "User:e"},
+	} {
+		require.Equal(t, want, cli.ParsePrincipals([]string{value}), value)
+	}
+}

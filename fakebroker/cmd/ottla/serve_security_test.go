@@ -101,3 +101,15 @@ func TestProcsAreSecured(t *testing.T) {
 	require.Equal(t, 1, strings.Count(said, "clients need these properties"))
 	require.NoFileExists(t, regexp.MustCompile(`--sasl @(\S+)`).FindStringSubmatch(said)[1])
 }
+
+func TestASuperuserMayBeADistinguishedName(t *testing.T) {
+	s := startServe(t, "--sasl", "CN=admin,OU=ops:secret", "--sasl", "CN=admin:secret", "--acl",
+		"--superuser", "User:CN=admin,OU=ops")
+	listACLs := func(user string) []string {
+		return []string{"acls", "list", "-b", s.addr, "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN",
+			"-X", `sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="` + user +
+				`" password="secret";`}
+	}
+	succeeds(t, listACLs("CN=admin,OU=ops")...)
+	require.Contains(t, fails(t, cli.ExitFailed, listACLs("CN=admin")...), "AUTHORIZATION_FAILED")
+}

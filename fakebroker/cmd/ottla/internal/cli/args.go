@@ -12,14 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// ParsePrincipal takes a name without a type for a user.
-func ParsePrincipal(text string) string {
-	if text != "" && !strings.Contains(text, ":") {
-		return "User:" + text
-	}
-	return text
-}
-
 func ParseOperations(names string) (all []acl.Operation, err error) {
 	for name := range strings.SplitSeq(names, ",") {
 		o, err := acl.ParseOperation(name)

@@ -57,7 +57,7 @@ func (c *Cmd) checkNodeUser() error {
 	case !c.ACL || c.properties["super.users"] != "": // the node checks the property
 	case name == "":
 		return errors.New("--acl with several processes needs --sasl: the nodes log in at each other as the first user")
-	case !slices.ContainsFunc(c.Superuser, func(u string) bool { return cli.ParsePrincipal(u) == "User:"+name }):
+	case !slices.Contains(cli.ParsePrincipals(c.Superuser), "User:"+name):
 		return fmt.Errorf("the nodes log in at each other as %s, the first user of --sasl: add --superuser %[1]s, or name a superuser first", name)
 	}
 	return nil
