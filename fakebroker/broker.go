@@ -220,10 +220,8 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		Duplicate:       b.endSession,
 		Closing:         b.k.noteProgress,
 		Skew:            func() time.Duration { return time.Duration(b.skew.Load()) },
-		ReplicaMistakes: s.lab.ReplicaMistakes,
 		ReplicaObserver: watch.Replicas,
 		Profile:         s.profile,
-		Bugs:            s.lab.Bugs,
 		Audit:           &server.Audit{Asked: b.k.asked.add, Lenient: s.AuditACLs},
 		FailedAuthDelay: time.Duration(layers.Int("connection.failed.authentication.delay.ms")) * time.Millisecond,
 	}})

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [fresh explore, format vet lint compat, modules installing, wine, race]
+        stages: [fresh explore mutants, format vet lint compat, modules installing, wine, race]
     steps:
       - uses: actions/checkout@v4
         with: { persist-credentials: false }

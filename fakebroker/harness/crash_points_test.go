@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
@@ -136,7 +137,6 @@ var columns = []column{
 func diskOf(pl *pipeline, seed uint64) fakebroker.Option {
 	chance := rand.New(rand.NewPCG(seed, 5))
 	return func(s *fakebroker.Settings) {
-		planted(pl)(s)
 		s.Properties["log.flush.interval.messages"] = "1"
 		door.Of(s).Disk = func(before vfs.FS) vfs.FS {
 			switch {
@@ -151,16 +151,15 @@ func diskOf(pl *pipeline, seed uint64) fakebroker.Option {
 	}
 }
 
-// planted makes the broker make the mistake of -points-bug.
-func planted(t require.TestingT) fakebroker.Option {
-	return func(s *fakebroker.Settings) {
-		if *pointsBug != "" {
-			m, err := theOne(*pointsBug)
-			require.NoError(t, err)
-			require.NotZero(t, m.bugs, "-points-bug %q: that is a mistake of pipelines, want one of the broker", m.name)
-			door.Of(s).Bugs = m.bugs
-		}
+// enablePointsBug enables the mutant that -points-bug names, until the test ends.
+func enablePointsBug(t *testing.T) {
+	if *pointsBug == "" {
+		return
 	}
+	m, err := theOne(*pointsBug)
+	require.NoError(t, err)
+	require.NotEmpty(t, m.planted, "-points-bug %q: that is a mistake of pipelines, want one of the broker", m.name)
+	t.Cleanup(mutants.Enable(t, m.planted))
 }
 
 // powerCut ends the broker and loses what was not on its disk.
@@ -184,6 +183,7 @@ func (pl *pipeline) restart(kill bool) {
 // TestEveryCrashPoint runs a pipeline of three transactions once undisturbed, which yields the steps of its exchange with the
 // broker, and then once for each step and each thing that can happen there. Whatever happens, every record comes out once.
 func TestEveryCrashPoint(t *testing.T) {
+	enablePointsBug(t)
 	total, missed := 0, 0
 	for i := range setups {
 		if !sampled(i) {

@@ -68,6 +68,8 @@
 //	go test ./fakebroker/harness -run TestADay -token-hour 1h           no tokens for hours
 //	go test ./fakebroker/harness -run TestPause -v                      how long consumption stands still in a rebalance
 //
+// TestMutants, -mutant and -points-bug need the build overlay of fakebroker/internal/mutants; its doc.go has the commands.
+//
 // Their flags:
 //
 //	-seeds N          TestTrials runs seeds 0 to N-1 (default: 3, with OTTLA_EFFORT=full 16); TestMutants tries so many for each mistake,

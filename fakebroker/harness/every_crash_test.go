@@ -55,13 +55,14 @@ func copying(ctx context.Context, k *fakebroker.Cluster) error {
 // EveryCrash with both group protocols, both kinds of transactions, and both ways to write a pipeline, and with three brokers. -points and -points-bug are
 // for this test, too.
 func TestEveryCrashOfEachSetup(t *testing.T) {
+	enablePointsBug(t)
 	for i := range len(setups) + 1 {
 		if i < len(setups) && !sampled(i) {
 			continue
 		}
 		s, brokers := &setups[i%len(setups)], 1+2*(i/len(setups))
 		t.Run(fmt.Sprintf("%s,brokers=%d", s.name, brokers), func(t *testing.T) {
-			k := fakebroker.Start(t, append([]fakebroker.Option{planted(t), fakebroker.Brokers(brokers), fakebroker.Topic("in", 2), fakebroker.Topic("out", 2)}, s.opts...)...)
+			k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Brokers(brokers), fakebroker.Topic("in", 2), fakebroker.Topic("out", 2)}, s.opts...)...)
 			cl, err := client.New(client.Cluster(k))
 			require.NoError(t, err)
 			var records []string

@@ -12,8 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 )
 
 var (
@@ -59,12 +58,11 @@ func theOne(text string) (mutant, error) {
 
 // mutant is a mistake, of the broker or in how a client is written.
 type mutant struct {
-	name  string
-	bugs  bug.Set
-	style style
-	// several: the trial has several brokers, and replicas are their mistakes.
-	several  bool
-	replicas machine.Mistakes
+	name    string
+	planted string // its name in package mutants; empty for a mistake of a client
+	style   style
+	// several: the trial has several brokers.
+	several bool
 	// near is a seed that has found it: where the short run begins. The schedule is the runtime's, so the next run may need
 	// another. rare mistakes need too many seeds for it.
 	near uint64
@@ -72,19 +70,19 @@ type mutant struct {
 }
 
 // broken is a broker with one mistake.
-func broken(b bug.Bug, near uint64) mutant {
-	return mutant{name: b.String(), bugs: bug.Of(b), near: near, rare: near == rarely}
+func broken(name string, near uint64) mutant {
+	return mutant{name: name, planted: name, near: near, rare: near == rarely}
 }
 
 // brokenCluster is several brokers with one mistake.
-func brokenCluster(b bug.Bug) mutant {
-	return mutant{name: "cluster: " + b.String(), bugs: bug.Of(b), several: true, rare: true}
+func brokenCluster(name string) mutant {
+	return mutant{name: "cluster: " + name, planted: name, several: true, rare: true}
 }
 
 // brokenReplicas is the same with a mistake of replicas. Package sim/replication has all of those; here they show that the real
 // brokers are watched as closely.
-func brokenReplicas(m machine.Mistake) mutant {
-	return mutant{name: "cluster: " + m.String(), replicas: machine.Mistakes(0).With(m), several: true, rare: true}
+func brokenReplicas(name string) mutant {
+	return mutant{name: "cluster: " + name, planted: "replica: " + name, several: true, rare: true}
 }
 
 // rarely stands for a seed where it takes dozens of them.
@@ -94,45 +92,45 @@ const rarely = math.MaxUint64
 // not verify transactions (KIP-890). This SDK takes a new epoch after each answer that it lost, so that the late batches
 // which verification is for come under an old one and are refused anyway.
 var bank = []mutant{
-	broken(bug.StableOffsetTooFar, 0),
-	broken(bug.StableOffsetIgnored, 0),
-	broken(bug.AbortedListEmpty, 0),
-	broken(bug.AbortedListCutShort, 0),
-	broken(bug.AbortedListFromFetchOffset, 0),
-	broken(bug.AbortedListFirstTooHigh, 0),
-	broken(bug.AbortedIndexNotRebuilt, 0),
-	broken(bug.MarkerAsData, 0),
-	broken(bug.DuplicateWindowOfOne, rarely),
-	broken(bug.DuplicateAppended, rarely),
-	broken(bug.DuplicateWrongOffset, rarely),
-	broken(bug.SequenceUnchecked, rarely),
-	broken(bug.OldEpochAccepted, 5),
-	broken(bug.MarkerClosesAll, 2),
-	broken(bug.ProducersLostOnRestart, 0),
-	broken(bug.SnapshotWithoutOpenTransaction, 2),
+	broken("stable offset too far", 0),
+	broken("stable offset ignored", 0),
+	broken("aborted list empty", 0),
+	broken("aborted list cut short", 0),
+	broken("aborted list from fetch offset", 0),
+	broken("aborted list first too high", 0),
+	broken("aborted index not rebuilt", 0),
+	broken("marker as data", 0),
+	broken("duplicate window of one", rarely),
+	broken("duplicate appended", rarely),
+	broken("duplicate with wrong offset", rarely),
+	broken("sequence unchecked", rarely),
+	broken("old epoch accepted", 5),
+	broken("marker closes all", 2),
+	broken("producers lost on restart", 0),
+	broken("snapshot without open transaction", 2),
 
-	broken(bug.InitWithoutBump, 4),
-	broken(bug.InitLeavesOpen, 11),
-	broken(bug.EndWithoutBump, rarely),
-	broken(bug.EndEpochUnchecked, rarely),
-	broken(bug.PrepareNotPersisted, 3),
-	broken(bug.PrepareForgottenOnLoad, 1),
-	broken(bug.PartitionsNotPersisted, 7),
-	broken(bug.MarkerMissing, 0),
-	broken(bug.MarkerAbortsOne, 0),
-	broken(bug.MarkerTwice, 0),
-	broken(bug.TimeoutWithoutBump, rarely),
-	broken(bug.CommitAfterAbort, 0),
-	broken(bug.AbortOnLoad, 1),
-	broken(bug.ProducerIDAgain, rarely),
+	broken("init without bump", 4),
+	broken("init leaves transaction open", 11),
+	broken("end without bump", rarely),
+	broken("end epoch unchecked", rarely),
+	broken("prepare not persisted", 3),
+	broken("prepare forgotten on load", 1),
+	broken("partitions not persisted", 7),
+	broken("marker missing", 0),
+	broken("marker aborts one", 0),
+	broken("marker twice", 0),
+	broken("timeout without bump", rarely),
+	broken("commit after abort", 0),
+	broken("abort on load", 1),
+	broken("producer id again", rarely),
 
-	broken(bug.OffsetsAppliedOnAbort, 0),
-	broken(bug.OffsetsDroppedOnCommit, 0),
-	broken(bug.OffsetsVisibleEarly, 0),
-	broken(bug.StableNotRequired, rarely),
-	broken(bug.GenerationUnchecked, rarely),
-	broken(bug.FirstOffsetWins, 5),
-	broken(bug.PendingLostOnLoad, 6),
+	broken("offsets applied on abort", 0),
+	broken("offsets dropped on commit", 0),
+	broken("offsets visible early", 0),
+	broken("stable not required", rarely),
+	broken("generation unchecked", rarely),
+	broken("first offset wins", 5),
+	broken("pending lost on load", 6),
 
 	{name: "a pipeline aborts and polls on", style: style{pollsOn: true}},
 	{name: "a pipeline commits offsets after the transaction", style: style{offsetsApart: true}, near: 1},
@@ -148,34 +146,35 @@ var bank = []mutant{
 	{name: "a reader leaves aborted producers out at once, until any marker", style: style{filter: filter{atOnce: true}}},
 	{name: "a reader hands out markers", style: style{filter: filter{handsMarkers: true}}},
 
-	brokenCluster(bug.LeaderOutOfSync),
-	brokenCluster(bug.OldISRAccepted),
-	brokenCluster(bug.RestartUnnoticed),
-	brokenCluster(bug.LeaderlessForgotten),
-	brokenCluster(bug.CoordinatorCommitsAlone),
-	brokenReplicas(machine.CommitsAlone),
-	brokenReplicas(machine.CommitsBelowMinimum),
-	brokenReplicas(machine.AcknowledgesAtOnce),
-	brokenReplicas(machine.IgnoresDivergence),
-	brokenReplicas(machine.CutsAtWatermark),
+	brokenCluster("leader out of sync"),
+	brokenCluster("old ISR accepted"),
+	brokenCluster("restart unnoticed"),
+	brokenCluster("leaderless forgotten"),
+	brokenCluster("coordinator commits alone"),
+	brokenReplicas("commits alone"),
+	brokenReplicas("commits below the minimum"),
+	brokenReplicas("acknowledges at once"),
+	brokenReplicas("ignores divergence"),
+	brokenReplicas("cuts at the watermark"),
 }
 
 // Every mistake that the broker can make is in the bank, once: one that nobody looks for proves nothing.
 func TestTheBankHasEveryMistake(t *testing.T) {
-	count := map[bug.Bug]int{}
+	count := map[string]int{}
 	names := map[string]bool{}
 	for _, m := range bank {
 		require.False(t, names[m.name], "%q is there twice", m.name)
 		names[m.name] = true
-		for _, b := range bug.All() {
-			if m.bugs.Has(b) {
-				count[b]++
-			}
+		if m.planted != "" {
+			require.Contains(t, mutants.All(), m.planted)
+			count[m.planted]++
 		}
 		require.NotEqual(t, mutant{name: m.name, near: m.near, rare: m.rare}, m, "%q makes no mistake", m.name)
 	}
-	for _, b := range bug.All() {
-		require.Equal(t, 1, count[b], "%q in the bank", b)
+	for _, name := range mutants.All() {
+		if !strings.HasPrefix(name, "raft: ") && !strings.HasPrefix(name, "replica: ") { // their simulations find those
+			require.Equal(t, 1, count[name], "%q in the bank", name)
+		}
 	}
 }
 
@@ -198,11 +197,11 @@ func TestAFlagThatNamesNoMistakeSaysWhichThereAre(t *testing.T) {
 	require.ErrorContains(t, err, "marker closes all")
 	one, err := theOne("marker tw")
 	require.NoError(t, err)
-	require.Equal(t, bug.MarkerTwice.String(), one.name)
+	require.Equal(t, "marker twice", one.name)
 }
 
 // TestMutantsAreFound runs each mistake until a seed finds it. A seed that finds something without the mistake too does
-// not count. -v prints the table.
+// not count. -v prints the table. Add the -overlay of package mutants to each command:
 //
 //	go test ./fakebroker/harness -run Mutants -v                            some of those that are found soon
 //	go test ./fakebroker/harness -run Mutants -v -every 1                   all of them
@@ -211,6 +210,9 @@ func TestAFlagThatNamesNoMistakeSaysWhichThereAre(t *testing.T) {
 func TestMutantsAreFound(t *testing.T) {
 	if _, ok := oneSeed(t); ok {
 		t.Skip("it tries many seeds; for one, use TestTrials with -mutant")
+	}
+	if *onlyMutant == "" && *trialSeeds == 0 && *every == 0 {
+		mutants.SkipWithoutOverlay(t)
 	}
 	var table strings.Builder
 	chosen, err := named(*onlyMutant)
@@ -249,7 +251,7 @@ const mostSeeds = 500
 //
 //	ottla test --seeds 500 ./fakebroker/harness -run TestTrials                               many, each in a schedule of its own
 //	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v                              one again, and what happens in it
-//	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v -- -mutant "marker twice"    with a mistake
+//	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v -- -mutant "marker twice"    with a mutant; see package mutants
 func TestTrials(t *testing.T) {
 	if seed, ok := oneSeed(t); ok {
 		m := mutant{style: right}

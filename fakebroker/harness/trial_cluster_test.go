@@ -18,7 +18,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 )
 
 // A budget says how much a trial may lose. Brokers acknowledge records before they sync them, so promises depend on it.
@@ -37,16 +36,15 @@ type several struct {
 	tr       *trial
 	brokers  int
 	budget   budget
-	mistakes machine.Mistakes
 	schedule fakebroker.Schedule
 	outages  atomic.Int32 // calls of Play that have not ended
 	keeper   *keeper      // nil in seeds without one
 	*observer
 }
 
-func drawCluster(tr *trial, mistakes machine.Mistakes) *several {
+func drawCluster(tr *trial) *several {
 	r := tr.random("cluster")
-	c := &several{tr: tr, mistakes: mistakes, brokers: []int{3, 3, 3, 4, 5}[r.IntN(5)], budget: budget(tr.seed % 4 % 3)}
+	c := &several{tr: tr, brokers: []int{3, 3, 3, 4, 5}[r.IntN(5)], budget: budget(tr.seed % 4 % 3)}
 	c.observer = newObserver(tr, c.budget == anyPowerCut)
 	c.drawKeeper()
 	kinds := []fakebroker.Trouble{fakebroker.Killed}
@@ -75,7 +73,7 @@ func (c *several) settings(s *fakebroker.Settings) {
 		return
 	}
 	s.Brokers, s.PowerCuts = c.brokers, c.budget != processes
-	door.Of(s).Watch, door.Of(s).ReplicaMistakes = c.watch, c.mistakes
+	door.Of(s).Watch = c.watch
 	maps.Copy(s.Properties, map[string]string{"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "1000",
 		"replica.lag.time.max.ms": []string{"2000", "30000"}[c.tr.random("lag").IntN(2)], "replica.fetch.wait.max.ms": "1000",
 		"leader.imbalance.check.interval.seconds":         []string{"11", "300"}[c.tr.random("preferred").IntN(2)],

@@ -48,7 +48,7 @@ type keeper struct {
 
 func (c *several) drawKeeper() {
 	r := c.tr.random("keeper")
-	if r.IntN(2) == 0 || c.tr.bugs != 0 || c.mistakes != 0 {
+	if r.IntN(2) == 0 || c.tr.mutated {
 		return
 	}
 	c.keeper = &keeper{several: c, coordinators: r.IntN(2) == 0, compaction: map[string]string{"segment.ms": "400",

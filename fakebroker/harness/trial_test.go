@@ -19,8 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/fakebroker/history"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 )
 
 const (
@@ -43,7 +42,7 @@ const (
 // logs are read to their ends, and everybody who can find something wrong is asked.
 type trial struct {
 	seed    uint64
-	bugs    bug.Set
+	mutated bool     // the broker has a mutant
 	style   style    // how the pipeline is written
 	level   int16    // transaction.version
 	classic bool     // the group's protocol
@@ -94,9 +93,10 @@ func (tr *trial) find(format string, args ...any) {
 // runTrial runs a trial and returns it with its findings.
 func runTrial(t *testing.T, seed uint64, m mutant) *trial {
 	t.Helper()
-	tr := &trial{seed: seed, bugs: m.bugs, style: m.style, log: history.New(), lives: map[string]*life{}}
+	defer mutants.Enable(t, m.planted)()
+	tr := &trial{seed: seed, mutated: m.planted != "", style: m.style, log: history.New(), lives: map[string]*life{}}
 	if m.several {
-		tr.several = drawCluster(tr, m.replicas)
+		tr.several = drawCluster(tr)
 	}
 	r := tr.random("setup")
 	tr.level, tr.classic = int16(1+r.IntN(2)), r.IntN(2) == 0
@@ -115,7 +115,7 @@ func (tr *trial) run(t *testing.T, r *rand.Rand) {
 	}).Stop()
 	small := map[string]string{"segment.ms": fmt.Sprint([]int{3000, 10000, 604800000}[r.IntN(3)]), "index.interval.bytes": "64"}
 	var err error
-	tr.k, err = fakebroker.New(fakebroker.Logger(tr.logger()), func(s *fakebroker.Settings) { door.Of(s).Bugs = tr.bugs },
+	tr.k, err = fakebroker.New(fakebroker.Logger(tr.logger()),
 		fakebroker.Feature("transaction.version", tr.level),
 		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "in", Partitions: 2, Configs: small}),
 		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "out", Partitions: 2, Configs: small}),

@@ -3,7 +3,6 @@ package controller
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -39,9 +38,6 @@ func (c *Controller) alterPartition(v View, r *message.AlterPartitionRequest) Re
 func (s *changes) alter(t *image.Topic, leader int32, asked *message.AlterPartitionRequestPartitionData, result *message.AlterPartitionResponsePartitionData) {
 	p := t.Partition(asked.PartitionIndex)
 	isr := wantedISR(asked)
-	if p != nil && s.bugs.Has(bug.OldISRAccepted) {
-		leader, asked.LeaderEpoch, asked.PartitionEpoch = p.Leader, p.LeaderEpoch, p.PartitionEpoch
-	}
 	if code := checkISR(s.image, p, leader, asked, isr); code != errcode.None {
 		result.ErrorCode = int16(code)
 		return

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
@@ -18,7 +17,6 @@ type changes struct {
 	version image.MetadataVersion
 	now     time.Time // of a task
 	records []image.Record
-	bugs    bug.Set
 
 	// The topic that was looked at last, and its configs.
 	topic      *image.Topic
@@ -27,7 +25,7 @@ type changes struct {
 }
 
 func (c *Controller) changes(i *image.Image) *changes {
-	return &changes{image: i, layers: c.layers(i), elr: i.Feature(image.ELRFeature) > 0, version: i.MetadataVersion(), bugs: c.opts.Bugs}
+	return &changes{image: i, layers: c.layers(i), elr: i.Feature(image.ELRFeature) > 0, version: i.MetadataVersion()}
 }
 
 // of begins a change of a partition; nothing is wanted yet.
@@ -36,7 +34,7 @@ func (s *changes) of(t *image.Topic, p *image.Partition) *partitionChange {
 		overrides := s.image.Configs(config.Resource{Type: config.TopicResource, Name: t.Name})
 		s.topic = t
 		s.minISR = min(int(s.layers.TopicValue(minISR, overrides).Int), len(t.Partitions[0].Replicas))
-		s.uncleanToo = s.layers.TopicValue("unclean.leader.election.enable", overrides).Bool || s.bugs.Has(bug.LeaderOutOfSync)
+		s.uncleanToo = s.layers.TopicValue("unclean.leader.election.enable", overrides).Bool
 	}
 	return &partitionChange{image: s.image, topic: t, old: p, replicas: p.Replicas, adding: p.AddingReplicas, removing: p.RemovingReplicas,
 		isr: p.ISR, recovery: p.LeaderRecoveryState, moved: noBroker, unclean: noBroker, uncleanToo: s.uncleanToo, minISR: s.minISR, elr: s.elr, version: s.version,

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/wire"
@@ -22,8 +21,6 @@ type Options struct {
 	NewUUID func() wire.UUID
 	// Rand returns a number in [0, n): where the placement of a topic's replicas starts.
 	Rand func(n int) int
-	// Bugs are mistakes to make on purpose.
-	Bugs bug.Set
 }
 
 // Controller proposes changes of metadata. What it goes by is in the View; only when it last heard of each broker does it know

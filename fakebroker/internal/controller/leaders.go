@@ -3,7 +3,6 @@ package controller
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -24,7 +23,7 @@ func (s *changes) forget(broker int32) {
 // restart is for a new incarnation of a broker. When the old one did not stop cleanly it may have lost data that it had
 // acknowledged, and may not lead because of what it once had.
 func (s *changes) restart(broker int32, clean bool) {
-	if clean || !s.elr || s.bugs.Has(bug.RestartUnnoticed) {
+	if clean || !s.elr {
 		s.leave(broker)
 		return
 	}
@@ -35,9 +34,6 @@ func (s *changes) restart(broker int32, clean bool) {
 
 // join looks for leaders of all partitions that have none, when a broker becomes active.
 func (s *changes) join(broker int32) {
-	if s.bugs.Has(bug.LeaderlessForgotten) {
-		return
-	}
 	s.reelect(image.NoLeader, func(p *image.Partition) bool { return p.Leader == image.NoLeader }, reason{left: noBroker, joined: broker, unclean: noBroker})
 }
 

@@ -3,21 +3,15 @@
 package door
 
 import (
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 // Lab holds settings for tests of the broker itself.
 type Lab struct {
-	// Bugs are mistakes that the broker makes on purpose.
-	Bugs bug.Set
-	// ReplicaMistakes are mistakes that its replicas make on purpose.
-	ReplicaMistakes machine.Mistakes
 	// Watch returns who looks on at a broker that starts.
 	Watch func(broker int32) Watchers
 	// Inside adds a listener in memory to each broker, for the registry and the console of 'ottla dev'. Its clients need no login and

@@ -3,7 +3,6 @@ package group
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
@@ -117,9 +116,6 @@ type commitKey struct {
 // mayCommit says whether a member may commit. Whoever commits has been heard of, but not whose transaction does.
 func (m *Machine) mayCommit(now time.Time, req *offsetCommit, commits []commit) errcode.Code {
 	g := m.groups[req.GroupId]
-	if req.txn != nil && m.o.Bugs.Has(bug.GenerationUnchecked) {
-		return errcode.None
-	}
 	if g == nil {
 		switch {
 		case req.GenerationIdOrMemberEpoch < 0:

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -17,9 +16,6 @@ type FetchOffsets struct {
 
 func (m *Machine) fetchOffsets(r coordinator.Request, req FetchOffsets, out *coordinator.Result) {
 	q := &req.Group
-	if m.o.Bugs.Has(bug.StableNotRequired) {
-		req.RequireStable = false
-	}
 	resp := message.OffsetFetchResponseGroup{GroupId: q.GroupId, Topics: []message.OffsetFetchResponseTopics{}}
 	g := m.groups[q.GroupId]
 	code := errcode.None

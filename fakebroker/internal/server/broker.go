@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
@@ -14,7 +13,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
@@ -54,10 +52,7 @@ type Options struct {
 	Leaders *channel.Channel
 	// Profile is what clients see of the broker. Nil: the broker as it is.
 	Profile *profile.Profile
-	// Bugs are the mistakes to be made on purpose; see package bug.
-	Bugs bug.Set
-	// ReplicaMistakes are those of replicas, and ReplicaObserver looks for them.
-	ReplicaMistakes machine.Mistakes
+	// ReplicaObserver lets tests check each step of the replicas. It may be nil.
 	ReplicaObserver replica.Observer
 	// Skew is how far the time of day is ahead on this broker. It counts for timestamps, and not for waiting. Nil: not at all.
 	Skew func() time.Duration

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -49,9 +48,6 @@ func (l *coordinatorLog) append(index, epoch int32, now time.Time, write func(*s
 	})
 	if err != nil {
 		return 0, 0, fmt.Errorf("append to %s-%d: %w: %w", l.topic, index, storage.CodeOf(err), err)
-	}
-	if l.b.opts.Bugs.Has(bug.CoordinatorCommitsAlone) {
-		return a.LastOffset + 1, a.LastOffset + 1, nil
 	}
 	return a.LastOffset + 1, p.log.HighWatermark(), nil
 }

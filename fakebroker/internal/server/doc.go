@@ -89,7 +89,7 @@
 //   - share_read.go share_inspect.go share_failed.go   what a fetch acquires; what tests see; answers for fault rules
 //   - share_settings.go share_dead_letters.go share_letter_topic.go   the configs of share groups; what becomes of records that are given up
 //   - transactions.go producer_ids.go        the transaction coordinators, likewise, and where their ids come from
-//   - transaction_markers.go mistakes.go     from decided to complete: the end markers; and how tests have it go wrong
+//   - transaction_markers.go                 from decided to complete: the end markers
 //   - marker_outbox.go brokers.go            markers for other brokers; how those are asked at all
 //   - transaction_failed.go                  answers about transactions that failed as a whole
 //   - transactional.go                       transactional batches: who is asked before they are appended

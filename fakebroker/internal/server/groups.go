@@ -32,7 +32,7 @@ func newGroups(b *Broker) *groups {
 	g := &groups{coordinators: coordinators{topic: offsetsTopic, partitions: "offsets.topic.num.partitions"}}
 	g.environment.Store(&group.Environment{Image: b.Image(), Config: b.Config()})
 	g.start(b, logrecord.GroupLog, "offsets.load.buffer.size", "offsets.commit.timeout.ms", func(int32, int32) coordinator.Shard {
-		return group.New(group.Options{Environment: *g.environment.Load(), NewUUID: b.opts.NewUUID, Bugs: b.opts.Bugs, Changed: g.changed})
+		return group.New(group.Options{Environment: *g.environment.Load(), NewUUID: b.opts.NewUUID, Changed: g.changed})
 	})
 	return g
 }

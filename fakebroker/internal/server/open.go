@@ -191,7 +191,6 @@ func (b *Broker) storageOptions() storage.ManagerOptions {
 		NewUUID:                b.opts.NewUUID,
 		Jitter:                 b.opts.Random,
 		Logger:                 loggers.Named(b.log, loggers.Logs),
-		Bugs:                   b.opts.Bugs,
 		TimeOfDay:              b.timeOfDay,
 		AmongOthers:            b.opts.Brokers != nil,
 		Copied:                 b.opts.Copied,

@@ -70,7 +70,7 @@ func newReplication(b *Broker) *replication {
 	r.epoch.Store(machine.AnyEpoch)
 	c := b.Config()
 	r.options = replica.Options{Logger: b.log, Changed: b.changed, Observer: b.opts.ReplicaObserver, Machine: machine.Options{
-		ID: b.opts.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker, Mistakes: b.opts.ReplicaMistakes,
+		ID: b.opts.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker,
 		LagTimeMax:   b.millis("replica.lag.time.max.ms"),
 		FetchWaitMax: b.millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
 		FetchMaxBytes: int32(c.Int("replica.fetch.max.bytes")), FetchResponseMaxBytes: int32(c.Int("replica.fetch.response.max.bytes")),

@@ -138,7 +138,6 @@ func (s *markerSender) carryOut(o *markerOrder) {
 		o.after = nil
 	}
 	left := o.Partitions
-	s.mistakenPause(o)
 	for pause := firstMarkerPause; ; pause = min(2*pause, lastMarkerPause) {
 		s.mu.Lock()
 		again := s.again // before looking at the image, so that no change is missed
@@ -149,7 +148,6 @@ func (s *markerSender) carryOut(o *markerOrder) {
 		}
 		if len(left) == 0 && s.report(o) {
 			s.forget(o)
-			s.mistakenAgain(o)
 			return
 		}
 		timer := time.NewTimer(pause)
@@ -180,7 +178,6 @@ func (s *markerSender) forget(o *markerOrder) {
 // coordinator has taken over.
 func (s *markerSender) write(o *markerOrder, parts []transaction.TopicPartition) (left []transaction.TopicPartition, fenced bool) {
 	img := s.image.Load()
-	s.mistake(o, &parts)
 	var letters []*markerLetter // one for each leader
 	for _, p := range parts {
 		leader, exists := leaderOf(img, p)

@@ -53,7 +53,6 @@ func newTransactions(b *Broker) *transactions {
 			AskProducerID:    func(_ string, need transaction.NeedsProducerID) { t.giveProducerID(partition, need) },
 			Changed:          t.changed,
 			TimeOfDay:        b.timeOfDay,
-			Bugs:             b.opts.Bugs,
 		})
 	})
 	return t

@@ -4,22 +4,22 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 // mistake is something that a log does wrong on purpose.
 type mistake struct {
 	name   string
-	bugs   bug.Set
+	mutant string
 	forget func(op vfs.OpKind, name string) bool
 }
 
-// mistakes are those of package bug that a log can make, and syncs that it could forget. Torn
+// mistakes are the mutants of this package, and syncs that it could forget. Torn
 // producer snapshots are noticed and made up for, so forgetting those is no mistake that can be seen.
 func mistakes() (all []mistake) {
-	for b := bug.StableOffsetTooFar; b <= bug.SnapshotWithoutOpenTransaction; b++ {
-		all = append(all, mistake{name: b.String(), bugs: bug.Of(b)})
+	for _, name := range mutants.In("storage") {
+		all = append(all, mistake{name: name, mutant: name})
 	}
 	forgets := func(name string, forget func(op vfs.OpKind, name string) bool) {
 		all = append(all, mistake{name: "forgets to sync " + name, forget: forget})
@@ -36,13 +36,15 @@ func mistakes() (all []mistake) {
 }
 
 // A harness that has never found anything proves nothing.
-func TestHistoriesFindMistakes(t *testing.T) {
+func TestHistoriesFindMutants(t *testing.T) {
+	mutants.SkipWithoutOverlay(t)
 	coders := newCodecs()
 	for _, m := range mistakes() {
 		t.Run(m.name, func(t *testing.T) {
+			defer mutants.Enable(t, m.mutant)()
 			for seed := range uint64(500) {
 				h := newHistory(seed, coders)
-				h.bugs, h.forget = m.bugs, m.forget
+				h.forget = m.forget
 				if err := h.play(); err != nil {
 					what, _, _ := strings.Cut(err.Error(), "\n")
 					t.Logf("found by seed %d: %.200s", seed, what)

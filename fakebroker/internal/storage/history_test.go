@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -36,7 +35,6 @@ type history struct {
 	codecs *codecs
 	cfg    LogConfig
 	now    time.Time
-	bugs   bug.Set
 	forget func(op vfs.OpKind, name string) bool // syncs that the log forgets; nil: none
 
 	disk    *vfs.MemFS
@@ -430,7 +428,7 @@ func (h *history) boot(disk *vfs.MemFS) {
 	}
 	h.disk, h.faults, h.fault, h.after, h.killed = disk, vfs.NewFault(below), nil, nil, false
 	h.process = vfs.NewProcess(h.faults)
-	m, err := NewManager(ManagerOptions{FS: h.process, Dirs: []string{"data"}, ClusterID: "c", NodeID: 1, Bugs: h.bugs,
+	m, err := NewManager(ManagerOptions{FS: h.process, Dirs: []string{"data"}, ClusterID: "c", NodeID: 1,
 		NewUUID: func() wire.UUID { return testUUID(3) }, TopicID: func(TopicPartition) (wire.UUID, bool) { return testUUID(1), true },
 		Cleaner: func() CleanerConfig { return CleanerConfig{BackoffMs: 1e9} }}, h.now)
 	if err == nil {

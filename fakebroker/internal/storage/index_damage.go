@@ -131,7 +131,7 @@ func (l *Log) provenTxns(p *published, i int) (*segmentIndex, error) {
 // snapshot there has, and the batches from there on.
 func (l *Log) abortedIn(p *published, i int) ([]TxnEntry, error) {
 	s := p.segments[i]
-	state := newProducerState(l.partition, 0)
+	state := newProducerState(l.partition)
 	from, err := l.restoreBelow(state, p.dir, s.base)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -32,7 +31,6 @@ type Log struct {
 	expirationMs int64                       // producer.id.expiration.ms
 	jitter       func(n int64) int64         // for segment.jitter.ms
 	failed       func(dir string, err error) // told about the first disk error
-	bugs         bug.Set                     // to be made on purpose
 	space        *space                      // on the disk, for messages
 	quota        *vfs.Quota                  // of a log in memory, else nil: memory.go
 	stirred      *stirred                    // nil without a Manager

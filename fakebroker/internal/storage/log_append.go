@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -193,14 +192,9 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 		Records:     v.records, Bytes: len(v.data), MaxTimestamp: v.maxTimestamp,
 	}
 	if duplicate != nil {
-		if info.LastOffset = duplicate.lastOff; !l.bugs.Has(bug.DuplicateWrongOffset) {
-			info.FirstOffset = duplicate.firstOffset()
-		}
+		info.FirstOffset, info.LastOffset = duplicate.firstOffset(), duplicate.lastOff
 		info.LogAppendTime, info.Duplicate = duplicate.timestamp, true
 		return info, nil
-	}
-	if len(markers) > 0 && l.bugs.Has(bug.MarkerAsData) {
-		makeData(v.data)
 	}
 	if err := l.admit(len(v.data), by.origin); err != nil {
 		return AppendInfo{}, err

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -40,8 +39,6 @@ type LogOptions struct {
 	// OnFailure is told once, from the goroutine that met it, about the disk
 	// error that ends the log; dir is the log dir. nil: nobody.
 	OnFailure func(dir string, err error)
-	// Bugs are the mistakes to be made on purpose; see package bug.
-	Bugs bug.Set
 
 	probablyNew bool // to look for the folder first would take time
 	amongOthers bool // the topic can be deleted and made again while this broker is away
@@ -77,10 +74,10 @@ func OpenLog(opts LogOptions, now time.Time) (*Log, error) {
 func newLog(opts LogOptions) *Log {
 	l := &Log{
 		fs: opts.FS, partition: opts.Partition, logger: opts.Logger, codecs: opts.codecs,
-		expirationMs: opts.ProducerIDExpirationMs, jitter: opts.Jitter, failed: opts.OnFailure, bugs: opts.Bugs,
+		expirationMs: opts.ProducerIDExpirationMs, jitter: opts.Jitter, failed: opts.OnFailure,
 		cleaning: make(chan struct{}, 1), flushing: make(chan struct{}, 1), writing: make(chan struct{}, 1), proving: make(chan struct{}, 1),
 		epochsFile: epochsFile{slot: make(chan struct{}, 1)},
-		producers:  newProducerState(opts.Partition, opts.Bugs),
+		producers:  newProducerState(opts.Partition),
 	}
 	l.checkpoint, l.syncsID = opts.checkpoint, opts.amongOthers && !opts.Clean && opts.RecoveryPoint == 0
 	l.dir, l.firstUnstable = vfs.Clean(opts.Dir), noOffset

@@ -63,7 +63,7 @@ func (l *Log) readFailed(op string, err error) error {
 }
 
 func (l *Log) read(p *published, from int64, maxBytes int, bound Bound, minOne bool) (FetchData, error) {
-	limit := l.mistakenLimit(p, bound)
+	limit := p.limit(bound)
 	d := FetchData{NextOffset: from, LogStartOffset: p.start, HighWatermark: p.highWatermark,
 		LastStableOffset: p.lastStable(), LogEndOffset: p.end}
 	if p.ended != nil {
@@ -83,7 +83,6 @@ func (l *Log) read(p *published, from int64, maxBytes int, bound Bound, minOne b
 		}
 		if err == nil && bound == BoundStable && d.Records.Len > 0 {
 			d.Aborted, err = l.aborted(p, i, from, d.NextOffset)
-			d.Aborted = l.mistakenAborted(d.Aborted, from)
 		}
 		if err != nil {
 			d.Records.Release()

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -252,9 +251,6 @@ func (l *Log) loadProducers(snapshots []int64, now time.Time) error {
 	if err := l.reloadProducers(l.end, snapshots, now); err != nil {
 		return err
 	}
-	if l.bugs.Has(bug.ProducersLostOnRestart) {
-		l.producers.reset(l.end)
-	}
 	return l.postpone("snapshot", l.takeSnapshot())
 }
 
@@ -418,7 +414,7 @@ func replayBatches(r *batchReader, data func(*record.BatchHeader), marker func(*
 
 func (l *Log) replayMarker(x *segmentIndex, h *record.BatchHeader, m record.EndTxn) {
 	done, ok := l.producers.updateMarker(h, m, h.MaxTimestamp)
-	if !ok || !done.aborted || l.bugs.Has(bug.AbortedIndexNotRebuilt) {
+	if !ok || !done.aborted {
 		return
 	}
 	if _, _, txns := x.columns(); txns.len() > 0 && txns.last.LastOffset >= done.last {

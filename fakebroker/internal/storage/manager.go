@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -27,8 +26,6 @@ type ManagerOptions struct {
 	// Jitter draws from [0, n) for segment.jitter.ms; nil means none.
 	Jitter func(n int64) int64
 	Logger *slog.Logger // nil: silent
-	// Bugs are the mistakes to be made on purpose; see package bug.
-	Bugs bug.Set
 
 	ProducerIDExpirationMs int64 // producer.id.expiration.ms
 	RetentionCheckMs       int64 // log.retention.check.interval.ms
@@ -252,7 +249,7 @@ func (m *Manager) logOptions(d *logDir, dir string, p TopicPartition, id wire.UU
 	return LogOptions{
 		FS: m.opts.FS, Dir: dir, Partition: p, TopicID: id, Config: cfg,
 		ProducerIDExpirationMs: m.opts.ProducerIDExpirationMs, Jitter: m.opts.Jitter,
-		Logger: m.opts.Logger, OnFailure: m.fail, Bugs: m.opts.Bugs, codecs: m.codecs, space: &d.space, checkpoint: m.checkpointDir,
+		Logger: m.opts.Logger, OnFailure: m.fail, codecs: m.codecs, space: &d.space, checkpoint: m.checkpointDir,
 		amongOthers: m.opts.AmongOthers,
 	}
 }

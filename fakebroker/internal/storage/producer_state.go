@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -22,7 +21,6 @@ import (
 // of committed data may not see past either (semantics, trap 1).
 type producerState struct {
 	partition TopicPartition
-	bugs      bug.Set                  // to be made on purpose
 	entries   map[int64]*producerEntry // made when the first producer comes
 	open      []txnSpan                // by first offset
 	ended     []txnSpan                // by first offset
@@ -55,8 +53,8 @@ type completedTxn struct {
 	aborted bool
 }
 
-func newProducerState(p TopicPartition, bugs bug.Set) *producerState {
-	return &producerState{partition: p, bugs: bugs}
+func newProducerState(p TopicPartition) *producerState {
+	return &producerState{partition: p}
 }
 
 // check tells whether a data batch may be appended. A batch that was appended
@@ -69,15 +67,9 @@ func (s *producerState) check(h *record.BatchHeader, origin Origin, with Verific
 	}
 	e := s.entries[h.ProducerID]
 	if e != nil && origin == FromClient {
-		if m, ok := e.duplicate(h); ok && !s.forgetsDuplicate(e, m) {
-			if s.bugs.Has(bug.DuplicateAppended) {
-				return nil, nil
-			}
+		if m, ok := e.duplicate(h); ok {
 			return &m, nil
 		}
-	}
-	if s.bugs.Has(bug.OldEpochAccepted) && e != nil && h.ProducerEpoch < e.epoch {
-		return nil, nil
 	}
 	if h.Transactional() {
 		if err := s.checkVerified(h, with); err != nil {
@@ -89,7 +81,7 @@ func (s *producerState) check(h *record.BatchHeader, origin Origin, with Verific
 			return nil, err
 		}
 	}
-	if origin == FromClient && !s.bugs.Has(bug.SequenceUnchecked) {
+	if origin == FromClient {
 		if locked {
 			if err := s.checkFirst(h); err != nil {
 				return nil, err
@@ -175,9 +167,6 @@ func (s *producerState) updateMarker(h *record.BatchHeader, m record.EndTxn, tim
 	span := s.open[i]
 	span.last = h.BaseOffset
 	s.open = slices.Delete(s.open, i, i+1)
-	if s.bugs.Has(bug.MarkerClosesAll) {
-		s.closeAll()
-	}
 	s.ended = insertSpan(s.ended, span)
 	return completedTxn{txnSpan: span, aborted: !m.Commit}, true
 }
@@ -297,11 +286,6 @@ func (s *producerState) snapshot() []ProducerSnapshotEntry {
 		})
 	}
 	slices.SortFunc(out, func(a, b ProducerSnapshotEntry) int { return cmp.Compare(a.ProducerID, b.ProducerID) })
-	if s.bugs.Has(bug.SnapshotWithoutOpenTransaction) {
-		for i := range out {
-			out[i].CurrentTxnFirstOffset = noOffset
-		}
-	}
 	return out
 }
 
@@ -329,7 +313,7 @@ func (s *producerState) restore(entries []ProducerSnapshotEntry, offset, now, ex
 
 // reset forgets everything; the next batch to take is at offset.
 func (s *producerState) reset(offset int64) {
-	*s = producerState{partition: s.partition, bugs: s.bugs, written: s.written, visible: s.written, mapEnd: offset, lastSnap: s.lastSnap, guards: s.guards}
+	*s = producerState{partition: s.partition, written: s.written, visible: s.written, mapEnd: offset, lastSnap: s.lastSnap, guards: s.guards}
 }
 
 // producers lists the state for DescribeProducers, by producer id.

@@ -3,7 +3,6 @@ package storage
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -119,9 +118,6 @@ func (l *Log) StartVerification(id int64, epoch int16, sequence int32, bumps boo
 		return 0, l.ended
 	}
 	if e := l.producers.entries[id]; e != nil {
-		if l.bugs.Has(bug.OldEpochAccepted) && epoch < e.epoch {
-			return 0, nil
-		}
 		h := record.BatchHeader{ProducerID: id, ProducerEpoch: epoch}
 		if err := e.checkEpoch(&h, l.partition); err != nil {
 			return 0, err

@@ -4,7 +4,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -21,9 +20,6 @@ type EndTxn struct {
 }
 
 func (m *Machine) endTxn(now time.Time, ticket coordinator.Ticket, r EndTxn, out *coordinator.Result) {
-	if m.mistakenEnd(now, ticket, &r, out) {
-		return
-	}
 	switch {
 	case r.ID == "":
 		out.Refuse(ticket, errcode.InvalidRequest)
@@ -161,9 +157,6 @@ func (m *Machine) fence(now time.Time, t *txn, newProducerID int64, count func(*
 	} else {
 		next = t.decided(m.stamp(now), false, 0)
 		next.epoch, next.lastEpoch = min(t.epoch, math.MaxInt16-1)+1, noProducerEpoch
-	}
-	if m.o.Bugs.Has(bug.TimeoutWithoutBump) {
-		next.epoch, next.lastEpoch, next.version = t.epoch, t.lastEpoch, 0
 	}
 	count(&next.counts)
 	m.write(t, next, out)

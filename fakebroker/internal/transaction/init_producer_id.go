@@ -3,7 +3,6 @@ package transaction
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -56,9 +55,6 @@ func (m *Machine) initProducerID(now time.Time, ticket coordinator.Ticket, r Ini
 	if !t.accepts(r.Expected) {
 		out.Refuse(ticket, errcode.ProducerFenced)
 		return
-	}
-	if t.state == Ongoing && m.o.Bugs.Has(bug.InitLeavesOpen) {
-		t = t.leftOpen()
 	}
 	if t.state == Ongoing {
 		if !m.fence(now, t, r.NewProducerID, func(c *counts) { c.fenced++ }, out) {
@@ -124,9 +120,6 @@ func (m *Machine) bump(now time.Time, ticket coordinator.Ticket, t *txn, r InitP
 	case r.Expected.Epoch != t.lastEpoch:
 		out.Refuse(ticket, errcode.ProducerFenced)
 		return
-	}
-	if m.o.Bugs.Has(bug.InitWithoutBump) && t.epoch != noProducerEpoch && next.producerID == t.producerID {
-		next.epoch, next.lastEpoch = t.epoch, t.lastEpoch
 	}
 	m.write(t, next, out)
 	out.Reply(ticket, Producer{next.producerID, next.epoch})

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -33,8 +32,6 @@ type Options struct {
 	Changed func(id string)
 	// TimeOfDay returns what the clock shows at a time. The log has such times, and transactions time out by them. Nil: the same.
 	TimeOfDay func(time.Time) time.Time
-	// Bugs are mistakes to make on purpose.
-	Bugs bug.Set
 }
 
 // A Machine is the transaction coordinator of one partition of __transaction_state. It implements coordinator.Shard and
@@ -108,10 +105,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Result) {
 			t.start = m.stamp(now)
 			m.put(&t)
 		}
-		if t := m.txns[id]; t.state.preparing() && !m.o.Bugs.Has(bug.PrepareForgottenOnLoad) {
-			if m.o.Bugs.Has(bug.AbortOnLoad) {
-				t.state = PrepareAbort
-			}
+		if t := m.txns[id]; t.state.preparing() {
 			m.sendMarkers(*t, out)
 		}
 		out.Written = append(out.Written, func(time.Time, *coordinator.Result) { m.o.Changed(id) })

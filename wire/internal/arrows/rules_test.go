@@ -26,12 +26,12 @@ var free = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry
 // floors are the packages below fakebroker/internal by height: each may import those of lower floors only, and what lies
 // below its own folder.
 var floors = [][]string{
-	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "bug", "replay", "loggers", "prometheus", "when",
+	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "mutants", "replay", "loggers", "prometheus", "when",
 		"errno", "profile", "hostguard"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"}, // it speaks of a record's state in the words of share
-	{"server", "door"}, // door hands observers and mistakes to replica
+	{"server", "door"}, // door hands observers to replica
 	{"node"},
 	{"sim"},
 }

@@ -3,7 +3,6 @@ package driver
 import (
 	"log/slog"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
@@ -38,8 +37,6 @@ type Options struct {
 	OnFailure func(error)
 	// Committed gets each image from the first one on, before those who Follow. It must not wait. nil: nobody.
 	Committed func(*image.Image, *image.Delta)
-	// Bugs are mistakes to make on purpose.
-	Bugs bug.Set
 }
 
 // Quorum says how this node takes part in a quorum with others.

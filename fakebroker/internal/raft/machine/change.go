@@ -26,19 +26,15 @@ type change struct {
 // epoch before the first: otherwise two majorities might have no voter in common. doing is for the text, which is Apache Kafka's.
 func (m *Machine) mayChange(doing string) (errcode.Code, string) {
 	l, at := m.leading, m.log.latest()
-	high := l.high
-	if m.o.Mistakes.Has(ChangesBeforeCommit) {
-		high = m.high
-	}
 	switch {
 	case l.change != nil:
 		return errcode.RequestTimedOut, "another change of the voters is under way"
-	case high < 0:
+	case l.high < 0:
 		return errcode.RequestTimedOut, fmt.Sprintf("nothing is committed in epoch %d yet", m.election.Epoch)
 	case at == nil:
 		return errcode.UnsupportedVersion, "Cluster doesn't support " + doing + " voter because the kraft.version feature is 0"
-	case at.Offset >= high && !m.o.Mistakes.Has(ChangesTwoAtOnce):
-		return errcode.RequestTimedOut, fmt.Sprintf("the change of the voters at offset %d is not committed yet, the high watermark is %d", at.Offset, high)
+	case at.Offset >= l.high:
+		return errcode.RequestTimedOut, fmt.Sprintf("the change of the voters at offset %d is not committed yet, the high watermark is %d", at.Offset, l.high)
 	}
 	return errcode.None, ""
 }

@@ -50,7 +50,6 @@
 //   - calls.go       requests under way, and what every answer says of the leader
 //   - history.go     epochs, voters and checkpoints of the log, without its records
 //   - voter.go, checkpoint.go, batch.go   Voters, CheckpointID, record batches
-//   - mistakes.go    mistakes on purpose, for the tests of the checks
 //
 // # What differs from Apache Kafka
 //

@@ -82,9 +82,6 @@ func (m *Machine) progressed(who Replica, end int64) {
 }
 
 func (m *Machine) compare(h *held) (match, CheckpointID) {
-	if m.o.Mistakes.Has(IgnoresDivergence) && h.offset >= m.log.Start && h.offset <= m.log.End {
-		return matches, CheckpointID{}
-	}
 	return m.log.compare(h.offset, h.epoch)
 }
 

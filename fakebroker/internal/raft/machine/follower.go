@@ -150,9 +150,6 @@ func (m *Machine) received(resp *message.FetchResponse) bool {
 
 // upTo is as much of what the leader calls committed as this log has.
 func (m *Machine) upTo(high int64) int64 {
-	if m.o.Mistakes.Has(BelievesWatermark) {
-		return high
-	}
 	return min(high, m.log.End)
 }
 
@@ -166,18 +163,12 @@ func (m *Machine) agree(end CheckpointID) bool {
 	if mine := m.log.endOf(end.Epoch); mine.Epoch != end.Epoch || mine.Offset < to {
 		to = mine.Offset
 	}
-	if m.o.Mistakes.Has(CutsTooLittle) {
-		to = min(to+1, m.log.End)
-	}
 	if to < m.high {
 		m.warn("leader %d of epoch %d lacks committed records: its log agrees up to %d, committed are %d", m.election.Leader, m.election.Epoch, to, m.high)
 		return false
 	}
 	m.note("log cut from %d to %d, to agree with leader %d", m.log.End, to, m.election.Leader)
-	voters := m.log.Voters
-	if m.log.cut(to); m.o.Mistakes.Has(KeepsVotersOnCut) {
-		m.log.Voters = voters
-	}
+	m.log.cut(to)
 	m.out.Cut = &to
 	return true
 }
@@ -207,7 +198,7 @@ func (m *Machine) take(batches []byte) bool {
 		end, rest = end+len(one), after
 	}
 	if end > 0 {
-		m.out.Append, m.out.Flush = batches[:end:end], !m.o.Mistakes.Has(FetchesUnflushed)
+		m.out.Append, m.out.Flush = batches[:end:end], true
 		m.writing = &writing{from: from}
 	}
 	return end > 0

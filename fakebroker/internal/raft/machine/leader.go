@@ -156,21 +156,13 @@ func (m *Machine) seat() {
 // commit moves the high watermark to what a majority of the voters has on its disks.
 func (m *Machine) commit() {
 	l := m.leading
-	counted := l.voters
-	if m.o.Mistakes.Has(CountsObservers) {
-		counted = append(slices.Clone(counted), l.observers...)
-	}
-	ends := make([]int64, len(counted))
-	for i, c := range counted {
-		ends[i] = c.end
+	ends := make([]int64, len(l.voters))
+	for i, voter := range l.voters {
+		ends[i] = voter.end
 	}
 	slices.Sort(ends)
-	n := (len(ends) - 1) / 2 // a majority has at least that much
-	if m.o.Mistakes.Has(MinorityCommits) {
-		n = min((len(ends)+1)/2, len(ends)-1)
-	}
-	high := ends[n]
-	if high <= l.high || high <= l.began && !m.o.Mistakes.Has(CommitsOldEpoch) {
+	high := ends[(len(ends)-1)/2] // a majority has at least that much
+	if high <= l.high || high <= l.began {
 		return
 	}
 	l.high = high
@@ -253,9 +245,6 @@ func (m *Machine) appended(batches []byte) {
 	}
 	m.out.Append, m.out.Flush, m.spare = batches, true, batches
 	m.seat()
-	if m.o.Mistakes.Has(CountsUnwritten) {
-		m.countOwn()
-	}
 }
 
 // countOwn counts this replica's own copy: it is on the disk.

@@ -64,10 +64,6 @@ func (m *Machine) restore() {
 	switch {
 	case m.election.Epoch < last:
 		m.election = Election{last, NoLeader, noVote}
-	case m.election.Leader == me.ID && m.o.Mistakes.Has(LeadsOnAfterRestart):
-		m.role, m.tally = Candidate, m.newTally()
-		m.lead()
-		return
 	case m.election.Leader == me.ID:
 		m.role, m.resigned = Resigned, &resigned{unaware: m.others()}
 	case m.election.Voted == me && m.Voters().Has(me):
@@ -122,9 +118,7 @@ func (m *Machine) finish() Effects {
 		m.poll()
 	}
 	if e := m.election; e != m.saved {
-		if m.saved = e; m.o.Mistakes.Has(VotesInMemory) {
-			e.Voted = noVote
-		}
+		m.saved = e
 		m.out.Election = &e
 	}
 	out := m.out

@@ -33,7 +33,6 @@ type Options struct {
 	FetchMaxBytes    int32         // controller.quorum.fetch.max.bytes
 	SnapshotMaxBytes int32         // controller.quorum.fetch.snapshot.max.bytes
 
-	Mistakes Mistakes // made on purpose, by tests
 }
 
 // DefaultOptions are Apache Kafka's patience and sizes, and nobody's identity.

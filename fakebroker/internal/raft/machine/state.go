@@ -81,11 +81,7 @@ func (m *Machine) prospective() {
 // candidate stands for election in the next epoch, with its own vote.
 func (m *Machine) candidate() {
 	m.leaderAt = nil
-	epoch := m.election.Epoch + 1
-	if m.o.Mistakes.Has(CampaignsInOldEpoch) {
-		epoch = max(epoch-1, 1)
-	}
-	m.election = Election{epoch, NoLeader, m.o.key()}
+	m.election = Election{m.election.Epoch + 1, NoLeader, m.o.key()}
 	m.become(Candidate)
 	m.timeout = m.electionTimeout()
 	m.tally = m.newTally()

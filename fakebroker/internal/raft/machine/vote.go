@@ -131,13 +131,10 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 	end := CheckpointID{r.LastOffset, r.LastOffsetEpoch}
 	m.heardLog(who.ID, end)
 	upToDate := end.upTo(CheckpointID{m.log.End, m.log.lastEpoch()}) && m.vouches(end)
-	if m.o.Mistakes.Has(VotesForShorterLog) {
-		upToDate = true
-	}
 	if !m.grants(who, upToDate, r.PreVote) {
 		return false, errcode.None
 	}
-	if (!r.PreVote || m.o.Mistakes.Has(PreVoteIsVote)) && m.election.Voted != who {
+	if !r.PreVote && m.election.Voted != who {
 		m.election.Voted = who
 		if end.Offset == 0 {
 			m.founding = Election{m.election.Epoch, who.ID, noVote}
@@ -163,7 +160,7 @@ func (m *Machine) grants(who Replica, upToDate, preVote bool) bool {
 	if m.role != Unattached && m.role != Prospective {
 		return false
 	}
-	if v := m.election.Voted; v != noVote && !m.o.Mistakes.Has(VotesTwice) {
+	if v := m.election.Voted; v != noVote {
 		return v.ID == who.ID && (v.DirectoryID.IsZero() || v.DirectoryID == who.DirectoryID)
 	}
 	return m.election.Leader == NoLeader && upToDate

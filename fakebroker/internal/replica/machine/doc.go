@@ -62,7 +62,6 @@
 //   - list_offsets.go    where to go on when the leader does not have the offset
 //   - compaction.go      how replicas agree although each compacts its own log
 //   - options.go         configs; what is asked of the metadata and of a log
-//   - mistakes.go        mistakes on purpose, for the tests of the checks
 //
 // # What differs from Apache Kafka
 //

@@ -35,7 +35,7 @@ func (f *Fetcher) fetched(resp *message.FetchResponse) {
 				continue // it was removed, and the next request says so
 			}
 			f.touch(c)
-			old := c.LeaderEpoch != c.asked.CurrentLeaderEpoch && !f.o.Mistakes.Has(TakesOldAnswers)
+			old := c.LeaderEpoch != c.asked.CurrentLeaderEpoch
 			if c.phase != fetching || c.end != c.asked.FetchOffset || old {
 				f.session.lost() // it was added again since the request was sent
 				continue
@@ -75,13 +75,6 @@ func (f *Fetcher) take(c *copying, p *message.FetchResponsePartitionData) {
 			// a batch, where this one must not end. For the other reasons see compaction.go.
 			w.Cut, w.Offset = CutAll, p.LogStartOffset
 		}
-		if f.o.Mistakes.Has(RaisesBeforeCut) {
-			f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, LogStart: -1, Watermark: p.HighWatermark})
-		}
-		if f.o.Mistakes.Has(CutsNothing) {
-			c.lastEpoch = -1
-			return
-		}
 		if w.Offset < c.end { // else only an epoch without records goes
 			f.note("partition %d of %s: truncating from offset %d to %d, to agree with broker %d", c.Index, c.TopicName, c.end, w.Offset, f.leader)
 		}
@@ -120,9 +113,6 @@ func (f *Fetcher) agree(c *copying, leader storage.EpochEnd) int64 {
 	} else if mine.Epoch >= 0 {
 		to = min(c.end, mine.EndOffset)
 	}
-	if f.o.Mistakes.Has(CutsTooLittle) {
-		to = min(to+1, c.end)
-	}
 	return to
 }
 
@@ -136,7 +126,7 @@ func (f *Fetcher) whole(c *copying, records []byte) ([]byte, int64) {
 			break
 		}
 		h, err := record.ParseHeader(one)
-		if err != nil || h.PartitionLeaderEpoch > c.LeaderEpoch && !f.o.Mistakes.Has(TakesOldAnswers) || h.NextOffset() <= next {
+		if err != nil || h.PartitionLeaderEpoch > c.LeaderEpoch || h.NextOffset() <= next {
 			break
 		}
 		size, next, rest = size+len(one), h.NextOffset(), after

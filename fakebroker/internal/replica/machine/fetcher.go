@@ -158,9 +158,6 @@ func (f *Fetcher) Add(now time.Time, parts ...Copy) FetcherEffects {
 		c.lagging = c.lagging || !c.member // the leader does not tell a member the same high watermark again
 		f.touch(c)
 		c.measure()
-		if high := p.Log.HighWatermark(); f.o.Mistakes.Has(CutsAtWatermark) && high < c.end {
-			f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, Cut: CutTo, Offset: high, LogStart: -1, Watermark: -1})
-		}
 	}
 	return f.finish(now)
 }

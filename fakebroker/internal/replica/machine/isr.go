@@ -46,7 +46,7 @@ type AlterAnswer struct {
 func (p *Partition) eligible(f *follower) bool {
 	b := p.o.Broker(f.id)
 	return b.Known && !b.Fenced && !b.Stopping && f.fetched &&
-		(f.brokerEpoch == AnyEpoch || f.brokerEpoch == b.Epoch || p.o.Mistakes.Has(IgnoresBrokerEpoch))
+		(f.brokerEpoch == AnyEpoch || f.brokerEpoch == b.Epoch)
 }
 
 // expand proposes a follower for the ISR. It needs everything that is committed: what is below the high watermark, and, because a
@@ -55,9 +55,9 @@ func (p *Partition) expand(f *follower, e *Effects) {
 	switch {
 	case p.sent != nil || f.inSync || !p.eligible(f):
 		return
-	case f.end < p.log.HighWatermark() && !p.o.Mistakes.Has(JoinsBelowWatermark):
+	case f.end < p.log.HighWatermark():
 		return
-	case f.end < p.epochStart() && !p.o.Mistakes.Has(JoinsBelowEpoch):
+	case f.end < p.epochStart():
 		return
 	}
 	e.Note = fmt.Sprintf("broker %d has caught up at offset %d: it joins the in-sync replicas %v", f.id, f.end, p.reg.ISR)
@@ -93,7 +93,7 @@ func (p *Partition) propose(isr []int32, joins int32, e *Effects) {
 		m := Member{ID: id, BrokerEpoch: AnyEpoch}
 		if f := p.follower(id); id == p.o.ID {
 			m.BrokerEpoch = p.o.BrokerEpoch()
-		} else if f != nil && f.fetched && !p.o.Mistakes.Has(IgnoresBrokerEpoch) {
+		} else if f != nil && f.fetched {
 			m.BrokerEpoch = f.brokerEpoch
 		}
 		a.ISR = append(a.ISR, m)
@@ -105,9 +105,6 @@ func (p *Partition) propose(isr []int32, joins int32, e *Effects) {
 func (p *Partition) Altered(now time.Time, id uint64, a AlterAnswer) (e Effects) {
 	if p.role != Leader || p.sent == nil || p.sent.ID != id {
 		return e
-	}
-	if a.Code != errcode.None && p.o.Mistakes.Has(GivesUpProposal) {
-		p.sent = nil
 	}
 	switch a.Code {
 	case errcode.None:

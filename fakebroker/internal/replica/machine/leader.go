@@ -125,7 +125,7 @@ func (p *Partition) commitAll(now time.Time, e *Effects) {
 // commit moves the high watermark to what all replicas have that count: the ISR, the one that is about to join it, and those
 // that have caught up and could join. If the watermark did not wait for these, they might never reach it.
 func (p *Partition) commit(now time.Time, end int64, e *Effects) {
-	if len(p.reg.ISR) < p.minimum() && !p.o.Mistakes.Has(CommitsBelowMinimum) {
+	if len(p.reg.ISR) < p.minimum() {
 		return
 	}
 	high := end
@@ -135,7 +135,7 @@ func (p *Partition) commit(now time.Time, end int64, e *Effects) {
 			high = f.end
 		}
 	}
-	if high > p.log.HighWatermark() || p.o.Mistakes.Has(LowersWatermark) && high > 0 {
+	if high > p.log.HighWatermark() {
 		e.Watermark = high
 	}
 }
@@ -143,14 +143,8 @@ func (p *Partition) commit(now time.Time, end int64, e *Effects) {
 func (p *Partition) counts(f *follower, now time.Time, end int64) bool {
 	sent := p.sent
 	switch {
-	case p.o.Mistakes.Has(CommitsAlone):
-		return false
-	case sent != nil && p.o.Mistakes.Has(ShrinksAtOnce) && !sent.has(f.id):
-		return false
 	case f.inSync:
 		return true
-	case p.o.Mistakes.Has(IgnoresJoining):
-		return false
 	case sent != nil && sent.joins == f.id:
 		return true
 	}
@@ -195,10 +189,10 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) 
 		return a, e
 	}
 	end := p.log.LogEndOffset()
-	if a.Code, a.Diverging = p.compare(q, end); a.Code != errcode.None || a.Diverging.Epoch >= 0 && !p.o.Mistakes.Has(CountsDiverging) {
+	if a.Code, a.Diverging = p.compare(q, end); a.Code != errcode.None || a.Diverging.Epoch >= 0 {
 		return a, e
 	}
-	if b := p.o.Broker(q.Replica); b.Known && !b.Fenced && q.BrokerEpoch != AnyEpoch && b.Epoch > q.BrokerEpoch && !p.o.Mistakes.Has(IgnoresBrokerEpoch) {
+	if b := p.o.Broker(q.Replica); b.Known && !b.Fenced && q.BrokerEpoch != AnyEpoch && b.Epoch > q.BrokerEpoch {
 		a.Code = errcode.NotLeaderOrFollower // sent before that broker started again, perhaps with less in its log
 		return a, e
 	}
@@ -221,7 +215,7 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) 
 // compare holds the end of a follower's log against this one.
 func (p *Partition) compare(q *Fetch, end int64) (errcode.Code, storage.EpochEnd) {
 	none := storage.EpochEnd{Epoch: -1, EndOffset: -1}
-	if q.LastEpoch >= 0 && !p.o.Mistakes.Has(IgnoresDivergence) {
+	if q.LastEpoch >= 0 {
 		mine := p.log.EndOffsetForEpoch(q.LastEpoch)
 		if mine.Epoch < 0 || q.Offset < p.log.LogStartOffset() {
 			return errcode.OffsetOutOfRange, none

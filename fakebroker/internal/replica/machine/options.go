@@ -32,8 +32,6 @@ type Options struct {
 	// Throttled tells whether this broker may not fetch a partition at present: follower.replication.throttled.replicas names
 	// it, and follower.replication.throttled.rate is exceeded. nil: nothing is throttled.
 	Throttled func(k Key) bool
-
-	Mistakes Mistakes // made on purpose, by tests
 }
 
 // FirstBackoff is that of brokers. Apache Kafka's wait for all of replica.fetch.backoff.ms. But the first errors mean as a rule that a

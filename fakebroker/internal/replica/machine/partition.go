@@ -67,7 +67,7 @@ func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 	if r.PartitionEpoch < old.PartitionEpoch {
 		return e
 	}
-	if r.PartitionEpoch > old.PartitionEpoch || p.o.Mistakes.Has(ForgetsProposal) {
+	if r.PartitionEpoch > old.PartitionEpoch {
 		p.sent = nil // applied, or refused: this says which
 	}
 	p.reg = r
@@ -78,7 +78,7 @@ func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 		return e
 	}
 	// Epochs that this broker has not heard of had another leader, and followers that agreed with it.
-	led := was == Leader && (r.LeaderEpoch <= old.LeaderEpoch+1 || p.o.Mistakes.Has(KeepsOldEnds))
+	led := was == Leader && r.LeaderEpoch <= old.LeaderEpoch+1
 	if p.role = Leader; !led {
 		p.since = r.LeaderEpoch
 	}
@@ -112,7 +112,7 @@ func (p *Partition) minimum() int { return min(p.minISR, len(p.reg.Replicas)) }
 // checkEpoch compares the leader epoch that a request names with the known one; -1 names none.
 func (p *Partition) checkEpoch(claimed int32) errcode.Code {
 	switch {
-	case claimed < 0 || claimed == p.reg.LeaderEpoch || p.o.Mistakes.Has(AcceptsAnyEpoch):
+	case claimed < 0 || claimed == p.reg.LeaderEpoch:
 		return errcode.None
 	case claimed < p.reg.LeaderEpoch:
 		return errcode.FencedLeaderEpoch
@@ -137,7 +137,7 @@ func (p *Partition) Acknowledged(epoch int32, end int64) (bool, errcode.Code) {
 	switch {
 	case p.role != Leader || epoch < p.since:
 		return true, errcode.NotLeaderOrFollower
-	case p.log.HighWatermark() < end && !p.o.Mistakes.Has(AcknowledgesAtOnce):
+	case p.log.HighWatermark() < end:
 		return false, errcode.None
 	case len(p.reg.ISR) < p.minimum() && !p.joining():
 		return true, errcode.NotEnoughReplicasAfterAppend

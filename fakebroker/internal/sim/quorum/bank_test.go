@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/ledger"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 )
 
-var bank = flag.Bool("bank", false, "have TestMistakesAreFound look for the first seeds that find each mistake, 500 at most")
+var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first seeds that find each mistake, 500 at most")
 
 // mistaken is a mistake, which promise it breaks, and a seed that shows it.
 type mistaken struct {
@@ -22,47 +22,62 @@ type mistaken struct {
 	seed    uint64
 }
 
-func replica(b machine.Mistake, p ledger.Promise, seed uint64) mistaken {
-	return mistaken{b.String(), func(w *world) { w.mistakes = w.mistakes.With(b) }, p, seed}
+// planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
+func planted(name string, p ledger.Promise, seed uint64) mistaken {
+	return mistaken{name, nil, p, seed}
+}
+
+// run runs one seed with the bug. blind is an invariant that is not checked, or 0.
+func (m mistaken) run(t *testing.T, seed uint64, blind ledger.Promise) outcome {
+	if m.make == nil {
+		defer mutants.Enable(t, m.name)()
+	}
+	return scenario(seed, func(w *world) {
+		if m.make != nil {
+			m.make(w)
+		}
+		w.blind = blind
+	}, nil)
 }
 
 var mistakes = []mistaken{
-	replica(machine.VotesTwice, 2, 33),
-	replica(machine.VotesForShorterLog, 5, 0),
-	replica(machine.VotesInMemory, 2, 230),
-	replica(machine.PreVoteIsVote, 10, 0),
-	replica(machine.CampaignsInOldEpoch, 1, 2),
-	replica(machine.LeadsOnAfterRestart, 1, 2),
-	replica(machine.MinorityCommits, 6, 0),
-	replica(machine.CommitsOldEpoch, 6, 1),
-	replica(machine.CountsObservers, 6, 0),
-	replica(machine.CountsUnwritten, 6, 35),
-	replica(machine.BelievesWatermark, 6, 0),
-	replica(machine.IgnoresDivergence, 3, 5),
-	replica(machine.IgnoresDivergence, 4, 3),
-	replica(machine.CutsTooLittle, 3, 1),
-	replica(machine.FetchesUnflushed, 6, 0),
-	replica(machine.KeepsVotersOnCut, 7, 3),
-	replica(machine.ChangesBeforeCommit, 7, 109),
-	replica(machine.ChangesTwoAtOnce, 7, 0),
+	planted("raft: votes twice", 2, 33),
+	planted("raft: votes for a shorter log", 5, 0),
+	planted("raft: votes in memory", 2, 230),
+	planted("raft: takes a pre-vote for a vote", 10, 0),
+	planted("raft: campaigns in an old epoch", 1, 2),
+	planted("raft: leads on after a restart", 1, 2),
+	planted("raft: a minority commits", 6, 0),
+	planted("raft: commits an old epoch", 6, 1),
+	planted("raft: counts observers", 6, 0),
+	planted("raft: counts what is not written", 6, 35),
+	planted("raft: believes the watermark", 6, 0),
+	planted("raft: ignores divergence", 3, 5),
+	planted("raft: ignores divergence", 4, 3),
+	planted("raft: cuts too little", 3, 1),
+	planted("raft: fetches unflushed", 6, 0),
+	planted("raft: keeps voters on a cut", 7, 3),
+	planted("raft: changes voters before a commit", 7, 109),
+	planted("raft: changes voters two at once", 7, 0),
 	{"messages leave before the disk is written", func(w *world) { w.late = true }, live, 8},
 	{"the state machine reads what is not committed", func(w *world) { w.eager = true }, 9, 1},
 	{"a checkpoint holds what is not committed", func(w *world) { w.hasty = true }, 8, 3},
 }
 
-// TestMistakesAreFound holds every check to what it is there for.
-func TestMistakesAreFound(t *testing.T) {
+// TestMutantsAreFound holds every check to what it is there for.
+func TestMutantsAreFound(t *testing.T) {
+	mutants.SkipWithoutOverlay(t)
 	for _, m := range mistakes {
 		t.Run(m.name, func(t *testing.T) {
 			if !*bank {
-				out := scenario(m.seed, m.make, nil)
+				out := m.run(t, m.seed, 0)
 				require.NotNil(t, out.broken, "seed %d does not find it any more: -bank looks for others", m.seed)
 				require.Equal(t, name(m.promise), name(out.broken.promise), out.broken.text)
 				return
 			}
 			found := 0
 			for seed := range uint64(500) {
-				if out := scenario(seed, m.make, nil); out.broken != nil {
+				if out := m.run(t, seed, 0); out.broken != nil {
 					t.Logf("seed %3d: %s: %s", seed, name(out.broken.promise), out.broken.text)
 					if found++; found == 4 {
 						return
@@ -74,14 +89,15 @@ func TestMistakesAreFound(t *testing.T) {
 	}
 }
 
-// TestABlindCheckIsNoticed: each promise is the one that some mistake breaks first. If its check accepted everything,
-// TestMistakesAreFound would fail.
-func TestABlindCheckIsNoticed(t *testing.T) {
+// TestMutantsNeedEveryCheck: each promise is the one that some mistake breaks first. If its check accepted everything,
+// TestMutantsAreFound would fail.
+func TestMutantsNeedEveryCheck(t *testing.T) {
+	mutants.SkipWithoutOverlay(t)
 	for p := ledger.Promise(1); p <= 10; p++ {
 		noticed := false
 		for _, m := range mistakes {
 			if m.promise == p {
-				out := scenario(m.seed, func(w *world) { m.make(w); w.blind = p }, nil)
+				out := m.run(t, m.seed, p)
 				noticed = noticed || out.broken == nil || out.broken.promise != p
 			}
 		}

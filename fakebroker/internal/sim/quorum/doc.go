@@ -1,10 +1,10 @@
 // Package quorum runs quorums of package raft's machine against each other, under everything that can go wrong. All of it is test
 // files.
 //
-//	go test -tags explore ./fakebroker/internal/sim/quorum                                  stories, every mistake once, and 40 seeds
+//	go test -tags explore ./fakebroker/internal/sim/quorum                                  stories and 40 seeds
 //	go test -tags explore ./fakebroker/internal/sim/quorum -run Quorum$ -seeds 3000         that many seeds, some minutes
 //	go test -tags explore ./fakebroker/internal/sim/quorum -run Quorum$ -seed 17 -v         one again, with what happens in it
-//	go test -tags explore ./fakebroker/internal/sim/quorum -run Mistakes -bank -v           which of 500 seeds find each mistake
+//	go test -tags explore ./fakebroker/internal/sim/quorum -overlay FILE -run Mutants -v  each mutant; see package mutants. -bank: 500 seeds
 //
 // A seed has one to five voters, static or in the log, and up to two observers; somebody writes all the time. For forty seconds
 // some of these happen: packets are lost, late, doubled and overtake each other; nodes are cut off, in one direction or both;

@@ -85,7 +85,7 @@ func (n *node) start() {
 	if w.calm {
 		o.Rand = n.patience
 	}
-	o.FetchMaxBytes, o.SnapshotMaxBytes, o.Mistakes, o.AutoJoin = 600, 200, w.mistakes, w.grows
+	o.FetchMaxBytes, o.SnapshotMaxBytes, o.AutoJoin = 600, 200, w.grows
 	if w.dynamic {
 		for _, other := range w.nodes {
 			o.Bootstrap = append(o.Bootstrap, other.voter().Endpoints...)

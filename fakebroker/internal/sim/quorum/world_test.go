@@ -23,14 +23,13 @@ type world struct {
 	// Streams of chance, one for each purpose, so that a new draw of one does not shift the others.
 	net, disk, work, fault, roles *rand.Rand
 
-	menu     menu
-	faulty   bool
-	calm     bool // stories: every packet takes a millisecond, and patience is what the story says
-	nodes    []*node
-	cuts     map[[2]int32]bool // from, to: nothing arrives
-	book     *ledger.Ledger
-	blind    ledger.Promise // that nobody checks
-	mistakes machine.Mistakes
+	menu   menu
+	faulty bool
+	calm   bool // stories: every packet takes a millisecond, and patience is what the story says
+	nodes  []*node
+	cuts   map[[2]int32]bool // from, to: nothing arrives
+	book   *ledger.Ledger
+	blind  ledger.Promise // that nobody checks
 	// Mistakes of a driver:
 	late    bool // messages leave before the disk has what they promise
 	eager   bool // the state machine reads what is not committed

@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/ledger"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 )
 
-var bank = flag.Bool("bank", false, "have TestMistakesAreFound look for the first seeds that find each mistake, 500 at most")
+var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first seeds that find each mistake, 500 at most")
 
 // mistaken is a mistake, which promise it breaks, and a seed that shows it.
 type mistaken struct {
@@ -23,28 +23,42 @@ type mistaken struct {
 	seed    uint64
 }
 
-func replicas(b machine.Mistake, p ledger.Promise, seed uint64) mistaken {
-	return mistaken{b.String(), func(w *world) { w.mistakes = w.mistakes.With(b) }, p, seed}
+// planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
+func planted(name string, p ledger.Promise, seed uint64) mistaken {
+	return mistaken{name, nil, p, seed}
+}
+
+// run runs one seed with the bug. blind is an invariant that is not checked, or 0.
+func (m mistaken) run(t *testing.T, seed uint64, blind ledger.Promise) outcome {
+	if m.make == nil {
+		defer mutants.Enable(t, m.name)()
+	}
+	return scenario(seed, func(w *world) {
+		if m.make != nil {
+			m.make(w)
+		}
+		w.blind = blind
+	}, nil)
 }
 
 var mistakes = []mistaken{
-	replicas(machine.CommitsAlone, 3, 0),
-	replicas(machine.CommitsBelowMinimum, 7, 0),
-	replicas(machine.IgnoresJoining, 3, 35),
-	replicas(machine.ShrinksAtOnce, 3, 4),
-	replicas(machine.LowersWatermark, 1, 11),
-	replicas(machine.JoinsBelowWatermark, 3, 0),
-	replicas(machine.JoinsBelowEpoch, 3, 0),
-	replicas(machine.GivesUpProposal, 3, 38),
-	replicas(machine.ForgetsProposal, 3, 100),
-	replicas(machine.IgnoresDivergence, 8, 2),
-	replicas(machine.CountsDiverging, 3, 2),
-	replicas(machine.AcknowledgesAtOnce, 2, 0),
-	replicas(machine.CutsAtWatermark, 3, 0),
-	replicas(machine.CutsTooLittle, 8, 5),
-	replicas(machine.CutsNothing, 8, 2),
-	replicas(machine.RaisesBeforeCut, 6, 3),
-	replicas(machine.TakesOldAnswers, live, 24),
+	planted("replica: commits alone", 3, 0),
+	planted("replica: commits below the minimum", 7, 0),
+	planted("replica: ignores who joins the ISR", 3, 35),
+	planted("replica: shrinks the ISR at once", 3, 4),
+	planted("replica: lowers the watermark", 1, 11),
+	planted("replica: joins below the watermark", 3, 0),
+	planted("replica: joins below the epoch's start", 3, 0),
+	planted("replica: gives up a proposal", 3, 38),
+	planted("replica: forgets a proposal", 3, 100),
+	planted("replica: ignores divergence", 8, 2),
+	planted("replica: counts who diverges", 3, 2),
+	planted("replica: acknowledges at once", 2, 0),
+	planted("replica: cuts at the watermark", 3, 0),
+	planted("replica: cuts too little", 8, 5),
+	planted("replica: cuts nothing", 8, 2),
+	planted("replica: raises the watermark before a cut", 6, 3),
+	planted("replica: takes old answers", live, 24),
 	{"a controller deposes a leader that leads on", func(w *world) { w.deposes = true }, 4, 0},
 	{"a controller applies what is based on an old state", func(w *world) { w.gullible = true }, 5, 0},
 	{"a broker leads before it knows its registration", func(w *world) { w.hasty = true }, 5, 5},
@@ -52,19 +66,20 @@ var mistakes = []mistaken{
 	{"consumers read up to the log end", func(w *world) { w.open = true }, 10, 0},
 }
 
-// TestMistakesAreFound holds every check to what it is there for.
-func TestMistakesAreFound(t *testing.T) {
+// TestMutantsAreFound holds every check to what it is there for.
+func TestMutantsAreFound(t *testing.T) {
+	mutants.SkipWithoutOverlay(t)
 	for _, m := range mistakes {
 		t.Run(m.name, func(t *testing.T) {
 			if !*bank {
-				out := scenario(m.seed, m.make, nil)
+				out := m.run(t, m.seed, 0)
 				require.NotNil(t, out.broken, "seed %d does not find it any more: -bank looks for others", m.seed)
 				require.Equal(t, name(m.promise), name(out.broken.promise), out.broken.text)
 				return
 			}
 			found := 0
 			for seed := range uint64(500) {
-				if out := scenario(seed, m.make, nil); out.broken != nil {
+				if out := m.run(t, seed, 0); out.broken != nil {
 					t.Logf("seed %3d: %s: %s", seed, name(out.broken.promise), out.broken.text)
 					if found++; found == 4 {
 						return
@@ -76,10 +91,16 @@ func TestMistakesAreFound(t *testing.T) {
 	}
 }
 
-// TestStoriesFindMistakes: random seeds hardly ever find these, so there is a story of each.
-func TestStoriesFindMistakes(t *testing.T) {
-	for file, m := range map[string]machine.Mistake{"missed_epoch": machine.KeepsOldEnds, "late_fetch": machine.AcceptsAnyEpoch, "last_life": machine.IgnoresBrokerEpoch} {
-		t.Run(m.String(), func(t *testing.T) {
+// TestScriptsFindMutants: random seeds hardly ever find these, so there is a story of each.
+func TestScriptsFindMutants(t *testing.T) {
+	mutants.SkipWithoutOverlay(t)
+	for file, name := range map[string]string{
+		"missed_epoch": "replica: keeps old ends",
+		"late_fetch":   "replica: accepts any epoch",
+		"last_life":    "replica: ignores broker epochs",
+	} {
+		t.Run(name, func(t *testing.T) {
+			defer mutants.Enable(t, name)()
 			story, err := os.ReadFile("testdata/" + file + ".txt")
 			require.NoError(t, err)
 			defer func() {
@@ -87,19 +108,20 @@ func TestStoriesFindMistakes(t *testing.T) {
 				require.True(t, ok, "the story ends as without the mistake")
 				require.Equal(t, ledger.Promise(3), b.promise, b.text)
 			}()
-			play(t, string(story), func(w *world) { w.mistakes = w.mistakes.With(m) })
+			play(t, string(story), func(*world) {})
 		})
 	}
 }
 
-// TestABlindCheckIsNoticed: each promise is the one that some mistake breaks first. If its check accepted everything,
-// TestMistakesAreFound would fail.
-func TestABlindCheckIsNoticed(t *testing.T) {
+// TestMutantsNeedEveryCheck: each promise is the one that some mistake breaks first. If its check accepted everything,
+// TestMutantsAreFound would fail.
+func TestMutantsNeedEveryCheck(t *testing.T) {
+	mutants.SkipWithoutOverlay(t)
 	for p := ledger.Promise(1); p <= 10; p++ {
 		noticed := false
 		for _, m := range mistakes {
 			if m.promise == p {
-				out := scenario(m.seed, func(w *world) { m.make(w); w.blind = p }, nil)
+				out := m.run(t, m.seed, p)
 				noticed = noticed || out.broken == nil || out.broken.promise != p
 			}
 		}

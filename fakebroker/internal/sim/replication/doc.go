@@ -1,10 +1,10 @@
 // Package replication runs brokers that copy partitions from each other, by package replica's machines, under everything that can
 // go wrong. All of it is test files.
 //
-//	go test -tags explore ./fakebroker/internal/sim/replication                                    stories, every mistake once, and 100 seeds
+//	go test -tags explore ./fakebroker/internal/sim/replication                                    stories and 100 seeds
 //	go test -tags explore ./fakebroker/internal/sim/replication -run Replication$ -seeds 5000      that many seeds, a minute or two
 //	go test -tags explore ./fakebroker/internal/sim/replication -run Replication$ -seed 17 -v      one again, with what happens in it
-//	go test -tags explore ./fakebroker/internal/sim/replication -run Mistakes -bank -v             which of 500 seeds find each mistake
+//	go test -tags explore ./fakebroker/internal/sim/replication -overlay FILE -run Mutants -v  each mutant; see package mutants. -bank: 500 seeds
 //
 // A seed has two to five brokers, one to three partitions with one to four replicas, and a controller that decides by KRaft's
 // rules, with eligible leader replicas or without. Clients write with acks=all to whoever takes itself for the leader, and read

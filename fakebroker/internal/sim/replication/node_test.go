@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -100,7 +101,7 @@ func (n *node) start() {
 	n.life++
 	n.brokers, n.copiers, n.sessions, n.waits = make([]machine.Broker, len(w.ctl.brokers)), nil, map[int32]*fetchSession{}, nil
 	o := machine.DefaultOptions()
-	o.ID, o.Mistakes = n.id, w.mistakes
+	o.ID = n.id
 	o.BrokerEpoch = func() int64 { return n.epoch }
 	o.Broker = func(id int32) machine.Broker { return n.brokers[id] }
 	o.Throttled = func(machine.Key) bool { return w.faulty && w.menu.throttle && clockwork.Chance(w.disk, 3) }
@@ -231,7 +232,7 @@ func (r *replica) carryOut(e machine.Effects) {
 	}
 	if e.Watermark != 0 {
 		high := min(e.Watermark, r.log.end)
-		if high > r.log.high || w.mistakes.Has(machine.LowersWatermark) {
+		if high > r.log.high || mutants.Enabled("replica: lowers the watermark") {
 			w.Mix([]byte{byte(high)})
 			r.log.high = high
 			w.book.Moved(r.key, n.id, r.m, high, w.minISR)

@@ -32,9 +32,8 @@ type world struct {
 	unclean bool // unclean.leader.election.enable
 	quick   bool // a broker may register while the session of its last life is not over
 
-	book     *ledger.Ledger
-	blind    ledger.Promise // that nobody checks
-	mistakes machine.Mistakes
+	book  *ledger.Ledger
+	blind ledger.Promise // that nobody checks
 	// Mistakes of others:
 	deposes   bool // the controller takes a leader out of the ISR and leaves it the leader
 	gullible  bool // it applies a change that is based on an old state

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
@@ -40,7 +39,6 @@ var scopeConfig = func() *config.Layers {
 // coord is the coordinator's machine, with what it had to do until now.
 type coord struct {
 	level int16
-	bugs  bug.Set
 	done  []coordOp
 	m     *transaction.Machine
 	epoch int32 // of its election
@@ -65,7 +63,7 @@ type coordOutcome struct {
 
 // with does one more thing to the coordinator, which does not change.
 func (c *coord) with(now time.Time, body any) (*coord, coordOutcome) {
-	next := &coord{level: c.level, bugs: c.bugs}
+	next := &coord{level: c.level}
 	for _, op := range c.done {
 		next.do(op)
 	}
@@ -80,7 +78,7 @@ func (c *coord) do(op coordOp) (got coordOutcome) {
 	switch body := op.body.(type) {
 	case nil:
 		c.epoch++
-		c.m = transaction.New(transaction.Options{Environment: transaction.Environment{Level: c.level, Config: scopeConfig}, CoordinatorEpoch: c.epoch, Incarnation: int64(c.epoch), Bugs: c.bugs,
+		c.m = transaction.New(transaction.Options{Environment: transaction.Environment{Level: c.level, Config: scopeConfig}, CoordinatorEpoch: c.epoch, Incarnation: int64(c.epoch),
 			SendMarkers: func(m transaction.Markers) { c.got.markers = append(c.got.markers, m) },
 			AskProducerID: func(_ string, n transaction.NeedsProducerID) {
 				c.nPID++
@@ -184,7 +182,6 @@ func (c *coord) view(now time.Time) *transaction.View {
 // part is a partition: its log, with what was done to it.
 type part struct {
 	index int32
-	bugs  bug.Set
 	done  []func(*part)
 	l     *storage.Log
 	log   []entryOf // what is in the log, control batches too
@@ -203,15 +200,15 @@ type entryOf struct {
 // label says whose record it is: transaction n of an actor, the client's own number for it.
 type label struct{ actor, txn, index int8 }
 
-func newPart(index int32, bugs bug.Set) *part {
-	p := &part{index: index, bugs: bugs}
+func newPart(index int32) *part {
+	p := &part{index: index}
 	p.open()
 	return p
 }
 
 func (p *part) open() {
 	l, err := storage.OpenLog(storage.LogOptions{FS: vfs.NewMem(), Dir: "d/out-0", Partition: storage.TopicPartition{Topic: "out", Partition: p.index},
-		Config: storage.DefaultLogConfig(), Bugs: p.bugs}, epoch)
+		Config: storage.DefaultLogConfig()}, epoch)
 	if err != nil {
 		panic(err)
 	}
@@ -220,7 +217,7 @@ func (p *part) open() {
 
 // with does one more thing to a partition, which does not change.
 func (p *part) with(f func(*part)) *part {
-	next := &part{index: p.index, bugs: p.bugs, done: append(slices.Clip(p.done), f)}
+	next := &part{index: p.index, done: append(slices.Clip(p.done), f)}
 	next.open()
 	for _, op := range next.done {
 		op(next)

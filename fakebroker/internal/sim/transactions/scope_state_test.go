@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -28,7 +27,6 @@ type scope struct {
 	markers  int8   // markers that are written twice, the first time without anybody knowing
 	first    int16  // epoch that the producer starts with
 	noEnds   bool   // EndTxn is never late
-	bugs     bug.Set
 }
 
 // state is one state of a scope. It is never changed: after makes another one.
@@ -79,8 +77,8 @@ func (s *step) String() string {
 }
 
 func begin(s *scope) *state {
-	st := &state{s: s, now: epoch, left: *s, actors: make([]actor, len(s.txns)), parts: [2]*part{newPart(0, s.bugs), newPart(1, s.bugs)}}
-	c := &coord{level: s.level, bugs: s.bugs}
+	st := &state{s: s, now: epoch, left: *s, actors: make([]actor, len(s.txns)), parts: [2]*part{newPart(0), newPart(1)}}
+	c := &coord{level: s.level}
 	c.do(coordOp{st.now, nil})
 	if s.first > 0 {
 		c.startAt(s.first, st.now)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/bug"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 )
 
 var wide = flag.Bool("wide", false, "TestTransactionsInAllCourses searches the wide scopes too, which takes minutes")
@@ -120,24 +120,28 @@ func TestOldTransactionsAreEndedByALateEnd(t *testing.T) {
 	t.Logf("after %d states: %v\n%s", out.states, out.err, out.story)
 }
 
-// mistakes are those of package bug that scopes find; the others need offsets, several segments or a crash to show.
-var mistakes = map[string][]bug.Bug{
-	"late requests": {bug.StableOffsetTooFar, bug.StableOffsetIgnored, bug.AbortedListEmpty, bug.AbortedListCutShort, bug.AbortedListFirstTooHigh,
-		bug.MarkerAsData, bug.DuplicateAppended, bug.OldEpochAccepted, bug.InitLeavesOpen, bug.EndWithoutBump, bug.EndEpochUnchecked,
-		bug.TimeoutWithoutBump, bug.CommitAfterAbort},
-	"lost answers and an election":            {bug.PartitionsNotPersisted, bug.AbortOnLoad, bug.PrepareForgottenOnLoad},
-	"two instances":                           {bug.InitWithoutBump},
-	"version 1: lost answers and an election": {bug.PrepareNotPersisted},
+// mutantsByScope lists the mutants that each scope finds. The others need offsets, several segments or a crash to show.
+var mutantsByScope = map[string][]string{
+	"late requests": {"stable offset too far", "stable offset ignored", "aborted list empty", "aborted list cut short",
+		"aborted list first too high", "marker as data", "duplicate appended", "old epoch accepted",
+		"init leaves transaction open", "end without bump", "end epoch unchecked", "timeout without bump",
+		"commit after abort"},
+	"lost answers and an election": {"partitions not persisted", "abort on load", "prepare forgotten on load"},
+
+	"two instances": {"init without bump"},
+	"version 1: lost answers and an election": {"prepare not persisted"},
 }
 
-// TestScopesFindMistakes has the broker make one mistake after the other.
-func TestScopesFindMistakes(t *testing.T) {
+func TestScopesFindMutants(t *testing.T) {
+	mutants.SkipWithoutOverlay(t)
 	for _, s := range scopes {
-		for _, b := range mistakes[s.name] {
-			s.bugs = bug.Of(b)
-			out := search(&s, 0)
-			require.Error(t, out.err, "%s in scope %q", b, s.name)
-			t.Logf("%s: after %d states %v", b, out.states, out.err)
+		for _, name := range mutantsByScope[s.name] {
+			t.Run(name, func(t *testing.T) {
+				defer mutants.Enable(t, name)()
+				out := search(&s, 0)
+				require.Error(t, out.err, "in scope %q", s.name)
+				t.Logf("after %d states: %v", out.states, out.err)
+			})
 		}
 	}
 }
