@@ -17,7 +17,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
@@ -192,7 +192,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 			giveUp(why) // a start would wait for metadata that never comes
 		}
 	}
-	var watch door.Watchers
+	var watch hooks.Watchers
 	if s.lab.Watch != nil {
 		watch = s.lab.Watch(b.id)
 	}

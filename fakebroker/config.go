@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
@@ -67,7 +67,7 @@ type Settings struct {
 	Features map[string]int16
 
 	from   *Snapshot // nil: a new cluster, or what Dir has
-	lab    door.Lab
+	lab    hooks.Lab
 	member *member // nil unless Join has started it
 
 	profileName string
@@ -76,7 +76,7 @@ type Settings struct {
 	controller *Listener // of the property listeners; nil if that has none
 }
 
-func init() { door.Of = func(settings any) *door.Lab { return &settings.(*Settings).lab } }
+func init() { hooks.Of = func(settings any) *hooks.Lab { return &settings.(*Settings).lab } }
 
 // TopicSpec is a topic to create.
 type TopicSpec struct {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -189,7 +189,7 @@ func TestCloseComesAfterWhatIsAtWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gate := make(chan struct{})
 		k := fakebroker.Start(t, func(s *fakebroker.Settings) {
-			door.Of(s).Disk = func(before vfs.FS) vfs.FS {
+			hooks.Of(s).Disk = func(before vfs.FS) vfs.FS {
 				if before == nil {
 					return vfs.NewMem()
 				}

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -110,7 +110,7 @@ func TestASlowDiskHoldsNothingUpForGood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewFault(vfs.NewMem())
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 2), func(s *fakebroker.Settings) {
-			door.Of(s).Disk = func(vfs.FS) vfs.FS { return disk }
+			hooks.Of(s).Disk = func(vfs.FS) vfs.FS { return disk }
 		})
 		disk.Set(func(vfs.Op) error { time.Sleep(3 * time.Second); return nil })
 		for round := range 4 {

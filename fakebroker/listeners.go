@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
@@ -91,11 +91,11 @@ func plan(s *Settings, b *broker) []*bound {
 	return all
 }
 
-// insideName and insidePort are those of the listener of door.Lab.Inside.
+// insideName and insidePort are those of the listener of hooks.Lab.Inside.
 const insideName, insidePort = "OTTLA_INSIDE", memoryPort - 3
 
 func init() {
-	door.InsideAddrs = func(cluster any) (all []string) {
+	hooks.InsideAddrs = func(cluster any) (all []string) {
 		for _, b := range cluster.(*Cluster).brokers {
 			all = append(all, b.addr(func(l *bound) bool { return l.name == insideName }))
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
@@ -30,7 +30,7 @@ func three(t testing.TB, opts ...fakebroker.Option) (nodes [3]*fakebroker.Cluste
 	for i := range nodes {
 		go func() { // ends with the start
 			k, err := fakebroker.New(append(slices.Clip(opts), fakebroker.ClusterID("AAECAwQFBgcICQoLDA0ODw"), fakebroker.NodeID(int32(i+1)), func(s *fakebroker.Settings) {
-				lab := door.Of(s)
+				lab := hooks.Of(s)
 				lab.Mesh, lab.Voters = mesh, "1@ottla-1:9093,2@ottla-2:9093,3@ottla-3:9093"
 			})...)
 			nodes[i] = k

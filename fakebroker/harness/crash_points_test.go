@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/txn"
@@ -138,7 +138,7 @@ func diskOf(pl *pipeline, seed uint64) fakebroker.Option {
 	chance := rand.New(rand.NewPCG(seed, 5))
 	return func(s *fakebroker.Settings) {
 		s.Properties["log.flush.interval.messages"] = "1"
-		door.Of(s).Disk = func(before vfs.FS) vfs.FS {
+		hooks.Of(s).Disk = func(before vfs.FS) vfs.FS {
 			switch {
 			case before == nil:
 				return vfs.NewCrash()

@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
@@ -44,7 +44,7 @@ func newReplicated(t testing.TB, opts ...fakebroker.Option) *replicated {
 		opts = append(opts, fakebroker.Config(name, "2"))
 	}
 	r.k = fakebroker.Start(t, append(opts, fakebroker.Brokers(3), func(s *fakebroker.Settings) {
-		door.Of(s).Disk = func(before vfs.FS) vfs.FS {
+		hooks.Of(s).Disk = func(before vfs.FS) vfs.FS {
 			if before == nil {
 				before = vfs.NewMem()
 				r.disks.Store(before, true)

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 )
 
 // A budget says how much a trial may lose. Brokers acknowledge records before they sync them, so promises depend on it.
@@ -73,7 +73,7 @@ func (c *several) settings(s *fakebroker.Settings) {
 		return
 	}
 	s.Brokers, s.PowerCuts = c.brokers, c.budget != processes
-	door.Of(s).Watch = c.watch
+	hooks.Of(s).Watch = c.watch
 	maps.Copy(s.Properties, map[string]string{"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "1000",
 		"replica.lag.time.max.ms": []string{"2000", "30000"}[c.tr.random("lag").IntN(2)], "replica.fetch.wait.max.ms": "1000",
 		"leader.imbalance.check.interval.seconds":         []string{"11", "300"}[c.tr.random("preferred").IntN(2)],

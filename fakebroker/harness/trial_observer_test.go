@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	raftledger "github.com/ottla-kafka/ottla/fakebroker/internal/raft/ledger"
 	raftmachine "github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
@@ -64,12 +64,12 @@ type watched struct {
 	reading chan struct{} // one slot: held while a log is read
 }
 
-func (o *observer) watch(broker int32) door.Watchers {
+func (o *observer) watch(broker int32) hooks.Watchers {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.starts++
 	w := &watched{o, broker, o.starts, make(chan struct{}, 1)}
-	return door.Watchers{Quorum: w, Replicas: w, Metadata: w.metadata}
+	return hooks.Watchers{Quorum: w, Replicas: w, Metadata: w.metadata}
 }
 
 // Started implements raft.Observer.

@@ -30,8 +30,8 @@ var floors = [][]string{
 		"errno", "profile", "hostguard"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
-	{"sharepartition"}, // it speaks of a record's state in the words of share
-	{"server", "door"}, // door hands observers to replica
+	{"sharepartition"},  // it speaks of a record's state in the words of share
+	{"server", "hooks"}, // hooks hands observers to replica
 	{"node"},
 	{"sim"},
 }

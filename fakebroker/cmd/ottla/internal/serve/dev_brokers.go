@@ -6,7 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 )
 
 // devBrokers are the brokers of 'ottla dev', as registry and console see them.
@@ -26,7 +26,7 @@ func (c *DevCmd) brokersOf(k *fakebroker.Cluster) devBrokers {
 	if c.amongOthers() {
 		return b
 	}
-	b.whole, b.connect = k, []client.Option{client.Seeds(door.InsideAddrs(k)...), client.Dialer(k.DialContext)}
+	b.whole, b.connect = k, []client.Option{client.Seeds(hooks.InsideAddrs(k)...), client.Dialer(k.DialContext)}
 	if !c.NoConsole { // it can stop all brokers, and start them again
 		b.watch = func(ctx context.Context) error { <-ctx.Done(); return nil }
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/door"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 )
 
@@ -156,7 +156,7 @@ func (c *Cmd) amongOthers() bool {
 func (c *Cmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
 	opts = append(opts, fakebroker.ClusterID(c.ClusterID))
 	if !c.amongOthers() {
-		return fakebroker.New(append(opts, func(s *fakebroker.Settings) { door.Of(s).Inside = c.dev != nil })...)
+		return fakebroker.New(append(opts, func(s *fakebroker.Settings) { hooks.Of(s).Inside = c.dev != nil })...)
 	}
 	switch { // the size of the cluster decides the numbers of replicas
 	case slices.Contains(c.given, "brokers"):
@@ -167,7 +167,7 @@ func (c *Cmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.
 	default:
 		opts = append(opts, fakebroker.Brokers(0)) // Apache Kafka's defaults
 	}
-	return fakebroker.Join(ctx, append(opts, func(s *fakebroker.Settings) { door.Of(s).NewCluster = c.NewCluster })...)
+	return fakebroker.Join(ctx, append(opts, func(s *fakebroker.Settings) { hooks.Of(s).NewCluster = c.NewCluster })...)
 }
 
 // addresses is the first part of the ready line. A node that is only a controller has no address for clients.

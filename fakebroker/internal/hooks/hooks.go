@@ -1,6 +1,6 @@
-// Package door leads to settings of fakebroker that only the tests and the command of this project use. So users do not read about them in
+// Package hooks leads to settings of fakebroker that only the tests and the command of this project use. So users do not read about them in
 // fakebroker.Settings.
-package door
+package hooks
 
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
