@@ -10,10 +10,10 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
-	raftledger "github.com/ottla-kafka/ottla/fakebroker/internal/raft/ledger"
+	raftinvariants "github.com/ottla-kafka/ottla/fakebroker/internal/raft/invariants"
 	raftmachine "github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
-	replicaledger "github.com/ottla-kafka/ottla/fakebroker/internal/replica/ledger"
+	replicainvariants "github.com/ottla-kafka/ottla/fakebroker/internal/replica/invariants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 )
@@ -23,8 +23,8 @@ import (
 // the history.
 type observer struct {
 	tr       *trial
-	quorum   *raftledger.Ledger
-	replicas *replicaledger.Ledger
+	quorum   *raftinvariants.Ledger
+	replicas *replicainvariants.Ledger
 
 	// lossy are topics that lose records on purpose, so no ledger watches them. Set before the brokers start.
 	lossy []string
@@ -44,8 +44,8 @@ type replicaAt struct {
 func newObserver(tr *trial, lossy bool) *observer {
 	var first sync.Once // one broken promise breaks many more
 	o := &observer{tr: tr, lossy: []string{scratch}, image: image.Empty(), logs: map[replicaAt]*replica.Partition{}, reached: map[string]bool{},
-		quorum:   raftledger.New(func(p raftledger.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) }),
-		replicas: replicaledger.New(func(p replicaledger.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) })}
+		quorum:   raftinvariants.New(func(p raftinvariants.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) }),
+		replicas: replicainvariants.New(func(p replicainvariants.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) })}
 	o.replicas.Unsafe = lossy
 	return o
 }

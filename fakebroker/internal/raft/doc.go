@@ -4,7 +4,7 @@
 // # Map
 //
 //   - machine/         what a replica decides: elections, commits, voters. Begin there: its doc.go draws the roles
-//   - ledger/          what a quorum promises (R1 to R10), and an onlooker who holds it to that
+//   - invariants/      what a quorum promises (R1 to R10), and an onlooker who holds it to that
 //   - quorum.go        Quorum: the seam towards the state machine above, the controller
 //   - node.go          Node: the machine with its disk, its timer and its transport
 //   - open.go          what a folder says; Format

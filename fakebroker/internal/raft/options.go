@@ -41,7 +41,7 @@ type Options struct {
 	// Changed is called after another node leads, more is committed, or the disk has failed. It must not block, and must not
 	// call the Node.
 	Changed func()
-	// Observer is told every step, for tests; see package ledger.
+	// Observer is told every step, for tests; see package invariants.
 	Observer Observer
 	// Patience replaces Apache Kafka's timeouts; only those fields count. Nil for the defaults.
 	Patience *machine.Options
@@ -50,7 +50,7 @@ type Options struct {
 	Logger *slog.Logger // nil: silent
 }
 
-// Observer is somebody who looks on. A ledger.Ledger is one.
+// Observer is somebody who looks on. A invariants.Ledger is one.
 type Observer interface {
 	Started(who machine.Replica, e *machine.Election, log *machine.History, read func(from int64) []byte)
 	Cutting(who machine.Replica, offset int64)

@@ -10,7 +10,7 @@
 // # Map
 //
 //   - machine/       what is decided. Begin there
-//   - ledger/        what replication promises (P1 to P10), and an observer that checks it
+//   - invariants/    what replication promises (P1 to P10), and an observer that checks it
 //   - partition.go   Partition: a machine with its log; who may write while the role changes
 //   - follow.go      what a follower does to its log, and when it warns
 //   - watch.go       fetch sessions that read a partition only after a change

@@ -29,7 +29,7 @@ type Options struct {
 	Observer Observer
 }
 
-// Observer sees what happens to the replicas of a broker. Tests hand it on to package ledger.
+// Observer sees what happens to the replicas of a broker. Tests hand it on to package invariants.
 type Observer interface {
 	// Wrote is called for a new Partition, and after each change of its log. It may read the log. copied is what a follower has appended.
 	Wrote(p *Partition, copied []byte)

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	limits "github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/ledger"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/invariants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -25,7 +25,7 @@ type drivers struct {
 
 func newDrivers(t *testing.T, properties map[string]string) *drivers {
 	c := &drivers{trio: &trio{t: t}}
-	c.book = ledger.New(func(p ledger.Promise, text string) { t.Errorf("%s: %s", p, text) })
+	c.book = invariants.New(func(p invariants.Promise, text string) { t.Errorf("%s: %s", p, text) })
 	for i := range c.drivers {
 		c.disks[i] = vfs.NewMem()
 	}

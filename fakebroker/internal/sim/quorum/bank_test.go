@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/ledger"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/invariants"
 )
 
 var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first seeds that find each mistake, 500 at most")
@@ -18,17 +18,17 @@ var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first
 type mistaken struct {
 	name    string
 	make    func(w *world)
-	promise ledger.Promise
+	promise invariants.Promise
 	seed    uint64
 }
 
 // planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
-func planted(name string, p ledger.Promise, seed uint64) mistaken {
+func planted(name string, p invariants.Promise, seed uint64) mistaken {
 	return mistaken{name, nil, p, seed}
 }
 
 // run runs one seed with the bug. blind is an invariant that is not checked, or 0.
-func (m mistaken) run(t *testing.T, seed uint64, blind ledger.Promise) outcome {
+func (m mistaken) run(t *testing.T, seed uint64, blind invariants.Promise) outcome {
 	if m.make == nil {
 		defer mutants.Enable(t, m.name)()
 	}
@@ -93,7 +93,7 @@ func TestMutantsAreFound(t *testing.T) {
 // TestMutantsAreFound would fail.
 func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	for p := ledger.Promise(1); p <= 10; p++ {
+	for p := invariants.Promise(1); p <= 10; p++ {
 		noticed := false
 		for _, m := range mistakes {
 			if m.promise == p {

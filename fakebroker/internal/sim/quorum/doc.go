@@ -12,7 +12,7 @@
 // clocks are wrong and go at different speeds; voters come and go and move; leaders leave office; checkpoints replace logs. Then
 // all that ends, and within half a minute everybody has everything. The same seed takes the same course, byte for byte.
 //
-// What holds is in package ledger: R1 to R10, after every step.
+// What holds is in package invariants: R1 to R10, after every step.
 //
 // # Map
 //

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/ledger"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/invariants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 )
 
@@ -145,7 +145,7 @@ func runSeeds(t *testing.T, sample uint64, prepare func(*world), wanted []string
 	}
 }
 
-func name(p ledger.Promise) string {
+func name(p invariants.Promise) string {
 	if p == live {
 		return "not live"
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/ledger"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/invariants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 	"github.com/ottla-kafka/ottla/wire"
@@ -28,8 +28,8 @@ type world struct {
 	calm   bool // stories: every packet takes a millisecond, and patience is what the story says
 	nodes  []*node
 	cuts   map[[2]int32]bool // from, to: nothing arrives
-	book   *ledger.Ledger
-	blind  ledger.Promise // that nobody checks
+	book   *invariants.Ledger
+	blind  invariants.Promise // that nobody checks
 	// Mistakes of a driver:
 	late    bool // messages leave before the disk has what they promise
 	eager   bool // the state machine reads what is not committed
@@ -45,7 +45,7 @@ func newWorld(seed uint64, log func(string, ...any)) *world {
 	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
 	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"),
 		roles: stream("roles"), cuts: map[[2]int32]bool{}, asked: map[uint64]func(answer){}}
-	w.book = ledger.New(func(p ledger.Promise, text string) {
+	w.book = invariants.New(func(p invariants.Promise, text string) {
 		if p != w.blind {
 			panic(broken{p, fmt.Sprintf("at %.3f s: %s", w.Now.Sub(clockwork.Epoch).Seconds(), text)})
 		}
@@ -55,12 +55,12 @@ func newWorld(seed uint64, log func(string, ...any)) *world {
 
 // broken ends a run: a promise was.
 type broken struct {
-	promise ledger.Promise
+	promise invariants.Promise
 	text    string
 }
 
 // live is the promise that is no line of the ledger: when faults end, the quorum works.
-const live ledger.Promise = 0
+const live invariants.Promise = 0
 
 func (w *world) fail(format string, args ...any) {
 	panic(broken{live, fmt.Sprintf("at %.3f s: ", w.Now.Sub(clockwork.Epoch).Seconds()) + fmt.Sprintf(format, args...)})

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/ledger"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/invariants"
 )
 
 var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first seeds that find each mistake, 500 at most")
@@ -19,17 +19,17 @@ var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first
 type mistaken struct {
 	name    string
 	make    func(w *world)
-	promise ledger.Promise
+	promise invariants.Promise
 	seed    uint64
 }
 
 // planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
-func planted(name string, p ledger.Promise, seed uint64) mistaken {
+func planted(name string, p invariants.Promise, seed uint64) mistaken {
 	return mistaken{name, nil, p, seed}
 }
 
 // run runs one seed with the bug. blind is an invariant that is not checked, or 0.
-func (m mistaken) run(t *testing.T, seed uint64, blind ledger.Promise) outcome {
+func (m mistaken) run(t *testing.T, seed uint64, blind invariants.Promise) outcome {
 	if m.make == nil {
 		defer mutants.Enable(t, m.name)()
 	}
@@ -106,7 +106,7 @@ func TestScriptsFindMutants(t *testing.T) {
 			defer func() {
 				b, ok := recover().(broken)
 				require.True(t, ok, "the story ends as without the mistake")
-				require.Equal(t, ledger.Promise(3), b.promise, b.text)
+				require.Equal(t, invariants.Promise(3), b.promise, b.text)
 			}()
 			play(t, string(story), func(*world) {})
 		})
@@ -117,7 +117,7 @@ func TestScriptsFindMutants(t *testing.T) {
 // TestMutantsAreFound would fail.
 func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	for p := ledger.Promise(1); p <= 10; p++ {
+	for p := invariants.Promise(1); p <= 10; p++ {
 		noticed := false
 		for _, m := range mistakes {
 			if m.promise == p {

@@ -14,7 +14,7 @@
 // move; records are deleted; replicas are throttled. Then all that ends, and within a minute every replica is in sync and has the
 // same bytes. The same seed takes the same course, byte for byte.
 //
-// What holds is in package ledger: P1 to P10, after every change. No leader serves records whose deletion was confirmed. Each seed has a budget for what may be lost. Processes may end
+// What holds is in package invariants: P1 to P10, after every change. No leader serves records whose deletion was confirmed. Each seed has a budget for what may be lost. Processes may end
 // anywhere: the page cache stays. Or power fails, at fewer than min.insync.replicas brokers at a time. Or it fails anywhere, and
 // elections may be unclean: then records get lost, and only the promises hold that need no majority.
 //

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/ledger"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/invariants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 )
 
@@ -135,7 +135,7 @@ func TestReplication(t *testing.T) {
 	}
 }
 
-func name(p ledger.Promise) string {
+func name(p invariants.Promise) string {
 	if p == live {
 		return "not live"
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // TestStories runs the stories in testdata: each line that starts with a letter is a command, the lines behind it are what came
-// of it, with the seconds since the beginning. OTTLA_UPDATE=1 go test writes them anew. All promises of package ledger hold
+// of it, with the seconds since the beginning. OTTLA_UPDATE=1 go test writes them anew. All promises of package invariants hold
 // throughout. There is one partition.
 //
 //	brokers N min N             a new cluster with a replica on each broker, and min.insync.replicas

@@ -1,4 +1,4 @@
-package ledger
+package invariants
 
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"

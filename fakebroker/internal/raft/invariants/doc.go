@@ -1,4 +1,4 @@
-// Package ledger holds a quorum to what it promises. It is an onlooker who sees every step of every replica, on the disks of all
+// Package invariants holds a quorum to what it promises. It is an onlooker who sees every step of every replica, on the disks of all
 // nodes at once, and says which promise is broken. Simulations ask it after each event; a test of a whole cluster can, too.
 //
 //	R1   an epoch has one leader, ever
@@ -12,4 +12,4 @@
 //	R8   a checkpoint holds nothing that is not committed, and no leader replaces its log by one
 //	R9   state machines that have read up to one offset have the same state
 //	R10  the question before an election (Pre-Vote) changes nothing on a disk but a lower epoch
-package ledger
+package invariants

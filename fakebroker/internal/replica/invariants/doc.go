@@ -1,4 +1,4 @@
-// Package ledger holds replication to what it promises. It is an observer that sees every change of every log, every decision of
+// Package invariants holds replication to what it promises. It is an observer that sees every change of every log, every decision of
 // the controller and every answer to a client, and says which promise is broken. Simulations call it after each event; a test of
 // a whole cluster can, too.
 //
@@ -17,4 +17,4 @@
 // Apache Kafka answers producers before anything is synced. So P2, P3, P6 and P10 hold only while few brokers lose what was not
 // synced: fewer than min.insync.replicas at a time, until each is in sync again. After unclean elections they do not hold,
 // either. Unsafe turns them off.
-package ledger
+package invariants

@@ -1,4 +1,4 @@
-package ledger
+package invariants
 
 import (
 	"hash/maphash"
