@@ -21,20 +21,20 @@ import (
 //	orders 1 98                                 3 57
 //	topic, partition, offset                    epoch, its start offset
 
-// ErrCorruptCheckpoint marks a checkpoint file that cannot be used.
-var ErrCorruptCheckpoint = errors.New("storage: corrupt checkpoint")
+// ErrCorrupt marks a checkpoint file that cannot be used.
+var ErrCorrupt = errors.New("storage: corrupt checkpoint")
 
-const checkpointVersion = 0
+const Version = 0
 
-// AppendOffsetCheckpoint appends offsets per partition in the file's form,
+// AppendOffsets appends offsets per partition in the file's form,
 // sorted by topic and partition.
-func AppendOffsetCheckpoint(dst []byte, offsets map[TopicPartition]int64) []byte {
+func AppendOffsets(dst []byte, offsets map[TopicPartition]int64) []byte {
 	partitions := make([]TopicPartition, 0, len(offsets))
 	for p := range offsets {
 		partitions = append(partitions, p)
 	}
 	slices.SortFunc(partitions, comparePartitions)
-	dst = fmt.Appendf(dst, "%d\n%d\n", checkpointVersion, len(partitions))
+	dst = fmt.Appendf(dst, "%d\n%d\n", Version, len(partitions))
 	for _, p := range partitions {
 		dst = fmt.Appendf(dst, "%s %d %d\n", p.Topic, p.Partition, offsets[p])
 	}
@@ -48,9 +48,9 @@ func comparePartitions(a, b TopicPartition) int {
 	return int(a.Partition) - int(b.Partition)
 }
 
-// ParseOffsetCheckpoint reads offsets per partition.
-func ParseOffsetCheckpoint(b []byte) (map[TopicPartition]int64, error) {
-	lines, err := checkpointLines(b, 3)
+// ParseOffsets reads offsets per partition.
+func ParseOffsets(b []byte) (map[TopicPartition]int64, error) {
+	lines, err := ParseLines(b, 3)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func ParseOffsetCheckpoint(b []byte) (map[TopicPartition]int64, error) {
 		partition, err1 := strconv.ParseInt(f[1], 10, 32)
 		offset, err2 := strconv.ParseInt(f[2], 10, 64)
 		if err1 != nil || err2 != nil || partition < 0 || offset < 0 {
-			return nil, fmt.Errorf("%w: %q is no topic, partition and offset", ErrCorruptCheckpoint, strings.Join(f, " "))
+			return nil, fmt.Errorf("%w: %q is no topic, partition and offset", ErrCorrupt, strings.Join(f, " "))
 		}
 		offsets[TopicPartition{Topic: f[0], Partition: int32(partition)}] = offset
 	}
@@ -72,18 +72,18 @@ type EpochEntry struct {
 	StartOffset int64
 }
 
-// AppendEpochCheckpoint appends leader epochs in the file's form.
-func AppendEpochCheckpoint(dst []byte, entries []EpochEntry) []byte {
-	dst = fmt.Appendf(dst, "%d\n%d\n", checkpointVersion, len(entries))
+// AppendEpochs appends leader epochs in the file's form.
+func AppendEpochs(dst []byte, entries []EpochEntry) []byte {
+	dst = fmt.Appendf(dst, "%d\n%d\n", Version, len(entries))
 	for _, e := range entries {
 		dst = fmt.Appendf(dst, "%d %d\n", e.Epoch, e.StartOffset)
 	}
 	return dst
 }
 
-// ParseEpochCheckpoint reads leader epochs. Epochs and offsets must rise.
-func ParseEpochCheckpoint(b []byte) ([]EpochEntry, error) {
-	lines, err := checkpointLines(b, 2)
+// ParseEpochs reads leader epochs. Epochs and offsets must rise.
+func ParseEpochs(b []byte) ([]EpochEntry, error) {
+	lines, err := ParseLines(b, 2)
 	if err != nil {
 		return nil, err
 	}
@@ -94,34 +94,34 @@ func ParseEpochCheckpoint(b []byte) ([]EpochEntry, error) {
 		offset, err2 := strconv.ParseInt(f[1], 10, 64)
 		e := EpochEntry{Epoch: int32(epoch), StartOffset: offset}
 		if err1 != nil || err2 != nil || e.Epoch <= last.Epoch || e.StartOffset <= last.StartOffset {
-			return nil, fmt.Errorf("%w: epoch line %q after (%d %d)", ErrCorruptCheckpoint, strings.Join(f, " "), last.Epoch, last.StartOffset)
+			return nil, fmt.Errorf("%w: epoch line %q after (%d %d)", ErrCorrupt, strings.Join(f, " "), last.Epoch, last.StartOffset)
 		}
 		entries, last = append(entries, e), e
 	}
 	return entries, nil
 }
 
-// checkpointLines checks version and count and splits each entry into fields.
-func checkpointLines(b []byte, fields int) ([][]string, error) {
+// ParseLines checks version and count and splits each entry into fields.
+func ParseLines(b []byte, fields int) ([][]string, error) {
 	if len(b) == 0 {
 		return nil, nil // Kafka takes an empty file for one without entries
 	}
 	text, whole := bytes.CutSuffix(b, []byte("\n"))
 	lines := strings.Split(string(text), "\n")
 	if !whole || len(lines) < 2 {
-		return nil, fmt.Errorf("%w: cut off after %d bytes", ErrCorruptCheckpoint, len(b))
+		return nil, fmt.Errorf("%w: cut off after %d bytes", ErrCorrupt, len(b))
 	}
-	if lines[0] != strconv.Itoa(checkpointVersion) {
-		return nil, fmt.Errorf("%w: version %q, only %d is known", ErrCorruptCheckpoint, lines[0], checkpointVersion)
+	if lines[0] != strconv.Itoa(Version) {
+		return nil, fmt.Errorf("%w: version %q, only %d is known", ErrCorrupt, lines[0], Version)
 	}
 	entries := lines[2:]
 	if n, err := strconv.Atoi(lines[1]); err != nil || n != len(entries) {
-		return nil, fmt.Errorf("%w: %q entries announced, %d found", ErrCorruptCheckpoint, lines[1], len(entries))
+		return nil, fmt.Errorf("%w: %q entries announced, %d found", ErrCorrupt, lines[1], len(entries))
 	}
 	split := make([][]string, len(entries))
 	for i, line := range entries {
 		if split[i] = strings.Fields(line); len(split[i]) != fields {
-			return nil, fmt.Errorf("%w: line %q has %d fields, %d are expected", ErrCorruptCheckpoint, line, len(split[i]), fields)
+			return nil, fmt.Errorf("%w: line %q has %d fields, %d are expected", ErrCorrupt, line, len(split[i]), fields)
 		}
 	}
 	return split, nil

@@ -68,7 +68,7 @@ func TestAPowerCutDuringAStopKeepsWhatWasFlushed(t *testing.T) {
 		}
 		after := disk.Crash(rnd)
 		for i := range syncAllFrom {
-			epochs, err := ParseEpochCheckpoint(must(vfs.ReadFile(after, fmt.Sprintf("data/orders-%d/%s", i, epochCheckpointFile))))
+			epochs, err := ParseEpochs(must(vfs.ReadFile(after, fmt.Sprintf("data/orders-%d/%s", i, LeaderEpochFile))))
 			require.NoError(t, err)
 			require.NotEmpty(t, epochs)
 		}
@@ -105,7 +105,7 @@ func TestDeletingALogWritesNoCheckpoint(t *testing.T) {
 	create(t, m, "other", 0)
 	require.Zero(t, fs.Count(vfs.OpAppend, ".tmp").Calls)
 	m.Tick(t0.Add(5 * time.Second))
-	require.NotContains(t, string(must(vfs.ReadFile(fs, "data/"+RecoveryPointCheckpoint))), "orders 0")
+	require.NotContains(t, string(must(vfs.ReadFile(fs, "data/"+RecoveryPointFile))), "orders 0")
 }
 
 // The broker is killed before the checkpoints forget a deleted log, and again after a new log has taken its name.
@@ -145,7 +145,7 @@ func TestLogsStayInOrderWhileTheyComeAndGo(t *testing.T) {
 			for p := range m.logs {
 				want[p] = 0
 			}
-			require.Equal(t, string(AppendOffsetCheckpoint(nil, want)), string(m.checkpointed(m.dirs[0], (*Log).watermarkToCheck)))
+			require.Equal(t, string(AppendOffsets(nil, want)), string(m.checkpointed(m.dirs[0], (*Log).watermarkToCheck)))
 		}
 	}
 }

@@ -25,15 +25,15 @@ const (
 	MetaPropertiesFile             = "meta.properties"
 	CleanShutdownFile              = ".kafka_cleanshutdown"
 	LockFile                       = ".lock"
-	RecoveryPointCheckpoint        = "recovery-point-offset-checkpoint"
-	HighWatermarkCheckpoint        = "replication-offset-checkpoint"
-	LogStartCheckpoint             = "log-start-offset-checkpoint"
-	CleanerCheckpoint              = "cleaner-offset-checkpoint"
+	RecoveryPointFile              = "recovery-point-offset-checkpoint"
+	HighWatermarkFile              = "replication-offset-checkpoint"
+	LogStartFile                   = "log-start-offset-checkpoint"
+	CleanerFile                    = "cleaner-offset-checkpoint"
 	metaPropertiesVersion          = 1
 	partitionMetadataVersion       = 0
 	cleanShutdownVersion           = 0
 	javaDate                       = "Mon Jan 02 15:04:05 MST 2006"
-	unknownBrokerEpoch             = -1
+	UnknownBrokerEpoch             = -1
 	maxSmallFile                   = 1 << 20 // no such file is nearly as long
 	unknownNodeID            int32 = -1
 )
@@ -56,7 +56,7 @@ func AppendMetaProperties(dst []byte, p MetaProperties, now time.Time) []byte {
 // ParseMetaProperties reads version 0 (before KRaft: broker.id) and version 1.
 // Unknown keys are ignored, as Kafka does.
 func ParseMetaProperties(b []byte) (MetaProperties, error) {
-	values, err := parseProperties(b)
+	values, err := ParseProperties(b)
 	if err != nil {
 		return MetaProperties{}, err
 	}
@@ -87,10 +87,10 @@ func ParseMetaProperties(b []byte) (MetaProperties, error) {
 	return p, nil
 }
 
-// parseProperties reads what of Java's properties format such files use:
+// ParseProperties reads what of Java's properties format such files use:
 // comments, key and value parted by = or :, backslash escapes; no
 // continuation lines.
-func parseProperties(b []byte) (map[string]string, error) {
+func ParseProperties(b []byte) (map[string]string, error) {
 	if len(b) > maxSmallFile {
 		return nil, fmt.Errorf("storage: %s has %d bytes", MetaPropertiesFile, len(b))
 	}
@@ -120,22 +120,22 @@ func AppendPartitionMetadata(dst []byte, topicID wire.UUID) []byte {
 func ParsePartitionMetadata(b []byte) (wire.UUID, error) {
 	lines := strings.Split(strings.TrimRight(string(b), "\n"), "\n")
 	if len(lines) != 2 {
-		return wire.UUID{}, fmt.Errorf("storage: %s: %d lines, two are expected", partitionMetadataFile, len(lines))
+		return wire.UUID{}, fmt.Errorf("storage: %s: %d lines, two are expected", PartitionMetadataFile, len(lines))
 	}
 	version, ok := strings.CutPrefix(lines[0], "version: ")
 	if n, err := strconv.Atoi(version); !ok || err != nil || n != partitionMetadataVersion {
-		return wire.UUID{}, fmt.Errorf("storage: %s: first line is %q", partitionMetadataFile, lines[0])
+		return wire.UUID{}, fmt.Errorf("storage: %s: first line is %q", PartitionMetadataFile, lines[0])
 	}
 	text, ok := strings.CutPrefix(lines[1], "topic_id: ")
 	if !ok {
-		return wire.UUID{}, fmt.Errorf("storage: %s: second line is %q", partitionMetadataFile, lines[1])
+		return wire.UUID{}, fmt.Errorf("storage: %s: second line is %q", PartitionMetadataFile, lines[1])
 	}
 	id, err := wire.ParseUUID(text)
 	if err == nil && id.IsZero() {
 		err = fmt.Errorf("topic id is zero")
 	}
 	if err != nil {
-		return wire.UUID{}, fmt.Errorf("storage: %s: %w", partitionMetadataFile, err)
+		return wire.UUID{}, fmt.Errorf("storage: %s: %w", PartitionMetadataFile, err)
 	}
 	return id, nil
 }
@@ -146,16 +146,16 @@ type cleanShutdown struct {
 	BrokerEpoch int64 `json:"brokerEpoch"`
 }
 
-func appendCleanShutdown(dst []byte, brokerEpoch int64) []byte {
+func AppendCleanShutdown(dst []byte, brokerEpoch int64) []byte {
 	return fmt.Appendf(dst, `{"version":%d,"brokerEpoch":%d}`, cleanShutdownVersion, brokerEpoch)
 }
 
-// parseCleanShutdown returns the broker epoch of the last clean stop. The
+// ParseCleanShutdown returns the broker epoch of the last clean stop. The
 // file's being there is what counts; an unreadable one has no epoch.
-func parseCleanShutdown(b []byte) int64 {
-	c := cleanShutdown{BrokerEpoch: unknownBrokerEpoch}
+func ParseCleanShutdown(b []byte) int64 {
+	c := cleanShutdown{BrokerEpoch: UnknownBrokerEpoch}
 	if err := json.Unmarshal(b, &c); err != nil || c.Version != cleanShutdownVersion {
-		return unknownBrokerEpoch
+		return UnknownBrokerEpoch
 	}
 	return c.BrokerEpoch
 }

@@ -23,8 +23,8 @@ const (
 
 // Files beside the segments.
 const (
-	epochCheckpointFile   = "leader-epoch-checkpoint"
-	partitionMetadataFile = "partition.metadata"
+	LeaderEpochFile       = "leader-epoch-checkpoint"
+	PartitionMetadataFile = "partition.metadata"
 )
 
 // segmentSuffixes are the files that belong to one segment, in the order in

@@ -118,17 +118,17 @@ func FuzzEpochCheckpoint(f *testing.F) {
 	f.Add([]byte("0\n2\n0 0\n3 57\n"))
 	f.Add([]byte("0\n0\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		entries, err := ParseEpochCheckpoint(b)
+		entries, err := ParseEpochs(b)
 		if err != nil {
-			require.ErrorIs(t, err, ErrCorruptCheckpoint)
+			require.ErrorIs(t, err, ErrCorrupt)
 			return
 		}
-		again, err := ParseEpochCheckpoint(AppendEpochCheckpoint(nil, entries))
+		again, err := ParseEpochs(AppendEpochs(nil, entries))
 		require.NoError(t, err)
 		require.Equal(t, len(entries), len(again))
-		c := epochCache{entries: entries}
+		c := EpochCache{Entries: entries}
 		for _, e := range entries {
-			require.Equal(t, e.Epoch, c.at(e.StartOffset))
+			require.Equal(t, e.Epoch, c.At(e.StartOffset))
 		}
 	})
 }
@@ -136,12 +136,12 @@ func FuzzEpochCheckpoint(f *testing.F) {
 func FuzzOffsetCheckpoint(f *testing.F) {
 	f.Add([]byte("0\n2\norders 0 120\norders 1 98\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		offsets, err := ParseOffsetCheckpoint(b)
+		offsets, err := ParseOffsets(b)
 		if err != nil {
-			require.ErrorIs(t, err, ErrCorruptCheckpoint)
+			require.ErrorIs(t, err, ErrCorrupt)
 			return
 		}
-		again, err := ParseOffsetCheckpoint(AppendOffsetCheckpoint(nil, offsets))
+		again, err := ParseOffsets(AppendOffsets(nil, offsets))
 		require.NoError(t, err)
 		require.Equal(t, len(offsets), len(again))
 	})
@@ -167,7 +167,7 @@ func FuzzMetaProperties(f *testing.F) {
 			return
 		}
 		require.GreaterOrEqual(t, p.NodeID, unknownNodeID)
-		parseCleanShutdown(b)
+		ParseCleanShutdown(b)
 	})
 }
 
@@ -200,11 +200,11 @@ func FuzzLogRecovery(f *testing.F) {
 }
 
 func FuzzCleanShutdown(f *testing.F) {
-	f.Add(appendCleanShutdown(nil, 13))
+	f.Add(AppendCleanShutdown(nil, 13))
 	f.Add([]byte(`{"version":1,"brokerEpoch":13}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if epoch := parseCleanShutdown(b); epoch != unknownBrokerEpoch {
-			require.Equal(t, epoch, parseCleanShutdown(appendCleanShutdown(nil, epoch)))
+		if epoch := ParseCleanShutdown(b); epoch != UnknownBrokerEpoch {
+			require.Equal(t, epoch, ParseCleanShutdown(AppendCleanShutdown(nil, epoch)))
 		}
 	})
 }

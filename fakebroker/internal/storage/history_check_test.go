@@ -178,7 +178,7 @@ func (h *history) checkRead(from int64) {
 func (h *history) checkEpochs() {
 	all := h.from(h.start)
 	for i, w := range all {
-		if got := h.l.EpochForOffset(w.last); got == noEpoch && h.epochless {
+		if got := h.l.EpochForOffset(w.last); got == NoEpoch && h.epochless {
 			continue
 		} else if got != w.PartitionLeaderEpoch {
 			h.wrongf("offset %d is of leader epoch %d instead of %d", w.BaseOffset, got, w.PartitionLeaderEpoch)
@@ -411,7 +411,7 @@ func (h *history) files() string {
 	}
 	var all strings.Builder
 	for _, info := range infos {
-		if strings.HasSuffix(info.Name, snapshotSuffix) || info.Name == partitionMetadataFile {
+		if strings.HasSuffix(info.Name, snapshotSuffix) || info.Name == PartitionMetadataFile {
 			continue
 		}
 		b, _ := vfs.ReadFile(h.disk, historyDir+"/"+info.Name)

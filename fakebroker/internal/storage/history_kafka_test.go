@@ -36,8 +36,8 @@ func (h *history) asKafka(disk *vfs.MemFS, end string) {
 			indexed[base] = true
 		}
 	}
-	recovery := h.checkpointed(disk, RecoveryPointCheckpoint)
-	if start := h.checkpointed(disk, LogStartCheckpoint); start > max(h.start, h.restartAt) {
+	recovery := h.checkpointed(disk, RecoveryPointFile)
+	if start := h.checkpointed(disk, LogStartFile); start > max(h.start, h.restartAt) {
 		h.wrongf("%s: Apache Kafka takes %d for the log start offset", end, start)
 	}
 	epochs := h.filedEpochs(disk, end)
@@ -53,9 +53,9 @@ func (h *history) asKafka(disk *vfs.MemFS, end string) {
 		epochs.found(slices.DeleteFunc(slices.Clone(all), func(b record.BatchHeader) bool { return b.BaseOffset < bases[first] }))
 	}
 	for _, b := range all {
-		got := epochs.at(max(b.BaseOffset, h.start))
-		if got != b.PartitionLeaderEpoch && b.LastOffset() >= h.start && !(got == noEpoch && h.epochless) {
-			h.wrongf("%s: Apache Kafka takes offset %d for one of leader epoch %d instead of %d: it knows %v", end, b.BaseOffset, got, b.PartitionLeaderEpoch, epochs.entries)
+		got := epochs.At(max(b.BaseOffset, h.start))
+		if got != b.PartitionLeaderEpoch && b.LastOffset() >= h.start && !(got == NoEpoch && h.epochless) {
+			h.wrongf("%s: Apache Kafka takes offset %d for one of leader epoch %d instead of %d: it knows %v", end, b.BaseOffset, got, b.PartitionLeaderEpoch, epochs.Entries)
 		}
 	}
 	if n := len(all); n > 0 && !h.cfg.CleanupCompact {
@@ -69,29 +69,29 @@ func (h *history) checkpointed(disk *vfs.MemFS, name string) int64 {
 	if err != nil {
 		return 0
 	}
-	offsets, err := ParseOffsetCheckpoint(b)
+	offsets, err := ParseOffsets(b)
 	if err != nil {
 		h.wrongf("Apache Kafka cannot read %s: %v", name, err)
 	}
 	return offsets[orders]
 }
 
-func (h *history) filedEpochs(disk *vfs.MemFS, end string) (c epochCache) {
-	b, err := vfs.ReadFile(disk, historyDir+"/"+epochCheckpointFile)
+func (h *history) filedEpochs(disk *vfs.MemFS, end string) (c EpochCache) {
+	b, err := vfs.ReadFile(disk, historyDir+"/"+LeaderEpochFile)
 	if err != nil {
 		return c
 	}
-	if c.entries, err = ParseEpochCheckpoint(b); err != nil {
+	if c.Entries, err = ParseEpochs(b); err != nil {
 		h.wrongf("%s: Apache Kafka cannot read the leader epochs: %v", end, err)
 	}
 	return c
 }
 
 // found takes the epochs of batches that Apache Kafka recovers.
-func (c *epochCache) found(batches []record.BatchHeader) {
+func (c *EpochCache) found(batches []record.BatchHeader) {
 	for _, b := range batches {
-		if b.PartitionLeaderEpoch > c.latest() {
-			c.assign(b.PartitionLeaderEpoch, b.BaseOffset)
+		if b.PartitionLeaderEpoch > c.Latest() {
+			c.Assign(b.PartitionLeaderEpoch, b.BaseOffset)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func mistakes() (all []mistake) {
 		return op == vfs.OpSync && (strings.HasSuffix(name, indexSuffix) || strings.HasSuffix(name, timeIndexSuffix) || strings.HasSuffix(name, txnIndexSuffix))
 	})
 	forgets("leader epochs", func(op vfs.OpKind, name string) bool {
-		return op == vfs.OpSync && strings.HasSuffix(name, epochCheckpointFile+".tmp")
+		return op == vfs.OpSync && strings.HasSuffix(name, LeaderEpochFile+".tmp")
 	})
 	return all
 }

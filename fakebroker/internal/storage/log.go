@@ -94,7 +94,7 @@ type published struct {
 	cleaned       int64      // everything below has been compacted; 0 if nothing was
 	removed       Compaction // changed with the writing slot; see log_purge.go
 	removedInFile Compaction // likewise
-	epochs        epochCache
+	epochs        EpochCache
 	ended         error // why the log can no longer be used; nil while it can
 }
 
@@ -233,7 +233,7 @@ func (l *Log) LatestEpoch() int32 {
 	l.wake()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.epochs.latest()
+	return l.epochs.Latest()
 }
 
 // EpochForOffset returns the leader epoch of the record at offset; -1 unknown.
@@ -241,7 +241,7 @@ func (l *Log) EpochForOffset(offset int64) int32 {
 	l.wake()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.epochs.at(offset)
+	return l.epochs.At(offset)
 }
 
 // EndOffsetForEpoch answers OffsetForLeaderEpoch (trap 6).
@@ -249,7 +249,7 @@ func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
 	l.wake()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.epochs.endOf(epoch, l.end)
+	return l.epochs.EndOf(epoch, l.end)
 }
 
 // Epochs returns the leader epochs and their start offsets.
@@ -257,7 +257,7 @@ func (l *Log) Epochs() []EpochEntry {
 	l.wake()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.epochs.entries)
+	return slices.Clone(l.epochs.Entries)
 }
 
 // ActiveProducers lists the producers that the log knows, by id.

@@ -158,7 +158,7 @@ func storedBatches(batches []byte, p TopicPartition) (*validated, error) {
 // decides it: none if the request as a whole was at fault, or the disk.
 func (l *Log) refused(err error) (AppendInfo, error) {
 	info := AppendInfo{FirstOffset: noOffset, LastOffset: noOffset, LogAppendTime: noTimestamp, LogStartOffset: noOffset,
-		LeaderEpoch: noEpoch, MaxTimestamp: noTimestamp}
+		LeaderEpoch: NoEpoch, MaxTimestamp: noTimestamp}
 	switch CodeOf(err) {
 	case errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.CorruptMessage, errcode.KafkaStorageError, errcode.UnknownTopicOrPartition:
 	default:

@@ -182,7 +182,7 @@ func (l *Log) dirtyFrom(offset int64) error {
 	if !less {
 		return nil
 	}
-	if err := l.fs.Remove(vfs.Join(l.LogDir(), CleanerCheckpoint)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+	if err := l.fs.Remove(vfs.Join(l.LogDir(), CleanerFile)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return l.postpone("checkpoint", err)
 	}
 	return l.fs.SyncDir(l.LogDir())

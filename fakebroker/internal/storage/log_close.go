@@ -131,7 +131,7 @@ func (c *closing) writeEpochs() error {
 	if !l.epochsFile.outdated() {
 		return nil
 	}
-	return c.replace(epochCheckpointFile, AppendEpochCheckpoint(nil, l.epochs.entries))
+	return c.replace(LeaderEpochFile, AppendEpochs(nil, l.epochs.Entries))
 }
 
 func (c *closing) writeTopicID() error {
@@ -139,12 +139,12 @@ func (c *closing) writeTopicID() error {
 	if !l.unsyncedID || l.topicID.IsZero() {
 		return nil
 	}
-	name, want := vfs.Join(l.dir, partitionMetadataFile), AppendPartitionMetadata(nil, l.topicID)
+	name, want := vfs.Join(l.dir, PartitionMetadataFile), AppendPartitionMetadata(nil, l.topicID)
 	if have, err := vfs.ReadFile(l.fs, name); err == nil && bytes.Equal(have, want) {
 		c.files = append(c.files, name)
 		return nil
 	}
-	return c.replace(partitionMetadataFile, want)
+	return c.replace(PartitionMetadataFile, want)
 }
 
 func (c *closing) replace(file string, content []byte) error {

@@ -26,7 +26,7 @@ func (l *Log) AssignEpochStart(epoch int32) error {
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.epochs.assign(epoch, l.end) {
+		if l.epochs.Assign(epoch, l.end) {
 			l.epochsFile.outdate()
 		}
 		return nil
@@ -37,16 +37,16 @@ func (l *Log) AssignEpochStart(epoch int32) error {
 // written. The writing slot is held.
 func (l *Log) announceEpochs(v *validated) error {
 	last := v.headers[len(v.headers)-1].PartitionLeaderEpoch // epochs rise
-	if l.epochs.latest() != last {
+	if l.epochs.Latest() != last {
 		l.mu.Lock()
 		for i := range v.headers {
-			if l.epochs.assign(v.headers[i].PartitionLeaderEpoch, v.headers[i].BaseOffset) {
+			if l.epochs.Assign(v.headers[i].PartitionLeaderEpoch, v.headers[i].BaseOffset) {
 				l.epochsFile.outdate()
 			}
 		}
 		l.mu.Unlock()
 	}
-	if l.epochsFile.evident.Load() && len(l.epochs.entries) <= 1 {
+	if l.epochsFile.evident.Load() && len(l.epochs.Entries) <= 1 {
 		return nil
 	}
 	return l.saveEpochs()
@@ -57,7 +57,7 @@ func (l *Log) announceEpochs(v *validated) error {
 func (l *Log) withdrawEpochs() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.epochs.truncateEnd(l.end + 1) {
+	if l.epochs.TruncateEnd(l.end + 1) {
 		l.epochsFile.outdate()
 	}
 }
@@ -75,9 +75,9 @@ func (l *Log) saveEpochs() error {
 	}
 	l.epochsFile.evident.Store(false)
 	l.mu.Lock()
-	entries, dir, state := l.epochs.entries, l.dir, l.epochsFile.changes.Load()
+	entries, dir, state := l.epochs.Entries, l.dir, l.epochsFile.changes.Load()
 	l.mu.Unlock()
-	err := vfs.WriteFileAtomic(l.fs, vfs.Join(dir, epochCheckpointFile), AppendEpochCheckpoint(nil, entries), true)
+	err := vfs.WriteFileAtomic(l.fs, vfs.Join(dir, LeaderEpochFile), AppendEpochs(nil, entries), true)
 	if err == nil {
 		l.epochsFile.written.Store(state)
 	}

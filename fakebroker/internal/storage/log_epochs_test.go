@@ -13,12 +13,12 @@ import (
 
 // filedEpochs is what leader-epoch-checkpoint of a log says now: what a kill would leave.
 func filedEpochs(t *testing.T, fs vfs.FS, l *Log) []EpochEntry {
-	b, err := vfs.ReadFile(fs, l.Dir()+"/"+epochCheckpointFile)
+	b, err := vfs.ReadFile(fs, l.Dir()+"/"+LeaderEpochFile)
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}
 	require.NoError(t, err)
-	entries, err := ParseEpochCheckpoint(b)
+	entries, err := ParseEpochs(b)
 	require.NoError(t, err)
 	return entries
 }

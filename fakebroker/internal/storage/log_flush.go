@@ -99,7 +99,7 @@ func (l *Log) syncNames(dir string) error {
 	var full error
 	if l.unsyncedID && !l.topicID.IsZero() {
 		l.owesID.Store(false)
-		name := vfs.Join(dir, partitionMetadataFile)
+		name := vfs.Join(dir, PartitionMetadataFile)
 		err := vfs.WriteFileAtomic(l.fs, name, AppendPartitionMetadata(nil, l.topicID), true)
 		if err := unlessFull(err, &full); err != nil {
 			return err
@@ -151,7 +151,7 @@ func (l *Log) prepareStop(now time.Time) error {
 	if err := unlessFull(l.takeSnapshot(), &full); err != nil {
 		return l.fail("close", err)
 	}
-	if len(l.epochs.entries) == 0 {
+	if len(l.epochs.Entries) == 0 {
 		l.epochsFile.outdate()
 	}
 	if full == nil {

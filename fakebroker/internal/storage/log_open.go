@@ -319,7 +319,7 @@ func (l *Log) removeNames(names []string) error {
 // before that counts as missing.
 func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 	want := opts.TopicID
-	name := l.dir + vfs.Separator(l.dir) + partitionMetadataFile
+	name := l.dir + vfs.Separator(l.dir) + PartitionMetadataFile
 	if !fresh {
 		b, err := vfs.ReadFile(l.fs, name)
 		if err != nil && !errors.Is(err, vfs.ErrNotExist) {
@@ -358,7 +358,7 @@ func (l *Log) writeTopicID() error {
 	if !l.owesID.Load() || !l.owesID.Swap(false) {
 		return nil
 	}
-	f, err := l.fs.Open(l.dir+vfs.Separator(l.dir)+partitionMetadataFile, vfs.Create|vfs.Exclusive)
+	f, err := l.fs.Open(l.dir+vfs.Separator(l.dir)+PartitionMetadataFile, vfs.Create|vfs.Exclusive)
 	if errors.Is(err, vfs.ErrExist) {
 		return nil
 	}
@@ -375,7 +375,7 @@ func (l *Log) syncTopicID() error {
 	if !l.syncsID {
 		return nil
 	}
-	f, err := l.fs.Open(vfs.Join(l.dir, partitionMetadataFile), vfs.ReadWrite)
+	f, err := l.fs.Open(vfs.Join(l.dir, PartitionMetadataFile), vfs.ReadWrite)
 	if errors.Is(err, vfs.ErrNotExist) { // the disk was full, or a flush writes it now
 		return nil
 	}

@@ -28,7 +28,7 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	if err := l.loadEpochs(); err != nil {
 		return err
 	}
-	lost := len(l.epochs.entries) == 0 && (opts.Clean || opts.RecoveryPoint > 0)
+	lost := len(l.epochs.Entries) == 0 && (opts.Clean || opts.RecoveryPoint > 0)
 	if !opts.Clean {
 		if snapshots, err = l.recover(opts.RecoveryPoint, opts.Compacted, snapshots); err != nil {
 			return err
@@ -65,35 +65,35 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	if opts.Clean {
 		l.recoveryPoint = l.end
 	}
-	if l.epochs.truncateEnd(l.end) {
+	if l.epochs.TruncateEnd(l.end) {
 		l.epochsFile.outdate()
 	}
-	if lost || len(l.epochs.entries) == 0 && l.start < l.end {
+	if lost || len(l.epochs.Entries) == 0 && l.start < l.end {
 		if err := l.rebuildEpochs(); err != nil {
 			return err
 		}
 	}
-	if l.epochs.truncateStart(l.start) {
+	if l.epochs.TruncateStart(l.start) {
 		l.epochsFile.outdate()
 	}
 	return l.loadProducers(snapshots, now)
 }
 
 func (l *Log) loadEpochs() error {
-	b, err := vfs.ReadFile(l.fs, vfs.Join(l.dir, epochCheckpointFile))
+	b, err := vfs.ReadFile(l.fs, vfs.Join(l.dir, LeaderEpochFile))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	entries, err := ParseEpochCheckpoint(b)
+	entries, err := ParseEpochs(b)
 	if err != nil {
 		l.logger.Warn("leader epochs are unreadable, the batches have them too", "partition", l.partition.String(), "err", err)
 		l.epochsFile.outdate()
 		return nil
 	}
-	l.epochs.entries = entries
+	l.epochs.Entries = entries
 	return nil
 }
 
@@ -101,15 +101,15 @@ func (l *Log) loadEpochs() error {
 // file that should have them does not: without them a consumer that asks
 // whether its last record is still there is told that nobody knows.
 func (l *Log) rebuildEpochs() error {
-	l.epochs = epochCache{}
+	l.epochs = EpochCache{}
 	l.epochsFile.outdate()
 	for _, s := range l.segments {
 		c := newCursor(s.log.file, 0, s.size.Load())
 		var h record.BatchHeader
 		err := c.peek(&h)
 		for ; err == nil; err = c.peek(&h) {
-			if l.epochs.latest() < h.PartitionLeaderEpoch {
-				l.epochs.assign(h.PartitionLeaderEpoch, h.BaseOffset)
+			if l.epochs.Latest() < h.PartitionLeaderEpoch {
+				l.epochs.Assign(h.PartitionLeaderEpoch, h.BaseOffset)
 			}
 			c.skip(&h)
 		}
@@ -137,7 +137,7 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 	var x *segmentIndex
 	known, pos := l.segments[first].base, int64(0)
 	settled := l.segments[first].endsAt(recoveryPoint)
-	if len(l.epochs.entries) > 0 && !settled { // else only the batches know the epochs
+	if len(l.epochs.Entries) > 0 && !settled { // else only the batches know the epochs
 		x, pos = l.segments[first].flushedIndex(recoveryPoint)
 	}
 	if x != nil || settled {
@@ -229,7 +229,7 @@ func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64)
 			return 0, err
 		}
 		s.note(x, &h, pos, interval)
-		if l.epochs.take(&h) {
+		if l.epochs.Recover(&h) {
 			l.epochsFile.outdate()
 		}
 		floor = h.NextOffset()

@@ -10,7 +10,7 @@ import (
 )
 
 // nothingFound answers a search by time that has no result.
-var nothingFound = TimestampOffset{Timestamp: noTimestamp, Offset: noOffset, LeaderEpoch: noEpoch}
+var nothingFound = TimestampOffset{Timestamp: noTimestamp, Offset: noOffset, LeaderEpoch: NoEpoch}
 
 // OffsetForTimestamp finds the first record whose timestamp is at or after ts.
 // If it is not below bound the answer is that there is none (-1, -1): trap 4.

@@ -30,7 +30,7 @@ type sleep struct {
 	at   time.Time // of the start: expiry counts from then
 
 	// What it was told meanwhile.
-	epoch     int32 // the last leader's, noEpoch if there was none; of whoever holds the writing slot
+	epoch     int32 // the last leader's, NoEpoch if there was none; of whoever holds the writing slot
 	watermark int64 // guarded by Log.mu
 
 	found atomic.Pointer[survey]
@@ -43,7 +43,7 @@ func sleepingLog(opts LogOptions, watermark, cleaned int64, now time.Time, open 
 	l.topicID = opts.TopicID
 	l.start, l.end, l.recoveryPoint, l.cleaned = opts.LogStartOffset, opts.RecoveryPoint, opts.RecoveryPoint, cleaned
 	l.highWatermark = min(max(watermark, l.start), l.end)
-	l.asleep.Store(&sleep{open: open, opts: opts, at: now, epoch: noEpoch, watermark: watermark})
+	l.asleep.Store(&sleep{open: open, opts: opts, at: now, epoch: NoEpoch, watermark: watermark})
 	return l
 }
 
@@ -101,7 +101,7 @@ func (l *Log) awaken(opened *Log, s *sleep) {
 	l.published, l.producers, l.unsyncedSnapshots = opened.published, opened.producers, opened.unsyncedSnapshots
 	l.rollJitter, l.lastFlush, l.unsyncedID = opened.rollJitter, opened.lastFlush, opened.unsyncedID
 	l.owesID.Store(opened.owesID.Load())
-	if l.epochs.assign(s.epoch, l.end) || opened.epochsFile.outdated() {
+	if l.epochs.Assign(s.epoch, l.end) || opened.epochsFile.outdated() {
 		l.epochsFile.outdate()
 	}
 	l.epochsFile.evident.Store(opened.epochsFile.evident.Load())

@@ -171,7 +171,7 @@ func TestALogIsDeletedInItsSleep(t *testing.T) {
 // The folder of an older topic with the same name is found when the log is needed.
 func TestTheLogOfAnotherTopicIsSetAsideLate(t *testing.T) {
 	fs := stopped(t, 3)
-	require.NoError(t, vfs.WriteFile(fs, "data/orders-2/"+partitionMetadataFile, AppendPartitionMetadata(nil, testUUID(99))))
+	require.NoError(t, vfs.WriteFile(fs, "data/orders-2/"+PartitionMetadataFile, AppendPartitionMetadata(nil, testUUID(99))))
 	m := testManager(t, fs)
 	require.Zero(t, logOf(m, 2).LogEndOffset())
 	infos, err := fs.List("data")

@@ -52,7 +52,7 @@ func (l *Log) raiseStart(offset int64) {
 	}
 	l.start = offset
 	l.setHighWatermark(offset)
-	if l.epochs.truncateStart(offset) {
+	if l.epochs.TruncateStart(offset) {
 		l.epochsFile.outdate()
 	}
 	l.producers.logStart(offset)
@@ -72,7 +72,7 @@ func (l *Log) TruncateTo(offset int64, now time.Time) error {
 		if offset >= l.end {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			if l.epochs.truncateEnd(l.end) {
+			if l.epochs.TruncateEnd(l.end) {
 				l.epochsFile.outdate()
 			}
 			return nil
@@ -144,7 +144,7 @@ func (l *Log) truncate(offset int64, now time.Time) error {
 	l.publish(segments, offset, last.size.Load())
 	release(dropped)
 	l.mu.Lock()
-	if l.epochs.truncateEnd(offset) {
+	if l.epochs.TruncateEnd(offset) {
 		l.epochsFile.outdate()
 	}
 	l.lowerStart(offset)
@@ -204,7 +204,7 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 	l.segments, l.start, l.end = []*segment{s}, offset, offset
 	l.highWatermark = offset
 	l.lowerRecoveryPoint(offset)
-	l.epochs = epochCache{}
+	l.epochs = EpochCache{}
 	l.epochsFile.outdate()
 	l.epochsFile.evident.Store(true)
 	l.producers.reset(offset)
@@ -228,7 +228,7 @@ func (l *Log) roomForSegment(base int64) error {
 
 // forget removes what was known of all segments, before there is a new one that would find it.
 func (l *Log) forget() error {
-	return errors.Join(l.removeSnapshots(func(int64) bool { return true }), l.removeNames([]string{epochCheckpointFile}))
+	return errors.Join(l.removeSnapshots(func(int64) bool { return true }), l.removeNames([]string{LeaderEpochFile}))
 }
 
 // removeSegments deletes the last segments of the log, durably: a power cut must

@@ -168,7 +168,7 @@ func ReadMetaProperties(fs vfs.FS, dir string) (MetaProperties, error) {
 // meta.properties, but it has a metadata log.
 func OfZooKeeper(fs vfs.FS, dir string) bool {
 	text, _ := vfs.ReadFile(fs, vfs.Join(dir, MetaPropertiesFile)) // NewManager reports errors
-	if values, _ := parseProperties(text); values["version"] != "0" {
+	if values, _ := ParseProperties(text); values["version"] != "0" {
 		return false
 	}
 	_, err := fs.Stat(vfs.Join(dir, TopicPartition{Topic: MetadataTopic}.String()))
@@ -181,10 +181,10 @@ func (m *Manager) ClusterID() string { return m.opts.ClusterID }
 // PreviousBrokerEpoch returns the broker epoch of the last run if it ended
 // cleanly in all log dirs, else -1 (BrokerRegistrationRequest, KIP-966).
 func (m *Manager) PreviousBrokerEpoch() int64 {
-	epoch := int64(unknownBrokerEpoch)
+	epoch := int64(UnknownBrokerEpoch)
 	for i, d := range m.dirs {
 		if !d.clean || i > 0 && d.previousEpoch != epoch {
-			return unknownBrokerEpoch
+			return UnknownBrokerEpoch
 		}
 		epoch = d.previousEpoch
 	}

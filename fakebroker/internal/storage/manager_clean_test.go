@@ -63,7 +63,7 @@ func TestDirtyLogsAreCompactedByThemselves(t *testing.T) {
 		for _, l := range []*Log{busy, other} {
 			require.Less(t, l.Size(), int64(3000))
 		}
-		checkpoint, err := vfs.ReadFile(disk, "data/"+CleanerCheckpoint)
+		checkpoint, err := vfs.ReadFile(disk, "data/"+CleanerFile)
 		require.NoError(t, err)
 		base := busy.Segments()[len(busy.Segments())-1]
 		require.Equal(t, fmt.Sprintf("0\n2\nbusy 0 %d\nother 0 %d\n", base, base), string(checkpoint))

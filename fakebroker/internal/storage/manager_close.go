@@ -91,5 +91,5 @@ func sideBySide(fs vfs.FS, n int, f func(i int)) {
 
 func (m *Manager) markClean(d *logDir, brokerEpoch int64) error {
 	name := vfs.Join(d.path, CleanShutdownFile)
-	return vfs.WriteFileAtomic(m.opts.FS, name, appendCleanShutdown(nil, brokerEpoch), true)
+	return vfs.WriteFileAtomic(m.opts.FS, name, AppendCleanShutdown(nil, brokerEpoch), true)
 }

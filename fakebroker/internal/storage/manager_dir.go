@@ -62,7 +62,7 @@ type misuse struct{ error }
 // takeDir opens a log dir. An error ends the start; a disk that is broken does not, unless it has the metadata log.
 func (m *Manager) takeDir(path string, now time.Time) error {
 	first := len(m.dirs) == 0
-	d := &logDir{path: path, previousEpoch: unknownBrokerEpoch, written: make(map[string]string), space: space{logger: m.opts.Logger},
+	d := &logDir{path: path, previousEpoch: UnknownBrokerEpoch, written: make(map[string]string), space: space{logger: m.opts.Logger},
 		receiving: make(chan struct{}, 1), schedule: newSchedule(&m.opts, now)}
 	err := m.openDir(d)
 	if err == nil && d.blank && (first || m.dirs[0].blank) { // a new broker
@@ -103,7 +103,7 @@ func (m *Manager) openDir(d *logDir) error {
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}
-	d.clean, d.previousEpoch = err == nil, parseCleanShutdown(b)
+	d.clean, d.previousEpoch = err == nil, ParseCleanShutdown(b)
 	return err
 }
 

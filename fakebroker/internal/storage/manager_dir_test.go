@@ -40,9 +40,9 @@ func TestALogDirThatIsGoneIsNoticedWithoutAWrite(t *testing.T) {
 		o.OnDirFailure = func(dir string, _ error) { failed = append(failed, dir) }
 	})
 	m.Checkpoint()
-	require.NoError(t, fs.Remove("d2/"+HighWatermarkCheckpoint))
+	require.NoError(t, fs.Remove("d2/"+HighWatermarkFile))
 	m.Tick(t0.Add(10 * time.Second))
-	_, err := fs.Stat("d2/" + HighWatermarkCheckpoint)
+	_, err := fs.Stat("d2/" + HighWatermarkFile)
 	require.NoError(t, err, "written again")
 	require.NoError(t, fs.Rename("d2", "elsewhere"))
 	m.Tick(t0.Add(20 * time.Second))

@@ -44,10 +44,10 @@ func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) e
 }
 
 func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves *[]interrupted, now time.Time) error {
-	recovery := m.readCheckpoint(d, RecoveryPointCheckpoint)
-	starts := m.readCheckpoint(d, LogStartCheckpoint)
-	watermarks := m.readCheckpoint(d, HighWatermarkCheckpoint)
-	cleaned := m.readCheckpoint(d, CleanerCheckpoint)
+	recovery := m.readCheckpoint(d, RecoveryPointFile)
+	starts := m.readCheckpoint(d, LogStartFile)
+	watermarks := m.readCheckpoint(d, HighWatermarkFile)
+	cleaned := m.readCheckpoint(d, CleanerFile)
 	infos, err := m.opts.FS.List(d.path)
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (m *Manager) readCheckpoint(d *logDir, name string) map[TopicPartition]int6
 	b, err := vfs.ReadFile(m.opts.FS, vfs.Join(d.path, name))
 	if err == nil {
 		var offsets map[TopicPartition]int64
-		if offsets, err = ParseOffsetCheckpoint(b); err == nil {
+		if offsets, err = ParseOffsets(b); err == nil {
 			return offsets
 		}
 	}

@@ -23,7 +23,7 @@ func (m *Manager) belongs(p TopicPartition) (id wire.UUID, ok bool) {
 
 // foreign reports whether a folder says that it holds the log of another topic with the same name.
 func (m *Manager) foreign(dir string, id wire.UUID) bool {
-	text, _ := vfs.ReadFile(m.opts.FS, vfs.Join(dir, partitionMetadataFile)) // opening the log meets an error again
+	text, _ := vfs.ReadFile(m.opts.FS, vfs.Join(dir, PartitionMetadataFile)) // opening the log meets an error again
 	have, err := ParsePartitionMetadata(text)
 	return err == nil && have != id
 }

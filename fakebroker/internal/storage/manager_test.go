@@ -269,7 +269,7 @@ func TestUnreadableCheckpointsCostTimeNotRecords(t *testing.T) {
 	require.NoError(t, l.Flush(t0))
 	m.Checkpoint()
 	m.unlock()
-	for _, name := range []string{RecoveryPointCheckpoint, LogStartCheckpoint, HighWatermarkCheckpoint} {
+	for _, name := range []string{RecoveryPointFile, LogStartFile, HighWatermarkFile} {
 		require.NoError(t, vfs.WriteFile(fs, "data/"+name, []byte("0\n1\nnonsense")))
 	}
 	l, ok := testManager(t, fs).Log(orders)
@@ -364,7 +364,7 @@ func TestThousandLogsAreMadeWithFewCallsOfTheDisk(t *testing.T) {
 	require.Len(t, files, 1, "a segment; partition.metadata comes with the first record, indexes with the first entry")
 	l, _ := m.Log(TopicPartition{"orders", 999})
 	appendOK(t, l, batchOf("a"))
-	id, err := vfs.ReadFile(fs, l.Dir()+"/"+partitionMetadataFile)
+	id, err := vfs.ReadFile(fs, l.Dir()+"/"+PartitionMetadataFile)
 	require.NoError(t, err)
 	require.Equal(t, "version: 0\ntopic_id: "+l.TopicID().String(), string(id))
 }

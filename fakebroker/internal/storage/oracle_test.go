@@ -271,7 +271,7 @@ func TestRecoveryOfKafkaFolderRebuildsItsIndexes(t *testing.T) {
 		if strings.Contains(name, "compacted") || strings.Contains(name, "to-delete") || strings.HasPrefix(name, "data/__cluster_metadata-0/") {
 			continue
 		}
-		if strings.HasPrefix(name, "data/empty-") && strings.HasSuffix(name, epochCheckpointFile) {
+		if strings.HasPrefix(name, "data/empty-") && strings.HasSuffix(name, LeaderEpochFile) {
 			continue // an epoch that begins at the log end goes on loading; the leader assigns it again
 		}
 		require.Equal(t, want, after[name], name)

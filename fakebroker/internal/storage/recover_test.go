@@ -97,7 +97,7 @@ func recoverAndCheck(tb testing.TB, files map[string]string, what string) {
 // a plain pass over it.
 func checkDerived(tb testing.TB, l *Log, what string) {
 	plain := newProducerState(l.partition)
-	var epochs epochCache
+	var epochs EpochCache
 	for i, s := range l.segments {
 		x := newSegmentIndex(s.place)
 		since := 0
@@ -110,8 +110,8 @@ func checkDerived(tb testing.TB, l *Log, what string) {
 			h, err := record.ParseHeader(batch)
 			require.NoError(tb, err)
 			x.addBatch(&h, int64(at), &since, l.Config().IndexIntervalBytes)
-			if h.PartitionLeaderEpoch > epochs.latest() { // a flipped bit there goes unnoticed
-				epochs.assign(h.PartitionLeaderEpoch, h.BaseOffset)
+			if h.PartitionLeaderEpoch > epochs.Latest() { // a flipped bit there goes unnoticed
+				epochs.Assign(h.PartitionLeaderEpoch, h.BaseOffset)
 			}
 			if h.Control() {
 				m, err := readMarker(batch)
@@ -132,7 +132,7 @@ func checkDerived(tb testing.TB, l *Log, what string) {
 		require.Equal(tb, fmt.Sprint(offsets, times, txns), fmt.Sprint(haveOffsets, haveTimes, haveTxns), "%s: segment %d", what, i)
 	}
 	require.Equal(tb, plain.producers(), l.ActiveProducers(), what)
-	require.Equal(tb, fmt.Sprint(epochs.entries), fmt.Sprint(l.Epochs()), what)
+	require.Equal(tb, fmt.Sprint(epochs.Entries), fmt.Sprint(l.Epochs()), what)
 }
 
 func TestLogCutAnywhereRecoversToTheLongestValidPrefix(t *testing.T) {
