@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -22,11 +22,11 @@ type Snapshot struct {
 
 // brokerData is one broker's part of a Snapshot.
 type brokerData struct {
-	of      storage.MetaProperties // whose data it is
-	disk    *vfs.MemFS             // the data is in memoryDir; nil if it is in folders
-	more    []string               // the log dirs besides the first
-	single  bool                   // it is for a single fork, which may write to it
-	running bool                   // the broker ran among others, and the copy takes its place
+	of      checkpoint.MetaProperties // whose data it is
+	disk    *vfs.MemFS                // the data is in memoryDir; nil if it is in folders
+	more    []string                  // the log dirs besides the first
+	single  bool                      // it is for a single fork, which may write to it
+	running bool                      // the broker ran among others, and the copy takes its place
 }
 
 // Snapshot returns the data of all brokers at one moment, with everything that was acknowledged before the call. The cluster

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 )
 
 var crownBatches = flag.Int("crown-batches", 10, "how many batches each broker writes to a partition in TestOneFolderForBothBrokers")
@@ -98,7 +98,7 @@ func (c *crown) start(who string) *process {
 	}
 	conf := filepath.Join(c.t.TempDir(), "server.properties")
 	require.NoError(c.t, os.WriteFile(conf, []byte(strings.Join(c.settings, "\n")), 0o644))
-	if !exists(filepath.Join(c.data, storage.MetaPropertiesFile)) {
+	if !exists(filepath.Join(c.data, checkpoint.MetaPropertiesFile)) {
 		java(c.t, "", "kafka.tools.StorageTool", "format", "--standalone", "-t", "ottla-interop-crown-AA", "-c", conf)
 	}
 	p, err := runKafka(conf, c.data, listeners{"PLAINTEXT": fmt.Sprintf("127.0.0.1:%d", c.port)}, "LOG4J_CONFIGURATION_FILE="+logSettings(c.t))
@@ -124,7 +124,7 @@ rootLogger.appenderRef.out.ref=out
 func (c *crown) turn(next turn) {
 	who := fmt.Sprintf("turn %d of %s", c.turns, next.who)
 	if c.turns > 0 {
-		require.Equal(c.t, c.clean, exists(filepath.Join(c.data, storage.CleanShutdownFile)), "the one before %s ended cleanly", who)
+		require.Equal(c.t, c.clean, exists(filepath.Join(c.data, checkpoint.CleanShutdownFile)), "the one before %s ended cleanly", who)
 	}
 	p := c.start(next.who)
 	awaitTransactions(c.t, p.addr)
@@ -154,7 +154,7 @@ func (c *crown) turn(next turn) {
 	c.turns++
 	require.NoError(c.t, next.end(p), "%s: %s", who, p.log)
 	c.judge(who, p.log.String())
-	c.clean = exists(filepath.Join(c.data, storage.CleanShutdownFile))
+	c.clean = exists(filepath.Join(c.data, checkpoint.CleanShutdownFile))
 	images, err := filepath.Glob(filepath.Join(c.data, "__cluster_metadata-0", "*.checkpoint"))
 	require.NoError(c.t, err)
 	require.NotContains(c.t, images[len(images)-1], "/00000000000000000000-", "%s has written a checkpoint of the metadata", who)

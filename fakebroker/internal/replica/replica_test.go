@@ -14,6 +14,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -278,7 +279,7 @@ func TestARoleChangesBetweenTwoWrites(t *testing.T) {
 		require.NoError(t, <-change)
 		require.GreaterOrEqual(t, time.Since(began), time.Second)
 		require.Equal(t, []int32{0, 1}, []int32{<-epochs, <-epochs})
-		require.Equal(t, []storage.EpochEntry{{Epoch: 0}, {Epoch: 1, StartOffset: 10}}, b.p.Log.Epochs())
+		require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0}, {Epoch: 1, StartOffset: 10}}, b.p.Log.Epochs())
 		require.EqualValues(t, 15, b.p.Log.HighWatermark())
 		b.disk.Set(nil)
 		require.NoError(t, b.p.Log.Close(time.Now()))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -30,7 +31,7 @@ func TestAppendGivesOffsetsAndEpochWithoutTouchingTheChecksum(t *testing.T) {
 		h, err := record.ParseHeader(stored)
 		require.NoError(t, err)
 		require.EqualValues(t, 0, h.PartitionLeaderEpoch)
-		require.Equal(t, []EpochEntry{{0, 0}, {7, 2}}, l.Epochs())
+		require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 0}, {Epoch: 7, StartOffset: 2}}, l.Epochs())
 	})
 }
 

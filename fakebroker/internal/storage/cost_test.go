@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -68,7 +69,7 @@ func TestAPowerCutDuringAStopKeepsWhatWasFlushed(t *testing.T) {
 		}
 		after := disk.Crash(rnd)
 		for i := range syncAllFrom {
-			epochs, err := ParseEpochs(must(vfs.ReadFile(after, fmt.Sprintf("data/orders-%d/%s", i, LeaderEpochFile))))
+			epochs, err := checkpoint.ParseEpochs(must(vfs.ReadFile(after, fmt.Sprintf("data/orders-%d/%s", i, checkpoint.LeaderEpochFile))))
 			require.NoError(t, err)
 			require.NotEmpty(t, epochs)
 		}
@@ -105,7 +106,7 @@ func TestDeletingALogWritesNoCheckpoint(t *testing.T) {
 	create(t, m, "other", 0)
 	require.Zero(t, fs.Count(vfs.OpAppend, ".tmp").Calls)
 	m.Tick(t0.Add(5 * time.Second))
-	require.NotContains(t, string(must(vfs.ReadFile(fs, "data/"+RecoveryPointFile))), "orders 0")
+	require.NotContains(t, string(must(vfs.ReadFile(fs, "data/"+checkpoint.RecoveryPointFile))), "orders 0")
 }
 
 // The broker is killed before the checkpoints forget a deleted log, and again after a new log has taken its name.
@@ -145,7 +146,7 @@ func TestLogsStayInOrderWhileTheyComeAndGo(t *testing.T) {
 			for p := range m.logs {
 				want[p] = 0
 			}
-			require.Equal(t, string(AppendOffsets(nil, want)), string(m.checkpointed(m.dirs[0], (*Log).watermarkToCheck)))
+			require.Equal(t, string(checkpoint.AppendOffsets(nil, want)), string(m.checkpointed(m.dirs[0], (*Log).watermarkToCheck)))
 		}
 	}
 }

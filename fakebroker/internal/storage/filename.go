@@ -21,11 +21,8 @@ const (
 	swapSuffix    = ".swap"    // appended: finished result, about to replace its sources
 )
 
-// Files beside the segments.
-const (
-	LeaderEpochFile       = "leader-epoch-checkpoint"
-	PartitionMetadataFile = "partition.metadata"
-)
+// LockFile is the file in a log directory that a running broker keeps locked.
+const LockFile = ".lock"
 
 // segmentSuffixes are the files that belong to one segment, in the order in
 // which they are deleted: without its .log a segment does not exist.

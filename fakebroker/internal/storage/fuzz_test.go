@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -118,15 +119,15 @@ func FuzzEpochCheckpoint(f *testing.F) {
 	f.Add([]byte("0\n2\n0 0\n3 57\n"))
 	f.Add([]byte("0\n0\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		entries, err := ParseEpochs(b)
+		entries, err := checkpoint.ParseEpochs(b)
 		if err != nil {
-			require.ErrorIs(t, err, ErrCorrupt)
+			require.ErrorIs(t, err, checkpoint.ErrCorrupt)
 			return
 		}
-		again, err := ParseEpochs(AppendEpochs(nil, entries))
+		again, err := checkpoint.ParseEpochs(checkpoint.AppendEpochs(nil, entries))
 		require.NoError(t, err)
 		require.Equal(t, len(entries), len(again))
-		c := EpochCache{Entries: entries}
+		c := checkpoint.EpochCache{Entries: entries}
 		for _, e := range entries {
 			require.Equal(t, e.Epoch, c.At(e.StartOffset))
 		}
@@ -136,22 +137,22 @@ func FuzzEpochCheckpoint(f *testing.F) {
 func FuzzOffsetCheckpoint(f *testing.F) {
 	f.Add([]byte("0\n2\norders 0 120\norders 1 98\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		offsets, err := ParseOffsets(b)
+		offsets, err := checkpoint.ParseOffsets[TopicPartition](b)
 		if err != nil {
-			require.ErrorIs(t, err, ErrCorrupt)
+			require.ErrorIs(t, err, checkpoint.ErrCorrupt)
 			return
 		}
-		again, err := ParseOffsets(AppendOffsets(nil, offsets))
+		again, err := checkpoint.ParseOffsets[TopicPartition](checkpoint.AppendOffsets(nil, offsets))
 		require.NoError(t, err)
 		require.Equal(t, len(offsets), len(again))
 	})
 }
 
 func FuzzPartitionMetadata(f *testing.F) {
-	f.Add(AppendPartitionMetadata(nil, testUUID(7)))
+	f.Add(checkpoint.AppendPartitionMetadata(nil, testUUID(7)))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if id, err := ParsePartitionMetadata(b); err == nil {
-			again, err := ParsePartitionMetadata(AppendPartitionMetadata(nil, id))
+		if id, err := checkpoint.ParsePartitionMetadata(b); err == nil {
+			again, err := checkpoint.ParsePartitionMetadata(checkpoint.AppendPartitionMetadata(nil, id))
 			require.NoError(t, err)
 			require.Equal(t, id, again)
 		}
@@ -159,15 +160,15 @@ func FuzzPartitionMetadata(f *testing.F) {
 }
 
 func FuzzMetaProperties(f *testing.F) {
-	f.Add(AppendMetaProperties(nil, MetaProperties{NodeID: 3, ClusterID: "c", DirectoryID: testUUID(7)}, time.UnixMilli(0)))
+	f.Add(checkpoint.AppendMetaProperties(nil, checkpoint.MetaProperties{NodeID: 3, ClusterID: "c", DirectoryID: testUUID(7)}, time.UnixMilli(0)))
 	f.Add([]byte("version=0\nbroker.id=1\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		p, err := ParseMetaProperties(b)
+		p, err := checkpoint.ParseMetaProperties(b)
 		if err != nil {
 			return
 		}
-		require.GreaterOrEqual(t, p.NodeID, unknownNodeID)
-		ParseCleanShutdown(b)
+		require.GreaterOrEqual(t, p.NodeID, int32(-1))
+		checkpoint.ParseCleanShutdown(b)
 	})
 }
 
@@ -200,11 +201,11 @@ func FuzzLogRecovery(f *testing.F) {
 }
 
 func FuzzCleanShutdown(f *testing.F) {
-	f.Add(AppendCleanShutdown(nil, 13))
+	f.Add(checkpoint.AppendCleanShutdown(nil, 13))
 	f.Add([]byte(`{"version":1,"brokerEpoch":13}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if epoch := ParseCleanShutdown(b); epoch != UnknownBrokerEpoch {
-			require.Equal(t, epoch, ParseCleanShutdown(AppendCleanShutdown(nil, epoch)))
+		if epoch := checkpoint.ParseCleanShutdown(b); epoch != checkpoint.UnknownBrokerEpoch {
+			require.Equal(t, epoch, checkpoint.ParseCleanShutdown(checkpoint.AppendCleanShutdown(nil, epoch)))
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -178,7 +179,7 @@ func (h *history) checkRead(from int64) {
 func (h *history) checkEpochs() {
 	all := h.from(h.start)
 	for i, w := range all {
-		if got := h.l.EpochForOffset(w.last); got == NoEpoch && h.epochless {
+		if got := h.l.EpochForOffset(w.last); got == checkpoint.NoEpoch && h.epochless {
 			continue
 		} else if got != w.PartitionLeaderEpoch {
 			h.wrongf("offset %d is of leader epoch %d instead of %d", w.BaseOffset, got, w.PartitionLeaderEpoch)
@@ -411,7 +412,7 @@ func (h *history) files() string {
 	}
 	var all strings.Builder
 	for _, info := range infos {
-		if strings.HasSuffix(info.Name, snapshotSuffix) || info.Name == PartitionMetadataFile {
+		if strings.HasSuffix(info.Name, snapshotSuffix) || info.Name == checkpoint.PartitionMetadataFile {
 			continue
 		}
 		b, _ := vfs.ReadFile(h.disk, historyDir+"/"+info.Name)

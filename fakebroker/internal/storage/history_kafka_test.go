@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -36,8 +37,8 @@ func (h *history) asKafka(disk *vfs.MemFS, end string) {
 			indexed[base] = true
 		}
 	}
-	recovery := h.checkpointed(disk, RecoveryPointFile)
-	if start := h.checkpointed(disk, LogStartFile); start > max(h.start, h.restartAt) {
+	recovery := h.checkpointed(disk, checkpoint.RecoveryPointFile)
+	if start := h.checkpointed(disk, checkpoint.LogStartFile); start > max(h.start, h.restartAt) {
 		h.wrongf("%s: Apache Kafka takes %d for the log start offset", end, start)
 	}
 	epochs := h.filedEpochs(disk, end)
@@ -45,16 +46,16 @@ func (h *history) asKafka(disk *vfs.MemFS, end string) {
 	for _, base := range bases {
 		batches := headers(disk, base)
 		if all = append(all, batches...); !indexed[base] {
-			epochs.found(batches)
+			found(&epochs, batches)
 		}
 	}
 	if end != cleanStop {
 		first := max(0, segmentOf(bases, recovery))
-		epochs.found(slices.DeleteFunc(slices.Clone(all), func(b record.BatchHeader) bool { return b.BaseOffset < bases[first] }))
+		found(&epochs, slices.DeleteFunc(slices.Clone(all), func(b record.BatchHeader) bool { return b.BaseOffset < bases[first] }))
 	}
 	for _, b := range all {
 		got := epochs.At(max(b.BaseOffset, h.start))
-		if got != b.PartitionLeaderEpoch && b.LastOffset() >= h.start && !(got == NoEpoch && h.epochless) {
+		if got != b.PartitionLeaderEpoch && b.LastOffset() >= h.start && !(got == checkpoint.NoEpoch && h.epochless) {
 			h.wrongf("%s: Apache Kafka takes offset %d for one of leader epoch %d instead of %d: it knows %v", end, b.BaseOffset, got, b.PartitionLeaderEpoch, epochs.Entries)
 		}
 	}
@@ -69,26 +70,26 @@ func (h *history) checkpointed(disk *vfs.MemFS, name string) int64 {
 	if err != nil {
 		return 0
 	}
-	offsets, err := ParseOffsets(b)
+	offsets, err := checkpoint.ParseOffsets[TopicPartition](b)
 	if err != nil {
 		h.wrongf("Apache Kafka cannot read %s: %v", name, err)
 	}
 	return offsets[orders]
 }
 
-func (h *history) filedEpochs(disk *vfs.MemFS, end string) (c EpochCache) {
-	b, err := vfs.ReadFile(disk, historyDir+"/"+LeaderEpochFile)
+func (h *history) filedEpochs(disk *vfs.MemFS, end string) (c checkpoint.EpochCache) {
+	b, err := vfs.ReadFile(disk, historyDir+"/"+checkpoint.LeaderEpochFile)
 	if err != nil {
 		return c
 	}
-	if c.Entries, err = ParseEpochs(b); err != nil {
+	if c.Entries, err = checkpoint.ParseEpochs(b); err != nil {
 		h.wrongf("%s: Apache Kafka cannot read the leader epochs: %v", end, err)
 	}
 	return c
 }
 
 // found takes the epochs of batches that Apache Kafka recovers.
-func (c *EpochCache) found(batches []record.BatchHeader) {
+func found(c *checkpoint.EpochCache, batches []record.BatchHeader) {
 	for _, b := range batches {
 		if b.PartitionLeaderEpoch > c.Latest() {
 			c.Assign(b.PartitionLeaderEpoch, b.BaseOffset)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -30,7 +31,7 @@ func mistakes() (all []mistake) {
 		return op == vfs.OpSync && (strings.HasSuffix(name, indexSuffix) || strings.HasSuffix(name, timeIndexSuffix) || strings.HasSuffix(name, txnIndexSuffix))
 	})
 	forgets("leader epochs", func(op vfs.OpKind, name string) bool {
-		return op == vfs.OpSync && strings.HasSuffix(name, LeaderEpochFile+".tmp")
+		return op == vfs.OpSync && strings.HasSuffix(name, checkpoint.LeaderEpochFile+".tmp")
 	})
 	return all
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -94,7 +95,7 @@ type published struct {
 	cleaned       int64      // everything below has been compacted; 0 if nothing was
 	removed       Compaction // changed with the writing slot; see log_purge.go
 	removedInFile Compaction // likewise
-	epochs        EpochCache
+	epochs        checkpoint.EpochCache
 	ended         error // why the log can no longer be used; nil while it can
 }
 
@@ -249,11 +250,12 @@ func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
 	l.wake()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.epochs.EndOf(epoch, l.end)
+	epoch, end := l.epochs.EndOf(epoch, l.end)
+	return EpochEnd{Epoch: epoch, EndOffset: end}
 }
 
 // Epochs returns the leader epochs and their start offsets.
-func (l *Log) Epochs() []EpochEntry {
+func (l *Log) Epochs() []checkpoint.EpochEntry {
 	l.wake()
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -158,7 +159,7 @@ func storedBatches(batches []byte, p TopicPartition) (*validated, error) {
 // decides it: none if the request as a whole was at fault, or the disk.
 func (l *Log) refused(err error) (AppendInfo, error) {
 	info := AppendInfo{FirstOffset: noOffset, LastOffset: noOffset, LogAppendTime: noTimestamp, LogStartOffset: noOffset,
-		LeaderEpoch: NoEpoch, MaxTimestamp: noTimestamp}
+		LeaderEpoch: checkpoint.NoEpoch, MaxTimestamp: noTimestamp}
 	switch CodeOf(err) {
 	case errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.CorruptMessage, errcode.KafkaStorageError, errcode.UnknownTopicOrPartition:
 	default:

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -182,7 +183,7 @@ func (l *Log) dirtyFrom(offset int64) error {
 	if !less {
 		return nil
 	}
-	if err := l.fs.Remove(vfs.Join(l.LogDir(), CleanerFile)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+	if err := l.fs.Remove(vfs.Join(l.LogDir(), checkpoint.CleanerFile)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return l.postpone("checkpoint", err)
 	}
 	return l.fs.SyncDir(l.LogDir())

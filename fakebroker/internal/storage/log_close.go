@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -131,7 +132,7 @@ func (c *closing) writeEpochs() error {
 	if !l.epochsFile.outdated() {
 		return nil
 	}
-	return c.replace(LeaderEpochFile, AppendEpochs(nil, l.epochs.Entries))
+	return c.replace(checkpoint.LeaderEpochFile, checkpoint.AppendEpochs(nil, l.epochs.Entries))
 }
 
 func (c *closing) writeTopicID() error {
@@ -139,12 +140,12 @@ func (c *closing) writeTopicID() error {
 	if !l.unsyncedID || l.topicID.IsZero() {
 		return nil
 	}
-	name, want := vfs.Join(l.dir, PartitionMetadataFile), AppendPartitionMetadata(nil, l.topicID)
+	name, want := vfs.Join(l.dir, checkpoint.PartitionMetadataFile), checkpoint.AppendPartitionMetadata(nil, l.topicID)
 	if have, err := vfs.ReadFile(l.fs, name); err == nil && bytes.Equal(have, want) {
 		c.files = append(c.files, name)
 		return nil
 	}
-	return c.replace(PartitionMetadataFile, want)
+	return c.replace(checkpoint.PartitionMetadataFile, want)
 }
 
 func (c *closing) replace(file string, content []byte) error {

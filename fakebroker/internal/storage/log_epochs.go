@@ -3,6 +3,7 @@ package storage
 import (
 	"sync/atomic"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -77,7 +78,7 @@ func (l *Log) saveEpochs() error {
 	l.mu.Lock()
 	entries, dir, state := l.epochs.Entries, l.dir, l.epochsFile.changes.Load()
 	l.mu.Unlock()
-	err := vfs.WriteFileAtomic(l.fs, vfs.Join(dir, LeaderEpochFile), AppendEpochs(nil, entries), true)
+	err := vfs.WriteFileAtomic(l.fs, vfs.Join(dir, checkpoint.LeaderEpochFile), checkpoint.AppendEpochs(nil, entries), true)
 	if err == nil {
 		l.epochsFile.written.Store(state)
 	}

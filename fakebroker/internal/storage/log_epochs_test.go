@@ -7,18 +7,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // filedEpochs is what leader-epoch-checkpoint of a log says now: what a kill would leave.
-func filedEpochs(t *testing.T, fs vfs.FS, l *Log) []EpochEntry {
-	b, err := vfs.ReadFile(fs, l.Dir()+"/"+LeaderEpochFile)
+func filedEpochs(t *testing.T, fs vfs.FS, l *Log) []checkpoint.EpochEntry {
+	b, err := vfs.ReadFile(fs, l.Dir()+"/"+checkpoint.LeaderEpochFile)
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}
 	require.NoError(t, err)
-	entries, err := ParseEpochs(b)
+	entries, err := checkpoint.ParseEpochs(b)
 	require.NoError(t, err)
 	return entries
 }
@@ -34,17 +35,17 @@ func TestLeaderEpochIsFiledBeforeItsFirstBatch(t *testing.T) {
 	appendAs(0)
 	require.Empty(t, filedEpochs(t, fs, l), "the first batch of a log says it as well")
 	appendAs(2)
-	require.Equal(t, []EpochEntry{{0, 0}, {2, 2}}, filedEpochs(t, fs, l))
+	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 0}, {Epoch: 2, StartOffset: 2}}, filedEpochs(t, fs, l))
 	require.NoError(t, l.AssignEpochStart(4))
 	appendAs(4)
-	require.Equal(t, []EpochEntry{{0, 0}, {2, 2}, {4, 4}}, filedEpochs(t, fs, l))
+	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 0}, {Epoch: 2, StartOffset: 2}, {Epoch: 4, StartOffset: 4}}, filedEpochs(t, fs, l))
 
 	require.NoError(t, l.TruncateTo(2, t0))
 	follower := batchOf("c")
 	record.PatchBase(follower, 2, 1)
 	_, err := l.AppendAsFollower(follower, t0)
 	require.NoError(t, err)
-	require.Equal(t, []EpochEntry{{0, 0}, {1, 2}}, filedEpochs(t, fs, l), "nothing is left of what was cut off")
+	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 0}, {Epoch: 1, StartOffset: 2}}, filedEpochs(t, fs, l), "nothing is left of what was cut off")
 }
 
 func TestFirstLeaderEpochIsFiledBeforeTheSecondSegment(t *testing.T) {
@@ -53,7 +54,7 @@ func TestFirstLeaderEpochIsFiledBeforeTheSecondSegment(t *testing.T) {
 	_, err := l.AppendAsLeader(batchOf("a"), 3, FromClient, t0)
 	require.NoError(t, err)
 	require.NoError(t, l.Roll(t0))
-	require.Equal(t, []EpochEntry{{3, 0}}, filedEpochs(t, fs, l))
+	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 3, StartOffset: 0}}, filedEpochs(t, fs, l))
 }
 
 // Without room for the epoch there is none for its batch, and the log knows neither.
@@ -74,6 +75,6 @@ func TestLeaderEpochWithoutRoom(t *testing.T) {
 	faulty.Set(nil)
 	_, err = l.AppendAsLeader(batchOf("a"), 8, FromClient, t0)
 	require.NoError(t, err)
-	require.Equal(t, []EpochEntry{{0, 0}, {8, end}}, l.Epochs())
+	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 0}, {Epoch: 8, StartOffset: end}}, l.Epochs())
 	require.Equal(t, l.Epochs(), filedEpochs(t, faulty, l))
 }

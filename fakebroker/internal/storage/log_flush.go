@@ -3,6 +3,7 @@ package storage
 import (
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -99,8 +100,8 @@ func (l *Log) syncNames(dir string) error {
 	var full error
 	if l.unsyncedID && !l.topicID.IsZero() {
 		l.owesID.Store(false)
-		name := vfs.Join(dir, PartitionMetadataFile)
-		err := vfs.WriteFileAtomic(l.fs, name, AppendPartitionMetadata(nil, l.topicID), true)
+		name := vfs.Join(dir, checkpoint.PartitionMetadataFile)
+		err := vfs.WriteFileAtomic(l.fs, name, checkpoint.AppendPartitionMetadata(nil, l.topicID), true)
 		if err := unlessFull(err, &full); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -319,14 +320,14 @@ func (l *Log) removeNames(names []string) error {
 // before that counts as missing.
 func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 	want := opts.TopicID
-	name := l.dir + vfs.Separator(l.dir) + PartitionMetadataFile
+	name := l.dir + vfs.Separator(l.dir) + checkpoint.PartitionMetadataFile
 	if !fresh {
 		b, err := vfs.ReadFile(l.fs, name)
 		if err != nil && !errors.Is(err, vfs.ErrNotExist) {
 			return err
 		}
 		if err == nil {
-			l.topicID, err = ParsePartitionMetadata(b)
+			l.topicID, err = checkpoint.ParsePartitionMetadata(b)
 			if err != nil && (opts.Clean || opts.RecoveryPoint > 0) {
 				if want.IsZero() {
 					return err
@@ -358,12 +359,12 @@ func (l *Log) writeTopicID() error {
 	if !l.owesID.Load() || !l.owesID.Swap(false) {
 		return nil
 	}
-	f, err := l.fs.Open(l.dir+vfs.Separator(l.dir)+PartitionMetadataFile, vfs.Create|vfs.Exclusive)
+	f, err := l.fs.Open(l.dir+vfs.Separator(l.dir)+checkpoint.PartitionMetadataFile, vfs.Create|vfs.Exclusive)
 	if errors.Is(err, vfs.ErrExist) {
 		return nil
 	}
 	if err == nil {
-		_, err = f.Append(AppendPartitionMetadata(nil, l.topicID))
+		_, err = f.Append(checkpoint.AppendPartitionMetadata(nil, l.topicID))
 		err = errors.Join(err, f.Close())
 	}
 	return l.postpone("topic id", err)
@@ -375,7 +376,7 @@ func (l *Log) syncTopicID() error {
 	if !l.syncsID {
 		return nil
 	}
-	f, err := l.fs.Open(vfs.Join(l.dir, PartitionMetadataFile), vfs.ReadWrite)
+	f, err := l.fs.Open(vfs.Join(l.dir, checkpoint.PartitionMetadataFile), vfs.ReadWrite)
 	if errors.Is(err, vfs.ErrNotExist) { // the disk was full, or a flush writes it now
 		return nil
 	}

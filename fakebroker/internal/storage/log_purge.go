@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -115,7 +116,7 @@ func (l *Log) noteGaps(headers []record.BatchHeader, by appender) error {
 // noteCompaction writes the file if that changes it. The writing slot is held.
 func (l *Log) noteCompaction(c, inFile Compaction) error {
 	if inFile != l.removedInFile {
-		text := fmt.Appendf(nil, "%d\n1\n%d %d\n", Version, inFile.Purged, inFile.Reached)
+		text := fmt.Appendf(nil, "%d\n1\n%d %d\n", checkpoint.Version, inFile.Purged, inFile.Reached)
 		if err := vfs.WriteFileAtomic(l.fs, vfs.Join(l.dir, purgeCheckpointFile), text, true); err != nil {
 			return err
 		}
@@ -150,17 +151,17 @@ func (l *Log) readCompaction(infos []vfs.Info) error {
 }
 
 func parseCompaction(b []byte) (Compaction, error) {
-	lines, err := ParseLines(b, 2)
+	lines, err := checkpoint.ParseLines(b, 2)
 	if err != nil {
 		return Compaction{}, err
 	}
 	if len(lines) != 1 {
-		return Compaction{}, fmt.Errorf("%w: %d entries, 1 is expected", ErrCorrupt, len(lines))
+		return Compaction{}, fmt.Errorf("%w: %d entries, 1 is expected", checkpoint.ErrCorrupt, len(lines))
 	}
 	purged, err1 := strconv.ParseInt(lines[0][0], 10, 64)
 	reached, err2 := strconv.ParseInt(lines[0][1], 10, 64)
 	if errors.Join(err1, err2) != nil || purged < 0 || reached < purged {
-		return Compaction{}, fmt.Errorf("%w: %q are no offsets of compaction", ErrCorrupt, lines[0])
+		return Compaction{}, fmt.Errorf("%w: %q are no offsets of compaction", checkpoint.ErrCorrupt, lines[0])
 	}
 	return Compaction{Purged: purged, Reached: reached}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -80,14 +81,14 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 }
 
 func (l *Log) loadEpochs() error {
-	b, err := vfs.ReadFile(l.fs, vfs.Join(l.dir, LeaderEpochFile))
+	b, err := vfs.ReadFile(l.fs, vfs.Join(l.dir, checkpoint.LeaderEpochFile))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	entries, err := ParseEpochs(b)
+	entries, err := checkpoint.ParseEpochs(b)
 	if err != nil {
 		l.logger.Warn("leader epochs are unreadable, the batches have them too", "partition", l.partition.String(), "err", err)
 		l.epochsFile.outdate()
@@ -101,7 +102,7 @@ func (l *Log) loadEpochs() error {
 // file that should have them does not: without them a consumer that asks
 // whether its last record is still there is told that nobody knows.
 func (l *Log) rebuildEpochs() error {
-	l.epochs = EpochCache{}
+	l.epochs = checkpoint.EpochCache{}
 	l.epochsFile.outdate()
 	for _, s := range l.segments {
 		c := newCursor(s.log.file, 0, s.size.Load())

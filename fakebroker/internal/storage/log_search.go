@@ -4,13 +4,14 @@ import (
 	"errors"
 	"io"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // nothingFound answers a search by time that has no result.
-var nothingFound = TimestampOffset{Timestamp: noTimestamp, Offset: noOffset, LeaderEpoch: NoEpoch}
+var nothingFound = TimestampOffset{Timestamp: noTimestamp, Offset: noOffset, LeaderEpoch: checkpoint.NoEpoch}
 
 // OffsetForTimestamp finds the first record whose timestamp is at or after ts.
 // If it is not below bound the answer is that there is none (-1, -1): trap 4.

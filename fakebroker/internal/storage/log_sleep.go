@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -43,7 +44,7 @@ func sleepingLog(opts LogOptions, watermark, cleaned int64, now time.Time, open 
 	l.topicID = opts.TopicID
 	l.start, l.end, l.recoveryPoint, l.cleaned = opts.LogStartOffset, opts.RecoveryPoint, opts.RecoveryPoint, cleaned
 	l.highWatermark = min(max(watermark, l.start), l.end)
-	l.asleep.Store(&sleep{open: open, opts: opts, at: now, epoch: NoEpoch, watermark: watermark})
+	l.asleep.Store(&sleep{open: open, opts: opts, at: now, epoch: checkpoint.NoEpoch, watermark: watermark})
 	return l
 }
 

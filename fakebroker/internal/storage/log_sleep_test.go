@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -66,7 +67,7 @@ func TestALogIsOpenedWhenItIsUsed(t *testing.T) {
 	readers.Wait()
 	require.Equal(t, 2, counted.Count(vfs.OpOpen, logSuffix).Calls, "two segments, once")
 	require.Equal(t, size, l.Size())
-	require.Equal(t, []EpochEntry{{0, 0}, {3, 30}}, l.Epochs())
+	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 0}, {Epoch: 3, StartOffset: 30}}, l.Epochs())
 	require.True(t, appendOK(t, l, produced{values: []string{"29"}, id: 1, seq: 29}.bytes()).Duplicate, "producers are known")
 	require.EqualValues(t, 30, appendOK(t, l, produced{values: []string{"30"}, id: 1, seq: 30}.bytes()).FirstOffset)
 }
@@ -171,7 +172,7 @@ func TestALogIsDeletedInItsSleep(t *testing.T) {
 // The folder of an older topic with the same name is found when the log is needed.
 func TestTheLogOfAnotherTopicIsSetAsideLate(t *testing.T) {
 	fs := stopped(t, 3)
-	require.NoError(t, vfs.WriteFile(fs, "data/orders-2/"+PartitionMetadataFile, AppendPartitionMetadata(nil, testUUID(99))))
+	require.NoError(t, vfs.WriteFile(fs, "data/orders-2/"+checkpoint.PartitionMetadataFile, checkpoint.AppendPartitionMetadata(nil, testUUID(99))))
 	m := testManager(t, fs)
 	require.Zero(t, logOf(m, 2).LogEndOffset())
 	infos, err := fs.List("data")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -118,7 +119,7 @@ func TestDeletedRecordsAreGoneAlsoInsideABatch(t *testing.T) {
 	d, err := l.Read(13, 1, BoundLogEnd, true)
 	require.NoError(t, err)
 	require.EqualValues(t, 15, d.NextOffset)
-	require.Equal(t, []EpochEntry{{0, 13}}, l.Epochs())
+	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 13}}, l.Epochs())
 	found, err := l.OffsetForTimestamp(0, BoundLogEnd)
 	require.NoError(t, err)
 	require.Equal(t, nothingFound, found, "Kafka looks into the first segment only")
@@ -229,7 +230,7 @@ func TestTruncationDropsWholeBatches(t *testing.T) {
 		require.NoError(t, l.TruncateTo(9, t0)) // within 8..9
 		_, _, hw, end := l.Offsets()
 		require.Equal(t, []int64{9, 9}, []int64{hw, end})
-		require.Equal(t, []EpochEntry{{0, 0}, {1, 8}}, l.Epochs())
+		require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 0}, {Epoch: 1, StartOffset: 8}}, l.Epochs())
 		require.EqualValues(t, 7, l.ActiveProducers()[0].LastSequence)
 		require.Len(t, values(t, readBatches(t, l, 0, 1000, BoundLogEnd)), 8)
 		info, err := l.AppendAsLeader(idempotent(8, 2), 5, FromClient, t0)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -204,7 +205,7 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 	l.segments, l.start, l.end = []*segment{s}, offset, offset
 	l.highWatermark = offset
 	l.lowerRecoveryPoint(offset)
-	l.epochs = EpochCache{}
+	l.epochs = checkpoint.EpochCache{}
 	l.epochsFile.outdate()
 	l.epochsFile.evident.Store(true)
 	l.producers.reset(offset)
@@ -228,7 +229,7 @@ func (l *Log) roomForSegment(base int64) error {
 
 // forget removes what was known of all segments, before there is a new one that would find it.
 func (l *Log) forget() error {
-	return errors.Join(l.removeSnapshots(func(int64) bool { return true }), l.removeNames([]string{LeaderEpochFile}))
+	return errors.Join(l.removeSnapshots(func(int64) bool { return true }), l.removeNames([]string{checkpoint.LeaderEpochFile}))
 }
 
 // removeSegments deletes the last segments of the log, durably: a power cut must

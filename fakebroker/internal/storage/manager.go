@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -156,19 +157,19 @@ func (m *Manager) unlock() {
 // ReadMetaProperties returns what the meta.properties of a log dir says, for a
 // broker that has to learn its cluster id before it makes a Manager; the error
 // is vfs.ErrNotExist for a log dir that is new.
-func ReadMetaProperties(fs vfs.FS, dir string) (MetaProperties, error) {
-	b, err := vfs.ReadFile(fs, vfs.Join(dir, MetaPropertiesFile))
+func ReadMetaProperties(fs vfs.FS, dir string) (checkpoint.MetaProperties, error) {
+	b, err := vfs.ReadFile(fs, vfs.Join(dir, checkpoint.MetaPropertiesFile))
 	if err != nil {
-		return MetaProperties{}, err
+		return checkpoint.MetaProperties{}, err
 	}
-	return ParseMetaProperties(b)
+	return checkpoint.ParseMetaProperties(b)
 }
 
 // OfZooKeeper reports whether a log dir is that of a broker with ZooKeeper. One that was migrated to KRaft may still have the old
 // meta.properties, but it has a metadata log.
 func OfZooKeeper(fs vfs.FS, dir string) bool {
-	text, _ := vfs.ReadFile(fs, vfs.Join(dir, MetaPropertiesFile)) // NewManager reports errors
-	if values, _ := ParseProperties(text); values["version"] != "0" {
+	text, _ := vfs.ReadFile(fs, vfs.Join(dir, checkpoint.MetaPropertiesFile)) // NewManager reports errors
+	if values, _ := checkpoint.ParseProperties(text); values["version"] != "0" {
 		return false
 	}
 	_, err := fs.Stat(vfs.Join(dir, TopicPartition{Topic: MetadataTopic}.String()))
@@ -181,10 +182,10 @@ func (m *Manager) ClusterID() string { return m.opts.ClusterID }
 // PreviousBrokerEpoch returns the broker epoch of the last run if it ended
 // cleanly in all log dirs, else -1 (BrokerRegistrationRequest, KIP-966).
 func (m *Manager) PreviousBrokerEpoch() int64 {
-	epoch := int64(UnknownBrokerEpoch)
+	epoch := int64(checkpoint.UnknownBrokerEpoch)
 	for i, d := range m.dirs {
 		if !d.clean || i > 0 && d.previousEpoch != epoch {
-			return UnknownBrokerEpoch
+			return checkpoint.UnknownBrokerEpoch
 		}
 		epoch = d.previousEpoch
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -63,10 +64,10 @@ func TestDirtyLogsAreCompactedByThemselves(t *testing.T) {
 		for _, l := range []*Log{busy, other} {
 			require.Less(t, l.Size(), int64(3000))
 		}
-		checkpoint, err := vfs.ReadFile(disk, "data/"+CleanerFile)
+		text, err := vfs.ReadFile(disk, "data/"+checkpoint.CleanerFile)
 		require.NoError(t, err)
 		base := busy.Segments()[len(busy.Segments())-1]
-		require.Equal(t, fmt.Sprintf("0\n2\nbusy 0 %d\nother 0 %d\n", base, base), string(checkpoint))
+		require.Equal(t, fmt.Sprintf("0\n2\nbusy 0 %d\nother 0 %d\n", base, base), string(text))
 
 		rewrite(t, busy, 3) // less than half of it is new
 		require.NoError(t, busy.Roll(time.Now()))

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -90,6 +91,6 @@ func sideBySide(fs vfs.FS, n int, f func(i int)) {
 }
 
 func (m *Manager) markClean(d *logDir, brokerEpoch int64) error {
-	name := vfs.Join(d.path, CleanShutdownFile)
-	return vfs.WriteFileAtomic(m.opts.FS, name, AppendCleanShutdown(nil, brokerEpoch), true)
+	name := vfs.Join(d.path, checkpoint.CleanShutdownFile)
+	return vfs.WriteFileAtomic(m.opts.FS, name, checkpoint.AppendCleanShutdown(nil, brokerEpoch), true)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -62,7 +63,7 @@ type misuse struct{ error }
 // takeDir opens a log dir. An error ends the start; a disk that is broken does not, unless it has the metadata log.
 func (m *Manager) takeDir(path string, now time.Time) error {
 	first := len(m.dirs) == 0
-	d := &logDir{path: path, previousEpoch: UnknownBrokerEpoch, written: make(map[string]string), space: space{logger: m.opts.Logger},
+	d := &logDir{path: path, previousEpoch: checkpoint.UnknownBrokerEpoch, written: make(map[string]string), space: space{logger: m.opts.Logger},
 		receiving: make(chan struct{}, 1), schedule: newSchedule(&m.opts, now)}
 	err := m.openDir(d)
 	if err == nil && d.blank && (first || m.dirs[0].blank) { // a new broker
@@ -99,11 +100,11 @@ func (m *Manager) openDir(d *logDir) error {
 	}
 	// The file says that nothing was written after a clean stop. From now on
 	// something may be.
-	b, err := vfs.ReadFile(fs, vfs.Join(d.path, CleanShutdownFile))
+	b, err := vfs.ReadFile(fs, vfs.Join(d.path, checkpoint.CleanShutdownFile))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}
-	d.clean, d.previousEpoch = err == nil, ParseCleanShutdown(b)
+	d.clean, d.previousEpoch = err == nil, checkpoint.ParseCleanShutdown(b)
 	return err
 }
 
@@ -126,11 +127,11 @@ func (m *Manager) identify(d *logDir) error {
 	}
 	if p.ClusterID != m.opts.ClusterID || p.NodeID != m.opts.NodeID {
 		return misuse{fmt.Errorf("%s says cluster.id=%s node.id=%d, but this broker is cluster.id=%s node.id=%d: use the log dir's own broker, or an empty log dir",
-			MetaPropertiesFile, p.ClusterID, p.NodeID, m.opts.ClusterID, m.opts.NodeID)}
+			checkpoint.MetaPropertiesFile, p.ClusterID, p.NodeID, m.opts.ClusterID, m.opts.NodeID)}
 	}
 	for _, other := range m.dirs {
 		if other.id == p.DirectoryID && !p.DirectoryID.IsZero() {
-			return misuse{fmt.Errorf("%s has the same directory.id as that of %s: one of the two is a copy, leave it out", MetaPropertiesFile, other.path)}
+			return misuse{fmt.Errorf("%s has the same directory.id as that of %s: one of the two is a copy, leave it out", checkpoint.MetaPropertiesFile, other.path)}
 		}
 	}
 	d.id, d.blank = p.DirectoryID, p.DirectoryID.IsZero() // written before KIP-858
@@ -140,8 +141,8 @@ func (m *Manager) identify(d *logDir) error {
 // brand gives a log dir an id.
 func (m *Manager) brand(d *logDir, now time.Time) error {
 	id := m.newDirectoryID()
-	p := MetaProperties{NodeID: m.opts.NodeID, ClusterID: m.opts.ClusterID, DirectoryID: id}
-	err := vfs.WriteFileAtomic(m.opts.FS, vfs.Join(d.path, MetaPropertiesFile), AppendMetaProperties(nil, p, now), true)
+	p := checkpoint.MetaProperties{NodeID: m.opts.NodeID, ClusterID: m.opts.ClusterID, DirectoryID: id}
+	err := vfs.WriteFileAtomic(m.opts.FS, vfs.Join(d.path, checkpoint.MetaPropertiesFile), checkpoint.AppendMetaProperties(nil, p, now), true)
 	if err == nil {
 		d.id = id
 	}

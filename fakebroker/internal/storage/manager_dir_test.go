@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -40,9 +41,9 @@ func TestALogDirThatIsGoneIsNoticedWithoutAWrite(t *testing.T) {
 		o.OnDirFailure = func(dir string, _ error) { failed = append(failed, dir) }
 	})
 	m.Checkpoint()
-	require.NoError(t, fs.Remove("d2/"+HighWatermarkFile))
+	require.NoError(t, fs.Remove("d2/"+checkpoint.HighWatermarkFile))
 	m.Tick(t0.Add(10 * time.Second))
-	_, err := fs.Stat("d2/" + HighWatermarkFile)
+	_, err := fs.Stat("d2/" + checkpoint.HighWatermarkFile)
 	require.NoError(t, err, "written again")
 	require.NoError(t, fs.Rename("d2", "elsewhere"))
 	m.Tick(t0.Add(20 * time.Second))
@@ -155,7 +156,7 @@ func TestAMissingDiskIsNotTakenForANewOne(t *testing.T) {
 	require.ErrorContains(t, m.Dirs()[1].Err, "mount its disk and start again")
 	require.NotEqual(t, "d2", create(t, m, "more", 0).LogDir())
 	require.Error(t, m.Close(7, t0))
-	_, err := fs.Stat("d2/" + MetaPropertiesFile)
+	_, err := fs.Stat("d2/" + checkpoint.MetaPropertiesFile)
 	require.ErrorIs(t, err, vfs.ErrNotExist)
 
 	require.NoError(t, fs.RemoveAll("d2"))

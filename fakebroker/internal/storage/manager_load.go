@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -29,7 +30,7 @@ func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) e
 			err = m.correctRecoveryPoints(d)
 		}
 		if err == nil && d.clean { // only now: a crash during recovery has to lead to recovery again
-			err = errors.Join(m.opts.FS.Remove(vfs.Join(d.path, CleanShutdownFile)), m.opts.FS.SyncDir(d.path))
+			err = errors.Join(m.opts.FS.Remove(vfs.Join(d.path, checkpoint.CleanShutdownFile)), m.opts.FS.SyncDir(d.path))
 		}
 		var wrong misuse
 		if err != nil && (i == 0 || vfs.IsOutOfFiles(err) || errors.As(err, &wrong)) {
@@ -44,10 +45,10 @@ func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) e
 }
 
 func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves *[]interrupted, now time.Time) error {
-	recovery := m.readCheckpoint(d, RecoveryPointFile)
-	starts := m.readCheckpoint(d, LogStartFile)
-	watermarks := m.readCheckpoint(d, HighWatermarkFile)
-	cleaned := m.readCheckpoint(d, CleanerFile)
+	recovery := m.readCheckpoint(d, checkpoint.RecoveryPointFile)
+	starts := m.readCheckpoint(d, checkpoint.LogStartFile)
+	watermarks := m.readCheckpoint(d, checkpoint.HighWatermarkFile)
+	cleaned := m.readCheckpoint(d, checkpoint.CleanerFile)
 	infos, err := m.opts.FS.List(d.path)
 	if err != nil {
 		return err
@@ -145,7 +146,7 @@ func (m *Manager) readCheckpoint(d *logDir, name string) map[TopicPartition]int6
 	b, err := vfs.ReadFile(m.opts.FS, vfs.Join(d.path, name))
 	if err == nil {
 		var offsets map[TopicPartition]int64
-		if offsets, err = ParseOffsets(b); err == nil {
+		if offsets, err = checkpoint.ParseOffsets[TopicPartition](b); err == nil {
 			return offsets
 		}
 	}

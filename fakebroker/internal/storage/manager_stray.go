@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -23,8 +24,8 @@ func (m *Manager) belongs(p TopicPartition) (id wire.UUID, ok bool) {
 
 // foreign reports whether a folder says that it holds the log of another topic with the same name.
 func (m *Manager) foreign(dir string, id wire.UUID) bool {
-	text, _ := vfs.ReadFile(m.opts.FS, vfs.Join(dir, PartitionMetadataFile)) // opening the log meets an error again
-	have, err := ParsePartitionMetadata(text)
+	text, _ := vfs.ReadFile(m.opts.FS, vfs.Join(dir, checkpoint.PartitionMetadataFile)) // opening the log meets an error again
+	have, err := checkpoint.ParsePartitionMetadata(text)
 	return err == nil && have != id
 }
 

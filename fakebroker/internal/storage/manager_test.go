@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -124,7 +125,7 @@ func TestLogDirBelongsToOneBrokerOfOneCluster(t *testing.T) {
 	}
 	p, err := ReadMetaProperties(fs, "data")
 	require.NoError(t, err)
-	require.Equal(t, MetaProperties{NodeID: 1, ClusterID: oracleCluster, DirectoryID: testUUID(1)}, p)
+	require.Equal(t, checkpoint.MetaProperties{NodeID: 1, ClusterID: oracleCluster, DirectoryID: testUUID(1)}, p)
 	_, err = ReadMetaProperties(fs, "new")
 	require.ErrorIs(t, err, vfs.ErrNotExist)
 }
@@ -269,7 +270,7 @@ func TestUnreadableCheckpointsCostTimeNotRecords(t *testing.T) {
 	require.NoError(t, l.Flush(t0))
 	m.Checkpoint()
 	m.unlock()
-	for _, name := range []string{RecoveryPointFile, LogStartFile, HighWatermarkFile} {
+	for _, name := range []string{checkpoint.RecoveryPointFile, checkpoint.LogStartFile, checkpoint.HighWatermarkFile} {
 		require.NoError(t, vfs.WriteFile(fs, "data/"+name, []byte("0\n1\nnonsense")))
 	}
 	l, ok := testManager(t, fs).Log(orders)
@@ -344,7 +345,7 @@ func TestDiskErrorEndsAllLogsOfItsDir(t *testing.T) {
 	}
 	require.NotEqual(t, bad, create(t, m, "other", 0).LogDir())
 	require.Error(t, m.Close(3, t0))
-	_, err = fs.Stat(bad + "/" + CleanShutdownFile)
+	_, err = fs.Stat(bad + "/" + checkpoint.CleanShutdownFile)
 	require.ErrorIs(t, err, vfs.ErrNotExist)
 }
 
@@ -364,7 +365,7 @@ func TestThousandLogsAreMadeWithFewCallsOfTheDisk(t *testing.T) {
 	require.Len(t, files, 1, "a segment; partition.metadata comes with the first record, indexes with the first entry")
 	l, _ := m.Log(TopicPartition{"orders", 999})
 	appendOK(t, l, batchOf("a"))
-	id, err := vfs.ReadFile(fs, l.Dir()+"/"+PartitionMetadataFile)
+	id, err := vfs.ReadFile(fs, l.Dir()+"/"+checkpoint.PartitionMetadataFile)
 	require.NoError(t, err)
 	require.Equal(t, "version: 0\ntopic_id: "+l.TopicID().String(), string(id))
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -194,16 +195,16 @@ func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bo
 	allWritten := m.beginCheckpoints(d)
 	var err error
 	if recovery {
-		err = m.writeCheckpoint(d, RecoveryPointFile, (*Log).recoveryToCheck)
+		err = m.writeCheckpoint(d, checkpoint.RecoveryPointFile, (*Log).recoveryToCheck)
 	}
 	if starts {
 		err = errors.Join(err, m.writeStarts(d))
 	}
 	if watermarks {
-		err = errors.Join(err, m.writeCheckpoint(d, HighWatermarkFile, (*Log).watermarkToCheck))
+		err = errors.Join(err, m.writeCheckpoint(d, checkpoint.HighWatermarkFile, (*Log).watermarkToCheck))
 	}
 	if cleaned {
-		err = errors.Join(err, m.writeCheckpoint(d, CleanerFile, (*Log).cleanedToCheck))
+		err = errors.Join(err, m.writeCheckpoint(d, checkpoint.CleanerFile, (*Log).cleanedToCheck))
 	}
 	if err != nil {
 		m.failWrite(d, "checkpoint", err)
@@ -219,7 +220,7 @@ func (m *Manager) checkpointDir(dir string) error {
 	d := m.dir(dir)
 	d.schedule.busy <- struct{}{}
 	defer func() { <-d.schedule.busy }()
-	err := m.writeCheckpoint(d, RecoveryPointFile, (*Log).recoveryToCheck)
+	err := m.writeCheckpoint(d, checkpoint.RecoveryPointFile, (*Log).recoveryToCheck)
 	if err == nil {
 		err = m.writeStarts(d)
 	}
@@ -234,12 +235,12 @@ func (m *Manager) checkpointDir(dir string) error {
 // start is a mistake to Apache Kafka.
 func (m *Manager) writeStarts(d *logDir) error {
 	starts := m.checkpointed(d, (*Log).startToCheck)
-	if d.written[LogStartFile] != string(starts) {
-		if err := m.writeCheckpoint(d, HighWatermarkFile, (*Log).watermarkToCheck); err != nil {
+	if d.written[checkpoint.LogStartFile] != string(starts) {
+		if err := m.writeCheckpoint(d, checkpoint.HighWatermarkFile, (*Log).watermarkToCheck); err != nil {
 			return err
 		}
 	}
-	return m.writeIfNew(d, LogStartFile, starts)
+	return m.writeIfNew(d, checkpoint.LogStartFile, starts)
 }
 
 // checkpointed is the content of a checkpoint file, as AppendOffsets makes it. The logs are in order already.
@@ -255,7 +256,7 @@ func (m *Manager) checkpointed(d *logDir, offset func(*Log) (int64, bool)) []byt
 		}
 	}
 	d.lastCheckpoint = len(b)
-	first := strconv.Itoa(Version) + "\n" + strconv.Itoa(n) + "\n"
+	first := strconv.Itoa(checkpoint.Version) + "\n" + strconv.Itoa(n) + "\n"
 	copy(b[head-len(first):], first)
 	return b[head-len(first):]
 }

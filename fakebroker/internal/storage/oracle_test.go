@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -271,7 +272,7 @@ func TestRecoveryOfKafkaFolderRebuildsItsIndexes(t *testing.T) {
 		if strings.Contains(name, "compacted") || strings.Contains(name, "to-delete") || strings.HasPrefix(name, "data/__cluster_metadata-0/") {
 			continue
 		}
-		if strings.HasPrefix(name, "data/empty-") && strings.HasSuffix(name, LeaderEpochFile) {
+		if strings.HasPrefix(name, "data/empty-") && strings.HasSuffix(name, checkpoint.LeaderEpochFile) {
 			continue // an epoch that begins at the log end goes on loading; the leader assigns it again
 		}
 		require.Equal(t, want, after[name], name)

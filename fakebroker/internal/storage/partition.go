@@ -23,6 +23,13 @@ func (p TopicPartition) String() string {
 	return p.Topic + "-" + strconv.Itoa(int(p.Partition))
 }
 
+func comparePartitions(a, b TopicPartition) int {
+	if c := strings.Compare(a.Topic, b.Topic); c != 0 {
+		return c
+	}
+	return int(a.Partition) - int(b.Partition)
+}
+
 // Suffixes of the folder of a log that is not in use.
 const (
 	deleteDirSuffix = "-delete" // waits to be removed

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -66,7 +67,7 @@ func TestLeaderEpochsOfTruncatedRecordsAreForgotten(t *testing.T) {
 	appendEpoch(1)
 
 	l = openTest(t, fs, DefaultLogConfig(), func(o *LogOptions) { o.RecoveryPoint = 1 })
-	require.Equal(t, []EpochEntry{{0, 0}, {1, 1}}, l.Epochs())
+	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 0, StartOffset: 0}, {Epoch: 1, StartOffset: 1}}, l.Epochs())
 	require.Equal(t, EpochEnd{Epoch: 0, EndOffset: 1}, l.EndOffsetForEpoch(0))
 }
 

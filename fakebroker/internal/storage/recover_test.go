@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -97,7 +98,7 @@ func recoverAndCheck(tb testing.TB, files map[string]string, what string) {
 // a plain pass over it.
 func checkDerived(tb testing.TB, l *Log, what string) {
 	plain := newProducerState(l.partition)
-	var epochs EpochCache
+	var epochs checkpoint.EpochCache
 	for i, s := range l.segments {
 		x := newSegmentIndex(s.place)
 		since := 0

@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // purged returns a leader whose log has lost tombstones below offset 50. Broker 2 is in sync, broker 3 is not.
 func purged(o *Options) *Partition {
-	p := NewPartition(o, &fixed{end: 100, high: 100, epochs: []storage.EpochEntry{{Epoch: 5}}, compaction: storage.Compaction{Purged: 50, Reached: 80}}, 1)
+	p := NewPartition(o, &fixed{end: 100, high: 100, epochs: []checkpoint.EpochEntry{{Epoch: 5}}, compaction: storage.Compaction{Purged: 50, Reached: 80}}, 1)
 	p.Become(at, led(1, 2))
 	return p
 }
@@ -61,7 +62,7 @@ func TestPurgesWaitOnlyForFollowersThatCopy(t *testing.T) {
 func TestAFollowerStartsOverInsteadOfCuttingWhatItHasCompacted(t *testing.T) {
 	for reached, want := range map[int64]Write{60: {Cut: CutTo, Offset: 60}, 61: {Cut: CutAll, Offset: 7}} {
 		f, k := NewFetcher(options(), 2), Key{wire.UUID{1}, 0}
-		e := f.Add(at, Copy{k, "t", 4, &fixed{end: 100, epochs: []storage.EpochEntry{{Epoch: 3}}, compaction: storage.Compaction{Reached: reached}}})
+		e := f.Add(at, Copy{k, "t", 4, &fixed{end: 100, epochs: []checkpoint.EpochEntry{{Epoch: 3}}, compaction: storage.Compaction{Reached: reached}}})
 		resp := message.NewFetchResponse()
 		resp.Responses = []message.FetchableTopicResponse{{TopicId: k.Topic, Partitions: []message.FetchResponsePartitionData{
 			{LogStartOffset: 7, DivergingEpoch: message.FetchResponseEpochEndOffset{Epoch: 3, EndOffset: 60}}}}}
@@ -71,7 +72,7 @@ func TestAFollowerStartsOverInsteadOfCuttingWhatItHasCompacted(t *testing.T) {
 }
 
 func TestAReplicaJoinsOnlyWithTheLeadersLogStart(t *testing.T) {
-	p := NewPartition(options(), &fixed{start: 4, end: 10, high: 10, epochs: []storage.EpochEntry{{Epoch: 5, StartOffset: 4}}}, 1)
+	p := NewPartition(options(), &fixed{start: 4, end: 10, high: 10, epochs: []checkpoint.EpochEntry{{Epoch: 5, StartOffset: 4}}}, 1)
 	p.Become(at, led(1, 2))
 	q := fetch(3, 10)
 	_, e := p.Fetched(at, q)
@@ -85,7 +86,7 @@ func TestDeletionWaitsForReplicasThatMayBeElected(t *testing.T) {
 	for minInSync, want := range map[int]int64{1: 4, 2: -1} {
 		o := options()
 		o.Broker = func(int32) Broker { return Broker{Known: true, Fenced: true} }
-		p := NewPartition(o, &fixed{start: 4, end: 10, high: 10, epochs: []storage.EpochEntry{{Epoch: 5, StartOffset: 4}}}, minInSync)
+		p := NewPartition(o, &fixed{start: 4, end: 10, high: 10, epochs: []checkpoint.EpochEntry{{Epoch: 5, StartOffset: 4}}}, minInSync)
 		p.Become(at, led(1))
 		require.Equal(t, want, p.LowWatermark(), "min.insync.replicas %d", minInSync)
 	}

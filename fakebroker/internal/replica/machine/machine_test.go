@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -19,7 +20,7 @@ var at = time.UnixMilli(1_796_000_000_000)
 // fixed is a log that says what it is told to.
 type fixed struct {
 	start, end, high int64
-	epochs           []storage.EpochEntry // the last one ends at end
+	epochs           []checkpoint.EpochEntry // the last one ends at end
 	compaction       storage.Compaction
 }
 
@@ -79,7 +80,7 @@ func TestALeaderWithoutFollowersCommitsAtOnceAndForFree(t *testing.T) {
 }
 
 func TestTheWatermarkWaitsForAllInSync(t *testing.T) {
-	log := &fixed{end: 10, high: 4, epochs: []storage.EpochEntry{{Epoch: 5}}}
+	log := &fixed{end: 10, high: 4, epochs: []checkpoint.EpochEntry{{Epoch: 5}}}
 	p := NewPartition(options(), log, 2)
 	p.Become(at, led(1, 2, 3))
 	require.Zero(t, p.Appended(at, 10).Watermark, "nobody has fetched")
@@ -104,7 +105,7 @@ func TestTheWatermarkWaitsForAllInSync(t *testing.T) {
 }
 
 func TestAFollowerThatLagsLeavesTheISRWhenTheControllerAgrees(t *testing.T) {
-	log := &fixed{end: 10, epochs: []storage.EpochEntry{{Epoch: 5}}}
+	log := &fixed{end: 10, epochs: []checkpoint.EpochEntry{{Epoch: 5}}}
 	p := NewPartition(options(), log, 1)
 	p.Become(at, led(1, 2, 3))
 	p.Fetched(at, fetch(2, 10))
@@ -135,7 +136,7 @@ func TestAFollowerThatLagsLeavesTheISRWhenTheControllerAgrees(t *testing.T) {
 
 // Its connection may be dead although its heartbeats arrive again.
 func TestAFollowerThatWasFencedHoldsUpNothingUntilItFetches(t *testing.T) {
-	log := &fixed{end: 10, high: 10, epochs: []storage.EpochEntry{{Epoch: 5}}}
+	log := &fixed{end: 10, high: 10, epochs: []checkpoint.EpochEntry{{Epoch: 5}}}
 	p := NewPartition(options(), log, 2)
 	p.Become(at, led(1, 2, 3))
 	p.Fetched(at, fetch(3, 10))
@@ -150,14 +151,14 @@ func TestAFollowerThatWasFencedHoldsUpNothingUntilItFetches(t *testing.T) {
 
 // The leader of epoch 5 hears of epoch 7 only. In epoch 6 broker 3 has truncated what it had.
 func TestALeaderThatMissedAnEpochForgetsItsFollowers(t *testing.T) {
-	log := &fixed{end: 12, high: 8, epochs: []storage.EpochEntry{{Epoch: 5}}}
+	log := &fixed{end: 12, high: 8, epochs: []checkpoint.EpochEntry{{Epoch: 5}}}
 	p := NewPartition(options(), log, 1)
 	p.Become(at, led(1, 2, 3))
 	p.Fetched(at, fetch(3, 12))
 	next := led(1, 2, 3)
 	next.LeaderEpoch, next.PartitionEpoch = 7, 11
 	p.Become(at, next)
-	log.epochs = append(log.epochs, storage.EpochEntry{Epoch: 7, StartOffset: 12})
+	log.epochs = append(log.epochs, checkpoint.EpochEntry{Epoch: 7, StartOffset: 12})
 	two := fetch(2, 12)
 	two.LeaderEpoch = 7
 	_, e := p.Fetched(at, two)
@@ -168,7 +169,7 @@ func TestALeaderThatMissedAnEpochForgetsItsFollowers(t *testing.T) {
 }
 
 func TestWhoMayFetch(t *testing.T) {
-	log := &fixed{start: 2, end: 10, epochs: []storage.EpochEntry{{Epoch: 3, StartOffset: 2}, {Epoch: 5, StartOffset: 6}}}
+	log := &fixed{start: 2, end: 10, epochs: []checkpoint.EpochEntry{{Epoch: 3, StartOffset: 2}, {Epoch: 5, StartOffset: 6}}}
 	p := NewPartition(options(), log, 1)
 	p.Become(at, led(1, 2))
 	for name, c := range map[string]struct {
@@ -197,7 +198,7 @@ func TestWhoMayFetch(t *testing.T) {
 var none = storage.EpochEnd{Epoch: -1, EndOffset: -1}
 
 func TestConsumersAreSentToAReplicaInTheirRack(t *testing.T) {
-	p := NewPartition(options(), &fixed{end: 10, epochs: []storage.EpochEntry{{Epoch: 5}}}, 1)
+	p := NewPartition(options(), &fixed{end: 10, epochs: []checkpoint.EpochEntry{{Epoch: 5}}}, 1)
 	p.Become(at, led(1, 2))
 	p.Fetched(at, fetch(2, 6))
 	require.EqualValues(t, 2, p.ReadReplica("a", 5))
@@ -214,7 +215,7 @@ func TestConsumersAreSentToAReplicaInTheirRack(t *testing.T) {
 }
 
 func TestThrottlingAndDeletedRecords(t *testing.T) {
-	p := NewPartition(options(), &fixed{start: 4, end: 10, epochs: []storage.EpochEntry{{Epoch: 5, StartOffset: 4}}}, 1)
+	p := NewPartition(options(), &fixed{start: 4, end: 10, epochs: []checkpoint.EpochEntry{{Epoch: 5, StartOffset: 4}}}, 1)
 	p.Become(at, led(1, 2))
 	f := fetch(2, 10)
 	f.Throttled, f.LogStart = true, 2
@@ -236,7 +237,7 @@ func TestThrottlingAndDeletedRecords(t *testing.T) {
 func TestAFetcherNamesWhatHasChanged(t *testing.T) {
 	f := NewFetcher(options(), 2)
 	a, b := Key{wire.UUID{1}, 0}, Key{wire.UUID{1}, 1}
-	log := &fixed{end: 5, epochs: []storage.EpochEntry{{Epoch: 3}}}
+	log := &fixed{end: 5, epochs: []checkpoint.EpochEntry{{Epoch: 3}}}
 	e := f.Add(at, Copy{a, "t", 4, log}, Copy{b, "t", 4, &fixed{}})
 	req := e.Call.Request.(*message.FetchRequest)
 	require.Len(t, req.Topics[0].Partitions, 2)
@@ -277,7 +278,7 @@ func TestAFetcherNamesWhatHasChanged(t *testing.T) {
 func TestAFetcherStartsOverWhereTheLeaderHasRecords(t *testing.T) {
 	f := NewFetcher(options(), 2)
 	k := Key{wire.UUID{1}, 0}
-	e := f.Add(at, Copy{k, "t", 4, &fixed{end: 5, epochs: []storage.EpochEntry{{Epoch: 3}}}})
+	e := f.Add(at, Copy{k, "t", 4, &fixed{end: 5, epochs: []checkpoint.EpochEntry{{Epoch: 3}}}})
 	resp := message.NewFetchResponse()
 	resp.Responses = []message.FetchableTopicResponse{{TopicId: k.Topic, Partitions: []message.FetchResponsePartitionData{{ErrorCode: int16(errcode.OffsetOutOfRange)}}}}
 	e = f.Answered(at, e.Call.ID, resp)

@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -12,7 +13,7 @@ import (
 type memlog struct {
 	start, end, high int64
 	batches          []stored
-	epochs           []storage.EpochEntry
+	epochs           []checkpoint.EpochEntry
 
 	synced int64 // this much survives a power cut
 	saved  int64 // replication-offset-checkpoint
@@ -53,8 +54,8 @@ func (l *memlog) EndOffsetForEpoch(epoch int32) storage.EpochEnd {
 
 func (l *memlog) assign(epoch int32, start int64) {
 	if l.LatestEpoch() < epoch {
-		l.epochs = slices.DeleteFunc(l.epochs, func(e storage.EpochEntry) bool { return e.StartOffset >= start })
-		l.epochs = append(l.epochs, storage.EpochEntry{Epoch: epoch, StartOffset: start})
+		l.epochs = slices.DeleteFunc(l.epochs, func(e checkpoint.EpochEntry) bool { return e.StartOffset >= start })
+		l.epochs = append(l.epochs, checkpoint.EpochEntry{Epoch: epoch, StartOffset: start})
 	}
 }
 
@@ -73,7 +74,7 @@ func (l *memlog) append(batch []byte) {
 func (l *memlog) truncate(offset int64) {
 	offset = min(offset, l.end)
 	l.batches = slices.DeleteFunc(l.batches, func(b stored) bool { return b.next > offset })
-	l.epochs = slices.DeleteFunc(l.epochs, func(e storage.EpochEntry) bool { return e.StartOffset >= offset })
+	l.epochs = slices.DeleteFunc(l.epochs, func(e checkpoint.EpochEntry) bool { return e.StartOffset >= offset })
 	l.end, l.start, l.high = offset, min(l.start, offset), min(l.high, offset)
 	l.synced, l.saved = min(l.synced, offset), min(l.saved, offset)
 }

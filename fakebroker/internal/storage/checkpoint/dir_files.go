@@ -1,4 +1,4 @@
-package storage
+package checkpoint
 
 import (
 	"encoding/json"
@@ -20,20 +20,30 @@ import (
 //	version=1                            {"version":0,"brokerEpoch":13}
 //	cluster.id=AAECAwQFBgcICQoLDA0ODw
 
-// Names of the files of a log dir.
+// Names of the files in a log directory.
 const (
-	MetaPropertiesFile             = "meta.properties"
-	CleanShutdownFile              = ".kafka_cleanshutdown"
-	LockFile                       = ".lock"
-	RecoveryPointFile              = "recovery-point-offset-checkpoint"
-	HighWatermarkFile              = "replication-offset-checkpoint"
-	LogStartFile                   = "log-start-offset-checkpoint"
-	CleanerFile                    = "cleaner-offset-checkpoint"
+	MetaPropertiesFile = "meta.properties"
+	CleanShutdownFile  = ".kafka_cleanshutdown"
+	RecoveryPointFile  = "recovery-point-offset-checkpoint"
+	HighWatermarkFile  = "replication-offset-checkpoint"
+	LogStartFile       = "log-start-offset-checkpoint"
+	CleanerFile        = "cleaner-offset-checkpoint"
+)
+
+// Names of the files in a partition's directory.
+const (
+	LeaderEpochFile       = "leader-epoch-checkpoint"
+	PartitionMetadataFile = "partition.metadata"
+)
+
+// UnknownBrokerEpoch means that no clean shutdown recorded a broker epoch.
+const UnknownBrokerEpoch = -1
+
+const (
 	metaPropertiesVersion          = 1
 	partitionMetadataVersion       = 0
 	cleanShutdownVersion           = 0
 	javaDate                       = "Mon Jan 02 15:04:05 MST 2006"
-	UnknownBrokerEpoch             = -1
 	maxSmallFile                   = 1 << 20 // no such file is nearly as long
 	unknownNodeID            int32 = -1
 )
@@ -146,6 +156,7 @@ type cleanShutdown struct {
 	BrokerEpoch int64 `json:"brokerEpoch"`
 }
 
+// AppendCleanShutdown appends the text of .kafka_cleanshutdown.
 func AppendCleanShutdown(dst []byte, brokerEpoch int64) []byte {
 	return fmt.Appendf(dst, `{"version":%d,"brokerEpoch":%d}`, cleanShutdownVersion, brokerEpoch)
 }

@@ -1,9 +1,11 @@
-package storage
+package checkpoint
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,44 +26,44 @@ import (
 // ErrCorrupt marks a checkpoint file that cannot be used.
 var ErrCorrupt = errors.New("storage: corrupt checkpoint")
 
+// Version is the first line of every checkpoint file.
 const Version = 0
 
-// AppendOffsets appends offsets per partition in the file's form,
-// sorted by topic and partition.
-func AppendOffsets(dst []byte, offsets map[TopicPartition]int64) []byte {
-	partitions := make([]TopicPartition, 0, len(offsets))
-	for p := range offsets {
-		partitions = append(partitions, p)
-	}
-	slices.SortFunc(partitions, comparePartitions)
-	dst = fmt.Appendf(dst, "%d\n%d\n", Version, len(partitions))
-	for _, p := range partitions {
-		dst = fmt.Appendf(dst, "%s %d %d\n", p.Topic, p.Partition, offsets[p])
+// Partition is the caller's type for a topic partition.
+type Partition interface{ ~partition }
+
+type partition = struct {
+	Topic     string
+	Partition int32
+}
+
+// AppendOffsets appends an offset checkpoint, sorted by topic and partition.
+func AppendOffsets[P Partition](dst []byte, offsets map[P]int64) []byte {
+	sorted := slices.SortedFunc(maps.Keys(offsets), func(x, y P) int {
+		a, b := partition(x), partition(y)
+		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	dst = fmt.Appendf(dst, "%d\n%d\n", Version, len(sorted))
+	for _, p := range sorted {
+		dst = fmt.Appendf(dst, "%s %d %d\n", partition(p).Topic, partition(p).Partition, offsets[p])
 	}
 	return dst
 }
 
-func comparePartitions(a, b TopicPartition) int {
-	if c := strings.Compare(a.Topic, b.Topic); c != 0 {
-		return c
-	}
-	return int(a.Partition) - int(b.Partition)
-}
-
 // ParseOffsets reads offsets per partition.
-func ParseOffsets(b []byte) (map[TopicPartition]int64, error) {
+func ParseOffsets[P Partition](b []byte) (map[P]int64, error) {
 	lines, err := ParseLines(b, 3)
 	if err != nil {
 		return nil, err
 	}
-	offsets := make(map[TopicPartition]int64, len(lines))
+	offsets := make(map[P]int64, len(lines))
 	for _, f := range lines {
-		partition, err1 := strconv.ParseInt(f[1], 10, 32)
+		index, err1 := strconv.ParseInt(f[1], 10, 32)
 		offset, err2 := strconv.ParseInt(f[2], 10, 64)
-		if err1 != nil || err2 != nil || partition < 0 || offset < 0 {
+		if err1 != nil || err2 != nil || index < 0 || offset < 0 {
 			return nil, fmt.Errorf("%w: %q is no topic, partition and offset", ErrCorrupt, strings.Join(f, " "))
 		}
-		offsets[TopicPartition{Topic: f[0], Partition: int32(partition)}] = offset
+		offsets[P{Topic: f[0], Partition: int32(index)}] = offset
 	}
 	return offsets, nil
 }

@@ -1,4 +1,4 @@
-package storage
+package checkpoint
 
 import (
 	"sort"
@@ -42,6 +42,7 @@ func (c *EpochCache) Recover(h *record.BatchHeader) (changed bool) {
 	return c.Latest() < h.PartitionLeaderEpoch && c.Assign(h.PartitionLeaderEpoch, h.BaseOffset) || changed
 }
 
+// Latest returns the highest epoch, or NoEpoch.
 func (c *EpochCache) Latest() int32 {
 	if n := len(c.Entries); n > 0 {
 		return c.Entries[n-1].Epoch
@@ -62,22 +63,21 @@ func (c *EpochCache) At(offset int64) int32 {
 // a future one is unknown, one in a gap gives the largest below it and the
 // start of the next above it, one older than all gives itself and the start
 // of the first (KAFKA-7415, KIP-279).
-func (c *EpochCache) EndOf(epoch int32, logEnd int64) EpochEnd {
-	unknown := EpochEnd{Epoch: NoEpoch, EndOffset: -1}
+func (c *EpochCache) EndOf(epoch int32, logEnd int64) (foundEpoch int32, endOffset int64) {
 	if epoch < 0 {
-		return unknown
+		return NoEpoch, -1
 	}
 	if epoch == c.Latest() {
-		return EpochEnd{Epoch: epoch, EndOffset: logEnd}
+		return epoch, logEnd
 	}
 	i := sort.Search(len(c.Entries), func(i int) bool { return c.Entries[i].Epoch > epoch })
 	switch {
 	case i == len(c.Entries):
-		return unknown
+		return NoEpoch, -1
 	case i == 0:
-		return EpochEnd{Epoch: epoch, EndOffset: c.Entries[0].StartOffset}
+		return epoch, c.Entries[0].StartOffset
 	default:
-		return EpochEnd{Epoch: c.Entries[i-1].Epoch, EndOffset: c.Entries[i].StartOffset}
+		return c.Entries[i-1].Epoch, c.Entries[i].StartOffset
 	}
 }
 
