@@ -54,12 +54,3 @@ func handleCreateAcls(b *base, r *Request) {
 }
 
 func handleDeleteAcls(b *base, r *Request) { handleCreateAcls(b, r) }
-
-// gateAlterACLs: the right to change rules is the right to everything.
-func gateAlterACLs(_ *base, r *Request, next func()) {
-	if r.mayCluster(acl.Alter) {
-		next()
-		return
-	}
-	r.Respond(failedACLs(r.Body, errcode.ClusterAuthorizationFailed, refusalText(errcode.ClusterAuthorizationFailed)))
-}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -47,19 +46,6 @@ func (b *base) meant(req *message.ApiVersionsRequest) errcode.Code {
 		return errcode.RebootstrapRequired
 	}
 	return errcode.None
-}
-
-// answerUnknownApiVersions tells a client from the future which versions of ApiVersions there are: version 0 of the
-// body, in any case with response header 0, and that one range alone.
-func (b *base) answerUnknownApiVersions(r *Request) {
-	low, high := b.apisFor(r).versions(wire.KeyApiVersions)
-	resp := message.NewApiVersionsResponse()
-	resp.ErrorCode = int16(errcode.UnsupportedVersion)
-	if high >= 3 { // a profile before 2.4 names none (KIP-511)
-		resp.ApiKeys = []message.ApiVersion{{ApiKey: int16(wire.KeyApiVersions), MinVersion: low, MaxVersion: high}}
-	}
-	r.Version = 0
-	r.Respond(resp)
 }
 
 // fillFeatures adds what the broker supports and what the cluster has finalised (KIP-584). Clients of version 3 cannot

@@ -5,10 +5,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// Authorized operations are bit sets of AclOperation codes. Handlers answer with everything that a resource supports; with an
-// authorizer, the API's gate leaves what the client may do.
-const notAsked int32 = -1 << 31 // the client did not ask
-
 var (
 	topicOperations   = bitsOf(acl.TopicType.Operations())
 	clusterOperations = bitsOf(acl.ClusterType.Operations())

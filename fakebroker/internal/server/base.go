@@ -71,12 +71,6 @@ func (b *base) init(r role, a *apis, o Common) {
 	b.image.Store(image.Empty())
 }
 
-// Image returns the newest metadata image that was applied here. It is immutable.
-func (b *base) Image() *image.Image { return b.image.Load() }
-
-// Config returns the configs in effect: server properties under the dynamic ones of the image. It is immutable.
-func (b *base) Config() *config.Layers { return b.config.Load() }
-
 // clusterID is the id of the cluster that the log dirs belong to.
 func (b *base) clusterID() string { return b.cluster }
 

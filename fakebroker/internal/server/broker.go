@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -14,9 +15,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/telemetry"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Options says what a Broker is made of. All fields but Users, Rack and Halt must be set.
@@ -65,18 +66,6 @@ type Options struct {
 	Closing func()
 }
 
-// A Membership is a broker's place in its cluster.
-type Membership struct {
-	// Metadata is this node's copy.
-	Metadata *driver.Driver
-	// Controller is the way to the active controller.
-	Controller *channel.Controller
-	// Alone says that there is no other node. So nobody misses heartbeats of this one, or takes over from it.
-	Alone bool
-	// Close ends all of it. The Broker has left the cluster by then, if it could.
-	Close func() error
-}
-
 // A Broker answers requests: it owns the partitions, the fetch sessions and the purgatories, and learns everything else
 // from the metadata image.
 //
@@ -114,37 +103,14 @@ type Broker struct {
 	telemetry    telemetryReceiver
 }
 
-// timeOfDay returns what the clock of this broker shows at a time.
-func (b *Broker) timeOfDay(now time.Time) time.Time {
-	if b.opts.Skew == nil {
-		return now
-	}
-	return now.Add(b.opts.Skew())
+// AwaitMetadata returns when check says so. It is called again when this broker follows newer metadata.
+func (b *Broker) AwaitMetadata(ctx context.Context, check func() bool) error {
+	return b.driver.Await(ctx, check)
 }
 
-// Storage returns the broker's logs.
-func (b *Broker) Storage() *storage.Manager { return b.storage }
-
-// hosted returns the partition that a request names if this broker has a replica, and otherwise the error to answer with.
-func (b *Broker) hosted(t *topic, index int32) (*partition, errcode.Code) {
-	p := t.partition(index)
-	switch {
-	case p == nil:
-		return nil, errcode.UnknownTopicOrPartition
-	case p.elsewhere:
-		return p, errcode.NotLeaderOrFollower
-	case p.log == nil || p.offline.Load():
-		return nil, errcode.KafkaStorageError
-	}
-	return p, errcode.None
-}
-
-// leads returns the partition that a request names if this broker leads it in the epoch that the request names (-1 for none), and
-// otherwise the error to answer with. Who writes is judged once more where the bytes are written.
-func (b *Broker) leads(t *topic, index, epoch int32) (*partition, errcode.Code) {
-	p, code := b.hosted(t, index)
-	if code == errcode.None {
-		code = p.mayRead(epoch, true)
-	}
-	return p, code
+// ClientMetrics returns what clients have pushed since the broker started.
+func (b *Broker) ClientMetrics() []telemetry.Pushed {
+	b.telemetry.mu.Lock()
+	defer b.telemetry.mu.Unlock()
+	return b.telemetry.clients.All()
 }

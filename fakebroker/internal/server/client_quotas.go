@@ -2,7 +2,6 @@ package server
 
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
-	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -84,12 +83,4 @@ func checkQuotaFilter(components []message.ComponentData) *refusal {
 		return refusef(errcode.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.")
 	}
 	return nil
-}
-
-func gateAlterClientQuotas(_ *base, r *Request, next func()) {
-	if r.mayCluster(acl.AlterConfigs) {
-		next()
-		return
-	}
-	r.Respond(failedQuotas(r.Body.(*message.AlterClientQuotasRequest), errcode.ClusterAuthorizationFailed))
 }

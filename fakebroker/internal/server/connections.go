@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 )
 
@@ -68,4 +70,34 @@ func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
 		}
 	}
 	return all, nil
+}
+
+// frontConfig maps the broker's network configs; where Apache Kafka has no limit by default, ours holds (network.Config
+// says which).
+func (b *base) frontConfig() network.Config {
+	c, f := b.Config(), network.Defaults()
+	f.Logger, f.Arrive = loggers.Named(b.log, loggers.Network), b.arrive
+	f.IOThreads = int(c.Int("num.io.threads"))
+	f.QueuedMaxRequests = int(c.Int("queued.max.requests"))
+	f.RequestMaxBytes = int32(c.Int("socket.request.max.bytes"))
+	f.LoginMaxBytes = int32(c.Int("sasl.server.max.receive.size"))
+	f.MaxIdle = time.Duration(c.Int("connections.max.idle.ms")) * time.Millisecond
+	set := c.Static()
+	if _, ok := set["socket.send.buffer.bytes"]; ok {
+		f.SendBufferBytes = int(c.Int("socket.send.buffer.bytes"))
+	}
+	if _, ok := set["socket.receive.buffer.bytes"]; ok {
+		f.ReceiveBufferBytes = int(c.Int("socket.receive.buffer.bytes"))
+	}
+	if _, ok := set["queued.max.request.bytes"]; ok && c.Int("queued.max.request.bytes") > 0 {
+		f.QueuedMaxBytes = c.Int("queued.max.request.bytes")
+	}
+	if _, ok := set["max.connections"]; ok {
+		f.MaxConnections = int(c.Int("max.connections"))
+	}
+	if _, ok := set["max.connections.per.ip"]; ok {
+		f.CountLoopback = true
+		f.MaxConnectionsPerIP = int(c.Int("max.connections.per.ip"))
+	}
+	return f
 }

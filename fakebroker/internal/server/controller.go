@@ -91,3 +91,25 @@ func textOf(err error) *string {
 	}
 	return nil
 }
+
+// ownController is this node's controller for handlers that brokers have, too. It looks for no other one: whoever asks a controller
+// listener wants to know that this is not the active controller.
+type ownController struct {
+	channel.Local
+	quorum Quorum
+}
+
+// Forward implements Controller.
+func (o ownController) Forward(_ channel.Client, req message.Request, done func(message.Response, error)) {
+	o.Submit(req, done)
+}
+
+// Submit implements Controller.
+func (o ownController) Submit(req message.Request, done func(message.Response, error)) {
+	o.Local.Submit(req, func(resp message.Response, err error) {
+		if errors.Is(err, errcode.NotController) {
+			err = notController(o.quorum)
+		}
+		done(resp, err)
+	})
+}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -11,8 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
-	"github.com/ottla-kafka/ottla/wire/errcode"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // ControllerOptions says what a ControllerServer is made of. Audit may be nil, Users too.
@@ -99,35 +96,4 @@ func (c *ControllerServer) Close() {
 	c.doors.Close()
 	close(c.stop)
 	c.background.Wait()
-}
-
-// handle implements role.
-func (c *ControllerServer) handle(r *Request) {
-	if r.Listener == c.tools {
-		c.handleTool(r)
-		return
-	}
-	controllerHandlers[r.Key](c, r)
-}
-
-// ownController is this node's controller for handlers that brokers have, too. It looks for no other one: whoever asks a controller
-// listener wants to know that this is not the active controller.
-type ownController struct {
-	channel.Local
-	quorum Quorum
-}
-
-// Forward implements Controller.
-func (o ownController) Forward(_ channel.Client, req message.Request, done func(message.Response, error)) {
-	o.Submit(req, done)
-}
-
-// Submit implements Controller.
-func (o ownController) Submit(req message.Request, done func(message.Response, error)) {
-	o.Local.Submit(req, func(resp message.Response, err error) {
-		if errors.Is(err, errcode.NotController) {
-			err = notController(o.quorum)
-		}
-		done(resp, err)
-	})
 }

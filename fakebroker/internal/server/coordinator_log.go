@@ -6,7 +6,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -33,39 +32,6 @@ func (l *coordinatorLog) AppendMarker(index, epoch int32, m coordinator.Marker, 
 		return log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch,
 			Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, now)
 	})
-}
-
-func (l *coordinatorLog) append(index, epoch int32, now time.Time, write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
-	p, code := l.b.hosted(l.b.table.named(l.topic), index)
-	if code != errcode.None {
-		return 0, 0, fmt.Errorf("coordinator of %s-%d: %w", l.topic, index, code)
-	}
-	a, err := p.replica.Append(now, true, func(current int32) (storage.AppendInfo, error) {
-		if current != epoch {
-			return storage.AppendInfo{}, l.fenced(index, epoch, current)
-		}
-		return write(p.log)
-	})
-	if err != nil {
-		return 0, 0, fmt.Errorf("append to %s-%d: %w: %w", l.topic, index, storage.CodeOf(err), err)
-	}
-	return a.LastOffset + 1, p.log.HighWatermark(), nil
-}
-
-func (l *coordinatorLog) fenced(index, epoch, current int32) error {
-	return fmt.Errorf("coordinator of %s-%d has epoch %d, the leader %d: %w", l.topic, index, epoch, current, errcode.NotLeaderOrFollower)
-}
-
-// led returns the partition if this broker leads it in an epoch.
-func (l *coordinatorLog) led(index, epoch int32) (*partition, error) {
-	p, code := l.b.leads(l.b.table.named(l.topic), index, -1)
-	if code != errcode.None {
-		return nil, fmt.Errorf("coordinator of %s-%d: %w", l.topic, index, code)
-	}
-	if current := p.replica.Registration().LeaderEpoch; current != epoch {
-		return nil, l.fenced(index, epoch, current)
-	}
-	return p, nil
 }
 
 // Size implements coordinator.Writer.

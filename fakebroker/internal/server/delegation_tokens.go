@@ -1,10 +1,8 @@
 package server
 
 import (
-	"encoding/base64"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
@@ -13,18 +11,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
-
-// tokenKey is the key of delegation tokens; without it there are none.
-func (b *base) tokenKey() string { return b.Config().String("delegation.token.secret.key") }
-
-// token returns a delegation token for logins.
-func (b *base) token(id string) *security.Token {
-	t, key := b.Image().Token(id), b.tokenKey()
-	if t == nil || key == "" {
-		return nil
-	}
-	return &security.Token{Owner: t.Owner, Password: base64.StdEncoding.EncodeToString(controller.TokenSecret(key, id)), Ends: time.UnixMilli(min(t.ExpirationTimestamp, t.MaxTimestamp))}
-}
 
 // mayUseTokens reports whether a client is known well enough: a token does not make tokens, and neither does somebody anonymous. The
 // broker that a client talks to decides it; controllers take its word.

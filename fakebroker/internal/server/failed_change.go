@@ -160,3 +160,17 @@ func failedScram(req *message.AlterUserScramCredentialsRequest, code errcode.Cod
 	}
 	return resp
 }
+
+func refusedLogDirs(req *message.AlterReplicaLogDirsRequest, code errcode.Code) *message.AlterReplicaLogDirsResponse {
+	resp := message.NewAlterReplicaLogDirsResponse()
+	for i := range req.Dirs {
+		for j := range req.Dirs[i].Topics {
+			t := message.AlterReplicaLogDirTopicResult{TopicName: req.Dirs[i].Topics[j].Name}
+			for _, p := range req.Dirs[i].Topics[j].Partitions {
+				t.Partitions = append(t.Partitions, message.AlterReplicaLogDirPartitionResult{PartitionIndex: p, ErrorCode: int16(code)})
+			}
+			resp.Results = append(resp.Results, t)
+		}
+	}
+	return resp
+}

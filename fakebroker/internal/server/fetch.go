@@ -408,3 +408,40 @@ func (f *fetch) leaderHints() []message.FetchResponseNodeEndpoint {
 	}
 	return hints
 }
+
+// count adds the answer to the traffic of its topics, unless it is for a follower.
+func (f *fetch) count() {
+	if f.replica >= 0 || f.bytes == 0 {
+		return
+	}
+	for i := range f.ctx.parts {
+		if fp := &f.ctx.parts[i]; fp.result.size > 0 {
+			fp.p.topic.traffic.bytesOut.Add(int64(fp.result.size))
+		}
+	}
+}
+
+// askedTopics remembers answers about topics without using memory for the first one: most fetches are of one topic.
+type askedTopics struct {
+	first  string
+	answer bool
+	others map[string]bool
+}
+
+func (a *askedTopics) may(r *Request, o acl.Operation, name string) bool {
+	if a.first == "" {
+		a.first, a.answer = name, r.may(o, acl.TopicType, name)
+	}
+	if a.first == name {
+		return a.answer
+	}
+	answer, known := a.others[name]
+	if !known {
+		if a.others == nil {
+			a.others = make(map[string]bool)
+		}
+		answer = r.may(o, acl.TopicType, name)
+		a.others[name] = answer
+	}
+	return answer
+}

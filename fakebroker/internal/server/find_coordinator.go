@@ -10,13 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// The kinds of coordinator keys.
-const (
-	groupKey       int8 = 0
-	transactionKey int8 = 1
-	shareKey       int8 = 2 // group:topicId:partition, from version 6 on
-)
-
 // handleFindCoordinator names the broker that leads a key's partition of the internal topic. The topic, of the groups, the
 // transactions or the state of share groups, is made when the first one asks. Apache Kafka answers COORDINATOR_NOT_AVAILABLE meanwhile; here the answer waits for it.
 func handleFindCoordinator(b *Broker, r *Request) {
@@ -38,31 +31,6 @@ func handleFindCoordinator(b *Broker, r *Request) {
 		return
 	}
 	answer()
-}
-
-// coordinatorsFound puts what find says about each key into the form of the request's version.
-func coordinatorsFound(r *Request, keys []string, find func(key string) message.Coordinator) *message.FindCoordinatorResponse {
-	resp := message.NewFindCoordinatorResponse()
-	if r.Version >= 4 {
-		resp.Coordinators = make([]message.Coordinator, 0, len(keys))
-		for _, key := range keys {
-			c := find(key)
-			c.Key = key
-			resp.Coordinators = append(resp.Coordinators, c)
-		}
-		return resp
-	}
-	c := find(keys[0])
-	text := *c.ErrorMessage
-	if text == "" { // as Apache Kafka has it for NONE, too
-		text = errcode.Code(c.ErrorCode).Name()
-	}
-	resp.ErrorCode, resp.ErrorMessage, resp.NodeId, resp.Host, resp.Port = c.ErrorCode, &text, c.NodeId, c.Host, c.Port
-	return resp
-}
-
-func noCoordinator(code errcode.Code, text string) message.Coordinator {
-	return message.Coordinator{NodeId: -1, Port: -1, ErrorCode: int16(code), ErrorMessage: &text}
 }
 
 func (b *Broker) findCoordinator(r *Request, kind int8, key string) message.Coordinator {
@@ -88,19 +56,6 @@ func (b *Broker) findCoordinator(r *Request, kind int8, key string) message.Coor
 	}
 	none := ""
 	return message.Coordinator{NodeId: p.Leader, Host: r.told(e.Host), Port: int32(e.Port), ErrorMessage: &none}
-}
-
-// coordinatorTopic is the topic whose partitions' leaders coordinate keys of a kind; empty when there is no such coordinator.
-func coordinatorTopic(kind int8) string {
-	switch kind {
-	case groupKey:
-		return offsetsTopic
-	case transactionKey:
-		return transactionsTopic
-	case shareKey:
-		return shareStateTopic
-	}
-	return ""
 }
 
 // validShareKey checks the form group:topicId:partition; the group may hold colons.

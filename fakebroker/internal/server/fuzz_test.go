@@ -182,3 +182,25 @@ func readAnswer(t *testing.T, c net.Conn) []byte {
 	require.NoError(t, err, "answers come whole")
 	return answer
 }
+
+// fill puts one element into every list and some-name into every string.
+func fill(v reflect.Value, kind int8) {
+	switch v.Kind() {
+	case reflect.String:
+		v.SetString("some-name")
+	case reflect.Int8:
+		v.SetInt(int64(kind))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem(), kind)
+	case reflect.Struct:
+		for i := range v.NumField() {
+			fill(v.Field(i), kind)
+		}
+	case reflect.Slice:
+		if v.Type() != reflect.TypeFor[wire.Tags]() {
+			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+			fill(v.Index(0), kind)
+		}
+	}
+}

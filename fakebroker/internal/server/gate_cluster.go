@@ -8,33 +8,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// refuseAll answers a request that failed as a whole.
-func refuseAll(r *Request, code errcode.Code) {
-	if req, ok := r.Body.(*message.AlterReplicaLogDirsRequest); ok {
-		r.Respond(refusedLogDirs(req, code))
-		return
-	}
-	resp := failedChange(r.Body, r.Version, code, refusalText(code))
-	if resp == nil {
-		panic("server: " + r.Key.String() + " has no error code at the top; its gate has to answer itself")
-	}
-	r.Respond(resp)
-}
-
-func refusedLogDirs(req *message.AlterReplicaLogDirsRequest, code errcode.Code) *message.AlterReplicaLogDirsResponse {
-	resp := message.NewAlterReplicaLogDirsResponse()
-	for i := range req.Dirs {
-		for j := range req.Dirs[i].Topics {
-			t := message.AlterReplicaLogDirTopicResult{TopicName: req.Dirs[i].Topics[j].Name}
-			for _, p := range req.Dirs[i].Topics[j].Partitions {
-				t.Partitions = append(t.Partitions, message.AlterReplicaLogDirPartitionResult{PartitionIndex: p, ErrorCode: int16(code)})
-			}
-			resp.Results = append(resp.Results, t)
-		}
-	}
-	return resp
-}
-
 // gateDescribeCluster: the brokers are no secret to those who can connect.
 func gateDescribeCluster(_ *base, r *Request, next func()) {
 	r.amend = func(resp message.Response) {

@@ -5,23 +5,10 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/authorizer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
-
-// topicNamed is the name of a topic that a request names, or has the id of. For an id that does not exist nobody is asked: the
-// client hears that it is unknown, and learns nothing.
-func (b *base) topicNamed(byID bool, name string, id wire.UUID) (string, bool) {
-	if !byID {
-		return name, true
-	}
-	if t := b.Image().TopicByID(id); t != nil {
-		return t.Name, true
-	}
-	return "", false
-}
 
 // gateMetadata leaves out of all topics those that the client may not see. Of those that it names it hears
 // TOPIC_AUTHORIZATION_FAILED, whether they exist or not. Topics are created on demand for those who may create them.
@@ -84,13 +71,6 @@ func gateMetadata(b *base, r *Request, next func()) {
 		}
 	}
 	next()
-}
-
-func orNothing(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // creatable sorts out the topics that would be created on demand, and that the client may not create.

@@ -6,7 +6,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // A gate asks for the permissions that a request needs. It answers what is refused, and hands the rest to next, which is the
@@ -150,42 +149,9 @@ func cluster(o acl.Operation) gate {
 	}
 }
 
-func (r *Request) mayCluster(o acl.Operation) bool { return r.may(o, acl.ClusterType, acl.ClusterName) }
-func (r *Request) mayGroup(o acl.Operation, id string) bool {
-	return r.may(o, acl.GroupType, id)
-}
-func (r *Request) mayTransact(o acl.Operation, id string) bool {
-	return r.may(o, acl.TransactionalIDType, id)
-}
-
 // mayTopics returns a function that asks for an operation on topics, once for each name.
 func (r *Request) mayTopics(o acl.Operation) func(name string) bool {
 	return r.once(func(name string) bool { return r.may(o, acl.TopicType, name) })
-}
-
-// askedTopics remembers answers about topics without using memory for the first one: most fetches are of one topic.
-type askedTopics struct {
-	first  string
-	answer bool
-	others map[string]bool
-}
-
-func (a *askedTopics) may(r *Request, o acl.Operation, name string) bool {
-	if a.first == "" {
-		a.first, a.answer = name, r.may(o, acl.TopicType, name)
-	}
-	if a.first == name {
-		return a.answer
-	}
-	answer, known := a.others[name]
-	if !known {
-		if a.others == nil {
-			a.others = make(map[string]bool)
-		}
-		answer = r.may(o, acl.TopicType, name)
-		a.others[name] = answer
-	}
-	return answer
 }
 
 // once returns a function that asks about each name once: requests may name a topic for each of its partitions.
@@ -199,53 +165,4 @@ func (r *Request) once(ask func(name string) bool) func(name string) bool {
 		}
 		return answer
 	}
-}
-
-// sift sorts items by whether they may pass. Without refusals the items stay where they are.
-func sift[T any](items []T, may func(*T) bool) (allowed, refused []T) {
-	var verdicts []bool
-	n := 0
-	for i := range items {
-		v := may(&items[i])
-		verdicts = append(verdicts, v)
-		if !v {
-			n++
-		}
-	}
-	if n == 0 {
-		return items, nil
-	}
-	allowed = make([]T, 0, len(items)-n)
-	for i, v := range verdicts {
-		if v {
-			allowed = append(allowed, items[i])
-		} else {
-			refused = append(refused, items[i])
-		}
-	}
-	return allowed, refused
-}
-
-// rest hands on what is left of a request; with nothing left the answer is as empty as can be, but for what was refused.
-func rest(r *Request, left int, refused int, next func()) {
-	if left == 0 && refused > 0 {
-		r.Respond(message.NewResponse(r.Key))
-		return
-	}
-	next()
-}
-
-// refusalText is Apache Kafka's text for a permission that is missing.
-func refusalText(code errcode.Code) *string {
-	switch code {
-	case errcode.TopicAuthorizationFailed:
-		return new("Topic authorization failed.")
-	case errcode.GroupAuthorizationFailed:
-		return new("Group authorization failed.")
-	case errcode.ClusterAuthorizationFailed:
-		return new("Cluster authorization failed.")
-	case errcode.TransactionalIdAuthorizationFailed:
-		return new("Transactional Id authorization failed.")
-	}
-	return new(code.Name())
 }

@@ -121,3 +121,28 @@ func failedOffsetFetch(r *Request, req *message.OffsetFetchRequest, c int16) *me
 	}
 	return resp
 }
+
+// coordinatorsFound puts what find says about each key into the form of the request's version.
+func coordinatorsFound(r *Request, keys []string, find func(key string) message.Coordinator) *message.FindCoordinatorResponse {
+	resp := message.NewFindCoordinatorResponse()
+	if r.Version >= 4 {
+		resp.Coordinators = make([]message.Coordinator, 0, len(keys))
+		for _, key := range keys {
+			c := find(key)
+			c.Key = key
+			resp.Coordinators = append(resp.Coordinators, c)
+		}
+		return resp
+	}
+	c := find(keys[0])
+	text := *c.ErrorMessage
+	if text == "" { // as Apache Kafka has it for NONE, too
+		text = errcode.Code(c.ErrorCode).Name()
+	}
+	resp.ErrorCode, resp.ErrorMessage, resp.NodeId, resp.Host, resp.Port = c.ErrorCode, &text, c.NodeId, c.Host, c.Port
+	return resp
+}
+
+func noCoordinator(code errcode.Code, text string) message.Coordinator {
+	return message.Coordinator{NodeId: -1, Port: -1, ErrorCode: int16(code), ErrorMessage: &text}
+}

@@ -129,3 +129,13 @@ func (g *guard) settle(k wire.Key, q authorizer.Question, d authorizer.Decision,
 	}
 	return need != authorizer.Instead && g.audit != nil && g.audit.Lenient
 }
+
+func (r *Request) mayCluster(o acl.Operation) bool { return r.may(o, acl.ClusterType, acl.ClusterName) }
+
+func (r *Request) mayGroup(o acl.Operation, id string) bool {
+	return r.may(o, acl.GroupType, id)
+}
+
+func (r *Request) mayTransact(o acl.Operation, id string) bool {
+	return r.may(o, acl.TransactionalIDType, id)
+}

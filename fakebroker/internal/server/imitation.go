@@ -9,7 +9,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -135,37 +134,4 @@ func (m *imitation) admitsLogin(now time.Time) bool {
 	}
 	m.logins++
 	return m.LoginsPerSecond == 0 || m.logins <= m.LoginsPerSecond
-}
-
-// handleCreateTopics applies the profile's policy on replicas. A test cluster may have fewer brokers than the policy demands
-// replicas; the topic then gets the default.
-func handleCreateTopics(b *base, r *Request) {
-	m := r.imitation
-	if m == nil || m.Replicas == 0 {
-		handleMutation(b, r)
-		return
-	}
-	req := r.Body.(*message.CreateTopicsRequest)
-	allowed, refused := sift(req.Topics, func(t *message.CreatableTopic) bool {
-		return t.ReplicationFactor == -1 || t.ReplicationFactor == m.Replicas
-	})
-	for i := 0; len(b.Image().Brokers()) < int(m.Replicas) && i < len(allowed); i++ {
-		allowed[i].ReplicationFactor = -1
-	}
-	req.Topics = allowed
-	gate := r.amend
-	r.amend = func(resp message.Response) {
-		created := resp.(*message.CreateTopicsResponse)
-		for i := range refused {
-			var t message.CreatableTopicResult
-			t.SetDefaults()
-			t.Name, t.ErrorCode = refused[i].Name, int16(errcode.PolicyViolation)
-			t.ErrorMessage = new(fmt.Sprintf("Topic replication factor must be %d", m.Replicas))
-			created.Topics = append(created.Topics, t)
-		}
-		if gate != nil {
-			gate(resp)
-		}
-	}
-	rest(r, len(allowed), len(refused), func() { handleMutation(b, r) })
 }

@@ -161,3 +161,13 @@ func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *r
 	}
 	return b.checkKeys(props)
 }
+
+// checkCordoned refuses names of log dirs that this broker has not.
+func (b *Broker) checkCordoned(list string) *refusal {
+	unknown := slices.DeleteFunc(config.SplitList(list), func(path string) bool { return path == "*" || slices.Contains(b.opts.Dirs, path) })
+	if len(unknown) == 0 {
+		return nil
+	}
+	return refusef(errcode.InvalidRequest, "requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : %s",
+		strings.Join(unknown, ","))
+}

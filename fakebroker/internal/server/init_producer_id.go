@@ -47,11 +47,3 @@ func handleInitProducerId(b *Broker, r *Request) {
 		respond(p, code)
 	})
 }
-
-// oldFenced is what clients are told that do not know PRODUCER_FENCED (KIP-360 brought it).
-func oldFenced(code errcode.Code) errcode.Code {
-	if code == errcode.ProducerFenced {
-		return errcode.InvalidProducerEpoch
-	}
-	return code
-}

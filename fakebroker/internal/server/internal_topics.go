@@ -1,7 +1,10 @@
 package server
 
 import (
+	"time"
+
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -29,4 +32,71 @@ func (b *Broker) shapeInternal(t *message.CreatableTopic) {
 
 func setting(name, value string) message.CreatableTopicConfig {
 	return message.CreatableTopicConfig{Name: name, Value: &value}
+}
+
+// offsetsTopic is where the group coordinators keep their state.
+const offsetsTopic = "__consumer_offsets"
+
+const (
+	// shareStateTopic is where the share coordinators keep their state.
+	shareStateTopic = "__share_group_state"
+	// shareFeature is the feature that allows share groups: level 1, and dead letters with level 2.
+	shareFeature = "share.version"
+)
+
+const (
+	// transactionsTopic is where the transaction coordinators keep their state.
+	transactionsTopic = "__transaction_state"
+	// transactionFeature is the feature whose level says which protocol of transactions holds.
+	transactionFeature = "transaction.version"
+	// endPatience is how long a request waits for the transaction before it to be ended: what clients would wait before they
+	// ask again.
+	endPatience = 20 * time.Millisecond
+)
+
+// The kinds of coordinator keys.
+const (
+	groupKey       int8 = 0
+	transactionKey int8 = 1
+	shareKey       int8 = 2 // group:topicId:partition, from version 6 on
+)
+
+// coordinatorTopic is the topic whose partitions' leaders coordinate keys of a kind; empty when there is no such coordinator.
+func coordinatorTopic(kind int8) string {
+	switch kind {
+	case groupKey:
+		return offsetsTopic
+	case transactionKey:
+		return transactionsTopic
+	case shareKey:
+		return shareStateTopic
+	}
+	return ""
+}
+
+// createMissing asks the controller for topics with the broker's defaults and goes on when it has answered, whatever it
+// was: the client asks again and sees.
+func (b *Broker) createMissing(names []string, then func()) {
+	req := message.NewCreateTopicsRequest()
+	for _, name := range names {
+		t := message.CreatableTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}
+		b.shapeInternal(&t)
+		req.Topics = append(req.Topics, t)
+	}
+	if len(req.Topics) == 0 {
+		then()
+		return
+	}
+	b.controller.Submit(req, func(resp message.Response, err error) {
+		if err != nil {
+			b.log.Warn("topics were not created on demand", "topics", names, "err", err)
+		} else {
+			for _, t := range resp.(*message.CreateTopicsResponse).Topics {
+				if t.ErrorCode != 0 && errcode.Code(t.ErrorCode) != errcode.TopicAlreadyExists {
+					b.log.Warn("topic was not created on demand", "topic", t.Name, "code", errcode.Code(t.ErrorCode).Name())
+				}
+			}
+		}
+		then()
+	})
 }

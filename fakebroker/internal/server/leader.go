@@ -1,11 +1,6 @@
 package server
 
-import (
-	"errors"
-	"time"
-
-	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
-)
+import "github.com/ottla-kafka/ottla/fakebroker/internal/image"
 
 // endpoint is where clients of one listener find a broker.
 type endpoint struct {
@@ -35,13 +30,4 @@ func (b *Broker) currentLeader(r *Request, t *topic, index int32) (leader, epoch
 		}
 	}
 	return p.Leader, p.LeaderEpoch, nil
-}
-
-// neverAnswer leaves a request without answer, as Apache Kafka does where its handler fails without one; the connection
-// is closed when it has been idle for too long.
-func (b *base) neverAnswer(r *Request, reason error) {
-	b.log.Warn("request is never answered", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
-	idle := time.Duration(b.Config().Int("connections.max.idle.ms")) * time.Millisecond
-	x := r.x
-	time.AfterFunc(idle, func() { x.Fail(errors.New("idle: its last request was never answered")) })
 }

@@ -6,16 +6,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Timestamps of ListOffsets that are questions, with the version that brought them.
-const (
-	latestTimestamp        = -1 // high watermark, or last stable offset with read_committed
-	earliestTimestamp      = -2 // log start
-	maxTimestamp           = -3 // first record with the largest timestamp
-	earliestLocalTimestamp = -4 // log start of what is on local disk: the same without tiered storage
-	latestTieredTimestamp  = -5 // nothing is tiered: -1
-	earliestPendingUpload  = -6 // nothing waits to be tiered: -1
-)
-
 var timestampSince = map[int64]int16{
 	latestTimestamp: 1, earliestTimestamp: 1, maxTimestamp: 7, earliestLocalTimestamp: 8, latestTieredTimestamp: 9,
 	earliestPendingUpload: 11,
@@ -101,35 +91,4 @@ func (b *Broker) listOffset(r *Request, req *message.ListOffsetsRequest, t *topi
 		}
 	}
 	return found, code
-}
-
-// early reports whether a new leader cannot give an answer yet: what is committed may reach further than it knows.
-func (p *partition) early(timestamp int64, found storage.TimestampOffset) bool {
-	return (timestamp == latestTimestamp || timestamp >= 0 && found.Offset < 0) && !p.replica.Settled()
-}
-
-// offsetFor answers one question about offsets. The epoch it returns is that of the record, not the current one, except
-// for the latest offset, where there is no record yet.
-func (p *partition) offsetFor(timestamp int64, bound storage.Bound) (storage.TimestampOffset, error) {
-	none := storage.TimestampOffset{Timestamp: -1, Offset: -1, LeaderEpoch: -1}
-	start, stable, high, end := p.log.Offsets()
-	switch timestamp {
-	case latestTimestamp:
-		none.Offset, none.LeaderEpoch = high, p.replica.Registration().LeaderEpoch
-		switch bound {
-		case storage.BoundStable:
-			none.Offset = stable
-		case storage.BoundLogEnd:
-			none.Offset = end
-		}
-		return none, nil
-	case earliestTimestamp, earliestLocalTimestamp:
-		none.Offset, none.LeaderEpoch = start, p.log.EpochForOffset(start)
-		return none, nil
-	case maxTimestamp:
-		return p.log.MaxTimestampOffset()
-	case latestTieredTimestamp, earliestPendingUpload:
-		return none, nil
-	}
-	return p.log.OffsetForTimestamp(timestamp, bound)
 }

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire"
@@ -61,45 +59,6 @@ func (b *Broker) halt(err error) {
 func (b *Broker) cordoned(path string) bool {
 	list := b.Config().List("cordoned.log.dirs")
 	return slices.Contains(list, path) || slices.Contains(list, "*")
-}
-
-// checkCordoned refuses names of log dirs that this broker has not.
-func (b *Broker) checkCordoned(list string) *refusal {
-	unknown := slices.DeleteFunc(config.SplitList(list), func(path string) bool { return path == "*" || slices.Contains(b.opts.Dirs, path) })
-	if len(unknown) == 0 {
-		return nil
-	}
-	return refusef(errcode.InvalidRequest, "requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : %s",
-		strings.Join(unknown, ","))
-}
-
-// heartbeatWithDirs says which log dirs have failed since the broker registered, and which take no new replicas.
-func (b *Broker) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
-	beat := b.heartbeat(b.epoch.Load())
-	beat.CordonedLogDirs = []wire.UUID{}
-	for _, d := range b.storage.Dirs() {
-		switch {
-		case d.ID.IsZero():
-		case d.Err != nil:
-			beat.OfflineLogDirs = append(beat.OfflineLogDirs, d.ID)
-		case d.Cordoned:
-			beat.CordonedLogDirs = append(beat.CordonedLogDirs, d.ID)
-		}
-	}
-	return beat
-}
-
-// reportDirs tells the controller of the log dirs at once. If that fails, the next heartbeat does.
-func (b *Broker) reportDirs() {
-	beat := b.heartbeatWithDirs()
-	if beat.BrokerEpoch == 0 {
-		return
-	}
-	b.controller.Submit(beat, func(_ message.Response, err error) {
-		if err != nil {
-			b.log.Error("the controller does not know which log dirs can be used", "err", err)
-		}
-	})
 }
 
 // onlineDirs returns the ids of the log dirs that can be used.
@@ -194,3 +153,38 @@ func (b *Broker) misplaced(t *image.Topic, d storage.DirState) (moved []message.
 	}
 	return moved
 }
+
+func (b *Broker) moveReplica(topic string, index int32, dir string) errcode.Code {
+	err := b.storage.Move(storage.TopicPartition{Topic: topic, Partition: index}, dir, time.Now())
+	if err != nil {
+		b.log.Info("log is not moved", "topic", topic, "partition", index, "to", dir, "err", err)
+	}
+	code := storage.CodeOf(err)
+	if code == errcode.ReplicaNotAvailable && b.Image().Topic(topic).Partition(index) == nil {
+		return errcode.UnknownTopicOrPartition
+	}
+	return code
+}
+
+// replicaMoved tells the controller where a log is now.
+func (b *Broker) replicaMoved(p storage.TopicPartition) {
+	img := b.Image()
+	if t := img.Topic(p.Topic); t != nil {
+		b.assignReplicas(img, []*image.Topic{t})
+	}
+}
+
+// assignedDir returns the log dir that the metadata names for a partition; zero if it names none.
+func (b *Broker) assignedDir(p storage.TopicPartition) wire.UUID {
+	want := b.driver.Image().Topic(p.Topic).Partition(p.Partition)
+	if want == nil || undecided(want.Directory(b.opts.NodeID)) {
+		return wire.UUID{}
+	}
+	return want.Directory(b.opts.NodeID)
+}
+
+// moveRateConfig is set by kafka-reassign-partitions --replica-alter-log-dirs-throttle. It is dynamic only, and so in no table.
+const moveRateConfig = "replica.alter.log.dirs.io.max.bytes.per.second"
+
+// moveRate returns how many bytes a second moves between log dirs may copy.
+func (b *Broker) moveRate() float64 { return b.rate(moveRateConfig) }

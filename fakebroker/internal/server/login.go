@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/scram"
@@ -143,4 +145,27 @@ func (s *session) expired(k wire.Key, now time.Time) error {
 		return nil
 	}
 	return fmt.Errorf("the login of %s ended at %s, and the client has not logged in again (connections.max.reauth.ms, or the end of its token)", s.principal, s.ends.Format(time.TimeOnly))
+}
+
+var errExpired = errors.New("the login has expired (ExpireLogins)")
+
+// ExpireLogins ends all logins, as when connections.max.reauth.ms is over: the next request of such a connection closes it.
+func (b *base) ExpireLogins() { b.loginEra.Add(1) }
+
+// expired reports whether the login of a connection has ended. A login belongs to the era in which it was completed.
+func (b *base) expired(s *session, c *network.Conn) bool {
+	era := b.loginEra.Load()
+	if !c.Auth || s.auth != authenticated {
+		s.era = era
+	}
+	return s.era != era
+}
+
+// token returns a delegation token for logins.
+func (b *base) token(id string) *security.Token {
+	t, key := b.Image().Token(id), b.tokenKey()
+	if t == nil || key == "" {
+		return nil
+	}
+	return &security.Token{Owner: t.Owner, Password: base64.StdEncoding.EncodeToString(controller.TokenSecret(key, id)), Ends: time.UnixMilli(min(t.ExpirationTimestamp, t.MaxTimestamp))}
 }

@@ -58,19 +58,6 @@ func handleMetadata(b *Broker, r *Request) {
 	b.createMissing(missing, func() { r.Respond(resp) })
 }
 
-// refuseMetadata checks what a version cannot say.
-func refuseMetadata(req *message.MetadataRequest, version int16) errcode.Code {
-	if version >= 12 {
-		return errcode.None
-	}
-	for i := range req.Topics {
-		if req.Topics[i].Name == nil || !req.Topics[i].TopicId.IsZero() {
-			return errcode.InvalidRequest
-		}
-	}
-	return errcode.None
-}
-
 func failedMetadata(req *message.MetadataRequest, version int16, code errcode.Code) *message.MetadataResponse {
 	resp := message.NewMetadataResponse()
 	resp.ControllerId = -1
@@ -85,33 +72,6 @@ func failedMetadata(req *message.MetadataRequest, version int16, code errcode.Co
 		resp.ErrorCode = int16(code)
 	}
 	return resp
-}
-
-// createMissing asks the controller for topics with the broker's defaults and goes on when it has answered, whatever it
-// was: the client asks again and sees.
-func (b *Broker) createMissing(names []string, then func()) {
-	req := message.NewCreateTopicsRequest()
-	for _, name := range names {
-		t := message.CreatableTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}
-		b.shapeInternal(&t)
-		req.Topics = append(req.Topics, t)
-	}
-	if len(req.Topics) == 0 {
-		then()
-		return
-	}
-	b.controller.Submit(req, func(resp message.Response, err error) {
-		if err != nil {
-			b.log.Warn("topics were not created on demand", "topics", names, "err", err)
-		} else {
-			for _, t := range resp.(*message.CreateTopicsResponse).Topics {
-				if t.ErrorCode != 0 && errcode.Code(t.ErrorCode) != errcode.TopicAlreadyExists {
-					b.log.Warn("topic was not created on demand", "topic", t.Name, "code", errcode.Code(t.ErrorCode).Name())
-				}
-			}
-		}
-		then()
-	})
 }
 
 // metadataView answers out of one image for one listener.

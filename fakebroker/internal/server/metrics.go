@@ -3,11 +3,15 @@ package server
 import (
 	"context"
 	"fmt"
+	"net"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -141,4 +145,60 @@ func (m *Metrics) All() []APIMetrics {
 		}
 	}
 	return all
+}
+
+// recentTimes keeps the times of the last requests of an API, for quantiles. An API without requests takes no memory.
+type recentTimes struct {
+	ring atomic.Pointer[[recent]atomic.Int64]
+}
+
+const recent = 256
+
+// add notes the time of request number n, counted from 0.
+func (r *recentTimes) add(n, nanos int64) {
+	if r.ring.Load() == nil {
+		r.ring.CompareAndSwap(nil, new([recent]atomic.Int64))
+	}
+	r.ring.Load()[n%recent].Store(nanos)
+}
+
+// sorted returns the times in milliseconds, after so many requests.
+func (r *recentTimes) sorted(requests int64) (all []float64) {
+	if ring := r.ring.Load(); ring != nil {
+		for i := range min(requests, recent) {
+			all = append(all, milliseconds(time.Duration(ring[i].Load())))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+func (b *Broker) reportRequests(p *prometheus.Page) {
+	const name = "kafka_network_requestmetrics_"
+	for _, m := range b.metrics.All() {
+		total := time.Duration(0)
+		labels := []string{"request", m.Key.String(), "broker", b.nodeName()}
+		for _, phase := range []struct {
+			name, help string
+			took       time.Duration
+		}{
+			{"requestqueuetimems", "Time that requests have waited for a free handler.", m.Queue},
+			{"localtimems", "Time that requests have spent in their handler.", m.Local},
+			{"remotetimems", "Time that requests have waited for more data, replicas or the controller.", m.Remote},
+			{"throttletimems", "Time by which quotas have delayed requests.", m.Throttle},
+			{"responsequeuetimems", "Time that answers have waited for their connection.", m.ResponseQueue},
+			{"responsesendtimems", "Time that answers have taken to be encoded and written.", m.Send},
+		} {
+			p.Summary(name+phase.name, phase.help, m.Requests, milliseconds(phase.took), labels...)
+			total += phase.took
+		}
+		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer. Quantiles are of the last 256.", m.Requests, milliseconds(total), labels...)
+		p.Quantiles(name+"totaltimems", b.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
+		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.", milliseconds(m.Slowest), labels...)
+		p.Summary(name+"requestbytes", "Size of requests.", m.Requests, float64(m.RequestBytes), labels...)
+		p.Summary(name+"responsebytes", "Size of answers.", m.Requests, float64(m.ResponseBytes), labels...)
+	}
+	first := &b.opts.Listeners[0]
+	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.nodeName(), "address", net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
+	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()), "broker", b.nodeName())
 }

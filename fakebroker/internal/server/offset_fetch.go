@@ -1,8 +1,6 @@
 package server
 
 import (
-	"sync"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -67,27 +65,4 @@ func offsetFetchResponse(r *Request, answers []message.OffsetFetchResponseGroup)
 		}
 	}
 	return resp
-}
-
-// gather asks n questions and calls then once when all are answered. ask must have done called exactly once, from
-// whatever goroutine.
-func gather(n int, ask func(i int, done func()), then func()) {
-	var mu sync.Mutex
-	left := n
-	one := func() {
-		mu.Lock()
-		left--
-		last := left == 0
-		mu.Unlock()
-		if last {
-			then()
-		}
-	}
-	if n == 0 {
-		then()
-		return
-	}
-	for i := range n {
-		ask(i, one)
-	}
 }

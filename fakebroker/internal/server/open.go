@@ -3,59 +3,20 @@ package server
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
-	"github.com/ottla-kafka/ottla/wire"
 )
-
-// A Listener is one of the broker's listeners, already bound.
-type Listener struct {
-	Name     string // such as PLAINTEXT
-	Host     string // where clients are told to find it
-	Port     int32
-	Listener net.Listener
-	TLS      *tls.Config    // nil = plain
-	Keys     *security.Keys // of TLS, if it follows configs that are altered; nil otherwise
-	SASL     bool           // authentication comes first
-	// Anywhere says that it listens on all addresses of the machine. Each client is told the host that it connected to, not Host.
-	Anywhere bool
-	// Peers says that only other nodes of this cluster can connect. They may do everything, and what tests do to clients, or count of
-	// them, is not about them.
-	Peers bool
-	// Tools says that a controller's listener is for clients only: no node can join there.
-	Tools bool
-	// SecuredAs is the listener whose configs say how clients log in here. Empty: Name.
-	SecuredAs string
-}
-
-// Protocol is the listener's security protocol as registrations name it.
-func (l *Listener) Protocol() image.SecurityProtocol {
-	switch {
-	case l.TLS != nil && l.SASL:
-		return image.SASLSSL
-	case l.TLS != nil:
-		return image.SSL
-	case l.SASL:
-		return image.SASLPlaintext
-	}
-	return image.Plaintext
-}
 
 // Open starts a broker: it locks the log dirs, joins the cluster, reads its metadata, recovers the logs, registers, leads what it is
 // asked to, and serves. When Open returns, clients are answered. On an error everything that was started has ended again.
@@ -179,74 +140,6 @@ func (b *Broker) open(ctx context.Context) error {
 	}
 	b.front, err = b.listen(ctx, b.opts.Listeners)
 	return err
-}
-
-func (b *Broker) storageOptions() storage.ManagerOptions {
-	c := b.opts.Config
-	return storage.ManagerOptions{
-		FS:                     b.opts.FS,
-		Dirs:                   b.opts.Dirs,
-		ClusterID:              b.opts.ClusterID,
-		NodeID:                 b.opts.NodeID,
-		NewUUID:                b.opts.NewUUID,
-		Jitter:                 b.opts.Random,
-		Logger:                 loggers.Named(b.log, loggers.Logs),
-		TimeOfDay:              b.timeOfDay,
-		AmongOthers:            b.opts.Brokers != nil,
-		Copied:                 b.opts.Copied,
-		ProducerIDExpirationMs: c.Int("producer.id.expiration.ms"),
-		RetentionCheckMs:       c.Int("log.retention.check.interval.ms"),
-		RecoveryCheckpointMs:   c.Int("log.flush.offset.checkpoint.interval.ms"),
-		StartCheckpointMs:      c.Int("log.flush.start.offset.checkpoint.interval.ms"),
-		HighWatermarkCheckMs:   c.Int("replica.high.watermark.checkpoint.interval.ms"),
-		ProducerCheckMs:        c.Int("producer.id.expiration.check.interval.ms"),
-		FlushCheckMs:           min(c.Int("log.flush.scheduler.interval.ms"), 1000), // without it Apache Kafka never looks at flush.ms
-		Cleaner:                func() storage.CleanerConfig { return makeCleanerConfig(b.Config()) },
-		TopicID: func(p storage.TopicPartition) (wire.UUID, bool) { // asked when the metadata has been loaded
-			t := b.driver.Image().Topic(p.Topic)
-			if t == nil || t.Partition(p.Partition) == nil {
-				return wire.UUID{}, false
-			}
-			return t.ID, true
-		},
-		DirsInUse:    b.dirsInUse,
-		AssignedDir:  b.assignedDir,
-		OnMove:       b.replicaMoved,
-		MoveRate:     b.moveRate,
-		Cordoned:     b.cordoned,
-		OnDirFailure: b.logDirFailed,
-		OnClosing:    b.opts.Closing,
-	}
-}
-
-// frontConfig maps the broker's network configs; where Apache Kafka has no limit by default, ours holds (network.Config
-// says which).
-func (b *base) frontConfig() network.Config {
-	c, f := b.Config(), network.Defaults()
-	f.Logger, f.Arrive = loggers.Named(b.log, loggers.Network), b.arrive
-	f.IOThreads = int(c.Int("num.io.threads"))
-	f.QueuedMaxRequests = int(c.Int("queued.max.requests"))
-	f.RequestMaxBytes = int32(c.Int("socket.request.max.bytes"))
-	f.LoginMaxBytes = int32(c.Int("sasl.server.max.receive.size"))
-	f.MaxIdle = time.Duration(c.Int("connections.max.idle.ms")) * time.Millisecond
-	set := c.Static()
-	if _, ok := set["socket.send.buffer.bytes"]; ok {
-		f.SendBufferBytes = int(c.Int("socket.send.buffer.bytes"))
-	}
-	if _, ok := set["socket.receive.buffer.bytes"]; ok {
-		f.ReceiveBufferBytes = int(c.Int("socket.receive.buffer.bytes"))
-	}
-	if _, ok := set["queued.max.request.bytes"]; ok && c.Int("queued.max.request.bytes") > 0 {
-		f.QueuedMaxBytes = c.Int("queued.max.request.bytes")
-	}
-	if _, ok := set["max.connections"]; ok {
-		f.MaxConnections = int(c.Int("max.connections"))
-	}
-	if _, ok := set["max.connections.per.ip"]; ok {
-		f.CountLoopback = true
-		f.MaxConnectionsPerIP = int(c.Int("max.connections.per.ip"))
-	}
-	return f
 }
 
 // Disconnect closes every client connection; the listeners go on accepting.

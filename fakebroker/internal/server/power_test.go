@@ -5,11 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // What a producer was told is written is there after a power cut, if the topic's configs say so: with flush.messages=1 at once, with
@@ -53,4 +61,67 @@ func (s *shop) survives(below int64, rnd *rand.Rand) {
 	require.GreaterOrEqual(s.t, log.LogEndOffset(), below)
 	after := shop{admin: s.admin, log: log}
 	require.True(s.t, bytes.HasPrefix(s.stored(), after.stored()))
+}
+
+// produce appends a record of its own batch to partition 0 of a topic.
+func (a *admin) produce(topic, value string) *message.PartitionProduceResponse {
+	r := record.NewBuilder(nil)
+	r.Append(time.Now().UnixMilli(), nil, []byte(value), nil)
+	req := message.NewProduceRequest()
+	req.Acks, req.TimeoutMs = -1, 30_000
+	req.TopicData = []message.TopicProduceData{{Name: topic, PartitionData: []message.PartitionProduceData{{Records: r.Seal(record.NoProducer())}}}}
+	return &ask[*message.ProduceResponse](a, 12, req).Responses[0].PartitionResponses[0]
+}
+
+func (a *admin) delete(topic string) {
+	resp := ask[*message.DeleteTopicsResponse](a, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: &topic}}})
+	require.Equal(a.t, errcode.None, errcode.Code(resp.Responses[0].ErrorCode))
+}
+
+// After the power was cut, the folder of a deleted topic may have its old name again. It must not stand in the way of a new
+// topic with that name, nor give it its records, whenever the new topic was created.
+func TestADeletedTopicDoesNotComeBackAfterAPowerCut(t *testing.T) {
+	for seed := range uint64(60) {
+		rnd := rand.New(rand.NewPCG(seed, 1))
+		fs := vfs.NewCrash()
+		process := vfs.NewProcess(fs)
+		b, conn := openBroker(t, process, nil)
+		a := &admin{t: t, broker: b, conn: conn}
+		a.create("orders", 1)
+		require.Zero(t, a.produce("orders", "old").ErrorCode)
+		old := b.table.named("orders").partition(0).log
+		if seed%2 == 0 {
+			require.NoError(t, old.Flush(time.Now()))
+		}
+		a.delete("orders")
+		before := seed%3 == 0
+		if before {
+			a.create("orders", 1)
+		}
+		_ = conn.Close()
+		process.Kill(func() {})
+		_ = b.Close()
+
+		l := network.NewMemoryListener("broker:9092")
+		opts := optionsOf(t, fs.Crash(rnd), l, nil)
+		opts.NewUUID = func() wire.UUID {
+			return wire.UUID{1: byte(seed), 2: byte(rnd.Uint32()), 3: byte(rnd.Uint32()), 4: byte(rnd.Uint32())}
+		}
+		b, err := Open(t.Context(), alone(opts))
+		require.NoError(t, err, "seed %d", seed)
+		conn, err = l.Dial(t.Context())
+		require.NoError(t, err)
+		a = &admin{t: t, broker: b, conn: conn}
+		if !before {
+			require.Empty(t, slices.Collect(b.storage.Logs()), "seed %d", seed)
+			a.create("orders", 1)
+		}
+		p := a.produce("orders", "new")
+		require.Equal(t, errcode.None, errcode.Code(p.ErrorCode), "seed %d", seed)
+		require.Zero(t, p.BaseOffset, "seed %d", seed)
+		log := b.table.named("orders").partition(0).log
+		require.Equal(t, b.Image().Topic("orders").ID, log.TopicID(), "seed %d", seed)
+		require.NoError(t, conn.Close())
+		require.NoError(t, b.Close())
+	}
 }

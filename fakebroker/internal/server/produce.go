@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
@@ -228,65 +227,6 @@ func (b *Broker) refuseBatch(t *topic, pr *message.PartitionProduceResponse, err
 		b.log.Debug("batch refused", "topic", t.name, "partition", pr.Index, "err", err)
 	}
 	return code
-}
-
-// A produceWait is one partition whose batch, or marker, has to be replicated before whoever sent it hears of it.
-type produceWait struct {
-	p      *partition
-	offset int64  // the high watermark that is waited for
-	epoch  int32  // leader epoch of the append
-	code   *int16 // where an error goes
-}
-
-// reached reports whether the wait is over, with which code.
-func (w *produceWait) reached() (bool, errcode.Code) {
-	switch {
-	case w.p.gone.Load():
-		return true, errcode.UnknownTopicOrPartition
-	case w.p.offline.Load():
-		return true, errcode.KafkaStorageError
-	}
-	return w.p.replica.Acknowledged(w.epoch, w.offset)
-}
-
-// skipReached returns the waits from the first one on that is not over.
-func skipReached(waits []produceWait) []produceWait {
-	for i := range waits {
-		if over, _ := waits[i].reached(); !over {
-			return waits[i:]
-		}
-	}
-	return nil
-}
-
-// awaitReplicas calls then, once, when every wait is over or the timeout has passed.
-func (b *Broker) awaitReplicas(waits []produceWait, timeout time.Duration, then func()) {
-	if len(waits) == 0 {
-		then()
-		return
-	}
-	keys := make([]*replica.Partition, len(waits))
-	for i := range waits {
-		keys[i] = waits[i].p.replica
-	}
-	open := waits // a wait that is over stays so
-	over := func() bool { open = skipReached(open); return len(open) == 0 }
-	b.waiting.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
-		settle(waits)
-		then()
-	}}, timeout, keys...)
-}
-
-func settle(waits []produceWait) {
-	for i := range waits {
-		over, code := waits[i].reached()
-		if !over {
-			code = errcode.RequestTimedOut
-		}
-		if code != errcode.None {
-			*waits[i].code = int16(code)
-		}
-	}
 }
 
 // hintLeader adds the current leader and where to find it (KIP-951) to an answer that says this is not it.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"slices"
 	"sync"
 
@@ -80,4 +81,18 @@ func (p *producerIDs) refuse() {
 	for _, respond := range waiting {
 		respond(-1, errcode.CoordinatorLoadInProgress)
 	}
+}
+
+func (b *Broker) newProducerID(ctx context.Context) (int64, error) {
+	type answer struct {
+		id   int64
+		code errcode.Code
+	}
+	a, err := wait(ctx, func(done func(answer)) {
+		b.producers.next(b, func(id int64, code errcode.Code) { done(answer{id, code}) })
+	})
+	if err != nil {
+		return 0, err
+	}
+	return a.id, a.code.Err()
 }

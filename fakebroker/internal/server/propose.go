@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -20,4 +22,16 @@ func (b *Broker) Propose(ctx context.Context, req message.Request) (message.Resp
 		return nil, context.Cause(ctx)
 	}
 	return a.resp, a.err
+}
+
+// A Membership is a broker's place in its cluster.
+type Membership struct {
+	// Metadata is this node's copy.
+	Metadata *driver.Driver
+	// Controller is the way to the active controller.
+	Controller *channel.Controller
+	// Alone says that there is no other node. So nobody misses heartbeats of this one, or takes over from it.
+	Alone bool
+	// Close ends all of it. The Broker has left the cluster by then, if it could.
+	Close func() error
 }

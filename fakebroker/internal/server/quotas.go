@@ -7,13 +7,11 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -149,94 +147,4 @@ func (r *Request) fetchAllowance(most int) int {
 		most = min(most, int(min(limit*float64(w.Samples-1)*w.Size.Seconds(), 1<<30)))
 	}
 	return most
-}
-
-// From these versions on a change that is over the quota is refused (KIP-599); older clients only have to be silent after it.
-var strictSince = map[wire.Key]int16{wire.KeyCreateTopics: 6, wire.KeyDeleteTopics: 5, wire.KeyCreatePartitions: 3}
-
-// handleMutation passes a change of topics on, as far as the client's quota of partitions lets it.
-func handleMutation(b *base, r *Request) {
-	if r.quotas == nil {
-		handleByController(b, r)
-		return
-	}
-	user, id := r.consumer()
-	may := func(partitions int) bool {
-		r.quotas.mu.Lock()
-		wait, refused := r.quotas.meters.Mutate(user, id, partitions, r.Version >= strictSince[r.Key], time.Now())
-		r.quotas.waits[quota.MutationRate] += wait
-		r.quotas.mu.Unlock()
-		r.silence = max(r.silence, wait)
-		return !refused
-	}
-	img, code := b.Image(), int16(errcode.ThrottlingQuotaExceeded)
-	left, over := 0, 0
-	var rows func(message.Response)
-	switch req := r.Body.(type) {
-	case *message.CreateTopicsRequest:
-		allowed, refused := sift(req.Topics, func(t *message.CreatableTopic) bool {
-			return req.ValidateOnly || img.Topic(t.Name) != nil || controller.ValidateTopicName(t.Name) != "" || may(b.partitionsOf(t))
-		})
-		req.Topics, left, over = allowed, len(allowed), len(refused)
-		rows = func(resp message.Response) {
-			for i := range refused {
-				t := message.CreatableTopicResult{}
-				t.SetDefaults()
-				t.Name, t.ErrorCode, t.ErrorMessage = refused[i].Name, code, nil
-				resp.(*message.CreateTopicsResponse).Topics = append(resp.(*message.CreateTopicsResponse).Topics, t)
-			}
-		}
-	case *message.DeleteTopicsRequest:
-		topicOf := func(name *string, id wire.UUID) *image.Topic {
-			if name != nil {
-				return img.Topic(*name)
-			}
-			return img.TopicByID(id)
-		}
-		mayDelete := func(t *image.Topic) bool { return t == nil || may(len(t.Partitions)) }
-		topics, refused := sift(req.Topics, func(t *message.DeleteTopicState) bool { return mayDelete(topicOf(t.Name, t.TopicId)) })
-		names, refusedNames := sift(req.TopicNames, func(name *string) bool { return mayDelete(img.Topic(*name)) })
-		for i := range refusedNames {
-			refused = append(refused, message.DeleteTopicState{Name: &refusedNames[i]})
-		}
-		req.Topics, req.TopicNames, left, over = topics, names, len(topics)+len(names), len(refused)
-		rows = func(resp message.Response) {
-			for i := range refused {
-				t := topicOf(refused[i].Name, refused[i].TopicId)
-				resp.(*message.DeleteTopicsResponse).Responses = append(resp.(*message.DeleteTopicsResponse).Responses,
-					message.DeletableTopicResult{Name: &t.Name, TopicId: t.ID, ErrorCode: code})
-			}
-		}
-	case *message.CreatePartitionsRequest:
-		allowed, refused := sift(req.Topics, func(t *message.CreatePartitionsTopic) bool {
-			there := img.Topic(t.Name)
-			return req.ValidateOnly || there == nil || int(t.Count) <= len(there.Partitions) || may(int(t.Count)-len(there.Partitions))
-		})
-		req.Topics, left, over = allowed, len(allowed), len(refused)
-		rows = func(resp message.Response) {
-			for i := range refused {
-				resp.(*message.CreatePartitionsResponse).Results = append(resp.(*message.CreatePartitionsResponse).Results,
-					message.CreatePartitionsTopicResult{Name: refused[i].Name, ErrorCode: code})
-			}
-		}
-	}
-	before := r.amend
-	r.amend = func(resp message.Response) {
-		rows(resp)
-		if before != nil {
-			before(resp)
-		}
-	}
-	rest(r, left, over, func() { handleByController(b, r) })
-}
-
-// partitionsOf is how many partitions a new topic gets.
-func (b *base) partitionsOf(t *message.CreatableTopic) int {
-	switch {
-	case len(t.Assignments) > 0:
-		return len(t.Assignments)
-	case t.NumPartitions > 0:
-		return int(t.NumPartitions)
-	}
-	return int(b.Config().Int("num.partitions"))
 }

@@ -2,6 +2,8 @@ package server
 
 import (
 	"net"
+	"strconv"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 )
@@ -31,4 +33,20 @@ func (r *Request) told(host string) string {
 		return r.session.reached.host
 	}
 	return host
+}
+
+// clientAddress is the address alone. Java writes IPv6 addresses out: 0:0:0:0:0:0:0:1.
+func clientAddress(a net.Addr) string {
+	t, ok := a.(*net.TCPAddr)
+	if !ok {
+		return "127.0.0.1"
+	}
+	if t.IP.To4() != nil || len(t.IP) != net.IPv6len {
+		return t.IP.String()
+	}
+	parts := make([]string, 0, net.IPv6len/2)
+	for i := 0; i < len(t.IP); i += 2 {
+		parts = append(parts, strconv.FormatUint(uint64(t.IP[i])<<8|uint64(t.IP[i+1]), 16))
+	}
+	return strings.Join(parts, ":")
 }

@@ -1,5 +1,7 @@
 package server
 
+import "github.com/ottla-kafka/ottla/wire"
+
 // Requests may name a topic or a partition twice. Apache Kafka collects them in maps, by topic and partition: a topic
 // named twice is answered once, and of a partition named twice the last mention counts. The functions here do that, and
 // leave everything else, in practice every request, as it is.
@@ -59,4 +61,10 @@ func distinct[K comparable](n int, key func(i int) K) bool {
 		seen[key(i)] = struct{}{}
 	}
 	return len(seen) == n
+}
+
+// topicKey names a topic as requests do: by name in older versions, by id in newer ones.
+type topicKey struct {
+	name string
+	id   wire.UUID
 }

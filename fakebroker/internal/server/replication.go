@@ -35,36 +35,6 @@ type replication struct {
 	calls       sync.Map                       // *call by broker id
 }
 
-// A call ends the waiting fetch of a follower, so that it comes again at once with partitions that are new to it. Otherwise the first
-// record of a new partition would be committed only when that fetch has waited for replica.fetch.wait.max.ms.
-type call struct {
-	key   replica.Partition // what the fetch waits for in Broker.waiting; it is no partition
-	count atomic.Int64
-	last  atomic.Int64 // when; in ns
-}
-
-// A follower that was called may not know of the partition yet. So the fetches that follow are short.
-const (
-	callsFor   = 250 * time.Millisecond
-	calledWait = 20 * time.Millisecond
-)
-
-// wait is how long a fetch of the follower may wait that wants to wait for most.
-func (c *call) wait(now time.Time, most time.Duration) time.Duration {
-	if now.UnixNano()-c.last.Load() < int64(callsFor) {
-		return min(most, calledWait)
-	}
-	return most
-}
-
-func (r *replication) callOf(broker int32) *call {
-	if c, ok := r.calls.Load(broker); ok {
-		return c.(*call)
-	}
-	c, _ := r.calls.LoadOrStore(broker, new(call))
-	return c.(*call)
-}
-
 func newReplication(b *Broker) *replication {
 	r := &replication{b: b, fetchers: make(map[int32]*replica.Fetcher), moving: make(map[int32][]*replica.Partition)}
 	r.epoch.Store(machine.AnyEpoch)
@@ -206,29 +176,5 @@ func (r *replication) close() {
 	r.alterations.Close()
 	for _, leader := range slices.Sorted(maps.Keys(r.fetchers)) {
 		r.fetchers[leader].Close()
-	}
-}
-
-// changed wakes everything that waits for a partition: fetches, producers with acks=all, coordinators, and those who await records.
-// It is the one event that they all hang on.
-func (b *Broker) changed(p *replica.Partition) {
-	p.Stir()
-	b.waiting.Check(p)
-	if !p.Shared() { // what is written is committed already, and the coordinators know
-		return
-	}
-	for _, id := range p.Awaited() {
-		c := b.replication.callOf(id)
-		c.last.Store(time.Now().UnixNano())
-		c.count.Add(1)
-		b.waiting.Check(&c.key)
-	}
-	switch p.Topic {
-	case offsetsTopic:
-		b.groups.runtime.Committed(p.Key.Index, p.Log.HighWatermark())
-	case transactionsTopic:
-		b.transactions.runtime.Committed(p.Key.Index, p.Log.HighWatermark())
-	case shareStateTopic:
-		b.shares.runtime.Committed(p.Key.Index, p.Log.HighWatermark())
 	}
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,36 +35,6 @@ func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) 
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-
-func (b *Broker) reportRequests(p *prometheus.Page) {
-	const name = "kafka_network_requestmetrics_"
-	for _, m := range b.metrics.All() {
-		total := time.Duration(0)
-		labels := []string{"request", m.Key.String(), "broker", b.nodeName()}
-		for _, phase := range []struct {
-			name, help string
-			took       time.Duration
-		}{
-			{"requestqueuetimems", "Time that requests have waited for a free handler.", m.Queue},
-			{"localtimems", "Time that requests have spent in their handler.", m.Local},
-			{"remotetimems", "Time that requests have waited for more data, replicas or the controller.", m.Remote},
-			{"throttletimems", "Time by which quotas have delayed requests.", m.Throttle},
-			{"responsequeuetimems", "Time that answers have waited for their connection.", m.ResponseQueue},
-			{"responsesendtimems", "Time that answers have taken to be encoded and written.", m.Send},
-		} {
-			p.Summary(name+phase.name, phase.help, m.Requests, milliseconds(phase.took), labels...)
-			total += phase.took
-		}
-		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer. Quantiles are of the last 256.", m.Requests, milliseconds(total), labels...)
-		p.Quantiles(name+"totaltimems", b.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
-		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.", milliseconds(m.Slowest), labels...)
-		p.Summary(name+"requestbytes", "Size of requests.", m.Requests, float64(m.RequestBytes), labels...)
-		p.Summary(name+"responsebytes", "Size of answers.", m.Requests, float64(m.ResponseBytes), labels...)
-	}
-	first := &b.opts.Listeners[0]
-	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.nodeName(), "address", net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
-	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()), "broker", b.nodeName())
-}
 
 // reportReplicas has the partitions of this broker.
 func (b *Broker) reportReplicas(p *prometheus.Page) {

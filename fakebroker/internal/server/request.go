@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -91,4 +92,26 @@ func (r *Request) Close(reason error) {
 		return
 	}
 	r.x.Fail(reason)
+}
+
+// neverAnswer leaves a request without answer, as Apache Kafka does where its handler fails without one; the connection
+// is closed when it has been idle for too long.
+func (b *base) neverAnswer(r *Request, reason error) {
+	b.log.Warn("request is never answered", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
+	idle := time.Duration(b.Config().Int("connections.max.idle.ms")) * time.Millisecond
+	x := r.x
+	time.AfterFunc(idle, func() { x.Fail(errors.New("idle: its last request was never answered")) })
+}
+
+// refuseAll answers a request that failed as a whole.
+func refuseAll(r *Request, code errcode.Code) {
+	if req, ok := r.Body.(*message.AlterReplicaLogDirsRequest); ok {
+		r.Respond(refusedLogDirs(req, code))
+		return
+	}
+	resp := failedChange(r.Body, r.Version, code, refusalText(code))
+	if resp == nil {
+		panic("server: " + r.Key.String() + " has no error code at the top; its gate has to answer itself")
+	}
+	r.Respond(resp)
 }

@@ -94,28 +94,6 @@ func TestNamesAreFoundInTheRequestsOfEveryAPIThatIsServed(t *testing.T) {
 	}
 }
 
-// fill puts one element into every list and some-name into every string.
-func fill(v reflect.Value, kind int8) {
-	switch v.Kind() {
-	case reflect.String:
-		v.SetString("some-name")
-	case reflect.Int8:
-		v.SetInt(int64(kind))
-	case reflect.Pointer:
-		v.Set(reflect.New(v.Type().Elem()))
-		fill(v.Elem(), kind)
-	case reflect.Struct:
-		for i := range v.NumField() {
-			fill(v.Field(i), kind)
-		}
-	case reflect.Slice:
-		if v.Type() != reflect.TypeFor[wire.Tags]() {
-			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-			fill(v.Index(0), kind)
-		}
-	}
-}
-
 func TestTopicIDsAreNamesToo(t *testing.T) {
 	b, id, delta := new(base), wire.UUID{1}, image.NewDelta(image.Empty())
 	require.NoError(t, delta.Apply(0, 1, image.Record{Record: &logrecord.TopicRecord{Name: "orders", TopicId: id}}))

@@ -3,7 +3,6 @@ package server
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/scram"
-	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -52,26 +51,4 @@ func scramOf(img *image.Image, user string) message.DescribeUserScramCredentials
 		}
 	}
 	return row
-}
-
-func gateAlterScram(_ *base, r *Request, next func()) {
-	if r.mayCluster(acl.Alter) {
-		next()
-		return
-	}
-	code := errcode.ClusterAuthorizationFailed
-	r.Respond(failedScram(r.Body.(*message.AlterUserScramCredentialsRequest), code, refusalText(code)))
-}
-
-func gateDescribeScram(_ *base, r *Request, next func()) {
-	if r.mayCluster(acl.Describe) {
-		next()
-		return
-	}
-	req, resp := r.Body.(*message.DescribeUserScramCredentialsRequest), message.NewDescribeUserScramCredentialsResponse()
-	resp.ErrorCode, resp.ErrorMessage = int16(errcode.ClusterAuthorizationFailed), refusalText(errcode.ClusterAuthorizationFailed)
-	for i := range req.Users {
-		resp.Results = append(resp.Results, message.DescribeUserScramCredentialsResult{User: req.Users[i].Name, ErrorCode: int16(errcode.ClusterAuthorizationFailed)})
-	}
-	r.Respond(resp)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -166,4 +167,17 @@ func (s *session) body(k wire.Key) message.Request {
 		return &s.fetch
 	}
 	return message.NewRequest(k)
+}
+
+// answerUnknownApiVersions tells a client from the future which versions of ApiVersions there are: version 0 of the
+// body, in any case with response header 0, and that one range alone.
+func (b *base) answerUnknownApiVersions(r *Request) {
+	low, high := b.apisFor(r).versions(wire.KeyApiVersions)
+	resp := message.NewApiVersionsResponse()
+	resp.ErrorCode = int16(errcode.UnsupportedVersion)
+	if high >= 3 { // a profile before 2.4 names none (KIP-511)
+		resp.ApiKeys = []message.ApiVersion{{ApiKey: int16(wire.KeyApiVersions), MinVersion: low, MaxVersion: high}}
+	}
+	r.Version = 0
+	r.Respond(resp)
 }

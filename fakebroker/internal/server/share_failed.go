@@ -7,12 +7,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// aboutShareSession reports whether brokers give a code for a whole ShareFetch or ShareAcknowledge. Other codes are about partitions.
-func aboutShareSession(code errcode.Code) bool {
-	return code == errcode.ShareSessionNotFound || code == errcode.InvalidShareSessionEpoch || code == errcode.ShareSessionLimitReached ||
-		code == errcode.GroupAuthorizationFailed
-}
-
 // failedShareResponse is failedResponse for the requests of share groups, streams groups and telemetry.
 func failedShareResponse(r *Request, code errcode.Code) message.Response {
 	resp := r.Body.NewResponse()

@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -205,21 +204,6 @@ func (p *partition) shareStart(s shareSettings, now time.Time) (int64, errcode.C
 		return 0, errcode.KafkaStorageError
 	}
 	return found.Offset, errcode.None
-}
-
-// isoDuration reads PnDTnHnMn.nS, whose form the configs have checked.
-func isoDuration(text string) (d time.Duration) {
-	text = strings.TrimPrefix(strings.ToUpper(text), "P")
-	days, rest, timed := strings.Cut(text, "T")
-	var n int64
-	if _, err := fmt.Sscanf(days, "%dD", &n); err == nil {
-		d = time.Duration(n) * 24 * time.Hour
-	}
-	if timed {
-		part, _ := time.ParseDuration(strings.ToLower(rest))
-		d += part
-	}
-	return d
 }
 
 // with calls f with the machine under the lock, by the group's configs of now. It reports whether there is a machine.

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
@@ -45,4 +47,19 @@ func (b *Broker) shareSettings(group string) (s shareSettings) {
 	}
 	s.DeadLetters = s.deadLetters != ""
 	return s
+}
+
+// isoDuration reads PnDTnHnMn.nS, whose form the configs have checked.
+func isoDuration(text string) (d time.Duration) {
+	text = strings.TrimPrefix(strings.ToUpper(text), "P")
+	days, rest, timed := strings.Cut(text, "T")
+	var n int64
+	if _, err := fmt.Sscanf(days, "%dD", &n); err == nil {
+		d = time.Duration(n) * 24 * time.Hour
+	}
+	if timed {
+		part, _ := time.ParseDuration(strings.ToLower(rest))
+		d += part
+	}
+	return d
 }

@@ -12,13 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-const (
-	// shareStateTopic is where the share coordinators keep their state.
-	shareStateTopic = "__share_group_state"
-	// shareFeature is the feature that allows share groups: level 1, and dead letters with level 2.
-	shareFeature = "share.version"
-)
-
 // shares are the share coordinators of this broker.
 //
 //	leaders of partitions, group coordinators ──askShare──► here, or the broker that leads the key's partition

@@ -1,14 +1,11 @@
 package server
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -47,38 +44,6 @@ func handleStreamsGroupHeartbeat(b *Broker, r *Request) {
 		}
 		r.Respond(beat.Response)
 	})
-}
-
-// streamsTopics are the names of all topics of a topology, each once.
-func streamsTopics(req *message.StreamsGroupHeartbeatRequest) (names []string) {
-	if req.Topology == nil {
-		return nil
-	}
-	for i := range req.Topology.Subtopologies {
-		s := &req.Topology.Subtopologies[i]
-		names = append(append(names, s.SourceTopics...), s.RepartitionSinkTopics...)
-		for _, t := range s.RepartitionSourceTopics {
-			names = append(names, t.Name)
-		}
-		for _, t := range s.StateChangelogTopics {
-			names = append(names, t.Name)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// badStreamsTopics says which topics a topology may not have, "" for none.
-func badStreamsTopics(names []string) string {
-	prohibited := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !image.Internal(name) })
-	if len(prohibited) > 0 {
-		return fmt.Sprintf("Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", strings.Join(prohibited, ","))
-	}
-	invalid := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return controller.ValidateTopicName(name) == "" })
-	if len(invalid) > 0 {
-		return fmt.Sprintf("Topic names %s are not valid topic names.", strings.Join(invalid, ","))
-	}
-	return ""
 }
 
 // makeStreamsTopics has the controller make missing internal topics. The member asks again and sees; why one cannot be made

@@ -78,3 +78,12 @@ func init() {
 	}
 	controllerAPIs = newAPIs(slices.Sorted(maps.Keys(atController)), wire.ControllerVersions)
 }
+
+// handle implements role.
+func (c *ControllerServer) handle(r *Request) {
+	if r.Listener == c.tools {
+		c.handleTool(r)
+		return
+	}
+	controllerHandlers[r.Key](c, r)
+}

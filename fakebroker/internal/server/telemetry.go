@@ -105,10 +105,3 @@ func (t *telemetryReceiver) take(now time.Time, req *message.PushTelemetryReques
 	}
 	return errcode.None
 }
-
-// ClientMetrics returns what clients have pushed since the broker started.
-func (b *Broker) ClientMetrics() []telemetry.Pushed {
-	b.telemetry.mu.Lock()
-	defer b.telemetry.mu.Unlock()
-	return b.telemetry.clients.All()
-}

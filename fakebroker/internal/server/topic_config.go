@@ -1,8 +1,6 @@
 package server
 
 import (
-	"strconv"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
@@ -16,8 +14,6 @@ type topicConfig struct {
 	compactOnly       bool
 	throttled         [len(sides)][]int32 // partitions; see throttle
 }
-
-func (b *Broker) nodeName() string { return strconv.Itoa(int(b.opts.NodeID)) }
 
 // topicConfig resolves a topic's configs: its overrides over the broker's.
 func (b *Broker) topicConfig(img *image.Image, name string) *topicConfig {

@@ -57,3 +57,25 @@ func failedPartitionsOfTxn(topics []message.AddPartitionsToTxnTopic, c int16) []
 	}
 	return results
 }
+
+// oldFenced is what clients are told that do not know PRODUCER_FENCED (KIP-360 brought it).
+func oldFenced(code errcode.Code) errcode.Code {
+	if code == errcode.ProducerFenced {
+		return errcode.InvalidProducerEpoch
+	}
+	return code
+}
+
+// partitionResults puts codes, in the order of the request, into the answer's form.
+func partitionResults(topics []message.AddPartitionsToTxnTopic, codes []errcode.Code) []message.AddPartitionsToTxnTopicResult {
+	results := make([]message.AddPartitionsToTxnTopicResult, len(topics))
+	for i := range topics {
+		results[i].Name = topics[i].Name
+		for _, index := range topics[i].Partitions {
+			results[i].ResultsByPartition = append(results[i].ResultsByPartition,
+				message.AddPartitionsToTxnPartitionResult{PartitionIndex: index, PartitionErrorCode: int16(codes[0])})
+			codes = codes[1:]
+		}
+	}
+	return results
+}

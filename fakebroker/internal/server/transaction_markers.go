@@ -222,15 +222,6 @@ func (s *markerSender) write(o *markerOrder, parts []transaction.TopicPartition)
 	return left, fenced
 }
 
-func leaderOf(img *image.Image, p transaction.TopicPartition) (leader int32, exists bool) {
-	if t := img.Topic(p.Topic); t != nil {
-		if part := t.Partition(p.Partition); part != nil {
-			return part.Leader, true
-		}
-	}
-	return image.NoLeader, false
-}
-
 // addMarkerPartition adds a partition; those of one topic come together.
 func addMarkerPartition(m *message.WritableTxnMarker, p transaction.TopicPartition) {
 	if n := len(m.Topics); n == 0 || m.Topics[n-1].Name != p.Topic {

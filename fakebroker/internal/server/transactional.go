@@ -22,12 +22,6 @@ const (
 	offsetsAbortable, offsetsAdd  = 4, 5
 )
 
-// verifiesTransactions says whether leaders ask before they append the first batch of a transaction. It may change at any
-// time. Where they have to add the partition they ask anyway.
-func (b *Broker) verifiesTransactions() bool {
-	return b.Config().Bool("transaction.partition.verification.enable")
-}
-
 // verifying is a produce request with transactional batches on its way to the logs:
 //
 //	logs: StartVerification ──► coordinator: verifyTxn ──► logs: AppendTransactional, with the guards
@@ -57,12 +51,6 @@ func (v *verifying) at(topic, partition int) verified {
 		return verified{code: v.refused}
 	}
 	return v.results[partitionAt{topic, partition}]
-}
-
-// isTransactional looks at the attributes of a batch, which may be damaged.
-func isTransactional(batch []byte) bool {
-	const magicAt, attributesAt, transactional = 16, 22, 1 << 4
-	return len(batch) > attributesAt && batch[magicAt] == 2 && batch[attributesAt]&transactional != 0
 }
 
 func hasTransactional(req *message.ProduceRequest) bool {

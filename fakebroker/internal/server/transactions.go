@@ -2,27 +2,13 @@ package server
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
 	"github.com/ottla-kafka/ottla/wire/errcode"
-)
-
-const (
-	// transactionsTopic is where the transaction coordinators keep their state.
-	transactionsTopic = "__transaction_state"
-	// transactionFeature is the feature whose level says which protocol of transactions holds.
-	transactionFeature = "transaction.version"
-	// endPatience is how long a request waits for the transaction before it to be ended: what clients would wait before they
-	// ask again.
-	endPatience = 20 * time.Millisecond
 )
 
 // transactions are the transaction coordinators of this broker.
@@ -107,64 +93,6 @@ func (t *transactions) giveProducerID(partition int32, need transaction.NeedsPro
 	})
 }
 
-// Transaction returns a transactional id as its coordinator sees it, of state Dead when there is none. While the
-// coordinator is loading, or not here, the error is its code.
-func (b *Broker) Transaction(ctx context.Context, id string) (*transaction.View, error) {
-	if err := context.Cause(ctx); err != nil {
-		return nil, err
-	}
-	if !b.transactions.exist() {
-		return &transaction.View{ID: id, State: transaction.Dead, ProducerID: -1, ProducerEpoch: -1}, nil
-	}
-	v, err := b.commandTransaction(ctx, id, transaction.Inspect{ID: id})
-	if err != nil {
-		return nil, err
-	}
-	return v.(*transaction.View), nil
-}
-
-// Transactions returns all transactional ids that this broker coordinates, by id. While a partition is loading its ids
-// would be missing, and the error is COORDINATOR_LOAD_IN_PROGRESS.
-func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) {
-	answers, err := b.transactions.askAll(ctx, coordinator.Request{Body: transaction.InspectAll{}})
-	if err != nil {
-		return nil, err
-	}
-	var all []*transaction.View
-	for _, a := range answers {
-		if a.Code != errcode.None {
-			return nil, a.Code
-		}
-		all = append(all, a.Response.([]*transaction.View)...)
-	}
-	slices.SortFunc(all, func(a, b *transaction.View) int { return strings.Compare(a.ID, b.ID) })
-	return all, nil
-}
-
-// TimeOutTransaction aborts the open transaction of an id as if its timeout had passed.
-func (b *Broker) TimeOutTransaction(ctx context.Context, id string) error {
-	_, err := b.commandTransaction(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer, NewProducerID: -1})
-	return err
-}
-
 func (b *Broker) commandTransaction(ctx context.Context, id string, body any) (any, error) {
 	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) { b.askTransactions(id, body, done) })
-}
-
-// AwaitTransaction returns when check says so of a transactional id, with what it was then.
-func (b *Broker) AwaitTransaction(ctx context.Context, id string, check func(*transaction.View) bool) (*transaction.View, error) {
-	v, err := awaitKey(ctx, &b.transactions.coordinators, id, func() (*transaction.View, error) { return b.Transaction(ctx, id) }, check)
-	if err != nil {
-		state := transaction.Dead
-		if v != nil {
-			state = v.State
-		}
-		return v, fmt.Errorf("await transaction %s, which is %s: %w", id, state, err)
-	}
-	return v, nil
-}
-
-// ReloadTransactions has the coordinator of a transactional id resign and load its log again.
-func (b *Broker) ReloadTransactions(ctx context.Context, id string) error {
-	return b.transactions.reload(ctx, id)
 }

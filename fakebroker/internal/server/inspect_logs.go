@@ -46,17 +46,3 @@ func (b *Broker) HangTransaction(ctx context.Context, topic string, index int32,
 	}
 	return HangingTransaction{ProducerID: id, StartOffset: info.FirstOffset}, nil
 }
-
-func (b *Broker) newProducerID(ctx context.Context) (int64, error) {
-	type answer struct {
-		id   int64
-		code errcode.Code
-	}
-	a, err := wait(ctx, func(done func(answer)) {
-		b.producers.next(b, func(id int64, code errcode.Code) { done(answer{id, code}) })
-	})
-	if err != nil {
-		return 0, err
-	}
-	return a.id, a.code.Err()
-}

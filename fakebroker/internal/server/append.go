@@ -1,0 +1,109 @@
+package server
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+func (l *coordinatorLog) append(index, epoch int32, now time.Time, write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
+	p, code := l.b.hosted(l.b.table.named(l.topic), index)
+	if code != errcode.None {
+		return 0, 0, fmt.Errorf("coordinator of %s-%d: %w", l.topic, index, code)
+	}
+	a, err := p.replica.Append(now, true, func(current int32) (storage.AppendInfo, error) {
+		if current != epoch {
+			return storage.AppendInfo{}, l.fenced(index, epoch, current)
+		}
+		return write(p.log)
+	})
+	if err != nil {
+		return 0, 0, fmt.Errorf("append to %s-%d: %w: %w", l.topic, index, storage.CodeOf(err), err)
+	}
+	return a.LastOffset + 1, p.log.HighWatermark(), nil
+}
+
+func (l *coordinatorLog) fenced(index, epoch, current int32) error {
+	return fmt.Errorf("coordinator of %s-%d has epoch %d, the leader %d: %w", l.topic, index, epoch, current, errcode.NotLeaderOrFollower)
+}
+
+// led returns the partition if this broker leads it in an epoch.
+func (l *coordinatorLog) led(index, epoch int32) (*partition, error) {
+	p, code := l.b.leads(l.b.table.named(l.topic), index, -1)
+	if code != errcode.None {
+		return nil, fmt.Errorf("coordinator of %s-%d: %w", l.topic, index, code)
+	}
+	if current := p.replica.Registration().LeaderEpoch; current != epoch {
+		return nil, l.fenced(index, epoch, current)
+	}
+	return p, nil
+}
+
+// isTransactional looks at the attributes of a batch, which may be damaged.
+func isTransactional(batch []byte) bool {
+	const magicAt, attributesAt, transactional = 16, 22, 1 << 4
+	return len(batch) > attributesAt && batch[magicAt] == 2 && batch[attributesAt]&transactional != 0
+}
+
+// A produceWait is one partition whose batch, or marker, has to be replicated before whoever sent it hears of it.
+type produceWait struct {
+	p      *partition
+	offset int64  // the high watermark that is waited for
+	epoch  int32  // leader epoch of the append
+	code   *int16 // where an error goes
+}
+
+// reached reports whether the wait is over, with which code.
+func (w *produceWait) reached() (bool, errcode.Code) {
+	switch {
+	case w.p.gone.Load():
+		return true, errcode.UnknownTopicOrPartition
+	case w.p.offline.Load():
+		return true, errcode.KafkaStorageError
+	}
+	return w.p.replica.Acknowledged(w.epoch, w.offset)
+}
+
+// skipReached returns the waits from the first one on that is not over.
+func skipReached(waits []produceWait) []produceWait {
+	for i := range waits {
+		if over, _ := waits[i].reached(); !over {
+			return waits[i:]
+		}
+	}
+	return nil
+}
+
+// awaitReplicas calls then, once, when every wait is over or the timeout has passed.
+func (b *Broker) awaitReplicas(waits []produceWait, timeout time.Duration, then func()) {
+	if len(waits) == 0 {
+		then()
+		return
+	}
+	keys := make([]*replica.Partition, len(waits))
+	for i := range waits {
+		keys[i] = waits[i].p.replica
+	}
+	open := waits // a wait that is over stays so
+	over := func() bool { open = skipReached(open); return len(open) == 0 }
+	b.waiting.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
+		settle(waits)
+		then()
+	}}, timeout, keys...)
+}
+
+func settle(waits []produceWait) {
+	for i := range waits {
+		over, code := waits[i].reached()
+		if !over {
+			code = errcode.RequestTimedOut
+		}
+		if code != errcode.None {
+			*waits[i].code = int16(code)
+		}
+	}
+}

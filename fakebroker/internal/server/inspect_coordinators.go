@@ -1,0 +1,158 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Group returns a group as it is, of state Dead when there is none. While its coordinator is loading, or not here, the
+// error is its code.
+func (b *Broker) Group(ctx context.Context, id string) (*group.View, error) {
+	if err := context.Cause(ctx); err != nil {
+		return nil, err
+	}
+	if !b.groups.exist() {
+		return &group.View{ID: id, State: group.Dead}, nil
+	}
+	v, err := b.groups.command(ctx, id, group.Inspect{Group: id})
+	if err != nil {
+		return nil, err
+	}
+	return v.(*group.View), nil
+}
+
+// Groups returns the ids of all groups, sorted.
+func (b *Broker) Groups(ctx context.Context) ([]string, error) {
+	answers, err := b.groups.askAll(ctx, coordinator.Request{Body: &message.ListGroupsRequest{}, Version: 5})
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	for _, partition := range slices.Sorted(maps.Keys(answers)) {
+		if list, ok := answers[partition].Response.(*message.ListGroupsResponse); ok {
+			for _, g := range list.Groups {
+				ids = append(ids, g.GroupId)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids, nil
+}
+
+// CommandGroup has the coordinator of a group do what body says: group.ForceRebalance, FenceMember or ExpireSession.
+func (b *Broker) CommandGroup(ctx context.Context, id string, body any) error {
+	answer, err := b.groups.command(ctx, id, body)
+	if err != nil {
+		return err
+	}
+	return answer.(errcode.Code).Err()
+}
+
+// AwaitGroup returns when check says so of a group, with what it was then.
+func (b *Broker) AwaitGroup(ctx context.Context, id string, check func(*group.View) bool) (*group.View, error) {
+	v, err := awaitKey(ctx, &b.groups.coordinators, id, func() (*group.View, error) { return b.Group(ctx, id) }, check)
+	if err != nil {
+		state := group.Dead
+		if v != nil {
+			state = v.State
+		}
+		return v, fmt.Errorf("await group %s, which is %s: %w", id, state, err)
+	}
+	return v, nil
+}
+
+// ReloadCoordinator has the coordinator of a group resign and load its log again.
+func (b *Broker) ReloadCoordinator(ctx context.Context, id string) error {
+	return b.groups.reload(ctx, id)
+}
+
+// Transaction returns a transactional id as its coordinator sees it, of state Dead when there is none. While the
+// coordinator is loading, or not here, the error is its code.
+func (b *Broker) Transaction(ctx context.Context, id string) (*transaction.View, error) {
+	if err := context.Cause(ctx); err != nil {
+		return nil, err
+	}
+	if !b.transactions.exist() {
+		return &transaction.View{ID: id, State: transaction.Dead, ProducerID: -1, ProducerEpoch: -1}, nil
+	}
+	v, err := b.commandTransaction(ctx, id, transaction.Inspect{ID: id})
+	if err != nil {
+		return nil, err
+	}
+	return v.(*transaction.View), nil
+}
+
+// Transactions returns all transactional ids that this broker coordinates, by id. While a partition is loading its ids
+// would be missing, and the error is COORDINATOR_LOAD_IN_PROGRESS.
+func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) {
+	answers, err := b.transactions.askAll(ctx, coordinator.Request{Body: transaction.InspectAll{}})
+	if err != nil {
+		return nil, err
+	}
+	var all []*transaction.View
+	for _, a := range answers {
+		if a.Code != errcode.None {
+			return nil, a.Code
+		}
+		all = append(all, a.Response.([]*transaction.View)...)
+	}
+	slices.SortFunc(all, func(a, b *transaction.View) int { return strings.Compare(a.ID, b.ID) })
+	return all, nil
+}
+
+// TimeOutTransaction aborts the open transaction of an id as if its timeout had passed.
+func (b *Broker) TimeOutTransaction(ctx context.Context, id string) error {
+	_, err := b.commandTransaction(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer, NewProducerID: -1})
+	return err
+}
+
+// AwaitTransaction returns when check says so of a transactional id, with what it was then.
+func (b *Broker) AwaitTransaction(ctx context.Context, id string, check func(*transaction.View) bool) (*transaction.View, error) {
+	v, err := awaitKey(ctx, &b.transactions.coordinators, id, func() (*transaction.View, error) { return b.Transaction(ctx, id) }, check)
+	if err != nil {
+		state := transaction.Dead
+		if v != nil {
+			state = v.State
+		}
+		return v, fmt.Errorf("await transaction %s, which is %s: %w", id, state, err)
+	}
+	return v, nil
+}
+
+// ReloadTransactions has the coordinator of a transactional id resign and load its log again.
+func (b *Broker) ReloadTransactions(ctx context.Context, id string) error {
+	return b.transactions.reload(ctx, id)
+}
+
+// SharedTopics returns the partitions that a share group has state for. This broker is its coordinator.
+func (b *Broker) SharedTopics(ctx context.Context, id string) (map[wire.UUID][]int32, error) {
+	if !b.groups.exist() {
+		return nil, context.Cause(ctx)
+	}
+	answer, err := b.groups.command(ctx, id, group.SharedTopics{Group: id})
+	topics, _ := answer.(map[wire.UUID][]int32)
+	return topics, err
+}
+
+// AwaitShare returns when check says so of the stored state of a partition. This broker is its share coordinator.
+func (b *Broker) AwaitShare(ctx context.Context, key share.Key, check func(*sharepartition.Partition) bool) error {
+	_, err := awaitKey(ctx, &b.shares.coordinators, key.Group, func() (*sharepartition.Partition, error) {
+		answer, err := b.shares.command(ctx, key.String(), share.Inspect{Key: key})
+		s, _ := answer.(share.State)
+		p, _ := sharepartition.New(sharepartition.Settings{}, s.Start, s.Batches)
+		return p, err
+	}, check)
+	return err
+}
