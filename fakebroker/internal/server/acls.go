@@ -15,10 +15,10 @@ const (
 )
 
 // handleDescribeAcls lists the ACLs that a filter lets pass, by resource.
-func handleDescribeAcls(b *base, r *Request) {
+func handleDescribeAcls(b *apiNode, r *Request) {
 	req := r.Body.(*message.DescribeAclsRequest)
 	resp := message.NewDescribeAclsResponse()
-	if b.guard == nil {
+	if !b.Secured {
 		resp.ErrorCode, resp.ErrorMessage = int16(errcode.SecurityDisabled), new(noAuthorizerOnBroker)
 		r.Respond(resp)
 		return
@@ -45,12 +45,12 @@ func describedACL(a image.StoredACL) message.AclDescription {
 	return message.AclDescription{Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), PermissionType: int8(a.Permission)}
 }
 
-func handleCreateAcls(b *base, r *Request) {
-	if b.guard == nil {
-		r.Respond(failedACLs(r.Body, errcode.SecurityDisabled, new(noAuthorizer)))
+func handleCreateAcls(b *apiNode, r *Request) {
+	if !b.Secured {
+		r.Respond(failedChange(r.Body, r.Version, errcode.SecurityDisabled, new(noAuthorizer)))
 		return
 	}
 	handleByController(b, r)
 }
 
-func handleDeleteAcls(b *base, r *Request) { handleCreateAcls(b, r) }
+func handleDeleteAcls(b *apiNode, r *Request) { handleCreateAcls(b, r) }

@@ -8,14 +8,14 @@ import (
 
 // handleAddOffsetsToTxn makes the offsets of a group part of a transaction: the partition of __consumer_offsets where they
 // are going to be.
-func handleAddOffsetsToTxn(b *Broker, r *Request) {
+func handleAddOffsetsToTxn(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.AddOffsetsToTxnRequest)
 	body := transaction.AddPartitions{
 		ID:         req.TransactionalId,
 		Producer:   transaction.Producer{ID: req.ProducerId, Epoch: req.ProducerEpoch},
-		Partitions: []transaction.TopicPartition{{Topic: offsetsTopic, Partition: b.groups.partitionOf(req.GroupId)}},
+		Partitions: []transaction.TopicPartition{{Topic: offsetsTopic, Partition: b.Groups.partitionOf(req.GroupId)}},
 	}
-	b.askTransactions(body.ID, body, func(_ any, code errcode.Code) {
+	b.Transactions.askTransactions(body.ID, body, func(_ any, code errcode.Code) {
 		if r.Version < 2 {
 			code = oldFenced(code)
 		}

@@ -8,27 +8,27 @@ import (
 
 // handleAddPartitionsToTxn makes partitions part of a transaction. Up to version 3 producers ask, about one transaction;
 // from version 4 on brokers do, about several, and may ask only whether the partitions are in it (KIP-890).
-func handleAddPartitionsToTxn(b *Broker, r *Request) {
+func handleAddPartitionsToTxn(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.AddPartitionsToTxnRequest)
 	resp := message.NewAddPartitionsToTxnResponse()
 	if r.Version < 4 {
 		t := message.AddPartitionsToTxnTransaction{TransactionalId: req.V3AndBelowTransactionalId, ProducerId: req.V3AndBelowProducerId,
 			ProducerEpoch: req.V3AndBelowProducerEpoch, Topics: req.V3AndBelowTopics}
-		b.addPartitionsToTxn(&t, r.Version, func(results []message.AddPartitionsToTxnTopicResult) {
+		b.Transactions.addPartitionsToTxn(&t, r.Version, func(results []message.AddPartitionsToTxnTopicResult) {
 			resp.ResultsByTopicV3AndBelow = results
 			r.Respond(resp)
 		})
 		return
 	}
 	if len(req.Transactions) == 0 {
-		b.neverAnswer(r, errors.New("no transactions in AddPartitionsToTxn")) // as in Apache Kafka, which answers after the last one
+		b.Requests.neverAnswer(r, errors.New("no transactions in AddPartitionsToTxn")) // as in Apache Kafka, which answers after the last one
 		return
 	}
 	resp.ResultsByTransaction = make([]message.AddPartitionsToTxnResult, len(req.Transactions))
 	gather(len(req.Transactions), func(i int, done func()) {
 		t, out := &req.Transactions[i], &resp.ResultsByTransaction[i]
 		out.TransactionalId = t.TransactionalId
-		b.addPartitionsToTxn(t, r.Version, func(results []message.AddPartitionsToTxnTopicResult) {
+		b.Transactions.addPartitionsToTxn(t, r.Version, func(results []message.AddPartitionsToTxnTopicResult) {
 			out.TopicResults = results
 			done()
 		})

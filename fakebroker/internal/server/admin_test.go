@@ -42,10 +42,10 @@ func startAdmin(t testing.TB, properties map[string]string) *admin {
 }
 
 // startAdminAs is startAdmin with a login.
-func startAdminAs(t testing.TB, user string, properties map[string]string) *admin {
+func startAdminAs(t testing.TB, user string, properties map[string]string, audit *Audit) *admin {
 	l := network.NewMemoryListener("broker:9092")
 	opts := optionsOf(t, vfs.NewMem(), l, properties)
-	opts.Users, opts.Listeners[0].SASL = map[string]string{user: "secret"}, true
+	opts.Users, opts.Listeners[0].SASL, opts.Audit = map[string]string{user: "secret"}, true, audit
 	b, err := Open(t.Context(), alone(opts))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.Close()) })

@@ -9,12 +9,12 @@ import (
 )
 
 // handleAlterConfigs is the old form of IncrementalAlterConfigs: what a resource is not given it loses.
-func handleAlterConfigs(b *Broker, r *Request) {
+func handleAlterConfigs(b *brokerAPI, r *Request) {
 	configs := r.Body.(*message.AlterConfigsRequest).Resources
 	b.alterConfigs(r, alterer{repeated: repeatedAtBroker, check: func(res config.Resource, i int) *refusal { return b.checkReplacement(res, configs[i].Configs) }})
 }
 
-func (b *base) alterConfigs(r *Request, a alterer) {
+func (b *apiNode) alterConfigs(r *Request, a alterer) {
 	req := r.Body.(*message.AlterConfigsRequest)
 	named := make([]config.Resource, len(req.Resources))
 	for i := range req.Resources {
@@ -36,7 +36,7 @@ func (b *base) alterConfigs(r *Request, a alterer) {
 	b.propose(r, func(resp message.Response) { respond(resp.(*message.AlterConfigsResponse).Responses) })
 }
 
-func (b *Broker) checkReplacement(r config.Resource, configs []message.AlterConfigsRequestAlterableConfig) *refusal {
+func (b *brokerAPI) checkReplacement(r config.Resource, configs []message.AlterConfigsRequestAlterableConfig) *refusal {
 	props := make(map[string]string, len(configs))
 	seen := make(map[string]bool, len(configs))
 	var null []string

@@ -8,12 +8,12 @@ import (
 )
 
 // handleAlterReplicaLogDirs begins to move logs to other log dirs and answers at once. DescribeLogDirs tells how far they are.
-func handleAlterReplicaLogDirs(b *Broker, r *Request) {
+func handleAlterReplicaLogDirs(b *brokerAPI, r *Request) {
 	resp := message.NewAlterReplicaLogDirsResponse()
 	for _, d := range r.Body.(*message.AlterReplicaLogDirsRequest).Dirs {
 		for _, t := range d.Topics {
 			for _, index := range t.Partitions {
-				answerMove(resp, t.Name, index, b.moveReplica(t.Name, index, d.Path))
+				answerMove(resp, t.Name, index, b.Replicas.moveReplica(t.Name, index, d.Path))
 			}
 		}
 	}

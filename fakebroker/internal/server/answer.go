@@ -28,3 +28,8 @@ type rawAnswer []byte
 func (a rawAnswer) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	return append(dst, a...), nil, nil
 }
+
+// throttledAnswer is a response that encodes itself and has a ThrottleTimeMs field, as the response to Fetch does.
+type throttledAnswer interface {
+	SetThrottle(ms int32)
+}

@@ -13,7 +13,7 @@ import (
 // softwareName is what KIP-511 allows a client to call itself.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
-func handleApiVersions(b *base, r *Request) {
+func handleApiVersions(b *apiNode, r *Request) {
 	req := r.Body.(*message.ApiVersionsRequest)
 	resp := message.NewApiVersionsResponse()
 	if r.Version >= 3 && (!softwareName.MatchString(req.ClientSoftwareName) || !softwareName.MatchString(req.ClientSoftwareVersion)) {
@@ -22,27 +22,27 @@ func handleApiVersions(b *base, r *Request) {
 		return
 	}
 	if r.Version >= 3 {
-		r.session.software, r.session.version = req.ClientSoftwareName, req.ClientSoftwareVersion
+		r.SetSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
-	if _, broker := b.role.(*Broker); broker && r.Version >= 5 { // controllers do not ask
+	if !b.atController && r.Version >= 5 { // controllers do not ask
 		if code := b.meant(req); code != errcode.None {
 			resp.ErrorCode = int16(code)
 			r.Respond(resp)
 			return
 		}
 	}
-	resp.ApiKeys = b.apisFor(r).advertised
+	resp.ApiKeys = b.Requests.Advertised(r)
 	b.fillFeatures(r, resp)
 	r.Respond(resp)
 }
 
 // meant tells whether a client that says whom it expects here has come to the right broker: its address may belong to
 // another cluster or node by now. Cluster and node come together or not at all.
-func (b *base) meant(req *message.ApiVersionsRequest) errcode.Code {
-	switch cluster, node := req.ClusterId, req.NodeId; {
-	case (cluster == nil) != (node == -1):
+func (b *apiNode) meant(req *message.ApiVersionsRequest) errcode.Code {
+	switch id, node := req.ClusterId, req.NodeId; {
+	case (id == nil) != (node == -1):
 		return errcode.InvalidRequest
-	case cluster != nil && (*cluster != b.clusterID() || node != b.nodeID):
+	case id != nil && (*id != b.ClusterID || node != b.NodeID):
 		return errcode.RebootstrapRequired
 	}
 	return errcode.None
@@ -50,7 +50,7 @@ func (b *base) meant(req *message.ApiVersionsRequest) errcode.Code {
 
 // fillFeatures adds what the broker supports and what the cluster has finalised (KIP-584). Clients of version 3 cannot
 // stand a feature whose lowest level is 0, so those are left out for them.
-func (b *base) fillFeatures(r *Request, resp *message.ApiVersionsResponse) {
+func (b *apiNode) fillFeatures(r *Request, resp *message.ApiVersionsResponse) {
 	if r.Version < 3 {
 		return
 	}
@@ -62,7 +62,7 @@ func (b *base) fillFeatures(r *Request, resp *message.ApiVersionsResponse) {
 	}
 	levels, epoch := b.Image().Features()
 	resp.FinalizedFeaturesEpoch = epoch
-	if kraft := b.quorum.KRaftVersion(); kraft > 0 { // the quorum keeps it in its control records, not in the image
+	if kraft := b.Quorum.KRaftVersion(); kraft > 0 { // the quorum keeps it in its control records, not in the image
 		resp.FinalizedFeatures = append(resp.FinalizedFeatures,
 			message.FinalizedFeatureKey{Name: image.KRaftFeature, MaxVersionLevel: kraft, MinVersionLevel: kraft})
 	}

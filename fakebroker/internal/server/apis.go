@@ -26,10 +26,17 @@ func newAPIs(keys []wire.Key, versions func(wire.Key) (low, high int16, ok bool)
 	return a
 }
 
+// has reports whether an API is served.
 func (a *apis) has(k wire.Key) bool { return k >= 0 && k < wire.Keys && a.high[k] >= 0 }
 
+// serve reports whether a version of an API is served. k must be a valid key.
 func (a *apis) serve(k wire.Key, version int16) bool {
 	return version >= a.low[k] && version <= a.high[k]
 }
 
 func (a *apis) versions(k wire.Key) (low, high int16) { return a.low[k], a.high[k] }
+
+// Advertised returns the APIs and versions that an ApiVersions response lists for the sender of a request.
+func (srv *requestServer) Advertised(r *Request) []message.ApiVersion {
+	return srv.apisFor(r).advertised
+}

@@ -10,35 +10,37 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-func (l *coordinatorLog) append(index, epoch int32, now time.Time, write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
-	p, code := l.b.hosted(l.b.table.named(l.topic), index)
+// appendInEpoch calls write if this broker leads the partition in the given leader epoch and has enough in-sync replicas.
+// It returns the offset after the batch, and the high watermark.
+func (m *replicaManager) appendInEpoch(topic string, index, epoch int32, now time.Time, write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
+	p, code := m.hosted(m.table.named(topic), index)
 	if code != errcode.None {
-		return 0, 0, fmt.Errorf("coordinator of %s-%d: %w", l.topic, index, code)
+		return 0, 0, fmt.Errorf("coordinator of %s-%d: %w", topic, index, code)
 	}
 	a, err := p.replica.Append(now, true, func(current int32) (storage.AppendInfo, error) {
 		if current != epoch {
-			return storage.AppendInfo{}, l.fenced(index, epoch, current)
+			return storage.AppendInfo{}, fencedError(topic, index, epoch, current)
 		}
 		return write(p.log)
 	})
 	if err != nil {
-		return 0, 0, fmt.Errorf("append to %s-%d: %w: %w", l.topic, index, storage.CodeOf(err), err)
+		return 0, 0, fmt.Errorf("append to %s-%d: %w: %w", topic, index, storage.CodeOf(err), err)
 	}
 	return a.LastOffset + 1, p.log.HighWatermark(), nil
 }
 
-func (l *coordinatorLog) fenced(index, epoch, current int32) error {
-	return fmt.Errorf("coordinator of %s-%d has epoch %d, the leader %d: %w", l.topic, index, epoch, current, errcode.NotLeaderOrFollower)
+func fencedError(topic string, index, epoch, current int32) error {
+	return fmt.Errorf("coordinator of %s-%d has epoch %d, the leader %d: %w", topic, index, epoch, current, errcode.NotLeaderOrFollower)
 }
 
 // led returns the partition if this broker leads it in an epoch.
-func (l *coordinatorLog) led(index, epoch int32) (*partition, error) {
-	p, code := l.b.leads(l.b.table.named(l.topic), index, -1)
+func (m *replicaManager) led(topic string, index, epoch int32) (*partition, error) {
+	p, code := m.leads(m.table.named(topic), index, -1)
 	if code != errcode.None {
-		return nil, fmt.Errorf("coordinator of %s-%d: %w", l.topic, index, code)
+		return nil, fmt.Errorf("coordinator of %s-%d: %w", topic, index, code)
 	}
 	if current := p.replica.Registration().LeaderEpoch; current != epoch {
-		return nil, l.fenced(index, epoch, current)
+		return nil, fencedError(topic, index, epoch, current)
 	}
 	return p, nil
 }
@@ -79,7 +81,7 @@ func skipReached(waits []produceWait) []produceWait {
 }
 
 // awaitReplicas calls then, once, when every wait is over or the timeout has passed.
-func (b *Broker) awaitReplicas(waits []produceWait, timeout time.Duration, then func()) {
+func (m *replicaManager) awaitReplicas(waits []produceWait, timeout time.Duration, then func()) {
 	if len(waits) == 0 {
 		then()
 		return
@@ -90,7 +92,7 @@ func (b *Broker) awaitReplicas(waits []produceWait, timeout time.Duration, then 
 	}
 	open := waits // a wait that is over stays so
 	over := func() bool { open = skipReached(open); return len(open) == 0 }
-	b.waiting.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
+	m.waiting.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
 		settle(waits)
 		then()
 	}}, timeout, keys...)

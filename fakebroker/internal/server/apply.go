@@ -13,50 +13,31 @@ import (
 // The order matters: configs first, since new partitions are made with them; then partitions; and the image that
 // handlers read last, so that nobody is sent to a leader that does not lead yet.
 func (b *Broker) ApplyImage(img *image.Image, delta *image.Delta) {
-	if b.leaving.Load() {
+	if b.lifecycle.Leaving() {
 		return
 	}
 	now := time.Now()
 	b.applyConfigs(img, delta)
 	if delta.ACLsChanged() {
-		b.guard.follow(img)
+		b.authorizer.follow(img)
 	}
 	if delta.ACLsChanged() || len(delta.Brokers()) > 0 {
-		b.sessions.era.Add(1)
+		b.fetch.Invalidate()
 	}
 	if delta.QuotasChanged() {
-		b.followQuotas(img)
+		b.requests.followQuotas(img)
 	}
 	changes := delta.Topics()
-	b.replication.release(changes, now)
-	deleted := b.Image().TopicCount() == 0 && !b.member.Alone && b.setAsideLeftovers(img)
-	for _, c := range changes {
-		if c.New == nil {
-			b.deleteTopic(c.Old, now)
-			deleted = true
-		} else {
-			deleted = b.followTopic(img, c.New, c.Partitions(), now) || deleted
-		}
-	}
-	if deleted {
-		if err := b.storage.SyncDeleted(); err != nil {
-			b.log.Error("deleted logs may come back after a power cut; the next start sets them aside", "err", err)
-		}
-	}
-	b.replication.follow(now)
+	b.replicas.Apply(img, changes, now)
 	b.transactions.markers.know(img)
 	b.groups.follow(img, delta, changes)
 	b.transactions.follow(img, changes)
 	b.shares.follow(img, delta, changes)
-	b.shareLeaders.follow()
-	b.warnOfLetterTopics(img, delta)
-	b.image.Store(img)
+	b.shareFetch.follow()
+	b.shareFetch.warnOfLetterTopics(img, delta)
+	b.meta.Publish(img)
 	b.transactions.markers.follow(changes)
-	b.assignReplicas(img, existing(changes))
-	for _, c := range changes {
-		b.awaiting.Check(c.Name())
-	}
-	b.kickUpkeep()
+	b.replicas.Published(img, changes)
 }
 
 // applyConfigs brings dynamic broker configs into effect, and topic configs into the logs.
@@ -66,7 +47,7 @@ func (b *Broker) applyConfigs(img *image.Image, delta *image.Delta) {
 	for _, r := range delta.Configs() {
 		switch r.Type {
 		case config.BrokerResource:
-			all = all || r.Name == "" || r.Name == b.nodeName()
+			all = all || r.Name == "" || r.Name == b.meta.nodeName()
 		case config.TopicResource:
 			topics = append(topics, r.Name)
 		case config.ClientMetricsResource:
@@ -74,15 +55,10 @@ func (b *Broker) applyConfigs(img *image.Image, delta *image.Delta) {
 		}
 	}
 	if all {
-		own := config.Resource{Type: config.BrokerResource, Name: b.nodeName()}
-		b.config.Store(b.Config().With(img.Configs(own), img.Configs(config.Resource{Type: config.BrokerResource})))
-		b.followKeys()
-		topics = b.table.names()
-		b.reportDirs()
+		b.meta.ApplyConfigs(img)
+		b.requests.followKeys()
+		topics = b.replicas.TopicNames()
+		b.lifecycle.reportDirs()
 	}
-	for _, name := range topics {
-		if t := b.table.named(name); t != nil {
-			b.configureTopic(t, b.topicConfig(img, name))
-		}
-	}
+	b.replicas.ApplyConfigs(img, topics)
 }

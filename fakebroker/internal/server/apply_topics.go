@@ -11,17 +11,57 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
+// Apply creates and deletes partitions as an image says, and gives each replica its role. Call it before handlers see
+// the image, and Published afterwards.
+func (m *replicaManager) Apply(img *image.Image, changes []image.TopicChange, now time.Time) {
+	m.replication.release(changes, now)
+	deleted := m.meta.Image().TopicCount() == 0 && !m.member.Alone && m.setAsideLeftovers(img)
+	for _, c := range changes {
+		if c.New == nil {
+			m.deleteTopic(c.Old, now)
+			deleted = true
+		} else {
+			deleted = m.followTopic(img, c.New, c.Partitions(), now) || deleted
+		}
+	}
+	if deleted {
+		if err := m.storage.SyncDeleted(); err != nil {
+			m.log.Error("deleted logs may come back after a power cut; the next start sets them aside", "err", err)
+		}
+	}
+	m.replication.follow(now)
+}
+
+// Published finishes Apply once handlers see the image: it reports the log dirs of new replicas, and ends waits for
+// topics.
+func (m *replicaManager) Published(img *image.Image, changes []image.TopicChange) {
+	m.assignReplicas(img, existing(changes))
+	for _, c := range changes {
+		m.awaiting.Check(c.Name())
+	}
+	m.kickUpkeep()
+}
+
+// ApplyConfigs gives the logs of some topics the configs that an image has for them.
+func (m *replicaManager) ApplyConfigs(img *image.Image, topics []string) {
+	for _, name := range topics {
+		if t := m.table.named(name); t != nil {
+			m.configureTopic(t, m.topicConfig(img, name))
+		}
+	}
+}
+
 // setAsideLeftovers retires logs that the first image does not give to this broker, and reports whether there were any. Their replicas
 // have moved while it was away, or their topics were deleted while it started.
-func (b *Broker) setAsideLeftovers(img *image.Image) (found bool) {
-	for log := range b.storage.Logs() {
+func (m *replicaManager) setAsideLeftovers(img *image.Image) (found bool) {
+	for log := range m.storage.Logs() {
 		tp, id := log.Partition(), log.TopicID()
 		t := img.Topic(tp.Topic)
-		if p := t.Partition(tp.Partition); p != nil && p.HasReplica(b.opts.NodeID) && (id == t.ID || id.IsZero()) {
+		if p := t.Partition(tp.Partition); p != nil && p.HasReplica(m.meta.NodeID) && (id == t.ID || id.IsZero()) {
 			continue
 		}
-		if err := b.storage.SetAside(tp); err != nil {
-			b.log.Error("a log that belongs to no replica of this broker was not set aside", "topic", tp.Topic, "partition", tp.Partition, "err", err)
+		if err := m.storage.SetAside(tp); err != nil {
+			m.log.Error("a log that belongs to no replica of this broker was not set aside", "topic", tp.Topic, "partition", tp.Partition, "err", err)
 		}
 		found = true
 	}
@@ -38,7 +78,7 @@ func existing(changes []image.TopicChange) (topics []*image.Topic) {
 	return topics
 }
 
-func (b *Broker) configureTopic(t *topic, cfg *topicConfig) {
+func (m *replicaManager) configureTopic(t *topic, cfg *topicConfig) {
 	old := t.config.Swap(cfg)
 	for _, p := range t.partitions {
 		if p == nil || p.log == nil {
@@ -53,13 +93,13 @@ func (b *Broker) configureTopic(t *topic, cfg *topicConfig) {
 
 // followTopic creates what is new and takes over what the image says about the partitions that changed. It reports whether logs
 // were deleted, because other brokers have the replicas now.
-func (b *Broker) followTopic(img *image.Image, now *image.Topic, changed []int32, at time.Time) (deleted bool) {
-	t := b.table.named(now.Name)
+func (m *replicaManager) followTopic(img *image.Image, now *image.Topic, changed []int32, at time.Time) (deleted bool) {
+	t := m.table.named(now.Name)
 	if t == nil || t.id != now.ID {
-		t = newTopic(now.Name, now.ID, b.topicConfig(img, now.Name))
+		t = newTopic(now.Name, now.ID, m.topicConfig(img, now.Name))
 	}
 	if slices.ContainsFunc(changed, func(i int32) bool {
-		return now.Partition(i) != nil && t.partition(i).isNew(now.Partition(i), b.opts.NodeID)
+		return now.Partition(i) != nil && t.partition(i).isNew(now.Partition(i), m.meta.NodeID)
 	}) {
 		t = t.grown(max(len(t.partitions), len(now.Partitions)))
 	}
@@ -67,77 +107,77 @@ func (b *Broker) followTopic(img *image.Image, now *image.Topic, changed []int32
 	var stranded []int32
 	for _, i := range changed {
 		if want := now.Partition(i); want != nil {
-			if len(want.ISR)+len(want.ELR)+len(want.LastKnownELR) == 0 && want.HasReplica(b.opts.NodeID) {
+			if len(want.ISR)+len(want.ELR)+len(want.LastKnownELR) == 0 && want.HasReplica(m.meta.NodeID) {
 				stranded = append(stranded, i)
 			}
-			if p := t.partitions[i]; p != nil && p.log != nil && !want.HasReplica(b.opts.NodeID) {
+			if p := t.partitions[i]; p != nil && p.log != nil && !want.HasReplica(m.meta.NodeID) {
 				moved = append(moved, p)
 			}
-			b.followPartition(t, i, want, at)
+			m.followPartition(t, i, want, at)
 		}
 	}
-	b.table.put(t)
+	m.table.put(t)
 	if len(stranded) > 0 {
-		b.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so nobody knows which replica has all records",
+		m.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so nobody knows which replica has all records",
 			"topic", t.name, "partitions", stranded, "hint", "ottla topics elect-leaders --unclean lets the first running replica lead; records that it lacks are lost")
 	}
 	for _, p := range moved {
-		b.log.Info("partition has moved to other brokers", "topic", t.name, "partition", p.index)
-		b.deleteReplica(p, at)
+		m.log.Info("partition has moved to other brokers", "topic", t.name, "partition", p.index)
+		m.deleteReplica(p, at)
 	}
 	return len(moved) > 0
 }
 
-func (b *Broker) followPartition(t *topic, index int32, want *image.Partition, at time.Time) {
+func (m *replicaManager) followPartition(t *topic, index int32, want *image.Partition, at time.Time) {
 	p := t.partitions[index]
-	if p.isNew(want, b.opts.NodeID) {
-		p = b.newPartition(t, index, want, at)
+	if p.isNew(want, m.meta.NodeID) {
+		p = m.newPartition(t, index, want, at)
 		t.partitions[index] = p
 	}
 	if p.replica != nil {
-		b.replication.become(p, want, at)
+		m.replication.become(p, want, at)
 	}
 }
 
-func (b *Broker) newPartition(t *topic, index int32, want *image.Partition, at time.Time) *partition {
-	p := &partition{topic: t, index: index, elsewhere: !want.HasReplica(b.opts.NodeID), source: image.NoLeader}
+func (m *replicaManager) newPartition(t *topic, index int32, want *image.Partition, at time.Time) *partition {
+	p := &partition{topic: t, index: index, elsewhere: !want.HasReplica(m.meta.NodeID), source: image.NoLeader}
 	if p.elsewhere {
 		return p
 	}
-	log, err := b.openReplica(t, index, want.Directory(b.opts.NodeID), at)
+	log, err := m.openReplica(t, index, want.Directory(m.meta.NodeID), at)
 	switch {
 	case vfs.IsFull(err), vfs.IsOutOfFiles(err): // storage says so, once
-		b.unmade.add(storage.TopicPartition{Topic: t.name, Partition: index})
+		m.unmade.add(storage.TopicPartition{Topic: t.name, Partition: index})
 	case err != nil:
-		b.log.Error("partition is offline: its log cannot be opened", "topic", t.name, "partition", index, "err", err)
+		m.log.Error("partition is offline: its log cannot be opened", "topic", t.name, "partition", index, "err", err)
 	default:
 		p.log = log
-		p.replica = replica.NewPartition(&b.replication.options, machine.Key{Topic: t.id, Index: index}, t.name, log, t.config.Load().minInSyncReplicas)
+		p.replica = replica.NewPartition(&m.replication.options, machine.Key{Topic: t.id, Index: index}, t.name, log, t.config.Load().minInSyncReplicas)
 	}
 	return p
 }
 
-func (b *Broker) deleteTopic(gone *image.Topic, now time.Time) {
-	t := b.table.named(gone.Name)
+func (m *replicaManager) deleteTopic(gone *image.Topic, now time.Time) {
+	t := m.table.named(gone.Name)
 	if t == nil || t.id != gone.ID {
 		return
 	}
-	b.table.remove(t)
+	m.table.remove(t)
 	for _, p := range t.partitions {
 		if p == nil {
 			continue
 		}
 		p.gone.Store(true)
 		if p.log != nil {
-			b.deleteReplica(p, now)
+			m.deleteReplica(p, now)
 		}
 	}
 }
 
 // deleteReplica ends a replica, and all that waits for it.
-func (b *Broker) deleteReplica(p *partition, now time.Time) {
+func (m *replicaManager) deleteReplica(p *partition, now time.Time) {
 	p.replica.Offline()
-	if err := b.storage.Delete(p.log.Partition(), now); err != nil {
-		b.log.Error("log was not deleted", "topic", p.topic.name, "partition", p.index, "err", err)
+	if err := m.storage.Delete(p.log.Partition(), now); err != nil {
+		m.log.Error("log was not deleted", "topic", p.topic.name, "partition", p.index, "err", err)
 	}
 }

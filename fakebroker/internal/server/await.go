@@ -11,9 +11,9 @@ import (
 )
 
 // AwaitTopic returns when a topic exists and every partition of it has a leader.
-func (b *Broker) AwaitTopic(ctx context.Context, name string) error {
-	err := await(ctx, b.awaiting, func() bool {
-		t := b.Image().Topic(name)
+func (m *replicaManager) AwaitTopic(ctx context.Context, name string) error {
+	err := await(ctx, m.awaiting, func() bool {
+		t := m.meta.Image().Topic(name)
 		if t == nil {
 			return false
 		}
@@ -31,15 +31,15 @@ func (b *Broker) AwaitTopic(ctx context.Context, name string) error {
 }
 
 // AwaitOffset returns when consumers can read up to an offset of a partition: its high watermark is there.
-func (b *Broker) AwaitOffset(ctx context.Context, topic string, index int32, offset int64) error {
-	if err := b.AwaitTopic(ctx, topic); err != nil {
+func (m *replicaManager) AwaitOffset(ctx context.Context, topic string, index int32, offset int64) error {
+	if err := m.AwaitTopic(ctx, topic); err != nil {
 		return err
 	}
-	p := b.table.named(topic).partition(index)
+	p := m.table.named(topic).partition(index)
 	if p == nil || p.log == nil {
 		return fmt.Errorf("await records: this broker has no partition %s-%d", topic, index)
 	}
-	err := await(ctx, b.waiting, func() bool { return p.gone.Load() || p.log.HighWatermark() >= offset }, p.replica)
+	err := await(ctx, m.waiting, func() bool { return p.gone.Load() || p.log.HighWatermark() >= offset }, p.replica)
 	if err == nil && p.gone.Load() {
 		err = errors.New("the topic was deleted")
 	}
@@ -50,21 +50,21 @@ func (b *Broker) AwaitOffset(ctx context.Context, topic string, index int32, off
 }
 
 // AwaitGrowth returns when this broker has more of a topic than seen, which is what Extent has returned.
-func (b *Broker) AwaitGrowth(ctx context.Context, topic string, seen int64) error {
-	return await(ctx, b.waiting, func() bool { return b.Extent(topic) > seen }, b.logged(topic)...)
+func (m *replicaManager) AwaitGrowth(ctx context.Context, topic string, seen int64) error {
+	return await(ctx, m.waiting, func() bool { return m.Extent(topic) > seen }, m.logged(topic)...)
 }
 
 // Extent returns the sum of the high watermarks of a topic's partitions here.
-func (b *Broker) Extent(topic string) (sum int64) {
-	for _, p := range b.logged(topic) {
+func (m *replicaManager) Extent(topic string) (sum int64) {
+	for _, p := range m.logged(topic) {
 		sum += p.Log.HighWatermark()
 	}
 	return sum
 }
 
 // logged returns the partitions of a topic that have a log at this broker.
-func (b *Broker) logged(topic string) (all []*replica.Partition) {
-	t := b.table.named(topic)
+func (m *replicaManager) logged(topic string) (all []*replica.Partition) {
+	t := m.table.named(topic)
 	if t == nil {
 		return nil
 	}
@@ -77,8 +77,8 @@ func (b *Broker) logged(topic string) (all []*replica.Partition) {
 }
 
 // Log returns the log of a partition that this broker has.
-func (b *Broker) Log(topic string, index int32) (*storage.Log, bool) {
-	p := b.table.named(topic).partition(index)
+func (m *replicaManager) Log(topic string, index int32) (*storage.Log, bool) {
+	p := m.table.named(topic).partition(index)
 	if p == nil || p.log == nil {
 		return nil, false
 	}

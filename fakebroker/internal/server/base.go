@@ -3,99 +3,97 @@ package server
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 )
 
-// A base is what brokers and controllers have in common: the way of a request from its connection to its handler, and the metadata
-// that it is judged by. See doc.go.
-type base struct {
-	role       role
-	apis       *apis
-	imitation  *imitation // nil without a profile
-	nodeID     int32
-	cluster    string // id
-	log        *slog.Logger
-	controller Controller
-	quorum     interface{ KRaftVersion() int16 }
-	metrics    *Metrics
-
-	faults          *fault.Set
-	late            lateRequests
-	guard           *guard                      // nil without an authorizer
-	quotas          atomic.Pointer[consumption] // nil without quotas
-	loginEra        atomic.Int64                // see ExpireLogins
-	arrivals        arrivals                    // of connections
-	doors           *security.Authenticators    // how clients of each listener say who they are
-	peers           []string                    // listeners for other nodes
-	anywhere        map[string]string           // hosts of the listeners that are Anywhere, by name
-	keys            []*security.Keys            // of the listeners that have some
-	users           map[string]string
-	failedAuthDelay time.Duration
-
-	config atomic.Pointer[config.Layers]
-	image  atomic.Pointer[image.Image] // what handlers read; a broker replaces it after its partitions follow it
-
-	stop       chan struct{} // closed when the background is to end
-	background sync.WaitGroup
-}
-
-// A role is who has the handlers.
-type role interface {
-	// handle answers a request that may come. Its API and version are served.
-	handle(r *Request)
-}
-
-// Common are the options that brokers and controllers share.
-type Common struct {
-	NodeID          int32
-	Config          *config.Layers
-	Users           map[string]string
-	Faults          *fault.Set
-	Logger          *slog.Logger
+// requestOptions configure a requestServer.
+type requestOptions struct {
+	Metadata  *nodeMetadata
+	Tasks     *backgroundTasks
+	Logger    *slog.Logger
+	Listeners []Listener
+	Faults    *fault.Set
+	// Authorizer is nil if every client may do everything.
+	Authorizer *guard
+	// Users maps names to passwords. They may log in besides the SCRAM users of the cluster.
+	Users map[string]string
+	// Profile limits what clients see of a broker. Nil shows the broker as it is.
+	Profile *profile.Profile
+	// FailedAuthDelay is connection.failed.authentication.delay.ms.
 	FailedAuthDelay time.Duration
 }
 
-func (b *base) init(r role, a *apis, o Common) {
-	b.role, b.apis, b.metrics, b.stop = r, a, &Metrics{since: time.Now()}, make(chan struct{})
-	b.nodeID, b.log, b.faults, b.users, b.failedAuthDelay = o.NodeID, loggers.Named(loggers.New(o.Logger), loggers.Requests), o.Faults, o.Users, o.FailedAuthDelay
-	b.config.Store(o.Config)
-	b.image.Store(image.Empty())
+// A requestHandler serves a decoded request whose API and version are supported. It runs on the connection's
+// goroutine and holds one of the num.io.threads slots. It may wait for the disk. If it has to wait for anything else,
+// it returns and responds later from another goroutine.
+type requestHandler func(*Request)
+
+// A requestServer turns the frames of a node's listeners into requests for a handler. Brokers and controllers each
+// have one.
+type requestServer struct {
+	opts    requestOptions
+	meta    *nodeMetadata
+	tasks   *backgroundTasks
+	log     *slog.Logger
+	metrics *Metrics
+
+	// Set by Listen.
+	handler   requestHandler
+	apis      *apis
+	imitation *imitation        // nil without a profile
+	peers     []string          // listeners for other nodes
+	anywhere  map[string]string // hosts of the listeners that are Anywhere, by name
+
+	late     lateRequests
+	quotas   atomic.Pointer[consumption] // nil without quotas
+	loginEra atomic.Int64                // see ExpireLogins
+	arrivals arrivals                    // of connections
+	doors    *security.Authenticators    // how clients of each listener say who they are
+	keys     []*security.Keys            // of the listeners that have some
 }
 
-// clusterID is the id of the cluster that the log dirs belong to.
-func (b *base) clusterID() string { return b.cluster }
-
-// Metrics returns what is counted of requests.
-func (b *base) Metrics() *Metrics { return b.metrics }
-
-// listen begins to take requests from listeners.
-func (b *base) listen(ctx context.Context, all []Listener) (*network.Front, error) {
-	c := b.frontConfig()
-	var err error
-	if c.PerIP, err = overrides(ctx, b.Config()); err != nil {
+// newRequestServer reads the security configs of the listeners. It accepts no connection before Listen.
+func newRequestServer(o requestOptions, now time.Time) (*requestServer, error) {
+	srv := &requestServer{opts: o, meta: o.Metadata, tasks: o.Tasks, log: o.Logger, metrics: &Metrics{since: now}}
+	if err := srv.openDoors(o.Listeners, now); err != nil {
+		srv.Close()
 		return nil, err
 	}
-	b.arrivals.meters.Windows = windows(b.Config(), "quota")
-	front := network.NewFront(c, b)
-	b.anywhere = make(map[string]string)
-	for _, l := range all { // before any connection reads them
+	return srv, nil
+}
+
+// Close releases the authenticators. Close the result of Listen first.
+func (srv *requestServer) Close() { srv.doors.Close() }
+
+// Metrics returns what is counted of requests.
+func (srv *requestServer) Metrics() *Metrics { return srv.metrics }
+
+// listen begins to take requests from listeners.
+func (srv *requestServer) listen(ctx context.Context, served *apis, h requestHandler) (*network.Front, error) {
+	srv.apis, srv.handler, srv.imitation = served, h, newImitation(srv.opts.Profile, served)
+	c := srv.frontConfig()
+	var err error
+	if c.PerIP, err = overrides(ctx, srv.meta.Config()); err != nil {
+		return nil, err
+	}
+	srv.arrivals.meters.Windows = windows(srv.meta.Config(), "quota")
+	front := network.NewFront(c, srv)
+	srv.anywhere = make(map[string]string)
+	for _, l := range srv.opts.Listeners { // before any connection reads them
 		if l.Peers {
-			b.peers = append(b.peers, l.Name)
+			srv.peers = append(srv.peers, l.Name)
 		}
 		if l.Anywhere {
-			b.anywhere[l.Name] = l.Host
+			srv.anywhere[l.Name] = l.Host
 		}
 	}
-	for _, l := range all {
+	for _, l := range srv.opts.Listeners {
 		front.Serve(network.Listener{Name: l.Name, Listener: l.Listener, TLS: l.TLS, Auth: l.SASL})
 	}
 	return front, nil

@@ -3,21 +3,21 @@ package server
 import (
 	"context"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/telemetry"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // Options says what a Broker is made of. All fields but Users, Rack and Halt must be set.
@@ -66,41 +66,52 @@ type Options struct {
 	Closing func()
 }
 
-// A Broker answers requests: it owns the partitions, the fetch sessions and the purgatories, and learns everything else
-// from the metadata image.
-//
-//	network.Front ──Handle──> Broker ──> handler ──> partitions ──> storage.Log
-//	                             │          └──Submit──> Controller ──records──┐
-//	                             └────────────── ApplyImage <── image ─────────┘
+// A Broker is a running broker. It creates its parts, starts and stops them in order, and passes each metadata image
+// to them. Its methods may be called from any goroutine.
 type Broker struct {
-	base
-	opts      Options
-	member    Membership
-	driver    *driver.Driver // of member
-	departure departure
-	firstRead int64 // how far the metadata was read at the start
-	pulse     pulse // not if it is alone
-	front     *network.Front
-	storage   *storage.Manager
-	epoch     atomic.Int64 // broker epoch of this registration; 0 until the first image is applied, when coordinators may be at work already
+	opts   Options
+	log    *slog.Logger
+	meta   *nodeMetadata
+	tasks  *backgroundTasks
+	member Membership
+	driver *driver.Driver // member.Metadata
 
-	ordinary     atomic.Pointer[ordinaryTopic]
-	table        *partitionTable
-	sessions     *fetchSessions
-	fetchReads   atomic.Int64 // partitions that fetches have read, for tests of the cost
-	leaving      atomic.Bool  // nobody needs to follow the image any more
-	replication  *replication
-	waiting      *purgatory.Purgatory[*replica.Partition] // delayed fetch, delayed produce, AwaitRecords: all that hangs on Broker.changed
-	awaiting     *purgatory.Purgatory[string]             // AwaitTopic, by topic name
-	producers    producerIDs
-	groups       *groups       // coordinators; they follow the partitions of their topic
-	transactions *transactions // likewise
-	streams      streamsTopicMaker
-	shares       *shares         // likewise
-	shareLeaders *shareLeaders   // what share groups read here
-	upkeep       []chan struct{} // for each log dir, one slot: look at its deadline again
-	unmade       unmade
-	telemetry    telemetryReceiver
+	firstRead int64 // how far the metadata was read at the start
+
+	// The parts, in the order of their start. After a failed start the later ones are nil.
+	replicas     *replicaManager
+	authorizer   *guard // nil without authorizer.class.name
+	requests     *requestServer
+	storage      *storage.Manager
+	lifecycle    *lifecycleManager
+	telemetry    *telemetryReceiver
+	fetch        *fetchHandler
+	producerIDs  *producerIDs
+	groups       *groups
+	transactions *transactions
+	shares       *shares
+	shareFetch   *shareLeaders
+	front        *network.Front
+}
+
+// Image returns the metadata image that handlers read. It is immutable.
+func (b *Broker) Image() *image.Image { return b.meta.Image() }
+
+// Config returns the configs in effect, dynamic ones included. The result is immutable.
+func (b *Broker) Config() *config.Layers { return b.meta.Config() }
+
+// Storage returns the broker's logs.
+func (b *Broker) Storage() *storage.Manager { return b.storage }
+
+// Metrics returns the counters of requests.
+func (b *Broker) Metrics() *Metrics { return b.requests.Metrics() }
+
+// ExpireLogins ends all SASL sessions. The next request on such a connection closes it.
+func (b *Broker) ExpireLogins() { b.requests.ExpireLogins() }
+
+// Propose sends a request to the active controller and waits for the response; see cluster.Membership.Propose.
+func (b *Broker) Propose(ctx context.Context, req message.Request) (message.Response, error) {
+	return b.member.Propose(ctx, req)
 }
 
 // AwaitMetadata returns when check says so. It is called again when this broker follows newer metadata.
@@ -109,8 +120,16 @@ func (b *Broker) AwaitMetadata(ctx context.Context, check func() bool) error {
 }
 
 // ClientMetrics returns what clients have pushed since the broker started.
-func (b *Broker) ClientMetrics() []telemetry.Pushed {
-	b.telemetry.mu.Lock()
-	defer b.telemetry.mu.Unlock()
-	return b.telemetry.clients.All()
-}
+func (b *Broker) ClientMetrics() []telemetry.Pushed { return b.telemetry.All() }
+
+// Disconnect closes every client connection; the listeners go on accepting.
+func (b *Broker) Disconnect() { b.front.Disconnect() }
+
+// Connections returns how many client connections are open.
+func (b *Broker) Connections() int { return b.front.Connections() }
+
+// Settle makes a broker start quickly on a copy of the disk that is made now.
+func (b *Broker) Settle() { b.storage.Settle(time.Now()) }
+
+// Checkpoint writes the checkpoint files now, so that a copy of the disk has the present log start offsets.
+func (b *Broker) Checkpoint() { b.storage.Checkpoint() }

@@ -11,10 +11,10 @@ import (
 )
 
 // heartbeat says how far this broker has read the metadata.
-func (b *Broker) heartbeat(epoch int64) *message.BrokerHeartbeatRequest {
+func (m *lifecycleManager) heartbeat(epoch int64) *message.BrokerHeartbeatRequest {
 	beat := message.NewBrokerHeartbeatRequest()
-	beat.BrokerId, beat.BrokerEpoch = b.opts.NodeID, epoch
-	beat.CurrentMetadataOffset, _ = b.driver.Image().Offset()
+	beat.BrokerId, beat.BrokerEpoch = m.meta.NodeID, epoch
+	beat.CurrentMetadataOffset, _ = m.driver.Image().Offset()
 	return beat
 }
 
@@ -26,46 +26,59 @@ type pulse struct {
 	soon chan struct{} // one slot: the next heartbeat is due
 }
 
+// StartHeartbeats sends heartbeats in the background until Leave. A single node needs none.
+func (m *lifecycleManager) StartHeartbeats() error {
+	m.pulse.ctx, m.pulse.stop = context.WithCancel(context.Background())
+	m.pulse.done, m.pulse.soon = make(chan struct{}), make(chan struct{}, 1)
+	if err := m.driver.Follow(m.beatSoon); err != nil {
+		m.pulse.stop()
+		close(m.pulse.done)
+		return err
+	}
+	go m.keepPulse() // ends by leave
+	return nil
+}
+
 // beatSoon is told of new metadata. A broker that stops waits until all others know who takes over, and they say so by heartbeats.
-func (b *Broker) beatSoon(_ *image.Image, delta *image.Delta) {
+func (m *lifecycleManager) beatSoon(_ *image.Image, delta *image.Delta) {
 	if len(delta.Brokers()) > 0 {
 		select {
-		case b.pulse.soon <- struct{}{}:
+		case m.pulse.soon <- struct{}{}:
 		default:
 		}
 	}
 }
 
 // keepPulse sends heartbeats until leave, one after the other.
-func (b *Broker) keepPulse() {
-	defer close(b.pulse.done)
-	every := time.NewTicker(b.millis("broker.heartbeat.interval.ms"))
+func (m *lifecycleManager) keepPulse() {
+	defer close(m.pulse.done)
+	every := time.NewTicker(m.meta.millis("broker.heartbeat.interval.ms"))
 	defer every.Stop()
 	for {
 		select {
 		case <-every.C:
-		case <-b.pulse.soon:
-		case <-b.pulse.ctx.Done():
+		case <-m.pulse.soon:
+		case <-m.pulse.ctx.Done():
 			return
 		}
-		resp, err := b.Propose(b.pulse.ctx, b.heartbeatWithDirs())
-		if b.pulse.ctx.Err() != nil {
+		resp, err := m.member.Propose(m.pulse.ctx, m.heartbeatWithDirs())
+		if m.pulse.ctx.Err() != nil {
 			return
 		}
 		if err == nil {
 			err = errcode.Code(resp.(*message.BrokerHeartbeatResponse).ErrorCode).Err()
 		}
 		if err != nil {
-			b.log.Warn("the active controller has not taken a heartbeat", "err", err)
+			m.log.Warn("the active controller has not taken a heartbeat", "err", err)
 		}
 	}
 }
 
 // heartbeatWithDirs says which log dirs have failed since the broker registered, and which take no new replicas.
-func (b *Broker) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
-	beat := b.heartbeat(b.epoch.Load())
+func (m *lifecycleManager) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
+	beat := m.heartbeat(m.meta.BrokerEpoch())
 	beat.CordonedLogDirs = []wire.UUID{}
-	for _, d := range b.storage.Dirs() {
+	for _, d := range m.opts.Storage.Dirs() {
 		switch {
 		case d.ID.IsZero():
 		case d.Err != nil:
@@ -78,14 +91,14 @@ func (b *Broker) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
 }
 
 // reportDirs tells the controller of the log dirs at once. If that fails, the next heartbeat does.
-func (b *Broker) reportDirs() {
-	beat := b.heartbeatWithDirs()
+func (m *lifecycleManager) reportDirs() {
+	beat := m.heartbeatWithDirs()
 	if beat.BrokerEpoch == 0 {
 		return
 	}
-	b.controller.Submit(beat, func(_ message.Response, err error) {
+	m.member.Controller.Submit(beat, func(_ message.Response, err error) {
 		if err != nil {
-			b.log.Error("the controller does not know which log dirs can be used", "err", err)
+			m.log.Error("the controller does not know which log dirs can be used", "err", err)
 		}
 	})
 }

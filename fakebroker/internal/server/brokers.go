@@ -12,16 +12,27 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
+// brokerClient sends requests to the other brokers, over the inter-broker listener.
+type brokerClient struct {
+	meta    *nodeMetadata
+	channel *channel.Channel
+}
+
+// newBrokerClient returns a client that sends over c. With a nil c, no broker is reachable.
+func newBrokerClient(meta *nodeMetadata, c *channel.Channel) *brokerClient {
+	return &brokerClient{meta: meta, channel: c}
+}
+
 // brokerAt returns where another broker takes requests of brokers: at inter.broker.listener.name, or the listener that is called
 // like security.inter.broker.protocol, or else its first one.
-func (b *Broker) brokerAt(img *image.Image, id int32) (channel.Node, bool) {
+func (b *brokerClient) brokerAt(img *image.Image, id int32) (channel.Node, bool) {
 	other := img.Broker(id)
-	if b.opts.Brokers == nil || other == nil || other.Fenced || len(other.Endpoints) == 0 {
+	if b.channel == nil || other == nil || other.Fenced || len(other.Endpoints) == 0 {
 		return channel.Node{}, false
 	}
-	name := b.Config().String("inter.broker.listener.name")
+	name := b.meta.Config().String("inter.broker.listener.name")
 	if name == "" {
-		name = b.Config().String("security.inter.broker.protocol")
+		name = b.meta.Config().String("security.inter.broker.protocol")
 	}
 	e, ok := other.Endpoint(name)
 	if !ok {
@@ -31,17 +42,17 @@ func (b *Broker) brokerAt(img *image.Image, id int32) (channel.Node, bool) {
 }
 
 // reaches reports whether requests can be sent to another broker: it is alive, and its address is known.
-func (b *Broker) reaches(img *image.Image, id int32) bool {
+func (b *brokerClient) reaches(img *image.Image, id int32) bool {
 	_, ok := b.brokerAt(img, id)
 	return ok
 }
 
 // askBroker sends a request to another broker, which is where an image says. done runs once, on another goroutine.
-func (b *Broker) askBroker(img *image.Image, id int32, req message.Request, done func(message.Response, error)) {
+func (b *brokerClient) askBroker(img *image.Image, id int32, req message.Request, done func(message.Response, error)) {
 	to, ok := b.brokerAt(img, id)
 	if !ok {
 		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, id)) // ends with done
 		return
 	}
-	b.opts.Brokers.Send(to, req, time.Duration(b.Config().Int("request.timeout.ms"))*time.Millisecond, done)
+	b.channel.Send(to, req, time.Duration(b.meta.Config().Int("request.timeout.ms"))*time.Millisecond, done)
 }

@@ -20,7 +20,7 @@ import (
 
 // withNeighbour runs a test in virtual time with a broker and broker 2 beside it, whose answers a script gives. It leads the
 // partitions of the topics that it is named for.
-func withNeighbour(t *testing.T, topics []string, script wiretest.Script, test func(t *testing.T, a *admin, two *wiretest.Peer)) {
+func withNeighbour(t *testing.T, topics []string, script wiretest.Script, test func(t *testing.T, a *admin, two *wiretest.Peer), change ...func(*Options)) {
 	synctest.Test(t, func(t *testing.T) {
 		two := wiretest.NewCluster(2, script)
 		defer two.Close()
@@ -29,6 +29,9 @@ func withNeighbour(t *testing.T, topics []string, script wiretest.Script, test f
 		l := network.NewMemoryListener("broker:9092")
 		o := optionsOf(t, vfs.NewMem(), l, oneReplica("1"))
 		o.Brokers = c
+		for _, f := range change {
+			f(&o)
+		}
 		b, err := Open(t.Context(), alone(o))
 		require.NoError(t, err)
 		defer b.Close()
@@ -38,7 +41,10 @@ func withNeighbour(t *testing.T, topics []string, script wiretest.Script, test f
 		a := &admin{t: t, broker: b, conn: conn}
 
 		register := message.NewBrokerRegistrationRequest()
-		register.BrokerId, register.ClusterId, register.IncarnationId, register.LogDirs = 2, b.clusterID(), wire.UUID{2}, []wire.UUID{{22}}
+		register.BrokerId, register.ClusterId, register.IncarnationId, register.LogDirs = 2, b.meta.ClusterID, wire.UUID{2}, []wire.UUID{{22}}
+		if o.Rack != nil {
+			register.Rack = new("rack-2")
+		}
 		register.Listeners = []message.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "broker-2", Port: 9092}}
 		for _, f := range image.SupportedFeatures() {
 			register.Features = append(register.Features, message.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
@@ -147,7 +153,7 @@ func TestTheCoordinatorOfATransactionMayBeAnotherBroker(t *testing.T) {
 	}, func(t *testing.T, a *admin, two *wiretest.Peer) {
 		verify := func() errcode.Code {
 			codes := make(chan map[string]map[int32]errcode.Code, 1)
-			a.broker.verifyTxn("shop", 7, 0, []message.AddPartitionsToTxnTopic{{Name: "orders", Partitions: []int32{3}}}, true,
+			a.broker.transactions.verifyTxn("shop", 7, 0, []message.AddPartitionsToTxnTopic{{Name: "orders", Partitions: []int32{3}}}, true,
 				func(c map[string]map[int32]errcode.Code) { codes <- c })
 			return (<-codes)["orders"][3]
 		}

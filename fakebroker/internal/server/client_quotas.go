@@ -14,7 +14,7 @@ const (
 )
 
 // handleDescribeClientQuotas lists the quotas of the entities that have all parts of a filter, and with strict no others.
-func handleDescribeClientQuotas(b *base, r *Request) {
+func handleDescribeClientQuotas(b *apiNode, r *Request) {
 	req := r.Body.(*message.DescribeClientQuotasRequest)
 	resp := message.NewDescribeClientQuotasResponse()
 	if refused := checkQuotaFilter(req.Components); refused != nil {

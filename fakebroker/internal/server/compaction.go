@@ -28,30 +28,30 @@ func makeCleanerConfig(c *config.Layers) storage.CleanerConfig {
 }
 
 // Roll begins new segments in all partitions of a topic.
-func (b *Broker) Roll(ctx context.Context, topic string) error {
-	return b.eachLog(ctx, topic, func(l *storage.Log) error { return l.Roll(time.Now()) })
+func (m *replicaManager) Roll(ctx context.Context, topic string) error {
+	return m.eachLog(ctx, topic, func(l *storage.Log) error { return l.Roll(time.Now()) })
 }
 
 // Compact compacts all partitions of a topic up to their last stable offsets.
-func (b *Broker) Compact(ctx context.Context, topic string) error {
-	return b.eachLog(ctx, topic, func(l *storage.Log) error {
+func (m *replicaManager) Compact(ctx context.Context, topic string) error {
+	return m.eachLog(ctx, topic, func(l *storage.Log) error {
 		if err := l.Roll(time.Now()); err != nil {
 			return err
 		}
-		return l.Compact(ctx, b.storage.CleanerConfig(), time.Now())
+		return l.Compact(ctx, m.storage.CleanerConfig(), time.Now())
 	})
 }
 
 // ApplyRetention deletes the segments of a topic that retention.ms, retention.bytes and the log start offsets let go.
-func (b *Broker) ApplyRetention(ctx context.Context, topic string) error {
-	return b.eachLog(ctx, topic, func(l *storage.Log) error {
-		_, err := l.DeleteOldSegments(b.timeOfDay(time.Now()))
+func (m *replicaManager) ApplyRetention(ctx context.Context, topic string) error {
+	return m.eachLog(ctx, topic, func(l *storage.Log) error {
+		_, err := l.DeleteOldSegments(m.timeOfDay(time.Now()))
 		return err
 	})
 }
 
-func (b *Broker) eachLog(ctx context.Context, topic string, f func(*storage.Log) error) error {
-	t := b.table.named(topic)
+func (m *replicaManager) eachLog(ctx context.Context, topic string, f func(*storage.Log) error) error {
+	t := m.table.named(topic)
 	if t == nil {
 		return fmt.Errorf("topic %q: %w", topic, errcode.UnknownTopicOrPartition)
 	}
@@ -65,7 +65,7 @@ func (b *Broker) eachLog(ctx context.Context, topic string, f func(*storage.Log)
 		if err := f(p.log); err != nil {
 			return cmp.Or(context.Cause(ctx), err) // the broker was stopped meanwhile
 		}
-		b.changed(p.replica)
+		m.changed(p.replica)
 	}
 	return nil
 }

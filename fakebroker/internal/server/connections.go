@@ -23,8 +23,8 @@ type arrivals struct {
 
 // arrive is told of each new connection. The listener accepts the next one after pause. If refuse is not 0, this one is closed after it,
 // unanswered: its address has too many.
-func (b *base) arrive(listener, ip string, now time.Time) (pause, refuse time.Duration) {
-	a, c := &b.arrivals, b.Config()
+func (srv *requestServer) arrive(listener, ip string, now time.Time) (pause, refuse time.Duration) {
+	a, c := &srv.arrivals, srv.meta.Config()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	const rate = "max.connection.creation.rate"
@@ -35,7 +35,7 @@ func (b *base) arrive(listener, ip string, now time.Time) (pause, refuse time.Du
 	if ip == "" {
 		return pause, 0 // in memory
 	}
-	img := b.Image()
+	img := srv.meta.Image()
 	limit, ok := img.Quotas(quota.Entity{IP: quota.Named(ip)})[quota.ConnectionRate]
 	if !ok {
 		limit, ok = img.Quotas(quota.Entity{IP: quota.Default})[quota.ConnectionRate]
@@ -74,9 +74,9 @@ func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
 
 // frontConfig maps the broker's network configs; where Apache Kafka has no limit by default, ours holds (network.Config
 // says which).
-func (b *base) frontConfig() network.Config {
-	c, f := b.Config(), network.Defaults()
-	f.Logger, f.Arrive = loggers.Named(b.log, loggers.Network), b.arrive
+func (srv *requestServer) frontConfig() network.Config {
+	c, f := srv.meta.Config(), network.Defaults()
+	f.Logger, f.Arrive = loggers.Named(srv.log, loggers.Network), srv.arrive
 	f.IOThreads = int(c.Int("num.io.threads"))
 	f.QueuedMaxRequests = int(c.Int("queued.max.requests"))
 	f.RequestMaxBytes = int32(c.Int("socket.request.max.bytes"))

@@ -7,7 +7,7 @@ import (
 )
 
 // handleConsumerGroupDescribe describes consumer groups.
-func handleConsumerGroupDescribe(b *Broker, r *Request) {
+func handleConsumerGroupDescribe(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.ConsumerGroupDescribeRequest)
 	resp := message.NewConsumerGroupDescribeResponse()
 	resp.Groups = make([]message.ConsumerGroupDescribeResponseDescribedGroup, len(req.GroupIds))

@@ -9,9 +9,9 @@ import (
 const groupFeature = "group.version"
 
 // handleConsumerGroupHeartbeat is the one request of the members of consumer groups (KIP-848).
-func handleConsumerGroupHeartbeat(b *Broker, r *Request) {
+func handleConsumerGroupHeartbeat(b *brokerAPI, r *Request) {
 	if b.Image().Feature(groupFeature) < 1 {
-		r.Respond(failedGroupResponse(r, errcode.UnsupportedVersion))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.UnsupportedVersion))
 		return
 	}
 	handleByGroup(b, r, r.Body.(*message.ConsumerGroupHeartbeatRequest).GroupId)

@@ -20,17 +20,12 @@ type departure struct {
 	abandon context.CancelFunc
 }
 
-func (d *departure) init() {
-	d.over = make(chan struct{})
-	d.asking, d.abandon = context.WithCancel(context.Background())
-}
-
 // Leave takes the broker out of the cluster: the log then says that it stopped on purpose, which the next start builds on. Close does
 // the same first; more calls wait for the first one. Whoever stops several nodes has all of them leave before the first one is closed.
-func (b *Broker) Leave() error {
-	d := &b.departure
+func (m *lifecycleManager) Leave() error {
+	d := &m.departure
 	if d.begun.CompareAndSwap(false, true) {
-		d.err = b.leave(d.asking)
+		d.err = m.leave(d.asking)
 		close(d.over)
 	}
 	<-d.over
@@ -38,51 +33,54 @@ func (b *Broker) Leave() error {
 }
 
 // Abandon is Leave without asking a controller: there is none, or the broker is killed. It ends a Leave that waits for one.
-func (b *Broker) Abandon() {
-	b.departure.abandon()
-	_ = b.Leave() // Close returns the error
+func (m *lifecycleManager) Abandon() {
+	m.departure.abandon()
+	_ = m.Leave() // Close returns the error
 }
 
-func (b *Broker) leave(asking context.Context) error {
-	epoch := b.epoch.Load()
+func (m *lifecycleManager) leave(asking context.Context) error {
+	epoch := m.meta.BrokerEpoch()
 	if epoch == 0 { // it has never been a part of it
 		return nil
 	}
 	ctx := asking
-	if b.member.Alone {
-		b.leaving.Store(true) // there is nothing to follow any more
+	if m.member.Alone {
+		m.leaving.Store(true) // there is nothing to follow any more
 	} else {
-		b.pulse.stop()
-		<-b.pulse.done
+		m.pulse.stop()
+		<-m.pulse.done
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, 2*b.millis("broker.session.timeout.ms")) // another one may have to be taken for dead first
+		ctx, cancel = context.WithTimeout(ctx, 2*m.meta.millis("broker.session.timeout.ms")) // another one may have to be taken for dead first
 		defer cancel()
 	}
 	for round := 1; asking.Err() == nil; round++ {
-		read, beat := b.driver.Read(), b.heartbeat(epoch)
+		read, beat := m.driver.Read(), m.heartbeat(epoch)
 		beat.WantShutDown = true
-		resp, err := b.Propose(ctx, beat)
+		resp, err := m.member.Propose(ctx, beat)
 		if asking.Err() != nil || errors.Is(err, channel.ErrClosed) { // or the node knows that no controller is left
 			return nil
 		}
 		if ctx.Err() != nil {
-			b.log.Warn("no controller has let this broker go: others take over when they miss its heartbeats (broker.session.timeout.ms)")
+			m.log.Warn("no controller has let this broker go: others take over when they miss its heartbeats (broker.session.timeout.ms)")
 			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("leave the cluster: %w", err)
 		}
 		answer := resp.(*message.BrokerHeartbeatResponse)
-		if code := errcode.Code(answer.ErrorCode); !b.passes(code) && (answer.ShouldShutDown || code != errcode.None) {
+		if code := errcode.Code(answer.ErrorCode); !m.passes(code) && (answer.ShouldShutDown || code != errcode.None) {
 			return code.Err()
 		}
-		if b.member.Alone {
+		if m.member.Alone {
 			if round == 1 {
 				continue // it has led something until now
 			}
 			return nil // the metadata knows of other brokers, and there are none
 		}
-		_ = b.pauseForNews(ctx, read) // others have to take over first
+		_ = m.pauseForNews(ctx, read) // others have to take over first
 	}
 	return nil
 }
+
+// Leaving reports whether a single node has begun to leave. From then on it need not apply metadata or retry requests.
+func (m *lifecycleManager) Leaving() bool { return m.leaving.Load() }

@@ -27,9 +27,9 @@ type Controller interface {
 // propose hands the body of r to the controller and its answer to respond. Nothing of r is touched while it waits. Without an
 // answer the client gets an error; if there is no code for that (the node is closing, or its log failed), the connection ends,
 // and the client asks another broker or later.
-func (b *base) propose(r *Request, respond func(message.Response)) {
+func (b *apiNode) propose(r *Request, respond func(message.Response)) {
 	req, version := r.Body, r.Version
-	b.controller.Forward(r.client(), req, func(resp message.Response, err error) {
+	b.Controller.Forward(clientOfRequest(r), req, func(resp message.Response, err error) {
 		if err != nil {
 			var code errcode.Code
 			if errors.As(err, &code) {
@@ -52,8 +52,8 @@ func ofClosing(err error) error {
 	return err
 }
 
-// client is who has sent the request, for the active controller.
-func (r *Request) client() channel.Client {
+// clientOfRequest is who has sent the request, for the active controller.
+func clientOfRequest(r *Request) channel.Client {
 	return channel.Client{Principal: r.Principal, Address: addressBytes(r.RemoteAddr), ClientID: r.ClientID, CorrelationID: r.CorrelationID, Version: r.Version}
 }
 

@@ -13,7 +13,7 @@ import (
 // Through a controller, the configurations of every broker can be altered, also of one that does not run. It checks none of the
 // values that only the broker can know.
 
-func handleAlterConfigsAtController(c *ControllerServer, r *Request) {
+func handleAlterConfigsAtController(c *controllerAPI, r *Request) {
 	if err := c.inactive(); err != nil {
 		r.Respond(failedChange(r.Body, r.Version, err.Code, &err.text))
 		return
@@ -26,7 +26,7 @@ func handleAlterConfigsAtController(c *ControllerServer, r *Request) {
 	}})
 }
 
-func handleIncrementalAlterConfigsAtController(c *ControllerServer, r *Request) {
+func handleIncrementalAlterConfigsAtController(c *controllerAPI, r *Request) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	resources := req.Resources
 	own := 0
@@ -46,7 +46,7 @@ func handleIncrementalAlterConfigsAtController(c *ControllerServer, r *Request) 
 		if refused := c.isThisNode(res.Name); refused != nil {
 			return refused
 		}
-		return alterLoggers(loggers.Of(c.log), resources[i].Configs, req.ValidateOnly)
+		return alterLoggers(loggers.Of(c.Logger), resources[i].Configs, req.ValidateOnly)
 	}})
 }
 
@@ -58,8 +58,8 @@ func unknownResource(r config.Resource) *refusal {
 }
 
 // inactive returns nil if this node leads the quorum, and otherwise what is answered to who takes it for the active controller.
-func (c *ControllerServer) inactive() *controllerError {
-	if c.raft.Leader().LeaderID == c.nodeID {
+func (c *controllerAPI) inactive() *controllerError {
+	if c.raft.Leader().LeaderID == c.NodeID {
 		return nil
 	}
 	return notController(c.raft)

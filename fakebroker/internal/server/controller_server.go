@@ -2,10 +2,10 @@ package server
 
 import (
 	"context"
-	"fmt"
-	"sync"
+	"log/slog"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
@@ -31,35 +31,21 @@ type ControllerOptions struct {
 //	                                         └───> Controller   BrokerHeartbeat, CreateTopics, ..., also out of an Envelope
 //	                                         └───> image        DescribeCluster, DescribeConfigs, ...
 type ControllerServer struct {
-	base
-	raft  Quorum
-	front *network.Front
-
-	tools      string // the name of the listener for Tools, if there is one
-	warnOfNode sync.Once
+	meta       *nodeMetadata
+	tasks      *backgroundTasks
+	authorizer *guard // nil without authorizer.class.name
+	requests   *requestServer
+	front      *network.Front
 }
 
 // OpenController begins to serve. Until ApplyImage is called, requests are judged by no metadata: with an authorizer only super users
 // may do something. After an error the listeners are closed.
 func OpenController(o ControllerOptions) (*ControllerServer, error) {
-	c := &ControllerServer{raft: o.Quorum}
-	c.base.init(c, &controllerAPIs, o.Common)
-	c.quorum, c.cluster, c.controller = o.Quorum, o.ClusterID, ownController{o.Controller, o.Quorum}
-	for _, l := range o.Listeners {
-		if l.Tools {
-			c.tools = l.Name
-		}
-	}
-	var err error
-	if c.guard, err = newGuard(o.Config, o.Audit, c.log); err == nil {
-		err = c.openDoors(o.Listeners, time.Now())
-	}
-	if err == nil {
-		c.front, err = c.listen(context.Background(), o.Listeners)
-	}
-	if err != nil {
-		if c.doors != nil {
-			c.doors.Close()
+	c := &ControllerServer{meta: newMetadata(o.NodeID, o.Config), tasks: newTasks()}
+	c.meta.ClusterID = o.ClusterID
+	if err := c.open(&o); err != nil {
+		if c.requests != nil {
+			c.requests.Close()
 		}
 		for i := range o.Listeners {
 			_ = o.Listeners[i].Listener.Close()
@@ -69,21 +55,38 @@ func OpenController(o ControllerOptions) (*ControllerServer, error) {
 	return c, nil
 }
 
+func (c *ControllerServer) open(o *ControllerOptions) (err error) {
+	log := requestLogger(o.Logger)
+	if c.authorizer, err = newGuard(o.Config, o.Audit, log); err != nil {
+		return err
+	}
+	c.requests, err = newRequestServer(requestOptions{Metadata: c.meta, Tasks: c.tasks, Logger: log,
+		Listeners: o.Listeners, Faults: o.Faults, Authorizer: c.authorizer, Users: o.Users,
+		FailedAuthDelay: o.FailedAuthDelay}, time.Now())
+	if err != nil {
+		return err
+	}
+	node := apiNode{nodeMetadata: c.meta, Requests: c.requests, Logger: log, Secured: c.authorizer != nil}
+	handlers := newControllerAPI(node, o.Controller, o.Quorum, o.Listeners)
+	handler := authorized(c.authorizer, c.meta, true, handlers.handle)
+	c.front, err = c.requests.listen(context.Background(), &controllerAPIs, handler)
+	return err
+}
+
 // ApplyImage makes the server judge by a new metadata image. It is called by one goroutine at a time, in order of offsets.
 func (c *ControllerServer) ApplyImage(img *image.Image, delta *image.Delta) {
-	before, _ := c.Image().Offset()
+	before, _ := c.meta.Image().Offset()
 	if now, _ := img.Offset(); delta.ACLsChanged() || before < 0 && now >= 0 { // the first metadata may have no ACLs
-		c.guard.follow(img)
+		c.authorizer.follow(img)
 	}
 	if len(delta.Configs()) > 0 {
-		own := config.Resource{Type: config.BrokerResource, Name: fmt.Sprint(c.nodeID)}
-		c.config.Store(c.Config().With(img.Configs(own), img.Configs(config.Resource{Type: config.BrokerResource})))
-		c.followKeys()
+		c.meta.ApplyConfigs(img)
+		c.requests.followKeys()
 	}
 	if delta.QuotasChanged() {
-		c.followQuotas(img)
+		c.requests.followQuotas(img)
 	}
-	c.image.Store(img)
+	c.meta.Publish(img)
 }
 
 // Cut closes listeners and connections at once and waits for nothing. Close is still to be called.
@@ -93,7 +96,17 @@ func (c *ControllerServer) Cut() { c.front.Cut() }
 // into nowhere.
 func (c *ControllerServer) Close() {
 	c.front.Close()
-	c.doors.Close()
-	close(c.stop)
-	c.background.Wait()
+	c.requests.Close()
+	c.tasks.Stop()
+	c.tasks.Wait()
+}
+
+// Common are the options that brokers and controllers share.
+type Common struct {
+	NodeID          int32
+	Config          *config.Layers
+	Users           map[string]string
+	Faults          *fault.Set
+	Logger          *slog.Logger
+	FailedAuthDelay time.Duration
 }

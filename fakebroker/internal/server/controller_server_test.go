@@ -39,11 +39,11 @@ func besides(t testing.TB, a *admin, q Quorum, local channel.Local) (*Controller
 	o := a.broker.opts
 	c, err := OpenController(ControllerOptions{
 		Common:    Common{NodeID: 1, Config: o.Config, Faults: new(fault.Set), Logger: slog.New(slog.DiscardHandler)},
-		ClusterID: a.broker.clusterID(), Listeners: []Listener{{Name: "CONTROLLER", Host: "broker", Port: 9093, Listener: l}},
-		Controller: local, Quorum: q,
+		ClusterID: a.broker.meta.ClusterID, Listeners: []Listener{{Name: "CONTROLLER", Host: "broker", Port: 9093, Listener: l}},
+		Controller: local, Quorum: q, Audit: o.Audit,
 	})
 	require.NoError(t, err)
-	c.image.Store(a.broker.Image())
+	c.meta.Publish(a.broker.Image())
 	conn, err := l.Dial(context.Background())
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -59,7 +59,7 @@ func TestControllersAskForWhatApacheKafkasDo(t *testing.T) {
 		if c.Listener != "controller" {
 			continue
 		}
-		if _, ok := atController[c.Key]; !ok {
+		if !controllerAPIs.has(c.Key) {
 			unserved[c.API] = true
 			continue
 		}
@@ -67,8 +67,7 @@ func TestControllersAskForWhatApacheKafkasDo(t *testing.T) {
 		t.Run(strings.TrimSpace(fmt.Sprint(c.API, " ", c.Case)), func(t *testing.T) {
 			s := newSpied(t)
 			server, conn := besides(t, s.admin, &standIn{1}, s.broker.driver)
-			s.admin, s.guard = conn, server.guard
-			s.spy()
+			s.admin, s.guard = conn, server.authorizer
 			s.replay(c)
 		})
 	}
@@ -144,7 +143,7 @@ func TestAnEnvelopeIsJudgedAsItsClient(t *testing.T) {
 	broker := acl.Allow("User:ANONYMOUS", acl.Resource{Type: acl.ClusterType, Name: acl.ClusterName, Pattern: acl.Literal}, acl.ClusterAction)
 	alice := acl.Allow("User:alice", acl.Resource{Type: acl.TopicType, Name: "hers", Pattern: acl.Literal}, acl.Create)
 	alice[0].Host = "10.0.0.7"
-	server.guard.rules.Store(authorizer.New(authorizer.Config{}, slices.Values(slices.Concat(broker, alice))))
+	server.authorizer.SetRules(authorizer.New(authorizer.Config{}, slices.Values(slices.Concat(broker, alice))))
 
 	create := message.NewCreateTopicsRequest()
 	for _, name := range []string{"hers", "his"} {
@@ -178,9 +177,10 @@ func TestDescribeClusterAtAController(t *testing.T) {
 	_, c := besides(t, a, &standIn{1}, a.broker.driver)
 	req := message.NewDescribeClusterRequest()
 	require.Equal(t, int16(errcode.MismatchedEndpointType), ask[*message.DescribeClusterResponse](c, 2, req).ErrorCode)
-	req.EndpointType = endpointController
+	const controllers int8 = 2
+	req.EndpointType = controllers
 	resp := ask[*message.DescribeClusterResponse](c, 2, req)
 	require.Equal(t, []message.DescribeClusterBroker{{BrokerId: 1, Host: "broker", Port: 9093}}, resp.Brokers)
 	require.EqualValues(t, 1, resp.ControllerId)
-	require.Equal(t, endpointController, resp.EndpointType)
+	require.Equal(t, controllers, resp.EndpointType)
 }

@@ -11,24 +11,24 @@ import (
 
 // coordinatorLog is a coordinator's topic as the runtime sees it.
 type coordinatorLog struct {
-	b          *Broker
+	opts       *coordinatorOptions
 	topic      string
 	bufferSize string // the config of how much is read at a time when it is loaded
 }
 
 // Append implements coordinator.Writer.
 func (l *coordinatorLog) Append(index, epoch int32, batch []byte, guard uint64, now time.Time) (next, highWatermark int64, err error) {
-	return l.append(index, epoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
+	return l.opts.Replicas.appendInEpoch(l.topic, index, epoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
 		if !isTransactional(batch) {
 			return log.AppendAsLeader(batch, epoch, storage.FromCoordinator, now)
 		}
-		return log.AppendTransactional(batch, epoch, storage.FromCoordinator, storage.Verification{Required: l.b.verifiesTransactions(), Guard: guard}, now)
+		return log.AppendTransactional(batch, epoch, storage.FromCoordinator, storage.Verification{Required: l.opts.Metadata.verifiesTransactions(), Guard: guard}, now)
 	})
 }
 
 // AppendMarker implements coordinator.Writer.
 func (l *coordinatorLog) AppendMarker(index, epoch int32, m coordinator.Marker, now time.Time) (next, highWatermark int64, err error) {
-	return l.append(index, epoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
+	return l.opts.Replicas.appendInEpoch(l.topic, index, epoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
 		return log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch,
 			Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, now)
 	})
@@ -36,7 +36,7 @@ func (l *coordinatorLog) AppendMarker(index, epoch int32, m coordinator.Marker, 
 
 // Size implements coordinator.Writer.
 func (l *coordinatorLog) Size(index int32) int64 {
-	if log, ok := l.b.Log(l.topic, index); ok {
+	if log, ok := l.opts.Replicas.Log(l.topic, index); ok {
 		return log.Size()
 	}
 	return 0
@@ -44,11 +44,11 @@ func (l *coordinatorLog) Size(index int32) int64 {
 
 // Load implements coordinator.Writer.
 func (l *coordinatorLog) Load(index, epoch int32, f func(batch []byte) error) (end, highWatermark int64, err error) {
-	p, err := l.led(index, epoch)
+	p, err := l.opts.Replicas.led(l.topic, index, epoch)
 	if err != nil {
 		return 0, 0, err
 	}
-	size := int(l.b.Config().Int(l.bufferSize))
+	size := int(l.opts.Metadata.Config().Int(l.bufferSize))
 	var buf []byte
 	for next := p.log.LogStartOffset(); ; {
 		data, err := p.log.Read(next, size, storage.BoundLogEnd, true)

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -10,9 +11,23 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
+
+// coordinatorOptions are shared by the three kinds of coordinator.
+type coordinatorOptions struct {
+	Metadata *nodeMetadata
+	Replicas *replicaManager
+	Brokers  *brokerClient
+	Topics   *topicCreator
+	Tasks    *backgroundTasks
+	Logger   *slog.Logger
+	NewUUID  func() wire.UUID
+	// Leaving reports that the broker is stopping, which ends the retries of requests to share coordinators.
+	Leaving func() bool
+}
 
 // coordinators are this broker's coordinators of one kind: they coordinate the keys (group ids, transactional ids) of
 // those partitions of their topic that this broker leads. What is particular to a kind is in groups.go and transactions.go.
@@ -21,7 +36,7 @@ import (
 //	                                                                      │
 //	                          AwaitGroup, AwaitTransaction ◄──changed─────┘
 type coordinators struct {
-	b          *Broker
+	opts       *coordinatorOptions
 	topic      string // where they keep their state
 	partitions string // the config of how many partitions the topic gets when it is made
 	runtime    *coordinator.Runtime
@@ -30,19 +45,19 @@ type coordinators struct {
 }
 
 // start makes the runtime. newShard is called on its goroutine.
-func (c *coordinators) start(b *Broker, log logrecord.Log, bufferSize, timeout string, newShard func(partition, epoch int32) coordinator.Shard) {
-	c.b, c.awaiting = b, purgatory.New[string]()
+func (c *coordinators) start(o *coordinatorOptions, log logrecord.Log, bufferSize, timeout string, newShard func(partition, epoch int32) coordinator.Shard) {
+	c.opts, c.awaiting = o, purgatory.New[string]()
 	name := loggers.Groups
 	if c.topic == transactionsTopic {
 		name = loggers.Transactions
 	}
 	c.runtime = coordinator.New(coordinator.Options{
 		Log:      log,
-		Writer:   &coordinatorLog{b: b, topic: c.topic, bufferSize: bufferSize},
-		Logger:   loggers.Named(b.log, name),
+		Writer:   &coordinatorLog{opts: o, topic: c.topic, bufferSize: bufferSize},
+		Logger:   loggers.Named(o.Logger, name),
 		NewShard: newShard,
 		Loaded:   c.loaded,
-		Timeout:  b.millis(timeout),
+		Timeout:  o.Metadata.millis(timeout),
 	})
 }
 
@@ -71,7 +86,7 @@ func (c *coordinators) lead(changes []image.TopicChange, resigned func(partition
 			continue
 		}
 		for _, i := range t.Partitions() {
-			if p := t.New.Partition(i); p != nil && p.Leader == c.b.opts.NodeID {
+			if p := t.New.Partition(i); p != nil && p.Leader == c.opts.Metadata.NodeID {
 				c.runtime.Elect(i, p.LeaderEpoch)
 			} else {
 				resign(i)
@@ -80,19 +95,20 @@ func (c *coordinators) lead(changes []image.TopicChange, resigned func(partition
 	}
 }
 
+// close stops the coordinators and ends all waits.
 func (c *coordinators) close() {
 	c.runtime.Close()
 	c.awaiting.Close()
 }
 
 // exist reports whether the topic has been made. Until then no key has any state.
-func (c *coordinators) exist() bool { return c.b.Image().Topic(c.topic) != nil }
+func (c *coordinators) exist() bool { return c.opts.Metadata.Image().Topic(c.topic) != nil }
 
 // partitionOf is the partition whose leader coordinates a key. It goes by the image that handlers see: a coordinator knows
 // its own partition better, for it may have loaded before that.
 func (c *coordinators) partitionOf(key string) int32 {
-	n := int32(c.b.Config().Int(c.partitions))
-	if topic := c.b.Image().Topic(c.topic); topic != nil {
+	n := int32(c.opts.Metadata.Config().Int(c.partitions))
+	if topic := c.opts.Metadata.Image().Topic(c.topic); topic != nil {
 		n = int32(len(topic.Partitions))
 	}
 	return hash.CoordinatorPartition(key, n)

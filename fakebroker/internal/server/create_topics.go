@@ -9,8 +9,8 @@ import (
 
 // handleCreateTopics applies the profile's policy on replicas. A test cluster may have fewer brokers than the policy demands
 // replicas; the topic then gets the default.
-func handleCreateTopics(b *base, r *Request) {
-	m := r.imitation
+func handleCreateTopics(b *apiNode, r *Request) {
+	m := r.Profile()
 	if m == nil || m.Replicas == 0 {
 		handleMutation(b, r)
 		return
@@ -23,8 +23,7 @@ func handleCreateTopics(b *base, r *Request) {
 		allowed[i].ReplicationFactor = -1
 	}
 	req.Topics = allowed
-	gate := r.amend
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		created := resp.(*message.CreateTopicsResponse)
 		for i := range refused {
 			var t message.CreatableTopicResult
@@ -33,9 +32,6 @@ func handleCreateTopics(b *base, r *Request) {
 			t.ErrorMessage = new(fmt.Sprintf("Topic replication factor must be %d", m.Replicas))
 			created.Topics = append(created.Topics, t)
 		}
-		if gate != nil {
-			gate(resp)
-		}
-	}
-	rest(r, len(allowed), len(refused), func() { handleMutation(b, r) })
+	})
+	r.rest(len(allowed), len(refused), func() { handleMutation(b, r) })
 }

@@ -71,7 +71,7 @@ func TestACrowdOfClientsOverTopicsThatComeAndGo(t *testing.T) {
 			case 4:
 				_, _ = b.Groups(context.Background())
 			case 5:
-				b.faults.Add(mishap(n / 6).Times(1))
+				b.opts.Faults.Add(mishap(n / 6).Times(1))
 			}
 		}
 	})

@@ -14,12 +14,11 @@ import (
 
 // mayUseTokens reports whether a client is known well enough: a token does not make tokens, and neither does somebody anonymous. The
 // broker that a client talks to decides it; controllers take its word.
-func (b *base) mayUseTokens(r *Request) bool {
-	_, controller := b.role.(*ControllerServer)
-	return controller || !r.session.byToken && r.Principal != security.Anonymous
+func (b *apiNode) mayUseTokens(r *Request) bool {
+	return b.atController || !r.ByToken() && r.Principal != security.Anonymous
 }
 
-func handleCreateDelegationToken(b *base, r *Request) {
+func handleCreateDelegationToken(b *apiNode, r *Request) {
 	req := r.Body.(*message.CreateDelegationTokenRequest)
 	owner := r.Principal
 	if req.OwnerPrincipalName != nil && *req.OwnerPrincipalName != "" && req.OwnerPrincipalType != nil {
@@ -44,7 +43,7 @@ func handleCreateDelegationToken(b *base, r *Request) {
 	r.Respond(resp)
 }
 
-func handleRenewDelegationToken(b *base, r *Request) {
+func handleRenewDelegationToken(b *apiNode, r *Request) {
 	if !b.mayUseTokens(r) {
 		r.Respond(&message.RenewDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed), ExpiryTimestampMs: -1})
 		return
@@ -52,7 +51,7 @@ func handleRenewDelegationToken(b *base, r *Request) {
 	b.proposeToken(r)
 }
 
-func handleExpireDelegationToken(b *base, r *Request) {
+func handleExpireDelegationToken(b *apiNode, r *Request) {
 	if !b.mayUseTokens(r) {
 		r.Respond(&message.ExpireDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed), ExpiryTimestampMs: -1})
 		return
@@ -61,13 +60,13 @@ func handleExpireDelegationToken(b *base, r *Request) {
 }
 
 // proposeToken hands a request to the controller with who has sent it.
-func (b *base) proposeToken(r *Request) {
+func (b *apiNode) proposeToken(r *Request) {
 	r.Body = &controller.TokenRequest{Request: r.Body, Principal: r.Principal}
 	b.propose(r, r.Respond)
 }
 
 // handleDescribeDelegationToken lists the tokens that the client owns, asked for or may renew, and those that it may describe.
-func handleDescribeDelegationToken(b *base, r *Request) {
+func handleDescribeDelegationToken(b *apiNode, r *Request) {
 	req, resp := r.Body.(*message.DescribeDelegationTokenRequest), message.NewDescribeDelegationTokenResponse()
 	key := b.tokenKey()
 	switch {

@@ -11,22 +11,22 @@ import (
 )
 
 // handleDeleteGroups asks each coordinator once, for all of its groups.
-func handleDeleteGroups(b *Broker, r *Request) {
+func handleDeleteGroups(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DeleteGroupsRequest)
 	b.forgetShares(req.GroupsNames, func() { deleteGroups(b, r, req) })
 }
 
-func deleteGroups(b *Broker, r *Request, req *message.DeleteGroupsRequest) {
+func deleteGroups(b *brokerAPI, r *Request, req *message.DeleteGroupsRequest) {
 	byPartition := make(map[int32][]string)
 	for _, id := range req.GroupsNames {
-		p := b.groups.partitionOf(id)
+		p := b.Groups.partitionOf(id)
 		byPartition[p] = append(byPartition[p], id)
 	}
 	partitions := slices.Sorted(maps.Keys(byPartition))
 	results := make([][]message.DeletableGroupResult, len(partitions))
 	gather(len(partitions), func(i int, done func()) {
 		ids := byPartition[partitions[i]]
-		b.groups.runtime.Submit(partitions[i], coordinator.Request{Body: group.Delete{Groups: ids}, Version: r.Version}, func(response any, code errcode.Code) {
+		b.Groups.runtime.Submit(partitions[i], coordinator.Request{Body: group.Delete{Groups: ids}, Version: r.Version}, func(response any, code errcode.Code) {
 			codes, _ := response.([]errcode.Code)
 			for j, id := range ids {
 				if codes != nil {

@@ -14,7 +14,7 @@ import (
 
 // handleDeleteRecords moves log starts forward. The response has the low watermark, the lowest log start of all live
 // replicas. It comes when that has reached the offset, and each of them has it in its checkpoint.
-func handleDeleteRecords(b *Broker, r *Request) {
+func handleDeleteRecords(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DeleteRecordsRequest)
 	resp := message.NewDeleteRecordsResponse()
 	req.Topics = mergeTopics(req.Topics, func(t *message.DeleteRecordsTopic) string { return t.Name },
@@ -28,7 +28,7 @@ func handleDeleteRecords(b *Broker, r *Request) {
 		out.Name = rt.Name
 		rt.Partitions = lastOfEach(rt.Partitions, func(p *message.DeleteRecordsPartition) int32 { return p.PartitionIndex })
 		out.Partitions = make([]message.DeleteRecordsPartitionResult, len(rt.Partitions))
-		t := b.table.named(rt.Name)
+		t := b.Replicas.Topic(rt.Name)
 		for j := range rt.Partitions {
 			rp, op := &rt.Partitions[j], &out.Partitions[j]
 			op.PartitionIndex = rp.PartitionIndex
@@ -40,7 +40,7 @@ func handleDeleteRecords(b *Broker, r *Request) {
 		}
 	}
 	waits = syncDeletions(waits)
-	b.kickUpkeep() // whole segments below the new log start go
+	b.Replicas.kickUpkeep() // whole segments below the new log start go
 	if len(waits) == 0 {
 		r.Respond(resp)
 		return
@@ -50,7 +50,7 @@ func handleDeleteRecords(b *Broker, r *Request) {
 		keys[i] = waits[i].p.replica
 	}
 	over := func() bool { return !slices.ContainsFunc(waits, func(d deletion) bool { return !d.over() }) }
-	b.waiting.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
+	b.Replicas.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
 		for _, d := range waits {
 			d.settle()
 		}
@@ -98,27 +98,27 @@ func (d deletion) settle() {
 }
 
 // deleteRecords returns the partition and its new log start.
-func (b *Broker) deleteRecords(r *Request, t *topic, rp *message.DeleteRecordsPartition) (*partition, int64, errcode.Code) {
+func (b *brokerAPI) deleteRecords(r *Request, t *topic, rp *message.DeleteRecordsPartition) (*partition, int64, errcode.Code) {
 	if t.partition(rp.PartitionIndex) == nil {
 		return nil, -1, errcode.UnknownTopicOrPartition
 	}
-	if code := r.outcome.For(t.name); code != errcode.None {
+	if code := r.InjectedError(t.name); code != errcode.None {
 		return nil, -1, code
 	}
 	if image.Internal(t.name) {
 		return nil, -1, errcode.InvalidTopicException
 	}
-	p, code := b.leads(t, rp.PartitionIndex, -1)
+	p, code := b.Replicas.leads(t, rp.PartitionIndex, -1)
 	if code != errcode.None {
 		return nil, -1, code
 	}
-	if !t.config.Load().log.CleanupDelete {
+	if !t.DeletesRecords() {
 		return nil, -1, errcode.PolicyViolation
 	}
 	low, err := p.log.DeleteRecordsTo(rp.Offset)
 	if err != nil {
 		return nil, -1, storage.CodeOf(err)
 	}
-	b.changed(p.replica)
+	b.Replicas.changed(p.replica)
 	return p, low, errcode.None
 }

@@ -15,7 +15,7 @@ const (
 )
 
 // handleDescribeCluster lists the brokers. Controllers are described by controllers, on their own listeners.
-func handleDescribeCluster(b *Broker, r *Request) {
+func handleDescribeCluster(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DescribeClusterRequest)
 	resp := message.NewDescribeClusterResponse()
 	resp.ControllerId = -1
@@ -35,8 +35,8 @@ func refuseCluster(resp *message.DescribeClusterResponse, code errcode.Code, tex
 	resp.ErrorCode, resp.ErrorMessage = int16(code), &text
 }
 
-func (b *Broker) fillCluster(r *Request, req *message.DescribeClusterRequest, resp *message.DescribeClusterResponse) {
-	resp.ClusterId = b.clusterID()
+func (b *brokerAPI) fillCluster(r *Request, req *message.DescribeClusterRequest, resp *message.DescribeClusterResponse) {
+	resp.ClusterId = b.ClusterID
 	resp.ClusterAuthorizedOperations = operations(req.IncludeClusterAuthorizedOperations, clusterOperations)
 	resp.EndpointType = endpointBroker
 	for _, broker := range b.Image().Brokers() {
@@ -57,12 +57,12 @@ const NoCluster = "This controller has an empty data directory, and belongs to n
 
 // handleDescribeControllers lists the controllers, on their own listeners. Unlike the brokers they are told only to who may alter the
 // cluster.
-func handleDescribeControllers(c *ControllerServer, r *Request) {
+func handleDescribeControllers(c *controllerAPI, r *Request) {
 	req := r.Body.(*message.DescribeClusterRequest)
 	resp := message.NewDescribeClusterResponse()
 	resp.ControllerId = -1
 	switch {
-	case c.clusterID() == "":
+	case c.ClusterID == "":
 		refuseCluster(resp, errcode.BrokerNotAvailable, NoCluster)
 	case !c.Image().MetadataVersion().Controllers():
 		refuseCluster(resp, errcode.UnsupportedVersion, "Direct-to-controller communication is not supported with the current MetadataVersion.")
@@ -74,7 +74,7 @@ func handleDescribeControllers(c *ControllerServer, r *Request) {
 	case req.EndpointType != endpointController:
 		refuseCluster(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
 	default:
-		resp.ClusterId, resp.EndpointType, resp.ControllerId = c.clusterID(), endpointController, c.raft.Leader().LeaderID
+		resp.ClusterId, resp.EndpointType, resp.ControllerId = c.ClusterID, endpointController, c.raft.Leader().LeaderID
 		resp.ClusterAuthorizedOperations = operations(req.IncludeClusterAuthorizedOperations, clusterOperations)
 		for _, one := range c.Image().Controllers() {
 			for _, e := range one.Endpoints {

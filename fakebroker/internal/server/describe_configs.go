@@ -27,7 +27,7 @@ func refusef(code errcode.Code, format string, args ...any) *refusal {
 
 // handleDescribeConfigs lists configs of each resource with value, source and synonyms. One resource of a type that does
 // not exist fails the whole request.
-func handleDescribeConfigs(b *base, r *Request) {
+func handleDescribeConfigs(b *apiNode, r *Request) {
 	req := r.Body.(*message.DescribeConfigsRequest)
 	resp := message.NewDescribeConfigsResponse()
 	malformed := false
@@ -51,7 +51,7 @@ func handleDescribeConfigs(b *base, r *Request) {
 	r.Respond(resp)
 }
 
-func (b *base) describeResource(res *message.DescribeConfigsResource) ([]config.Description, *refusal) {
+func (b *apiNode) describeResource(res *message.DescribeConfigsResource) ([]config.Description, *refusal) {
 	img, layers, only := b.Image(), b.Config(), config.OnlyNames(res.ConfigurationKeys)
 	resource := config.Resource{Type: config.ResourceType(res.ResourceType), Name: res.ResourceName}
 	overrides := img.Configs(resource)
@@ -80,7 +80,7 @@ func (b *base) describeResource(res *message.DescribeConfigsResource) ([]config.
 		if refused := b.describesItself(name, ""); refused != nil {
 			return nil, refused
 		}
-		return describeLoggers(loggers.Of(b.log), only), nil
+		return describeLoggers(loggers.Of(b.Logger), only), nil
 	case config.ClientMetricsResource:
 		if name == "" {
 			return nil, refusef(errcode.InvalidRequest, "Client metrics subscription name must not be empty")
@@ -95,13 +95,13 @@ func (b *base) describeResource(res *message.DescribeConfigsResource) ([]config.
 }
 
 // describesItself refuses names of other brokers: each knows only its own configs.
-func (b *base) describesItself(name, orElse string) *refusal {
+func (b *apiNode) describesItself(name, orElse string) *refusal {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {
 	case err != nil:
 		return refusef(errcode.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
-	case int32(id) != b.nodeID:
-		return refusef(errcode.InvalidRequest, "Unexpected broker id, expected %d%s but received %s", b.nodeID, orElse, name)
+	case int32(id) != b.NodeID:
+		return refusef(errcode.InvalidRequest, "Unexpected broker id, expected %d%s but received %s", b.NodeID, orElse, name)
 	}
 	return nil
 }

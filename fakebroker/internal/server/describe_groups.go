@@ -7,7 +7,7 @@ import (
 )
 
 // handleDescribeGroups describes classic groups.
-func handleDescribeGroups(b *Broker, r *Request) {
+func handleDescribeGroups(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DescribeGroupsRequest)
 	resp := message.NewDescribeGroupsResponse()
 	resp.Groups = make([]message.DescribeGroupsResponseDescribedGroup, len(req.Groups))

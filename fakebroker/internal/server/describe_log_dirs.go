@@ -10,7 +10,7 @@ import (
 
 // handleDescribeLogDirs lists the log dirs with their disks, and the logs in them: all, or those of the partitions that are named.
 // A log that is being moved is in two of them. Nobody knows what is in a log dir that has failed.
-func handleDescribeLogDirs(b *Broker, r *Request) {
+func handleDescribeLogDirs(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DescribeLogDirsRequest)
 	asked := func(p storage.TopicPartition) bool {
 		return req.Topics == nil || slices.ContainsFunc(req.Topics, func(t message.DescribableLogDirTopic) bool {
@@ -18,7 +18,7 @@ func handleDescribeLogDirs(b *Broker, r *Request) {
 		})
 	}
 	resp := message.NewDescribeLogDirsResponse()
-	for _, d := range b.storage.Describe() {
+	for _, d := range b.Replicas.Storage().Describe() {
 		result := message.DescribeLogDirsResult{LogDir: d.Path, TotalBytes: d.Total, UsableBytes: d.Usable, IsCordoned: d.Cordoned, Topics: []message.DescribeLogDirsTopic{}}
 		if d.Err != nil {
 			result.ErrorCode = int16(errcode.KafkaStorageError)

@@ -9,7 +9,7 @@ import (
 const notHosted = "This server does not host this topic-partition."
 
 // handleDescribeProducers lists the producer ids that partitions remember (KIP-664).
-func handleDescribeProducers(b *Broker, r *Request) {
+func handleDescribeProducers(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DescribeProducersRequest)
 	resp := message.NewDescribeProducersResponse()
 	resp.Topics = make([]message.TopicResponse, len(req.Topics))
@@ -17,12 +17,12 @@ func handleDescribeProducers(b *Broker, r *Request) {
 		rt, out := &req.Topics[i], &resp.Topics[i]
 		out.Name = rt.Name
 		out.Partitions = make([]message.PartitionResponse, len(rt.PartitionIndexes))
-		t := b.table.named(rt.Name)
+		t := b.Replicas.Topic(rt.Name)
 		for j, index := range rt.PartitionIndexes {
 			op := &out.Partitions[j]
 			op.SetDefaults()
 			op.PartitionIndex = index
-			p, code := b.leads(t, index, -1)
+			p, code := b.Replicas.leads(t, index, -1)
 			if op.ErrorCode = int16(code); code != errcode.None {
 				if t == nil { // an unknown partition of a known topic gets none
 					text := notHosted

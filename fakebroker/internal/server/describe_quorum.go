@@ -3,7 +3,7 @@ package server
 import "github.com/ottla-kafka/ottla/wire/message"
 
 // handleDescribeQuorum asks the controller, which knows no versions.
-func handleDescribeQuorum(b *base, r *Request) {
+func handleDescribeQuorum(b *apiNode, r *Request) {
 	version := r.Version
 	b.propose(r, func(answer message.Response) {
 		b.forTools(answer.(*message.DescribeQuorumResponse))

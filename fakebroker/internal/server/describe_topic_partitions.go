@@ -11,7 +11,7 @@ import (
 
 // handleDescribeTopicPartitions describes topics in alphabetical order, at most so many partitions at a time (KIP-966).
 // Where it stops it says at which partition of which topic to go on; the client sends that back as the cursor.
-func handleDescribeTopicPartitions(b *Broker, r *Request) {
+func handleDescribeTopicPartitions(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DescribeTopicPartitionsRequest)
 	img := b.Image()
 	names, ok := pagedTopics(img, req)

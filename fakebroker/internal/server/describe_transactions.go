@@ -7,7 +7,7 @@ import (
 )
 
 // handleDescribeTransactions describes transactional ids that this broker coordinates (KIP-664).
-func handleDescribeTransactions(b *Broker, r *Request) {
+func handleDescribeTransactions(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DescribeTransactionsRequest)
 	resp := message.NewDescribeTransactionsResponse()
 	resp.TransactionStates = make([]message.DescribeTransactionsResponseTransactionState, len(req.TransactionalIds))
@@ -20,7 +20,7 @@ func handleDescribeTransactions(b *Broker, r *Request) {
 			done()
 			return
 		}
-		b.askTransactions(id, transaction.Describe{ID: id}, func(answer any, code errcode.Code) {
+		b.Transactions.askTransactions(id, transaction.Describe{ID: id}, func(answer any, code errcode.Code) {
 			if d, ok := answer.(message.DescribeTransactionsResponseTransactionState); ok && code == errcode.None {
 				*out = d
 			} else {

@@ -14,19 +14,19 @@ import (
 
 // handleEnvelope answers a client's request that a broker passes on, as if the client had come itself: gates and quotas go by the
 // principal, the address and the client id in the Envelope.
-func handleEnvelope(c *ControllerServer, r *Request) {
+func (srv *requestServer) handleEnvelope(r *Request) {
 	f, err := channel.Unwrap(r.Body.(*message.EnvelopeRequest))
-	if err == nil && (!c.apis.has(f.Key) || !c.apis.serve(f.Key, f.Version)) {
+	if err == nil && (!srv.apis.has(f.Key) || !srv.apis.serve(f.Key, f.Version)) {
 		err = fmt.Errorf("%w: %s version %d", errcode.UnsupportedVersion, f.Key, f.Version)
 	}
 	if err != nil {
-		c.log.Warn("an envelope is refused", "peer", r.RemoteAddr, "err", err)
+		srv.log.Warn("an envelope is refused", "peer", r.RemoteAddr, "err", err)
 		code := errcode.UnknownServerError
 		errors.As(err, &code)
 		r.Respond(&message.EnvelopeResponse{ErrorCode: int16(code)})
 		return
 	}
-	c.admit(&Request{
+	srv.handler(&Request{
 		Key:           f.Key,
 		Version:       f.Version,
 		CorrelationID: f.CorrelationID,
@@ -38,9 +38,9 @@ func handleEnvelope(c *ControllerServer, r *Request) {
 		Received:      r.Received,
 		x:             r.x,
 		session:       &session{principal: f.Principal},
-		guard:         c.guard,
-		quotas:        c.quotas.Load(),
-		envelope:      &envelope{r, c.log},
+		guard:         srv.opts.Authorizer,
+		quotas:        srv.quotas.Load(),
+		envelope:      &envelope{r, srv.log},
 	})
 }
 

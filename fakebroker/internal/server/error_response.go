@@ -6,9 +6,9 @@ import (
 )
 
 // failedResponse is an answer that has code wherever the request asked for something; nil for APIs without such a form.
-func failedResponse(r *Request, code errcode.Code) message.Response {
+func failedResponse(body message.Request, version int16, code errcode.Code) message.Response {
 	c := int16(code)
-	switch req := r.Body.(type) {
+	switch req := body.(type) {
 	case *message.MetadataRequest:
 		resp := message.NewMetadataResponse()
 		for i := range req.Topics {
@@ -19,7 +19,7 @@ func failedResponse(r *Request, code errcode.Code) message.Response {
 	case *message.InitProducerIdRequest:
 		return &message.InitProducerIdResponse{ErrorCode: c, ProducerId: -1, ProducerEpoch: -1, OngoingTxnProducerId: -1, OngoingTxnProducerEpoch: -1}
 	case *message.CreateTopicsRequest, *message.DeleteTopicsRequest, *message.CreatePartitionsRequest:
-		return failedChange(req, r.Version, code, nil)
+		return failedChange(req, version, code, nil)
 	case *message.SaslHandshakeRequest:
 		return &message.SaslHandshakeResponse{ErrorCode: c}
 	case *message.DescribeClusterRequest:
@@ -37,13 +37,13 @@ func failedResponse(r *Request, code errcode.Code) message.Response {
 		}
 		return resp
 	}
-	if resp := failedTransactionResponse(r, code); resp != nil {
+	if resp := failedTransactionResponse(body, version, code); resp != nil {
 		return resp
 	}
-	if resp := failedShareResponse(r, code); resp != nil {
+	if resp := failedShareResponse(body, version, code); resp != nil {
 		return resp
 	}
-	return failedGroupResponse(r, code)
+	return failedGroupResponse(body, version, code)
 }
 
 // refusalText is Apache Kafka's text for a permission that is missing.

@@ -18,7 +18,7 @@ import (
 func TestEveryChangeHasAnAnswerThatSaysNotController(t *testing.T) {
 	for k := range wire.Keys {
 		low, high, ok := wire.ControllerVersions(k)
-		if _, served := atController[k]; !ok || !served && k != wire.KeyElectLeaders || k == wire.KeyDescribeConfigs {
+		if !ok || !controllerAPIs.has(k) && k != wire.KeyElectLeaders || k == wire.KeyDescribeConfigs {
 			continue
 		}
 		for version := low; version <= high; version++ {
@@ -49,7 +49,7 @@ func TestFaultRulesCanRefuseTheRequestsOfQueuesAndStreams(t *testing.T) {
 		}
 		req := message.NewRequest(key)
 		fill(reflect.ValueOf(req).Elem(), 0)
-		resp := failedResponse(&Request{Body: req}, errcode.NotCoordinator)
+		resp := failedResponse(req, 0, errcode.NotCoordinator)
 		require.Contains(t, fmt.Sprintf("%+v", resp), "ErrorCode:16", key)
 		low, high, _ := wire.BrokerVersions(key)
 		for version := low; version <= high; version++ {

@@ -75,6 +75,8 @@ func failedChange(req message.Request, version int16, code errcode.Code, text *s
 			resp.ReplicaElectionResults = append(resp.ReplicaElectionResults, t)
 		}
 		return resp
+	case *message.AlterReplicaLogDirsRequest:
+		return refusedLogDirs(req, code)
 	case *message.ControllerRegistrationRequest:
 		return failedAtTheTop(req, code, new(code.Text()))
 	case *message.ListPartitionReassignmentsRequest:

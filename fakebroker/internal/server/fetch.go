@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
@@ -13,6 +14,27 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
+// A fetchHandler serves the Fetch requests of consumers and followers, and owns their sessions.
+type fetchHandler struct {
+	meta     *nodeMetadata
+	replicas *replicaManager
+	sessions *fetchSessions
+	reads    atomic.Int64
+}
+
+// newFetchHandler returns a handler without sessions. random draws from [0, n), for session ids.
+func newFetchHandler(meta *nodeMetadata, m *replicaManager, random func(n int64) int64) *fetchHandler {
+	slots := int(meta.Config().Int("max.incremental.fetch.session.cache.slots"))
+	return &fetchHandler{meta: meta, replicas: m, sessions: newFetchSessions(slots, random, m.Wake)}
+}
+
+// Invalidate makes the next fetch of every session read all its partitions. Call it when ACLs or brokers have changed:
+// a read may then give another result although the log is the same.
+func (h *fetchHandler) Invalidate() { h.sessions.era.Add(1) }
+
+// Reads returns how many partition reads all fetches have done. Tests check the cost of idle sessions with it.
+func (h *fetchHandler) Reads() int64 { return h.reads.Load() }
+
 // handleFetch reads, and answers at once if there is enough; otherwise it waits in purgatory until appends have brought
 // min.bytes over all partitions, a partition has an error, or max.wait has passed since arrival, and reads again: what is
 // answered is always a read of that moment.
@@ -22,18 +44,18 @@ import (
 //
 // An incremental fetch reads only the partitions that have changed: see fetch_watch.go.
 // Waiting and waking cost nothing per record; the second read runs on the connection that asked (Exchange.Resume).
-func handleFetch(b *Broker, r *Request) {
+func (h *fetchHandler) handleFetch(r *Request) {
 	req := r.Body.(*message.FetchRequest)
 	if req.IsolationLevel < 0 || req.IsolationLevel > 1 {
 		refuseFetch(r, req, errcode.UnknownServerError)
 		return
 	}
 	f := &fetch{
-		broker:    b,
+		handler:   h,
 		request:   r,
 		replica:   req.ReplicaId,
 		minBytes:  int(req.MinBytes),
-		maxBytes:  int(min(req.MaxBytes, b.fetchMaxBytes())),
+		maxBytes:  int(min(req.MaxBytes, h.fetchMaxBytes())),
 		bound:     storage.BoundHighWatermark,
 		committed: req.IsolationLevel == 1,
 	}
@@ -44,14 +66,14 @@ func handleFetch(b *Broker, r *Request) {
 	switch {
 	case f.replica >= 0:
 		f.bound = storage.BoundLogEnd
-		f.called = b.replication.callOf(f.replica)
-		f.calls = f.called.count.Load()
+		f.called = h.replicas.callOf(f.replica)
+		f.calls = f.called.Count()
 	case f.committed:
 		f.bound = storage.BoundStable
 	}
 	if f.replica < 0 {
 		f.maxBytes = r.fetchAllowance(f.maxBytes)
-		if b.replication.rackAware {
+		if h.replicas.RackAware() {
 			f.rack = req.RackId
 		}
 	}
@@ -60,7 +82,7 @@ func handleFetch(b *Broker, r *Request) {
 		f.maxWait = f.called.wait(r.Received, f.maxWait)
 	}
 	var code errcode.Code
-	if f.ctx, code = b.sessions.context(req, r.Version, f.reader(), r.Received); code != errcode.None {
+	if f.ctx, code = h.sessions.context(req, r.Version, f.reader(), r.Received); code != errcode.None {
 		r.RespondRaw(&fetchAnswer{request: r, code: code})
 		return
 	}
@@ -71,9 +93,9 @@ func handleFetch(b *Broker, r *Request) {
 func (f *fetch) reader() fetchReader {
 	r := f.request
 	who := fetchReader{replica: f.replica, brokerEpoch: f.brokerEpoch, committed: f.committed, leaderOnly: f.leaderOnly(), rack: f.rack,
-		faulted: r.outcome.Code != errcode.None}
-	if r.guard != nil {
-		who.principal, who.host = r.Principal, r.session.host(r.RemoteAddr)
+		faulted: r.Faulted()}
+	if r.Restricted() {
+		who.principal, who.host = r.Principal, r.Host()
 	}
 	return who
 }
@@ -81,7 +103,7 @@ func (f *fetch) reader() fetchReader {
 // bar asks which topics the client may read. A broker that follows needs the permission of brokers instead.
 func (f *fetch) bar(parts []fetchPartition) {
 	r := f.request
-	if r.guard == nil || len(parts) == 0 {
+	if !r.Restricted() || len(parts) == 0 {
 		return
 	}
 	if f.replica >= 0 {
@@ -99,7 +121,7 @@ func (f *fetch) bar(parts []fetchPartition) {
 			fp.barred = parts[i-1].barred
 			continue
 		}
-		name, known := f.broker.topicNamed(r.Version >= 13, fp.name, fp.id)
+		name, known := f.handler.meta.topicNamed(r.Version >= 13, fp.name, fp.id)
 		fp.barred = known && !topics.may(r, acl.Read, name)
 	}
 }
@@ -116,7 +138,7 @@ func refuseFetch(r *Request, req *message.FetchRequest, code errcode.Code) {
 
 // A fetch is one Fetch request at work.
 type fetch struct {
-	broker      *Broker
+	handler     *fetchHandler
 	request     *Request
 	ctx         *fetchContext
 	replica     int32         // id of the broker that follows; negative for consumers
@@ -179,14 +201,14 @@ type fetchResult struct {
 	quiet         bool // until the partition changes, a read gives the same, and a follower's fetch decides nothing
 }
 
-func (b *Broker) fetchMaxBytes() int32 { return int32(b.Config().Int("fetch.max.bytes")) }
+func (h *fetchHandler) fetchMaxBytes() int32 { return int32(h.meta.Config().Int("fetch.max.bytes")) }
 
 // read reads every partition in the order of the context, within the limits of the request. The first batch found is
 // returned whole however large it is, so that a consumer cannot get stuck; only the first.
 func (f *fetch) read() {
 	left, oversize := f.maxBytes, true
 	f.bytes, f.urgent, f.readers = 0, false, f.ctx.resting
-	f.broker.fetchReads.Add(int64(len(f.ctx.parts)))
+	f.handler.reads.Add(int64(len(f.ctx.parts)))
 	for i := range f.ctx.parts {
 		fp := &f.ctx.parts[i]
 		f.readPartition(fp, left, oversize)
@@ -204,13 +226,13 @@ func failedFetch(code errcode.Code) fetchResult {
 }
 
 func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
-	b := f.broker
-	t, code := b.fetchTopic(f.request.Version, fp)
+	h := f.handler
+	t, code := h.fetchTopic(f.request.Version, fp)
 	if fp.p = t.partition(fp.index); code == errcode.None && fp.p == nil {
 		code = errcode.UnknownTopicOrPartition
 	}
 	if code == errcode.None {
-		code = f.request.outcome.For(t.name)
+		code = f.request.InjectedError(t.name)
 		f.urgent = f.urgent || code != errcode.None
 	}
 	if code != errcode.None {
@@ -219,7 +241,7 @@ func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 		return
 	}
 	f.readers++
-	if fp.p, code = b.hosted(t, fp.index); code == errcode.None {
+	if fp.p, code = h.replicas.hosted(t, fp.index); code == errcode.None {
 		f.ctx.watch(fp)
 		code = f.readReplica(fp, left, oversize)
 	}
@@ -227,7 +249,7 @@ func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 		fp.result = failedFetch(code)
 		f.urgent = true
 		if f.request.Version >= 16 && (code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch) {
-			fp.result.leader, fp.result.epoch, _ = b.currentLeader(f.request, t, fp.index)
+			fp.result.leader, fp.result.epoch, _ = h.replicas.currentLeader(f.request.Listener, t, fp.index)
 		}
 	}
 }
@@ -238,7 +260,7 @@ func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code e
 	diverging := noDivergence
 	if f.replica >= 0 && !f.taken {
 		a := fp.p.replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
-			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart, Throttled: f.broker.replication.sent.holds(fp.p.topic, fp.index)})
+			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart, Throttled: f.handler.replicas.LeaderThrottled(fp.p)})
 		code, diverging, fp.withheld = a.Code, a.Diverging, a.Withheld
 	} else if code = fp.p.mayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 && fp.fetchedEpoch >= 0 {
 		diverging, code = divergence(fp.p.log, fp)
@@ -276,7 +298,7 @@ func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize 
 	res.highWatermark, res.stable, res.logStart = data.HighWatermark, data.LastStableOffset, data.LogStartOffset
 	res.records, res.size = data.Records, data.Records.Len
 	res.aborted, res.abortedSet = data.Aborted, f.committed
-	if m := f.request.imitation; m != nil && m.UnsortedAborts {
+	if m := f.request.Profile(); m != nil && m.UnsortedAborts {
 		res.aborted = slices.Clone(res.aborted)
 		slices.Reverse(res.aborted)
 	}
@@ -312,17 +334,17 @@ func divergence(log *storage.Log, fp *fetchPartition) (storage.EpochEnd, errcode
 	return noDivergence, errcode.None
 }
 
-func (b *Broker) fetchTopic(version int16, fp *fetchPartition) (*topic, errcode.Code) {
+func (h *fetchHandler) fetchTopic(version int16, fp *fetchPartition) (*topic, errcode.Code) {
 	if fp.barred {
 		return nil, errcode.TopicAuthorizationFailed
 	}
 	if version >= 13 {
-		if t := b.table.identified(fp.id); t != nil {
+		if t := h.replicas.TopicByID(fp.id); t != nil {
 			return t, errcode.None
 		}
 		return nil, errcode.UnknownTopicId
 	}
-	if t := b.table.named(fp.name); t != nil {
+	if t := h.replicas.Topic(fp.name); t != nil {
 		return t, errcode.None
 	}
 	return nil, errcode.UnknownTopicOrPartition
@@ -367,7 +389,7 @@ func (f *fetch) answer() {
 	f.count()
 	for i := range f.ctx.parts {
 		if fp := &f.ctx.parts[i]; f.replica >= 0 && fp.result.size > 0 {
-			f.broker.replication.sent.count(fp.p.topic, fp.index, fp.result.size)
+			f.handler.replicas.CountReplicated(fp.p, fp.result.size)
 		}
 	}
 	a := &fetchAnswer{request: f.request, ctx: f.ctx}
@@ -382,9 +404,7 @@ func (f *fetch) answer() {
 // it is, and what was not sent does not count.
 func (f *fetch) answerLater() {
 	r := f.request
-	silence := r.silence
-	r.consume(quota.ConsumerByteRate, -float64(f.bytes))
-	r.silence = silence
+	r.Refund(quota.ConsumerByteRate, float64(f.bytes))
 	empty := &fetchAnswer{request: r, ctx: &fetchContext{sessionID: f.ctx.sessionID}}
 	f.release()
 	f.ctx.done()
@@ -401,9 +421,9 @@ func (f *fetch) leaderHints() []message.FetchResponseNodeEndpoint {
 			continue
 		}
 		seen[fp.result.leader] = true
-		t, _ := f.broker.fetchTopic(f.request.Version, fp)
-		if id, _, node := f.broker.currentLeader(f.request, t, fp.index); node != nil {
-			hints = append(hints, message.FetchResponseNodeEndpoint{NodeId: id, Host: node.host, Port: node.port, Rack: node.rack})
+		t, _ := f.handler.fetchTopic(f.request.Version, fp)
+		if id, _, node := f.handler.replicas.currentLeader(f.request.Listener, t, fp.index); node != nil {
+			hints = append(hints, message.FetchResponseNodeEndpoint{NodeId: id, Host: f.request.told(node.host), Port: node.port, Rack: node.rack})
 		}
 	}
 	return hints
@@ -416,7 +436,7 @@ func (f *fetch) count() {
 	}
 	for i := range f.ctx.parts {
 		if fp := &f.ctx.parts[i]; fp.result.size > 0 {
-			fp.p.topic.traffic.bytesOut.Add(int64(fp.result.size))
+			fp.p.topic.CountFetched(int64(fp.result.size))
 		}
 	}
 }

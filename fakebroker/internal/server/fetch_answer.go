@@ -212,3 +212,6 @@ func spliceOf(at int, r *storage.Records) network.Splice {
 	}
 	return s
 }
+
+// SetThrottle sets ThrottleTimeMs. Package request calls it before AppendTo when the client is over a quota.
+func (a *fetchAnswer) SetThrottle(ms int32) { a.throttleMs = ms }

@@ -23,7 +23,7 @@ func TestAFetchWaitsOnWhenTooLittleHasCome(t *testing.T) {
 		t.Cleanup(func() { require.NoError(t, b.Close()) })
 		a := &admin{t: t, broker: b, conn: conn}
 		a.create("orders", 1)
-		p := b.table.named("orders").partition(0)
+		p := b.replicas.Topic("orders").partition(0)
 		size := appendTo(t, p, 600)
 		began := time.Now()
 		more := make(chan int, 1)
@@ -91,7 +91,7 @@ func TestAFetchWaitsForTheWatermarkNotForTheAppend(t *testing.T) {
 				t.Cleanup(func() { require.NoError(t, b.Close()) })
 				a := &admin{t: t, broker: b, conn: conn}
 				a.create("orders", 1)
-				p := b.table.named("orders").partition(0)
+				p := b.replicas.Topic("orders").partition(0)
 				r := record.NewBuilder(nil)
 				r.Append(1, nil, make([]byte, 200), nil)
 				info, err := p.log.AppendAsLeader(r.Seal(record.NoProducer()), 0, storage.FromClient, time.Now())
@@ -99,7 +99,7 @@ func TestAFetchWaitsForTheWatermarkNotForTheAppend(t *testing.T) {
 				began := time.Now()
 				time.AfterFunc(time.Second, func() {
 					p.log.SetHighWatermark(info.LastOffset + 1)
-					b.changed(p.replica)
+					b.replicas.changed(p.replica)
 				})
 				req := waitingFetch(minBytes, "orders")
 				req.IsolationLevel = isolation

@@ -37,7 +37,7 @@ func (f *fetch) wait(left time.Duration) {
 		}
 	}
 	if f.called != nil {
-		keys = append(keys, &f.called.key)
+		keys = append(keys, f.called.Key())
 	}
 	if s := f.ctx.session; s != nil {
 		keys = append(keys, &s.key)
@@ -47,9 +47,9 @@ func (f *fetch) wait(left time.Duration) {
 		if o != purgatory.Satisfied {
 			f.maxWait = 0
 		}
-		f.request.x.Resume(f.readAndAnswer)
+		f.request.Resume(f.readAndAnswer)
 	}
-	f.broker.waiting.Watch(&w.op, left, keys...)
+	f.handler.replicas.Watch(&w.op, left, keys...)
 }
 
 // arrived reports whether the wait is over.
@@ -65,7 +65,7 @@ func (w *fetchWait) arrived() bool {
 // arrivedAt is arrived when only the i-th key has changed.
 func (w *fetchWait) arrivedAt(i int) bool {
 	f := w.f
-	if f.called != nil && f.called.count.Load() != f.calls {
+	if f.called != nil && f.called.Count() != f.calls {
 		f.lost = true
 		return true
 	}

@@ -3,17 +3,20 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -39,7 +42,7 @@ const fetchWaitInTests = 500 * time.Millisecond
 
 // resting returns a client whose partitions have all come to rest.
 func resting(a *admin, replica int32, change ...func(*sessionClient)) *sessionClient {
-	n := len(a.broker.table.named("orders").partitions)
+	n := len(a.broker.Image().Topic("orders").Partitions)
 	c := &sessionClient{admin: a, replica: replica, minBytes: 1, offsets: make([]int64, n), known: make([]message.FetchResponsePartitionData, n)}
 	for i := range n {
 		c.moved = append(c.moved, int32(i))
@@ -55,9 +58,9 @@ func (c *sessionClient) settle() {
 	for range 4 {
 		c.fetch()
 	}
-	reads := c.broker.fetchReads.Load()
+	reads := c.broker.fetch.Reads()
 	c.fetch()
-	require.Equal(c.t, reads, c.broker.fetchReads.Load(), "an idle session reads nothing")
+	require.Equal(c.t, reads, c.broker.fetch.Reads(), "an idle session reads nothing")
 }
 
 // fetch returns the partitions of the response.
@@ -88,7 +91,7 @@ func (c *sessionClient) fetch() []message.FetchResponsePartitionData {
 }
 
 func (a *admin) orders(index int32) *partition {
-	return a.broker.table.named("orders").partition(index)
+	return a.broker.replicas.Topic("orders").partition(index)
 }
 
 func withOrders(t *testing.T, partitions int32, test func(t *testing.T, a *admin)) {
@@ -103,22 +106,22 @@ func withOrders(t *testing.T, partitions int32, test func(t *testing.T, a *admin
 }
 
 // withFollower has broker 1 lead partitions that broker 2 has, too. Nobody fetches for that one but the test.
-func withFollower(t *testing.T, partitions int32, test func(t *testing.T, a *admin)) {
+func withFollower(t *testing.T, partitions int32, test func(t *testing.T, a *admin), change ...func(*Options)) {
 	withNeighbour(t, nil, nil, func(t *testing.T, a *admin, _ *wiretest.Peer) {
 		topic := message.CreatableTopic{Name: "orders", NumPartitions: -1, ReplicationFactor: -1}
 		for i := range partitions {
 			topic.Assignments = append(topic.Assignments, message.CreatableReplicaAssignment{PartitionIndex: i, BrokerIds: []int32{1, 2}})
 		}
 		require.Zero(t, ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{topic}}).Topics[0].ErrorCode)
-		time.Sleep(callsFor) // from now on fetches wait as long as they ask for
+		time.Sleep(250 * time.Millisecond) // from now on fetches wait as long as they ask for
 		test(t, a)
-	})
+	}, change...)
 }
 
 func TestAWriteCostsAFewReadsHoweverManyPartitionsAreIdle(t *testing.T) {
 	const partitions, writes = 300, 20
 	count := func(t *testing.T, c *sessionClient) {
-		before := c.broker.fetchReads.Load()
+		before := c.broker.fetch.Reads()
 		for i := range int32(writes) {
 			time.AfterFunc(time.Millisecond, func() { appendTo(t, c.orders(i*7), 10) })
 			began := time.Now()
@@ -126,7 +129,7 @@ func TestAWriteCostsAFewReadsHoweverManyPartitionsAreIdle(t *testing.T) {
 			require.Equal(t, time.Millisecond, time.Since(began))
 			require.NotEmpty(t, got[len(got)-1].Records)
 		}
-		require.LessOrEqual(t, c.broker.fetchReads.Load()-before, int64(5*writes))
+		require.LessOrEqual(t, c.broker.fetch.Reads()-before, int64(5*writes))
 	}
 	withOrders(t, partitions, func(t *testing.T, a *admin) { count(t, resting(a, -1)) })
 	withFollower(t, partitions, func(t *testing.T, a *admin) { count(t, resting(a, 2)) })
@@ -199,7 +202,7 @@ func TestRestingPartitionsAddUpToMinBytes(t *testing.T) {
 func TestAFaultRuleReachesRestingPartitions(t *testing.T) {
 	withOrders(t, 3, func(t *testing.T, a *admin) {
 		c := resting(a, -1)
-		a.broker.faults.Add(fault.Fetch().Error(errcode.NotLeaderOrFollower).Times(1))
+		a.broker.opts.Faults.Add(fault.Fetch().Error(errcode.NotLeaderOrFollower).Times(1))
 		require.Len(t, c.fetch(), 3)
 		require.EqualValues(t, errcode.NotLeaderOrFollower, c.known[2].ErrorCode)
 	})
@@ -221,18 +224,13 @@ func TestANewACLReachesRestingPartitions(t *testing.T) {
 
 func TestARestingConsumerIsSentToAFollowerThatAppears(t *testing.T) {
 	withFollower(t, 1, func(t *testing.T, a *admin) {
-		a.broker.sessions.random = rand.Int64N // two sessions need two ids
-		r := a.broker.replication
-		r.rackAware, r.options.Machine.Broker = true, func(id int32) machine.Broker {
-			b := r.broker(id)
-			b.Rack = fmt.Sprint("rack-", id)
-			return b
-		}
 		c := resting(a, -1, func(c *sessionClient) { c.rack = "rack-2" })
 		require.EqualValues(t, -1, c.known[0].PreferredReadReplica)
 		resting(a, 2)
 		c.fetch()
 		require.EqualValues(t, 2, c.known[0].PreferredReadReplica)
+	}, withProperty(t, "replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"), func(o *Options) {
+		o.Rack, o.Random = new("rack-1"), rand.Int64N // two sessions need two ids
 	})
 }
 
@@ -276,9 +274,8 @@ func TestASessionMissesNothing(t *testing.T) {
 }
 
 func TestAnIdleFollowerStaysInSyncAndADeadOneLeavesOnTime(t *testing.T) {
+	const lag = 2 * time.Second
 	withFollower(t, 2, func(t *testing.T, a *admin) {
-		const lag = 2 * time.Second
-		a.broker.replication.options.Machine.LagTimeMax = lag
 		c, p := resting(a, 2), a.orders(0)
 		inSync := func() bool {
 			p.replica.Tick(time.Now())
@@ -293,13 +290,13 @@ func TestAnIdleFollowerStaysInSyncAndADeadOneLeavesOnTime(t *testing.T) {
 		require.True(t, inSync())
 		time.Sleep(time.Millisecond)
 		require.False(t, inSync())
-	})
+	}, withProperty(t, "replica.lag.time.max.ms", fmt.Sprint(lag.Milliseconds())))
 }
 
 func TestARestingFollowerJoinsTheISRAgain(t *testing.T) {
 	withFollower(t, 2, func(t *testing.T, a *admin) {
 		c, p := resting(a, 2), a.orders(1)
-		r, epoch := p.replica.Registration(), a.broker.epoch.Load()
+		r, epoch := p.replica.Registration(), a.broker.meta.BrokerEpoch()
 		alter := message.NewAlterPartitionRequest()
 		alter.BrokerId, alter.BrokerEpoch = 1, epoch
 		alter.Topics = []message.AlterPartitionRequestTopicData{{TopicId: p.topic.id, Partitions: []message.AlterPartitionRequestPartitionData{{PartitionIndex: 1,
@@ -314,10 +311,24 @@ func TestARestingFollowerJoinsTheISRAgain(t *testing.T) {
 
 func TestSessionsDoNotKeepADeletedLog(t *testing.T) {
 	withOrders(t, 2, func(t *testing.T, a *admin) {
-		c := resting(a, -1)
+		resting(a, -1)
+		partitions := []weak.Pointer[partition]{weak.Make(a.orders(0)), weak.Make(a.orders(1))}
 		a.delete("orders")
-		for _, cached := range a.broker.sessions.byID[c.id].parts {
-			require.Nil(t, cached.watched)
+		synctest.Wait()
+		runtime.GC()
+		for i, p := range partitions {
+			require.True(t, p.Value() == nil, "partition %d is still in memory", i)
 		}
 	})
+}
+
+// withProperty sets a server property.
+func withProperty(t *testing.T, name, value string) func(*Options) {
+	return func(o *Options) {
+		properties := maps.Clone(o.Config.Static())
+		properties[name] = value
+		var err error
+		o.Config, err = config.NewLayers(properties)
+		require.NoError(t, err)
+	}
 }

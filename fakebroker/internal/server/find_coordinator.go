@@ -12,7 +12,7 @@ import (
 
 // handleFindCoordinator names the broker that leads a key's partition of the internal topic. The topic, of the groups, the
 // transactions or the state of share groups, is made when the first one asks. Apache Kafka answers COORDINATOR_NOT_AVAILABLE meanwhile; here the answer waits for it.
-func handleFindCoordinator(b *Broker, r *Request) {
+func handleFindCoordinator(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.FindCoordinatorRequest)
 	kind, keys := req.KeyType, req.CoordinatorKeys
 	if r.Version < 4 {
@@ -20,20 +20,20 @@ func handleFindCoordinator(b *Broker, r *Request) {
 	}
 	known := kind == groupKey || kind == transactionKey || kind == shareKey && r.Version >= 6
 	if !known {
-		r.Respond(coordinatorsFound(r, keys, func(string) message.Coordinator { return noCoordinator(errcode.InvalidRequest, invalidRequestText) }))
+		r.Respond(coordinatorsFound(r.Version, keys, func(string) message.Coordinator { return noCoordinator(errcode.InvalidRequest, invalidRequestText) }))
 		return
 	}
 	answer := func() {
-		r.Respond(coordinatorsFound(r, keys, func(key string) message.Coordinator { return b.findCoordinator(r, kind, key) }))
+		r.Respond(coordinatorsFound(r.Version, keys, func(key string) message.Coordinator { return b.findCoordinator(r, kind, key) }))
 	}
 	if topic := coordinatorTopic(kind); topic != "" && len(keys) > 0 && b.Image().Topic(topic) == nil {
-		b.createMissing([]string{topic}, answer)
+		b.Topics.createMissing([]string{topic}, answer)
 		return
 	}
 	answer()
 }
 
-func (b *Broker) findCoordinator(r *Request, kind int8, key string) message.Coordinator {
+func (b *brokerAPI) findCoordinator(r *Request, kind int8, key string) message.Coordinator {
 	if kind == shareKey && !validShareKey(key) {
 		return noCoordinator(errcode.InvalidRequest, "")
 	}

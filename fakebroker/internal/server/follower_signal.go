@@ -29,10 +29,17 @@ func (c *call) wait(now time.Time, most time.Duration) time.Duration {
 	return most
 }
 
-func (r *replication) callOf(broker int32) *call {
-	if c, ok := r.calls.Load(broker); ok {
+// callOf returns the signal of a follower, by its broker id.
+func (m *replicaManager) callOf(broker int32) *call {
+	if c, ok := m.replication.calls.Load(broker); ok {
 		return c.(*call)
 	}
-	c, _ := r.calls.LoadOrStore(broker, new(call))
+	c, _ := m.replication.calls.LoadOrStore(broker, new(call))
 	return c.(*call)
 }
+
+// Count returns how often the signal was raised. A waiting fetch ends when it changes.
+func (c *call) Count() int64 { return c.count.Load() }
+
+// Key returns the purgatory key that is woken when the signal is raised.
+func (c *call) Key() *replica.Partition { return &c.key }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"reflect"
-	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -21,11 +20,12 @@ import (
 
 // fuzzed lists the APIs that the targets here choose from, in an order that stays.
 func fuzzed() []wire.Key {
-	keys := make([]wire.Key, 0, len(handlers))
-	for k := range handlers {
-		keys = append(keys, k)
+	var keys []wire.Key
+	for k := range wire.Keys {
+		if brokerAPIs.has(k) {
+			keys = append(keys, k)
+		}
 	}
-	slices.Sort(keys)
 	return keys
 }
 

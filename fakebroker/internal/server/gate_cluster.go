@@ -9,8 +9,8 @@ import (
 )
 
 // gateDescribeCluster: the brokers are no secret to those who can connect.
-func gateDescribeCluster(_ *base, r *Request, next func()) {
-	r.amend = func(resp message.Response) {
+func gateDescribeCluster(_ *authzContext, r *Request, next func()) {
+	r.Amend(func(resp message.Response) {
 		c := resp.(*message.DescribeClusterResponse)
 		if c.ErrorCode != 0 || c.ClusterAuthorizedOperations == notAsked {
 			return
@@ -19,13 +19,13 @@ func gateDescribeCluster(_ *base, r *Request, next func()) {
 		if r.ask(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
 			c.ClusterAuthorizedOperations = r.operationsOn(clusterOperations, acl.ClusterType, acl.ClusterName)
 		}
-	}
+	})
 	next()
 }
 
 // mayConfigure asks for an operation on the configs of a resource; the code is that of a no. Types that do not exist pass: the
 // handler refuses them.
-func (r *Request) mayConfigure(o acl.Operation, t int8, name string) errcode.Code {
+func mayConfigure(r *Request, o acl.Operation, t int8, name string) errcode.Code {
 	switch config.ResourceType(t) {
 	case config.TopicResource:
 		if !r.may(o, acl.TopicType, name) {
@@ -43,11 +43,11 @@ func (r *Request) mayConfigure(o acl.Operation, t int8, name string) errcode.Cod
 	return errcode.None
 }
 
-func gateDescribeConfigs(_ *base, r *Request, next func()) {
+func gateDescribeConfigs(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeConfigsRequest)
 	var rows []message.DescribeConfigsResult
 	allowed, refused := sift(req.Resources, func(res *message.DescribeConfigsResource) bool {
-		code := r.mayConfigure(acl.DescribeConfigs, res.ResourceType, res.ResourceName)
+		code := mayConfigure(r, acl.DescribeConfigs, res.ResourceType, res.ResourceName)
 		if code == errcode.None {
 			return true
 		}
@@ -55,23 +55,22 @@ func gateDescribeConfigs(_ *base, r *Request, next func()) {
 		return false
 	})
 	req.Resources = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeConfigsResponse)
 		described.Results = append(described.Results, rows...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
-func gateIncrementalAlterConfigs(b *base, r *Request, next func()) {
-	_, atController := b.role.(*ControllerServer)
+func gateIncrementalAlterConfigs(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	var rows []message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse
 	allowed, refused := sift(req.Resources, func(res *message.IncrementalAlterConfigsRequestAlterConfigsResource) bool {
 		operation := acl.AlterConfigs
-		if atController && config.ResourceType(res.ResourceType) == config.BrokerLoggerResource {
+		if c.atController && config.ResourceType(res.ResourceType) == config.BrokerLoggerResource {
 			operation = acl.ClusterAction
 		}
-		code := r.mayConfigure(operation, res.ResourceType, res.ResourceName)
+		code := mayConfigure(r, operation, res.ResourceType, res.ResourceName)
 		if code == errcode.None {
 			return true
 		}
@@ -80,18 +79,18 @@ func gateIncrementalAlterConfigs(b *base, r *Request, next func()) {
 		return false
 	})
 	req.Resources = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		altered := resp.(*message.IncrementalAlterConfigsResponse)
 		altered.Responses = append(altered.Responses, rows...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
-func gateAlterConfigs(_ *base, r *Request, next func()) {
+func gateAlterConfigs(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.AlterConfigsRequest)
 	var rows []message.AlterConfigsResponseAlterConfigsResourceResponse
 	allowed, refused := sift(req.Resources, func(res *message.AlterConfigsRequestAlterConfigsResource) bool {
-		code := r.mayConfigure(acl.AlterConfigs, res.ResourceType, res.ResourceName)
+		code := mayConfigure(r, acl.AlterConfigs, res.ResourceType, res.ResourceName)
 		if code == errcode.None {
 			return true
 		}
@@ -100,9 +99,9 @@ func gateAlterConfigs(_ *base, r *Request, next func()) {
 		return false
 	})
 	req.Resources = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		altered := resp.(*message.AlterConfigsResponse)
 		altered.Responses = append(altered.Responses, rows...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // gateGroup is the gate of the members of classic groups: they read with their group.
-func gateGroup(_ *base, r *Request, next func()) {
+func gateGroup(_ *authzContext, r *Request, next func()) {
 	var id string
 	switch req := r.Body.(type) {
 	case *message.JoinGroupRequest:
@@ -22,28 +22,28 @@ func gateGroup(_ *base, r *Request, next func()) {
 		id = req.GroupId
 	}
 	if !r.mayGroup(acl.Read, id) {
-		r.Respond(failedGroupResponse(r, errcode.GroupAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
 	next()
 }
 
 // gateConsumerGroupHeartbeat also asks about the topics that the member names.
-func gateConsumerGroupHeartbeat(_ *base, r *Request, next func()) {
+func gateConsumerGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupHeartbeatRequest)
 	if !r.mayGroup(acl.Read, req.GroupId) {
-		r.Respond(failedGroupResponse(r, errcode.GroupAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
 	if _, refused := sift(req.SubscribedTopicNames, func(t *string) bool { return r.may(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
-		r.Respond(failedGroupResponse(r, errcode.TopicAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
 	next()
 }
 
 // gateFindCoordinator: who looks for a coordinator has to be allowed to see the group or the transactional id.
-func gateFindCoordinator(_ *base, r *Request, next func()) {
+func gateFindCoordinator(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.FindCoordinatorRequest)
 	may, code := func(key *string) bool { return r.mayGroup(acl.Describe, *key) }, errcode.GroupAuthorizationFailed
 	switch req.KeyType {
@@ -51,7 +51,7 @@ func gateFindCoordinator(_ *base, r *Request, next func()) {
 		may, code = func(key *string) bool { return r.mayTransact(acl.Describe, *key) }, errcode.TransactionalIdAuthorizationFailed
 	case shareKey: // asked by brokers
 		if !r.mayCluster(acl.ClusterAction) {
-			r.Respond(coordinatorsFound(r, req.CoordinatorKeys, func(string) message.Coordinator {
+			r.Respond(coordinatorsFound(r.Version, req.CoordinatorKeys, func(string) message.Coordinator {
 				return noCoordinator(errcode.ClusterAuthorizationFailed, *refusalText(errcode.ClusterAuthorizationFailed))
 			}))
 			return
@@ -61,7 +61,7 @@ func gateFindCoordinator(_ *base, r *Request, next func()) {
 	}
 	if r.Version < 4 {
 		if !may(&req.CoordinatorKey) {
-			r.Respond(coordinatorsFound(r, []string{req.CoordinatorKey}, func(string) message.Coordinator { return noCoordinator(code, *refusalText(code)) }))
+			r.Respond(coordinatorsFound(r.Version, []string{req.CoordinatorKey}, func(string) message.Coordinator { return noCoordinator(code, *refusalText(code)) }))
 			return
 		}
 		next()
@@ -69,43 +69,43 @@ func gateFindCoordinator(_ *base, r *Request, next func()) {
 	}
 	allowed, refused := sift(req.CoordinatorKeys, may)
 	req.CoordinatorKeys = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		found := resp.(*message.FindCoordinatorResponse)
 		for _, key := range refused {
 			c := noCoordinator(code, "")
 			c.Key = key
 			found.Coordinators = append(found.Coordinators, c)
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // gateOffsetCommit asks for the group, then for each topic.
-func gateOffsetCommit(b *base, r *Request, next func()) {
+func gateOffsetCommit(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.OffsetCommitRequest)
 	if !r.mayGroup(acl.Read, req.GroupId) {
-		r.Respond(failedOffsetCommit(req, int16(errcode.GroupAuthorizationFailed)))
+		r.Respond(failedGroupResponse(req, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
-	may := r.mayTopics(acl.Read)
+	may := mayTopics(r, acl.Read)
 	allowed, refused := sift(req.Topics, func(t *message.OffsetCommitRequestTopic) bool {
-		name, known := b.topicNamed(r.Version >= 10, t.Name, t.TopicId)
+		name, known := c.topicNamed(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
 	})
 	req.Topics = allowed
-	errors := failedOffsetCommit(&message.OffsetCommitRequest{Topics: refused}, int16(errcode.TopicAuthorizationFailed))
-	r.amend = func(resp message.Response) {
+	errors := failedGroupResponse(&message.OffsetCommitRequest{Topics: refused}, r.Version, errcode.TopicAuthorizationFailed).(*message.OffsetCommitResponse)
+	r.Amend(func(resp message.Response) {
 		committed := resp.(*message.OffsetCommitResponse)
 		committed.Topics = append(errors.Topics, committed.Topics...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // gateOffsetFetch asks for each group, and for each topic. Of all topics those are left out that the client may not see.
-func gateOffsetFetch(b *base, r *Request, next func()) {
+func gateOffsetFetch(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.OffsetFetchRequest)
 	if r.Version < 8 {
-		gateOldOffsetFetch(b, r, req, next)
+		gateOldOffsetFetch(c, r, req, next)
 		return
 	}
 	groups, refused := sift(req.Groups, func(g *message.OffsetFetchRequestGroup) bool { return r.mayGroup(acl.Describe, g.GroupId) })
@@ -114,16 +114,16 @@ func gateOffsetFetch(b *base, r *Request, next func()) {
 	all := make([]bool, len(groups))
 	for i := range groups {
 		all[i] = groups[i].Topics == nil
-		groups[i].Topics, errors[i] = b.fetchableOffsets(r, groups[i].Topics)
+		groups[i].Topics, errors[i] = c.fetchableOffsets(r, groups[i].Topics)
 	}
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		fetched := resp.(*message.OffsetFetchResponse)
 		for i := range fetched.Groups {
 			g := &fetched.Groups[i]
 			if all[i] {
-				may := r.mayTopics(acl.Describe)
+				may := mayTopics(r, acl.Describe)
 				g.Topics = slices.DeleteFunc(g.Topics, func(t message.OffsetFetchResponseTopics) bool {
-					name, known := b.topicNamed(r.Version >= 10, t.Name, t.TopicId)
+					name, known := c.topicNamed(r.Version >= 10, t.Name, t.TopicId)
 					return known && !may(name)
 				})
 			}
@@ -134,15 +134,15 @@ func gateOffsetFetch(b *base, r *Request, next func()) {
 		for i := range refused {
 			fetched.Groups = append(fetched.Groups, message.OffsetFetchResponseGroup{GroupId: refused[i].GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
-	}
-	rest(r, len(groups), len(refused), next)
+	})
+	r.rest(len(groups), len(refused), next)
 }
 
 // fetchableOffsets sorts out the topics whose offsets the client may not see.
-func (b *base) fetchableOffsets(r *Request, topics []message.OffsetFetchRequestTopics) (allowed []message.OffsetFetchRequestTopics, errors []message.OffsetFetchResponseTopics) {
-	may := r.mayTopics(acl.Describe)
+func (c *authzContext) fetchableOffsets(r *Request, topics []message.OffsetFetchRequestTopics) (allowed []message.OffsetFetchRequestTopics, errors []message.OffsetFetchResponseTopics) {
+	may := mayTopics(r, acl.Describe)
 	allowed, refused := sift(topics, func(t *message.OffsetFetchRequestTopics) bool {
-		name, known := b.topicNamed(r.Version >= 10, t.Name, t.TopicId)
+		name, known := c.topicNamed(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
 	})
 	for i := range refused {
@@ -157,23 +157,23 @@ func (b *base) fetchableOffsets(r *Request, topics []message.OffsetFetchRequestT
 }
 
 // gateOldOffsetFetch is for versions with one group.
-func gateOldOffsetFetch(_ *base, r *Request, req *message.OffsetFetchRequest, next func()) {
+func gateOldOffsetFetch(_ *authzContext, r *Request, req *message.OffsetFetchRequest, next func()) {
 	if !r.mayGroup(acl.Describe, req.GroupId) {
-		r.Respond(failedOffsetFetch(r, req, int16(errcode.GroupAuthorizationFailed)))
+		r.Respond(failedGroupResponse(req, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
-	may := r.mayTopics(acl.Describe)
+	may := mayTopics(r, acl.Describe)
 	if req.Topics == nil {
-		r.amend = func(resp message.Response) {
+		r.Amend(func(resp message.Response) {
 			fetched := resp.(*message.OffsetFetchResponse)
 			fetched.Topics = slices.DeleteFunc(fetched.Topics, func(t message.OffsetFetchResponseTopic) bool { return !may(t.Name) })
-		}
+		})
 		next()
 		return
 	}
 	allowed, refused := sift(req.Topics, func(t *message.OffsetFetchRequestTopic) bool { return may(t.Name) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		fetched := resp.(*message.OffsetFetchResponse)
 		for i := range refused {
 			t := message.OffsetFetchResponseTopic{Name: refused[i].Name}
@@ -183,21 +183,21 @@ func gateOldOffsetFetch(_ *base, r *Request, req *message.OffsetFetchRequest, ne
 			}
 			fetched.Topics = append(fetched.Topics, t)
 		}
-	}
+	})
 	next()
 }
 
 // gateOffsetDelete asks for the group, then for each topic.
-func gateOffsetDelete(_ *base, r *Request, next func()) {
+func gateOffsetDelete(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.OffsetDeleteRequest)
 	if !r.mayGroup(acl.Delete, req.GroupId) {
-		r.Respond(failedGroupResponse(r, errcode.GroupAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
-	may := r.mayTopics(acl.Read)
+	may := mayTopics(r, acl.Read)
 	allowed, refused := sift(req.Topics, func(t *message.OffsetDeleteRequestTopic) bool { return may(t.Name) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.OffsetDeleteResponse)
 		if deleted.ErrorCode != 0 {
 			return
@@ -210,48 +210,48 @@ func gateOffsetDelete(_ *base, r *Request, next func()) {
 			}
 			deleted.Topics = append(deleted.Topics, t)
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // gateListGroups lists all groups to those who may describe the cluster, and else those that the client may see.
-func gateListGroups(_ *base, r *Request, next func()) {
+func gateListGroups(_ *authzContext, r *Request, next func()) {
 	if !r.shows(acl.Describe, acl.ClusterType, acl.ClusterName) {
-		r.amend = func(resp message.Response) {
+		r.Amend(func(resp message.Response) {
 			listed := resp.(*message.ListGroupsResponse)
 			listed.Groups = slices.DeleteFunc(listed.Groups, func(g message.ListedGroup) bool { return !r.shows(acl.Describe, acl.GroupType, g.GroupId) })
-		}
+		})
 	}
 	next()
 }
 
-func gateDescribeGroups(_ *base, r *Request, next func()) {
+func gateDescribeGroups(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeGroupsRequest)
 	allowed, refused := sift(req.Groups, func(id *string) bool { return r.mayGroup(acl.Describe, *id) })
 	req.Groups = allowed
-	errors := failedGroupResponse(&Request{Body: &message.DescribeGroupsRequest{Groups: refused}}, errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
-	r.amend = func(resp message.Response) {
+	errors := failedGroupResponse(&message.DescribeGroupsRequest{Groups: refused}, 0, errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeGroupsResponse)
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			g.AuthorizedOperations = r.operationsOn(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 const hiddenTopics = "The group has described topic(s) that the client is not authorized to describe."
 
 // gateConsumerGroupDescribe hides a group whose members read topics that the client may not see.
-func gateConsumerGroupDescribe(_ *base, r *Request, next func()) {
+func gateConsumerGroupDescribe(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupDescribeRequest)
 	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.mayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := failedGroupResponse(&Request{Body: &message.ConsumerGroupDescribeRequest{GroupIds: refused}}, errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
-	r.amend = func(resp message.Response) {
+	errors := failedGroupResponse(&message.ConsumerGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.ConsumerGroupDescribeResponse)
-		may := r.mayTopics(acl.Describe)
+		may := mayTopics(r, acl.Describe)
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			if slices.ContainsFunc(assignedTopics(g), func(name string) bool { return !may(name) }) {
@@ -264,8 +264,8 @@ func gateConsumerGroupDescribe(_ *base, r *Request, next func()) {
 			g.AuthorizedOperations = r.operationsOn(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // assignedTopics are the topics that members of a group have or are to have.
@@ -281,15 +281,15 @@ func assignedTopics(g *message.ConsumerGroupDescribeResponseDescribedGroup) []st
 	return names
 }
 
-func gateDeleteGroups(_ *base, r *Request, next func()) {
+func gateDeleteGroups(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DeleteGroupsRequest)
 	allowed, refused := sift(req.GroupsNames, func(id *string) bool { return r.mayGroup(acl.Delete, *id) })
 	req.GroupsNames = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteGroupsResponse)
 		for _, id := range refused {
 			deleted.Results = append(deleted.Results, message.DeletableGroupResult{GroupId: id, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }

@@ -8,12 +8,12 @@ import (
 
 const topicRefused = int16(errcode.TopicAuthorizationFailed)
 
-func gateListOffsets(_ *base, r *Request, next func()) {
+func gateListOffsets(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ListOffsetsRequest)
-	may := r.mayTopics(acl.Describe)
+	may := mayTopics(r, acl.Describe)
 	allowed, refused := sift(req.Topics, func(t *message.ListOffsetsTopic) bool { return may(t.Name) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		listed := resp.(*message.ListOffsetsResponse)
 		for i := range refused {
 			t := message.ListOffsetsTopicResponse{Name: refused[i].Name}
@@ -25,16 +25,16 @@ func gateListOffsets(_ *base, r *Request, next func()) {
 			}
 			listed.Topics = append(listed.Topics, t)
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
-func gateDeleteRecords(_ *base, r *Request, next func()) {
+func gateDeleteRecords(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DeleteRecordsRequest)
-	may := r.mayTopics(acl.Delete)
+	may := mayTopics(r, acl.Delete)
 	allowed, refused := sift(req.Topics, func(t *message.DeleteRecordsTopic) bool { return may(t.Name) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteRecordsResponse)
 		for i := range refused {
 			t := message.DeleteRecordsTopicResult{Name: refused[i].Name}
@@ -44,21 +44,21 @@ func gateDeleteRecords(_ *base, r *Request, next func()) {
 			}
 			deleted.Topics = append(deleted.Topics, t)
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // gateOffsetForLeaderEpoch: followers ask it with the permission of a broker.
-func gateOffsetForLeaderEpoch(_ *base, r *Request, next func()) {
+func gateOffsetForLeaderEpoch(_ *authzContext, r *Request, next func()) {
 	if r.holds(acl.ClusterAction, acl.ClusterType, acl.ClusterName) {
 		next()
 		return
 	}
 	req := r.Body.(*message.OffsetForLeaderEpochRequest)
-	may := r.mayTopics(acl.Describe)
+	may := mayTopics(r, acl.Describe)
 	allowed, refused := sift(req.Topics, func(t *message.OffsetForLeaderTopic) bool { return may(t.Topic) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		answered := resp.(*message.OffsetForLeaderEpochResponse)
 		for i := range refused {
 			t := message.OffsetForLeaderTopicResult{Topic: refused[i].Topic}
@@ -70,16 +70,16 @@ func gateOffsetForLeaderEpoch(_ *base, r *Request, next func()) {
 			}
 			answered.Topics = append(answered.Topics, t)
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
-func gateDescribeProducers(_ *base, r *Request, next func()) {
+func gateDescribeProducers(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeProducersRequest)
-	may := r.mayTopics(acl.Read)
+	may := mayTopics(r, acl.Read)
 	allowed, refused := sift(req.Topics, func(t *message.DescribeProducersRequestTopicRequest) bool { return may(t.Name) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeProducersResponse)
 		for i := range refused {
 			t := message.TopicResponse{Name: refused[i].Name}
@@ -89,6 +89,6 @@ func gateDescribeProducers(_ *base, r *Request, next func()) {
 			}
 			described.Topics = append(described.Topics, t)
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }

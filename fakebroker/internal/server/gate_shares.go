@@ -9,28 +9,28 @@ import (
 )
 
 // gateShareGroupHeartbeat asks for the group, and about the topics that the member names.
-func gateShareGroupHeartbeat(_ *base, r *Request, next func()) {
+func gateShareGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ShareGroupHeartbeatRequest)
 	if !r.mayGroup(acl.Read, req.GroupId) {
-		r.Respond(failedGroupResponse(r, errcode.GroupAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
 	if _, refused := sift(req.SubscribedTopicNames, func(t *string) bool { return r.may(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
-		r.Respond(failedGroupResponse(r, errcode.TopicAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
 	next()
 }
 
 // gateShareGroupDescribe hides a group whose members read topics that the client may not see.
-func gateShareGroupDescribe(_ *base, r *Request, next func()) {
+func gateShareGroupDescribe(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ShareGroupDescribeRequest)
 	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.mayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := failedGroupResponse(&Request{Body: &message.ShareGroupDescribeRequest{GroupIds: refused}}, errcode.GroupAuthorizationFailed).(*message.ShareGroupDescribeResponse)
-	r.amend = func(resp message.Response) {
+	errors := failedGroupResponse(&message.ShareGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.ShareGroupDescribeResponse)
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.ShareGroupDescribeResponse)
-		may := r.mayTopics(acl.Describe)
+		may := mayTopics(r, acl.Describe)
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			if slices.ContainsFunc(g.Members, func(m message.ShareGroupDescribeResponseMember) bool {
@@ -45,12 +45,12 @@ func gateShareGroupDescribe(_ *base, r *Request, next func()) {
 			g.AuthorizedOperations = r.operationsOn(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // gateShareFetch asks for the group. The handler asks for the topics, which a session remembers.
-func gateShareFetch(_ *base, r *Request, next func()) {
+func gateShareFetch(_ *authzContext, r *Request, next func()) {
 	if id := r.Body.(*message.ShareFetchRequest).GroupId; id != nil && !r.mayGroup(acl.Read, *id) {
 		resp := message.NewShareFetchResponse()
 		resp.ErrorCode = int16(errcode.GroupAuthorizationFailed)
@@ -61,7 +61,7 @@ func gateShareFetch(_ *base, r *Request, next func()) {
 }
 
 // gateShareAcknowledge is like gateShareFetch.
-func gateShareAcknowledge(_ *base, r *Request, next func()) {
+func gateShareAcknowledge(_ *authzContext, r *Request, next func()) {
 	if id := r.Body.(*message.ShareAcknowledgeRequest).GroupId; id != nil && !r.mayGroup(acl.Read, *id) {
 		resp := message.NewShareAcknowledgeResponse()
 		resp.ErrorCode = int16(errcode.GroupAuthorizationFailed)
@@ -71,21 +71,13 @@ func gateShareAcknowledge(_ *base, r *Request, next func()) {
 	next()
 }
 
-// gateShareState is for what brokers ask share coordinators. The answers have errors for partitions alone.
-func gateShareState(_ *base, r *Request, next func()) {
-	if !r.mayCluster(acl.ClusterAction) {
-		r.veto = errcode.ClusterAuthorizationFailed
-	}
-	next()
-}
-
-func gateDescribeShareGroupOffsets(_ *base, r *Request, next func()) {
+func gateDescribeShareGroupOffsets(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeShareGroupOffsetsRequest)
 	groups, refused := sift(req.Groups, func(g *message.DescribeShareGroupOffsetsRequestGroup) bool {
 		return r.mayGroup(acl.Describe, g.GroupId)
 	})
 	req.Groups = groups
-	may := r.mayTopics(acl.Describe)
+	may := mayTopics(r, acl.Describe)
 	hidden := make([][]message.DescribeShareGroupOffsetsRequestTopic, len(groups))
 	all := make([]bool, len(groups))
 	for i := range groups {
@@ -93,7 +85,7 @@ func gateDescribeShareGroupOffsets(_ *base, r *Request, next func()) {
 			groups[i].Topics, hidden[i] = sift(groups[i].Topics, func(t *message.DescribeShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
 		}
 	}
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeShareGroupOffsetsResponse)
 		for i := range described.Groups {
 			g := &described.Groups[i]
@@ -112,11 +104,11 @@ func gateDescribeShareGroupOffsets(_ *base, r *Request, next func()) {
 		for i := range refused {
 			described.Groups = append(described.Groups, message.DescribeShareGroupOffsetsResponseGroup{GroupId: refused[i].GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
-	}
+	})
 	next()
 }
 
-func gateAlterShareGroupOffsets(b *base, r *Request, next func()) {
+func gateAlterShareGroupOffsets(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
 	if !r.mayGroup(acl.Read, req.GroupId) {
 		resp := message.NewAlterShareGroupOffsetsResponse()
@@ -124,10 +116,10 @@ func gateAlterShareGroupOffsets(b *base, r *Request, next func()) {
 		r.Respond(resp)
 		return
 	}
-	may := r.mayTopics(acl.Read)
+	may := mayTopics(r, acl.Read)
 	allowed, refused := sift(req.Topics, func(t *message.AlterShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		altered := resp.(*message.AlterShareGroupOffsetsResponse)
 		for i := range refused {
 			t := message.AlterShareGroupOffsetsResponseTopic{TopicName: refused[i].TopicName}
@@ -137,11 +129,11 @@ func gateAlterShareGroupOffsets(b *base, r *Request, next func()) {
 			}
 			altered.Responses = append(altered.Responses, t)
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
-func gateDeleteShareGroupOffsets(_ *base, r *Request, next func()) {
+func gateDeleteShareGroupOffsets(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
 	if !r.mayGroup(acl.Delete, req.GroupId) {
 		resp := message.NewDeleteShareGroupOffsetsResponse()
@@ -149,15 +141,15 @@ func gateDeleteShareGroupOffsets(_ *base, r *Request, next func()) {
 		r.Respond(resp)
 		return
 	}
-	may := r.mayTopics(acl.Read)
+	may := mayTopics(r, acl.Read)
 	allowed, refused := sift(req.Topics, func(t *message.DeleteShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteShareGroupOffsetsResponse)
 		for i := range refused {
 			deleted.Responses = append(deleted.Responses, message.DeleteShareGroupOffsetsResponseTopic{TopicName: refused[i].TopicName,
 				ErrorCode: int16(errcode.TopicAuthorizationFailed), ErrorMessage: refusalText(errcode.TopicAuthorizationFailed)})
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }

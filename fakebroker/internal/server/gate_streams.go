@@ -7,10 +7,10 @@ import (
 )
 
 // gateStreamsGroupHeartbeat also asks about all topics of the application.
-func gateStreamsGroupHeartbeat(_ *base, r *Request, next func()) {
+func gateStreamsGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.StreamsGroupHeartbeatRequest)
 	if !r.mayGroup(acl.Read, req.GroupId) {
-		r.Respond(failedGroupResponse(r, errcode.GroupAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
 	names := streamsTopics(req)
@@ -19,29 +19,29 @@ func gateStreamsGroupHeartbeat(_ *base, r *Request, next func()) {
 		return
 	}
 	if _, refused := sift(names, func(t *string) bool { return r.may(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
-		r.Respond(failedGroupResponse(r, errcode.TopicAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
 	next()
 }
 
-func gateStreamsTopologyDescription(_ *base, r *Request, next func()) {
+func gateStreamsTopologyDescription(_ *authzContext, r *Request, next func()) {
 	if !r.mayGroup(acl.Read, r.Body.(*message.StreamsGroupTopologyDescriptionUpdateRequest).GroupId) {
-		r.Respond(failedGroupResponse(r, errcode.GroupAuthorizationFailed))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
 	next()
 }
 
 // gateStreamsGroupDescribe hides a group whose application has topics that the client may not see.
-func gateStreamsGroupDescribe(_ *base, r *Request, next func()) {
+func gateStreamsGroupDescribe(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.StreamsGroupDescribeRequest)
 	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.mayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := failedGroupResponse(&Request{Body: &message.StreamsGroupDescribeRequest{GroupIds: refused}}, errcode.GroupAuthorizationFailed).(*message.StreamsGroupDescribeResponse)
-	r.amend = func(resp message.Response) {
+	errors := failedGroupResponse(&message.StreamsGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.StreamsGroupDescribeResponse)
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.StreamsGroupDescribeResponse)
-		may := r.mayTopics(acl.Describe)
+		may := mayTopics(r, acl.Describe)
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			if _, refused := sift(describedTopics(g.Topology), func(name *string) bool { return may(*name) }); len(refused) > 0 {
@@ -54,8 +54,8 @@ func gateStreamsGroupDescribe(_ *base, r *Request, next func()) {
 			g.AuthorizedOperations = r.operationsOn(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // describedTopics are all topics of a topology.

@@ -12,7 +12,7 @@ import (
 
 // gateMetadata leaves out of all topics those that the client may not see. Of those that it names it hears
 // TOPIC_AUTHORIZATION_FAILED, whether they exist or not. Topics are created on demand for those who may create them.
-func gateMetadata(b *base, r *Request, next func()) {
+func gateMetadata(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.MetadataRequest)
 	if refuseMetadata(req, r.Version) != errcode.None {
 		next()
@@ -22,18 +22,18 @@ func gateMetadata(b *base, r *Request, next func()) {
 	byID := slices.ContainsFunc(req.Topics, func(t message.MetadataRequestTopic) bool { return !t.TopicId.IsZero() })
 	nameOf := func(t *message.MetadataRequestTopic) (string, bool) {
 		if byID {
-			return b.topicNamed(true, "", t.TopicId)
+			return c.topicNamed(true, "", t.TopicId)
 		}
 		return orNothing(t.Name), true
 	}
-	describe := r.mayTopics(acl.Describe)
+	describe := mayTopics(r, acl.Describe)
 	allowed, refused := sift(req.Topics, func(t *message.MetadataRequestTopic) bool {
 		name, known := nameOf(t)
 		return !known || describe(name)
 	})
-	if !all && !byID && req.AllowAutoTopicCreation && b.Config().Bool("auto.create.topics.enable") {
+	if !all && !byID && req.AllowAutoTopicCreation && c.Config().Bool("auto.create.topics.enable") {
 		var uncreated []message.MetadataRequestTopic
-		allowed, uncreated = b.creatable(r, allowed)
+		allowed, uncreated = c.creatable(r, allowed)
 		refused = append(refused, uncreated...)
 	}
 	if !all {
@@ -42,7 +42,7 @@ func gateMetadata(b *base, r *Request, next func()) {
 			req.Topics, req.AllowAutoTopicCreation = refused[:1], false
 		}
 	}
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		m := resp.(*message.MetadataResponse)
 		if all {
 			m.Topics = slices.DeleteFunc(m.Topics, func(t message.MetadataResponseTopic) bool { return !r.shows(acl.Describe, acl.TopicType, *t.Name) })
@@ -69,37 +69,37 @@ func gateMetadata(b *base, r *Request, next func()) {
 				seen[key], m.Topics = true, append(m.Topics, t)
 			}
 		}
-	}
+	})
 	next()
 }
 
 // creatable sorts out the topics that would be created on demand, and that the client may not create.
-func (b *base) creatable(r *Request, topics []message.MetadataRequestTopic) (allowed, refused []message.MetadataRequestTopic) {
+func (c *authzContext) creatable(r *Request, topics []message.MetadataRequestTopic) (allowed, refused []message.MetadataRequestTopic) {
 	missing := func(t *message.MetadataRequestTopic) bool {
-		return b.Image().Topic(orNothing(t.Name)) == nil && controller.ValidateTopicName(orNothing(t.Name)) == ""
+		return c.Image().Topic(orNothing(t.Name)) == nil && controller.ValidateTopicName(orNothing(t.Name)) == ""
 	}
 	if !slices.ContainsFunc(topics, func(t message.MetadataRequestTopic) bool { return missing(&t) }) ||
 		r.holds(acl.Create, acl.ClusterType, acl.ClusterName) {
 		return topics, nil
 	}
-	create := r.mayTopics(acl.Create)
+	create := mayTopics(r, acl.Create)
 	return sift(topics, func(t *message.MetadataRequestTopic) bool { return !missing(t) || create(*t.Name) })
 }
 
 // gateDescribeTopicPartitions pages through the topics that the client may see.
-func gateDescribeTopicPartitions(b *base, r *Request, next func()) {
+func gateDescribeTopicPartitions(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeTopicPartitionsRequest)
 	all := len(req.Topics) == 0
 	if all {
-		for _, name := range b.Image().TopicNames() {
+		for _, name := range c.Image().TopicNames() {
 			if req.Cursor == nil || name >= req.Cursor.TopicName {
 				req.Topics = append(req.Topics, message.DescribeTopicPartitionsRequestTopicRequest{Name: name})
 			}
 		}
 	}
-	describe := r.mayTopics(acl.Describe)
+	describe := mayTopics(r, acl.Describe)
 	if all {
-		describe = r.once(func(name string) bool { return r.ask(acl.Describe, acl.TopicType, name, authorizer.Noted) })
+		describe = once(func(name string) bool { return r.ask(acl.Describe, acl.TopicType, name, authorizer.Noted) })
 	}
 	allowed, refused := sift(req.Topics, func(t *message.DescribeTopicPartitionsRequestTopicRequest) bool { return describe(t.Name) })
 	req.Topics = allowed
@@ -109,7 +109,7 @@ func gateDescribeTopicPartitions(b *base, r *Request, next func()) {
 			req.Cursor = nil // the page begins after a topic that is gone, or hidden
 		}
 	}
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeTopicPartitionsResponse)
 		for i := range described.Topics {
 			t := &described.Topics[i]
@@ -119,7 +119,7 @@ func gateDescribeTopicPartitions(b *base, r *Request, next func()) {
 			described.Topics = append(described.Topics, message.DescribeTopicPartitionsResponseTopic{ErrorCode: int16(errcode.TopicAuthorizationFailed),
 				Name: &refused[i].Name, TopicAuthorizedOperations: notAsked})
 		}
-	}
+	})
 	if len(allowed) == 0 { // no topics would be all topics
 		r.Respond(message.NewDescribeTopicPartitionsResponse())
 		return
@@ -129,19 +129,19 @@ func gateDescribeTopicPartitions(b *base, r *Request, next func()) {
 
 // gateCreateTopics: who may create on the cluster may create every topic. Configs of a new topic are for those who may describe
 // them.
-func gateCreateTopics(_ *base, r *Request, next func()) {
+func gateCreateTopics(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.CreateTopicsRequest)
 	allowed, refused := req.Topics, []message.CreatableTopic(nil)
 	if !r.holds(acl.Create, acl.ClusterType, acl.ClusterName) {
-		create := r.mayTopics(acl.Create)
+		create := mayTopics(r, acl.Create)
 		allowed, refused = sift(req.Topics, func(t *message.CreatableTopic) bool { return create(t.Name) })
 	}
-	visible := r.once(func(name string) bool { return r.shows(acl.DescribeConfigs, acl.TopicType, name) })
+	visible := once(func(name string) bool { return r.shows(acl.DescribeConfigs, acl.TopicType, name) })
 	for i := range req.Topics {
 		visible(req.Topics[i].Name)
 	}
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		created := resp.(*message.CreateTopicsResponse)
 		for i := range created.Topics {
 			if t := &created.Topics[i]; t.ErrorCode == 0 && !visible(t.Name) {
@@ -155,21 +155,21 @@ func gateCreateTopics(_ *base, r *Request, next func()) {
 			t.Name, t.ErrorCode, t.ErrorMessage = refused[i].Name, int16(errcode.TopicAuthorizationFailed), new("Authorization failed.")
 			created.Topics = append(created.Topics, t)
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // gateDeleteTopics: who may not see a topic does not learn whether it exists.
-func gateDeleteTopics(b *base, r *Request, next func()) {
+func gateDeleteTopics(c *authzContext, r *Request, next func()) {
 	if r.holds(acl.Delete, acl.ClusterType, acl.ClusterName) {
 		next()
 		return
 	}
 	req := r.Body.(*message.DeleteTopicsRequest)
-	describe, remove := r.mayTopics(acl.Describe), r.mayTopics(acl.Delete)
+	describe, remove := mayTopics(r, acl.Describe), mayTopics(r, acl.Delete)
 	var asked []string // everything is asked first, as Apache Kafka does
 	for i := range req.Topics {
-		if name, known := b.topicNamed(req.Topics[i].Name == nil, orNothing(req.Topics[i].Name), req.Topics[i].TopicId); known {
+		if name, known := c.topicNamed(req.Topics[i].Name == nil, orNothing(req.Topics[i].Name), req.Topics[i].TopicId); known {
 			asked = append(asked, name)
 		}
 	}
@@ -181,11 +181,11 @@ func gateDeleteTopics(b *base, r *Request, next func()) {
 	}
 	names, refusedNames := sift(req.TopicNames, func(name *string) bool { return describe(*name) && remove(*name) })
 	topics, refused := sift(req.Topics, func(t *message.DeleteTopicState) bool {
-		name, known := b.topicNamed(t.Name == nil, orNothing(t.Name), t.TopicId)
+		name, known := c.topicNamed(t.Name == nil, orNothing(t.Name), t.TopicId)
 		return !known || describe(name) && remove(name)
 	})
 	req.TopicNames, req.Topics = names, topics
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteTopicsResponse)
 		for i := range refusedNames {
 			refused = append(refused, message.DeleteTopicState{Name: &refusedNames[i]})
@@ -193,25 +193,25 @@ func gateDeleteTopics(b *base, r *Request, next func()) {
 		for i := range refused {
 			row := message.DeletableTopicResult{Name: refused[i].Name, TopicId: refused[i].TopicId, ErrorCode: int16(errcode.TopicAuthorizationFailed),
 				ErrorMessage: refusalText(errcode.TopicAuthorizationFailed)}
-			if t := b.Image().TopicByID(row.TopicId); t != nil && describe(t.Name) {
+			if t := c.Image().TopicByID(row.TopicId); t != nil && describe(t.Name) {
 				row.Name = &t.Name
 			}
 			deleted.Responses = append(deleted.Responses, row)
 		}
-	}
-	rest(r, len(names)+len(topics), len(refusedNames)+len(refused), next)
+	})
+	r.rest(len(names)+len(topics), len(refusedNames)+len(refused), next)
 }
 
-func gateCreatePartitions(_ *base, r *Request, next func()) {
+func gateCreatePartitions(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.CreatePartitionsRequest)
-	alter := r.mayTopics(acl.Alter)
+	alter := mayTopics(r, acl.Alter)
 	allowed, refused := sift(req.Topics, func(t *message.CreatePartitionsTopic) bool { return alter(t.Name) })
 	req.Topics = allowed
-	r.amend = func(resp message.Response) {
+	r.Amend(func(resp message.Response) {
 		created := resp.(*message.CreatePartitionsResponse)
 		for i := range refused {
 			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: refused[i].Name, ErrorCode: int16(errcode.TopicAuthorizationFailed)})
 		}
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }

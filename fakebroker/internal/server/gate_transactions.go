@@ -10,7 +10,7 @@ import (
 )
 
 // gateInitProducerID: an idempotent producer has to be allowed to write to any topic, or to write idempotently at all.
-func gateInitProducerID(_ *base, r *Request, next func()) {
+func gateInitProducerID(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.InitProducerIdRequest)
 	code := errcode.None
 	switch {
@@ -22,7 +22,7 @@ func gateInitProducerID(_ *base, r *Request, next func()) {
 		code = errcode.TransactionalIdAuthorizationFailed
 	}
 	if code != errcode.None {
-		r.Respond(failedResponse(r, code))
+		r.Respond(failedResponse(r.Body, r.Version, code))
 		return
 	}
 	next()
@@ -30,22 +30,22 @@ func gateInitProducerID(_ *base, r *Request, next func()) {
 
 // gateAddPartitionsToTxn: one topic that the producer may not write to spoils all. Requests about several transactions come from
 // brokers.
-func gateAddPartitionsToTxn(b *base, r *Request, next func()) {
+func gateAddPartitionsToTxn(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.AddPartitionsToTxnRequest)
 	if r.Version >= 4 {
 		if !r.mayCluster(acl.ClusterAction) {
-			r.Respond(failedTransactionResponse(r, errcode.ClusterAuthorizationFailed))
+			r.Respond(failedResponse(r.Body, r.Version, errcode.ClusterAuthorizationFailed))
 			return
 		}
 		next()
 		return
 	}
 	if !r.mayTransact(acl.Write, req.V3AndBelowTransactionalId) {
-		r.Respond(failedTransactionResponse(r, errcode.TransactionalIdAuthorizationFailed))
+		r.Respond(failedResponse(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
 		return
 	}
-	may, refused := r.mayTopics(acl.Write), false
-	_, codes, _ := b.partitionsToAdd(req.V3AndBelowTopics, r.Version)
+	may, refused := mayTopics(r, acl.Write), false
+	_, codes, _ := partitionsToAdd(c.Image(), req.V3AndBelowTopics, r.Version)
 	at := 0
 	for i := range req.V3AndBelowTopics {
 		t := &req.V3AndBelowTopics[i]
@@ -65,12 +65,12 @@ func gateAddPartitionsToTxn(b *base, r *Request, next func()) {
 	next()
 }
 
-func gateAddOffsetsToTxn(_ *base, r *Request, next func()) {
+func gateAddOffsetsToTxn(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.AddOffsetsToTxnRequest)
 	gateTransaction(r, req.TransactionalId, &req.GroupId, next)
 }
 
-func gateEndTxn(_ *base, r *Request, next func()) {
+func gateEndTxn(_ *authzContext, r *Request, next func()) {
 	gateTransaction(r, r.Body.(*message.EndTxnRequest).TransactionalId, nil, next)
 }
 
@@ -78,52 +78,48 @@ func gateEndTxn(_ *base, r *Request, next func()) {
 func gateTransaction(r *Request, id string, group *string, next func()) {
 	switch {
 	case !r.mayTransact(acl.Write, id):
-		r.Respond(failedTransactionResponse(r, errcode.TransactionalIdAuthorizationFailed))
+		r.Respond(failedResponse(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
 	case group != nil && !r.mayGroup(acl.Read, *group):
-		r.Respond(failedTransactionResponse(r, errcode.GroupAuthorizationFailed))
+		r.Respond(failedResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 	default:
 		next()
 	}
 }
 
-func gateTxnOffsetCommit(b *base, r *Request, next func()) {
+func gateTxnOffsetCommit(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.TxnOffsetCommitRequest)
 	gateTransaction(r, req.TransactionalId, &req.GroupId, func() {
-		may := r.mayTopics(acl.Read)
+		may := mayTopics(r, acl.Read)
 		allowed, refused := sift(req.Topics, func(t *message.TxnOffsetCommitRequestTopic) bool {
-			name, known := b.topicNamed(r.Version >= 6, t.Name, t.TopicId)
+			name, known := c.topicNamed(r.Version >= 6, t.Name, t.TopicId)
 			return !known || may(name)
 		})
 		req.Topics = allowed
-		errors := failedTransactionResponse(&Request{Body: &message.TxnOffsetCommitRequest{Topics: refused}}, errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
-		r.amend = func(resp message.Response) {
+		errors := failedResponse(&message.TxnOffsetCommitRequest{Topics: refused}, 0, errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
+		r.Amend(func(resp message.Response) {
 			committed := resp.(*message.TxnOffsetCommitResponse)
 			committed.Topics = append(errors.Topics, committed.Topics...)
-		}
-		rest(r, len(allowed), len(refused), next)
+		})
+		r.rest(len(allowed), len(refused), next)
 	})
 }
 
 // gateWriteTxnMarkers: markers come from brokers, and from operators who end what hangs.
-func gateWriteTxnMarkers(_ *base, r *Request, next func()) {
+func gateWriteTxnMarkers(_ *authzContext, r *Request, next func()) {
 	if r.holds(acl.Alter, acl.ClusterType, acl.ClusterName) || r.mayCluster(acl.ClusterAction) {
 		next()
 		return
 	}
-	w := newMarkerWrite(r.Body.(*message.WriteTxnMarkersRequest))
-	for _, code := range w.codes {
-		*code = int16(errcode.ClusterAuthorizationFailed)
-	}
-	r.Respond(w.resp)
+	r.Respond(markerErrorResponse(r.Body.(*message.WriteTxnMarkersRequest), errcode.ClusterAuthorizationFailed))
 }
 
 // gateDescribeTransactions leaves out the topics that the client may not see.
-func gateDescribeTransactions(_ *base, r *Request, next func()) {
+func gateDescribeTransactions(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeTransactionsRequest)
 	allowed, refused := sift(req.TransactionalIds, func(id *string) bool { return r.mayTransact(acl.Describe, *id) })
 	req.TransactionalIds = allowed
-	errors := failedTransactionResponse(&Request{Body: &message.DescribeTransactionsRequest{TransactionalIds: refused}}, errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
-	r.amend = func(resp message.Response) {
+	errors := failedResponse(&message.DescribeTransactionsRequest{TransactionalIds: refused}, 0, errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
+	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeTransactionsResponse)
 		for i := range described.TransactionStates {
 			t := &described.TransactionStates[i]
@@ -132,17 +128,17 @@ func gateDescribeTransactions(_ *base, r *Request, next func()) {
 			})
 		}
 		described.TransactionStates = append(errors.TransactionStates, described.TransactionStates...)
-	}
-	rest(r, len(allowed), len(refused), next)
+	})
+	r.rest(len(allowed), len(refused), next)
 }
 
 // gateListTransactions lists the transactional ids that the client may see.
-func gateListTransactions(_ *base, r *Request, next func()) {
-	r.amend = func(resp message.Response) {
+func gateListTransactions(_ *authzContext, r *Request, next func()) {
+	r.Amend(func(resp message.Response) {
 		listed := resp.(*message.ListTransactionsResponse)
 		listed.TransactionStates = slices.DeleteFunc(listed.TransactionStates, func(t message.ListTransactionsResponseTransactionState) bool {
 			return !r.ask(acl.Describe, acl.TransactionalIDType, t.TransactionalId, authorizer.Noted)
 		})
-	}
+	})
 	next()
 }

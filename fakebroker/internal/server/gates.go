@@ -10,7 +10,7 @@ import (
 
 // A gate asks for the permissions that a request needs. It answers what is refused, and hands the rest to next, which is the
 // API's handler, or answers itself when nothing is left.
-type gate func(b *base, r *Request, next func())
+type gate func(c *authzContext, r *Request, next func())
 
 // gates is what each API needs. With an authorizer, an API without a gate is closed to everybody: a test keeps the list whole.
 var gates = map[wire.Key]gate{
@@ -52,11 +52,13 @@ var gates = map[wire.Key]gate{
 	wire.KeyDescribeShareGroupOffsets:             gateDescribeShareGroupOffsets,
 	wire.KeyAlterShareGroupOffsets:                gateAlterShareGroupOffsets,
 	wire.KeyDeleteShareGroupOffsets:               gateDeleteShareGroupOffsets,
-	wire.KeyInitializeShareGroupState:             gateShareState,
-	wire.KeyReadShareGroupState:                   gateShareState,
-	wire.KeyWriteShareGroupState:                  gateShareState,
-	wire.KeyDeleteShareGroupState:                 gateShareState,
-	wire.KeyReadShareGroupStateSummary:            gateShareState,
+
+	// These handlers check CLUSTER_ACTION themselves: their responses have error codes only for partitions.
+	wire.KeyInitializeShareGroupState:  open,
+	wire.KeyReadShareGroupState:        open,
+	wire.KeyWriteShareGroupState:       open,
+	wire.KeyDeleteShareGroupState:      open,
+	wire.KeyReadShareGroupStateSummary: open,
 
 	wire.KeyAddPartitionsToTxn:   gateAddPartitionsToTxn,
 	wire.KeyAddOffsetsToTxn:      gateAddOffsetsToTxn,
@@ -76,13 +78,13 @@ var gates = map[wire.Key]gate{
 	wire.KeyIncrementalAlterConfigs: gateIncrementalAlterConfigs,
 	wire.KeyAlterConfigs:            gateAlterConfigs,
 
-	wire.KeyDescribeAcls:                 cluster(acl.Describe),
-	wire.KeyCreateAcls:                   gateAlterACLs,
-	wire.KeyDeleteAcls:                   gateAlterACLs,
+	wire.KeyDescribeAcls:                 onCluster(acl.Describe),
+	wire.KeyCreateAcls:                   onCluster(acl.Alter), // the right to change ACLs is the right to everything
+	wire.KeyDeleteAcls:                   onCluster(acl.Alter),
 	wire.KeyDescribeUserScramCredentials: gateDescribeScram,
-	wire.KeyAlterUserScramCredentials:    gateAlterScram,
-	wire.KeyDescribeClientQuotas:         cluster(acl.DescribeConfigs),
-	wire.KeyAlterClientQuotas:            gateAlterClientQuotas,
+	wire.KeyAlterUserScramCredentials:    onCluster(acl.Alter),
+	wire.KeyDescribeClientQuotas:         onCluster(acl.DescribeConfigs),
+	wire.KeyAlterClientQuotas:            onCluster(acl.AlterConfigs),
 
 	// Everybody may have tokens of his own; these handlers ask about those of others.
 	wire.KeyCreateDelegationToken:   open,
@@ -94,68 +96,81 @@ var gates = map[wire.Key]gate{
 	wire.KeyGetTelemetrySubscriptions: open,
 	wire.KeyPushTelemetry:             open,
 
-	wire.KeyListConfigResources:         cluster(acl.DescribeConfigs),
-	wire.KeyListPartitionReassignments:  cluster(acl.Describe),
-	wire.KeyDescribeQuorum:              cluster(acl.Describe),
-	wire.KeyDescribeLogDirs:             cluster(acl.Describe),
-	wire.KeyUpdateFeatures:              cluster(acl.Alter),
-	wire.KeyElectLeaders:                cluster(acl.Alter),
-	wire.KeyAlterPartitionReassignments: cluster(acl.Alter),
-	wire.KeyUnregisterBroker:            cluster(acl.Alter),
-	wire.KeyUnregisterController:        cluster(acl.Alter),
-	wire.KeyAddRaftVoter:                cluster(acl.Alter),
-	wire.KeyRemoveRaftVoter:             cluster(acl.Alter),
-	wire.KeyAlterReplicaLogDirs:         cluster(acl.Alter),
+	wire.KeyListConfigResources:         onCluster(acl.DescribeConfigs),
+	wire.KeyListPartitionReassignments:  onCluster(acl.Describe),
+	wire.KeyDescribeQuorum:              onCluster(acl.Describe),
+	wire.KeyDescribeLogDirs:             onCluster(acl.Describe),
+	wire.KeyUpdateFeatures:              onCluster(acl.Alter),
+	wire.KeyElectLeaders:                onCluster(acl.Alter),
+	wire.KeyAlterPartitionReassignments: onCluster(acl.Alter),
+	wire.KeyUnregisterBroker:            onCluster(acl.Alter),
+	wire.KeyUnregisterController:        onCluster(acl.Alter),
+	wire.KeyAddRaftVoter:                onCluster(acl.Alter),
+	wire.KeyRemoveRaftVoter:             onCluster(acl.Alter),
+	wire.KeyAlterReplicaLogDirs:         onCluster(acl.Alter),
 
 	// What nodes ask each other.
-	wire.KeyEnvelope:               cluster(acl.ClusterAction),
-	wire.KeyVote:                   cluster(acl.ClusterAction),
-	wire.KeyBeginQuorumEpoch:       cluster(acl.ClusterAction),
-	wire.KeyEndQuorumEpoch:         cluster(acl.ClusterAction),
-	wire.KeyFetchSnapshot:          cluster(acl.ClusterAction),
-	wire.KeyUpdateRaftVoter:        cluster(acl.ClusterAction),
-	wire.KeyAlterPartition:         cluster(acl.ClusterAction),
-	wire.KeyBrokerRegistration:     cluster(acl.ClusterAction),
-	wire.KeyBrokerHeartbeat:        cluster(acl.ClusterAction),
-	wire.KeyAllocateProducerIds:    cluster(acl.ClusterAction),
-	wire.KeyAssignReplicasToDirs:   cluster(acl.ClusterAction),
-	wire.KeyControllerRegistration: cluster(acl.ClusterAction),
+	wire.KeyEnvelope:               onCluster(acl.ClusterAction),
+	wire.KeyVote:                   onCluster(acl.ClusterAction),
+	wire.KeyBeginQuorumEpoch:       onCluster(acl.ClusterAction),
+	wire.KeyEndQuorumEpoch:         onCluster(acl.ClusterAction),
+	wire.KeyFetchSnapshot:          onCluster(acl.ClusterAction),
+	wire.KeyUpdateRaftVoter:        onCluster(acl.ClusterAction),
+	wire.KeyAlterPartition:         onCluster(acl.ClusterAction),
+	wire.KeyBrokerRegistration:     onCluster(acl.ClusterAction),
+	wire.KeyBrokerHeartbeat:        onCluster(acl.ClusterAction),
+	wire.KeyAllocateProducerIds:    onCluster(acl.ClusterAction),
+	wire.KeyAssignReplicasToDirs:   onCluster(acl.ClusterAction),
+	wire.KeyControllerRegistration: onCluster(acl.ClusterAction),
 }
 
-// admit lets a request through to its handler, as far as the client may do what it asks for.
-func (b *base) admit(r *Request) {
-	if r.guard == nil || r.Key == wire.KeyProduce || r.Key == wire.KeyFetch { // these ask themselves
-		b.role.handle(r)
-		return
-	}
-	g, ok := gates[r.Key]
-	if !ok {
-		r.Close(fmt.Errorf("%s has no gate: nobody may use it while there is an authorizer", r.Key))
-		return
-	}
-	g(b, r, func() { b.role.handle(r) })
+// authzContext is what the checks know of the node.
+type authzContext struct {
+	*nodeMetadata
+	atController bool
 }
 
-func open(_ *base, _ *Request, next func()) { next() }
+// authorizing returns a handler that checks the permissions of a request and passes the allowed part to next.
+// atController is true for controller listeners, where logger levels need another permission.
+func authorizing(meta *nodeMetadata, atController bool, next requestHandler) requestHandler {
+	c := &authzContext{meta, atController}
+	return func(r *Request) {
+		if !r.Restricted() || r.Key == wire.KeyProduce || r.Key == wire.KeyFetch { // these ask themselves
+			next(r)
+			return
+		}
+		g, ok := gates[r.Key]
+		if !ok {
+			r.Close(fmt.Errorf("%s has no gate: nobody may use it while there is an authorizer", r.Key))
+			return
+		}
+		g(c, r, func() { next(r) })
+	}
+}
 
-// cluster is the gate of an API that is about the cluster as a whole.
-func cluster(o acl.Operation) gate {
-	return func(_ *base, r *Request, next func()) {
+// hasGate reports whether the permissions of an API are defined. With an authorizer, no client can use one that has none.
+func hasGate(k wire.Key) bool { return gates[k] != nil }
+
+func open(_ *authzContext, _ *Request, next func()) { next() }
+
+// onCluster is the gate of an API that is about the cluster as a whole.
+func onCluster(o acl.Operation) gate {
+	return func(_ *authzContext, r *Request, next func()) {
 		if r.mayCluster(o) {
 			next()
 			return
 		}
-		refuseAll(r, errcode.ClusterAuthorizationFailed)
+		r.refuseAll(errcode.ClusterAuthorizationFailed)
 	}
 }
 
 // mayTopics returns a function that asks for an operation on topics, once for each name.
-func (r *Request) mayTopics(o acl.Operation) func(name string) bool {
-	return r.once(func(name string) bool { return r.may(o, acl.TopicType, name) })
+func mayTopics(r *Request, o acl.Operation) func(name string) bool {
+	return once(func(name string) bool { return r.may(o, acl.TopicType, name) })
 }
 
 // once returns a function that asks about each name once: requests may name a topic for each of its partitions.
-func (r *Request) once(ask func(name string) bool) func(name string) bool {
+func once(ask func(name string) bool) func(name string) bool {
 	answers := make(map[string]bool)
 	return func(name string) bool {
 		answer, known := answers[name]

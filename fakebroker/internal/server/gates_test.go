@@ -91,7 +91,7 @@ func TestHandlersAskForWhatApacheKafkasDo(t *testing.T) {
 		if c.Listener != "broker" {
 			continue // see TestControllersAskForWhatApacheKafkasDo
 		}
-		if _, ok := handlers[c.Key]; !ok {
+		if !brokerAPIs.has(c.Key) {
 			unserved[c.API] = true
 			continue
 		}
@@ -136,21 +136,21 @@ func newSpied(t *testing.T) *spied {
 	properties["share.coordinator.state.topic.replication.factor"], properties["share.coordinator.state.topic.min.isr"] = "1", "1"
 	properties["group.initial.rebalance.delay.ms"] = "0"
 	properties["authorizer.class.name"], properties["delegation.token.secret.key"] = standardAuthorizer, "secret"
-	s := &spied{admin: startAdminAs(t, "spied", properties), more: make(chan struct{}, 1)}
-	s.guard = s.broker.guard
+	s := &spied{more: make(chan struct{}, 1)}
+	s.admin = startAdminAs(t, "spied", properties, s.spy())
+	s.guard = s.broker.authorizer
 	s.allow(nil)
 	s.furnishSpied()
 	img := s.broker.Image()
 	token := s.makeToken("User:alice")
 	s.ids = strings.NewReplacer(recordedOrders, img.Topic("orders").ID.String(), recordedOther, img.Topic("other").ID.String(),
 		recordedToken, token.TokenId, recordedSecret, base64.StdEncoding.EncodeToString(token.Hmac))
-	s.spy()
 	return s
 }
 
-// spy writes down what the authorizer is asked from now on.
-func (s *spied) spy() {
-	s.guard.audit = &Audit{Asked: func(_ wire.Key, q authorizer.Question, d authorizer.Decision, need authorizer.Need) {
+// spy returns an Audit that records each authorization check.
+func (s *spied) spy() *Audit {
+	return &Audit{Asked: func(_ wire.Key, q authorizer.Question, d authorizer.Decision, need authorizer.Need) {
 		what := fmt.Sprint(q.Operation, " ", q.Type, " ", q.Name)
 		if need == authorizer.AnyTopic {
 			what += "(any)"
@@ -254,7 +254,7 @@ func (s *spied) allow(questions []askedKafka) {
 			rules = append(rules, acl.Deny(acl.Everybody, r, operation)...)
 		}
 	}
-	s.guard.rules.Store(authorizer.New(authorizer.Config{AllowIfNone: len(questions) == 0}, slices.Values(rules)))
+	s.guard.SetRules(authorizer.New(authorizer.Config{AllowIfNone: len(questions) == 0}, slices.Values(rules)))
 }
 
 func (s *spied) replay(c recordedCase) {
@@ -342,7 +342,9 @@ func refusals(path string, v any) (found []string) {
 }
 
 func TestEachHandlerHasAGate(t *testing.T) {
-	for _, k := range slices.Concat(slices.Collect(maps.Keys(handlers)), slices.Collect(maps.Keys(atController))) {
-		require.Contains(t, gates, k, "%s: say in gates.go what it needs", k)
+	for k := range wire.Keys {
+		if brokerAPIs.has(k) || controllerAPIs.has(k) {
+			require.True(t, hasGate(k), "%s: say in package authz which permissions it needs", k)
+		}
 	}
 }

@@ -6,13 +6,13 @@ import (
 )
 
 // failedGroupResponse is the answer to a request about groups that failed as a whole; nil for other APIs.
-func failedGroupResponse(r *Request, code errcode.Code) message.Response {
+func failedGroupResponse(body message.Request, version int16, code errcode.Code) message.Response {
 	c := int16(code)
-	switch req := r.Body.(type) {
+	switch req := body.(type) {
 	case *message.JoinGroupRequest:
 		resp := message.NewJoinGroupResponse()
 		resp.ErrorCode, resp.MemberId, resp.ProtocolName = c, req.MemberId, nil
-		if r.Version < 7 {
+		if version < 7 {
 			resp.ProtocolName = new(string)
 		}
 		return resp
@@ -29,7 +29,7 @@ func failedGroupResponse(r *Request, code errcode.Code) message.Response {
 	case *message.OffsetCommitRequest:
 		return failedOffsetCommit(req, c)
 	case *message.OffsetFetchRequest:
-		return failedOffsetFetch(r, req, c)
+		return failedOffsetFetch(version, req, c)
 	case *message.ConsumerGroupHeartbeatRequest:
 		resp := message.NewConsumerGroupHeartbeatResponse()
 		resp.ErrorCode = c
@@ -63,10 +63,10 @@ func failedGroupResponse(r *Request, code errcode.Code) message.Response {
 		return resp
 	case *message.FindCoordinatorRequest:
 		keys := req.CoordinatorKeys
-		if r.Version < 4 {
+		if version < 4 {
 			keys = []string{req.CoordinatorKey}
 		}
-		return coordinatorsFound(r, keys, func(string) message.Coordinator { return noCoordinator(code, "") })
+		return coordinatorsFound(version, keys, func(string) message.Coordinator { return noCoordinator(code, "") })
 	case *message.DescribeGroupsRequest:
 		resp := message.NewDescribeGroupsResponse()
 		for _, id := range req.Groups {
@@ -101,14 +101,14 @@ func failedOffsetCommit(req *message.OffsetCommitRequest, c int16) *message.Offs
 	return resp
 }
 
-func failedOffsetFetch(r *Request, req *message.OffsetFetchRequest, c int16) *message.OffsetFetchResponse {
+func failedOffsetFetch(version int16, req *message.OffsetFetchRequest, c int16) *message.OffsetFetchResponse {
 	resp := message.NewOffsetFetchResponse()
 	switch {
-	case r.Version >= 8:
+	case version >= 8:
 		for i := range req.Groups {
 			resp.Groups = append(resp.Groups, message.OffsetFetchResponseGroup{GroupId: req.Groups[i].GroupId, ErrorCode: c})
 		}
-	case r.Version >= 2:
+	case version >= 2:
 		resp.ErrorCode = c
 	default:
 		for i := range req.Topics {
@@ -123,9 +123,9 @@ func failedOffsetFetch(r *Request, req *message.OffsetFetchRequest, c int16) *me
 }
 
 // coordinatorsFound puts what find says about each key into the form of the request's version.
-func coordinatorsFound(r *Request, keys []string, find func(key string) message.Coordinator) *message.FindCoordinatorResponse {
+func coordinatorsFound(version int16, keys []string, find func(key string) message.Coordinator) *message.FindCoordinatorResponse {
 	resp := message.NewFindCoordinatorResponse()
-	if r.Version >= 4 {
+	if version >= 4 {
 		resp.Coordinators = make([]message.Coordinator, 0, len(keys))
 		for _, key := range keys {
 			c := find(key)

@@ -17,11 +17,12 @@ type groups struct {
 	environment atomic.Pointer[group.Environment] // of machines that are made from now on
 }
 
-func newGroups(b *Broker) *groups {
+// newGroups starts the group coordinators. They load nothing until Apply elects them.
+func newGroups(o *coordinatorOptions) *groups {
 	g := &groups{coordinators: coordinators{topic: offsetsTopic, partitions: "offsets.topic.num.partitions"}}
-	g.environment.Store(&group.Environment{Image: b.Image(), Config: b.Config()})
-	g.start(b, logrecord.GroupLog, "offsets.load.buffer.size", "offsets.commit.timeout.ms", func(int32, int32) coordinator.Shard {
-		return group.New(group.Options{Environment: *g.environment.Load(), NewUUID: b.opts.NewUUID, Changed: g.changed})
+	g.environment.Store(&group.Environment{Image: o.Metadata.Image(), Config: o.Metadata.Config()})
+	g.start(o, logrecord.GroupLog, "offsets.load.buffer.size", "offsets.commit.timeout.ms", func(int32, int32) coordinator.Shard {
+		return group.New(group.Options{Environment: *g.environment.Load(), NewUUID: o.NewUUID, Changed: g.changed})
 	})
 	return g
 }
@@ -33,7 +34,7 @@ func (g *groups) follow(img *image.Image, delta *image.Delta, changes []image.To
 		configs = configs || r.Type == config.GroupResource || r.Type == config.BrokerResource
 	}
 	if len(changes) > 0 || configs {
-		e := group.Environment{Image: img, Config: g.b.Config(), Changed: changes}
+		e := group.Environment{Image: img, Config: g.opts.Metadata.Config(), Changed: changes}
 		g.environment.Store(&group.Environment{Image: img, Config: e.Config})
 		g.runtime.Tell(e)
 	}
@@ -41,6 +42,6 @@ func (g *groups) follow(img *image.Image, delta *image.Delta, changes []image.To
 }
 
 // askGroupItself asks the coordinator of a group for what no client has asked for.
-func (b *Broker) askGroupItself(id string, body any, done func(response any, code errcode.Code)) {
-	b.groups.runtime.Submit(b.groups.partitionOf(id), coordinator.Request{Body: body}, done)
+func (g *groups) askGroupItself(id string, body any, done func(response any, code errcode.Code)) {
+	g.runtime.Submit(g.partitionOf(id), coordinator.Request{Body: body}, done)
 }

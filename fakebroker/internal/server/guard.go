@@ -36,6 +36,7 @@ type Audit struct {
 	Lenient bool
 }
 
+// newGuard returns the authorizer that authorizer.class.name asks for, or nil if that is empty. audit may be nil.
 func newGuard(c *config.Layers, audit *Audit, log *slog.Logger) (*guard, error) {
 	switch class := c.String("authorizer.class.name"); class {
 	case "":
@@ -53,9 +54,12 @@ func newGuard(c *config.Layers, audit *Audit, log *slog.Logger) (*guard, error) 
 // follow takes over the ACLs of an image.
 func (g *guard) follow(img *image.Image) {
 	if g != nil {
-		g.rules.Store(authorizer.New(g.config, img.ACLs()))
+		g.SetRules(authorizer.New(g.config, img.ACLs()))
 	}
 }
+
+// SetRules replaces all ACLs, the super users included.
+func (g *guard) SetRules(rules *authorizer.Authorizer) { g.rules.Store(rules) }
 
 // may asks whether the client may do what it wants. A no is an error to the client, and has a line in the broker's log.
 func (r *Request) may(o acl.Operation, t acl.ResourceType, name string) bool {
@@ -72,6 +76,8 @@ func (r *Request) shows(o acl.Operation, t acl.ResourceType, name string) bool {
 	return r.guard == nil || r.ask(o, t, name, authorizer.Shown)
 }
 
+// ask checks one permission. need says what depends on the result, which decides whether a denial is logged. The
+// request must be Restricted.
 func (r *Request) ask(o acl.Operation, t acl.ResourceType, name string, need authorizer.Need) bool {
 	g := r.guard
 	rules := g.rules.Load()
@@ -130,12 +136,18 @@ func (g *guard) settle(k wire.Key, q authorizer.Question, d authorizer.Decision,
 	return need != authorizer.Instead && g.audit != nil && g.audit.Lenient
 }
 
+// mayCluster is May for the cluster.
 func (r *Request) mayCluster(o acl.Operation) bool { return r.may(o, acl.ClusterType, acl.ClusterName) }
 
+// mayGroup is May for a group.
 func (r *Request) mayGroup(o acl.Operation, id string) bool {
 	return r.may(o, acl.GroupType, id)
 }
 
+// mayTransact is May for a transactional id.
 func (r *Request) mayTransact(o acl.Operation, id string) bool {
 	return r.may(o, acl.TransactionalIDType, id)
 }
+
+// Restricted reports whether an authorizer limits what the client may do.
+func (r *Request) Restricted() bool { return r.guard != nil }

@@ -47,7 +47,7 @@ func BenchmarkAuthorizer(b *testing.B) {
 	for _, a := range sides {
 		a.create("orders", 1)
 	}
-	sides[1].broker.guard.rules.Store(authorizer.New(authorizer.Config{}, slices.Values(rules)))
+	sides[1].broker.authorizer.SetRules(authorizer.New(authorizer.Config{}, slices.Values(rules)))
 	var spent [2]time.Duration
 	const round = 200
 	for n := 0; b.Loop(); n++ {

@@ -2,6 +2,6 @@ package server
 
 import "github.com/ottla-kafka/ottla/wire/message"
 
-func handleHeartbeat(b *Broker, r *Request) {
+func handleHeartbeat(b *brokerAPI, r *Request) {
 	handleByGroup(b, r, r.Body.(*message.HeartbeatRequest).GroupId)
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
-	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // An imitation shows a profile to the clients of one broker. The sessions of clients point to it. Other nodes see the broker as
@@ -25,21 +24,21 @@ type imitation struct {
 }
 
 // newImitation returns nil for a nil profile.
-func newImitation(p *profile.Profile) *imitation {
+func newImitation(p *profile.Profile, served *apis) *imitation {
 	if p == nil {
 		return nil
 	}
 	if p.Versions == nil {
-		return &imitation{Profile: p, apis: brokerAPIs}
+		return &imitation{Profile: p, apis: *served}
 	}
 	var keys []wire.Key
-	for _, a := range brokerAPIs.advertised {
+	for _, a := range served.advertised {
 		keys = append(keys, wire.Key(a.ApiKey))
 	}
 	return &imitation{Profile: p, apis: newAPIs(keys, func(k wire.Key) (low, high int16, ok bool) {
 		low, high, _ = wire.BrokerVersions(k)
-		most, served := p.Versions[k]
-		return low, min(high, most), served && most >= low
+		most, known := p.Versions[k]
+		return low, min(high, most), known && most >= low
 	})}
 }
 
@@ -119,12 +118,6 @@ func (m *imitation) amendFeatures(resp *message.ApiVersionsResponse) {
 	}
 }
 
-// refusesCodec reports whether the profile refuses the codec of a valid batch.
-func (m *imitation) refusesCodec(batch []byte) bool {
-	h, err := record.ParseHeader(batch)
-	return err == nil && m.Codecs != nil && !slices.Contains(m.Codecs, h.Codec())
-}
-
 // admitsLogin counts the first login of a connection, and reports whether it is within the rate.
 func (m *imitation) admitsLogin(now time.Time) bool {
 	m.mu.Lock()
@@ -134,4 +127,12 @@ func (m *imitation) admitsLogin(now time.Time) bool {
 	}
 	m.logins++
 	return m.LoginsPerSecond == 0 || m.logins <= m.LoginsPerSecond
+}
+
+// Profile returns the profile that the client sees, or nil.
+func (r *Request) Profile() *profile.Profile {
+	if r.imitation == nil {
+		return nil
+	}
+	return r.imitation.Profile
 }

@@ -23,14 +23,14 @@ const (
 
 // handleIncrementalAlterConfigs checks what only the broker itself can know (its own configs, loggers), hands the rest to
 // the controller, and puts the answers together in the order of the request.
-func handleIncrementalAlterConfigs(b *Broker, r *Request) {
+func handleIncrementalAlterConfigs(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	b.incrementalAlterConfigs(r, alterer{repeated: repeatedAtBroker, check: func(res config.Resource, i int) *refusal {
 		return b.checkIncremental(res, req.Resources[i].Configs, req.ValidateOnly)
 	}})
 }
 
-func (b *base) incrementalAlterConfigs(r *Request, a alterer) {
+func (b *apiNode) incrementalAlterConfigs(r *Request, a alterer) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	named := make([]config.Resource, len(req.Resources))
 	for i := range req.Resources {
@@ -53,7 +53,7 @@ func (b *base) incrementalAlterConfigs(r *Request, a alterer) {
 }
 
 // checkIncremental is what happens to a resource before the controller sees it.
-func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *refusal {
+func (b *brokerAPI) checkIncremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *refusal {
 	seen := make(map[string]bool, len(ops))
 	var null []string
 	for _, op := range ops {
@@ -73,7 +73,7 @@ func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAl
 		if refused := b.isThisNode(r.Name); refused != nil {
 			return refused
 		}
-		return alterLoggers(loggers.Of(b.log), ops, validateOnly)
+		return alterLoggers(loggers.Of(b.Logger), ops, validateOnly)
 	case config.BrokerResource:
 		if r.Name != "" {
 			if refused := b.isThisNode(r.Name); refused != nil {
@@ -94,19 +94,19 @@ func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAl
 	return refusef(errcode.InvalidRequest, "Unknown resource type %d", int8(r.Type))
 }
 
-func (b *base) isThisNode(name string) *refusal {
+func (b *apiNode) isThisNode(name string) *refusal {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {
 	case err != nil:
 		return refusef(errcode.InvalidRequest, "Node id must be an integer, but it is: %s", name)
-	case int32(id) != b.nodeID:
-		return refusef(errcode.InvalidRequest, "Unexpected broker id, expected %d, but received %s", b.nodeID, name)
+	case int32(id) != b.NodeID:
+		return refusef(errcode.InvalidRequest, "Unexpected broker id, expected %d, but received %s", b.NodeID, name)
 	}
 	return nil
 }
 
 // brokerPropsAfter are the dynamic configs that the resource would have after the operations.
-func (b *Broker) brokerPropsAfter(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig) (map[string]string, *refusal) {
+func (b *brokerAPI) brokerPropsAfter(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig) (map[string]string, *refusal) {
 	props := maps.Clone(b.Image().Configs(r))
 	if props == nil {
 		props = make(map[string]string)
@@ -145,7 +145,7 @@ func editedList(old, value string, add bool) string {
 	return strings.Join(parts, ",")
 }
 
-func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *refusal {
+func (b *brokerAPI) checkBrokerProps(r config.Resource, props map[string]string) *refusal {
 	if err := b.Config().CheckBroker(props, r.Name != ""); err != nil {
 		return &refusal{errcode.InvalidRequest, fmt.Sprint(err)}
 	}
@@ -153,18 +153,21 @@ func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *r
 		return nil
 	}
 	if protocols, set := props["listener.security.protocol.map"]; set {
-		for i := range b.opts.Listeners {
-			if l := &b.opts.Listeners[i]; !slices.Contains(config.SplitList(protocols), l.Name+":"+l.Protocol().String()) {
+		for i := range b.Listeners {
+			if l := &b.Listeners[i]; !slices.Contains(config.SplitList(protocols), l.Name+":"+l.Protocol().String()) {
 				return refusef(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Security protocol cannot be updated for existing listener ListenerName(%s) for configuration Invalid dynamic configuration", l.Name)
 			}
 		}
 	}
-	return b.checkKeys(props)
+	if err := b.Requests.checkKeys(props); err != nil {
+		return refusef(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of SSLFactory failed: %s for configuration Invalid dynamic configuration", err)
+	}
+	return nil
 }
 
 // checkCordoned refuses names of log dirs that this broker has not.
-func (b *Broker) checkCordoned(list string) *refusal {
-	unknown := slices.DeleteFunc(config.SplitList(list), func(path string) bool { return path == "*" || slices.Contains(b.opts.Dirs, path) })
+func (b *brokerAPI) checkCordoned(list string) *refusal {
+	unknown := slices.DeleteFunc(config.SplitList(list), func(path string) bool { return path == "*" || slices.Contains(b.LogDirs, path) })
 	if len(unknown) == 0 {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 
 // handleInitProducerId gives a producer its id and epoch: an idempotent one a new id out of this broker's block, one with
 // a transactional id what the id's coordinator says, which ends what an older producer of that id has left open.
-func handleInitProducerId(b *Broker, r *Request) {
+func handleInitProducerId(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.InitProducerIdRequest)
 	respond := func(p transaction.Producer, code errcode.Code) {
 		if r.Version < 4 {
@@ -24,7 +24,7 @@ func handleInitProducerId(b *Broker, r *Request) {
 		respond(transaction.NoProducer, errcode.InvalidRequest)
 		return
 	case req.TransactionalId == nil:
-		b.producers.next(b, func(id int64, code errcode.Code) {
+		b.ProducerIDs.next(func(id int64, code errcode.Code) {
 			if code != errcode.None {
 				respond(transaction.NoProducer, code)
 				return
@@ -39,7 +39,7 @@ func handleInitProducerId(b *Broker, r *Request) {
 		respond(transaction.NoProducer, code)
 		return
 	}
-	b.askTransactions(body.ID, body, func(answer any, code errcode.Code) {
+	b.Transactions.askTransactions(body.ID, body, func(answer any, code errcode.Code) {
 		p, ok := answer.(transaction.Producer)
 		if !ok {
 			p = transaction.NoProducer

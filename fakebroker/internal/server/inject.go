@@ -12,16 +12,16 @@ import (
 )
 
 // inject lets a fault rule have its way with a request; false means that no rule wants it.
-func (b *base) inject(r *Request) bool {
-	r.outcome = b.faults.Match(b.pointOf(r))
-	if b.late.waiting.Load() > 0 {
-		r.late = &b.late
+func (srv *requestServer) inject(r *Request) bool {
+	r.outcome = srv.opts.Faults.Match(srv.pointOf(r))
+	if srv.late.waiting.Load() > 0 {
+		r.late = &srv.late
 	}
 	if r.outcome.IsZero() {
 		return false
 	}
 	x, arrived := r.x, r.outcome.Arrived
-	next := func() { x.Resume(func() { b.strike(r) }) }
+	next := func() { x.Resume(func() { srv.strike(r) }) }
 	if arrived != nil {
 		strike := next
 		next = func() { go func() { arrived(); strike() }() } // ends with the hook, which may well stop this broker
@@ -32,41 +32,41 @@ func (b *base) inject(r *Request) bool {
 	case arrived != nil:
 		next()
 	default:
-		b.strike(r)
+		srv.strike(r)
 	}
 	return true
 }
 
 // pointOf is a request as fault rules see it. Its names belong to it alone, so that a hook may ask for them while the
 // connection, or the broker, ends.
-func (b *base) pointOf(r *Request) fault.Point {
-	p := fault.Point{Key: r.Key, Broker: b.nodeID}
+func (srv *requestServer) pointOf(r *Request) fault.Point {
+	p := fault.Point{Key: r.Key, Broker: srv.meta.NodeID}
 	if r.ClientID != nil {
 		p.ClientID = *r.ClientID
 	}
-	names := sync.OnceValue(func() requestNames { return b.namesOf(r.Body) })
+	names := sync.OnceValue(func() requestNames { return namesOf(srv.meta.Image(), r.Body) })
 	p.Topics = func() []string { return names().topics }
 	p.Groups = func() []string { return names().groups }
 	p.TransactionalIDs = func() []string { return names().transactionalIDs }
 	return p
 }
 
-func (b *base) strike(r *Request) {
+func (srv *requestServer) strike(r *Request) {
 	o := &r.outcome
 	switch {
 	case o.Late:
-		b.late.detach(b, r)
+		srv.late.detach(srv, r)
 		r.Close(fmt.Errorf("fault rule for %s: connection dropped, the request comes later", r.Key))
 	case o.Hang:
-		b.neverAnswer(r, fmt.Errorf("fault rule for %s: hang", r.Key))
+		srv.neverAnswer(r, fmt.Errorf("fault rule for %s: hang", r.Key))
 	case o.Drop:
 		r.Close(fmt.Errorf("fault rule for %s: connection dropped", r.Key))
 	case o.Code == errcode.None:
-		b.admit(r) // late, or to lose its answer
+		srv.handler(r) // late, or to lose its answer
 	case answersByTopic(r.Body), (r.Key == wire.KeyShareFetch || r.Key == wire.KeyShareAcknowledge) && !aboutShareSession(o.Code):
-		b.admit(r) // the handler asks the outcome topic by topic
+		srv.handler(r) // the handler asks the outcome topic by topic
 	default:
-		if resp := failedResponse(r, o.Code); resp != nil {
+		if resp := failedResponse(r.Body, r.Version, o.Code); resp != nil {
 			r.Respond(resp)
 			return
 		}
@@ -89,3 +89,9 @@ func aboutShareSession(code errcode.Code) bool {
 	return code == errcode.ShareSessionNotFound || code == errcode.InvalidShareSessionEpoch || code == errcode.ShareSessionLimitReached ||
 		code == errcode.GroupAuthorizationFailed
 }
+
+// Faulted reports whether a fault rule injects an error code into this request, for all topics or for some.
+func (r *Request) Faulted() bool { return r.outcome.Code != errcode.None }
+
+// InjectedError returns the error code that a fault rule injects for a topic, or errcode.None.
+func (r *Request) InjectedError(topic string) errcode.Code { return r.outcome.For(topic) }

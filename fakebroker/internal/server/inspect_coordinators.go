@@ -87,7 +87,7 @@ func (b *Broker) Transaction(ctx context.Context, id string) (*transaction.View,
 	if !b.transactions.exist() {
 		return &transaction.View{ID: id, State: transaction.Dead, ProducerID: -1, ProducerEpoch: -1}, nil
 	}
-	v, err := b.commandTransaction(ctx, id, transaction.Inspect{ID: id})
+	v, err := b.transactions.commandTransaction(ctx, id, transaction.Inspect{ID: id})
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) 
 
 // TimeOutTransaction aborts the open transaction of an id as if its timeout had passed.
 func (b *Broker) TimeOutTransaction(ctx context.Context, id string) error {
-	_, err := b.commandTransaction(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer, NewProducerID: -1})
+	_, err := b.transactions.commandTransaction(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer, NewProducerID: -1})
 	return err
 }
 
@@ -156,3 +156,14 @@ func (b *Broker) AwaitShare(ctx context.Context, key share.Key, check func(*shar
 	}, check)
 	return err
 }
+
+// LookAtShare calls look with a share partition that this broker leads. It reports false if no member reads it here.
+func (b *Broker) LookAtShare(key share.Key, look func(*sharepartition.Partition)) bool {
+	return b.shareFetch.LookAtShare(key, look)
+}
+
+// ExpireLocks ends the acquisition locks that this broker has granted to a share group.
+func (b *Broker) ExpireLocks(id string) { b.shareFetch.ExpireLocks(id) }
+
+// LostLetters returns why dead letters of a share group were not written.
+func (b *Broker) LostLetters(id string) []error { return b.shareFetch.LostLetters(id) }

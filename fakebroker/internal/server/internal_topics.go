@@ -1,38 +1,13 @@
 package server
 
 import (
-	"time"
+	"log/slog"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
-
-// shapeInternal gives a topic that the broker itself needs the partitions, replicas and configs that its own settings
-// say; other topics get the defaults.
-func (b *Broker) shapeInternal(t *message.CreatableTopic) {
-	c := b.Config()
-	shape := func(prefix string, configs ...message.CreatableTopicConfig) {
-		t.NumPartitions = int32(c.Int(prefix + "num.partitions"))
-		t.ReplicationFactor = int16(c.Int(prefix + "replication.factor"))
-		segment := c.Value(prefix + "segment.bytes").Format(config.Int)
-		t.Configs = append(configs, setting("segment.bytes", *segment))
-	}
-	switch t.Name {
-	case "__consumer_offsets":
-		shape("offsets.topic.", setting("cleanup.policy", "compact"), setting("compression.type", "producer"))
-	case "__transaction_state":
-		shape("transaction.state.log.", setting("cleanup.policy", "compact"), setting("compression.type", "uncompressed"),
-			setting("min.insync.replicas", *c.Value("transaction.state.log.min.isr").Format(config.Int)), setting("unclean.leader.election.enable", "false"))
-	case "__share_group_state":
-		shape("share.coordinator.state.topic.", setting("cleanup.policy", "delete"), setting("retention.ms", "-1"), setting("compression.type", "producer"),
-			setting("min.insync.replicas", *c.Value("share.coordinator.state.topic.min.isr").Format(config.Short)))
-	}
-}
-
-func setting(name, value string) message.CreatableTopicConfig {
-	return message.CreatableTopicConfig{Name: name, Value: &value}
-}
 
 // offsetsTopic is where the group coordinators keep their state.
 const offsetsTopic = "__consumer_offsets"
@@ -49,9 +24,6 @@ const (
 	transactionsTopic = "__transaction_state"
 	// transactionFeature is the feature whose level says which protocol of transactions holds.
 	transactionFeature = "transaction.version"
-	// endPatience is how long a request waits for the transaction before it to be ended: what clients would wait before they
-	// ask again.
-	endPatience = 20 * time.Millisecond
 )
 
 // The kinds of coordinator keys.
@@ -74,29 +46,62 @@ func coordinatorTopic(kind int8) string {
 	return ""
 }
 
+// topicCreator creates topics on demand: internal topics, and others under auto.create.topics.enable.
+type topicCreator struct {
+	Metadata   *nodeMetadata
+	Controller *channel.Controller
+	Logger     *slog.Logger
+}
+
 // createMissing asks the controller for topics with the broker's defaults and goes on when it has answered, whatever it
 // was: the client asks again and sees.
-func (b *Broker) createMissing(names []string, then func()) {
+func (tc *topicCreator) createMissing(names []string, then func()) {
 	req := message.NewCreateTopicsRequest()
 	for _, name := range names {
 		t := message.CreatableTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}
-		b.shapeInternal(&t)
+		tc.shapeInternal(&t)
 		req.Topics = append(req.Topics, t)
 	}
 	if len(req.Topics) == 0 {
 		then()
 		return
 	}
-	b.controller.Submit(req, func(resp message.Response, err error) {
+	tc.Controller.Submit(req, func(resp message.Response, err error) {
 		if err != nil {
-			b.log.Warn("topics were not created on demand", "topics", names, "err", err)
+			tc.Logger.Warn("topics were not created on demand", "topics", names, "err", err)
 		} else {
 			for _, t := range resp.(*message.CreateTopicsResponse).Topics {
 				if t.ErrorCode != 0 && errcode.Code(t.ErrorCode) != errcode.TopicAlreadyExists {
-					b.log.Warn("topic was not created on demand", "topic", t.Name, "code", errcode.Code(t.ErrorCode).Name())
+					tc.Logger.Warn("topic was not created on demand", "topic", t.Name, "code", errcode.Code(t.ErrorCode).Name())
 				}
 			}
 		}
 		then()
 	})
+}
+
+// shapeInternal gives a topic that the broker itself needs the partitions, replicas and configs that its own settings
+// say; other topics get the defaults.
+func (tc *topicCreator) shapeInternal(t *message.CreatableTopic) {
+	c := tc.Metadata.Config()
+	shape := func(prefix string, configs ...message.CreatableTopicConfig) {
+		t.NumPartitions = int32(c.Int(prefix + "num.partitions"))
+		t.ReplicationFactor = int16(c.Int(prefix + "replication.factor"))
+		segment := c.Value(prefix + "segment.bytes").Format(config.Int)
+		t.Configs = append(configs, setting("segment.bytes", *segment))
+	}
+	switch t.Name {
+	case "__consumer_offsets":
+		shape("offsets.topic.", setting("cleanup.policy", "compact"), setting("compression.type", "producer"))
+	case "__transaction_state":
+		shape("transaction.state.log.", setting("cleanup.policy", "compact"), setting("compression.type", "uncompressed"),
+			setting("min.insync.replicas", *c.Value("transaction.state.log.min.isr").Format(config.Int)), setting("unclean.leader.election.enable", "false"))
+	case "__share_group_state":
+		shape("share.coordinator.state.topic.", setting("cleanup.policy", "delete"), setting("retention.ms", "-1"), setting("compression.type", "producer"),
+			setting("min.insync.replicas", *c.Value("share.coordinator.state.topic.min.isr").Format(config.Short)))
+	}
+}
+
+func setting(name, value string) message.CreatableTopicConfig {
+	return message.CreatableTopicConfig{Name: name, Value: &value}
 }

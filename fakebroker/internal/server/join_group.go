@@ -9,15 +9,15 @@ import (
 )
 
 // handleJoinGroup answers when the group's join phase ends. Up to version 6 there is no null protocol.
-func handleJoinGroup(b *Broker, r *Request) {
+func handleJoinGroup(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.JoinGroupRequest)
 	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		resp, ok := response.(*message.JoinGroupResponse)
 		if !ok {
-			resp = failedGroupResponse(r, code).(*message.JoinGroupResponse)
+			resp = failedGroupResponse(r.Body, r.Version, code).(*message.JoinGroupResponse)
 		}
 		if tooLong(resp) {
-			resp = failedGroupResponse(r, errcode.UnknownServerError).(*message.JoinGroupResponse)
+			resp = failedGroupResponse(r.Body, r.Version, errcode.UnknownServerError).(*message.JoinGroupResponse)
 		}
 		if r.Version < 7 && resp.ProtocolName == nil {
 			resp.ProtocolName = new(string)

@@ -26,8 +26,8 @@ type lateRequest struct {
 
 // detach makes r independent of its connection, which the caller closes then, and has it handled when its rule says. The
 // goroutine that waits for that ends when the broker does.
-func (l *lateRequests) detach(b *base, r *Request) {
-	late, ok := b.copyOf(r)
+func (l *lateRequests) detach(srv *requestServer, r *Request) {
+	late, ok := srv.copyOf(r)
 	if !ok {
 		return // it was readable once; nothing is lost but a fault
 	}
@@ -40,26 +40,26 @@ func (l *lateRequests) detach(b *base, r *Request) {
 		timer = time.NewTimer(r.outcome.LateBy)
 		when = timer.C
 	}
-	b.background.Add(1)
+	srv.tasks.Add(1)
 	go func() {
-		defer b.background.Done()
+		defer srv.tasks.Done()
 		if timer != nil {
 			defer timer.Stop()
 		}
 		select {
-		case <-b.stop:
+		case <-srv.tasks.Stopping():
 			return
 		case <-due:
 		case <-when:
 		}
 		late.Received = time.Now()
-		b.log.Info("a fault rule's request arrives late", "api", late.Key, "peer", late.RemoteAddr)
-		b.admit(late)
+		srv.log.Info("a fault rule's request arrives late", "api", late.Key, "peer", late.RemoteAddr)
+		srv.handler(late)
 	}()
 }
 
 // copyOf returns a request of its own with what r has, whose answer goes nowhere.
-func (b *base) copyOf(r *Request) (*Request, bool) {
+func (srv *requestServer) copyOf(r *Request) (*Request, bool) {
 	frame := slices.Clone(r.x.Frame)
 	rd := wire.NewReader(frame)
 	if _, err := wire.ReadRequestHeader(rd); err != nil {

@@ -11,11 +11,11 @@ type endpoint struct {
 
 // currentLeader looks in the image who leads a partition; node is nil when that broker cannot be reached through the
 // listener of the request.
-func (b *Broker) currentLeader(r *Request, t *topic, index int32) (leader, epoch int32, node *endpoint) {
+func (m *replicaManager) currentLeader(listener string, t *topic, index int32) (leader, epoch int32, node *endpoint) {
 	if t == nil {
 		return image.NoLeader, -1, nil
 	}
-	img := b.Image()
+	img := m.meta.Image()
 	p := img.TopicByID(t.id).Partition(index)
 	if p == nil {
 		return image.NoLeader, -1, nil
@@ -25,8 +25,8 @@ func (b *Broker) currentLeader(r *Request, t *topic, index int32) (leader, epoch
 	}
 	broker := img.Broker(p.Leader)
 	for i := range broker.Endpoints {
-		if e := &broker.Endpoints[i]; e.Listener == r.Listener {
-			return p.Leader, p.LeaderEpoch, &endpoint{host: r.told(e.Host), port: int32(e.Port), rack: broker.Rack}
+		if e := &broker.Endpoints[i]; e.Listener == listener {
+			return p.Leader, p.LeaderEpoch, &endpoint{host: e.Host, port: int32(e.Port), rack: broker.Rack}
 		}
 	}
 	return p.Leader, p.LeaderEpoch, nil

@@ -2,6 +2,6 @@ package server
 
 import "github.com/ottla-kafka/ottla/wire/message"
 
-func handleLeaveGroup(b *Broker, r *Request) {
+func handleLeaveGroup(b *brokerAPI, r *Request) {
 	handleByGroup(b, r, r.Body.(*message.LeaveGroupRequest).GroupId)
 }

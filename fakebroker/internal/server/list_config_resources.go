@@ -12,7 +12,7 @@ import (
 
 // handleListConfigResources lists what has, or could have, configs: every topic and broker, and the groups and client
 // metrics subscriptions that were given some. Version 0 knows subscriptions only.
-func handleListConfigResources(b *Broker, r *Request) {
+func handleListConfigResources(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.ListConfigResourcesRequest)
 	resp := message.NewListConfigResourcesResponse()
 	known := []int8{int8(config.ClientMetricsResource)}

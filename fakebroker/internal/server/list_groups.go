@@ -11,9 +11,9 @@ import (
 
 // handleListGroups lists the groups that this broker coordinates. While one of its partitions is loading the list would
 // not be whole, and the client has to come back.
-func handleListGroups(b *Broker, r *Request) {
+func handleListGroups(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.ListGroupsRequest)
-	b.groups.runtime.SubmitAll(coordinator.Request{Body: req, Version: r.Version}, func(answers map[int32]coordinator.Reply) {
+	b.Groups.runtime.SubmitAll(coordinator.Request{Body: req, Version: r.Version}, func(answers map[int32]coordinator.Reply) {
 		resp := message.NewListGroupsResponse()
 		for _, partition := range slices.Sorted(maps.Keys(answers)) {
 			a := answers[partition]
@@ -21,7 +21,7 @@ func handleListGroups(b *Broker, r *Request) {
 				continue
 			}
 			if a.Code != errcode.None {
-				r.Respond(failedGroupResponse(r, a.Code))
+				r.Respond(failedGroupResponse(r.Body, r.Version, a.Code))
 				return
 			}
 			resp.Groups = append(resp.Groups, a.Response.(*message.ListGroupsResponse).Groups...)

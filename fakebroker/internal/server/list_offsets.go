@@ -11,7 +11,7 @@ var timestampSince = map[int64]int16{
 	earliestPendingUpload: 11,
 }
 
-func handleListOffsets(b *Broker, r *Request) {
+func handleListOffsets(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.ListOffsetsRequest)
 	resp := message.NewListOffsetsResponse()
 	req.Topics = mergeTopics(req.Topics, func(t *message.ListOffsetsTopic) string { return t.Name },
@@ -24,7 +24,7 @@ func handleListOffsets(b *Broker, r *Request) {
 		rt, out := &req.Topics[i], &resp.Topics[i]
 		out.Name = rt.Name
 		out.Partitions = make([]message.ListOffsetsPartitionResponse, 0, len(rt.Partitions))
-		t := b.table.named(rt.Name)
+		t := b.Replicas.Topic(rt.Name)
 		for j := range rt.Partitions {
 			rp := &rt.Partitions[j]
 			op := message.ListOffsetsPartitionResponse{}
@@ -32,7 +32,7 @@ func handleListOffsets(b *Broker, r *Request) {
 			op.PartitionIndex = rp.PartitionIndex
 			code := errcode.InvalidRequest
 			var found storage.TimestampOffset
-			switch k := (partKey{name: rt.Name, index: rp.PartitionIndex}); asked[k] {
+			switch k := (topicPartition{name: rt.Name, index: rp.PartitionIndex}); asked[k] {
 			case 1:
 				found, code = b.listOffset(r, req, t, rp)
 			case 0:
@@ -53,27 +53,27 @@ func handleListOffsets(b *Broker, r *Request) {
 }
 
 // timesAsked counts how often each partition is asked for: what comes twice gets one answer, INVALID_REQUEST.
-func timesAsked(req *message.ListOffsetsRequest) map[partKey]int {
-	asked := make(map[partKey]int)
+func timesAsked(req *message.ListOffsetsRequest) map[topicPartition]int {
+	asked := make(map[topicPartition]int)
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			asked[partKey{name: req.Topics[i].Name, index: req.Topics[i].Partitions[j].PartitionIndex}]++
+			asked[topicPartition{name: req.Topics[i].Name, index: req.Topics[i].Partitions[j].PartitionIndex}]++
 		}
 	}
 	return asked
 }
 
-func (b *Broker) listOffset(r *Request, req *message.ListOffsetsRequest, t *topic, rp *message.ListOffsetsPartition) (storage.TimestampOffset, errcode.Code) {
+func (b *brokerAPI) listOffset(r *Request, req *message.ListOffsetsRequest, t *topic, rp *message.ListOffsetsPartition) (storage.TimestampOffset, errcode.Code) {
 	if t.partition(rp.PartitionIndex) == nil {
 		return storage.TimestampOffset{}, errcode.UnknownTopicOrPartition
 	}
-	if code := r.outcome.For(t.name); code != errcode.None {
+	if code := r.InjectedError(t.name); code != errcode.None {
 		return storage.TimestampOffset{}, code
 	}
 	if since, ok := timestampSince[rp.Timestamp]; rp.Timestamp < 0 && (!ok || r.Version < since) {
 		return storage.TimestampOffset{}, errcode.UnsupportedVersion
 	}
-	p, code := b.leads(t, rp.PartitionIndex, rp.CurrentLeaderEpoch)
+	p, code := b.Replicas.leads(t, rp.PartitionIndex, rp.CurrentLeaderEpoch)
 	if code != errcode.None {
 		return storage.TimestampOffset{}, code
 	}
@@ -91,4 +91,9 @@ func (b *Broker) listOffset(r *Request, req *message.ListOffsetsRequest, t *topi
 		}
 	}
 	return found, code
+}
+
+type topicPartition struct {
+	name  string
+	index int32
 }

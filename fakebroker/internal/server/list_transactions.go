@@ -12,13 +12,13 @@ import (
 
 // handleListTransactions lists the transactional ids that this broker coordinates (KIP-664, KIP-994, KIP-1152). While one
 // of its partitions is loading the list would not be whole, and the client has to come back.
-func handleListTransactions(b *Broker, r *Request) {
+func handleListTransactions(b *brokerAPI, r *Request) {
 	filter, unknown, code := transaction.NewFilter(r.Body.(*message.ListTransactionsRequest))
 	if code != errcode.None {
 		r.Respond(&message.ListTransactionsResponse{ErrorCode: int16(code)})
 		return
 	}
-	b.transactions.runtime.SubmitAll(coordinator.Request{Body: filter}, func(answers map[int32]coordinator.Reply) {
+	b.Transactions.runtime.SubmitAll(coordinator.Request{Body: filter}, func(answers map[int32]coordinator.Reply) {
 		resp := message.NewListTransactionsResponse()
 		resp.UnknownStateFilters = unknown
 		for _, partition := range slices.Sorted(maps.Keys(answers)) {

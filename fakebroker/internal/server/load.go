@@ -24,11 +24,12 @@ type Load struct {
 
 // Load returns how busy the broker is.
 func (b *Broker) Load() Load {
-	l := Load{ID: b.nodeID, Uptime: time.Since(b.metrics.since), RequestQueue: b.front.Queued(), MetadataRecords: b.driver.Read() - b.firstRead}
-	idle := func(busy int64, threads string) float64 {
+	uptime, handling, sending := b.Metrics().Busy()
+	l := Load{ID: b.opts.NodeID, Uptime: uptime, RequestQueue: b.front.Queued(), MetadataRecords: b.driver.Read() - b.firstRead}
+	idle := func(busy time.Duration, threads string) float64 {
 		return max(0, 1-float64(busy)/float64(max(1, l.Uptime))/float64(b.Config().Int(threads)))
 	}
-	l.HandlerIdle, l.NetworkIdle = idle(b.metrics.handling.Load(), "num.io.threads"), idle(b.metrics.sending.Load(), "num.network.threads")
+	l.HandlerIdle, l.NetworkIdle = idle(handling, "num.io.threads"), idle(sending, "num.network.threads")
 	l.ControllerQueue, l.Commits, l.CommitTime = b.driver.Load()
 	return l
 }
@@ -42,7 +43,7 @@ type Voter struct {
 
 // Voters returns the controllers if this node is the active one, and says so within a second: its disk may hang.
 func (b *Broker) Voters(ctx context.Context) (all []Voter) {
-	if b.driver.Quorum().Leader().LeaderID != b.nodeID {
+	if b.driver.Quorum().Leader().LeaderID != b.opts.NodeID {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -72,7 +73,7 @@ func (b *Broker) Voters(ctx context.Context) (all []Voter) {
 
 func (b *Broker) reportLoad(ctx context.Context, p *prometheus.Page) {
 	const raft = "kafka_server_raft_metrics_"
-	l, own := b.Load(), []string{"broker", b.nodeName()}
+	l, own := b.Load(), []string{"broker", b.meta.nodeName()}
 	p.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent", "Share of the time since the start that handlers were idle.", l.HandlerIdle, own...)
 	p.Gauge("kafka_network_socketserver_networkprocessoravgidlepercent", "Share of the time since the start that no answers were written.", l.NetworkIdle, own...)
 	p.Gauge("kafka_network_requestchannel_requestqueuesize", "Requests that wait for a handler.", float64(l.RequestQueue), own...)

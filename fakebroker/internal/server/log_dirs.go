@@ -23,17 +23,17 @@ import (
 // cannot go on: it halts, as Apache Kafka does.
 
 // logDirFailed is called once for each log dir that fails, by whoever met the error. It must not wait.
-func (b *Broker) logDirFailed(dir string, err error) {
-	if b.storage == nil { // during the start: what has failed by then does not register
+func (m *replicaManager) logDirFailed(dir string, err error) {
+	if m.storage == nil { // during the start: what has failed by then does not register
 		return
 	}
-	dirs := b.storage.Dirs()
-	if dir == cmp.Or(b.Config().String("metadata.log.dir"), dirs[0].Path) || !slices.ContainsFunc(dirs, func(d storage.DirState) bool { return d.Err == nil }) {
-		b.halt(fmt.Errorf("log dir %s has failed: %w", dir, err))
+	dirs := m.storage.Dirs()
+	if dir == cmp.Or(m.meta.Config().String("metadata.log.dir"), dirs[0].Path) || !slices.ContainsFunc(dirs, func(d storage.DirState) bool { return d.Err == nil }) {
+		m.halt(fmt.Errorf("log dir %s has failed: %w", dir, err))
 		return
 	}
-	for _, name := range b.table.names() {
-		t := b.table.named(name)
+	for _, name := range m.table.names() {
+		t := m.table.named(name)
 		if t == nil {
 			continue // deleted meanwhile
 		}
@@ -44,26 +44,26 @@ func (b *Broker) logDirFailed(dir string, err error) {
 			}
 		}
 	}
-	_ = b.driver.Do(b.replication.releaseFailed) // else the broker ends
-	b.reportDirs()
+	_ = m.member.Metadata.Do(m.replication.releaseFailed) // else the broker ends
+	m.opts.OnDirFailure()
 }
 
 // halt ends the broker as a whole, if somebody is there to do so.
-func (b *Broker) halt(err error) {
-	if b.opts.Halt != nil {
-		b.opts.Halt(err)
+func (m *replicaManager) halt(err error) {
+	if m.opts.Halt != nil {
+		m.opts.Halt(err)
 	}
 }
 
 // cordoned reports whether cordoned.log.dirs keeps new logs out of a log dir.
-func (b *Broker) cordoned(path string) bool {
-	list := b.Config().List("cordoned.log.dirs")
+func (m *replicaManager) cordoned(path string) bool {
+	list := m.meta.Config().List("cordoned.log.dirs")
 	return slices.Contains(list, path) || slices.Contains(list, "*")
 }
 
 // onlineDirs returns the ids of the log dirs that can be used.
-func (b *Broker) onlineDirs() (ids []wire.UUID) {
-	for _, d := range b.storage.Dirs() {
+func (m *replicaManager) onlineDirs() (ids []wire.UUID) {
+	for _, d := range m.storage.Dirs() {
 		if d.Err == nil {
 			ids = append(ids, d.ID)
 		}
@@ -72,13 +72,13 @@ func (b *Broker) onlineDirs() (ids []wire.UUID) {
 }
 
 // dirsInUse returns the ids of the log dirs that the metadata assigns this broker's replicas to.
-func (b *Broker) dirsInUse() (ids []wire.UUID) {
-	for t := range b.driver.Image().Topics() {
+func (m *replicaManager) dirsInUse() (ids []wire.UUID) {
+	for t := range m.member.Metadata.Image().Topics() {
 		for _, p := range t.Partitions {
-			if p == nil || !p.HasReplica(b.opts.NodeID) {
+			if p == nil || !p.HasReplica(m.meta.NodeID) {
 				continue
 			}
-			if id := p.Directory(b.opts.NodeID); !undecided(id) && !slices.Contains(ids, id) {
+			if id := p.Directory(m.meta.NodeID); !undecided(id) && !slices.Contains(ids, id) {
 				ids = append(ids, id)
 			}
 		}
@@ -91,35 +91,35 @@ func undecided(dir wire.UUID) bool { return dir == image.DirUnassigned || dir ==
 
 // openReplica returns the log of a partition, which it makes if need be. Records that are in a log dir that has failed, or may be
 // there, are not begun anew elsewhere.
-func (b *Broker) openReplica(t *topic, index int32, assigned wire.UUID, at time.Time) (*storage.Log, error) {
+func (m *replicaManager) openReplica(t *topic, index int32, assigned wire.UUID, at time.Time) (*storage.Log, error) {
 	tp := storage.TopicPartition{Topic: t.name, Partition: index}
-	if online := b.onlineDirs(); !b.member.Alone && len(online) == len(b.storage.Dirs()) && !slices.Contains(online, assigned) {
+	if online := m.onlineDirs(); !m.member.Alone && len(online) == len(m.storage.Dirs()) && !slices.Contains(online, assigned) {
 		assigned = image.DirUnassigned // the disk was replaced: the records come from other replicas
 	}
 	if undecided(assigned) {
 		assigned = wire.UUID{}
-		_, there := b.storage.Log(tp)
-		if old := b.epoch.Load() == 0; old && !there && len(b.onlineDirs()) < len(b.storage.Dirs()) {
+		_, there := m.storage.Log(tp)
+		if old := m.meta.BrokerEpoch() == 0; old && !there && len(m.onlineDirs()) < len(m.storage.Dirs()) {
 			return nil, fmt.Errorf("%w: its log may be in a log dir that has failed", errcode.KafkaStorageError)
 		}
 	}
-	return b.storage.CreateIn(assigned, tp, t.id, t.config.Load().log, at)
+	return m.storage.CreateIn(assigned, tp, t.id, t.config.Load().log, at)
 }
 
 // assignReplicas tells the controller in which log dirs the replicas of topics are, where it does not know.
-func (b *Broker) assignReplicas(img *image.Image, topics []*image.Topic) {
-	epoch := b.epoch.Load()
+func (m *replicaManager) assignReplicas(img *image.Image, topics []*image.Topic) {
+	epoch := m.meta.BrokerEpoch()
 	if epoch == 0 || !img.MetadataVersion().AssignedDirs() {
 		return
 	}
-	req := &message.AssignReplicasToDirsRequest{BrokerId: b.opts.NodeID, BrokerEpoch: epoch}
-	for _, d := range b.storage.Dirs() {
+	req := &message.AssignReplicasToDirsRequest{BrokerId: m.meta.NodeID, BrokerEpoch: epoch}
+	for _, d := range m.storage.Dirs() {
 		if d.Err != nil {
 			continue
 		}
 		in := message.AssignReplicasToDirsRequestDirectoryData{Id: d.ID}
 		for _, t := range topics {
-			if moved := b.misplaced(t, d); len(moved) > 0 {
+			if moved := m.misplaced(t, d); len(moved) > 0 {
 				in.Topics = append(in.Topics, message.AssignReplicasToDirsRequestTopicData{TopicId: t.ID, Partitions: moved})
 			}
 		}
@@ -130,61 +130,61 @@ func (b *Broker) assignReplicas(img *image.Image, topics []*image.Topic) {
 	if len(req.Directories) == 0 {
 		return
 	}
-	b.controller.Submit(req, func(resp message.Response, err error) {
+	m.member.Controller.Submit(req, func(resp message.Response, err error) {
 		if err == nil {
 			err = errcode.Code(resp.(*message.AssignReplicasToDirsResponse).ErrorCode).Err()
 		}
 		if err != nil {
-			b.log.Warn("the controller does not know in which log dirs replicas are", "err", err)
+			m.log.Warn("the controller does not know in which log dirs replicas are", "err", err)
 		}
 	})
 }
 
 // misplaced returns the partitions of a topic that are in a log dir although the metadata says otherwise.
-func (b *Broker) misplaced(t *image.Topic, d storage.DirState) (moved []message.AssignReplicasToDirsRequestPartitionData) {
-	mine := b.table.identified(t.ID)
+func (m *replicaManager) misplaced(t *image.Topic, d storage.DirState) (moved []message.AssignReplicasToDirsRequestPartitionData) {
+	mine := m.table.identified(t.ID)
 	for _, want := range t.Partitions {
 		if want == nil {
 			continue
 		}
-		if p := mine.partition(want.ID); p != nil && p.log != nil && want.Directory(b.opts.NodeID) != d.ID && p.log.LogDir() == d.Path {
+		if p := mine.partition(want.ID); p != nil && p.log != nil && want.Directory(m.meta.NodeID) != d.ID && p.log.LogDir() == d.Path {
 			moved = append(moved, message.AssignReplicasToDirsRequestPartitionData{PartitionIndex: want.ID})
 		}
 	}
 	return moved
 }
 
-func (b *Broker) moveReplica(topic string, index int32, dir string) errcode.Code {
-	err := b.storage.Move(storage.TopicPartition{Topic: topic, Partition: index}, dir, time.Now())
+func (m *replicaManager) moveReplica(topic string, index int32, dir string) errcode.Code {
+	err := m.storage.Move(storage.TopicPartition{Topic: topic, Partition: index}, dir, time.Now())
 	if err != nil {
-		b.log.Info("log is not moved", "topic", topic, "partition", index, "to", dir, "err", err)
+		m.log.Info("log is not moved", "topic", topic, "partition", index, "to", dir, "err", err)
 	}
 	code := storage.CodeOf(err)
-	if code == errcode.ReplicaNotAvailable && b.Image().Topic(topic).Partition(index) == nil {
+	if code == errcode.ReplicaNotAvailable && m.meta.Image().Topic(topic).Partition(index) == nil {
 		return errcode.UnknownTopicOrPartition
 	}
 	return code
 }
 
 // replicaMoved tells the controller where a log is now.
-func (b *Broker) replicaMoved(p storage.TopicPartition) {
-	img := b.Image()
+func (m *replicaManager) replicaMoved(p storage.TopicPartition) {
+	img := m.meta.Image()
 	if t := img.Topic(p.Topic); t != nil {
-		b.assignReplicas(img, []*image.Topic{t})
+		m.assignReplicas(img, []*image.Topic{t})
 	}
 }
 
 // assignedDir returns the log dir that the metadata names for a partition; zero if it names none.
-func (b *Broker) assignedDir(p storage.TopicPartition) wire.UUID {
-	want := b.driver.Image().Topic(p.Topic).Partition(p.Partition)
-	if want == nil || undecided(want.Directory(b.opts.NodeID)) {
+func (m *replicaManager) assignedDir(p storage.TopicPartition) wire.UUID {
+	want := m.member.Metadata.Image().Topic(p.Topic).Partition(p.Partition)
+	if want == nil || undecided(want.Directory(m.meta.NodeID)) {
 		return wire.UUID{}
 	}
-	return want.Directory(b.opts.NodeID)
+	return want.Directory(m.meta.NodeID)
 }
 
 // moveRateConfig is set by kafka-reassign-partitions --replica-alter-log-dirs-throttle. It is dynamic only, and so in no table.
 const moveRateConfig = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 // moveRate returns how many bytes a second moves between log dirs may copy.
-func (b *Broker) moveRate() float64 { return b.rate(moveRateConfig) }
+func (m *replicaManager) moveRate() float64 { return m.rate(moveRateConfig) }

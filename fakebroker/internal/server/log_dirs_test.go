@@ -89,7 +89,7 @@ func TestCordonedLogDirsTakeNoNewReplicas(t *testing.T) {
 		require.True(t, dirs[0].IsCordoned)
 		require.Empty(t, dirs[0].Topics)
 		require.False(t, dirs[1].IsCordoned)
-		require.Equal(t, errcode.InvalidReplicaAssignment, b.moveReplica("orders", 0, "/a"))
+		require.Equal(t, errcode.InvalidReplicaAssignment, b.replicas.moveReplica("orders", 0, "/a"))
 		require.Zero(t, cordon("*"))
 		refused := ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{{Name: "x", NumPartitions: 1, ReplicationFactor: 1}}})
 		require.Equal(t, errcode.InvalidReplicationFactor, errcode.Code(refused.Topics[0].ErrorCode))
@@ -116,20 +116,21 @@ func TestMovesBetweenLogDirsHaveALimit(t *testing.T) {
 		limit := func(operation int8, rate string) {
 			resp := ask[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
 				Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{{ResourceType: int8(config.BrokerResource), ResourceName: "1",
-					Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: moveRateConfig, Value: &rate, ConfigOperation: operation}}}}})
+					Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: "replica.alter.log.dirs.io.max.bytes.per.second", Value: &rate, ConfigOperation: operation}}}}})
 			require.Zero(t, resp.Responses[0].ErrorCode)
 			synctest.Wait()
 		}
-		limit(alterSet, "1000")
+		const set, remove = 0, 1
+		limit(set, "1000")
 		to := b.storage.Dirs()[0].Path
 		log, _ := b.storage.Log(storage.TopicPartition{Topic: "orders"})
 		if log.LogDir() == to {
 			to = b.storage.Dirs()[1].Path
 		}
-		require.Zero(t, b.moveReplica("orders", 0, to))
+		require.Zero(t, b.replicas.moveReplica("orders", 0, to))
 		time.Sleep(90 * time.Second)
 		require.NotEqual(t, to, log.LogDir())
-		limit(alterDelete, "")
+		limit(remove, "")
 		time.Sleep(time.Second)
 		require.Equal(t, to, log.LogDir())
 		require.NoError(t, conn.Close())

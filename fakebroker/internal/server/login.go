@@ -17,36 +17,35 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/scram"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // openDoors reads how clients log in at each listener.
-func (b *base) openDoors(listeners []Listener, now time.Time) error {
-	b.doors = security.NewAuthenticators(&security.Accounts{
-		Users: b.users,
+func (srv *requestServer) openDoors(listeners []Listener, now time.Time) error {
+	srv.doors = security.NewAuthenticators(&security.Accounts{
+		Users: srv.opts.Users,
 		Scram: func(m scram.Mechanism, user string) *scram.Credential {
-			return b.Image().Scram(image.ScramKey{User: user, Mechanism: m})
+			return srv.meta.Image().Scram(image.ScramKey{User: user, Mechanism: m})
 		},
-		Token: b.token,
-		Seed:  b.clusterID,
-	}, b.log)
+		Token: srv.token,
+		Seed:  func() string { return srv.meta.ClusterID },
+	}, srv.log)
 	var errs []error
 	for i := range listeners {
 		l := &listeners[i]
-		errs = append(errs, b.doors.Add(cmp.Or(l.SecuredAs, l.Name), b.Config(), l.SASL, now))
+		errs = append(errs, srv.doors.Add(cmp.Or(l.SecuredAs, l.Name), srv.meta.Config(), l.SASL, now))
 		if l.SecuredAs != "" {
-			b.doors.Share(l.SecuredAs, l.Name)
+			srv.doors.Share(l.SecuredAs, l.Name)
 		}
-		b.warnOfWeakLogins(l)
+		srv.warnOfWeakLogins(l)
 		if l.Keys != nil {
-			b.keys = append(b.keys, l.Keys)
+			srv.keys = append(srv.keys, l.Keys)
 		}
 	}
 	return errors.Join(errs...)
 }
 
 // warnOfWeakLogins warns of logins that are only safe on this machine, at a listener that other machines can reach.
-func (b *base) warnOfWeakLogins(l *Listener) {
+func (srv *requestServer) warnOfWeakLogins(l *Listener) {
 	if !l.SASL || l.Listener == nil {
 		return
 	}
@@ -54,28 +53,28 @@ func (b *base) warnOfWeakLogins(l *Listener) {
 	if !tcp || addr.IP.IsLoopback() {
 		return
 	}
-	a := b.doors.Of(l.Name)
+	a := srv.doors.Of(l.Name)
 	if l.TLS == nil && slices.Contains(a.Mechanisms, security.Plain) {
-		b.log.Warn("PLAIN without TLS sends passwords unencrypted: use SASL_SSL, or remove PLAIN from sasl.enabled.mechanisms", "listener", l.Name, "address", addr)
+		srv.log.Warn("PLAIN without TLS sends passwords unencrypted: use SASL_SSL, or remove PLAIN from sasl.enabled.mechanisms", "listener", l.Name, "address", addr)
 	}
 	if a.UnsignedTokens {
-		b.log.Warn("OAUTHBEARER accepts tokens without a signature, so anybody can log in: set sasl.oauthbearer.jwks.endpoint.url", "listener", l.Name, "address", addr)
+		srv.log.Warn("OAUTHBEARER accepts tokens without a signature, so anybody can log in: set sasl.oauthbearer.jwks.endpoint.url", "listener", l.Name, "address", addr)
 	}
 }
 
 // followKeys has the listeners follow the configs of their certificates.
-func (b *base) followKeys() {
-	for _, k := range b.keys {
-		k.Follow(b.Config())
+func (srv *requestServer) followKeys() {
+	for _, k := range srv.keys {
+		k.Follow(srv.meta.Config())
 	}
 }
 
 // checkKeys reports whether the listeners could go on with other dynamic configs of this broker. The text is Apache Kafka's, with the cause.
-func (b *base) checkKeys(props map[string]string) *refusal {
-	all := b.Config().With(props, b.Image().Configs(config.Resource{Type: config.BrokerResource}))
-	for _, k := range b.keys {
+func (srv *requestServer) checkKeys(props map[string]string) error {
+	all := srv.meta.Config().With(props, srv.meta.Image().Configs(config.Resource{Type: config.BrokerResource}))
+	for _, k := range srv.keys {
 		if err := k.Check(all); err != nil {
-			return refusef(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of SSLFactory failed: %s for configuration Invalid dynamic configuration", err)
+			return err
 		}
 	}
 	return nil
@@ -150,11 +149,11 @@ func (s *session) expired(k wire.Key, now time.Time) error {
 var errExpired = errors.New("the login has expired (ExpireLogins)")
 
 // ExpireLogins ends all logins, as when connections.max.reauth.ms is over: the next request of such a connection closes it.
-func (b *base) ExpireLogins() { b.loginEra.Add(1) }
+func (srv *requestServer) ExpireLogins() { srv.loginEra.Add(1) }
 
 // expired reports whether the login of a connection has ended. A login belongs to the era in which it was completed.
-func (b *base) expired(s *session, c *network.Conn) bool {
-	era := b.loginEra.Load()
+func (srv *requestServer) expired(s *session, c *network.Conn) bool {
+	era := srv.loginEra.Load()
 	if !c.Auth || s.auth != authenticated {
 		s.era = era
 	}
@@ -162,8 +161,8 @@ func (b *base) expired(s *session, c *network.Conn) bool {
 }
 
 // token returns a delegation token for logins.
-func (b *base) token(id string) *security.Token {
-	t, key := b.Image().Token(id), b.tokenKey()
+func (srv *requestServer) token(id string) *security.Token {
+	t, key := srv.meta.Image().Token(id), srv.meta.tokenKey()
 	if t == nil || key == "" {
 		return nil
 	}

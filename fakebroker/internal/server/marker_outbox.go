@@ -75,7 +75,7 @@ func (s *markerSender) withdraw(letters []*markerLetter) {
 func (o *markerOutbox) sort() {
 	img := o.s.image.Load()
 	o.waiting = slices.DeleteFunc(o.waiting, func(l *markerLetter) bool {
-		stays := o.s.b.reaches(img, o.broker)
+		stays := o.s.brokers.reaches(img, o.broker)
 		for _, p := range l.partitions() {
 			leader, _ := leaderOf(img, p)
 			stays = stays && leader == o.broker
@@ -108,7 +108,7 @@ func (o *markerOutbox) send() {
 		return
 	}
 	o.waiting, o.busy = later, true
-	o.s.b.askBroker(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) { o.arrived(sent, resp, err) })
+	o.s.brokers.askBroker(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) { o.arrived(sent, resp, err) })
 }
 
 // arrived hands out the answer to some letters. Without one they wait for another attempt.
@@ -130,7 +130,7 @@ func (o *markerOutbox) arrived(sent []*markerLetter, resp message.Response, err 
 		o.send()
 		return
 	}
-	o.s.b.log.Debug("end markers come again", "broker", o.broker, "transactions", len(sent), "err", err)
+	o.s.log.Debug("end markers come again", "broker", o.broker, "transactions", len(sent), "err", err)
 	o.waiting = append(sent, o.waiting...)
 	o.timer = time.AfterFunc(o.pause, o.again) // until stop
 	o.pause = min(2*o.pause, lastMarkerPause)

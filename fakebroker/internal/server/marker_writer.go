@@ -1,6 +1,7 @@
 package server
 
 import (
+	"log/slog"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -9,12 +10,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
+// markerWriter appends transaction markers to the partitions that this broker leads.
+type markerWriter struct {
+	Metadata *nodeMetadata
+	Replicas *replicaManager
+	Logger   *slog.Logger
+	// Groups are the group coordinators, which write the markers of __consumer_offsets themselves.
+	Groups interface {
+		WriteMarker(partition int32, m coordinator.Marker, done func(errcode.Code))
+	}
+}
+
 // writeTxnMarkers ends transactions in partitions that this broker leads and calls done once, from any goroutine, when
 // every marker is below the high watermark of its partition, or refused, or request.timeout.ms is over. Those for
 // __consumer_offsets go through the group coordinator, which then commits the offsets or drops them.
 //
 // A marker is appended also where nothing is open: the coordinator may have missed an earlier answer.
-func (b *Broker) writeTxnMarkers(req *message.WriteTxnMarkersRequest, done func(*message.WriteTxnMarkersResponse)) {
+func (mw *markerWriter) writeTxnMarkers(req *message.WriteTxnMarkersRequest, done func(*message.WriteTxnMarkersResponse)) {
 	w := newMarkerWrite(req)
 	if w.impossible(req) {
 		done(w.resp)
@@ -29,11 +41,11 @@ func (b *Broker) writeTxnMarkers(req *message.WriteTxnMarkersRequest, done func(
 			name := m.Topics[j].Name
 			for _, index := range m.Topics[j].PartitionIndexes {
 				code := w.code(m.ProducerId, name, index)
-				if name == offsetsTopic && b.table.named(name).partition(index) != nil {
-					groups = append(groups, func(done func()) { b.endGroupTransaction(index, m, code, done) })
+				if name == offsetsTopic && mw.Replicas.Topic(name).partition(index) != nil {
+					groups = append(groups, func(done func()) { mw.endGroupTransaction(index, m, code, done) })
 					continue
 				}
-				wait, refused := b.writeMarker(name, index, m, now)
+				wait, refused := mw.writeMarker(name, index, m, now)
 				if *code = int16(refused); refused == errcode.None {
 					wait.code = code
 					waits = append(waits, wait)
@@ -41,28 +53,28 @@ func (b *Broker) writeTxnMarkers(req *message.WriteTxnMarkersRequest, done func(
 			}
 		}
 	}
-	timeout := time.Duration(b.Config().Int("request.timeout.ms")) * time.Millisecond
+	timeout := time.Duration(mw.Metadata.Config().Int("request.timeout.ms")) * time.Millisecond
 	gather(len(groups)+1, func(i int, done func()) {
 		if i < len(groups) {
 			groups[i](done)
 			return
 		}
-		b.awaitReplicas(waits, timeout, done)
+		mw.Replicas.awaitReplicas(waits, timeout, done)
 	}, func() { done(w.resp) })
 }
 
 // writeMarker appends one marker.
-func (b *Broker) writeMarker(topic string, index int32, m *message.WritableTxnMarker, now time.Time) (produceWait, errcode.Code) {
-	p, code := b.hosted(b.table.named(topic), index)
+func (mw *markerWriter) writeMarker(topic string, index int32, m *message.WritableTxnMarker, now time.Time) (produceWait, errcode.Code) {
+	p, code := mw.Replicas.hosted(mw.Replicas.Topic(topic), index)
 	if code != errcode.None {
 		return produceWait{}, code
 	}
 	a, err := p.replica.Append(now, true, func(epoch int32) (storage.AppendInfo, error) {
 		return p.log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
-			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, b.timeOfDay(now))
+			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, mw.Replicas.timeOfDay(now))
 	})
 	if err != nil {
-		b.log.Debug("marker refused", "topic", topic, "partition", index, "producer", m.ProducerId, "err", err)
+		mw.Logger.Debug("marker refused", "topic", topic, "partition", index, "producer", m.ProducerId, "err", err)
 		return produceWait{}, storage.CodeOf(err)
 	}
 	return produceWait{p: p, offset: a.LastOffset + 1, epoch: a.Epoch}, errcode.None
@@ -70,8 +82,8 @@ func (b *Broker) writeMarker(topic string, index int32, m *message.WritableTxnMa
 
 // endGroupTransaction has the group coordinator of a partition write a marker. A coordinator that is not ready is to the
 // sender of the marker like a leader that is not.
-func (b *Broker) endGroupTransaction(index int32, m *message.WritableTxnMarker, result *int16, done func()) {
-	b.groups.runtime.WriteMarker(index, coordinator.Marker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
+func (mw *markerWriter) endGroupTransaction(index int32, m *message.WritableTxnMarker, result *int16, done func()) {
+	mw.Groups.WriteMarker(index, coordinator.Marker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
 		Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion},
 		func(code errcode.Code) {
 			switch code {
@@ -158,4 +170,13 @@ func (w *markerWrite) impossible(req *message.WriteTxnMarkersRequest) bool {
 		}
 	}
 	return false
+}
+
+// markerErrorResponse returns a response that has one error code for every partition of a request.
+func markerErrorResponse(req *message.WriteTxnMarkersRequest, code errcode.Code) *message.WriteTxnMarkersResponse {
+	w := newMarkerWrite(req)
+	for _, c := range w.codes {
+		*c = int16(code)
+	}
+	return w.resp
 }

@@ -19,7 +19,7 @@ import (
 // By id (from version 12) nothing is created; unknown ids come first in the answer. By name unknown topics are created if
 // the broker and the client want it (auto.create.topics.enable, AllowAutoTopicCreation): the answer then still is
 // UNKNOWN_TOPIC_OR_PARTITION, and the client finds the topic when it asks again.
-func handleMetadata(b *Broker, r *Request) {
+func handleMetadata(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.MetadataRequest)
 	if code := refuseMetadata(req, r.Version); code != errcode.None {
 		r.Respond(failedMetadata(req, r.Version, code))
@@ -32,8 +32,7 @@ func handleMetadata(b *Broker, r *Request) {
 	for i := range resp.Brokers {
 		resp.Brokers[i].Host = r.told(resp.Brokers[i].Host)
 	}
-	cluster := b.clusterID()
-	resp.ClusterId = &cluster
+	resp.ClusterId = new(b.ClusterID)
 	resp.ClusterAuthorizedOperations = operations(req.IncludeClusterAuthorizedOperations && r.Version >= 8 && r.Version <= 10, clusterOperations)
 	resp.Topics = make([]message.MetadataResponseTopic, 0, len(req.Topics))
 
@@ -55,7 +54,7 @@ func handleMetadata(b *Broker, r *Request) {
 	for i := range resp.Topics {
 		resp.Topics[i].TopicAuthorizedOperations = operations(req.IncludeTopicAuthorizedOperations, topicOperations)
 	}
-	b.createMissing(missing, func() { r.Respond(resp) })
+	b.Topics.createMissing(missing, func() { r.Respond(resp) })
 }
 
 func failedMetadata(req *message.MetadataRequest, version int16, code errcode.Code) *message.MetadataResponse {

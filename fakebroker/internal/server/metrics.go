@@ -3,9 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -166,18 +164,19 @@ func (r *recentTimes) add(n, nanos int64) {
 func (r *recentTimes) sorted(requests int64) (all []float64) {
 	if ring := r.ring.Load(); ring != nil {
 		for i := range min(requests, recent) {
-			all = append(all, milliseconds(time.Duration(ring[i].Load())))
+			all = append(all, inMilliseconds(time.Duration(ring[i].Load())))
 		}
 	}
 	slices.Sort(all)
 	return all
 }
 
-func (b *Broker) reportRequests(p *prometheus.Page) {
+// reportRequests adds the times and sizes of the requests of each API to a page.
+func (srv *requestServer) reportRequests(p *prometheus.Page) {
 	const name = "kafka_network_requestmetrics_"
-	for _, m := range b.metrics.All() {
+	for _, m := range srv.metrics.All() {
 		total := time.Duration(0)
-		labels := []string{"request", m.Key.String(), "broker", b.nodeName()}
+		labels := []string{"request", m.Key.String(), "broker", srv.meta.nodeName()}
 		for _, phase := range []struct {
 			name, help string
 			took       time.Duration
@@ -189,16 +188,20 @@ func (b *Broker) reportRequests(p *prometheus.Page) {
 			{"responsequeuetimems", "Time that answers have waited for their connection.", m.ResponseQueue},
 			{"responsesendtimems", "Time that answers have taken to be encoded and written.", m.Send},
 		} {
-			p.Summary(name+phase.name, phase.help, m.Requests, milliseconds(phase.took), labels...)
+			p.Summary(name+phase.name, phase.help, m.Requests, inMilliseconds(phase.took), labels...)
 			total += phase.took
 		}
-		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer. Quantiles are of the last 256.", m.Requests, milliseconds(total), labels...)
-		p.Quantiles(name+"totaltimems", b.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
-		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.", milliseconds(m.Slowest), labels...)
+		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer. Quantiles are of the last 256.", m.Requests, inMilliseconds(total), labels...)
+		p.Quantiles(name+"totaltimems", srv.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
+		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.", inMilliseconds(m.Slowest), labels...)
 		p.Summary(name+"requestbytes", "Size of requests.", m.Requests, float64(m.RequestBytes), labels...)
 		p.Summary(name+"responsebytes", "Size of answers.", m.Requests, float64(m.ResponseBytes), labels...)
 	}
-	first := &b.opts.Listeners[0]
-	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.nodeName(), "address", net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
-	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()), "broker", b.nodeName())
 }
+
+// Busy returns the time since the start, and how much time all handlers and all writers of responses have worked since.
+func (m *Metrics) Busy() (uptime, handling, sending time.Duration) {
+	return time.Since(m.since), time.Duration(m.handling.Load()), time.Duration(m.sending.Load())
+}
+
+func inMilliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -2,6 +2,6 @@ package server
 
 import "github.com/ottla-kafka/ottla/wire/message"
 
-func handleOffsetDelete(b *Broker, r *Request) {
+func handleOffsetDelete(b *brokerAPI, r *Request) {
 	handleByGroup(b, r, r.Body.(*message.OffsetDeleteRequest).GroupId)
 }

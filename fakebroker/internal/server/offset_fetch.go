@@ -7,7 +7,7 @@ import (
 )
 
 // handleOffsetFetch asks the coordinator of each group of the request, one group up to version 7.
-func handleOffsetFetch(b *Broker, r *Request) {
+func handleOffsetFetch(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.OffsetFetchRequest)
 	groups := req.Groups
 	if r.Version < 8 {
@@ -52,7 +52,7 @@ func offsetFetchResponse(r *Request, answers []message.OffsetFetchResponseGroup)
 	a := &answers[0]
 	resp.ErrorCode = a.ErrorCode
 	if a.ErrorCode != 0 && r.Version < 2 {
-		return failedGroupResponse(r, errcode.Code(a.ErrorCode)).(*message.OffsetFetchResponse)
+		return failedGroupResponse(r.Body, r.Version, errcode.Code(a.ErrorCode)).(*message.OffsetFetchResponse)
 	}
 	resp.Topics = make([]message.OffsetFetchResponseTopic, len(a.Topics))
 	for i := range a.Topics {

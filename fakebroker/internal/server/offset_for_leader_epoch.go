@@ -7,7 +7,7 @@ import (
 
 // handleOffsetForLeaderEpoch says where a leader epoch ended, for readers that check whether the log was cut under them
 // (KIP-320).
-func handleOffsetForLeaderEpoch(b *Broker, r *Request) {
+func handleOffsetForLeaderEpoch(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.OffsetForLeaderEpochRequest)
 	resp := message.NewOffsetForLeaderEpochResponse()
 	resp.Topics = make([]message.OffsetForLeaderTopicResult, len(req.Topics))
@@ -15,14 +15,14 @@ func handleOffsetForLeaderEpoch(b *Broker, r *Request) {
 		rt, out := &req.Topics[i], &resp.Topics[i]
 		out.Topic = rt.Topic
 		out.Partitions = make([]message.OffsetForLeaderEpochResponseEpochEndOffset, len(rt.Partitions))
-		t := b.table.named(rt.Topic)
+		t := b.Replicas.Topic(rt.Topic)
 		for j := range rt.Partitions {
 			rp, op := &rt.Partitions[j], &out.Partitions[j]
 			op.SetDefaults()
 			op.Partition = rp.Partition
-			p, code := b.leads(t, rp.Partition, rp.CurrentLeaderEpoch)
+			p, code := b.Replicas.leads(t, rp.Partition, rp.CurrentLeaderEpoch)
 			if code == errcode.None {
-				code = r.outcome.For(t.name)
+				code = r.InjectedError(t.name)
 			}
 			if op.ErrorCode = int16(code); code == errcode.None {
 				end := p.log.EndOffsetForEpoch(rp.LeaderEpoch)

@@ -5,17 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // Open starts a broker: it locks the log dirs, joins the cluster, reads its metadata, recovers the logs, registers, leads what it is
@@ -23,17 +23,10 @@ import (
 //
 //	log dirs -> Options.Join -> metadata -> partitions' logs -> registration -> publishing -> listeners
 func Open(ctx context.Context, opts Options) (*Broker, error) {
-	b := &Broker{
-		opts:     opts,
-		table:    newPartitionTable(),
-		waiting:  purgatory.New[*replica.Partition](),
-		awaiting: purgatory.New[string](),
-	}
-	b.departure.init()
-	b.base.init(b, &brokerAPIs, Common{NodeID: opts.NodeID, Config: opts.Config, Users: opts.Users, Faults: opts.Faults, Logger: opts.Logger,
-		FailedAuthDelay: opts.FailedAuthDelay})
-	b.imitation = newImitation(opts.Profile)
-	if err := b.open(ctx); err != nil {
+	b := &Broker{opts: opts, log: requestLogger(opts.Logger), meta: newMetadata(opts.NodeID, opts.Config), tasks: newTasks()}
+	peers := newBrokerClient(b.meta, opts.Brokers)
+	b.replicas = newReplicaManager(b.replicaOptions(peers))
+	if err := b.open(ctx, peers); err != nil {
 		if vfs.IsOutOfFiles(err) {
 			err = fmt.Errorf("%s: %w", vfs.Lack(err), err)
 		} else if vfs.IsFull(err) {
@@ -61,98 +54,168 @@ func (b *Broker) roomLeft() string {
 	return " (" + strings.Join(all, ", ") + ")"
 }
 
-func (b *Broker) open(ctx context.Context) error {
+// open starts the parts. Their order is a rule of correctness: each step needs the ones before it.
+func (b *Broker) open(ctx context.Context, peers *brokerClient) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	now := time.Now()
+	o, now := &b.opts, time.Now()
 	var err error
-	if b.guard, err = newGuard(b.opts.Config, b.opts.Audit, loggers.Named(b.log, loggers.Authorizer)); err != nil {
+	if b.authorizer, err = newGuard(o.Config, o.Audit, loggers.Named(b.log, loggers.Authorizer)); err != nil {
 		return err
 	}
-	if err = checkTopologyPlugin(b.opts.Config); err != nil {
+	if err = checkTopologyPlugin(o.Config); err != nil {
 		return err
 	}
-	if err = b.openDoors(b.opts.Listeners, now); err != nil {
-		return err
-	}
-	m, err := storage.NewManager(b.storageOptions(), now)
+	b.requests, err = newRequestServer(requestOptions{Metadata: b.meta, Tasks: b.tasks, Logger: b.log,
+		Listeners: o.Listeners, Faults: o.Faults, Authorizer: b.authorizer, Users: o.Users, Profile: o.Profile,
+		FailedAuthDelay: o.FailedAuthDelay}, now)
 	if err != nil {
-		return fmt.Errorf("open log dirs %s: %w", strings.Join(b.opts.Dirs, ","), err)
-	}
-	b.storage, b.cluster = m, m.ClusterID()
-	if b.member, err = b.opts.Join(m); err != nil {
 		return err
 	}
-	d := b.member.Metadata
-	b.driver, b.quorum, b.controller = d, d, b.member.Controller
-	if err := b.catchUp(ctx); err != nil {
+	if b.storage, err = b.replicas.OpenLogDirs(now); err != nil {
+		return err
+	}
+	b.meta.ClusterID = b.storage.ClusterID()
+	if b.member, err = o.Join(b.storage); err != nil {
+		return err
+	}
+	b.driver, b.lifecycle = b.member.Metadata, newLifecycle(b.lifecycleOptions())
+	if err := b.lifecycle.catchUp(ctx); err != nil {
 		return fmt.Errorf("read the metadata of the cluster: %w", err)
 	}
-	b.firstRead = d.Read()
-	img := d.Image()
-	b.guard.follow(img)
-	b.followQuotas(img)
-	b.telemetry.open(b.opts, img)
-	own := config.Resource{Type: config.BrokerResource, Name: b.nodeName()}
-	b.config.Store(b.Config().With(img.Configs(own), img.Configs(config.Resource{Type: config.BrokerResource})))
-	b.followKeys()
-	b.replication = newReplication(b) // from here on a log dir may fail
-	if err := m.LoadLogs(func(topic string) storage.LogConfig { return b.topicConfig(img, topic).log }, now); err != nil {
-		return fmt.Errorf("load logs: %w", err)
-	}
-	b.sessions = newFetchSessions(int(b.Config().Int("max.incremental.fetch.session.cache.slots")), b.opts.Random,
-		func(key *replica.Partition) { b.waiting.Check(key) })
-	for i := range b.opts.Dirs {
-		kick := make(chan struct{}, 1)
-		b.upkeep = append(b.upkeep, kick)
-		b.background.Go(func() { b.keepUp(i, kick) }) // ends by Close
-	}
-	b.groups = newGroups(b)
-	b.transactions = newTransactions(b)
-	b.shares, b.shareLeaders = newShares(b), newShareLeaders(b)
-	epoch, err := b.register(ctx)
-	if err != nil {
-		return fmt.Errorf("register with the controller: %w", err)
-	}
-	b.replication.epoch.Store(epoch)
-	if err := d.Follow(b.ApplyImage); err != nil {
+	b.firstRead = b.driver.Read()
+	img := b.driver.Image()
+	b.authorizer.follow(img)
+	b.requests.followQuotas(img)
+	b.telemetry = newTelemetry(o.Config, img, o.NewUUID, o.Logger)
+	b.meta.ApplyConfigs(img)
+	b.requests.followKeys()
+	if err := b.replicas.LoadLogs(&b.member, img, now); err != nil {
 		return err
 	}
-	b.epoch.Store(epoch)
-	if !b.member.Alone {
-		b.background.Go(b.replication.watch) // ends by Close
-		b.pulse.ctx, b.pulse.stop = context.WithCancel(context.Background())
-		b.pulse.done, b.pulse.soon = make(chan struct{}), make(chan struct{}, 1)
-		if err := d.Follow(b.beatSoon); err != nil {
-			b.pulse.stop()
-			close(b.pulse.done)
-			return err
-		}
-		go b.keepPulse() // ends by leave
+	b.fetch = newFetchHandler(b.meta, b.replicas, o.Random)
+	b.replicas.StartUpkeep()
+	handlers := b.startCoordinators(peers)
+	if err := b.register(ctx); err != nil {
+		return err
 	}
-	if len(b.storage.Dirs()) > 1 {
-		b.reportDirs() // what has failed while it registered
-	}
-	b.assignReplicas(b.Image(), slices.Collect(b.Image().Topics()))
-	if b.opts.Copied {
+	if o.Copied {
 		b.groups.runtime.Tell(group.Departed{}) // by now the coordinators are elected, and no client of ours has come
 	}
-	b.front, err = b.listen(ctx, b.opts.Listeners)
+	b.front, err = b.requests.listen(ctx, &brokerAPIs, authorized(b.authorizer, b.meta, false, handlers.handle))
 	return err
 }
 
-// Disconnect closes every client connection; the listeners go on accepting.
-func (b *Broker) Disconnect() { b.front.Disconnect() }
+// startCoordinators starts the coordinators and the share fetch manager, and returns the handlers over all parts.
+func (b *Broker) startCoordinators(peers *brokerClient) *brokerAPI {
+	controller := b.member.Controller
+	topics := &topicCreator{Metadata: b.meta, Controller: controller, Logger: b.log}
+	o := &coordinatorOptions{Metadata: b.meta, Replicas: b.replicas, Brokers: peers, Topics: topics, Tasks: b.tasks,
+		Logger: b.log, NewUUID: b.opts.NewUUID, Leaving: b.lifecycle.Leaving}
+	b.producerIDs = &producerIDs{Metadata: b.meta, Controller: controller, Logger: b.log}
+	b.groups = newGroups(o)
+	markers := &markerWriter{Metadata: b.meta, Replicas: b.replicas, Groups: b.groups.runtime, Logger: b.log}
+	b.transactions = newTransactions(o, markers, b.producerIDs)
+	b.shares = newShares(o)
+	b.shareFetch = newShareLeaders(shareOptions{Metadata: b.meta, Replicas: b.replicas, Persister: b.shares,
+		Brokers: peers, Controller: controller, Tasks: b.tasks, Logger: b.log})
+	return &brokerAPI{
+		apiNode: apiNode{nodeMetadata: b.meta, Requests: b.requests, Controller: controller, Logger: b.log,
+			Quorum: b.driver, Secured: b.authorizer != nil},
+		Listeners: b.opts.Listeners, LogDirs: b.opts.Dirs,
+		Replicas: b.replicas, Fetch: b.fetch, ShareFetch: b.shareFetch,
+		Groups: b.groups, Transactions: b.transactions, Shares: b.shares, ProducerIDs: b.producerIDs, Markers: markers,
+		Telemetry: b.telemetry, Topics: topics, Brokers: peers, Tasks: b.tasks,
+	}
+}
 
-// Connections returns how many client connections are open.
-func (b *Broker) Connections() int { return b.front.Connections() }
+// register registers the broker, applies the first image and starts the heartbeats.
+func (b *Broker) register(ctx context.Context) error {
+	epoch, err := b.lifecycle.register(ctx)
+	if err != nil {
+		return fmt.Errorf("register with the controller: %w", err)
+	}
+	b.replicas.Registered(epoch)
+	if err := b.driver.Follow(b.ApplyImage); err != nil {
+		return err
+	}
+	b.meta.SetBrokerEpoch(epoch)
+	if !b.member.Alone {
+		b.replicas.StartISRShrink()
+		if err := b.lifecycle.StartHeartbeats(); err != nil {
+			return err
+		}
+	}
+	if len(b.storage.Dirs()) > 1 {
+		b.lifecycle.reportDirs() // what has failed while it registered
+	}
+	b.replicas.assignReplicas(b.Image(), slices.Collect(b.Image().Topics()))
+	return nil
+}
 
-// Settle makes a broker start quickly on a copy of the disk that is made now.
-func (b *Broker) Settle() { b.storage.Settle(time.Now()) }
+func (b *Broker) replicaOptions(peers *brokerClient) replicaOptions {
+	o := &b.opts
+	return replicaOptions{
+		Metadata: b.meta, Tasks: b.tasks, Logger: b.log, Brokers: peers, Leaders: cmp.Or(o.Leaders, o.Brokers),
+		FS: o.FS, Dirs: o.Dirs, ClusterID: o.ClusterID, Copied: o.Copied, NewUUID: o.NewUUID, Random: o.Random,
+		Skew: o.Skew, Halt: o.Halt, Closing: o.Closing, ReplicaObserver: o.ReplicaObserver,
+		OnChange: func(p *replica.Partition) {
+			if c := b.coordinatorsOf(p.Topic); c != nil {
+				c.Committed(p.Key.Index, p.Log.HighWatermark())
+			}
+		},
+		OnOnline: func(topic string, partition, leaderEpoch int32) {
+			if c := b.coordinatorsOf(topic); c != nil {
+				c.Elect(partition, leaderEpoch)
+			}
+		},
+		OnDirFailure: func() { b.lifecycle.reportDirs() }, // lifecycle is created later
+	}
+}
 
-// Checkpoint writes the checkpoint files now, so that a copy of the disk has the present log start offsets.
-func (b *Broker) Checkpoint() { b.storage.Checkpoint() }
+// coordinatorsOf returns the coordinators that keep their state in a topic, or nil for an ordinary topic.
+func (b *Broker) coordinatorsOf(topic string) *coordinator.Runtime {
+	switch topic {
+	case offsetsTopic:
+		return b.groups.runtime
+	case transactionsTopic:
+		return b.transactions.runtime
+	case shareStateTopic:
+		return b.shares.runtime
+	}
+	return nil
+}
+
+func (b *Broker) lifecycleOptions() lifecycleOptions {
+	o := lifecycleOptions{Metadata: b.meta, Membership: &b.member, Storage: b.storage, Logger: b.log, Rack: b.opts.Rack,
+		NewUUID: b.opts.NewUUID, OnlineDirs: b.replicas.onlineDirs, Resumes: b.opts.Resumes, Duplicate: b.opts.Duplicate}
+	for i := range b.opts.Listeners {
+		l := &b.opts.Listeners[i]
+		o.Listeners = append(o.Listeners, message.BrokerRegistrationRequestListener{Name: l.Name, Host: l.Host,
+			Port: uint16(l.Port), SecurityProtocol: int16(l.Protocol())})
+	}
+	return o
+}
+
+// requestLogger returns the logger of a node's parts. Its level can be changed while the node runs.
+func requestLogger(l *slog.Logger) *slog.Logger {
+	return loggers.Named(loggers.New(l), loggers.Requests)
+}
+
+// authorized puts the permission checks in front of a handler, if there is an authorizer.
+func authorized(a *guard, meta *nodeMetadata, atController bool, h requestHandler) requestHandler {
+	if a == nil {
+		return h
+	}
+	return authorizing(meta, atController, h)
+}
+
+// Leave runs the controlled shutdown without closing anything; see lifecycle.Manager.Leave. Close calls it too.
+func (b *Broker) Leave() error { return b.lifecycle.Leave() }
+
+// Abandon is Leave without contacting a controller. It also ends a Leave that waits for one.
+func (b *Broker) Abandon() { b.lifecycle.Abandon() }
 
 // Close stops serving, ends all waits, and closes controller and logs as a clean stop does. Nothing acknowledged is
 // lost, and every goroutine has ended.
@@ -171,8 +234,8 @@ func (b *Broker) shut(now time.Time) error {
 		b.front.Drain(300 * time.Millisecond)
 		b.front.Close()
 	}
-	if b.doors != nil {
-		b.doors.Close()
+	if b.requests != nil {
+		b.requests.Close()
 	}
 	if b.groups != nil {
 		b.groups.close()
@@ -182,23 +245,20 @@ func (b *Broker) shut(now time.Time) error {
 	}
 	if b.shares != nil {
 		b.shares.close()
-		b.shareLeaders.close()
+		b.shareFetch.close()
 	}
-	b.waiting.Close()
-	b.awaiting.Close()
-	close(b.stop)
+	b.replicas.CloseWaits()
+	b.tasks.Stop()
 	if b.member.Alone {
 		errs = append(errs, b.Leave())
 	}
 	if b.member.Close != nil {
 		errs = append(errs, b.member.Close())
 	}
-	if b.replication != nil {
-		b.replication.close()
-	}
-	b.background.Wait()
+	b.replicas.CloseFetchers()
+	b.tasks.Wait()
 	if b.storage != nil {
-		errs = append(errs, b.storage.Close(b.epoch.Load(), now))
+		errs = append(errs, b.storage.Close(b.meta.BrokerEpoch(), now))
 	}
 	all := errors.Join(errs...)
 	if vfs.IsFull(all) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
@@ -15,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // handleProduce appends one batch to each partition of the request.
@@ -23,20 +25,19 @@ import (
 // each partition topic, partition, the batch's outer form, whether it is in the transaction (transactional.go), acks,
 // leadership, in-sync replicas, and last what the log itself checks. With acks=all the answer waits until the high
 // watermark has passed what was appended.
-func handleProduce(b *Broker, r *Request) {
+func handleProduce(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.ProduceRequest)
 	mergeProduce(req)
 	if hasTransactional(req) {
 		b.produceTransactional(r, req)
 		return
 	}
-	b.barTopics(r, req)
-	b.produce(r, req, nil)
+	b.produce(r, req, b.barTopics(r, req), nil)
 }
 
 // produce appends what a request brings; v is nil unless there are transactional batches.
-func (b *Broker) produce(r *Request, req *message.ProduceRequest, v *verifying) {
-	resp := &r.session.produced
+func (b *brokerAPI) produce(r *Request, req *message.ProduceRequest, barred []int, v *verifying) {
+	resp := r.ProduceResponse()
 	resp.ThrottleTimeMs, resp.NodeEndpoints = 0, nil
 	resp.Responses = resized(resp.Responses, len(req.TopicData))
 	now := time.Now()
@@ -47,14 +48,14 @@ func (b *Broker) produce(r *Request, req *message.ProduceRequest, v *verifying) 
 		out := &resp.Responses[i]
 		out.Name, out.TopicId = td.Name, td.TopicId
 		out.PartitionResponses = resized(out.PartitionResponses, len(td.PartitionData))
-		t, unknown := b.produceTopic(r, i, td)
+		t, unknown := b.produceTopic(r, barred, i, td)
 		for j := range td.PartitionData {
 			pd, pr := &td.PartitionData[j], &out.PartitionResponses[j]
 			pr.SetDefaults()
 			pr.Index, pr.BaseOffset = pd.Index, -1
 			if pd.Records == nil {
 				// Apache Kafka's handler fails on null records and the client never hears of it; so it is here.
-				b.neverAnswer(r, errors.New("null records in Produce"))
+				b.Requests.neverAnswer(r, errors.New("null records in Produce"))
 				return
 			}
 			code := unknown
@@ -62,7 +63,7 @@ func (b *Broker) produce(r *Request, req *message.ProduceRequest, v *verifying) 
 				code = v.refused
 			}
 			if code == errcode.None && t != nil {
-				code = r.outcome.For(t.name)
+				code = r.InjectedError(t.name)
 			}
 			if code == errcode.None {
 				var a replica.Appended
@@ -75,15 +76,15 @@ func (b *Broker) produce(r *Request, req *message.ProduceRequest, v *verifying) 
 			if pr.ErrorCode = int16(code); code != errcode.None {
 				failed = code
 				if t != nil {
-					t.traffic.refused.Add(1)
+					t.CountRejected()
 				}
 				b.hintLeader(r, resp, t, pd.Index, pr)
 			}
 		}
 	}
-	r.consume(quota.ProducerByteRate, float64(len(r.x.Frame)))
+	r.consume(quota.ProducerByteRate, float64(r.Size()))
 	switch {
-	case req.Acks == 0 && r.imitation != nil && r.imitation.RespondsToAcksZero:
+	case req.Acks == 0 && r.Profile() != nil && r.Profile().RespondsToAcksZero:
 		r.Respond(resp)
 	case req.Acks == 0 && failed != errcode.None:
 		r.Close(fmt.Errorf("acks=0 and %s: closing is the only way to tell the producer", failed.Name()))
@@ -92,7 +93,7 @@ func (b *Broker) produce(r *Request, req *message.ProduceRequest, v *verifying) 
 	case len(waits) == 0: // always so with one replica
 		r.Respond(resp)
 	default:
-		b.awaitReplicas(waits, time.Duration(req.TimeoutMs)*time.Millisecond-time.Since(r.Received), func() { r.Respond(resp) })
+		b.Replicas.awaitReplicas(waits, time.Duration(req.TimeoutMs)*time.Millisecond-time.Since(r.Received), func() { r.Respond(resp) })
 	}
 }
 
@@ -109,38 +110,38 @@ func mergeProduce(req *message.ProduceRequest) {
 }
 
 // barTopics asks which topics of a request its producer may write to.
-func (b *Broker) barTopics(r *Request, req *message.ProduceRequest) {
-	r.barred = nil
-	if r.guard == nil {
-		return
+func (b *brokerAPI) barTopics(r *Request, req *message.ProduceRequest) (barred []int) {
+	if !r.Restricted() {
+		return nil
 	}
 	for i := range req.TopicData {
 		td := &req.TopicData[i]
 		if name, known := b.topicNamed(r.Version >= 13, td.Name, td.TopicId); known && !r.may(acl.Write, acl.TopicType, name) {
-			r.barred = append(r.barred, i)
+			barred = append(barred, i)
 		}
 	}
+	return barred
 }
 
 // produceTopic finds the topic at index i of a request.
-func (b *Broker) produceTopic(r *Request, i int, td *message.TopicProduceData) (*topic, errcode.Code) {
-	if slices.Contains(r.barred, i) {
+func (b *brokerAPI) produceTopic(r *Request, barred []int, i int, td *message.TopicProduceData) (*topic, errcode.Code) {
+	if slices.Contains(barred, i) {
 		return nil, errcode.TopicAuthorizationFailed
 	}
 	if r.Version < 13 {
-		if t := b.table.named(td.Name); t != nil {
+		if t := b.Replicas.Topic(td.Name); t != nil {
 			return t, errcode.None
 		}
 		return nil, errcode.UnknownTopicOrPartition
 	}
-	if t := b.table.identified(td.TopicId); t != nil {
+	if t := b.Replicas.TopicByID(td.TopicId); t != nil {
 		return t, errcode.None
 	}
 	return nil, errcode.UnknownTopicId
 }
 
 // producePartition appends to one partition and fills in its answer but for the error code.
-func (b *Broker) producePartition(r *Request, acks int16, now time.Time, t *topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse, v *verifying, is verified) (*partition, replica.Appended, errcode.Code) {
+func (b *brokerAPI) producePartition(r *Request, acks int16, now time.Time, t *topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse, v *verifying, is verified) (*partition, replica.Appended, errcode.Code) {
 	if t.partition(pd.Index) == nil {
 		return nil, replica.Appended{}, errcode.UnknownTopicOrPartition
 	}
@@ -151,7 +152,7 @@ func (b *Broker) producePartition(r *Request, acks int16, now time.Time, t *topi
 		pr.ErrorMessage = uncut(pd.Records) // only then Apache Kafka says why
 		return nil, replica.Appended{}, errcode.CorruptMessage
 	}
-	if r.imitation != nil && r.imitation.refusesCodec(pd.Records) {
+	if p := r.Profile(); p != nil && refusesCodec(p, pd.Records) {
 		return nil, replica.Appended{}, errcode.UnsupportedForMessageFormat
 	}
 	if is.code != errcode.None {
@@ -166,15 +167,15 @@ func (b *Broker) producePartition(r *Request, acks int16, now time.Time, t *topi
 	if image.Internal(t.name) && (r.ClientID == nil || *r.ClientID != "__admin_client") {
 		return nil, replica.Appended{}, errcode.InvalidTopicException
 	}
-	p, code := b.hosted(t, pd.Index)
+	p, code := b.Replicas.hosted(t, pd.Index)
 	if code != errcode.None {
 		return nil, replica.Appended{}, code
 	}
 	a, err := p.replica.Append(now, acks == -1, func(epoch int32) (storage.AppendInfo, error) {
 		if v == nil {
-			return p.log.AppendAsLeader(pd.Records, epoch, storage.FromClient, b.timeOfDay(now))
+			return p.log.AppendAsLeader(pd.Records, epoch, storage.FromClient, b.Replicas.timeOfDay(now))
 		}
-		return p.log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, b.timeOfDay(now))
+		return p.log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, b.Replicas.timeOfDay(now))
 	})
 	if a.Epoch < 0 { // it is not for this broker to write
 		return nil, a, storage.CodeOf(err)
@@ -183,8 +184,7 @@ func (b *Broker) producePartition(r *Request, acks int16, now time.Time, t *topi
 	if err != nil {
 		return nil, a, b.refuseBatch(t, pr, err)
 	}
-	t.traffic.recordsIn.Add(a.LastOffset - a.FirstOffset + 1)
-	t.traffic.bytesIn.Add(int64(len(pd.Records)))
+	t.CountAppended(a.LastOffset-a.FirstOffset+1, int64(len(pd.Records)))
 	pr.BaseOffset, pr.LogAppendTimeMs = a.FirstOffset, a.LogAppendTime
 	return p, a, errcode.None
 }
@@ -203,7 +203,7 @@ func uncut(records []byte) *string {
 }
 
 // refuseBatch turns a log's refusal into an answer. Only refusals that name records have a text for the client.
-func (b *Broker) refuseBatch(t *topic, pr *message.PartitionProduceResponse, err error) errcode.Code {
+func (b *brokerAPI) refuseBatch(t *topic, pr *message.PartitionProduceResponse, err error) errcode.Code {
 	var refusal *storage.Error
 	if errors.As(err, &refusal) && len(refusal.Records) > 0 {
 		pr.RecordErrors = make([]message.BatchIndexAndErrorMessage, len(refusal.Records))
@@ -222,19 +222,19 @@ func (b *Broker) refuseBatch(t *topic, pr *message.PartitionProduceResponse, err
 		return code
 	}
 	if code == errcode.KafkaStorageError {
-		b.log.Error("append failed", "topic", t.name, "partition", pr.Index, "err", err)
+		b.Logger.Error("append failed", "topic", t.name, "partition", pr.Index, "err", err)
 	} else {
-		b.log.Debug("batch refused", "topic", t.name, "partition", pr.Index, "err", err)
+		b.Logger.Debug("batch refused", "topic", t.name, "partition", pr.Index, "err", err)
 	}
 	return code
 }
 
 // hintLeader adds the current leader and where to find it (KIP-951) to an answer that says this is not it.
-func (b *Broker) hintLeader(r *Request, resp *message.ProduceResponse, t *topic, index int32, pr *message.PartitionProduceResponse) {
+func (b *brokerAPI) hintLeader(r *Request, resp *message.ProduceResponse, t *topic, index int32, pr *message.PartitionProduceResponse) {
 	if r.Version < 10 || errcode.Code(pr.ErrorCode) != errcode.NotLeaderOrFollower {
 		return
 	}
-	leader, epoch, node := b.currentLeader(r, t, index)
+	leader, epoch, node := b.Replicas.currentLeader(r.Listener, t, index)
 	pr.CurrentLeader.LeaderId, pr.CurrentLeader.LeaderEpoch = leader, epoch
 	if node == nil {
 		return
@@ -245,7 +245,7 @@ func (b *Broker) hintLeader(r *Request, resp *message.ProduceResponse, t *topic,
 		}
 	}
 	resp.NodeEndpoints = append(resp.NodeEndpoints, message.ProduceResponseNodeEndpoint{
-		NodeId: leader, Host: node.host, Port: node.port, Rack: node.rack,
+		NodeId: leader, Host: r.told(node.host), Port: node.port, Rack: node.rack,
 	})
 }
 
@@ -255,4 +255,10 @@ func resized[T any](s []T, n int) []T {
 		return s[:n]
 	}
 	return make([]T, n)
+}
+
+// refusesCodec reports whether the profile refuses the codec of a valid batch.
+func refusesCodec(m *profile.Profile, batch []byte) bool {
+	h, err := record.ParseHeader(batch)
+	return err == nil && m.Codecs != nil && !slices.Contains(m.Codecs, h.Codec())
 }

@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -13,6 +15,10 @@ import (
 // Requests that come meanwhile wait in line without holding a handler slot. No id is ever given twice, whatever restarts:
 // what is left of a block when the broker stops is lost.
 type producerIDs struct {
+	Metadata   *nodeMetadata
+	Controller *channel.Controller
+	Logger     *slog.Logger
+
 	mu      sync.Mutex
 	id, end int64 // the next id and the end of the block; equal when it is used up
 	asking  bool
@@ -21,7 +27,7 @@ type producerIDs struct {
 
 // next calls respond once with a new producer id, or with the code that Apache Kafka has while there is no block. It may
 // call it at once.
-func (p *producerIDs) next(b *Broker, respond func(int64, errcode.Code)) {
+func (p *producerIDs) next(respond func(int64, errcode.Code)) {
 	p.mu.Lock()
 	if len(p.waiting) == 0 && p.id < p.end {
 		id := p.id
@@ -35,26 +41,26 @@ func (p *producerIDs) next(b *Broker, respond func(int64, errcode.Code)) {
 	p.asking = true
 	p.mu.Unlock()
 	if ask {
-		p.ask(b)
+		p.ask()
 	}
 }
 
-func (p *producerIDs) ask(b *Broker) {
+func (p *producerIDs) ask() {
 	req := message.NewAllocateProducerIdsRequest()
-	req.BrokerId, req.BrokerEpoch = b.opts.NodeID, b.epoch.Load()
-	b.controller.Submit(req, func(resp message.Response, err error) {
+	req.BrokerId, req.BrokerEpoch = p.Metadata.NodeID, p.Metadata.BrokerEpoch()
+	p.Controller.Submit(req, func(resp message.Response, err error) {
 		block, ok := resp.(*message.AllocateProducerIdsResponse)
 		if err != nil || !ok || block.ErrorCode != 0 {
-			b.log.Warn("no block of producer ids from the controller", "err", err)
+			p.Logger.Warn("no block of producer ids from the controller", "err", err)
 			p.refuse()
 			return
 		}
-		p.refill(b, block.ProducerIdStart, int64(block.ProducerIdLen))
+		p.refill(block.ProducerIdStart, int64(block.ProducerIdLen))
 	})
 }
 
 // refill serves who waited from a new block; if it was too small, another is asked for.
-func (p *producerIDs) refill(b *Broker, start, n int64) {
+func (p *producerIDs) refill(start, n int64) {
 	p.mu.Lock()
 	p.id, p.end = start, start+n
 	served := p.waiting[:min(int64(len(p.waiting)), n)]
@@ -68,7 +74,7 @@ func (p *producerIDs) refill(b *Broker, start, n int64) {
 		respond(first+int64(i), errcode.None)
 	}
 	if again {
-		p.ask(b)
+		p.ask()
 	}
 }
 
@@ -83,13 +89,14 @@ func (p *producerIDs) refuse() {
 	}
 }
 
-func (b *Broker) newProducerID(ctx context.Context) (int64, error) {
+// newProducerID is Next for callers that wait.
+func (p *producerIDs) newProducerID(ctx context.Context) (int64, error) {
 	type answer struct {
 		id   int64
 		code errcode.Code
 	}
 	a, err := wait(ctx, func(done func(answer)) {
-		b.producers.next(b, func(id int64, code errcode.Code) { done(answer{id, code}) })
+		p.next(func(id int64, code errcode.Code) { done(answer{id, code}) })
 	})
 	if err != nil {
 		return 0, err

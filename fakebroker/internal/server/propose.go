@@ -8,22 +8,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Propose hands a request to the controller, as a client's would be, and returns its answer when this broker follows
-// what came of it. A request that ctx ends waiting for may still take effect.
-func (b *Broker) Propose(ctx context.Context, req message.Request) (message.Response, error) {
-	type answer struct {
-		resp message.Response
-		err  error
-	}
-	a, err := wait(ctx, func(done func(answer)) {
-		b.member.Controller.SubmitUntil(ctx, req, func(resp message.Response, err error) { done(answer{resp, err}) })
-	})
-	if err != nil || a.err != nil && ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	return a.resp, a.err
-}
-
 // A Membership is a broker's place in its cluster.
 type Membership struct {
 	// Metadata is this node's copy.
@@ -34,4 +18,20 @@ type Membership struct {
 	Alone bool
 	// Close ends all of it. The Broker has left the cluster by then, if it could.
 	Close func() error
+}
+
+// Propose hands a request to the controller, as a client's would be, and returns its answer when this broker follows
+// what came of it. A request that ctx ends waiting for may still take effect.
+func (m *Membership) Propose(ctx context.Context, req message.Request) (message.Response, error) {
+	type answer struct {
+		resp message.Response
+		err  error
+	}
+	a, err := wait(ctx, func(done func(answer)) {
+		m.Controller.SubmitUntil(ctx, req, func(resp message.Response, err error) { done(answer{resp, err}) })
+	})
+	if err != nil || a.err != nil && ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return a.resp, a.err
 }

@@ -16,7 +16,7 @@ type Quorum interface {
 }
 
 // handleByQuorum has this node's replica answer, which knows no versions.
-func handleByQuorum(c *ControllerServer, r *Request) {
+func handleByQuorum(c *controllerAPI, r *Request) {
 	version := r.Version
 	c.raft.Handle(r.Body, func(resp message.Response, err error) {
 		if err != nil {
@@ -60,9 +60,9 @@ func withoutEndpoints(resp message.Response, version int16) {
 }
 
 // handleQuorumFetch asks for permission itself: on the brokers' listeners Fetch has no gate.
-func handleQuorumFetch(c *ControllerServer, r *Request) {
+func handleQuorumFetch(c *controllerAPI, r *Request) {
 	if !r.mayCluster(acl.ClusterAction) {
-		refuseAll(r, errcode.ClusterAuthorizationFailed)
+		r.refuseAll(errcode.ClusterAuthorizationFailed)
 		return
 	}
 	handleByQuorum(c, r)

@@ -21,7 +21,7 @@ func replicaAlone(t *testing.T, a *admin) *raft.Node {
 	fs := vfs.NewMem()
 	require.NoError(t, fs.MkdirAll(dir))
 	self := raft.Voter{ID: 1, DirectoryID: wire.UUID{1}, Endpoints: []raft.Endpoint{{Name: "CONTROLLER", Host: "broker", Port: 9093}}}
-	o := raft.Options{FS: fs, Dir: dir, ClusterID: a.broker.clusterID(), Self: self, Dynamic: true, Retention: raft.Retention{Bytes: -1, Age: -1}}
+	o := raft.Options{FS: fs, Dir: dir, ClusterID: a.broker.meta.ClusterID, Self: self, Dynamic: true, Retention: raft.Retention{Bytes: -1, Age: -1}}
 	require.NoError(t, raft.Format(time.Now(), o, nil))
 	log, err := driver.OpenLog(fs, dir, a.broker.Config(), slog.New(slog.DiscardHandler), time.Now())
 	require.NoError(t, err)
@@ -38,7 +38,7 @@ func TestTheQuorumAnswersInEveryVersion(t *testing.T) {
 	a := startAdmin(t, oneReplica("1"))
 	node := replicaAlone(t, a)
 	_, c := besides(t, a, node, a.broker.driver)
-	cluster, topic := a.broker.clusterID(), "__cluster_metadata"
+	cluster, topic := a.broker.meta.ClusterID, "__cluster_metadata"
 	vote := message.NewVoteRequest()
 	vote.ClusterId, vote.VoterId = &cluster, -1
 	vote.Topics = []message.VoteRequestTopicData{{TopicName: topic, Partitions: []message.VoteRequestPartitionData{{ReplicaId: 9}}}}

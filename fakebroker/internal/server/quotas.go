@@ -26,7 +26,7 @@ type consumption struct {
 }
 
 // followQuotas takes over the quotas of an image. What clients have used up stays.
-func (b *base) followQuotas(img *image.Image) {
+func (srv *requestServer) followQuotas(img *image.Image) {
 	limits := make(quota.Limits)
 	for _, e := range img.QuotaEntities() {
 		if !e.IP.Set {
@@ -34,23 +34,23 @@ func (b *base) followQuotas(img *image.Image) {
 		}
 	}
 	if len(limits) == 0 {
-		b.quotas.Store(nil)
+		srv.quotas.Store(nil)
 		return
 	}
-	q := b.quotas.Load()
+	q := srv.quotas.Load()
 	if q == nil {
-		q = &consumption{meters: quota.Meters{Windows: windows(b.Config(), "quota"), Mutations: windows(b.Config(), "controller.quota")}}
+		q = &consumption{meters: quota.Meters{Windows: windows(srv.meta.Config(), "quota"), Mutations: windows(srv.meta.Config(), "controller.quota")}}
 		q.waits = map[string]time.Duration{}
 	}
 	q.mu.Lock()
 	q.meters.Limits = limits
 	q.mu.Unlock()
-	b.quotas.Store(q)
+	srv.quotas.Store(q)
 }
 
 // reportQuotas says which quotas have slowed clients down.
-func (b *Broker) reportQuotas(p *prometheus.Page) {
-	q := b.quotas.Load()
+func (srv *requestServer) reportQuotas(p *prometheus.Page) {
+	q := srv.quotas.Load()
 	if q == nil {
 		return
 	}
@@ -58,7 +58,7 @@ func (b *Broker) reportQuotas(p *prometheus.Page) {
 	defer q.mu.Unlock()
 	for _, name := range []string{quota.ProducerByteRate, quota.ConsumerByteRate, quota.RequestTime, quota.MutationRate} {
 		p.Counter("kafka_server_quota_throttle_seconds_total", "Time for which clients over a quota were asked to wait.", q.waits[name].Seconds(),
-			"quota", name, "broker", b.nodeName())
+			"quota", name, "broker", srv.meta.nodeName())
 	}
 }
 
@@ -110,8 +110,8 @@ func (a *meteredAnswer) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 		r.x.Silence = r.silence
 		ms := int32(r.silence.Milliseconds())
 		switch answer := a.Answer.(type) {
-		case *fetchAnswer:
-			answer.throttleMs = ms
+		case throttledAnswer:
+			answer.SetThrottle(ms)
 		case *messageAnswer:
 			setThrottle(answer.body, ms)
 		}
@@ -147,4 +147,26 @@ func (r *Request) fetchAllowance(most int) int {
 		most = min(most, int(min(limit*float64(w.Samples-1)*w.Size.Seconds(), 1<<30)))
 	}
 	return most
+}
+
+// Refund takes back an amount that Consume has counted. The throttle time stays.
+func (r *Request) Refund(key string, amount float64) {
+	silence := r.silence
+	r.consume(key, -amount)
+	r.silence = silence
+}
+
+// Metered reports whether the request counts against quotas.
+func (r *Request) Metered() bool { return r.quotas != nil }
+
+// MayMutate counts partitions that a Metered request creates or deletes against controller_mutation_rate (KIP-599).
+// Over the quota the client is throttled, and with strict the result is false.
+func (r *Request) MayMutate(partitions int, strict bool) bool {
+	user, id := r.consumer()
+	r.quotas.mu.Lock()
+	wait, refused := r.quotas.meters.Mutate(user, id, partitions, strict, time.Now())
+	r.quotas.waits[quota.MutationRate] += wait
+	r.quotas.mu.Unlock()
+	r.silence = max(r.silence, wait)
+	return !refused
 }

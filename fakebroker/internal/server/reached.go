@@ -15,8 +15,8 @@ type wayIn struct {
 }
 
 // reachedBy looks at a new connection. With TLS the client has named the host, and will want that name in certificates.
-func (b *base) reachedBy(c *network.Conn) wayIn {
-	registered, anywhere := b.anywhere[c.Listener]
+func (srv *requestServer) reachedBy(c *network.Conn) wayIn {
+	registered, anywhere := srv.anywhere[c.Listener]
 	local, tcp := c.Local().(*net.TCPAddr)
 	if !anywhere || !tcp {
 		return wayIn{}

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire"
@@ -18,21 +21,59 @@ import (
 //	BrokerRegistration ──► epoch, fenced ──► own metadata has come so far ──► BrokerHeartbeat ──► unfenced: it leads
 //	                                                     BrokerHeartbeat (wants to shut down) ──► it leads nothing, and stops
 
+// lifecycleOptions configure a lifecycleManager. Rack and Duplicate may be nil.
+type lifecycleOptions struct {
+	Metadata   *nodeMetadata
+	Membership *Membership
+	Storage    *storage.Manager
+	Logger     *slog.Logger
+	Listeners  []message.BrokerRegistrationRequestListener
+	Rack       *string
+	NewUUID    func() wire.UUID
+	// OnlineDirs returns the ids of the log dirs that have not failed.
+	OnlineDirs func() []wire.UUID
+	// Resumes registers with the incarnation id of the last registration, which keeps the broker epoch.
+	Resumes bool
+	// Duplicate is called each time the controller rejects the registration and it will be retried.
+	Duplicate func()
+}
+
+// lifecycleManager registers a broker, sends its heartbeats and runs its controlled shutdown.
+type lifecycleManager struct {
+	opts   lifecycleOptions
+	meta   *nodeMetadata
+	member *Membership
+	driver *driver.Driver
+	log    *slog.Logger
+
+	pulse     pulse // unused on a single node
+	departure departure
+	leaving   atomic.Bool
+}
+
+// newLifecycle returns a manager that has sent nothing yet.
+func newLifecycle(o lifecycleOptions) *lifecycleManager {
+	m := &lifecycleManager{opts: o, meta: o.Metadata, member: o.Membership, driver: o.Membership.Metadata, log: o.Logger}
+	m.departure.over = make(chan struct{})
+	m.departure.asking, m.departure.abandon = context.WithCancel(context.Background())
+	return m
+}
+
 // catchUp waits until this node has read all metadata that is committed now. Which logs there are and how they are kept follows from
 // it.
-func (b *Broker) catchUp(ctx context.Context) error {
-	if b.member.Alone {
+func (m *lifecycleManager) catchUp(ctx context.Context) error {
+	if m.member.Alone {
 		return nil
 	}
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic, Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
 	const key = "initial.broker.registration.timeout.ms"
-	ctx, cancel := context.WithTimeoutCause(ctx, b.millis(key),
-		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run", errcode.RequestTimedOut, b.millis(key), key))
+	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.millis(key),
+		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run", errcode.RequestTimedOut, m.meta.millis(key), key))
 	defer cancel()
 	for {
-		read := b.driver.Read()
-		resp, err := b.Propose(ctx, req)
+		read := m.driver.Read()
+		resp, err := m.member.Propose(ctx, req)
 		if errors.Is(err, errcode.RequestTimedOut) && ctx.Err() == nil {
 			continue
 		}
@@ -44,9 +85,9 @@ func (b *Broker) catchUp(ctx context.Context) error {
 			return fmt.Errorf("the active controller does not describe the quorum: %w", code)
 		}
 		if committed := answer.Topics[0].Partitions[0].HighWatermark; committed >= 0 {
-			return b.driver.Await(ctx, func() bool { return b.driver.Read() >= committed })
+			return m.driver.Await(ctx, func() bool { return m.driver.Read() >= committed })
 		}
-		if err := b.pauseForNews(ctx, read); err != nil { // it leads since a moment ago, and does not know yet
+		if err := m.pauseForNews(ctx, read); err != nil { // it leads since a moment ago, and does not know yet
 			return err
 		}
 	}
@@ -57,10 +98,10 @@ const again = 20 * time.Millisecond
 
 // register registers this broker and waits until it may lead. Its first published image then has all that it leads: it takes over
 // each partition once, and coordinators read their logs once.
-func (b *Broker) register(ctx context.Context) (epoch int64, err error) {
-	req := b.registration()
+func (m *lifecycleManager) register(ctx context.Context) (epoch int64, err error) {
+	req := m.registration()
 	for {
-		resp, err := b.Propose(ctx, req)
+		resp, err := m.member.Propose(ctx, req)
 		if err != nil {
 			return 0, err
 		}
@@ -69,34 +110,34 @@ func (b *Broker) register(ctx context.Context) (epoch int64, err error) {
 			break
 		}
 		// The controller still waits for the broker that this node was before, until broker.session.timeout.ms have passed.
-		if code := errcode.Code(answer.ErrorCode); code != errcode.DuplicateBrokerRegistration && !b.passes(code) {
-			return 0, fmt.Errorf("registration of broker %d: %w", b.opts.NodeID, code)
+		if code := errcode.Code(answer.ErrorCode); code != errcode.DuplicateBrokerRegistration && !m.passes(code) {
+			return 0, fmt.Errorf("registration of broker %d: %w", m.meta.NodeID, code)
 		}
-		if b.opts.Duplicate != nil {
-			b.opts.Duplicate()
+		if m.opts.Duplicate != nil {
+			m.opts.Duplicate()
 		}
 		if err := pause(ctx); err != nil {
 			return 0, err
 		}
 	}
 	// The epoch is the offset of the registration. The controller asks for metadata up to there before it lets a broker lead.
-	if err := b.driver.Await(ctx, func() bool { known, _ := b.driver.Image().Offset(); return known >= epoch }); err != nil {
+	if err := m.driver.Await(ctx, func() bool { known, _ := m.driver.Image().Offset(); return known >= epoch }); err != nil {
 		return 0, err
 	}
 	for {
-		beat := b.heartbeat(epoch)
+		beat := m.heartbeat(epoch)
 		beat.CordonedLogDirs = []wire.UUID{}
-		resp, err := b.Propose(ctx, beat)
+		resp, err := m.member.Propose(ctx, beat)
 		if err != nil {
 			return 0, err
 		}
 		answer := resp.(*message.BrokerHeartbeatResponse)
 		code := errcode.Code(answer.ErrorCode)
-		if code != errcode.None && !b.passes(code) {
-			return 0, fmt.Errorf("heartbeat of broker %d: %w", b.opts.NodeID, code)
+		if code != errcode.None && !m.passes(code) {
+			return 0, fmt.Errorf("heartbeat of broker %d: %w", m.meta.NodeID, code)
 		}
 		if code == errcode.None && !answer.IsFenced {
-			if err := b.awaitUnfenced(ctx, epoch); !errors.Is(err, errHeartbeatDue) {
+			if err := m.awaitUnfenced(ctx, epoch); !errors.Is(err, errHeartbeatDue) {
 				return epoch, err
 			}
 		}
@@ -110,25 +151,25 @@ var errHeartbeatDue = errors.New("the next heartbeat is due")
 
 // awaitUnfenced waits until this broker's own metadata says that it may lead, but not beyond the next heartbeat: the controller may
 // have fenced it again meanwhile.
-func (b *Broker) awaitUnfenced(ctx context.Context, epoch int64) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, b.millis("broker.heartbeat.interval.ms"), errHeartbeatDue)
+func (m *lifecycleManager) awaitUnfenced(ctx context.Context, epoch int64) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.millis("broker.heartbeat.interval.ms"), errHeartbeatDue)
 	defer cancel()
-	return b.driver.Await(ctx, func() bool {
-		me := b.driver.Image().Broker(b.opts.NodeID)
+	return m.driver.Await(ctx, func() bool {
+		me := m.driver.Image().Broker(m.meta.NodeID)
 		return me != nil && me.Epoch == epoch && !me.Fenced
 	})
 }
 
 // passes reports whether a start or a stop waits for the end of a refusal: another node is the active controller, and cannot write.
-func (b *Broker) passes(code errcode.Code) bool {
-	return code == errcode.KafkaStorageError && b.driver.Quorum().Leader().LeaderID != b.opts.NodeID
+func (m *lifecycleManager) passes(code errcode.Code) bool {
+	return code == errcode.KafkaStorageError && m.driver.Quorum().Leader().LeaderID != m.meta.NodeID
 }
 
 // pauseForNews is pause, but ends when more of the metadata is known than had been read before.
-func (b *Broker) pauseForNews(ctx context.Context, read int64) error {
+func (m *lifecycleManager) pauseForNews(ctx context.Context, read int64) error {
 	news, cancel := context.WithTimeout(ctx, again)
 	defer cancel()
-	_ = b.driver.Await(news, func() bool { return b.driver.Read() > read })
+	_ = m.driver.Await(news, func() bool { return m.driver.Read() > read })
 	return context.Cause(ctx)
 }
 
@@ -143,17 +184,14 @@ func pause(ctx context.Context) error {
 	}
 }
 
-func (b *Broker) registration() *message.BrokerRegistrationRequest {
+func (m *lifecycleManager) registration() *message.BrokerRegistrationRequest {
 	req := message.NewBrokerRegistrationRequest()
-	req.BrokerId, req.ClusterId, req.IncarnationId = b.opts.NodeID, b.clusterID(), b.opts.NewUUID()
-	if last := b.driver.Image().Broker(b.opts.NodeID); last != nil && b.opts.Resumes {
+	req.BrokerId, req.ClusterId, req.IncarnationId = m.meta.NodeID, m.meta.ClusterID, m.opts.NewUUID()
+	if last := m.driver.Image().Broker(m.meta.NodeID); last != nil && m.opts.Resumes {
 		req.IncarnationId = last.IncarnationID
 	}
-	req.Rack, req.LogDirs, req.PreviousBrokerEpoch = b.opts.Rack, b.onlineDirs(), b.storage.PreviousBrokerEpoch()
-	for i := range b.opts.Listeners {
-		l := &b.opts.Listeners[i]
-		req.Listeners = append(req.Listeners, message.BrokerRegistrationRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port), SecurityProtocol: int16(l.Protocol())})
-	}
+	req.Rack, req.LogDirs, req.PreviousBrokerEpoch = m.opts.Rack, m.opts.OnlineDirs(), m.opts.Storage.PreviousBrokerEpoch()
+	req.Listeners = m.opts.Listeners
 	for _, f := range image.SupportedFeatures() {
 		req.Features = append(req.Features, message.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}

@@ -1,26 +1,147 @@
 package server
 
 import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
+// replicaOptions configure a replicaManager.
+type replicaOptions struct {
+	Metadata *nodeMetadata
+	Tasks    *backgroundTasks
+	Logger   *slog.Logger
+
+	// Brokers finds the leaders, and Leaders carries the fetches to them. Leaders is nil if there are no other brokers.
+	Brokers *brokerClient
+	Leaders *channel.Channel
+
+	// These are explained at server.Options.
+	FS              vfs.FS
+	Dirs            []string
+	ClusterID       string
+	Copied          bool
+	NewUUID         func() wire.UUID
+	Random          func(n int64) int64
+	Skew            func() time.Duration
+	Halt            func(error)
+	Closing         func()
+	ReplicaObserver replica.Observer
+
+	// OnChange is called when a partition with several replicas has changed: its high watermark may have moved.
+	OnChange func(*replica.Partition)
+	// OnOnline is called when this broker leads a partition whose log it could not create earlier, for lack of space.
+	OnOnline func(topic string, partition, leaderEpoch int32)
+	// OnDirFailure is called when a log dir has failed and the broker keeps running. None of the three may block.
+	OnDirFailure func()
+}
+
+// replicaManager owns the partitions of a broker: their logs, their replication, and the operations that wait for them.
+// Start it with OpenLogDirs, LoadLogs and StartUpkeep, in that order.
+type replicaManager struct {
+	opts    replicaOptions
+	meta    *nodeMetadata
+	tasks   *backgroundTasks
+	log     *slog.Logger
+	member  *Membership
+	storage *storage.Manager
+
+	table       *partitionTable
+	ordinary    atomic.Pointer[ordinaryTopic]
+	replication *replication
+	unmade      unmade
+	waiting     *purgatory.Purgatory[*replica.Partition] // delayed fetch, produce and delete; AwaitOffset
+	awaiting    *purgatory.Purgatory[string]             // AwaitTopic, by topic name
+	upkeep      []chan struct{}                          // for each log dir: wakes its goroutine
+}
+
+// newReplicaManager returns a manager that has not touched the disk yet.
+func newReplicaManager(o replicaOptions) *replicaManager {
+	return &replicaManager{opts: o, meta: o.Metadata, tasks: o.Tasks, log: o.Logger, table: newPartitionTable(),
+		waiting: purgatory.New[*replica.Partition](), awaiting: purgatory.New[string]()}
+}
+
+// OpenLogDirs locks the log dirs and reads their meta.properties. The caller closes the result, last of all.
+func (m *replicaManager) OpenLogDirs(now time.Time) (*storage.Manager, error) {
+	logs, err := storage.NewManager(m.storageOptions(), now)
+	if err != nil {
+		return nil, fmt.Errorf("open log dirs %s: %w", strings.Join(m.opts.Dirs, ","), err)
+	}
+	m.storage = logs
+	return logs, nil
+}
+
+// LoadLogs opens and recovers the logs, with the topic configs of an image. From here on a log dir may fail.
+func (m *replicaManager) LoadLogs(member *Membership, img *image.Image, now time.Time) error {
+	m.member = member
+	m.replication = newReplication(m)
+	logConfig := func(topic string) storage.LogConfig { return m.topicConfig(img, topic).log }
+	if err := m.storage.LoadLogs(logConfig, now); err != nil {
+		return fmt.Errorf("load logs: %w", err)
+	}
+	return nil
+}
+
+// Registered gives the replicas the broker epoch for their Fetch and AlterPartition requests.
+func (m *replicaManager) Registered(brokerEpoch int64) { m.replication.epoch.Store(brokerEpoch) }
+
+// StartISRShrink begins to remove lagging followers from the in-sync replicas, until the tasks stop.
+func (m *replicaManager) StartISRShrink() { m.tasks.Go(m.replication.watch) }
+
+// CloseWaits ends all delayed operations, and those that begin later.
+func (m *replicaManager) CloseWaits() {
+	m.waiting.Close()
+	m.awaiting.Close()
+}
+
+// CloseFetchers ends replication. No image may be applied after it.
+func (m *replicaManager) CloseFetchers() {
+	if m.replication != nil {
+		m.replication.close()
+	}
+}
+
+// Topic returns a topic by name, or nil.
+func (m *replicaManager) Topic(name string) *topic { return m.table.named(name) }
+
+// TopicByID returns a topic by id, or nil.
+func (m *replicaManager) TopicByID(id wire.UUID) *topic { return m.table.identified(id) }
+
+// TopicNames returns the names of all topics, sorted.
+func (m *replicaManager) TopicNames() []string { return m.table.names() }
+
+// Watch puts an operation into the purgatory. It is tried again when one of the keys is woken.
+func (m *replicaManager) Watch(op *purgatory.Operation, timeout time.Duration, keys ...*replica.Partition) {
+	m.waiting.Watch(op, timeout, keys...)
+}
+
+// Wake tries the operations that wait for a key.
+func (m *replicaManager) Wake(key *replica.Partition) { m.waiting.Check(key) }
+
 // timeOfDay returns what the clock of this broker shows at a time.
-func (b *Broker) timeOfDay(now time.Time) time.Time {
-	if b.opts.Skew == nil {
+func (m *replicaManager) timeOfDay(now time.Time) time.Time {
+	if m.opts.Skew == nil {
 		return now
 	}
-	return now.Add(b.opts.Skew())
+	return now.Add(m.opts.Skew())
 }
 
 // Storage returns the broker's logs.
-func (b *Broker) Storage() *storage.Manager { return b.storage }
+func (m *replicaManager) Storage() *storage.Manager { return m.storage }
 
 // hosted returns the partition that a request names if this broker has a replica, and otherwise the error to answer with.
-func (b *Broker) hosted(t *topic, index int32) (*partition, errcode.Code) {
+func (m *replicaManager) hosted(t *topic, index int32) (*partition, errcode.Code) {
 	p := t.partition(index)
 	switch {
 	case p == nil:
@@ -35,8 +156,8 @@ func (b *Broker) hosted(t *topic, index int32) (*partition, errcode.Code) {
 
 // leads returns the partition that a request names if this broker leads it in the epoch that the request names (-1 for none), and
 // otherwise the error to answer with. Who writes is judged once more where the bytes are written.
-func (b *Broker) leads(t *topic, index, epoch int32) (*partition, errcode.Code) {
-	p, code := b.hosted(t, index)
+func (m *replicaManager) leads(t *topic, index, epoch int32) (*partition, errcode.Code) {
+	p, code := m.hosted(t, index)
 	if code == errcode.None {
 		code = p.mayRead(epoch, true)
 	}
@@ -45,24 +166,17 @@ func (b *Broker) leads(t *topic, index, epoch int32) (*partition, errcode.Code) 
 
 // changed wakes everything that waits for a partition: fetches, producers with acks=all, coordinators, and those who await records.
 // It is the one event that they all hang on.
-func (b *Broker) changed(p *replica.Partition) {
+func (m *replicaManager) changed(p *replica.Partition) {
 	p.Stir()
-	b.waiting.Check(p)
+	m.waiting.Check(p)
 	if !p.Shared() { // what is written is committed already, and the coordinators know
 		return
 	}
 	for _, id := range p.Awaited() {
-		c := b.replication.callOf(id)
+		c := m.callOf(id)
 		c.last.Store(time.Now().UnixNano())
 		c.count.Add(1)
-		b.waiting.Check(&c.key)
+		m.waiting.Check(&c.key)
 	}
-	switch p.Topic {
-	case offsetsTopic:
-		b.groups.runtime.Committed(p.Key.Index, p.Log.HighWatermark())
-	case transactionsTopic:
-		b.transactions.runtime.Committed(p.Key.Index, p.Log.HighWatermark())
-	case shareStateTopic:
-		b.shares.runtime.Committed(p.Key.Index, p.Log.HighWatermark())
-	}
+	m.opts.OnChange(p)
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,7 +23,7 @@ import (
 //
 // Only the goroutine that applies images touches fetchers and moving.
 type replication struct {
-	b           *Broker
+	m           *replicaManager
 	options     replica.Options
 	alterations *replica.Alterations
 	epoch       atomic.Int64 // of this broker's registration, machine.AnyEpoch before
@@ -35,36 +34,36 @@ type replication struct {
 	calls       sync.Map                       // *call by broker id
 }
 
-func newReplication(b *Broker) *replication {
-	r := &replication{b: b, fetchers: make(map[int32]*replica.Fetcher), moving: make(map[int32][]*replica.Partition)}
+func newReplication(m *replicaManager) *replication {
+	r := &replication{m: m, fetchers: make(map[int32]*replica.Fetcher), moving: make(map[int32][]*replica.Partition)}
 	r.epoch.Store(machine.AnyEpoch)
-	c := b.Config()
-	r.options = replica.Options{Logger: b.log, Changed: b.changed, Observer: b.opts.ReplicaObserver, Machine: machine.Options{
-		ID: b.opts.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker,
-		LagTimeMax:   b.millis("replica.lag.time.max.ms"),
-		FetchWaitMax: b.millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
+	c := m.meta.Config()
+	r.options = replica.Options{Logger: m.log, Changed: m.changed, Observer: m.opts.ReplicaObserver, Machine: machine.Options{
+		ID: m.meta.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker,
+		LagTimeMax:   m.meta.millis("replica.lag.time.max.ms"),
+		FetchWaitMax: m.meta.millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
 		FetchMaxBytes: int32(c.Int("replica.fetch.max.bytes")), FetchResponseMaxBytes: int32(c.Int("replica.fetch.response.max.bytes")),
-		FetchBackoff: b.millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff, FetchTimeout: b.millis("replica.socket.timeout.ms"),
+		FetchBackoff: m.meta.millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff, FetchTimeout: m.meta.millis("replica.socket.timeout.ms"),
 	}}
-	r.sent = newThrottle(b, leading)
-	fetched := newThrottle(b, following)
-	r.options.Machine.Throttled = func(k machine.Key) bool { return fetched.holds(b.table.identified(k.Topic), k.Index) }
-	r.options.Copied = func(k machine.Key, bytes int) { fetched.count(b.table.identified(k.Topic), k.Index, bytes) }
+	r.sent = newThrottle(m, leading)
+	fetched := newThrottle(m, following)
+	r.options.Machine.Throttled = func(k machine.Key) bool { return fetched.holds(m.table.identified(k.Topic), k.Index) }
+	r.options.Copied = func(k machine.Key, bytes int) { fetched.count(m.table.identified(k.Topic), k.Index, bytes) }
 	switch selector := c.String("replica.selector.class"); selector {
 	case "":
 	case "org.apache.kafka.common.replica.RackAwareReplicaSelector":
 		r.rackAware = true
 	default:
-		b.log.Warn("replica.selector.class is ignored: only Apache Kafka's RackAwareReplicaSelector exists here", "class", selector)
+		m.log.Warn("replica.selector.class is ignored: only Apache Kafka's RackAwareReplicaSelector exists here", "class", selector)
 	}
-	r.alterations = replica.NewAlterations(&r.options.Machine, func(req message.Request, done func(message.Response, error)) { b.controller.Submit(req, done) })
+	r.alterations = replica.NewAlterations(&r.options.Machine, func(req message.Request, done func(message.Response, error)) { m.member.Controller.Submit(req, done) })
 	r.options.Alter = r.alterations.Propose
 	return r
 }
 
 // broker is what the newest metadata says about a broker.
 func (r *replication) broker(id int32) (out machine.Broker) {
-	known := r.b.driver.Image().Broker(id)
+	known := r.m.member.Metadata.Image().Broker(id)
 	if known == nil {
 		return out
 	}
@@ -77,12 +76,12 @@ func (r *replication) broker(id int32) (out machine.Broker) {
 
 // send takes a fetcher's request to a leader.
 func (r *replication) send(to int32, req message.Request, timeout time.Duration, done func(message.Response, error)) {
-	node, ok := r.b.brokerAt(r.b.driver.Image(), to)
+	node, ok := r.m.opts.Brokers.brokerAt(r.m.member.Metadata.Image(), to)
 	if !ok {
 		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, to)) // ends with done
 		return
 	}
-	cmp.Or(r.b.opts.Leaders, r.b.opts.Brokers).Send(node, req, timeout, done)
+	r.m.opts.Leaders.Send(node, req, timeout, done)
 }
 
 // release has fetchers let go of partitions that they must not copy any more, before any of them gets another role.
@@ -92,7 +91,7 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 	}
 	gone := make(map[int32][]*replica.Partition)
 	for _, c := range changes {
-		t := r.b.table.named(c.Name())
+		t := r.m.table.named(c.Name())
 		if t == nil {
 			continue
 		}
@@ -100,7 +99,7 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 			if p == nil || p.source == image.NoLeader {
 				continue
 			}
-			if want := c.New.Partition(int32(i)); want == nil || t.id != c.New.ID || want.Leader != p.source || !want.HasReplica(r.b.opts.NodeID) {
+			if want := c.New.Partition(int32(i)); want == nil || t.id != c.New.ID || want.Leader != p.source || !want.HasReplica(r.m.meta.NodeID) {
 				gone[p.source] = append(gone[p.source], p.replica)
 				p.source = image.NoLeader
 			}
@@ -114,8 +113,8 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 // releaseFailed has fetchers let go of partitions whose log dir has failed.
 func (r *replication) releaseFailed() {
 	now := time.Now()
-	for _, name := range r.b.table.names() {
-		for _, p := range r.b.table.named(name).all() {
+	for _, name := range r.m.table.names() {
+		for _, p := range r.m.table.named(name).all() {
 			if p != nil && p.source != image.NoLeader && p.offline.Load() {
 				r.fetchers[p.source].Leave(now, p.replica)
 				p.source = image.NoLeader
@@ -129,10 +128,10 @@ func (r *replication) become(p *partition, want *image.Partition, now time.Time)
 	err := p.replica.Become(now, machine.Registration{Leader: want.Leader, LeaderEpoch: want.LeaderEpoch, PartitionEpoch: want.PartitionEpoch,
 		Replicas: want.Replicas, ISR: want.ISR})
 	if err != nil {
-		r.b.log.Error("partition is offline: its leader epoch was not noted", "topic", p.topic.name, "partition", p.index, "epoch", want.LeaderEpoch, "err", err)
+		r.m.log.Error("partition is offline: its leader epoch was not noted", "topic", p.topic.name, "partition", p.index, "epoch", want.LeaderEpoch, "err", err)
 		return
 	}
-	if want.Leader != r.b.opts.NodeID && want.Leader != image.NoLeader && !p.offline.Load() {
+	if want.Leader != r.m.meta.NodeID && want.Leader != image.NoLeader && !p.offline.Load() {
 		p.source = want.Leader
 		r.moving[want.Leader] = append(r.moving[want.Leader], p.replica)
 	}
@@ -158,14 +157,14 @@ func (r *replication) watch() {
 	for {
 		select {
 		case now := <-every.C:
-			for _, name := range r.b.table.names() {
-				for _, p := range r.b.table.named(name).all() {
+			for _, name := range r.m.table.names() {
+				for _, p := range r.m.table.named(name).all() {
 					if p != nil && p.replica != nil {
 						p.replica.Tick(now)
 					}
 				}
 			}
-		case <-r.b.stop:
+		case <-r.m.tasks.Stopping():
 			return
 		}
 	}
@@ -178,3 +177,6 @@ func (r *replication) close() {
 		r.fetchers[leader].Close()
 	}
 }
+
+// RackAware reports whether consumers are sent to a replica in their own rack (KIP-392).
+func (m *replicaManager) RackAware() bool { return m.replication.rackAware }

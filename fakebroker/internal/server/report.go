@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,17 +22,21 @@ import (
 // partition from its leader, and a group from its coordinator. All else has the label broker. The lag of a group needs the leaders
 // of its partitions: all are the brokers of this process.
 func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) {
-	b.reportRequests(p)
-	b.reportQuotas(p)
-	b.reportTraffic(p)
+	b.requests.reportRequests(p)
+	first := &b.opts.Listeners[0]
+	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.meta.nodeName(), "address", net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
+	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()), "broker", b.meta.nodeName())
+	b.requests.reportQuotas(p)
+	b.replicas.reportTraffic(p)
 	b.reportReplicas(p)
 	ReportQuorum(p, b.opts.NodeID, b.driver.Quorum(), b.Image())
 	b.reportLoad(ctx, p)
 	b.reportGroups(ctx, p, all)
 	b.reportClients(p, time.Now())
+	written, lost := b.shareFetch.DeadLetters()
 	const letters = "kafka_server_sharegroupmetrics_deadletters_"
-	p.Counter(letters+"written_total", "Dead letters of share groups.", float64(b.shareLeaders.lettersWritten.Load()), "broker", b.nodeName())
-	p.Counter(letters+"lost_total", "Dead letters that could not be written.", float64(b.shareLeaders.lettersLost.Load()), "broker", b.nodeName())
+	p.Counter(letters+"written_total", "Dead letters of share groups.", float64(written), "broker", b.meta.nodeName())
+	p.Counter(letters+"lost_total", "Dead letters that could not be written.", float64(lost), "broker", b.meta.nodeName())
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
@@ -39,19 +44,19 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 // reportReplicas has the partitions of this broker.
 func (b *Broker) reportReplicas(p *prometheus.Page) {
 	id := b.opts.NodeID
-	replicas, leads, under := 0, 0, 0
+	hosted, leads, under := 0, 0, 0
 	for t := range b.Image().Topics() {
 		for i := range t.Partitions {
 			part := t.Partitions[i]
 			if !part.HasReplica(id) {
 				continue
 			}
-			replicas++
+			hosted++
 			log, ok := b.Log(t.Name, part.ID)
 			labels := []string{"topic", t.Name, "partition", strconv.Itoa(int(part.ID))}
 			if ok {
 				start, _, high, end := log.Offsets()
-				own := append(slices.Clone(labels), "broker", b.nodeName())
+				own := append(slices.Clone(labels), "broker", b.meta.nodeName())
 				p.Gauge("kafka_log_log_size", "Bytes of a replica.", float64(log.Size()), own...)
 				p.Gauge("kafka_log_log_logstartoffset", "First offset of a replica.", float64(start), own...)
 				p.Gauge("kafka_log_log_logendoffset", "Offset of the next record of a replica.", float64(end), own...)
@@ -74,9 +79,9 @@ func (b *Broker) reportReplicas(p *prometheus.Page) {
 		}
 	}
 	const name = "kafka_server_replicamanager_"
-	p.Gauge(name+"partitioncount", "Replicas on this broker.", float64(replicas), "broker", b.nodeName())
-	p.Gauge(name+"leadercount", "Partitions that this broker leads.", float64(leads), "broker", b.nodeName())
-	p.Gauge(name+"underreplicatedpartitions", "Of them, those with replicas that are not in sync.", float64(under), "broker", b.nodeName())
+	p.Gauge(name+"partitioncount", "Replicas on this broker.", float64(hosted), "broker", b.meta.nodeName())
+	p.Gauge(name+"leadercount", "Partitions that this broker leads.", float64(leads), "broker", b.meta.nodeName())
+	p.Gauge(name+"underreplicatedpartitions", "Of them, those with replicas that are not in sync.", float64(under), "broker", b.meta.nodeName())
 }
 
 func count(yes bool) int {

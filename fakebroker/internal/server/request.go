@@ -39,8 +39,6 @@ type Request struct {
 	quotas    *consumption           // where to count what it uses; nil without quotas
 	silence   time.Duration          // for how long the client has used too much
 	amend     func(message.Response) // what the API's gate has to say about the answer
-	barred    []int                  // Produce: the topics, by index, that the client may not write to
-	veto      errcode.Code           // state of share groups: why nothing may be asked
 	answer    messageAnswer
 
 	envelope *envelope // what this one came in; nil unless a broker has passed it on
@@ -96,22 +94,37 @@ func (r *Request) Close(reason error) {
 
 // neverAnswer leaves a request without answer, as Apache Kafka does where its handler fails without one; the connection
 // is closed when it has been idle for too long.
-func (b *base) neverAnswer(r *Request, reason error) {
-	b.log.Warn("request is never answered", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
-	idle := time.Duration(b.Config().Int("connections.max.idle.ms")) * time.Millisecond
+func (srv *requestServer) neverAnswer(r *Request, reason error) {
+	srv.log.Warn("request is never answered", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
+	idle := time.Duration(srv.meta.Config().Int("connections.max.idle.ms")) * time.Millisecond
 	x := r.x
 	time.AfterFunc(idle, func() { x.Fail(errors.New("idle: its last request was never answered")) })
 }
 
 // refuseAll answers a request that failed as a whole.
-func refuseAll(r *Request, code errcode.Code) {
-	if req, ok := r.Body.(*message.AlterReplicaLogDirsRequest); ok {
-		r.Respond(refusedLogDirs(req, code))
-		return
-	}
+func (r *Request) refuseAll(code errcode.Code) {
 	resp := failedChange(r.Body, r.Version, code, refusalText(code))
 	if resp == nil {
 		panic("server: " + r.Key.String() + " has no error code at the top; its gate has to answer itself")
 	}
 	r.Respond(resp)
 }
+
+// Amend has f change the response before it is sent. Functions run in the reverse order of their Amend calls.
+func (r *Request) Amend(f func(message.Response)) {
+	earlier := r.amend
+	if earlier == nil {
+		r.amend = f
+		return
+	}
+	r.amend = func(resp message.Response) {
+		f(resp)
+		earlier(resp)
+	}
+}
+
+// Resume runs f on the connection's goroutine with a handler slot, to continue a request that has waited.
+func (r *Request) Resume(f func()) { r.x.Resume(f) }
+
+// Size returns the size of the request in bytes, with its header.
+func (r *Request) Size() int { return len(r.x.Frame) }

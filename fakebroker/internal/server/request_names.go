@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -17,7 +18,7 @@ type requestNames struct {
 // namesOf finds the names in any request. It goes by the names of the fields, which are Apache Kafka's, so that an API that
 // is added is seen without further ado; a test holds it against every API that is served. Only rules that ask for names
 // pay for this.
-func (b *base) namesOf(req message.Request) requestNames {
+func namesOf(img *image.Image, req message.Request) requestNames {
 	var n requestNames
 	switch req := req.(type) {
 	case *message.FindCoordinatorRequest:
@@ -44,7 +45,7 @@ func (b *base) namesOf(req message.Request) requestNames {
 			n.resource(req.Resources[i].ResourceType, req.Resources[i].ResourceName)
 		}
 	default:
-		n.find(b, reflect.ValueOf(req).Elem(), false)
+		n.find(img, reflect.ValueOf(req).Elem(), false)
 	}
 	return n
 }
@@ -60,7 +61,7 @@ func (n *requestNames) resource(kind int8, name string) {
 }
 
 // find looks through the fields of v, which is an element of a list of topics if topic is set.
-func (n *requestNames) find(b *base, v reflect.Value, topic bool) {
+func (n *requestNames) find(img *image.Image, v reflect.Value, topic bool) {
 	for i := range v.NumField() {
 		field, name := v.Field(i), v.Type().Field(i).Name
 		switch f := field.Interface().(type) {
@@ -73,30 +74,30 @@ func (n *requestNames) find(b *base, v reflect.Value, topic bool) {
 		case []string:
 			n.takeAll(name, f)
 		case wire.UUID:
-			if t := b.Image().TopicByID(f); t != nil && name == "TopicId" {
+			if t := img.TopicByID(f); t != nil && name == "TopicId" {
 				n.topics = append(n.topics, t.Name)
 			}
 		default:
 			if name == "ForgottenTopicsData" || name == "UnknownTags" { // a fetch is not about those
 				continue
 			}
-			n.descend(b, field, strings.Contains(name, "Topic"))
+			n.descend(img, field, strings.Contains(name, "Topic"))
 		}
 	}
 }
 
-func (n *requestNames) descend(b *base, v reflect.Value, topics bool) {
+func (n *requestNames) descend(img *image.Image, v reflect.Value, topics bool) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		if !v.IsNil() {
-			n.descend(b, v.Elem(), topics)
+			n.descend(img, v.Elem(), topics)
 		}
 	case reflect.Struct:
-		n.find(b, v, topics)
+		n.find(img, v, topics)
 	case reflect.Slice:
 		if v.Type().Elem().Kind() == reflect.Struct {
 			for i := range v.Len() {
-				n.find(b, v.Index(i), topics)
+				n.find(img, v.Index(i), topics)
 			}
 		}
 	}

@@ -73,14 +73,15 @@ var withNames = map[wire.Key]string{
 }
 
 func TestNamesAreFoundInTheRequestsOfEveryAPIThatIsServed(t *testing.T) {
-	b := new(base)
-	b.image.Store(image.Empty())
-	for k := range handlers {
+	for k := range wire.Keys {
+		if _, _, served := wire.BrokerVersions(k); !served {
+			continue
+		}
 		got := map[string]bool{}
 		for kind := range int8(33) { // of coordinator, of config resource
 			req := message.NewRequest(k)
-			fill(reflect.ValueOf(req).Elem(), kind)
-			n := b.namesOf(req)
+			fillRequest(reflect.ValueOf(req).Elem(), kind)
+			n := namesOf(image.Empty(), req)
 			got["topic"] = got["topic"] || slices.Contains(n.topics, "some-name")
 			got["group"] = got["group"] || slices.Contains(n.groups, "some-name")
 			got["transaction"] = got["transaction"] || slices.Contains(n.transactionalIDs, "some-name")
@@ -95,10 +96,31 @@ func TestNamesAreFoundInTheRequestsOfEveryAPIThatIsServed(t *testing.T) {
 }
 
 func TestTopicIDsAreNamesToo(t *testing.T) {
-	b, id, delta := new(base), wire.UUID{1}, image.NewDelta(image.Empty())
+	id, delta := wire.UUID{1}, image.NewDelta(image.Empty())
 	require.NoError(t, delta.Apply(0, 1, image.Record{Record: &logrecord.TopicRecord{Name: "orders", TopicId: id}}))
-	b.image.Store(delta.Image())
 	req := &message.FetchRequest{Topics: []message.FetchRequestFetchTopic{{TopicId: id}, {TopicId: wire.UUID{2}}},
 		ForgottenTopicsData: []message.FetchRequestForgottenTopic{{Topic: "gone"}}}
-	require.Equal(t, []string{"orders"}, b.namesOf(req).topics)
+	require.Equal(t, []string{"orders"}, namesOf(delta.Image(), req).topics)
+}
+
+// fillRequest puts one element into every list and some-name into every string.
+func fillRequest(v reflect.Value, kind int8) {
+	switch v.Kind() {
+	case reflect.String:
+		v.SetString("some-name")
+	case reflect.Int8:
+		v.SetInt(int64(kind))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fillRequest(v.Elem(), kind)
+	case reflect.Struct:
+		for i := range v.NumField() {
+			fillRequest(v.Field(i), kind)
+		}
+	case reflect.Slice:
+		if v.Type() != reflect.TypeFor[wire.Tags]() {
+			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+			fillRequest(v.Index(0), kind)
+		}
+	}
 }

@@ -15,10 +15,11 @@ import (
 
 const textLateAuthenticate = "SaslAuthenticate request received after successful authentication"
 
-func handleSaslHandshake(b *base, r *Request) {
+// handleSaslHandshake chooses the mechanism for a login, or for a re-authentication.
+func (srv *requestServer) handleSaslHandshake(r *Request) {
 	req := r.Body.(*message.SaslHandshakeRequest)
 	resp := &message.SaslHandshakeResponse{}
-	door := b.doors.Of(r.Listener)
+	door := srv.doors.Of(r.Listener)
 	if r.session.auth == authenticated && !r.session.startOver(r.Received) {
 		resp.ErrorCode = int16(errcode.IllegalSaslState)
 		r.Respond(resp)
@@ -27,7 +28,7 @@ func handleSaslHandshake(b *base, r *Request) {
 	resp.Mechanisms = door.Mechanisms
 	if !slices.Contains(door.Mechanisms, req.Mechanism) {
 		resp.ErrorCode = int16(errcode.UnsupportedSaslMechanism)
-		b.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp},
+		srv.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp},
 			fmt.Errorf("SASL mechanism %q is not enabled (sasl.enabled.mechanisms=%s)", req.Mechanism, strings.Join(door.Mechanisms, ",")))
 		return
 	}
@@ -39,7 +40,8 @@ func handleSaslHandshake(b *base, r *Request) {
 	r.Respond(resp)
 }
 
-func handleSaslAuthenticate(b *base, r *Request) {
+// handleSaslAuthenticate runs one step of a login. A failure closes the connection.
+func (srv *requestServer) handleSaslAuthenticate(r *Request) {
 	req := r.Body.(*message.SaslAuthenticateRequest)
 	resp := &message.SaslAuthenticateResponse{}
 	if r.session.auth == authenticated {
@@ -51,7 +53,7 @@ func handleSaslAuthenticate(b *base, r *Request) {
 	if m := r.imitation; m != nil && !r.session.admitted {
 		if r.session.admitted = m.admitsLogin(r.Received); !r.session.admitted {
 			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects") // as Amazon MSK
-			b.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp},
+			srv.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp},
 				fmt.Errorf("profile %s accepts %d logins a second", m.Name, m.LoginsPerSecond))
 			return
 		}
@@ -61,10 +63,10 @@ func handleSaslAuthenticate(b *base, r *Request) {
 	switch {
 	case errors.As(err, &refusal):
 		resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), &refusal.Text
-		b.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp}, err)
+		srv.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp}, err)
 		return
 	case err != nil:
-		b.later(func() { r.x.Fail(err) })
+		srv.later(func() { r.x.Fail(err) })
 		return
 	}
 	resp.AuthBytes, resp.ErrorMessage, resp.SessionLifetimeMs = answer, new(""), r.session.life.Milliseconds()
@@ -72,37 +74,37 @@ func handleSaslAuthenticate(b *base, r *Request) {
 }
 
 // rawToken reads a token without Kafka's framing, which is how clients before KIP-152 send it.
-func (b *base) rawToken(x *network.Exchange, s *session) {
+func (srv *requestServer) rawToken(x *network.Exchange, s *session) {
 	answer, err := s.step(x.Conn, x.Frame, x.Timing.Received)
 	if err != nil {
-		b.later(func() { x.Fail(err) })
+		srv.later(func() { x.Fail(err) })
 		return
 	}
 	x.Complete(rawAnswer(answer))
 }
 
 // refuseAuth answers after connection.failed.authentication.delay.ms and closes: guessing passwords has a price.
-func (b *base) refuseAuth(x *network.Exchange, a network.Answer, reason error) {
-	b.later(func() { x.CompleteAndClose(a, reason) })
+func (srv *requestServer) refuseAuth(x *network.Exchange, a network.Answer, reason error) {
+	srv.later(func() { x.CompleteAndClose(a, reason) })
 }
 
 // refuseEarly answers a request that came instead of SaslAuthenticate with ILLEGAL_SASL_STATE and closes.
-func (b *base) refuseEarly(r *Request, reason error) {
-	resp := failedResponse(r, errcode.IllegalSaslState)
+func (srv *requestServer) refuseEarly(r *Request, reason error) {
+	resp := failedResponse(r.Body, r.Version, errcode.IllegalSaslState)
 	if resp == nil {
 		r.Close(reason)
 		return
 	}
-	if cluster, ok := resp.(*message.DescribeClusterResponse); ok { // the only one of these with a text
-		cluster.ErrorMessage = new("Unexpected Kafka request of type DESCRIBE_CLUSTER during SASL authentication.")
+	if described, ok := resp.(*message.DescribeClusterResponse); ok { // the only one of these with a text
+		described.ErrorMessage = new("Unexpected Kafka request of type DESCRIBE_CLUSTER during SASL authentication.")
 	}
-	b.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp}, reason)
+	srv.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp}, reason)
 }
 
-func (b *base) later(f func()) {
-	if b.failedAuthDelay <= 0 {
+func (srv *requestServer) later(f func()) {
+	if srv.opts.FailedAuthDelay <= 0 {
 		f()
 		return
 	}
-	time.AfterFunc(b.failedAuthDelay, f)
+	time.AfterFunc(srv.opts.FailedAuthDelay, f)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // handleDescribeUserScramCredentials lists who has which SCRAM credential in the cluster: all users, or those named.
-func handleDescribeUserScramCredentials(b *base, r *Request) {
+func handleDescribeUserScramCredentials(b *apiNode, r *Request) {
 	req := r.Body.(*message.DescribeUserScramCredentialsRequest)
 	resp := message.NewDescribeUserScramCredentialsResponse()
 	img := b.Image()

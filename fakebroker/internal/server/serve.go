@@ -11,14 +11,14 @@ import (
 
 // Handle implements network.Handler: one frame becomes one request in its handler's hands. What cannot be read, or is
 // not served, closes the connection, as with Apache Kafka; only ApiVersions has an answer for every version.
-func (b *base) Handle(x *network.Exchange) {
-	s := b.sessionOf(x.Conn)
-	if b.expired(s, x.Conn) {
+func (srv *requestServer) Handle(x *network.Exchange) {
+	s := srv.sessionOf(x.Conn)
+	if srv.expired(s, x.Conn) {
 		x.Fail(errExpired)
 		return
 	}
 	if s.auth == awaitRawToken {
-		b.rawToken(x, s)
+		srv.rawToken(x, s)
 		return
 	}
 	var rd wire.Reader
@@ -44,31 +44,31 @@ func (b *base) Handle(x *network.Exchange) {
 		x:             x,
 		session:       s,
 		imitation:     s.imitation,
-		guard:         b.guard,
-		quotas:        b.quotas.Load(),
+		guard:         srv.opts.Authorizer,
+		quotas:        srv.quotas.Load(),
 	}
 	if s.peer {
 		r.guard, r.quotas = nil, nil
 	}
 	x.Tag = r
-	if err := b.unserved(r); err != nil {
+	if err := srv.unserved(r); err != nil {
 		r.Close(err)
 		return
 	}
 	if !s.peer {
-		x.Answered = &b.metrics.apis[r.Key].answered
+		x.Answered = &srv.metrics.apis[r.Key].answered
 	}
 	early := s.permits(head.Key, r.Received)
 	if early != nil && s.auth != awaitAuthenticate {
 		r.Close(early)
 		return
 	}
-	if !b.apisFor(r).serve(head.Key, head.Version) {
+	if !srv.apisFor(r).serve(head.Key, head.Version) {
 		if head.Key == wire.KeyApiVersions {
-			b.answerUnknownApiVersions(r)
+			srv.answerUnknownApiVersions(r)
 			return
 		}
-		low, high := b.apis.versions(head.Key)
+		low, high := srv.apis.versions(head.Key)
 		r.Close(fmt.Errorf("%s request of version %d: versions %d to %d are served", head.Key, head.Version, low, high))
 		return
 	}
@@ -78,19 +78,19 @@ func (b *base) Handle(x *network.Exchange) {
 		return
 	}
 	if early != nil { // between handshake and login there is an answer, as far as the API has a form for it
-		b.refuseEarly(r, early)
+		srv.refuseEarly(r, early)
 		return
 	}
-	if !s.peer && (b.faults.Active() || b.late.waiting.Load() > 0) && b.inject(r) {
+	if !s.peer && (srv.opts.Faults.Active() || srv.late.waiting.Load() > 0) && srv.inject(r) {
 		return
 	}
-	b.admit(r)
+	srv.handler(r)
 }
 
 // unserved returns why a request is not read at all; nil if it is read.
-func (b *base) unserved(r *Request) error {
+func (srv *requestServer) unserved(r *Request) error {
 	switch {
-	case !b.apis.has(r.Key):
+	case !srv.apis.has(r.Key):
 		return notServed(r.Key)
 	case r.imitation != nil:
 		return r.imitation.hangUp(r)
@@ -99,11 +99,11 @@ func (b *base) unserved(r *Request) error {
 }
 
 // apisFor returns what is served to the sender of a request.
-func (b *base) apisFor(r *Request) *apis {
+func (srv *requestServer) apisFor(r *Request) *apis {
 	if r.imitation != nil {
 		return &r.imitation.apis
 	}
-	return b.apis
+	return srv.apis
 }
 
 func notServed(k wire.Key) error {
@@ -114,15 +114,15 @@ func notServed(k wire.Key) error {
 }
 
 // Sent implements network.Handler: it files the timing of an answered request, and lets go of its frame.
-func (b *base) Sent(x *network.Exchange) {
+func (srv *requestServer) Sent(x *network.Exchange) {
 	r, ok := x.Tag.(*Request)
 	if !ok {
 		return
 	}
-	b.metrics.handling.Add(int64(x.Timing.Local))
-	b.metrics.sending.Add(int64(x.Timing.Send))
+	srv.metrics.handling.Add(int64(x.Timing.Local))
+	srv.metrics.sending.Add(int64(x.Timing.Send))
 	if !r.session.peer {
-		b.metrics.record(r.Key, &x.Timing)
+		srv.metrics.record(r.Key, &x.Timing)
 	}
 	if produce, ok := r.Body.(*message.ProduceRequest); ok {
 		for i := range produce.TopicData {
@@ -171,8 +171,8 @@ func (s *session) body(k wire.Key) message.Request {
 
 // answerUnknownApiVersions tells a client from the future which versions of ApiVersions there are: version 0 of the
 // body, in any case with response header 0, and that one range alone.
-func (b *base) answerUnknownApiVersions(r *Request) {
-	low, high := b.apisFor(r).versions(wire.KeyApiVersions)
+func (srv *requestServer) answerUnknownApiVersions(r *Request) {
+	low, high := srv.apisFor(r).versions(wire.KeyApiVersions)
 	resp := message.NewApiVersionsResponse()
 	resp.ErrorCode = int16(errcode.UnsupportedVersion)
 	if high >= 3 { // a profile before 2.4 names none (KIP-511)

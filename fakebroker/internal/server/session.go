@@ -39,10 +39,10 @@ type session struct {
 	reached   wayIn // never changes
 	refused   error // why nothing is answered: the client's certificate has no principal
 	login
-	address           string          // of the client, as ACLs name hosts
-	software, version string          // what the client calls itself in ApiVersions (KIP-511)
-	allowed           [2]permission   // see guard.go
-	shares            []*shareSession // that began here
+	address           string        // of the client, as ACLs name hosts
+	software, version string        // what the client calls itself in ApiVersions (KIP-511)
+	allowed           [2]permission // see guard.go
+	state             any           // see Request.ConnState
 
 	// What a connection needs again for every request; see Request.
 	request  Request
@@ -59,18 +59,18 @@ func (s *session) host(a net.Addr) string {
 	return s.address
 }
 
-func (b *base) sessionOf(c *network.Conn) *session {
+func (srv *requestServer) sessionOf(c *network.Conn) *session {
 	if s, ok := c.State.(*session); ok {
 		return s
 	}
-	s := &session{peer: slices.Contains(b.peers, c.Listener), reached: b.reachedBy(c)}
+	s := &session{peer: slices.Contains(srv.peers, c.Listener), reached: srv.reachedBy(c)}
 	if !s.peer {
-		s.imitation = b.imitation
+		s.imitation = srv.imitation
 	}
 	if c.Auth {
 		s.auth = awaitHandshake
 	} else {
-		s.principal, s.refused = b.doors.Of(c.Listener).Certified(c.TLS())
+		s.principal, s.refused = srv.doors.Of(c.Listener).Certified(c.TLS())
 	}
 	c.State = s
 	return s
@@ -94,4 +94,29 @@ func (s *session) permits(k wire.Key, now time.Time) error {
 		}
 	}
 	return fmt.Errorf("unexpected %s request before SASL authentication was finished", k)
+}
+
+// Host returns the client's address as ACLs name it.
+func (r *Request) Host() string { return r.session.host(r.RemoteAddr) }
+
+// ByToken reports whether the client logged in with a delegation token.
+func (r *Request) ByToken() bool { return r.session.byToken }
+
+// Software returns the client's name and version from its ApiVersions request (KIP-511). They may be empty.
+func (r *Request) Software() (name, version string) { return r.session.software, r.session.version }
+
+// SetSoftware stores what Software returns for this connection.
+func (r *Request) SetSoftware(name, version string) {
+	r.session.software, r.session.version = name, version
+}
+
+// ProduceResponse returns the connection's reusable response. It still holds the values of the last request.
+func (r *Request) ProduceResponse() *message.ProduceResponse { return &r.session.produced }
+
+// ConnState returns what SetConnState has stored for this connection, or nil. Share sessions use it.
+func (r *Request) ConnState() any { return r.session.state }
+
+// SetConnState stores a value with the connection. closed is called once when the connection ends, and must not block.
+func (r *Request) SetConnState(state any, closed func()) {
+	r.session.state, r.x.Conn.Ended = state, closed
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // handleShareAcknowledge takes what a member has to say about records that it has acquired.
-func handleShareAcknowledge(b *Broker, r *Request) {
+func (s *shareLeaders) handleShareAcknowledge(r *Request) {
 	req := r.Body.(*message.ShareAcknowledgeRequest)
 	resp := message.NewShareAcknowledgeResponse()
 	refuse := func(code errcode.Code) {
@@ -20,7 +20,7 @@ func handleShareAcknowledge(b *Broker, r *Request) {
 		refuse(errcode.InvalidRequest)
 		return
 	}
-	if b.Image().Feature(shareFeature) < 1 {
+	if s.meta.Image().Feature(shareFeature) < 1 {
 		refuse(errcode.UnsupportedVersion)
 		return
 	}
@@ -29,7 +29,7 @@ func handleShareAcknowledge(b *Broker, r *Request) {
 		return
 	}
 	who := shareMember{*req.GroupId, *req.MemberId}
-	x, code := b.shareLeaders.next(who, req.ShareSessionEpoch)
+	x, code := s.next(who, req.ShareSessionEpoch)
 	if code != errcode.None {
 		refuse(code)
 		return
@@ -52,29 +52,29 @@ func handleShareAcknowledge(b *Broker, r *Request) {
 	gather(len(all), func(i int, done func()) {
 		t := &resp.Responses[all[i].topic]
 		p := &t.Partitions[all[i].partition]
-		b.shareLeaders.acknowledge(r, who, &sharedPart{sharedKey: sharedKey{t.TopicId, p.PartitionIndex}}, asked[i], req.IsRenewAck, func(code errcode.Code) {
+		s.acknowledge(r, who, &sharedPart{sharedKey: sharedKey{t.TopicId, p.PartitionIndex}}, asked[i], req.IsRenewAck, func(code errcode.Code) {
 			if p.ErrorCode = int16(code); code != errcode.None {
 				p.ErrorMessage = new(code.Text())
 			}
 			if code == errcode.NotLeaderOrFollower {
-				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = b.currentLeader(r, b.table.identified(t.TopicId), p.PartitionIndex)
+				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = s.replicas.currentLeader(r.Listener, s.replicas.TopicByID(t.TopicId), p.PartitionIndex)
 			}
 			done()
 		})
 	}, func() {
-		resp.AcquisitionLockTimeoutMs = int32(b.shareSettings(who.group).Lock.Milliseconds())
+		resp.AcquisitionLockTimeoutMs = int32(s.shareSettings(who.group).Lock.Milliseconds())
 		for i := range resp.Responses {
 			for _, p := range resp.Responses[i].Partitions {
 				if p.ErrorCode != int16(errcode.NotLeaderOrFollower) {
 					continue
 				}
-				if id, _, node := b.currentLeader(r, b.table.identified(resp.Responses[i].TopicId), p.PartitionIndex); node != nil {
-					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id, Host: node.host, Port: node.port, Rack: node.rack})
+				if id, _, node := s.replicas.currentLeader(r.Listener, s.replicas.TopicByID(resp.Responses[i].TopicId), p.PartitionIndex); node != nil {
+					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id, Host: r.told(node.host), Port: node.port, Rack: node.rack})
 				}
 			}
 		}
 		if req.ShareSessionEpoch == finalShareEpoch {
-			b.shareLeaders.finish(x, func() { r.Respond(resp) })
+			s.finish(x, func() { r.Respond(resp) })
 			return
 		}
 		r.Respond(resp)

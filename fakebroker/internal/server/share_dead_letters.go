@@ -30,7 +30,7 @@ func (l *shareLeader) aside(f func()) bool {
 	if l.gone {
 		return false
 	}
-	l.all.b.background.Go(f)
+	l.all.opts.Tasks.Go(f)
 	return true
 }
 
@@ -72,6 +72,10 @@ const (
 	// letterPatience is how long dead letters are retried while their topic cannot be written to.
 	letterPatience = 2 * time.Minute
 	maxLostLetters = 1000
+
+	// The backoff between attempts doubles from firstLetterPause to lastLetterPause.
+	firstLetterPause = 10 * time.Millisecond
+	lastLetterPause  = 2 * time.Second
 )
 
 // A lostLetter says why dead letters of a group were not written.
@@ -84,7 +88,7 @@ type lostLetter struct {
 func (l *shareLeader) post(d sharepartition.DeadLetter) {
 	s, end := l.all, time.Now().Add(letterPatience)
 	err := l.writeLetters(&d, time.Now())
-	for pause := firstSharePause; err != nil && !errors.Is(err, errLetterTopic) && !errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, lastSharePause) {
+	for pause := firstLetterPause; err != nil && !errors.Is(err, errLetterTopic) && !errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, lastLetterPause) {
 		select {
 		case <-time.After(pause):
 			err = l.writeLetters(&d, time.Now())
@@ -96,7 +100,7 @@ func (l *shareLeader) post(d sharepartition.DeadLetter) {
 		return
 	}
 	err = fmt.Errorf("offsets %d to %d of %s-%d have no dead letters: %w", d.First, d.Last, l.p.topic.name, l.key.Partition, err)
-	s.b.log.Warn("a share group has lost records that it gave up", "group", l.key.Group, "err", err)
+	s.log.Warn("a share group has lost records that it gave up", "group", l.key.Group, "err", err)
 	s.lettersLost.Add(d.Last - d.First + 1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,13 +109,13 @@ func (l *shareLeader) post(d sharepartition.DeadLetter) {
 
 // writeLetters moves d.First over each letter that it has written.
 func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) error {
-	b := l.all.b
-	settings := b.shareSettings(l.key.Group)
+	s := l.all
+	settings := s.shareSettings(l.key.Group)
 	name := settings.deadLetters
 	if name == "" {
 		return fmt.Errorf("%w: the group has no errors.deadletterqueue.topic.name any more", errLetterTopic)
 	}
-	t, err := b.letterTopic(name)
+	t, err := s.letterTopic(name)
 	if err != nil {
 		return err
 	}
@@ -137,7 +141,7 @@ func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) 
 		}
 		batch := record.NewBuilder(nil)
 		batch.Append(now.UnixMilli(), r.Key, r.Value, headers)
-		if err := b.deliver(l.life, t, l.key.Partition%int32(len(t.Partitions)), batch.Seal(record.NoProducer()), now); err != nil {
+		if err := s.deliver(l.life, t, l.key.Partition%int32(len(t.Partitions)), batch.Seal(record.NoProducer()), now); err != nil {
 			return fmt.Errorf("dead letter of offset %d: %w", offset, err)
 		}
 		d.First++

@@ -8,10 +8,10 @@ import (
 )
 
 // failedShareResponse is failedResponse for the requests of share groups, streams groups and telemetry.
-func failedShareResponse(r *Request, code errcode.Code) message.Response {
-	resp := r.Body.NewResponse()
-	in, out := reflect.ValueOf(r.Body).Elem(), reflect.ValueOf(resp).Elem()
-	switch req := r.Body.(type) {
+func failedShareResponse(body message.Request, version int16, code errcode.Code) message.Response {
+	resp := body.NewResponse()
+	in, out := reflect.ValueOf(body).Elem(), reflect.ValueOf(resp).Elem()
+	switch req := body.(type) {
 	case *message.ShareFetchRequest, *message.ShareAcknowledgeRequest, *message.AlterShareGroupOffsetsRequest, *message.DeleteShareGroupOffsetsRequest,
 		*message.StreamsGroupHeartbeatRequest, *message.StreamsGroupTopologyDescriptionUpdateRequest,
 		*message.GetTelemetrySubscriptionsRequest, *message.PushTelemetryRequest:

@@ -18,29 +18,29 @@ import (
 //	session ──► answers ──► load what nobody has read yet ──► acquire ──something──► answer
 //	                                                            ▲ └──nothing──► purgatory ──new, freed, deadline──┐
 //	                                                            └────────────────────────────────────────────────┘
-func handleShareFetch(b *Broker, r *Request) {
+func (s *shareLeaders) handleShareFetch(r *Request) {
 	req := r.Body.(*message.ShareFetchRequest)
-	f := &shareFetch{b: b, r: r, req: req, maxWait: time.Duration(req.MaxWaitMs) * time.Millisecond, results: make(map[sharedKey]*message.ShareFetchResponsePartitionData)}
+	f := &shareFetch{all: s, r: r, req: req, maxWait: time.Duration(req.MaxWaitMs) * time.Millisecond, results: make(map[sharedKey]*message.ShareFetchResponsePartitionData)}
 	if code := f.begin(); code != errcode.None {
 		f.refuse(code)
 		return
 	}
 	f.acknowledge(func() {
 		if req.ShareSessionEpoch == finalShareEpoch {
-			b.shareLeaders.finish(f.x, func() { f.answer() })
+			s.finish(f.x, func() { f.answer() })
 			return
 		}
 		if req.IsRenewAck { // which gets no records: all limits are zero
 			f.answer()
 			return
 		}
-		f.load(func() { r.x.Resume(f.acquire) })
+		f.load(func() { r.Resume(f.acquire) })
 	})
 }
 
 // A shareFetch is one ShareFetch request at work.
 type shareFetch struct {
-	b       *Broker
+	all     *shareLeaders
 	r       *Request
 	req     *message.ShareFetchRequest
 	x       *shareSession
@@ -57,11 +57,11 @@ type shareFetch struct {
 
 // begin finds the session, and which partitions it has now.
 func (f *shareFetch) begin() errcode.Code {
-	req, s := f.req, f.b.shareLeaders
+	req, s := f.req, f.all
 	if req.GroupId == nil || *req.GroupId == "" || req.MemberId == nil || *req.MemberId == "" {
 		return errcode.InvalidRequest
 	}
-	if f.b.Image().Feature(shareFeature) < 1 {
+	if f.all.meta.Image().Feature(shareFeature) < 1 {
 		return errcode.UnsupportedVersion
 	}
 	answers := 0
@@ -150,7 +150,7 @@ func (f *shareFetch) acknowledge(then func()) {
 			answers = append(answers, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
 		}
 		out := f.result(all[i].sharedKey)
-		f.b.shareLeaders.acknowledge(f.r, f.x.who, &sharedPart{sharedKey: all[i].sharedKey}, answers, f.req.IsRenewAck, func(code errcode.Code) {
+		f.all.acknowledge(f.r, f.x.who, &sharedPart{sharedKey: all[i].sharedKey}, answers, f.req.IsRenewAck, func(code errcode.Code) {
 			if out.AcknowledgeErrorCode = int16(code); code != errcode.None {
 				out.AcknowledgeErrorMessage = new(code.Text())
 			}
@@ -161,12 +161,12 @@ func (f *shareFetch) acknowledge(then func()) {
 
 // leader returns the partition that is read, or why it cannot be.
 func (f *shareFetch) leader(part *sharedPart) (*shareLeader, errcode.Code) {
-	return f.b.shareLeaders.find(f.r, f.x.who, part)
+	return f.all.find(f.r, f.x.who, part)
 }
 
 // find returns the leader of a session's partition, or why there is none.
 func (s *shareLeaders) find(r *Request, who shareMember, part *sharedPart) (*shareLeader, errcode.Code) {
-	t := s.b.table.identified(part.id)
+	t := s.replicas.TopicByID(part.id)
 	switch {
 	case t == nil && part.known.Load():
 		return nil, errcode.UnknownTopicOrPartition
@@ -176,10 +176,10 @@ func (s *shareLeaders) find(r *Request, who shareMember, part *sharedPart) (*sha
 		return nil, errcode.TopicAuthorizationFailed
 	}
 	part.known.Store(true)
-	if code := r.outcome.For(t.name); code != errcode.None {
+	if code := r.InjectedError(t.name); code != errcode.None {
 		return nil, code
 	}
-	p, code := s.b.leads(t, part.index, -1)
+	p, code := s.replicas.leads(t, part.index, -1)
 	if code != errcode.None {
 		return nil, code
 	}
@@ -200,7 +200,7 @@ func (f *shareFetch) load(then func()) {
 // acquire looks for records in all partitions, and answers unless there is a reason to wait.
 func (f *shareFetch) acquire() {
 	f.seen, f.leaders = make(map[*partition]int64), make(map[*shareLeader]int64)
-	maxBytes, maxRecords := int(min(f.req.MaxBytes, f.b.fetchMaxBytes())), int64(f.req.MaxRecords)
+	maxBytes, maxRecords := int(min(f.req.MaxBytes, int32(f.all.meta.Config().Int("fetch.max.bytes")))), int64(f.req.MaxRecords)
 	maxBytes = f.r.fetchAllowance(maxBytes)
 	for _, part := range f.parts {
 		l, code := f.leader(part)
@@ -224,7 +224,7 @@ func (f *shareFetch) acquire() {
 			out.ErrorCode, out.ErrorMessage = int16(code), new(code.Text())
 			if code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch {
 				f.lost = true
-				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.b.currentLeader(f.r, f.b.table.identified(part.id), part.index)
+				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.all.replicas.currentLeader(f.r.Listener, f.all.replicas.TopicByID(part.id), part.index)
 			}
 		}
 	}
@@ -241,7 +241,7 @@ func (f *shareFetch) wait(left time.Duration) {
 	for p := range f.seen {
 		keys = append(keys, p.replica)
 	}
-	bound := f.b.shareSettings(f.x.who.group).bound
+	bound := f.all.shareSettings(f.x.who.group).bound
 	op := &purgatory.Operation{Try: func() bool {
 		for p, seen := range f.seen {
 			if p.mayRead(-1, true) != errcode.None || p.log.Readable(bound) != seen {
@@ -262,18 +262,18 @@ func (f *shareFetch) wait(left time.Duration) {
 			f.maxWait = 0
 		}
 		if f.x.ended.Load() { // the member is gone: records would stay locked for nobody
-			f.r.x.Resume(f.answer)
+			f.r.Resume(f.answer)
 			return
 		}
-		f.load(func() { f.r.x.Resume(f.acquire) }) // a new start may have been set meanwhile
+		f.load(func() { f.r.Resume(f.acquire) }) // a new start may have been set meanwhile
 	}}
-	f.b.waiting.Watch(op, left, keys...)
+	f.all.replicas.Watch(op, left, keys...)
 }
 
 // answer mentions partitions that the request named, or that have something to tell.
 func (f *shareFetch) answer() {
 	resp := message.NewShareFetchResponse()
-	resp.AcquisitionLockTimeoutMs = int32(f.b.shareSettings(f.x.who.group).Lock.Milliseconds())
+	resp.AcquisitionLockTimeoutMs = int32(f.all.shareSettings(f.x.who.group).Lock.Milliseconds())
 	if f.req.ShareSessionEpoch != finalShareEpoch {
 		for _, part := range f.parts {
 			if f.named[part.sharedKey] {
@@ -295,8 +295,8 @@ func (f *shareFetch) answer() {
 		p := f.results[key]
 		resp.Responses[at].Partitions = append(resp.Responses[at].Partitions, *p)
 		if p.CurrentLeader.LeaderId > 0 || p.ErrorCode == int16(errcode.NotLeaderOrFollower) {
-			if id, _, node := f.b.currentLeader(f.r, f.b.table.identified(key.id), key.index); node != nil {
-				resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareFetchResponseNodeEndpoint{NodeId: id, Host: node.host, Port: node.port, Rack: node.rack})
+			if id, _, node := f.all.replicas.currentLeader(f.r.Listener, f.all.replicas.TopicByID(key.id), key.index); node != nil {
+				resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareFetchResponseNodeEndpoint{NodeId: id, Host: f.r.told(node.host), Port: node.port, Rack: node.rack})
 			}
 		}
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // handleShareGroupDescribe describes share groups.
-func handleShareGroupDescribe(b *Broker, r *Request) {
+func handleShareGroupDescribe(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.ShareGroupDescribeRequest)
 	resp := message.NewShareGroupDescribeResponse()
 	resp.Groups = make([]message.ShareGroupDescribeResponseDescribedGroup, len(req.GroupIds))

@@ -9,14 +9,14 @@ import (
 
 // handleShareGroupHeartbeat is the request of the members of share groups (KIP-932). Partitions that are new to the group get
 // their state before the answer leaves, so that the next heartbeat can assign them.
-func handleShareGroupHeartbeat(b *Broker, r *Request) {
+func handleShareGroupHeartbeat(b *brokerAPI, r *Request) {
 	if b.Image().Feature(shareFeature) < 1 {
-		r.Respond(failedGroupResponse(r, errcode.UnsupportedVersion))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.UnsupportedVersion))
 		return
 	}
 	b.askGroup(r, r.Body.(*message.ShareGroupHeartbeatRequest).GroupId, r.Body, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			r.Respond(failedGroupResponse(r, code))
+			r.Respond(failedGroupResponse(r.Body, r.Version, code))
 			return
 		}
 		beat := response.(group.ShareBeat)
@@ -26,7 +26,7 @@ func handleShareGroupHeartbeat(b *Broker, r *Request) {
 
 // carryOut does what a group coordinator wants of the share coordinators, and tells it. then gets a code for each partition, of
 // Make and then of Delete. A nil order is done at once.
-func (b *Broker) carryOut(order *group.ShareOrder, then func([]errcode.Code)) {
+func (b *brokerAPI) carryOut(order *group.ShareOrder, then func([]errcode.Code)) {
 	if order == nil {
 		then(nil)
 		return
@@ -44,7 +44,7 @@ func (b *Broker) carryOut(order *group.ShareOrder, then func([]errcode.Code)) {
 		if body = (share.Delete{Key: key}); i < len(order.Make) {
 			body = share.Initialize{Key: key, StateEpoch: order.Epoch, Start: p.Start}
 		}
-		b.askShare(key, body, func(answer any, code errcode.Code) {
+		b.Shares.askShare(key, body, func(answer any, code errcode.Code) {
 			if o, ok := answer.(share.Outcome); ok {
 				code = o.Code
 			}
@@ -57,13 +57,13 @@ func (b *Broker) carryOut(order *group.ShareOrder, then func([]errcode.Code)) {
 			switch {
 			case code != errcode.None:
 				report.Failed = true
-				b.log.Warn("state of a share group was not made or deleted; the next heartbeat tries again", "group", order.Group, "code", code.Name())
+				b.Logger.Warn("state of a share group was not made or deleted; the next heartbeat tries again", "group", order.Group, "code", code.Name())
 			case i < len(order.Make):
 				report.Made = append(report.Made, order.Make[i])
 			default:
 				report.Deleted = append(report.Deleted, order.Delete[i-len(order.Make)])
 			}
 		}
-		b.askGroupItself(order.Group, report, func(any, errcode.Code) { then(codes) })
+		b.Groups.askGroupItself(order.Group, report, func(any, errcode.Code) { then(codes) })
 	})
 }

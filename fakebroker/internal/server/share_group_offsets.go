@@ -16,7 +16,7 @@ import (
 
 // handleDescribeShareGroupOffsets tells how far share groups have come, and how many records are left for them. What nobody
 // knows is -1: Apache Kafka has no errors here, and takes half a minute for partitions that do not exist.
-func handleDescribeShareGroupOffsets(b *Broker, r *Request) {
+func handleDescribeShareGroupOffsets(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DescribeShareGroupOffsetsRequest)
 	resp := message.NewDescribeShareGroupOffsetsResponse()
 	resp.Groups = make([]message.DescribeShareGroupOffsetsResponseGroup, len(req.Groups))
@@ -48,7 +48,7 @@ func handleDescribeShareGroupOffsets(b *Broker, r *Request) {
 }
 
 // sharedTopic is an answer that knows nothing yet.
-func (b *Broker) sharedTopic(name string, partitions []int32) message.DescribeShareGroupOffsetsResponseTopic {
+func (b *brokerAPI) sharedTopic(name string, partitions []int32) message.DescribeShareGroupOffsetsResponseTopic {
 	t := message.DescribeShareGroupOffsetsResponseTopic{TopicName: name}
 	if known := b.Image().Topic(name); known != nil {
 		t.TopicId = known.ID
@@ -60,7 +60,7 @@ func (b *Broker) sharedTopic(name string, partitions []int32) message.DescribeSh
 }
 
 // describeShared asks for each partition of a group.
-func (b *Broker) describeShared(g *message.DescribeShareGroupOffsetsResponseGroup, then func()) {
+func (b *brokerAPI) describeShared(g *message.DescribeShareGroupOffsetsResponseGroup, then func()) {
 	type place struct{ topic, partition int }
 	var all []place
 	for i := range g.Topics {
@@ -70,15 +70,15 @@ func (b *Broker) describeShared(g *message.DescribeShareGroupOffsetsResponseGrou
 			}
 		}
 	}
-	if !b.shares.exist() {
+	if !b.Shares.exist() {
 		all = nil // no group has read anything
 	}
-	bound := b.shareSettings(g.GroupId).bound
+	bound := b.ShareFetch.ReadBound(g.GroupId)
 	gather(len(all), func(i int, done func()) {
 		t := &g.Topics[all[i].topic]
 		p := &t.Partitions[all[i].partition]
 		key := share.Key{Group: g.GroupId, Topic: t.TopicId, Partition: p.PartitionIndex}
-		b.askShare(key, share.Summarize{Key: key}, func(answer any, code errcode.Code) {
+		b.Shares.askShare(key, share.Summarize{Key: key}, func(answer any, code errcode.Code) {
 			s, _ := answer.(share.Summary)
 			if code == errcode.None {
 				code = s.Code
@@ -103,8 +103,8 @@ func (b *Broker) describeShared(g *message.DescribeShareGroupOffsetsResponseGrou
 }
 
 // endOf finds out where a partition ends for readers, from its leader; -1 when that does not answer.
-func (b *Broker) endOf(name string, index int32, bound storage.Bound, done func(int64)) {
-	if p, code := b.leads(b.table.named(name), index, -1); code == errcode.None {
+func (b *brokerAPI) endOf(name string, index int32, bound storage.Bound, done func(int64)) {
+	if p, code := b.Replicas.leads(b.Replicas.Topic(name), index, -1); code == errcode.None {
 		found, err := p.offsetFor(latestTimestamp, bound)
 		if err != nil {
 			found.Offset = -1
@@ -114,7 +114,7 @@ func (b *Broker) endOf(name string, index int32, bound storage.Bound, done func(
 	}
 	img := b.Image()
 	p := img.Topic(name).Partition(index)
-	if p == nil || p.Leader == image.NoLeader || p.Leader == b.opts.NodeID {
+	if p == nil || p.Leader == image.NoLeader || p.Leader == b.NodeID {
 		done(-1)
 		return
 	}
@@ -123,11 +123,11 @@ func (b *Broker) endOf(name string, index int32, bound storage.Bound, done func(
 	if bound == storage.BoundStable {
 		req.IsolationLevel = 1
 	}
-	b.askBroker(img, p.Leader, req, func(resp message.Response, err error) {
+	b.Brokers.askBroker(img, p.Leader, req, func(resp message.Response, err error) {
 		end := int64(-1)
 		if err == nil {
-			if found, ok := onlyOf(resp.(*message.ListOffsetsResponse).Topics, func(t *message.ListOffsetsTopicResponse) []message.ListOffsetsPartitionResponse { return t.Partitions }); ok && found.ErrorCode == 0 {
-				end = found.Offset
+			if t := resp.(*message.ListOffsetsResponse).Topics; len(t) == 1 && len(t[0].Partitions) == 1 && t[0].Partitions[0].ErrorCode == 0 {
+				end = t[0].Partitions[0].Offset
 			}
 		}
 		done(end)
@@ -135,7 +135,7 @@ func (b *Broker) endOf(name string, index int32, bound storage.Bound, done func(
 }
 
 // handleAlterShareGroupOffsets gives a group without members another start.
-func handleAlterShareGroupOffsets(b *Broker, r *Request) {
+func handleAlterShareGroupOffsets(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
 	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
@@ -167,7 +167,7 @@ func failedAlteration(resp *message.AlterShareGroupOffsetsResponse, at group.Sha
 }
 
 // handleDeleteShareGroupOffsets forgets what a group without members has read of topics.
-func handleDeleteShareGroupOffsets(b *Broker, r *Request) {
+func handleDeleteShareGroupOffsets(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
 	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
@@ -191,9 +191,9 @@ func handleDeleteShareGroupOffsets(b *Broker, r *Request) {
 }
 
 // forgetShares deletes the state of share groups, which comes before the groups.
-func (b *Broker) forgetShares(ids []string, then func()) {
+func (b *brokerAPI) forgetShares(ids []string, then func()) {
 	gather(len(ids), func(i int, done func()) {
-		b.askGroupItself(ids[i], group.ForgetShare{Group: ids[i]}, func(response any, code errcode.Code) {
+		b.Groups.askGroupItself(ids[i], group.ForgetShare{Group: ids[i]}, func(response any, code errcode.Code) {
 			order, _ := response.(*group.ShareOrder)
 			b.carryOut(order, func([]errcode.Code) { done() })
 		})

@@ -4,6 +4,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -13,8 +14,9 @@ import (
 // partition has a coordinator of its own.
 
 // shareStates asks the coordinator of each partition and calls then when all answers are in place.
-func shareStates[T any](b *Broker, r *Request, group string, topics []T, id func(*T) wire.UUID, n func(*T) int, ask func(t *T, i int) (partition int32, body func(share.Key) any),
+func shareStates[T any](b *brokerAPI, r *Request, group string, topics []T, id func(*T) wire.UUID, n func(*T) int, ask func(t *T, i int) (partition int32, body func(share.Key) any),
 	answer func(topic, i int, response any, code errcode.Code), then func()) {
+	denied := !r.mayCluster(acl.ClusterAction)
 	type place struct{ topic, i int }
 	var all []place
 	if group != "" {
@@ -26,14 +28,15 @@ func shareStates[T any](b *Broker, r *Request, group string, topics []T, id func
 	}
 	gather(len(all), func(j int, done func()) {
 		at := all[j]
-		if r.veto != errcode.None {
-			answer(at.topic, at.i, share.Outcome{Code: r.veto, Message: *refusalText(r.veto)}, r.veto)
+		if denied {
+			const code = errcode.ClusterAuthorizationFailed
+			answer(at.topic, at.i, share.Outcome{Code: code, Message: *refusalText(code)}, code)
 			done()
 			return
 		}
 		partition, body := ask(&topics[at.topic], at.i)
 		key := share.Key{Group: group, Topic: id(&topics[at.topic]), Partition: partition}
-		b.shares.runtime.Submit(b.shares.partitionOf(key.String()), coordinator.Request{Body: body(key)}, func(response any, code errcode.Code) {
+		b.Shares.runtime.Submit(b.Shares.partitionOf(key.String()), coordinator.Request{Body: body(key)}, func(response any, code errcode.Code) {
 			answer(at.topic, at.i, response, code)
 			done()
 		})
@@ -57,7 +60,7 @@ func shareOutcome(response any, code errcode.Code) (int16, *string) {
 	return int16(o.Code), &o.Message
 }
 
-func handleInitializeShareGroupState(b *Broker, r *Request) {
+func handleInitializeShareGroupState(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.InitializeShareGroupStateRequest)
 	resp := message.NewInitializeShareGroupStateResponse()
 	if req.GroupId != "" {
@@ -80,7 +83,7 @@ func handleInitializeShareGroupState(b *Broker, r *Request) {
 		}, func() { r.Respond(resp) })
 }
 
-func handleReadShareGroupState(b *Broker, r *Request) {
+func handleReadShareGroupState(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.ReadShareGroupStateRequest)
 	resp := message.NewReadShareGroupStateResponse()
 	if req.GroupId != "" {
@@ -107,7 +110,7 @@ func handleReadShareGroupState(b *Broker, r *Request) {
 		}, func() { r.Respond(resp) })
 }
 
-func handleWriteShareGroupState(b *Broker, r *Request) {
+func handleWriteShareGroupState(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.WriteShareGroupStateRequest)
 	resp := message.NewWriteShareGroupStateResponse()
 	if req.GroupId != "" {
@@ -134,7 +137,7 @@ func handleWriteShareGroupState(b *Broker, r *Request) {
 		}, func() { r.Respond(resp) })
 }
 
-func handleDeleteShareGroupState(b *Broker, r *Request) {
+func handleDeleteShareGroupState(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.DeleteShareGroupStateRequest)
 	resp := message.NewDeleteShareGroupStateResponse()
 	if req.GroupId != "" {
@@ -154,7 +157,7 @@ func handleDeleteShareGroupState(b *Broker, r *Request) {
 		}, func() { r.Respond(resp) })
 }
 
-func handleReadShareGroupStateSummary(b *Broker, r *Request) {
+func handleReadShareGroupStateSummary(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.ReadShareGroupStateSummaryRequest)
 	resp := message.NewReadShareGroupStateSummaryResponse()
 	if req.GroupId != "" {

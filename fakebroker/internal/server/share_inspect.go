@@ -8,32 +8,37 @@ import (
 )
 
 // LookAtShare calls look with a partition that this broker leads. It reports false if no member reads it here.
-func (b *Broker) LookAtShare(key share.Key, look func(*sharepartition.Partition)) bool {
-	b.shareLeaders.mu.Lock()
-	l := b.shareLeaders.leaders[key]
-	b.shareLeaders.mu.Unlock()
+func (s *shareLeaders) LookAtShare(key share.Key, look func(*sharepartition.Partition)) bool {
+	s.mu.Lock()
+	l := s.leaders[key]
+	s.mu.Unlock()
 	return l != nil && l.with(look)
 }
 
 // ExpireLocks ends the locks that this broker has given to a share group.
-func (b *Broker) ExpireLocks(id string) {
+func (s *shareLeaders) ExpireLocks(id string) {
 	const forEver = 100 * 365 * 24 * time.Hour
-	b.shareLeaders.mu.Lock()
-	all := b.shareLeaders.ofGroup(id)
-	b.shareLeaders.mu.Unlock()
+	s.mu.Lock()
+	all := s.ofGroup(id)
+	s.mu.Unlock()
 	for _, l := range all {
 		l.expire(time.Now().Add(forEver))
 	}
 }
 
 // LostLetters returns why dead letters of a share group were not written.
-func (b *Broker) LostLetters(id string) (all []error) {
-	b.shareLeaders.mu.Lock()
-	defer b.shareLeaders.mu.Unlock()
-	for _, lost := range b.shareLeaders.lost {
+func (s *shareLeaders) LostLetters(id string) (all []error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, lost := range s.lost {
 		if lost.group == id {
 			all = append(all, lost.err)
 		}
 	}
 	return all
+}
+
+// DeadLetters returns how many dead letters this broker has written, and how many it has failed to write.
+func (s *shareLeaders) DeadLetters() (written, lost int64) {
+	return s.lettersWritten.Load(), s.lettersLost.Load()
 }

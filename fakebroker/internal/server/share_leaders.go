@@ -3,12 +3,14 @@ package server
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -23,7 +25,11 @@ import (
 //	                                                     │   └──────Written────────┘
 //	                                                     └──freed──► fetches that wait
 type shareLeaders struct {
-	b        *Broker
+	opts     shareOptions
+	meta     *nodeMetadata
+	replicas *replicaManager
+	log      *slog.Logger
+
 	mu       sync.Mutex
 	leaders  map[share.Key]*shareLeader
 	sessions map[shareMember]*shareSession
@@ -32,8 +38,27 @@ type shareLeaders struct {
 	lettersWritten, lettersLost atomic.Int64
 }
 
-func newShareLeaders(b *Broker) *shareLeaders {
-	return &shareLeaders{b: b, leaders: make(map[share.Key]*shareLeader), sessions: make(map[shareMember]*shareSession)}
+// shareOptions configure a shareLeaders.
+type shareOptions struct {
+	Metadata   *nodeMetadata
+	Replicas   *replicaManager
+	Persister  sharePersister
+	Brokers    *brokerClient       // for dead letters whose partition another broker leads
+	Controller *channel.Controller // creates dead letter topics
+	Tasks      *backgroundTasks
+	Logger     *slog.Logger
+}
+
+// A sharePersister stores the state of share partitions: the share coordinators, on whichever broker they run.
+type sharePersister interface {
+	// Submit sends a request of package share. It calls done once, on any goroutine, when the result is committed.
+	askShare(key share.Key, body any, done func(any, errcode.Code))
+}
+
+// newShareLeaders returns a manager without sessions.
+func newShareLeaders(o shareOptions) *shareLeaders {
+	return &shareLeaders{opts: o, meta: o.Metadata, replicas: o.Replicas, log: o.Logger,
+		leaders: make(map[share.Key]*shareLeader), sessions: make(map[shareMember]*shareSession)}
 }
 
 // A shareLeader is one partition for one group. Its lock guards the machine, and nothing waits under it.
@@ -136,7 +161,7 @@ func (l *shareLeader) end() {
 		l.timer.Stop()
 	}
 	l.mu.Unlock()
-	l.all.b.waiting.Check(l.p.replica)
+	l.all.replicas.Wake(l.p.replica)
 }
 
 // load calls then when the state is there, or could not be read; at once if it is. then runs on any goroutine.
@@ -154,7 +179,7 @@ func (l *shareLeader) load(then func()) {
 	if !begin {
 		return
 	}
-	l.all.b.askShare(l.key, share.Read{Key: l.key, LeaderEpoch: l.epoch}, func(answer any, code errcode.Code) {
+	l.all.opts.Persister.askShare(l.key, share.Read{Key: l.key, LeaderEpoch: l.epoch}, func(answer any, code errcode.Code) {
 		s, _ := answer.(share.State)
 		if code == errcode.None {
 			code = s.Code
@@ -166,10 +191,10 @@ func (l *shareLeader) load(then func()) {
 }
 
 func (l *shareLeader) loaded(s share.State, code errcode.Code) {
-	settings := l.all.b.shareSettings(l.key.Group)
+	settings := l.all.shareSettings(l.key.Group)
 	start := s.Start
 	if code == errcode.None && start < 0 {
-		start, code = l.p.shareStart(settings, time.Now())
+		start, code = shareStart(l.p, settings, time.Now())
 	}
 	var dead []sharepartition.DeadLetter
 	l.mu.Lock()
@@ -188,7 +213,7 @@ func (l *shareLeader) loaded(s share.State, code errcode.Code) {
 }
 
 // shareStart is where a group begins that has not read the partition before (share.auto.offset.reset).
-func (p *partition) shareStart(s shareSettings, now time.Time) (int64, errcode.Code) {
+func shareStart(p *partition, s shareSettings, now time.Time) (int64, errcode.Code) {
 	timestamp := int64(latestTimestamp)
 	if s.reset == "earliest" {
 		timestamp = earliestTimestamp
@@ -208,7 +233,7 @@ func (p *partition) shareStart(s shareSettings, now time.Time) (int64, errcode.C
 
 // with calls f with the machine under the lock, by the group's configs of now. It reports whether there is a machine.
 func (l *shareLeader) with(f func(*sharepartition.Partition)) bool {
-	settings := l.all.b.shareSettings(l.key.Group)
+	settings := l.all.shareSettings(l.key.Group)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.state == nil || l.gone {
@@ -253,7 +278,7 @@ func (l *shareLeader) freed() {
 	l.mu.Lock()
 	l.changes++
 	l.mu.Unlock()
-	l.all.b.waiting.Check(l.p.replica)
+	l.all.replicas.Wake(l.p.replica)
 }
 
 // write tells the share coordinator, and then the machine what became of it. A nil Write is done at once.
@@ -266,7 +291,7 @@ func (l *shareLeader) write(w *sharepartition.Write, done func(errcode.Code)) {
 	stateEpoch := l.stateEpoch
 	l.mu.Unlock()
 	body := share.Write{Key: l.key, StateEpoch: stateEpoch, LeaderEpoch: l.epoch, Start: w.Start, Complete: w.Complete, Batches: w.Batches}
-	l.all.b.askShare(l.key, body, func(answer any, code errcode.Code) {
+	l.all.opts.Persister.askShare(l.key, body, func(answer any, code errcode.Code) {
 		if o, ok := answer.(share.Outcome); ok {
 			code = o.Code
 		}

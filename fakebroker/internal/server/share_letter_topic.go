@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -17,8 +18,8 @@ import (
 var errLetterTopic = errors.New("dead letter topic")
 
 // checkLetterTopic says why dead letters cannot go to a topic. A topic that can be made on demand passes.
-func (b *Broker) checkLetterTopic(img *image.Image, name string) error {
-	c := b.Config()
+func (s *shareLeaders) checkLetterTopic(img *image.Image, name string) error {
+	c := s.meta.Config()
 	switch prefix := c.String("errors.deadletterqueue.topic.name.prefix"); {
 	case img.Feature(shareFeature) < 2:
 		return fmt.Errorf("%w %s needs share.version 2, and the cluster has %d", errLetterTopic, name, img.Feature(shareFeature))
@@ -33,38 +34,38 @@ func (b *Broker) checkLetterTopic(img *image.Image, name string) error {
 }
 
 // warnOfLetterTopics warns when a group gets a dead letter topic that cannot be used. Apache Kafka takes such a config, so this broker does.
-func (b *Broker) warnOfLetterTopics(img *image.Image, delta *image.Delta) {
+func (s *shareLeaders) warnOfLetterTopics(img *image.Image, delta *image.Delta) {
 	for _, r := range delta.Configs() {
 		if name := img.Configs(r)["errors.deadletterqueue.topic.name"]; r.Type == config.GroupResource && name != "" {
-			if err := b.checkLetterTopic(img, name); err != nil {
-				b.log.Warn("a share group will lose the records that it gives up", "group", r.Name, "err", err)
+			if err := s.checkLetterTopic(img, name); err != nil {
+				s.log.Warn("a share group will lose the records that it gives up", "group", r.Name, "err", err)
 			}
 		}
 	}
 }
 
 // letterTopic returns the topic for dead letters, and makes it if the configs say so.
-func (b *Broker) letterTopic(name string) (*image.Topic, error) {
-	if err := b.checkLetterTopic(b.Image(), name); err != nil {
+func (s *shareLeaders) letterTopic(name string) (*image.Topic, error) {
+	if err := s.checkLetterTopic(s.meta.Image(), name); err != nil {
 		return nil, err
 	}
-	if b.Image().Topic(name) == nil {
-		if err := b.makeLetterTopic(name); err != nil {
+	if s.meta.Image().Topic(name) == nil {
+		if err := s.makeLetterTopic(name); err != nil {
 			return nil, fmt.Errorf("make topic %s: %w", name, err)
 		}
 	}
-	if t := b.Image().Topic(name); t != nil {
+	if t := s.meta.Image().Topic(name); t != nil {
 		return t, nil
 	}
 	return nil, fmt.Errorf("topic %s was made, and this broker does not know it yet", name)
 }
 
-func (b *Broker) makeLetterTopic(name string) error {
+func (s *shareLeaders) makeLetterTopic(name string) error {
 	req := message.NewCreateTopicsRequest()
 	req.Topics = []message.CreatableTopic{{Name: name, NumPartitions: -1, ReplicationFactor: -1,
-		Configs: []message.CreatableTopicConfig{setting(letterPermission, "true")}}}
+		Configs: []message.CreatableTopicConfig{{Name: letterPermission, Value: new("true")}}}}
 	result := make(chan error, 1)
-	b.controller.Submit(req, func(resp message.Response, err error) {
+	s.opts.Controller.Submit(req, func(resp message.Response, err error) {
 		if err == nil {
 			for _, t := range resp.(*message.CreateTopicsResponse).Topics {
 				if code := errcode.Code(t.ErrorCode); code != errcode.TopicAlreadyExists {
@@ -77,37 +78,38 @@ func (b *Broker) makeLetterTopic(name string) error {
 	select {
 	case err := <-result:
 		return err
-	case <-b.stop:
+	case <-s.opts.Tasks.Stopping():
 		return errors.New("the broker stops")
 	}
 }
 
 // deliver appends a batch to a topic, wherever its leader is, and waits until the replicas have it.
-func (b *Broker) deliver(ctx context.Context, t *image.Topic, index int32, batch []byte, now time.Time) error {
-	img := b.Image()
+func (s *shareLeaders) deliver(ctx context.Context, t *image.Topic, index int32, batch []byte, now time.Time) error {
+	img := s.meta.Image()
 	p := img.TopicByID(t.ID).Partition(index)
 	if p == nil || p.Leader == image.NoLeader {
 		return fmt.Errorf("%s-%d has no leader", t.Name, index)
 	}
-	if p.Leader == b.opts.NodeID {
-		log := &coordinatorLog{b: b, topic: t.Name}
-		next, _, err := log.Append(index, p.LeaderEpoch, batch, 0, now)
+	if p.Leader == s.meta.NodeID {
+		next, _, err := s.replicas.appendInEpoch(t.Name, index, p.LeaderEpoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
+			return log.AppendAsLeader(batch, p.LeaderEpoch, storage.FromCoordinator, now)
+		})
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, time.Duration(b.Config().Int("request.timeout.ms"))*time.Millisecond)
+		ctx, cancel := context.WithTimeout(ctx, time.Duration(s.meta.Config().Int("request.timeout.ms"))*time.Millisecond)
 		defer cancel()
-		if err := b.AwaitOffset(ctx, t.Name, index, next); err != nil {
+		if err := s.replicas.AwaitOffset(ctx, t.Name, index, next); err != nil {
 			return err
 		}
-		_, err = log.led(index, p.LeaderEpoch) // another leader may have put other records there
+		_, err = s.replicas.led(t.Name, index, p.LeaderEpoch) // another leader may have put other records there
 		return err
 	}
 	req := message.NewProduceRequest()
-	req.Acks, req.TimeoutMs = -1, int32(b.Config().Int("request.timeout.ms"))
+	req.Acks, req.TimeoutMs = -1, int32(s.meta.Config().Int("request.timeout.ms"))
 	req.TopicData = []message.TopicProduceData{{Name: t.Name, TopicId: t.ID, PartitionData: []message.PartitionProduceData{{Index: index, Records: batch}}}}
 	result := make(chan error, 1)
-	b.askBroker(img, p.Leader, req, func(resp message.Response, err error) {
+	s.opts.Brokers.askBroker(img, p.Leader, req, func(resp message.Response, err error) {
 		if err == nil {
 			for _, topic := range resp.(*message.ProduceResponse).Responses {
 				for _, p := range topic.PartitionResponses {
@@ -120,7 +122,7 @@ func (b *Broker) deliver(ctx context.Context, t *image.Topic, index int32, batch
 	select {
 	case err := <-result:
 		return err
-	case <-b.stop:
+	case <-s.opts.Tasks.Stopping():
 		return errors.New("the broker stops")
 	}
 }

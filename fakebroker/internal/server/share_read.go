@@ -17,7 +17,7 @@ const shareReadSlack = 16 << 10
 
 // read acquires records of one partition, and returns the log's batches that hold them.
 func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (records []byte, got []sharepartition.Acquisition, code errcode.Code) {
-	bound := f.b.shareSettings(l.key.Group).bound
+	bound := f.all.shareSettings(l.key.Group).bound
 	l.mu.Lock()
 	f.leaders[l] = l.changes
 	failed := l.failed

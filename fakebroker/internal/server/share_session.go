@@ -41,15 +41,18 @@ type sharedPart struct {
 
 // open begins a session, in place of the one that the member had; what that one acquired stays with the member.
 func (s *shareLeaders) open(who shareMember, r *Request) (*shareSession, errcode.Code) {
-	conn := r.session
+	conn, known := r.ConnState().(*connSessions)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.sessions[who] == nil && len(s.sessions) >= int(s.b.Config().Int("group.share.max.share.sessions")) {
+	if s.sessions[who] == nil && len(s.sessions) >= int(s.meta.Config().Int("group.share.max.share.sessions")) {
 		return nil, errcode.ShareSessionLimitReached
 	}
 	x := &shareSession{who: who, epoch: 1}
 	s.sessions[who] = x
-	r.x.Conn.Ended = func() { s.hangUp(conn) }
+	if !known {
+		conn = new(connSessions)
+		r.SetConnState(conn, func() { s.hangUp(conn) })
+	}
 	conn.shares = append(slices.DeleteFunc(conn.shares, func(old *shareSession) bool { return s.sessions[old.who] != old }), x)
 	return x, errcode.None
 }
@@ -135,8 +138,11 @@ func (s *shareLeaders) leave(group string) {
 }
 
 // hangUp ends the sessions that a connection began.
-func (s *shareLeaders) hangUp(conn *session) {
+func (s *shareLeaders) hangUp(conn *connSessions) {
 	for _, x := range conn.shares {
 		s.finish(x, func() {})
 	}
 }
+
+// connSessions are the share sessions that one connection has opened.
+type connSessions struct{ shares []*shareSession }

@@ -20,8 +20,8 @@ type shareSettings struct {
 	copyRecords bool          // errors.deadletterqueue.copy.record.enable
 }
 
-func (b *Broker) shareSettings(group string) (s shareSettings) {
-	c, img := b.Config(), b.Image()
+func (s *shareLeaders) shareSettings(group string) (out shareSettings) {
+	c, img := s.meta.Config(), s.meta.Image()
 	overrides := img.Configs(config.Resource{Type: config.GroupResource, Name: group})
 	number := func(name string) int64 {
 		v, err := strconv.ParseInt(overrides["share."+name], 10, 64)
@@ -30,23 +30,23 @@ func (b *Broker) shareSettings(group string) (s shareSettings) {
 		}
 		return min(max(v, c.Int("group.share.min."+name)), c.Int("group.share.max."+name))
 	}
-	s.Lock = time.Duration(number("record.lock.duration.ms")) * time.Millisecond
-	s.Limit = int16(number("delivery.count.limit"))
-	s.MaxLocks = number("partition.max.record.locks")
-	s.Renewal = overrides["share.renew.acknowledge.enable"] != "false"
-	s.bound = storage.BoundHighWatermark
+	out.Lock = time.Duration(number("record.lock.duration.ms")) * time.Millisecond
+	out.Limit = int16(number("delivery.count.limit"))
+	out.MaxLocks = number("partition.max.record.locks")
+	out.Renewal = overrides["share.renew.acknowledge.enable"] != "false"
+	out.bound = storage.BoundHighWatermark
 	if overrides["share.isolation.level"] == "read_committed" {
-		s.bound = storage.BoundStable
+		out.bound = storage.BoundStable
 	}
-	if s.reset = overrides["share.auto.offset.reset"]; s.reset == "" {
-		s.reset = "latest"
+	if out.reset = overrides["share.auto.offset.reset"]; out.reset == "" {
+		out.reset = "latest"
 	}
 	if img.Feature(shareFeature) >= 2 {
-		s.deadLetters = overrides["errors.deadletterqueue.topic.name"]
-		s.copyRecords = overrides["errors.deadletterqueue.copy.record.enable"] == "true"
+		out.deadLetters = overrides["errors.deadletterqueue.topic.name"]
+		out.copyRecords = overrides["errors.deadletterqueue.copy.record.enable"] == "true"
 	}
-	s.DeadLetters = s.deadLetters != ""
-	return s
+	out.DeadLetters = out.deadLetters != ""
+	return out
 }
 
 // isoDuration reads PnDTnHnMn.nS, whose form the configs have checked.
@@ -63,3 +63,6 @@ func isoDuration(text string) (d time.Duration) {
 	}
 	return d
 }
+
+// ReadBound returns how far the members of a share group may read, by its share.isolation.level.
+func (s *shareLeaders) ReadBound(group string) storage.Bound { return s.shareSettings(group).bound }

@@ -20,10 +20,11 @@ type shares struct {
 	environment atomic.Pointer[share.Environment] // of machines that are made from now on
 }
 
-func newShares(b *Broker) *shares {
+// newShares starts the share coordinators. They load nothing until Apply elects them.
+func newShares(o *coordinatorOptions) *shares {
 	s := &shares{coordinators: coordinators{topic: shareStateTopic, partitions: "share.coordinator.state.topic.num.partitions"}}
-	s.environment.Store(&share.Environment{Image: b.Image(), Config: b.Config()})
-	s.start(b, logrecord.ShareLog, "share.coordinator.load.buffer.size", "share.coordinator.write.timeout.ms", func(partition, _ int32) coordinator.Shard {
+	s.environment.Store(&share.Environment{Image: o.Metadata.Image(), Config: o.Metadata.Config()})
+	s.start(o, logrecord.ShareLog, "share.coordinator.load.buffer.size", "share.coordinator.write.timeout.ms", func(partition, _ int32) coordinator.Shard {
 		return share.New(share.Options{Environment: *s.environment.Load(), Changed: s.changed, Prune: func(before int64) { s.prune(partition, before) }})
 	})
 	return s
@@ -31,7 +32,7 @@ func newShares(b *Broker) *shares {
 
 // follow tells the coordinators what a new image brings: what they go by first, then which partitions they have.
 func (s *shares) follow(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
-	e := share.Environment{Image: img, Config: s.b.Config()}
+	e := share.Environment{Image: img, Config: s.opts.Metadata.Config()}
 	configs := false
 	for _, r := range delta.Configs() {
 		configs = configs || r.Type == config.BrokerResource
@@ -50,28 +51,28 @@ func (s *shares) follow(img *image.Image, delta *image.Delta, changes []image.To
 
 // prune deletes what the coordinator of a partition does not need any more.
 func (s *shares) prune(partition int32, before int64) {
-	p, code := s.b.leads(s.b.table.named(s.topic), partition, -1)
+	p, code := s.opts.Replicas.leads(s.opts.Replicas.Topic(s.topic), partition, -1)
 	if code != errcode.None {
 		return
 	}
-	s.b.background.Go(func() { // ends when the log start is written
+	s.opts.Tasks.Go(func() { // ends when the log start is written
 		if _, err := p.log.DeleteRecordsTo(before); err != nil {
-			s.b.log.Warn("old state of share groups was not deleted", "partition", partition, "before", before, "err", err)
+			s.opts.Logger.Warn("old state of share groups was not deleted", "partition", partition, "before", before, "err", err)
 			return
 		}
-		s.b.kickUpkeep()
+		s.opts.Replicas.kickUpkeep()
 	})
 }
 
 // askShare asks the share coordinator of a key, wherever it is, for one of package share's requests. done runs once, on any
 // goroutine, with what that request is answered with, or a code. A coordinator that is not there yet is asked again for a while.
-func (b *Broker) askShare(key share.Key, body any, done func(answer any, code errcode.Code)) {
-	img := b.Image()
+func (s *shares) askShare(key share.Key, body any, done func(answer any, code errcode.Code)) {
+	img := s.opts.Metadata.Image()
 	if img.Topic(shareStateTopic) == nil {
-		b.createMissing([]string{shareStateTopic}, func() { b.askShareAgain(key, body, firstSharePause, done) })
+		s.opts.Topics.createMissing([]string{shareStateTopic}, func() { s.askShareAgain(key, body, firstSharePause, done) })
 		return
 	}
-	b.askShareAgain(key, body, firstSharePause, done)
+	s.askShareAgain(key, body, firstSharePause, done)
 }
 
 // The pause before a coordinator is asked again doubles from one to the other.
@@ -80,12 +81,12 @@ const (
 	lastSharePause  = 2 * time.Second
 )
 
-func (b *Broker) askShareAgain(key share.Key, body any, pause time.Duration, done func(any, errcode.Code)) {
-	b.askShareOnce(key, body, func(answer any, code errcode.Code) {
+func (s *shares) askShareAgain(key share.Key, body any, pause time.Duration, done func(any, errcode.Code)) {
+	s.askShareOnce(key, body, func(answer any, code errcode.Code) {
 		switch code {
 		case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress, errcode.BrokerNotAvailable:
-			if pause <= lastSharePause && !b.leaving.Load() {
-				time.AfterFunc(pause, func() { b.askShareAgain(key, body, 2*pause, done) }) // at most eight times
+			if pause <= lastSharePause && !s.opts.Leaving() {
+				time.AfterFunc(pause, func() { s.askShareAgain(key, body, 2*pause, done) }) // at most eight times
 				return
 			}
 		}
@@ -93,16 +94,16 @@ func (b *Broker) askShareAgain(key share.Key, body any, pause time.Duration, don
 	})
 }
 
-func (b *Broker) askShareOnce(key share.Key, body any, done func(any, errcode.Code)) {
-	img := b.Image()
-	partition := b.shares.partitionOf(key.String())
+func (s *shares) askShareOnce(key share.Key, body any, done func(any, errcode.Code)) {
+	img := s.opts.Metadata.Image()
+	partition := s.partitionOf(key.String())
 	p := img.Topic(shareStateTopic).Partition(partition)
 	switch {
 	case p == nil || p.Leader == image.NoLeader:
 		done(nil, errcode.CoordinatorNotAvailable)
-	case p.Leader == b.opts.NodeID:
-		b.shares.runtime.Submit(partition, coordinator.Request{Body: body}, done)
+	case p.Leader == s.opts.Metadata.NodeID:
+		s.runtime.Submit(partition, coordinator.Request{Body: body}, done)
 	default:
-		b.askShareThere(img, p.Leader, body, done)
+		s.askShareThere(img, p.Leader, body, done)
 	}
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // handleStreamsGroupDescribe describes streams groups.
-func handleStreamsGroupDescribe(b *Broker, r *Request) {
+func handleStreamsGroupDescribe(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.StreamsGroupDescribeRequest)
 	if !b.hasStreams() {
-		r.Respond(failedGroupResponse(r, errcode.UnsupportedVersion))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.UnsupportedVersion))
 		return
 	}
 	resp := message.NewStreamsGroupDescribeResponse()
@@ -53,9 +53,9 @@ func checkTopologyPlugin(c *config.Layers) error {
 }
 
 // handleStreamsTopologyDescription takes the description of a topology that a member was asked for (KIP-1331).
-func handleStreamsTopologyDescription(b *Broker, r *Request) {
+func handleStreamsTopologyDescription(b *brokerAPI, r *Request) {
 	if !b.hasStreams() {
-		r.Respond(failedGroupResponse(r, errcode.UnsupportedVersion))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.UnsupportedVersion))
 		return
 	}
 	handleByGroup(b, r, r.Body.(*message.StreamsGroupTopologyDescriptionUpdateRequest).GroupId)

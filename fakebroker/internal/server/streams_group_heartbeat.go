@@ -15,27 +15,27 @@ import (
 const streamsFeature = "streams.version"
 
 // hasStreams reports whether this broker coordinates streams groups.
-func (b *Broker) hasStreams() bool {
+func (b *brokerAPI) hasStreams() bool {
 	return b.Image().Feature(streamsFeature) >= 1 && slices.Contains(b.Config().List("group.coordinator.rebalance.protocols"), "streams")
 }
 
 // handleStreamsGroupHeartbeat is the one request of the members of streams groups (KIP-1071). The group coordinator says which
 // internal topics the application is missing; they are made here, with what the client may do.
-func handleStreamsGroupHeartbeat(b *Broker, r *Request) {
+func handleStreamsGroupHeartbeat(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.StreamsGroupHeartbeatRequest)
 	if !b.hasStreams() {
-		r.Respond(failedGroupResponse(r, errcode.UnsupportedVersion))
+		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.UnsupportedVersion))
 		return
 	}
 	if text := badStreamsTopics(streamsTopics(req)); text != "" {
-		resp := failedGroupResponse(r, errcode.StreamsInvalidTopology).(*message.StreamsGroupHeartbeatResponse)
+		resp := failedGroupResponse(r.Body, r.Version, errcode.StreamsInvalidTopology).(*message.StreamsGroupHeartbeatResponse)
 		resp.ErrorMessage = &text
 		r.Respond(resp)
 		return
 	}
 	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			r.Respond(failedGroupResponse(r, code))
+			r.Respond(failedGroupResponse(r.Body, r.Version, code))
 			return
 		}
 		beat := response.(group.StreamsBeat)
@@ -48,7 +48,7 @@ func handleStreamsGroupHeartbeat(b *Broker, r *Request) {
 
 // makeStreamsTopics has the controller make missing internal topics. The member asks again and sees; why one cannot be made
 // stands in the status of the next answers.
-func (b *Broker) makeStreamsTopics(r *Request, beat group.StreamsBeat) {
+func (b *brokerAPI) makeStreamsTopics(r *Request, beat group.StreamsBeat) {
 	if !r.holds(acl.Create, acl.ClusterType, acl.ClusterName) {
 		var refused []string
 		for _, t := range beat.Missing {
@@ -73,7 +73,7 @@ func (b *Broker) makeStreamsTopics(r *Request, beat group.StreamsBeat) {
 	}
 	id := r.Body.(*message.StreamsGroupHeartbeatRequest).GroupId
 	until := now.Add(2 * time.Duration(beat.Response.HeartbeatIntervalMs) * time.Millisecond)
-	b.controller.Submit(req, func(resp message.Response, err error) {
+	b.Controller.Submit(req, func(resp message.Response, err error) {
 		for i := range req.Topics {
 			text := ""
 			if err != nil {
@@ -82,7 +82,7 @@ func (b *Broker) makeStreamsTopics(r *Request, beat group.StreamsBeat) {
 				text = failureOf(&made.Topics[i])
 			}
 			if text != "" {
-				b.log.Warn("an internal topic of a streams application was not created", "group", id, "topic", req.Topics[i].Name, "err", text)
+				b.Logger.Warn("an internal topic of a streams application was not created", "group", id, "topic", req.Topics[i].Name, "err", text)
 			}
 			b.streams.end(req.Topics[i].Name, text, until)
 		}

@@ -7,10 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// A handler answers one API. It runs on the connection's goroutine, holding one of the num.io.threads slots: it may wait
-// for the disk, but what waits for other requests (delayed produce and fetch, a metadata commit) returns and responds
-// later from whatever goroutine learns of it.
-type handler func(b *Broker, r *Request)
+// A handler serves one API, under the rules of request.Handler.
+type handler func(b *brokerAPI, r *Request)
 
 // handlers is every API this broker implements; ApiVersions lists exactly these.
 var handlers = func() map[wire.Key]handler {
@@ -22,10 +20,12 @@ var handlers = func() map[wire.Key]handler {
 }()
 
 // either is a handler that controllers have, too.
-func either(h func(*base, *Request)) handler { return func(b *Broker, r *Request) { h(&b.base, r) } }
+func either(h func(*apiNode, *Request)) handler {
+	return func(b *brokerAPI, r *Request) { h(&b.apiNode, r) }
+}
 
-// handle implements role.
-func (b *Broker) handle(r *Request) { brokerHandlers[r.Key](b, r) }
+// handle is the request.Handler of a broker. The API of r must be one of brokerAPIs.
+func (b *brokerAPI) handle(r *Request) { brokerHandlers[r.Key](b, r) }
 
 // brokerHandlers are the handlers by key, and brokerAPIs their versions. They are filled by init because handlers lead back here.
 var (

@@ -8,7 +8,7 @@ import (
 )
 
 // controllerHandler answers one API on controller listeners, under the rules of a handler.
-type controllerHandler func(c *ControllerServer, r *Request)
+type controllerHandler func(c *controllerAPI, r *Request)
 
 // atController are the APIs of controller listeners.
 var atController = map[wire.Key]controllerHandler{
@@ -61,8 +61,8 @@ var atController = map[wire.Key]controllerHandler{
 }
 
 // ofBase is a handler that brokers have, too.
-func ofBase(h func(*base, *Request)) controllerHandler {
-	return func(c *ControllerServer, r *Request) { h(&c.base, r) }
+func ofBase(h func(*apiNode, *Request)) controllerHandler {
+	return func(c *controllerAPI, r *Request) { h(&c.apiNode, r) }
 }
 
 // controllerHandlers are the handlers by key, and controllerAPIs their versions. They are filled by init because handlers lead back
@@ -79,11 +79,13 @@ func init() {
 	controllerAPIs = newAPIs(slices.Sorted(maps.Keys(atController)), wire.ControllerVersions)
 }
 
-// handle implements role.
-func (c *ControllerServer) handle(r *Request) {
+// handle is the request.Handler of a controller. The API of r must be one of controllerAPIs.
+func (c *controllerAPI) handle(r *Request) {
 	if r.Listener == c.tools {
 		c.handleTool(r)
 		return
 	}
 	controllerHandlers[r.Key](c, r)
 }
+
+func handleEnvelope(c *controllerAPI, r *Request) { c.Requests.handleEnvelope(r) }

@@ -20,3 +20,7 @@ var dataHandlers = map[wire.Key]handler{
 	wire.KeyGetTelemetrySubscriptions: handleGetTelemetrySubscriptions,
 	wire.KeyPushTelemetry:             handlePushTelemetry,
 }
+
+func handleFetch(b *brokerAPI, r *Request)          { b.Fetch.handleFetch(r) }
+func handleSaslHandshake(b *apiNode, r *Request)    { b.Requests.handleSaslHandshake(r) }
+func handleSaslAuthenticate(b *apiNode, r *Request) { b.Requests.handleSaslAuthenticate(r) }

@@ -30,6 +30,6 @@ var metadataHandlers = map[wire.Key]handler{
 // handleByController passes a request on as it is: the controller knows best, and its answer comes when this broker has
 // followed the change. Without a controller (it is closing, or its log failed) the connection ends, and the client asks
 // another broker or later.
-func handleByController(b *base, r *Request) {
+func handleByController(b *apiNode, r *Request) {
 	b.propose(r, r.Respond)
 }

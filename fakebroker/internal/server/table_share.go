@@ -17,3 +17,6 @@ var shareHandlers = map[wire.Key]handler{
 	wire.KeyDeleteShareGroupState:      handleDeleteShareGroupState,
 	wire.KeyReadShareGroupStateSummary: handleReadShareGroupStateSummary,
 }
+
+func handleShareFetch(b *brokerAPI, r *Request)       { b.ShareFetch.handleShareFetch(r) }
+func handleShareAcknowledge(b *brokerAPI, r *Request) { b.ShareFetch.handleShareAcknowledge(r) }

@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/telemetry"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -25,16 +26,19 @@ type telemetryReceiver struct {
 	clients *telemetry.Clients
 }
 
-func (t *telemetryReceiver) open(o Options, img *image.Image) {
-	t.log, t.maxBytes, t.unpack = o.Logger, int(o.Config.Int("telemetry.max.bytes")), compress.NewDecompressor()
-	t.clients = telemetry.New(int32(t.maxBytes), o.NewUUID)
+// newTelemetry returns a receiver with the subscriptions of an image. c are the static configs.
+func newTelemetry(c *config.Layers, img *image.Image, newUUID func() wire.UUID, log *slog.Logger) *telemetryReceiver {
+	t := &telemetryReceiver{log: log, maxBytes: int(c.Int("telemetry.max.bytes")), unpack: compress.NewDecompressor()}
+	t.clients = telemetry.New(int32(t.maxBytes), newUUID)
 	for _, r := range img.ConfigResources() {
 		if r.Type == config.ClientMetricsResource {
 			t.configure(r.Name, img.Configs(r))
 		}
 	}
+	return t
 }
 
+// configure sets the configs of a client metrics subscription.
 func (t *telemetryReceiver) configure(name string, configs map[string]string) {
 	t.mu.Lock()
 	err := t.clients.Configure(name, configs)
@@ -46,12 +50,12 @@ func (t *telemetryReceiver) configure(name string, configs map[string]string) {
 
 // who is what the connection and the request say of the client.
 func who(r *Request) telemetry.Who {
-	w := telemetry.Who{Software: "unknown", Version: "unknown", Address: r.session.host(r.RemoteAddr)}
+	w := telemetry.Who{Software: "unknown", Version: "unknown", Address: r.Host()}
 	if r.ClientID != nil {
 		w.ClientID = *r.ClientID
 	}
-	if r.session.software != "" {
-		w.Software, w.Version = r.session.software, r.session.version
+	if name, version := r.Software(); name != "" {
+		w.Software, w.Version = name, version
 	}
 	if a, ok := r.RemoteAddr.(*net.TCPAddr); ok {
 		w.Port = strconv.Itoa(a.Port)
@@ -60,8 +64,8 @@ func who(r *Request) telemetry.Who {
 }
 
 // handleGetTelemetrySubscriptions tells a client which metrics to push, and how often.
-func handleGetTelemetrySubscriptions(b *Broker, r *Request) {
-	t, req := &b.telemetry, r.Body.(*message.GetTelemetrySubscriptionsRequest)
+func handleGetTelemetrySubscriptions(b *brokerAPI, r *Request) {
+	t, req := b.Telemetry, r.Body.(*message.GetTelemetrySubscriptionsRequest)
 	t.mu.Lock()
 	resp := t.clients.Ask(r.Received, req.ClientInstanceId, who(r))
 	t.mu.Unlock()
@@ -70,8 +74,8 @@ func handleGetTelemetrySubscriptions(b *Broker, r *Request) {
 
 // handlePushTelemetry takes metrics. Apache Kafka hands them to a plug-in without a look, so bytes that are no metrics are no error
 // for the client; this broker's log has it.
-func handlePushTelemetry(b *Broker, r *Request) {
-	t, req := &b.telemetry, r.Body.(*message.PushTelemetryRequest)
+func handlePushTelemetry(b *brokerAPI, r *Request) {
+	t, req := b.Telemetry, r.Body.(*message.PushTelemetryRequest)
 	resp := message.NewPushTelemetryResponse()
 	t.mu.Lock()
 	code := t.clients.Push(r.Received, req, who(r))
@@ -104,4 +108,11 @@ func (t *telemetryReceiver) take(now time.Time, req *message.PushTelemetryReques
 		t.log.Warn("there is no room for all metrics of a client", "client", req.ClientInstanceId, "dropped", dropped)
 	}
 	return errcode.None
+}
+
+// All returns the metrics that clients have pushed.
+func (t *telemetryReceiver) All() []telemetry.Pushed {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.clients.All()
 }

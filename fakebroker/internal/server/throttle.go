@@ -26,16 +26,16 @@ var sides = [...]string{leading: "leader", following: "follower"}
 // SIDE.replication.throttled.replicas names the replicas, and the broker config SIDE.replication.throttled.rate limits their sum.
 // Replicas in sync count, but package replica never holds them back.
 type throttle struct {
-	b    *Broker
+	m    *replicaManager
 	side side
 
 	mu    sync.Mutex
 	meter quota.Replication
 }
 
-func newThrottle(b *Broker, s side) *throttle {
-	c := b.Config()
-	return &throttle{b: b, side: s, meter: quota.Replication{Windows: quota.Windows{Samples: int(c.Int("replication.quota.window.num")),
+func newThrottle(m *replicaManager, s side) *throttle {
+	c := m.meta.Config()
+	return &throttle{m: m, side: s, meter: quota.Replication{Windows: quota.Windows{Samples: int(c.Int("replication.quota.window.num")),
 		Size: time.Duration(c.Int("replication.quota.window.size.seconds")) * time.Second}}}
 }
 
@@ -43,11 +43,11 @@ func newThrottle(b *Broker, s side) *throttle {
 const everyPartition = -1
 
 // throttledHere returns, for each side, the partitions that a topic's configs throttle at this broker.
-func (b *Broker) throttledHere(overrides map[string]string) (partitions [len(sides)][]int32) {
+func (m *replicaManager) throttledHere(overrides map[string]string) (partitions [len(sides)][]int32) {
 	for s, name := range sides {
 		for _, replica := range config.SplitList(overrides[name+".replication.throttled.replicas"]) {
 			partition, broker, _ := strings.Cut(replica, ":")
-			if n, err := strconv.ParseInt(partition, 10, 32); err == nil && broker == b.nodeName() {
+			if n, err := strconv.ParseInt(partition, 10, 32); err == nil && broker == m.meta.nodeName() {
 				partitions[s] = append(partitions[s], int32(n))
 			} else if replica == "*" {
 				partitions[s] = append(partitions[s], everyPartition)
@@ -70,7 +70,7 @@ func (h *throttle) holds(t *topic, partition int32) bool {
 	if !h.covers(t, partition) {
 		return false
 	}
-	limit := h.b.rate(sides[h.side] + ".replication.throttled.rate")
+	limit := h.m.rate(sides[h.side] + ".replication.throttled.rate")
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.meter.Exceeded(time.Now(), limit)
@@ -86,11 +86,21 @@ func (h *throttle) count(t *topic, partition int32, bytes int) {
 }
 
 // rate returns a limit in bytes a second. Such configs are only dynamic, so no table has them.
-func (b *Broker) rate(name string) float64 {
-	if text, _ := b.Config().Text(name); text != nil {
+func (m *replicaManager) rate(name string) float64 {
+	if text, _ := m.meta.Config().Text(name); text != nil {
 		if n, err := strconv.ParseInt(strings.TrimSpace(*text), 10, 64); err == nil && n >= 0 {
 			return float64(n)
 		}
 	}
 	return math.Inf(1)
+}
+
+// LeaderThrottled reports whether a partition is throttled here and leader.replication.throttled.rate is exceeded.
+func (m *replicaManager) LeaderThrottled(p *partition) bool {
+	return m.replication.sent.holds(p.topic, p.index)
+}
+
+// CountReplicated counts bytes that were sent to a follower against leader.replication.throttled.rate.
+func (m *replicaManager) CountReplicated(p *partition, bytes int) {
+	m.replication.sent.count(p.topic, p.index, bytes)
 }

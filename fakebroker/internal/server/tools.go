@@ -11,25 +11,25 @@ const ToolsListener = "CONTROLLER_TOOLS"
 
 // handleTool answers at a Listener for Tools. There a client can do no more than at a broker: it cannot vote, join, read the metadata log, or
 // speak for somebody else.
-func (c *ControllerServer) handleTool(r *Request) {
+func (c *controllerAPI) handleTool(r *Request) {
 	switch r.Key {
 	case wire.KeyFetch, wire.KeyFetchSnapshot, wire.KeyVote, wire.KeyBeginQuorumEpoch, wire.KeyEndQuorumEpoch, wire.KeyUpdateRaftVoter, wire.KeyEnvelope,
 		wire.KeyBrokerRegistration, wire.KeyBrokerHeartbeat, wire.KeyControllerRegistration, wire.KeyAllocateProducerIds, wire.KeyAlterPartition,
 		wire.KeyAssignReplicasToDirs:
 		c.warnOfNode.Do(func() {
-			c.log.Warn("another node tries to join, and this cluster is one process: start it with 'ottla serve --controller' or --voters, or with fakebroker.Join",
+			c.Logger.Warn("another node tries to join, and this cluster is one process: start it with 'ottla serve --controller' or --voters, or with fakebroker.Join",
 				"peer", r.RemoteAddr, "api", r.Key)
 		})
-		refuseAll(r, errcode.ClusterAuthorizationFailed)
+		r.refuseAll(errcode.ClusterAuthorizationFailed)
 	case wire.KeyAddRaftVoter: // the controller of a node alone says why it takes none
-		handleByController(&c.base, r)
+		handleByController(&c.apiNode, r)
 	default:
 		controllerHandlers[r.Key](c, r)
 	}
 }
 
 // forTools names the ToolsListener of each controller that has one, instead of its address in memory.
-func (b *base) forTools(resp *message.DescribeQuorumResponse) {
+func (b *apiNode) forTools(resp *message.DescribeQuorumResponse) {
 	for i := range resp.Nodes {
 		c := b.Image().Controller(resp.Nodes[i].NodeId)
 		if c == nil {

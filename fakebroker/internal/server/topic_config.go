@@ -16,22 +16,22 @@ type topicConfig struct {
 }
 
 // topicConfig resolves a topic's configs: its overrides over the broker's.
-func (b *Broker) topicConfig(img *image.Image, name string) *topicConfig {
+func (m *replicaManager) topicConfig(img *image.Image, name string) *topicConfig {
 	var overrides map[string]string
 	if img != nil {
 		overrides = img.Configs(config.Resource{Type: config.TopicResource, Name: name})
 	}
 	if len(overrides) > 0 {
-		c := makeTopicConfig(b.Config().Log(overrides))
-		c.throttled = b.throttledHere(overrides)
+		c := makeTopicConfig(m.meta.Config().Log(overrides))
+		c.throttled = m.throttledHere(overrides)
 		return c
 	}
-	layers := b.Config()
-	if d := b.ordinary.Load(); d != nil && d.layers == layers {
+	layers := m.meta.Config()
+	if d := m.ordinary.Load(); d != nil && d.layers == layers {
 		return d.config
 	}
 	d := &ordinaryTopic{layers: layers, config: makeTopicConfig(layers.Log(nil))}
-	b.ordinary.Store(d)
+	m.ordinary.Store(d)
 	return d.config
 }
 
@@ -85,3 +85,6 @@ func makeTopicConfig(c *config.Log) *topicConfig {
 	}
 	return &topicConfig{log: log, minInSyncReplicas: c.MinInSyncReplicas, compactOnly: c.Compact && !c.Delete}
 }
+
+// DeletesRecords reports whether the topic's cleanup.policy includes delete.
+func (t *topic) DeletesRecords() bool { return t.config.Load().log.CleanupDelete }

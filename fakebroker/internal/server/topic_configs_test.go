@@ -292,14 +292,12 @@ func TestEachTopicConfigHasItsEffect(t *testing.T) {
 }
 
 func TestCleanerConfigsReachStorage(t *testing.T) {
-	layers := func(properties map[string]string) *config.Layers {
-		l, err := config.NewLayers(properties)
-		require.NoError(t, err)
-		return l
-	}
-	require.Equal(t, storage.DefaultCleanerConfig(), makeCleanerConfig(layers(nil)))
-	require.Zero(t, makeCleanerConfig(layers(map[string]string{"log.cleaner.enable": "false"})).Threads)
-	topic := makeTopicConfig(layers(nil).Log(nil)).log
+	a := startAdmin(t, nil)
+	require.Equal(t, storage.DefaultCleanerConfig(), a.broker.storage.CleanerConfig())
+	require.Zero(t, startAdmin(t, map[string]string{"log.cleaner.enable": "false"}).broker.storage.CleanerConfig().Threads)
+
+	a.create("orders", 1)
+	topic := a.orders(0).log.Config()
 	topic.CompressionLevel = compress.DefaultLevel // there is no codec
 	require.Equal(t, storage.DefaultLogConfig(), topic)
 }

@@ -1,11 +1,8 @@
 package server
 
 import (
-	"time"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -15,20 +12,12 @@ import (
 var strictSince = map[wire.Key]int16{wire.KeyCreateTopics: 6, wire.KeyDeleteTopics: 5, wire.KeyCreatePartitions: 3}
 
 // handleMutation passes a change of topics on, as far as the client's quota of partitions lets it.
-func handleMutation(b *base, r *Request) {
-	if r.quotas == nil {
+func handleMutation(b *apiNode, r *Request) {
+	if !r.Metered() {
 		handleByController(b, r)
 		return
 	}
-	user, id := r.consumer()
-	may := func(partitions int) bool {
-		r.quotas.mu.Lock()
-		wait, refused := r.quotas.meters.Mutate(user, id, partitions, r.Version >= strictSince[r.Key], time.Now())
-		r.quotas.waits[quota.MutationRate] += wait
-		r.quotas.mu.Unlock()
-		r.silence = max(r.silence, wait)
-		return !refused
-	}
+	may := func(partitions int) bool { return r.MayMutate(partitions, r.Version >= strictSince[r.Key]) }
 	img, code := b.Image(), int16(errcode.ThrottlingQuotaExceeded)
 	left, over := 0, 0
 	var rows func(message.Response)
@@ -80,18 +69,12 @@ func handleMutation(b *base, r *Request) {
 			}
 		}
 	}
-	before := r.amend
-	r.amend = func(resp message.Response) {
-		rows(resp)
-		if before != nil {
-			before(resp)
-		}
-	}
-	rest(r, left, over, func() { handleByController(b, r) })
+	r.Amend(rows)
+	r.rest(left, over, func() { handleByController(b, r) })
 }
 
 // partitionsOf is how many partitions a new topic gets.
-func (b *base) partitionsOf(t *message.CreatableTopic) int {
+func (b *apiNode) partitionsOf(t *message.CreatableTopic) int {
 	switch {
 	case len(t.Assignments) > 0:
 		return len(t.Assignments)

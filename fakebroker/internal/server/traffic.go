@@ -9,11 +9,24 @@ import (
 // traffic counts what clients have written to a topic at this broker, and fetched from it.
 type traffic struct{ recordsIn, bytesIn, bytesOut, refused atomic.Int64 }
 
-func (b *Broker) reportTraffic(p *prometheus.Page) {
+// CountAppended counts a batch that a producer has written.
+func (t *topic) CountAppended(records, bytes int64) {
+	t.traffic.recordsIn.Add(records)
+	t.traffic.bytesIn.Add(bytes)
+}
+
+// CountRejected counts a batch that was not written.
+func (t *topic) CountRejected() { t.traffic.refused.Add(1) }
+
+// CountFetched counts bytes that were sent to a consumer.
+func (t *topic) CountFetched(bytes int64) { t.traffic.bytesOut.Add(bytes) }
+
+// reportTraffic adds the counters of each topic to a page.
+func (m *replicaManager) reportTraffic(p *prometheus.Page) {
 	const name = "kafka_server_brokertopicmetrics_"
-	for known := range b.Image().Topics() {
-		if t := b.table.named(known.Name); t != nil {
-			labels := []string{"topic", t.name, "broker", b.nodeName()}
+	for known := range m.meta.Image().Topics() {
+		if t := m.table.named(known.Name); t != nil {
+			labels := []string{"topic", t.name, "broker", m.meta.nodeName()}
 			p.Counter(name+"messagesin_total", "Records that producers have written.", float64(t.traffic.recordsIn.Load()), labels...)
 			p.Counter(name+"bytesin_total", "Bytes that producers have written.", float64(t.traffic.bytesIn.Load()), labels...)
 			p.Counter(name+"bytesout_total", "Bytes that consumers have fetched, without share groups.", float64(t.traffic.bytesOut.Load()), labels...)

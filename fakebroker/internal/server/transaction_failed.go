@@ -6,12 +6,12 @@ import (
 )
 
 // failedTransactionResponse is the answer to a request about transactions that failed as a whole; nil for other APIs.
-func failedTransactionResponse(r *Request, code errcode.Code) message.Response {
+func failedTransactionResponse(body message.Request, version int16, code errcode.Code) message.Response {
 	c := int16(code)
-	switch req := r.Body.(type) {
+	switch req := body.(type) {
 	case *message.AddPartitionsToTxnRequest:
 		resp := message.NewAddPartitionsToTxnResponse()
-		if r.Version >= 4 {
+		if version >= 4 {
 			resp.ErrorCode = c
 			return resp
 		}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -13,12 +14,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
-
-// A markerWriter writes end markers to partitions that this broker leads. done runs exactly once, from any goroutine. Markers for
-// other brokers go through an outbox for each.
-type markerWriter interface {
-	writeTxnMarkers(req *message.WriteTxnMarkersRequest, done func(*message.WriteTxnMarkersResponse))
-}
 
 // Pauses between attempts to write markers that could not be written: they grow from the first to the last.
 const (
@@ -35,9 +30,11 @@ const (
 //
 // Partitions that wait for a leader are tried again when the metadata change, and after a pause.
 type markerSender struct {
-	b      *Broker
-	t      *transactions
-	writer markerWriter
+	meta    *nodeMetadata
+	brokers *brokerClient
+	writer  *markerWriter
+	submit  markerSubmit
+	log     *slog.Logger
 	// image is the metadata of which a partition that is missing was deleted. It is newer than Broker.Image while a new image
 	// is taken over: a coordinator that is elected by it may have loaded, and give its orders, before handlers see it.
 	image atomic.Pointer[image.Image]
@@ -66,9 +63,16 @@ type markerOrder struct {
 
 func (o *markerOrder) stop() { o.cancelled.Do(func() { close(o.cancel) }) }
 
-func newMarkerSender(b *Broker, t *transactions) *markerSender {
-	s := &markerSender{b: b, t: t, writer: b, orders: make(map[string]*markerOrder), outboxes: make(map[int32]*markerOutbox), again: make(chan struct{}), stop: make(chan struct{})}
-	s.image.Store(b.Image())
+// markerSubmit passes a request to the transaction coordinator of a partition of __transaction_state. It calls done
+// exactly once, also while the coordinator closes.
+type markerSubmit func(partition int32, r coordinator.Request, done func(any, errcode.Code))
+
+// newMarkerSender returns a sender that writes local markers with w and sends the others through brokers.
+func newMarkerSender(w *markerWriter, brokers *brokerClient, submit markerSubmit) *markerSender {
+	s := &markerSender{meta: w.Metadata, brokers: brokers, writer: w, submit: submit, log: w.Logger,
+		orders: make(map[string]*markerOrder), outboxes: make(map[int32]*markerOutbox),
+		again: make(chan struct{}), stop: make(chan struct{})}
+	s.image.Store(s.meta.Image())
 	return s
 }
 
@@ -183,7 +187,7 @@ func (s *markerSender) write(o *markerOrder, parts []transaction.TopicPartition)
 		leader, exists := leaderOf(img, p)
 		switch {
 		case !exists: // the topic was deleted, and its part of the transaction with it
-		case leader != s.b.opts.NodeID && !s.b.reaches(img, leader):
+		case leader != s.meta.NodeID && !s.brokers.reaches(img, leader):
 			left = append(left, p)
 		default:
 			i := slices.IndexFunc(letters, func(l *markerLetter) bool { return l.to == leader })
@@ -198,7 +202,7 @@ func (s *markerSender) write(o *markerOrder, parts []transaction.TopicPartition)
 	answers := make(chan *markerLetter, len(letters))
 	for _, l := range letters {
 		l.answered = answers
-		if l.to == s.b.opts.NodeID {
+		if l.to == s.meta.NodeID {
 			s.writer.writeTxnMarkers(&message.WriteTxnMarkersRequest{Markers: []message.WritableTxnMarker{l.marker}}, func(resp *message.WriteTxnMarkersResponse) {
 				l.results = resp.Markers
 				answers <- l
@@ -243,11 +247,11 @@ func (s *markerSender) judge(o *markerOrder, l *markerLetter) (left []transactio
 				switch code := errcode.Code(p.ErrorCode); code {
 				case errcode.None, errcode.UnsupportedVersion, errcode.UnsupportedForMessageFormat:
 				case errcode.InvalidProducerEpoch, errcode.TransactionCoordinatorFenced:
-					s.b.log.Warn("transaction is not ended by this coordinator: a newer epoch was there", "id", o.ID,
+					s.log.Warn("transaction is not ended by this coordinator: a newer epoch was there", "id", o.ID,
 						"producer", o.Producer.ID, "epoch", o.Producer.Epoch, "topic", t.Name, "partition", p.PartitionIndex, "code", code.Name())
 					fenced = true
 				default:
-					s.b.log.Debug("end marker comes again", "id", o.ID, "topic", t.Name, "partition", p.PartitionIndex, "code", code.Name())
+					s.log.Debug("end marker comes again", "id", o.ID, "topic", t.Name, "partition", p.PartitionIndex, "code", code.Name())
 					left = append(left, transaction.TopicPartition{Topic: t.Name, Partition: p.PartitionIndex})
 				}
 			}
@@ -259,7 +263,7 @@ func (s *markerSender) judge(o *markerOrder, l *markerLetter) (left []transactio
 // report tells the coordinator that all markers are there, and returns whether it has taken note, or has gone.
 func (s *markerSender) report(o *markerOrder) bool {
 	done := make(chan errcode.Code, 1)
-	s.t.runtime.Submit(o.partition, coordinator.Request{Body: o.Written()}, func(_ any, code errcode.Code) { done <- code })
+	s.submit(o.partition, coordinator.Request{Body: o.Written()}, func(_ any, code errcode.Code) { done <- code })
 	select {
 	case code := <-done:
 		switch code {
@@ -268,7 +272,7 @@ func (s *markerSender) report(o *markerOrder) bool {
 		case errcode.NotCoordinator: // which is also the answer when its disk is full
 			return !s.awaited(o)
 		}
-		s.b.log.Warn("the end of a transaction was not noted; it will be", "id", o.ID, "code", code.Name())
+		s.log.Warn("the end of a transaction was not noted; it will be", "id", o.ID, "code", code.Name())
 		return false
 	case <-o.cancel:
 	case <-s.stop:
@@ -281,6 +285,6 @@ func (s *markerSender) awaited(o *markerOrder) bool {
 	question := o.Written()
 	question.OnlyAsks = true
 	done := make(chan errcode.Code, 1)
-	s.t.runtime.Submit(o.partition, coordinator.Request{Body: question}, func(_ any, code errcode.Code) { done <- code })
+	s.submit(o.partition, coordinator.Request{Body: question}, func(_ any, code errcode.Code) { done <- code })
 	return <-done != errcode.NotCoordinator // the runtime answers also when it closes
 }

@@ -66,33 +66,33 @@ func hasTransactional(req *message.ProduceRequest) bool {
 
 // produceTransactional handles a request with transactional batches. If the coordinator has to be asked, a goroutine of its
 // own waits for the answer and appends; it ends when the request does, and before the logs are closed.
-func (b *Broker) produceTransactional(r *Request, req *message.ProduceRequest) {
+func (b *brokerAPI) produceTransactional(r *Request, req *message.ProduceRequest) {
 	if req.TransactionalId == nil || !r.mayTransact(acl.Write, *req.TransactionalId) {
-		b.produce(r, req, &verifying{refused: errcode.TransactionalIdAuthorizationFailed})
+		b.produce(r, req, nil, &verifying{refused: errcode.TransactionalIdAuthorizationFailed})
 		return
 	}
-	b.barTopics(r, req)
-	q, code := b.toVerify(r, req)
+	barred := b.barTopics(r, req)
+	q, code := b.toVerify(r, req, barred)
 	if code != errcode.None {
-		b.produce(r, req, &verifying{refused: code})
+		b.produce(r, req, barred, &verifying{refused: code})
 		return
 	}
 	v := &verifying{required: b.verifiesTransactions(), results: make(map[partitionAt]verified, len(q.batches))}
 	if !v.required && !q.adds() || !q.start(v) {
-		b.produce(r, req, v)
+		b.produce(r, req, barred, v)
 		return
 	}
-	b.background.Add(1)
+	b.Tasks.Add(1)
 	go func() {
-		defer b.background.Done()
+		defer b.Tasks.Done()
 		q.verify(v)
-		b.produce(r, req, v)
+		b.produce(r, req, barred, v)
 	}()
 }
 
 // A question is what a request's transactional batches have to have verified.
 type question struct {
-	b             *Broker
+	b             *brokerAPI
 	transactionID string
 	version       int16 // of the Produce request
 	producerID    int64
@@ -109,11 +109,11 @@ type transactionalBatch struct {
 
 // toVerify collects the transactional batches of a request, of those partitions that it may write to at all. They must be
 // of one producer.
-func (b *Broker) toVerify(r *Request, req *message.ProduceRequest) (*question, errcode.Code) {
+func (b *brokerAPI) toVerify(r *Request, req *message.ProduceRequest, barred []int) (*question, errcode.Code) {
 	q := &question{b: b, transactionID: *req.TransactionalId, version: r.Version}
 	for i := range req.TopicData {
-		t, unknown := b.produceTopic(r, i, &req.TopicData[i])
-		if unknown != errcode.None || r.outcome.For(t.name) != errcode.None {
+		t, unknown := b.produceTopic(r, barred, i, &req.TopicData[i])
+		if unknown != errcode.None || r.InjectedError(t.name) != errcode.None {
 			continue
 		}
 		for j := range req.TopicData[i].PartitionData {
@@ -142,7 +142,7 @@ func (q *question) start(v *verifying) (ask bool) {
 	now := time.Now()
 	for i := range q.batches {
 		t := &q.batches[i]
-		p, code := q.b.leads(t.topic, t.index, -1)
+		p, code := q.b.Replicas.leads(t.topic, t.index, -1)
 		if code != errcode.None {
 			v.results[t.at] = verified{code: code}
 			continue
@@ -171,7 +171,7 @@ func (q *question) verify(v *verifying) {
 		}
 		timer := time.NewTimer(backoff)
 		select {
-		case <-q.b.stop:
+		case <-q.b.Tasks.Stopping():
 			timer.Stop()
 			return
 		case <-timer.C:
@@ -203,12 +203,12 @@ func (q *question) ask(v *verifying) (concurrent bool) {
 		topics[n].Partitions = append(topics[n].Partitions, t.index)
 	}
 	answer := make(chan map[string]map[int32]errcode.Code, 1)
-	q.b.verifyTxn(q.transactionID, q.producerID, q.epoch, topics, !q.adds(), func(codes map[string]map[int32]errcode.Code) { answer <- codes })
+	q.b.Transactions.verifyTxn(q.transactionID, q.producerID, q.epoch, topics, !q.adds(), func(codes map[string]map[int32]errcode.Code) { answer <- codes })
 	var codes map[string]map[int32]errcode.Code
 	unasked := errcode.None
 	select {
 	case codes = <-answer:
-	case <-q.b.stop: // the coordinator is another broker, which may take its time
+	case <-q.b.Tasks.Stopping(): // the coordinator is another broker, which may take its time
 		unasked = errcode.CoordinatorNotAvailable
 	}
 	for i := range q.batches {

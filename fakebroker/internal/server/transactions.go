@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
@@ -10,6 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
+
+// endPatience is how long a request waits for the transaction before it to be ended: what clients would wait before they
+// ask again.
+const endPatience = 20 * time.Millisecond
 
 // transactions are the transaction coordinators of this broker.
 //
@@ -21,15 +26,19 @@ import (
 type transactions struct {
 	coordinators
 	markers      *markerSender
+	producers    *producerIDs
 	environment  atomic.Pointer[transaction.Environment] // of machines that are made from now on
 	incarnations atomic.Int64                            // counts machines
 }
 
-func newTransactions(b *Broker) *transactions {
-	t := &transactions{coordinators: coordinators{topic: transactionsTopic, partitions: "transaction.state.log.num.partitions"}}
-	t.markers = newMarkerSender(b, t)
-	t.environment.Store(&transaction.Environment{Level: b.Image().Feature(transactionFeature), Config: b.Config()})
-	t.start(b, logrecord.TransactionLog, "transaction.state.log.load.buffer.size", "request.timeout.ms", func(partition, epoch int32) coordinator.Shard {
+// newTransactions starts the transaction coordinators. They load nothing until Apply elects them.
+func newTransactions(o *coordinatorOptions, w *markerWriter, ids *producerIDs) *transactions {
+	t := &transactions{producers: ids, coordinators: coordinators{topic: transactionsTopic, partitions: "transaction.state.log.num.partitions"}}
+	t.markers = newMarkerSender(w, o.Brokers, func(partition int32, r coordinator.Request, done func(any, errcode.Code)) {
+		t.runtime.Submit(partition, r, done)
+	})
+	t.environment.Store(&transaction.Environment{Level: o.Metadata.Image().Feature(transactionFeature), Config: o.Metadata.Config()})
+	t.start(o, logrecord.TransactionLog, "transaction.state.log.load.buffer.size", "request.timeout.ms", func(partition, epoch int32) coordinator.Shard {
 		return transaction.New(transaction.Options{
 			Environment:      *t.environment.Load(),
 			CoordinatorEpoch: epoch,
@@ -38,7 +47,7 @@ func newTransactions(b *Broker) *transactions {
 			SendMarkers:      func(m transaction.Markers) { t.markers.send(partition, m) },
 			AskProducerID:    func(_ string, need transaction.NeedsProducerID) { t.giveProducerID(partition, need) },
 			Changed:          t.changed,
-			TimeOfDay:        b.timeOfDay,
+			TimeOfDay:        o.Replicas.timeOfDay,
 		})
 	})
 	return t
@@ -47,7 +56,7 @@ func newTransactions(b *Broker) *transactions {
 // follow tells the coordinators what a new image brings: configs and the feature level first, then which partitions they
 // have.
 func (t *transactions) follow(img *image.Image, changes []image.TopicChange) {
-	e := transaction.Environment{Level: img.Feature(transactionFeature), Config: t.b.Config()}
+	e := transaction.Environment{Level: img.Feature(transactionFeature), Config: t.opts.Metadata.Config()}
 	if old := t.environment.Load(); e != *old {
 		t.environment.Store(&e)
 		t.runtime.Tell(e)
@@ -55,6 +64,7 @@ func (t *transactions) follow(img *image.Image, changes []image.TopicChange) {
 	t.lead(changes, t.markers.drop)
 }
 
+// close stops the coordinators and their markers, and ends all waits.
 func (t *transactions) close() {
 	t.runtime.Close()
 	t.markers.close()
@@ -62,8 +72,8 @@ func (t *transactions) close() {
 }
 
 // askTransactions hands a request to the coordinator of a transactional id and its answer to done, which must not block.
-func (b *Broker) askTransactions(id string, body any, done func(answer any, code errcode.Code)) {
-	b.transactions.ask(b.transactions.partitionOf(id), body, done)
+func (t *transactions) askTransactions(id string, body any, done func(answer any, code errcode.Code)) {
+	t.ask(t.partitionOf(id), body, done)
 }
 
 // ask asks the coordinator of a partition. When it needs a new producer id it gets one, and the request comes again.
@@ -74,7 +84,7 @@ func (t *transactions) ask(partition int32, body any, done func(answer any, code
 			done(answer, code)
 			return
 		}
-		t.b.producers.next(t.b, func(producerID int64, code errcode.Code) {
+		t.producers.next(func(producerID int64, code errcode.Code) {
 			if code != errcode.None {
 				done(nil, code)
 				return
@@ -86,13 +96,14 @@ func (t *transactions) ask(partition int32, body any, done func(answer any, code
 
 // giveProducerID carries on what a machine does of its own accord. If it fails, the machine's next check repeats it.
 func (t *transactions) giveProducerID(partition int32, need transaction.NeedsProducerID) {
-	t.b.producers.next(t.b, func(producerID int64, code errcode.Code) {
+	t.producers.next(func(producerID int64, code errcode.Code) {
 		if code == errcode.None {
 			t.ask(partition, need.With(producerID), func(any, errcode.Code) {})
 		}
 	})
 }
 
-func (b *Broker) commandTransaction(ctx context.Context, id string, body any) (any, error) {
-	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) { b.askTransactions(id, body, done) })
+// commandTransaction is Submit for callers that wait. An error code of the coordinator is returned as the error.
+func (t *transactions) commandTransaction(ctx context.Context, id string, body any) (any, error) {
+	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) { t.askTransactions(id, body, done) })
 }

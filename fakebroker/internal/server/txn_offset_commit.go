@@ -12,13 +12,13 @@ import (
 
 // handleTxnOffsetCommit commits offsets in a transaction: the partition of __consumer_offsets is verified, or added from
 // version 5 on, like one that a producer writes to; then the group coordinator decides.
-func handleTxnOffsetCommit(b *Broker, r *Request) {
+func handleTxnOffsetCommit(b *brokerAPI, r *Request) {
 	req := r.Body.(*message.TxnOffsetCommitRequest)
 	refuse := func(code errcode.Code) {
 		if code == errcode.CoordinatorLoadInProgress && r.Version < 2 {
 			code = errcode.CoordinatorNotAvailable // the clients of that time knew no other
 		}
-		r.Respond(failedTransactionResponse(r, code))
+		r.Respond(failedResponse(r.Body, r.Version, code))
 	}
 	if !b.knowsPartition(r, req) {
 		b.commitInTransaction(r, req, 0, refuse) // nothing of it will be written
@@ -38,7 +38,7 @@ func handleTxnOffsetCommit(b *Broker, r *Request) {
 }
 
 // knowsPartition reports whether a partition that the request names exists.
-func (b *Broker) knowsPartition(r *Request, req *message.TxnOffsetCommitRequest) bool {
+func (b *brokerAPI) knowsPartition(r *Request, req *message.TxnOffsetCommitRequest) bool {
 	img := b.Image()
 	for i := range req.Topics {
 		t := img.Topic(req.Topics[i].Name)
@@ -54,7 +54,7 @@ func (b *Broker) knowsPartition(r *Request, req *message.TxnOffsetCommitRequest)
 	return false
 }
 
-func (b *Broker) commitInTransaction(r *Request, req *message.TxnOffsetCommitRequest, guard uint64, refuse func(errcode.Code)) {
+func (b *brokerAPI) commitInTransaction(r *Request, req *message.TxnOffsetCommitRequest, guard uint64, refuse func(errcode.Code)) {
 	b.askGroup(r, req.GroupId, group.CommitInTransaction{Request: req, Guard: guard}, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			refuse(code)
@@ -65,14 +65,14 @@ func (b *Broker) commitInTransaction(r *Request, req *message.TxnOffsetCommitReq
 }
 
 // verifyOffsets asks the transaction coordinator about the partition of a group's offsets.
-func (b *Broker) verifyOffsets(r *Request, req *message.TxnOffsetCommitRequest, done func(guard uint64, code errcode.Code)) {
+func (b *brokerAPI) verifyOffsets(r *Request, req *message.TxnOffsetCommitRequest, done func(guard uint64, code errcode.Code)) {
 	adds := r.Version >= offsetsAdd
 	if !adds && !b.verifiesTransactions() {
 		done(0, errcode.None)
 		return
 	}
-	index := b.groups.partitionOf(req.GroupId)
-	p, code := b.leads(b.table.named(offsetsTopic), index, -1)
+	index := b.Groups.partitionOf(req.GroupId)
+	p, code := b.Replicas.leads(b.Replicas.Topic(offsetsTopic), index, -1)
 	if code != errcode.None {
 		done(0, errcode.NotLeaderOrFollower)
 		return
@@ -83,7 +83,7 @@ func (b *Broker) verifyOffsets(r *Request, req *message.TxnOffsetCommitRequest, 
 		return
 	}
 	topics := []message.AddPartitionsToTxnTopic{{Name: offsetsTopic, Partitions: []int32{index}}}
-	b.verifyTxn(req.TransactionalId, req.ProducerId, req.ProducerEpoch, topics, !adds, func(codes map[string]map[int32]errcode.Code) {
+	b.Transactions.verifyTxn(req.TransactionalId, req.ProducerId, req.ProducerEpoch, topics, !adds, func(codes map[string]map[int32]errcode.Code) {
 		code := codes[offsetsTopic][index]
 		if code == errcode.TransactionAbortable && r.Version < offsetsAbortable {
 			code = errcode.InvalidTxnState

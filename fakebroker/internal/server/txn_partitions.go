@@ -9,8 +9,8 @@ import (
 
 // addPartitionsToTxn serves one transaction of a request. One bad partition spoils all: it gets its error, the others
 // OPERATION_NOT_ATTEMPTED, and the coordinator is not asked.
-func (b *Broker) addPartitionsToTxn(t *message.AddPartitionsToTxnTransaction, version int16, done func([]message.AddPartitionsToTxnTopicResult)) {
-	parts, codes, bad := b.partitionsToAdd(t.Topics, version)
+func (c *transactions) addPartitionsToTxn(t *message.AddPartitionsToTxnTransaction, version int16, done func([]message.AddPartitionsToTxnTopicResult)) {
+	parts, codes, bad := partitionsToAdd(c.opts.Metadata.Image(), t.Topics, version)
 	if bad {
 		done(partitionResults(t.Topics, codes))
 		return
@@ -27,7 +27,7 @@ func (b *Broker) addPartitionsToTxn(t *message.AddPartitionsToTxnTransaction, ve
 	p := transaction.Producer{ID: t.ProducerId, Epoch: t.ProducerEpoch}
 	if t.VerifyOnly {
 		body := transaction.VerifyPartitions{ID: t.TransactionalId, Producer: p, Partitions: parts}
-		b.askTransactions(body.ID, body, func(answer any, code errcode.Code) {
+		c.askTransactions(body.ID, body, func(answer any, code errcode.Code) {
 			if code != errcode.None {
 				all(code)
 				return
@@ -40,13 +40,12 @@ func (b *Broker) addPartitionsToTxn(t *message.AddPartitionsToTxnTransaction, ve
 	if version >= 4 {
 		body.Version = 2
 	}
-	b.askTransactions(body.ID, body, func(_ any, code errcode.Code) { all(code) })
+	c.askTransactions(body.ID, body, func(_ any, code errcode.Code) { all(code) })
 }
 
 // partitionsToAdd lists the partitions of a request with the codes that they get if it is not done; bad says so. Clients
 // may not write to internal topics.
-func (b *base) partitionsToAdd(topics []message.AddPartitionsToTxnTopic, version int16) (parts []transaction.TopicPartition, codes []errcode.Code, bad bool) {
-	img := b.Image()
+func partitionsToAdd(img *image.Image, topics []message.AddPartitionsToTxnTopic, version int16) (parts []transaction.TopicPartition, codes []errcode.Code, bad bool) {
 	for i := range topics {
 		t := &topics[i]
 		for _, index := range t.Partitions {
@@ -66,29 +65,29 @@ func (b *base) partitionsToAdd(topics []message.AddPartitionsToTxnTopic, version
 // verifyTxn asks the coordinator of a transaction whether partitions are in it, or has them added unless verifyOnly, for a
 // leader that is to append to them. done, which must not block, gets the code of each: NONE, or a refusal in a leader's
 // terms, which the leader then puts in those of the producer's version. It is what Apache Kafka's AddPartitionsToTxnManager is.
-func (b *Broker) verifyTxn(id string, producerID int64, epoch int16, topics []message.AddPartitionsToTxnTopic, verifyOnly bool, done func(map[string]map[int32]errcode.Code)) {
+func (c *transactions) verifyTxn(id string, producerID int64, epoch int16, topics []message.AddPartitionsToTxnTopic, verifyOnly bool, done func(map[string]map[int32]errcode.Code)) {
 	t := &message.AddPartitionsToTxnTransaction{TransactionalId: id, ProducerId: producerID, ProducerEpoch: epoch, VerifyOnly: verifyOnly, Topics: topics}
 	all := func(code errcode.Code) { done(codesByPartition(failedPartitionsOfTxn(topics, int16(code)))) }
-	img := b.Image()
-	leader, exists := leaderOf(img, transaction.TopicPartition{Topic: transactionsTopic, Partition: b.transactions.partitionOf(id)})
+	img := c.opts.Metadata.Image()
+	leader, exists := leaderOf(img, transaction.TopicPartition{Topic: transactionsTopic, Partition: c.partitionOf(id)})
 	switch {
 	case !exists:
 		all(errcode.CoordinatorNotAvailable)
-	case leader == b.opts.NodeID || !b.reaches(img, leader):
-		b.addPartitionsToTxn(t, 5, func(results []message.AddPartitionsToTxnTopicResult) { done(codesByPartition(results)) })
+	case leader == c.opts.Metadata.NodeID || !c.opts.Brokers.reaches(img, leader):
+		c.addPartitionsToTxn(t, 5, func(results []message.AddPartitionsToTxnTopicResult) { done(codesByPartition(results)) })
 	default:
 		req := message.NewAddPartitionsToTxnRequest()
 		req.Transactions = []message.AddPartitionsToTxnTransaction{*t}
-		b.askBroker(img, leader, req, func(resp message.Response, err error) {
+		c.opts.Brokers.askBroker(img, leader, req, func(resp message.Response, err error) {
 			if err != nil {
-				b.log.Debug("the coordinator of a transaction does not answer", "id", id, "broker", leader, "err", err)
+				c.opts.Logger.Debug("the coordinator of a transaction does not answer", "id", id, "broker", leader, "err", err)
 				all(errcode.NetworkException)
 				return
 			}
 			answer := resp.(*message.AddPartitionsToTxnResponse)
 			switch code := errcode.Code(answer.ErrorCode); {
 			case code == errcode.ClusterAuthorizationFailed:
-				b.log.Error("brokers may not ask each other about transactions; allow CLUSTER_ACTION on the cluster to their principals", "broker", leader)
+				c.opts.Logger.Error("brokers may not ask each other about transactions; allow CLUSTER_ACTION on the cluster to their principals", "broker", leader)
 				all(errcode.InvalidTxnState)
 			case code != errcode.None:
 				all(code)

@@ -20,28 +20,24 @@ func (u *unmade) add(p storage.TopicPartition) {
 }
 
 // makeUnmade tries again to make the logs of partitions that are offline. It runs where images are applied.
-func (b *Broker) makeUnmade() {
-	tried := b.unmade.partitions
-	b.unmade.partitions = nil
-	b.unmade.count.Store(0)
-	defer b.replication.follow(time.Now())
+func (m *replicaManager) makeUnmade() {
+	tried := m.unmade.partitions
+	m.unmade.partitions = nil
+	m.unmade.count.Store(0)
+	defer m.replication.follow(time.Now())
 	for _, tp := range tried {
-		t, want := b.table.named(tp.Topic), b.Image().Topic(tp.Topic).Partition(tp.Partition)
+		t, want := m.table.named(tp.Topic), m.meta.Image().Topic(tp.Topic).Partition(tp.Partition)
 		if old := t.partition(tp.Partition); old == nil || old.log != nil || want == nil {
 			continue // the topic was deleted meanwhile
 		}
 		t = t.grown(len(t.partitions))
 		t.partitions[tp.Partition] = nil
-		b.followPartition(t, tp.Partition, want, time.Now())
-		b.table.put(t)
-		if t.partitions[tp.Partition].log == nil || want.Leader != b.opts.NodeID {
+		m.followPartition(t, tp.Partition, want, time.Now())
+		m.table.put(t)
+		if t.partitions[tp.Partition].log == nil || want.Leader != m.meta.NodeID {
 			continue
 		}
-		b.log.Info("partition is online", "topic", tp.Topic, "partition", tp.Partition)
-		for _, c := range []*coordinators{&b.groups.coordinators, &b.transactions.coordinators, &b.shares.coordinators} {
-			if c.topic == tp.Topic {
-				c.runtime.Elect(tp.Partition, want.LeaderEpoch)
-			}
-		}
+		m.log.Info("partition is online", "topic", tp.Topic, "partition", tp.Partition)
+		m.opts.OnOnline(tp.Topic, tp.Partition, want.LeaderEpoch)
 	}
 }

@@ -7,22 +7,22 @@ const upkeepMax = time.Minute
 
 // keepUp runs the storage manager's periodic work (retention, flushes, checkpoints, removal of files) for one log dir on a
 // goroutine of its own, from Open to Close. It may work on the disk for long; nobody waits for it.
-func (b *Broker) keepUp(dir int, kick <-chan struct{}) {
+func (m *replicaManager) keepUp(dir int, kick <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
 		select {
-		case <-b.stop:
+		case <-m.tasks.Stopping():
 			return
 		case <-kick:
 		case <-timer.C:
-			b.storage.TickDir(dir, time.Now())
-			if b.unmade.count.Load() > 0 {
-				_ = b.driver.Do(b.makeUnmade) // else the next time
+			m.storage.TickDir(dir, time.Now())
+			if m.unmade.count.Load() > 0 {
+				_ = m.member.Metadata.Do(m.makeUnmade) // else the next time
 			}
 		}
 		wait := upkeepMax
-		if due := b.storage.Deadline(dir); !due.IsZero() {
+		if due := m.storage.Deadline(dir); !due.IsZero() {
 			wait = min(wait, max(0, time.Until(due)))
 		}
 		timer.Reset(wait)
@@ -30,11 +30,20 @@ func (b *Broker) keepUp(dir int, kick <-chan struct{}) {
 }
 
 // kickUpkeep has the deadlines looked at again; it never blocks.
-func (b *Broker) kickUpkeep() {
-	for _, kick := range b.upkeep {
+func (m *replicaManager) kickUpkeep() {
+	for _, kick := range m.upkeep {
 		select {
 		case kick <- struct{}{}:
 		default:
 		}
+	}
+}
+
+// StartUpkeep starts the periodic work of each log dir. It runs until the tasks stop.
+func (m *replicaManager) StartUpkeep() {
+	for i := range m.opts.Dirs {
+		kick := make(chan struct{}, 1)
+		m.upkeep = append(m.upkeep, kick)
+		m.tasks.Go(func() { m.keepUp(i, kick) })
 	}
 }
