@@ -13,9 +13,9 @@ func handleAddOffsetsToTxn(b *brokerAPI, r *Request) {
 	body := transaction.AddPartitions{
 		ID:         req.TransactionalId,
 		Producer:   transaction.Producer{ID: req.ProducerId, Epoch: req.ProducerEpoch},
-		Partitions: []transaction.TopicPartition{{Topic: offsetsTopic, Partition: b.Groups.partitionOf(req.GroupId)}},
+		Partitions: []transaction.TopicPartition{{Topic: offsetsTopic, Partition: b.Groups.PartitionOf(req.GroupId)}},
 	}
-	b.Transactions.askTransactions(body.ID, body, func(_ any, code errcode.Code) {
+	b.Transactions.Submit(body.ID, body, func(_ any, code errcode.Code) {
 		if r.Version < 2 {
 			code = oldFenced(code)
 		}

@@ -14,21 +14,21 @@ func handleAddPartitionsToTxn(b *brokerAPI, r *Request) {
 	if r.Version < 4 {
 		t := message.AddPartitionsToTxnTransaction{TransactionalId: req.V3AndBelowTransactionalId, ProducerId: req.V3AndBelowProducerId,
 			ProducerEpoch: req.V3AndBelowProducerEpoch, Topics: req.V3AndBelowTopics}
-		b.Transactions.addPartitionsToTxn(&t, r.Version, func(results []message.AddPartitionsToTxnTopicResult) {
+		b.Transactions.AddPartitions(&t, r.Version, func(results []message.AddPartitionsToTxnTopicResult) {
 			resp.ResultsByTopicV3AndBelow = results
 			r.Respond(resp)
 		})
 		return
 	}
 	if len(req.Transactions) == 0 {
-		b.Requests.neverAnswer(r, errors.New("no transactions in AddPartitionsToTxn")) // as in Apache Kafka, which answers after the last one
+		b.Requests.NeverRespond(r, errors.New("no transactions in AddPartitionsToTxn")) // as in Apache Kafka, which answers after the last one
 		return
 	}
 	resp.ResultsByTransaction = make([]message.AddPartitionsToTxnResult, len(req.Transactions))
 	gather(len(req.Transactions), func(i int, done func()) {
 		t, out := &req.Transactions[i], &resp.ResultsByTransaction[i]
 		out.TransactionalId = t.TransactionalId
-		b.Transactions.addPartitionsToTxn(t, r.Version, func(results []message.AddPartitionsToTxnTopicResult) {
+		b.Transactions.AddPartitions(t, r.Version, func(results []message.AddPartitionsToTxnTopicResult) {
 			out.TopicResults = results
 			done()
 		})

@@ -13,7 +13,7 @@ func handleAlterReplicaLogDirs(b *brokerAPI, r *Request) {
 	for _, d := range r.Body.(*message.AlterReplicaLogDirsRequest).Dirs {
 		for _, t := range d.Topics {
 			for _, index := range t.Partitions {
-				answerMove(resp, t.Name, index, b.Replicas.moveReplica(t.Name, index, d.Path))
+				answerMove(resp, t.Name, index, b.Replicas.MoveReplica(t.Name, index, d.Path))
 			}
 		}
 	}

@@ -27,10 +27,10 @@ func newAPIs(keys []wire.Key, versions func(wire.Key) (low, high int16, ok bool)
 }
 
 // has reports whether an API is served.
-func (a *apis) has(k wire.Key) bool { return k >= 0 && k < wire.Keys && a.high[k] >= 0 }
+func (a *apis) Has(k wire.Key) bool { return k >= 0 && k < wire.Keys && a.high[k] >= 0 }
 
 // serve reports whether a version of an API is served. k must be a valid key.
-func (a *apis) serve(k wire.Key, version int16) bool {
+func (a *apis) Serves(k wire.Key, version int16) bool {
 	return version >= a.low[k] && version <= a.high[k]
 }
 

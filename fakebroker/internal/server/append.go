@@ -10,23 +10,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// appendInEpoch calls write if this broker leads the partition in the given leader epoch and has enough in-sync replicas.
+// AppendInEpoch calls write if this broker leads the partition in the given leader epoch and has enough in-sync replicas.
 // It returns the offset after the batch, and the high watermark.
-func (m *replicaManager) appendInEpoch(topic string, index, epoch int32, now time.Time, write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
-	p, code := m.hosted(m.table.named(topic), index)
+func (m *replicaManager) AppendInEpoch(topic string, index, epoch int32, now time.Time, write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
+	p, code := m.Hosted(m.table.named(topic), index)
 	if code != errcode.None {
 		return 0, 0, fmt.Errorf("coordinator of %s-%d: %w", topic, index, code)
 	}
-	a, err := p.replica.Append(now, true, func(current int32) (storage.AppendInfo, error) {
+	a, err := p.Replica.Append(now, true, func(current int32) (storage.AppendInfo, error) {
 		if current != epoch {
 			return storage.AppendInfo{}, fencedError(topic, index, epoch, current)
 		}
-		return write(p.log)
+		return write(p.Log)
 	})
 	if err != nil {
 		return 0, 0, fmt.Errorf("append to %s-%d: %w: %w", topic, index, storage.CodeOf(err), err)
 	}
-	return a.LastOffset + 1, p.log.HighWatermark(), nil
+	return a.LastOffset + 1, p.Log.HighWatermark(), nil
 }
 
 func fencedError(topic string, index, epoch, current int32) error {
@@ -34,12 +34,12 @@ func fencedError(topic string, index, epoch, current int32) error {
 }
 
 // led returns the partition if this broker leads it in an epoch.
-func (m *replicaManager) led(topic string, index, epoch int32) (*partition, error) {
-	p, code := m.leads(m.table.named(topic), index, -1)
+func (m *replicaManager) LeaderInEpoch(topic string, index, epoch int32) (*partition, error) {
+	p, code := m.Leader(m.table.named(topic), index, -1)
 	if code != errcode.None {
 		return nil, fmt.Errorf("coordinator of %s-%d: %w", topic, index, code)
 	}
-	if current := p.replica.Registration().LeaderEpoch; current != epoch {
+	if current := p.Replica.Registration().LeaderEpoch; current != epoch {
 		return nil, fencedError(topic, index, epoch, current)
 	}
 	return p, nil
@@ -53,21 +53,21 @@ func isTransactional(batch []byte) bool {
 
 // A produceWait is one partition whose batch, or marker, has to be replicated before whoever sent it hears of it.
 type produceWait struct {
-	p      *partition
-	offset int64  // the high watermark that is waited for
-	epoch  int32  // leader epoch of the append
-	code   *int16 // where an error goes
+	Partition *partition
+	Offset    int64  // the high watermark that is waited for
+	Epoch     int32  // leader epoch of the append
+	Code      *int16 // where an error goes
 }
 
 // reached reports whether the wait is over, with which code.
 func (w *produceWait) reached() (bool, errcode.Code) {
 	switch {
-	case w.p.gone.Load():
+	case w.Partition.gone.Load():
 		return true, errcode.UnknownTopicOrPartition
-	case w.p.offline.Load():
+	case w.Partition.offline.Load():
 		return true, errcode.KafkaStorageError
 	}
-	return w.p.replica.Acknowledged(w.epoch, w.offset)
+	return w.Partition.Replica.Acknowledged(w.Epoch, w.Offset)
 }
 
 // skipReached returns the waits from the first one on that is not over.
@@ -80,15 +80,15 @@ func skipReached(waits []produceWait) []produceWait {
 	return nil
 }
 
-// awaitReplicas calls then, once, when every wait is over or the timeout has passed.
-func (m *replicaManager) awaitReplicas(waits []produceWait, timeout time.Duration, then func()) {
+// AwaitReplicated calls then, once, when every wait is over or the timeout has passed.
+func (m *replicaManager) AwaitReplicated(waits []produceWait, timeout time.Duration, then func()) {
 	if len(waits) == 0 {
 		then()
 		return
 	}
 	keys := make([]*replica.Partition, len(waits))
 	for i := range waits {
-		keys[i] = waits[i].p.replica
+		keys[i] = waits[i].Partition.Replica
 	}
 	open := waits // a wait that is over stays so
 	over := func() bool { open = skipReached(open); return len(open) == 0 }
@@ -105,7 +105,7 @@ func settle(waits []produceWait) {
 			code = errcode.RequestTimedOut
 		}
 		if code != errcode.None {
-			*waits[i].code = int16(code)
+			*waits[i].Code = int16(code)
 		}
 	}
 }

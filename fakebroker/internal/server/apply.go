@@ -19,24 +19,24 @@ func (b *Broker) ApplyImage(img *image.Image, delta *image.Delta) {
 	now := time.Now()
 	b.applyConfigs(img, delta)
 	if delta.ACLsChanged() {
-		b.authorizer.follow(img)
+		b.authorizer.Apply(img)
 	}
 	if delta.ACLsChanged() || len(delta.Brokers()) > 0 {
 		b.fetch.Invalidate()
 	}
 	if delta.QuotasChanged() {
-		b.requests.followQuotas(img)
+		b.requests.ApplyQuotas(img)
 	}
 	changes := delta.Topics()
 	b.replicas.Apply(img, changes, now)
-	b.transactions.markers.know(img)
-	b.groups.follow(img, delta, changes)
-	b.transactions.follow(img, changes)
-	b.shares.follow(img, delta, changes)
-	b.shareFetch.follow()
-	b.shareFetch.warnOfLetterTopics(img, delta)
+	b.transactions.Markers.SetImage(img)
+	b.groups.Apply(img, delta, changes)
+	b.transactions.Apply(img, changes)
+	b.shares.Apply(img, delta, changes)
+	b.shareFetch.DropLostPartitions()
+	b.shareFetch.WarnOfDeadLetterTopics(img, delta)
 	b.meta.Publish(img)
-	b.transactions.markers.follow(changes)
+	b.transactions.Markers.Retry(changes)
 	b.replicas.Published(img, changes)
 }
 
@@ -47,18 +47,18 @@ func (b *Broker) applyConfigs(img *image.Image, delta *image.Delta) {
 	for _, r := range delta.Configs() {
 		switch r.Type {
 		case config.BrokerResource:
-			all = all || r.Name == "" || r.Name == b.meta.nodeName()
+			all = all || r.Name == "" || r.Name == b.meta.NodeName()
 		case config.TopicResource:
 			topics = append(topics, r.Name)
 		case config.ClientMetricsResource:
-			b.telemetry.configure(r.Name, img.Configs(r))
+			b.telemetry.Configure(r.Name, img.Configs(r))
 		}
 	}
 	if all {
 		b.meta.ApplyConfigs(img)
-		b.requests.followKeys()
+		b.requests.ReloadKeys()
 		topics = b.replicas.TopicNames()
-		b.lifecycle.reportDirs()
+		b.lifecycle.ReportLogDirs()
 	}
 	b.replicas.ApplyConfigs(img, topics)
 }

@@ -35,11 +35,11 @@ func (m *replicaManager) Apply(img *image.Image, changes []image.TopicChange, no
 // Published finishes Apply once handlers see the image: it reports the log dirs of new replicas, and ends waits for
 // topics.
 func (m *replicaManager) Published(img *image.Image, changes []image.TopicChange) {
-	m.assignReplicas(img, existing(changes))
+	m.AssignLogDirs(img, existing(changes))
 	for _, c := range changes {
 		m.awaiting.Check(c.Name())
 	}
-	m.kickUpkeep()
+	m.WakeUpkeep()
 }
 
 // ApplyConfigs gives the logs of some topics the configs that an image has for them.
@@ -81,12 +81,12 @@ func existing(changes []image.TopicChange) (topics []*image.Topic) {
 func (m *replicaManager) configureTopic(t *topic, cfg *topicConfig) {
 	old := t.config.Swap(cfg)
 	for _, p := range t.partitions {
-		if p == nil || p.log == nil {
+		if p == nil || p.Log == nil {
 			continue
 		}
-		p.log.SetConfig(cfg.log)
+		p.Log.SetConfig(cfg.log)
 		if cfg.minInSyncReplicas != old.minInSyncReplicas {
-			p.replica.SetMinInSync(time.Now(), cfg.minInSyncReplicas)
+			p.Replica.SetMinInSync(time.Now(), cfg.minInSyncReplicas)
 		}
 	}
 }
@@ -95,11 +95,11 @@ func (m *replicaManager) configureTopic(t *topic, cfg *topicConfig) {
 // were deleted, because other brokers have the replicas now.
 func (m *replicaManager) followTopic(img *image.Image, now *image.Topic, changed []int32, at time.Time) (deleted bool) {
 	t := m.table.named(now.Name)
-	if t == nil || t.id != now.ID {
+	if t == nil || t.ID != now.ID {
 		t = newTopic(now.Name, now.ID, m.topicConfig(img, now.Name))
 	}
 	if slices.ContainsFunc(changed, func(i int32) bool {
-		return now.Partition(i) != nil && t.partition(i).isNew(now.Partition(i), m.meta.NodeID)
+		return now.Partition(i) != nil && t.Partition(i).isNew(now.Partition(i), m.meta.NodeID)
 	}) {
 		t = t.grown(max(len(t.partitions), len(now.Partitions)))
 	}
@@ -110,7 +110,7 @@ func (m *replicaManager) followTopic(img *image.Image, now *image.Topic, changed
 			if len(want.ISR)+len(want.ELR)+len(want.LastKnownELR) == 0 && want.HasReplica(m.meta.NodeID) {
 				stranded = append(stranded, i)
 			}
-			if p := t.partitions[i]; p != nil && p.log != nil && !want.HasReplica(m.meta.NodeID) {
+			if p := t.partitions[i]; p != nil && p.Log != nil && !want.HasReplica(m.meta.NodeID) {
 				moved = append(moved, p)
 			}
 			m.followPartition(t, i, want, at)
@@ -119,10 +119,10 @@ func (m *replicaManager) followTopic(img *image.Image, now *image.Topic, changed
 	m.table.put(t)
 	if len(stranded) > 0 {
 		m.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so nobody knows which replica has all records",
-			"topic", t.name, "partitions", stranded, "hint", "ottla topics elect-leaders --unclean lets the first running replica lead; records that it lacks are lost")
+			"topic", t.Name, "partitions", stranded, "hint", "ottla topics elect-leaders --unclean lets the first running replica lead; records that it lacks are lost")
 	}
 	for _, p := range moved {
-		m.log.Info("partition has moved to other brokers", "topic", t.name, "partition", p.index)
+		m.log.Info("partition has moved to other brokers", "topic", t.Name, "partition", p.Index)
 		m.deleteReplica(p, at)
 	}
 	return len(moved) > 0
@@ -134,32 +134,32 @@ func (m *replicaManager) followPartition(t *topic, index int32, want *image.Part
 		p = m.newPartition(t, index, want, at)
 		t.partitions[index] = p
 	}
-	if p.replica != nil {
+	if p.Replica != nil {
 		m.replication.become(p, want, at)
 	}
 }
 
 func (m *replicaManager) newPartition(t *topic, index int32, want *image.Partition, at time.Time) *partition {
-	p := &partition{topic: t, index: index, elsewhere: !want.HasReplica(m.meta.NodeID), source: image.NoLeader}
+	p := &partition{Topic: t, Index: index, elsewhere: !want.HasReplica(m.meta.NodeID), source: image.NoLeader}
 	if p.elsewhere {
 		return p
 	}
 	log, err := m.openReplica(t, index, want.Directory(m.meta.NodeID), at)
 	switch {
 	case vfs.IsFull(err), vfs.IsOutOfFiles(err): // storage says so, once
-		m.unmade.add(storage.TopicPartition{Topic: t.name, Partition: index})
+		m.unmade.add(storage.TopicPartition{Topic: t.Name, Partition: index})
 	case err != nil:
-		m.log.Error("partition is offline: its log cannot be opened", "topic", t.name, "partition", index, "err", err)
+		m.log.Error("partition is offline: its log cannot be opened", "topic", t.Name, "partition", index, "err", err)
 	default:
-		p.log = log
-		p.replica = replica.NewPartition(&m.replication.options, machine.Key{Topic: t.id, Index: index}, t.name, log, t.config.Load().minInSyncReplicas)
+		p.Log = log
+		p.Replica = replica.NewPartition(&m.replication.options, machine.Key{Topic: t.ID, Index: index}, t.Name, log, t.config.Load().minInSyncReplicas)
 	}
 	return p
 }
 
 func (m *replicaManager) deleteTopic(gone *image.Topic, now time.Time) {
 	t := m.table.named(gone.Name)
-	if t == nil || t.id != gone.ID {
+	if t == nil || t.ID != gone.ID {
 		return
 	}
 	m.table.remove(t)
@@ -168,7 +168,7 @@ func (m *replicaManager) deleteTopic(gone *image.Topic, now time.Time) {
 			continue
 		}
 		p.gone.Store(true)
-		if p.log != nil {
+		if p.Log != nil {
 			m.deleteReplica(p, now)
 		}
 	}
@@ -176,8 +176,8 @@ func (m *replicaManager) deleteTopic(gone *image.Topic, now time.Time) {
 
 // deleteReplica ends a replica, and all that waits for it.
 func (m *replicaManager) deleteReplica(p *partition, now time.Time) {
-	p.replica.Offline()
-	if err := m.storage.Delete(p.log.Partition(), now); err != nil {
-		m.log.Error("log was not deleted", "topic", p.topic.name, "partition", p.index, "err", err)
+	p.Replica.Offline()
+	if err := m.storage.Delete(p.Log.Partition(), now); err != nil {
+		m.log.Error("log was not deleted", "topic", p.Topic.Name, "partition", p.Index, "err", err)
 	}
 }

@@ -25,14 +25,14 @@ func operations(asked bool, all int32) int32 {
 	return notAsked
 }
 
-// operationsOn returns the operations that the client may do with a resource, unless the handler's answer says that it did not
+// AuthorizedOperations returns the operations that the client may do with a resource, unless the handler's answer says that it did not
 // ask.
-func (r *Request) operationsOn(answer int32, t acl.ResourceType, name string) (set int32) {
+func (r *Request) AuthorizedOperations(answer int32, t acl.ResourceType, name string) (set int32) {
 	if answer == notAsked {
 		return notAsked
 	}
 	for _, o := range t.Operations() {
-		if r.ask(o, t, name, authorizer.Told) {
+		if r.Authorize(o, t, name, authorizer.Told) {
 			set |= 1 << o
 		}
 	}

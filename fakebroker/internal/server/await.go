@@ -35,16 +35,16 @@ func (m *replicaManager) AwaitOffset(ctx context.Context, topic string, index in
 	if err := m.AwaitTopic(ctx, topic); err != nil {
 		return err
 	}
-	p := m.table.named(topic).partition(index)
-	if p == nil || p.log == nil {
+	p := m.table.named(topic).Partition(index)
+	if p == nil || p.Log == nil {
 		return fmt.Errorf("await records: this broker has no partition %s-%d", topic, index)
 	}
-	err := await(ctx, m.waiting, func() bool { return p.gone.Load() || p.log.HighWatermark() >= offset }, p.replica)
+	err := await(ctx, m.waiting, func() bool { return p.gone.Load() || p.Log.HighWatermark() >= offset }, p.Replica)
 	if err == nil && p.gone.Load() {
 		err = errors.New("the topic was deleted")
 	}
 	if err != nil {
-		return fmt.Errorf("await records: %s-%d is at offset %d of %d: %w", topic, index, p.log.HighWatermark(), offset, err)
+		return fmt.Errorf("await records: %s-%d is at offset %d of %d: %w", topic, index, p.Log.HighWatermark(), offset, err)
 	}
 	return nil
 }
@@ -69,8 +69,8 @@ func (m *replicaManager) logged(topic string) (all []*replica.Partition) {
 		return nil
 	}
 	for _, p := range t.partitions {
-		if p != nil && p.log != nil {
-			all = append(all, p.replica)
+		if p != nil && p.Log != nil {
+			all = append(all, p.Replica)
 		}
 	}
 	return all
@@ -78,9 +78,9 @@ func (m *replicaManager) logged(topic string) (all []*replica.Partition) {
 
 // Log returns the log of a partition that this broker has.
 func (m *replicaManager) Log(topic string, index int32) (*storage.Log, bool) {
-	p := m.table.named(topic).partition(index)
-	if p == nil || p.log == nil {
+	p := m.table.named(topic).Partition(index)
+	if p == nil || p.Log == nil {
 		return nil, false
 	}
-	return p.log, true
+	return p.Log, true
 }

@@ -75,7 +75,7 @@ func (srv *requestServer) Close() { srv.doors.Close() }
 func (srv *requestServer) Metrics() *Metrics { return srv.metrics }
 
 // listen begins to take requests from listeners.
-func (srv *requestServer) listen(ctx context.Context, served *apis, h requestHandler) (*network.Front, error) {
+func (srv *requestServer) Listen(ctx context.Context, served *apis, h requestHandler) (*network.Front, error) {
 	srv.apis, srv.handler, srv.imitation = served, h, newImitation(srv.opts.Profile, served)
 	c := srv.frontConfig()
 	var err error

@@ -52,7 +52,7 @@ func (m *lifecycleManager) beatSoon(_ *image.Image, delta *image.Delta) {
 // keepPulse sends heartbeats until leave, one after the other.
 func (m *lifecycleManager) keepPulse() {
 	defer close(m.pulse.done)
-	every := time.NewTicker(m.meta.millis("broker.heartbeat.interval.ms"))
+	every := time.NewTicker(m.meta.Millis("broker.heartbeat.interval.ms"))
 	defer every.Stop()
 	for {
 		select {
@@ -90,8 +90,8 @@ func (m *lifecycleManager) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
 	return beat
 }
 
-// reportDirs tells the controller of the log dirs at once. If that fails, the next heartbeat does.
-func (m *lifecycleManager) reportDirs() {
+// ReportLogDirs tells the controller of the log dirs at once. If that fails, the next heartbeat does.
+func (m *lifecycleManager) ReportLogDirs() {
 	beat := m.heartbeatWithDirs()
 	if beat.BrokerEpoch == 0 {
 		return

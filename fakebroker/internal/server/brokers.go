@@ -23,9 +23,9 @@ func newBrokerClient(meta *nodeMetadata, c *channel.Channel) *brokerClient {
 	return &brokerClient{meta: meta, channel: c}
 }
 
-// brokerAt returns where another broker takes requests of brokers: at inter.broker.listener.name, or the listener that is called
+// Address returns where another broker takes requests of brokers: at inter.broker.listener.name, or the listener that is called
 // like security.inter.broker.protocol, or else its first one.
-func (b *brokerClient) brokerAt(img *image.Image, id int32) (channel.Node, bool) {
+func (b *brokerClient) Address(img *image.Image, id int32) (channel.Node, bool) {
 	other := img.Broker(id)
 	if b.channel == nil || other == nil || other.Fenced || len(other.Endpoints) == 0 {
 		return channel.Node{}, false
@@ -42,14 +42,14 @@ func (b *brokerClient) brokerAt(img *image.Image, id int32) (channel.Node, bool)
 }
 
 // reaches reports whether requests can be sent to another broker: it is alive, and its address is known.
-func (b *brokerClient) reaches(img *image.Image, id int32) bool {
-	_, ok := b.brokerAt(img, id)
+func (b *brokerClient) Reachable(img *image.Image, id int32) bool {
+	_, ok := b.Address(img, id)
 	return ok
 }
 
-// askBroker sends a request to another broker, which is where an image says. done runs once, on another goroutine.
-func (b *brokerClient) askBroker(img *image.Image, id int32, req message.Request, done func(message.Response, error)) {
-	to, ok := b.brokerAt(img, id)
+// Send sends a request to another broker, which is where an image says. done runs once, on another goroutine.
+func (b *brokerClient) Send(img *image.Image, id int32, req message.Request, done func(message.Response, error)) {
+	to, ok := b.Address(img, id)
 	if !ok {
 		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, id)) // ends with done
 		return

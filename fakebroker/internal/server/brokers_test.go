@@ -153,7 +153,7 @@ func TestTheCoordinatorOfATransactionMayBeAnotherBroker(t *testing.T) {
 	}, func(t *testing.T, a *admin, two *wiretest.Peer) {
 		verify := func() errcode.Code {
 			codes := make(chan map[string]map[int32]errcode.Code, 1)
-			a.broker.transactions.verifyTxn("shop", 7, 0, []message.AddPartitionsToTxnTopic{{Name: "orders", Partitions: []int32{3}}}, true,
+			a.broker.transactions.Verify("shop", 7, 0, []message.AddPartitionsToTxnTopic{{Name: "orders", Partitions: []int32{3}}}, true,
 				func(c map[string]map[int32]errcode.Code) { codes <- c })
 			return (<-codes)["orders"][3]
 		}

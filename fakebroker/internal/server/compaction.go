@@ -45,7 +45,7 @@ func (m *replicaManager) Compact(ctx context.Context, topic string) error {
 // ApplyRetention deletes the segments of a topic that retention.ms, retention.bytes and the log start offsets let go.
 func (m *replicaManager) ApplyRetention(ctx context.Context, topic string) error {
 	return m.eachLog(ctx, topic, func(l *storage.Log) error {
-		_, err := l.DeleteOldSegments(m.timeOfDay(time.Now()))
+		_, err := l.DeleteOldSegments(m.TimeOfDay(time.Now()))
 		return err
 	})
 }
@@ -59,13 +59,13 @@ func (m *replicaManager) eachLog(ctx context.Context, topic string, f func(*stor
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		if p == nil || p.log == nil {
+		if p == nil || p.Log == nil {
 			continue // it is offline
 		}
-		if err := f(p.log); err != nil {
+		if err := f(p.Log); err != nil {
 			return cmp.Or(context.Cause(ctx), err) // the broker was stopped meanwhile
 		}
-		m.changed(p.replica)
+		m.Changed(p.Replica)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ type arrivals struct {
 
 // arrive is told of each new connection. The listener accepts the next one after pause. If refuse is not 0, this one is closed after it,
 // unanswered: its address has too many.
-func (srv *requestServer) arrive(listener, ip string, now time.Time) (pause, refuse time.Duration) {
+func (srv *requestServer) AdmitConnection(listener, ip string, now time.Time) (pause, refuse time.Duration) {
 	a, c := &srv.arrivals, srv.meta.Config()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -76,7 +76,7 @@ func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
 // says which).
 func (srv *requestServer) frontConfig() network.Config {
 	c, f := srv.meta.Config(), network.Defaults()
-	f.Logger, f.Arrive = loggers.Named(srv.log, loggers.Network), srv.arrive
+	f.Logger, f.Arrive = loggers.Named(srv.log, loggers.Network), srv.AdmitConnection
 	f.IOThreads = int(c.Int("num.io.threads"))
 	f.QueuedMaxRequests = int(c.Int("queued.max.requests"))
 	f.RequestMaxBytes = int32(c.Int("socket.request.max.bytes"))

@@ -21,7 +21,7 @@ func TestConnectionsHaveRates(t *testing.T) {
 	now := time.Now()
 	count := func(listener, ip string) (most int) {
 		for range 40 {
-			pause, refuse := a.broker.requests.arrive(listener, ip, now)
+			pause, refuse := a.broker.requests.AdmitConnection(listener, ip, now)
 			if pause == 0 && refuse == 0 {
 				most++
 			}

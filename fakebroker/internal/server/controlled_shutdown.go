@@ -50,7 +50,7 @@ func (m *lifecycleManager) leave(asking context.Context) error {
 		m.pulse.stop()
 		<-m.pulse.done
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, 2*m.meta.millis("broker.session.timeout.ms")) // another one may have to be taken for dead first
+		ctx, cancel = context.WithTimeout(ctx, 2*m.meta.Millis("broker.session.timeout.ms")) // another one may have to be taken for dead first
 		defer cancel()
 	}
 	for round := 1; asking.Err() == nil; round++ {

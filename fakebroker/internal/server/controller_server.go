@@ -68,8 +68,8 @@ func (c *ControllerServer) open(o *ControllerOptions) (err error) {
 	}
 	node := apiNode{nodeMetadata: c.meta, Requests: c.requests, Logger: log, Secured: c.authorizer != nil}
 	handlers := newControllerAPI(node, o.Controller, o.Quorum, o.Listeners)
-	handler := authorized(c.authorizer, c.meta, true, handlers.handle)
-	c.front, err = c.requests.listen(context.Background(), &controllerAPIs, handler)
+	handler := authorized(c.authorizer, c.meta, true, handlers.Handle)
+	c.front, err = c.requests.Listen(context.Background(), &controllerAPIs, handler)
 	return err
 }
 
@@ -77,14 +77,14 @@ func (c *ControllerServer) open(o *ControllerOptions) (err error) {
 func (c *ControllerServer) ApplyImage(img *image.Image, delta *image.Delta) {
 	before, _ := c.meta.Image().Offset()
 	if now, _ := img.Offset(); delta.ACLsChanged() || before < 0 && now >= 0 { // the first metadata may have no ACLs
-		c.authorizer.follow(img)
+		c.authorizer.Apply(img)
 	}
 	if len(delta.Configs()) > 0 {
 		c.meta.ApplyConfigs(img)
-		c.requests.followKeys()
+		c.requests.ReloadKeys()
 	}
 	if delta.QuotasChanged() {
-		c.requests.followQuotas(img)
+		c.requests.ApplyQuotas(img)
 	}
 	c.meta.Publish(img)
 }

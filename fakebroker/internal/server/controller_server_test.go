@@ -59,7 +59,7 @@ func TestControllersAskForWhatApacheKafkasDo(t *testing.T) {
 		if c.Listener != "controller" {
 			continue
 		}
-		if !controllerAPIs.has(c.Key) {
+		if !controllerAPIs.Has(c.Key) {
 			unserved[c.API] = true
 			continue
 		}

@@ -39,7 +39,7 @@ type coordinators struct {
 	opts       *coordinatorOptions
 	topic      string // where they keep their state
 	partitions string // the config of how many partitions the topic gets when it is made
-	runtime    *coordinator.Runtime
+	Runtime    *coordinator.Runtime
 	awaiting   *purgatory.Purgatory[string] // by key
 	changes    atomic.Int64                 // counts what may have changed the state of a key
 }
@@ -51,13 +51,13 @@ func (c *coordinators) start(o *coordinatorOptions, log logrecord.Log, bufferSiz
 	if c.topic == transactionsTopic {
 		name = loggers.Transactions
 	}
-	c.runtime = coordinator.New(coordinator.Options{
+	c.Runtime = coordinator.New(coordinator.Options{
 		Log:      log,
 		Writer:   &coordinatorLog{opts: o, topic: c.topic, bufferSize: bufferSize},
 		Logger:   loggers.Named(o.Logger, name),
 		NewShard: newShard,
 		Loaded:   c.loaded,
-		Timeout:  o.Metadata.millis(timeout),
+		Timeout:  o.Metadata.Millis(timeout),
 	})
 }
 
@@ -72,7 +72,7 @@ func (c *coordinators) changed(key string) {
 // from it.
 func (c *coordinators) lead(changes []image.TopicChange, resigned func(partition int32)) {
 	resign := func(partition int32) {
-		c.runtime.Resign(partition)
+		c.Runtime.Resign(partition)
 		resigned(partition)
 	}
 	for _, t := range changes {
@@ -87,7 +87,7 @@ func (c *coordinators) lead(changes []image.TopicChange, resigned func(partition
 		}
 		for _, i := range t.Partitions() {
 			if p := t.New.Partition(i); p != nil && p.Leader == c.opts.Metadata.NodeID {
-				c.runtime.Elect(i, p.LeaderEpoch)
+				c.Runtime.Elect(i, p.LeaderEpoch)
 			} else {
 				resign(i)
 			}
@@ -96,17 +96,17 @@ func (c *coordinators) lead(changes []image.TopicChange, resigned func(partition
 }
 
 // close stops the coordinators and ends all waits.
-func (c *coordinators) close() {
-	c.runtime.Close()
+func (c *coordinators) Close() {
+	c.Runtime.Close()
 	c.awaiting.Close()
 }
 
 // exist reports whether the topic has been made. Until then no key has any state.
-func (c *coordinators) exist() bool { return c.opts.Metadata.Image().Topic(c.topic) != nil }
+func (c *coordinators) TopicExists() bool { return c.opts.Metadata.Image().Topic(c.topic) != nil }
 
-// partitionOf is the partition whose leader coordinates a key. It goes by the image that handlers see: a coordinator knows
+// PartitionOf is the partition whose leader coordinates a key. It goes by the image that handlers see: a coordinator knows
 // its own partition better, for it may have loaded before that.
-func (c *coordinators) partitionOf(key string) int32 {
+func (c *coordinators) PartitionOf(key string) int32 {
 	n := int32(c.opts.Metadata.Config().Int(c.partitions))
 	if topic := c.opts.Metadata.Image().Topic(c.topic); topic != nil {
 		n = int32(len(topic.Partitions))
@@ -115,9 +115,9 @@ func (c *coordinators) partitionOf(key string) int32 {
 }
 
 // command has the coordinator of a key do what body says and waits for its answer.
-func (c *coordinators) command(ctx context.Context, key string, body any) (any, error) {
+func (c *coordinators) Call(ctx context.Context, key string, body any) (any, error) {
 	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) {
-		c.runtime.Submit(c.partitionOf(key), coordinator.Request{Body: body}, done)
+		c.Runtime.Submit(c.PartitionOf(key), coordinator.Request{Body: body}, done)
 	})
 }
 
@@ -131,15 +131,15 @@ func waitForCoordinator(ctx context.Context, ask func(done func(any, errcode.Cod
 	return a.Response, a.Code.Err()
 }
 
-// askAll asks all coordinators of the kind and waits for their answers, by partition.
-func (c *coordinators) askAll(ctx context.Context, req coordinator.Request) (map[int32]coordinator.Reply, error) {
-	return wait(ctx, func(done func(map[int32]coordinator.Reply)) { c.runtime.SubmitAll(req, done) })
+// CallAll asks all coordinators of the kind and waits for their answers, by partition.
+func (c *coordinators) CallAll(ctx context.Context, req coordinator.Request) (map[int32]coordinator.Reply, error) {
+	return wait(ctx, func(done func(map[int32]coordinator.Reply)) { c.Runtime.SubmitAll(req, done) })
 }
 
 // reload has the coordinator of a key resign and load its log again.
-func (c *coordinators) reload(ctx context.Context, key string) error {
+func (c *coordinators) Reload(ctx context.Context, key string) error {
 	_, err := wait(ctx, func(done func(struct{})) {
-		c.runtime.Reload(c.partitionOf(key), func() { done(struct{}{}) })
+		c.Runtime.Reload(c.PartitionOf(key), func() { done(struct{}{}) })
 	})
 	return err
 }

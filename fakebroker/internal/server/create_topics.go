@@ -33,5 +33,5 @@ func handleCreateTopics(b *apiNode, r *Request) {
 			created.Topics = append(created.Topics, t)
 		}
 	})
-	r.rest(len(allowed), len(refused), func() { handleMutation(b, r) })
+	r.Continue(len(allowed), len(refused), func() { handleMutation(b, r) })
 }

@@ -107,7 +107,7 @@ func anyRequest(t *testing.T, c net.Conn, r *rand.Rand) bool {
 	k := keys[r.IntN(len(keys))]
 	low, high, _ := wire.BrokerVersions(k)
 	version := low + int16(r.IntN(int(high-low)+1))
-	if !brokerAPIs.serve(k, version) {
+	if !brokerAPIs.Serves(k, version) {
 		return true
 	}
 	req := message.NewRequest(k)

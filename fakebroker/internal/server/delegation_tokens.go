@@ -28,7 +28,7 @@ func handleCreateDelegationToken(b *apiNode, r *Request) {
 	switch {
 	case !b.mayUseTokens(r):
 		code = errcode.DelegationTokenRequestNotAllowed
-	case owner != r.Principal && !r.may(acl.CreateTokens, acl.UserType, owner):
+	case owner != r.Principal && !r.May(acl.CreateTokens, acl.UserType, owner):
 		code = errcode.DelegationTokenAuthorizationFailed
 	case slices.ContainsFunc(req.Renewers, func(p message.CreatableRenewers) bool { return p.PrincipalType != "User" }):
 		code = errcode.InvalidPrincipalType
@@ -68,7 +68,7 @@ func (b *apiNode) proposeToken(r *Request) {
 // handleDescribeDelegationToken lists the tokens that the client owns, asked for or may renew, and those that it may describe.
 func handleDescribeDelegationToken(b *apiNode, r *Request) {
 	req, resp := r.Body.(*message.DescribeDelegationTokenRequest), message.NewDescribeDelegationTokenResponse()
-	key := b.tokenKey()
+	key := b.TokenKey()
 	switch {
 	case !b.mayUseTokens(r):
 		resp.ErrorCode = int16(errcode.DelegationTokenRequestNotAllowed)
@@ -79,7 +79,7 @@ func handleDescribeDelegationToken(b *apiNode, r *Request) {
 			asked := req.Owners == nil || slices.ContainsFunc(req.Owners, func(o message.DescribeDelegationTokenOwner) bool {
 				return concerns(t, o.PrincipalType+":"+o.PrincipalName)
 			})
-			if asked && (concerns(t, r.Principal) || r.may(acl.Describe, acl.DelegationTokenType, t.TokenId) || r.may(acl.DescribeTokens, acl.UserType, t.Owner)) {
+			if asked && (concerns(t, r.Principal) || r.May(acl.Describe, acl.DelegationTokenType, t.TokenId) || r.May(acl.DescribeTokens, acl.UserType, t.Owner)) {
 				resp.Tokens = append(resp.Tokens, describedToken(t, key))
 			}
 		}

@@ -19,14 +19,14 @@ func handleDeleteGroups(b *brokerAPI, r *Request) {
 func deleteGroups(b *brokerAPI, r *Request, req *message.DeleteGroupsRequest) {
 	byPartition := make(map[int32][]string)
 	for _, id := range req.GroupsNames {
-		p := b.Groups.partitionOf(id)
+		p := b.Groups.PartitionOf(id)
 		byPartition[p] = append(byPartition[p], id)
 	}
 	partitions := slices.Sorted(maps.Keys(byPartition))
 	results := make([][]message.DeletableGroupResult, len(partitions))
 	gather(len(partitions), func(i int, done func()) {
 		ids := byPartition[partitions[i]]
-		b.Groups.runtime.Submit(partitions[i], coordinator.Request{Body: group.Delete{Groups: ids}, Version: r.Version}, func(response any, code errcode.Code) {
+		b.Groups.Runtime.Submit(partitions[i], coordinator.Request{Body: group.Delete{Groups: ids}, Version: r.Version}, func(response any, code errcode.Code) {
 			codes, _ := response.([]errcode.Code)
 			for j, id := range ids {
 				if codes != nil {

@@ -40,14 +40,14 @@ func handleDeleteRecords(b *brokerAPI, r *Request) {
 		}
 	}
 	waits = syncDeletions(waits)
-	b.Replicas.kickUpkeep() // whole segments below the new log start go
+	b.Replicas.WakeUpkeep() // whole segments below the new log start go
 	if len(waits) == 0 {
 		r.Respond(resp)
 		return
 	}
 	keys := make([]*replica.Partition, len(waits))
 	for i := range waits {
-		keys[i] = waits[i].p.replica
+		keys[i] = waits[i].p.Replica
 	}
 	over := func() bool { return !slices.ContainsFunc(waits, func(d deletion) bool { return !d.over() }) }
 	b.Replicas.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
@@ -62,17 +62,17 @@ func handleDeleteRecords(b *brokerAPI, r *Request) {
 func syncDeletions(all []deletion) []deletion {
 	logs := make([]*storage.Log, len(all))
 	for i, d := range all {
-		logs[i] = d.p.log
+		logs[i] = d.p.Log
 	}
 	failed := storage.SyncLogStarts(logs...) != nil
 	return slices.DeleteFunc(all, func(d deletion) bool {
 		if failed { // which of them?
-			if err := storage.SyncLogStarts(d.p.log); err != nil {
+			if err := storage.SyncLogStarts(d.p.Log); err != nil {
 				d.result.LowWatermark, d.result.ErrorCode = -1, int16(storage.CodeOf(err))
 				return true
 			}
 		}
-		return !d.p.replica.Shared()
+		return !d.p.Replica.Shared()
 	})
 }
 
@@ -84,14 +84,14 @@ type deletion struct {
 }
 
 func (d deletion) over() bool {
-	return d.p.mayRead(-1, true) != errcode.None || d.p.replica.LowWatermark() >= d.offset
+	return d.p.MayRead(-1, true) != errcode.None || d.p.Replica.LowWatermark() >= d.offset
 }
 
 func (d deletion) settle() {
-	code := d.p.mayRead(-1, true)
+	code := d.p.MayRead(-1, true)
 	if code != errcode.None {
 		d.result.LowWatermark = -1
-	} else if d.result.LowWatermark = d.p.replica.LowWatermark(); d.result.LowWatermark < d.offset {
+	} else if d.result.LowWatermark = d.p.Replica.LowWatermark(); d.result.LowWatermark < d.offset {
 		code = errcode.RequestTimedOut
 	}
 	d.result.ErrorCode = int16(code)
@@ -99,26 +99,26 @@ func (d deletion) settle() {
 
 // deleteRecords returns the partition and its new log start.
 func (b *brokerAPI) deleteRecords(r *Request, t *topic, rp *message.DeleteRecordsPartition) (*partition, int64, errcode.Code) {
-	if t.partition(rp.PartitionIndex) == nil {
+	if t.Partition(rp.PartitionIndex) == nil {
 		return nil, -1, errcode.UnknownTopicOrPartition
 	}
-	if code := r.InjectedError(t.name); code != errcode.None {
+	if code := r.InjectedError(t.Name); code != errcode.None {
 		return nil, -1, code
 	}
-	if image.Internal(t.name) {
+	if image.Internal(t.Name) {
 		return nil, -1, errcode.InvalidTopicException
 	}
-	p, code := b.Replicas.leads(t, rp.PartitionIndex, -1)
+	p, code := b.Replicas.Leader(t, rp.PartitionIndex, -1)
 	if code != errcode.None {
 		return nil, -1, code
 	}
 	if !t.DeletesRecords() {
 		return nil, -1, errcode.PolicyViolation
 	}
-	low, err := p.log.DeleteRecordsTo(rp.Offset)
+	low, err := p.Log.DeleteRecordsTo(rp.Offset)
 	if err != nil {
 		return nil, -1, storage.CodeOf(err)
 	}
-	b.Replicas.changed(p.replica)
+	b.Replicas.Changed(p.Replica)
 	return p, low, errcode.None
 }

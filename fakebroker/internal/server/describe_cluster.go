@@ -47,7 +47,7 @@ func (b *brokerAPI) fillCluster(r *Request, req *message.DescribeClusterRequest,
 		if resp.ControllerId < 0 && !broker.Fenced {
 			resp.ControllerId = broker.ID
 		}
-		resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: broker.ID, Host: r.told(e.Host), Port: int32(e.Port),
+		resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: broker.ID, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port),
 			Rack: broker.Rack, IsFenced: broker.Fenced})
 	}
 }
@@ -66,7 +66,7 @@ func handleDescribeControllers(c *controllerAPI, r *Request) {
 		refuseCluster(resp, errcode.BrokerNotAvailable, NoCluster)
 	case !c.Image().MetadataVersion().Controllers():
 		refuseCluster(resp, errcode.UnsupportedVersion, "Direct-to-controller communication is not supported with the current MetadataVersion.")
-	case !r.mayCluster(acl.Alter):
+	case !r.MayCluster(acl.Alter):
 		refuseCluster(resp, errcode.ClusterAuthorizationFailed, *refusalText(errcode.ClusterAuthorizationFailed))
 	case req.EndpointType == endpointBroker:
 		refuseCluster(resp, errcode.MismatchedEndpointType,
@@ -79,7 +79,7 @@ func handleDescribeControllers(c *controllerAPI, r *Request) {
 		for _, one := range c.Image().Controllers() {
 			for _, e := range one.Endpoints {
 				if e.Listener == r.Listener {
-					resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: one.ID, Host: r.told(e.Host), Port: int32(e.Port)})
+					resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: one.ID, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port)})
 				}
 			}
 		}

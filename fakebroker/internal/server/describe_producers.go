@@ -22,7 +22,7 @@ func handleDescribeProducers(b *brokerAPI, r *Request) {
 			op := &out.Partitions[j]
 			op.SetDefaults()
 			op.PartitionIndex = index
-			p, code := b.Replicas.leads(t, index, -1)
+			p, code := b.Replicas.Leader(t, index, -1)
 			if op.ErrorCode = int16(code); code != errcode.None {
 				if t == nil { // an unknown partition of a known topic gets none
 					text := notHosted
@@ -38,7 +38,7 @@ func handleDescribeProducers(b *brokerAPI, r *Request) {
 
 func activeProducers(p *partition) []message.ProducerState {
 	var all []message.ProducerState
-	for _, a := range p.log.ActiveProducers() {
+	for _, a := range p.Log.ActiveProducers() {
 		all = append(all, message.ProducerState{
 			ProducerId:            a.ProducerID,
 			ProducerEpoch:         int32(a.ProducerEpoch),

@@ -20,7 +20,7 @@ func handleDescribeTransactions(b *brokerAPI, r *Request) {
 			done()
 			return
 		}
-		b.Transactions.askTransactions(id, transaction.Describe{ID: id}, func(answer any, code errcode.Code) {
+		b.Transactions.Submit(id, transaction.Describe{ID: id}, func(answer any, code errcode.Code) {
 			if d, ok := answer.(message.DescribeTransactionsResponseTransactionState); ok && code == errcode.None {
 				*out = d
 			} else {

@@ -15,7 +15,7 @@ func handleEndTxn(b *brokerAPI, r *Request) {
 	if r.Version >= 5 {
 		body.Version = 2
 	}
-	b.Transactions.askTransactions(body.ID, body, func(answer any, code errcode.Code) {
+	b.Transactions.Submit(body.ID, body, func(answer any, code errcode.Code) {
 		if r.Version < 2 {
 			code = oldFenced(code)
 		}

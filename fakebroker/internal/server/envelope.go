@@ -12,11 +12,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleEnvelope answers a client's request that a broker passes on, as if the client had come itself: gates and quotas go by the
+// HandleEnvelope answers a client's request that a broker passes on, as if the client had come itself: gates and quotas go by the
 // principal, the address and the client id in the Envelope.
-func (srv *requestServer) handleEnvelope(r *Request) {
+func (srv *requestServer) HandleEnvelope(r *Request) {
 	f, err := channel.Unwrap(r.Body.(*message.EnvelopeRequest))
-	if err == nil && (!srv.apis.has(f.Key) || !srv.apis.serve(f.Key, f.Version)) {
+	if err == nil && (!srv.apis.Has(f.Key) || !srv.apis.Serves(f.Key, f.Version)) {
 		err = fmt.Errorf("%w: %s version %d", errcode.UnsupportedVersion, f.Key, f.Version)
 	}
 	if err != nil {

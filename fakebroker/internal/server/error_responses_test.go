@@ -18,7 +18,7 @@ import (
 func TestEveryChangeHasAnAnswerThatSaysNotController(t *testing.T) {
 	for k := range wire.Keys {
 		low, high, ok := wire.ControllerVersions(k)
-		if !ok || !controllerAPIs.has(k) && k != wire.KeyElectLeaders || k == wire.KeyDescribeConfigs {
+		if !ok || !controllerAPIs.Has(k) && k != wire.KeyElectLeaders || k == wire.KeyDescribeConfigs {
 			continue
 		}
 		for version := low; version <= high; version++ {

@@ -35,7 +35,7 @@ func (h *fetchHandler) Invalidate() { h.sessions.era.Add(1) }
 // Reads returns how many partition reads all fetches have done. Tests check the cost of idle sessions with it.
 func (h *fetchHandler) Reads() int64 { return h.reads.Load() }
 
-// handleFetch reads, and answers at once if there is enough; otherwise it waits in purgatory until appends have brought
+// Handle reads, and answers at once if there is enough; otherwise it waits in purgatory until appends have brought
 // min.bytes over all partitions, a partition has an error, or max.wait has passed since arrival, and reads again: what is
 // answered is always a read of that moment.
 //
@@ -44,7 +44,7 @@ func (h *fetchHandler) Reads() int64 { return h.reads.Load() }
 //
 // An incremental fetch reads only the partitions that have changed: see fetch_watch.go.
 // Waiting and waking cost nothing per record; the second read runs on the connection that asked (Exchange.Resume).
-func (h *fetchHandler) handleFetch(r *Request) {
+func (h *fetchHandler) Handle(r *Request) {
 	req := r.Body.(*message.FetchRequest)
 	if req.IsolationLevel < 0 || req.IsolationLevel > 1 {
 		refuseFetch(r, req, errcode.UnknownServerError)
@@ -66,20 +66,20 @@ func (h *fetchHandler) handleFetch(r *Request) {
 	switch {
 	case f.replica >= 0:
 		f.bound = storage.BoundLogEnd
-		f.called = h.replicas.callOf(f.replica)
+		f.called = h.replicas.FollowerSignal(f.replica)
 		f.calls = f.called.Count()
 	case f.committed:
 		f.bound = storage.BoundStable
 	}
 	if f.replica < 0 {
-		f.maxBytes = r.fetchAllowance(f.maxBytes)
+		f.maxBytes = r.MaxFetchBytes(f.maxBytes)
 		if h.replicas.RackAware() {
 			f.rack = req.RackId
 		}
 	}
 	f.maxWait = time.Duration(req.MaxWaitMs) * time.Millisecond
 	if f.called != nil {
-		f.maxWait = f.called.wait(r.Received, f.maxWait)
+		f.maxWait = f.called.MaxWait(r.Received, f.maxWait)
 	}
 	var code errcode.Code
 	if f.ctx, code = h.sessions.context(req, r.Version, f.reader(), r.Received); code != errcode.None {
@@ -107,7 +107,7 @@ func (f *fetch) bar(parts []fetchPartition) {
 		return
 	}
 	if f.replica >= 0 {
-		if !r.mayCluster(acl.ClusterAction) {
+		if !r.MayCluster(acl.ClusterAction) {
 			for i := range parts {
 				parts[i].barred = true
 			}
@@ -121,7 +121,7 @@ func (f *fetch) bar(parts []fetchPartition) {
 			fp.barred = parts[i-1].barred
 			continue
 		}
-		name, known := f.handler.meta.topicNamed(r.Version >= 13, fp.name, fp.id)
+		name, known := f.handler.meta.TopicName(r.Version >= 13, fp.name, fp.id)
 		fp.barred = known && !topics.may(r, acl.Read, name)
 	}
 }
@@ -228,11 +228,11 @@ func failedFetch(code errcode.Code) fetchResult {
 func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 	h := f.handler
 	t, code := h.fetchTopic(f.request.Version, fp)
-	if fp.p = t.partition(fp.index); code == errcode.None && fp.p == nil {
+	if fp.p = t.Partition(fp.index); code == errcode.None && fp.p == nil {
 		code = errcode.UnknownTopicOrPartition
 	}
 	if code == errcode.None {
-		code = f.request.InjectedError(t.name)
+		code = f.request.InjectedError(t.Name)
 		f.urgent = f.urgent || code != errcode.None
 	}
 	if code != errcode.None {
@@ -241,7 +241,7 @@ func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 		return
 	}
 	f.readers++
-	if fp.p, code = h.replicas.hosted(t, fp.index); code == errcode.None {
+	if fp.p, code = h.replicas.Hosted(t, fp.index); code == errcode.None {
 		f.ctx.watch(fp)
 		code = f.readReplica(fp, left, oversize)
 	}
@@ -249,7 +249,7 @@ func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 		fp.result = failedFetch(code)
 		f.urgent = true
 		if f.request.Version >= 16 && (code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch) {
-			fp.result.leader, fp.result.epoch, _ = h.replicas.currentLeader(f.request.Listener, t, fp.index)
+			fp.result.leader, fp.result.epoch, _ = h.replicas.CurrentLeader(f.request.Listener, t, fp.index)
 		}
 	}
 }
@@ -259,21 +259,21 @@ func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code errcode.Code) {
 	diverging := noDivergence
 	if f.replica >= 0 && !f.taken {
-		a := fp.p.replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
+		a := fp.p.Replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
 			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart, Throttled: f.handler.replicas.LeaderThrottled(fp.p)})
 		code, diverging, fp.withheld = a.Code, a.Diverging, a.Withheld
-	} else if code = fp.p.mayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 && fp.fetchedEpoch >= 0 {
-		diverging, code = divergence(fp.p.log, fp)
+	} else if code = fp.p.MayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 && fp.fetchedEpoch >= 0 {
+		diverging, code = divergence(fp.p.Log, fp)
 	}
 	if code != errcode.None {
 		return code
 	}
 	res := fetchResult{diverging: diverging, leader: -1, epoch: -1, nearer: machine.NoBroker}
 	if f.rack != "" {
-		res.nearer = fp.p.replica.ReadReplica(f.rack, fp.offset)
+		res.nearer = fp.p.Replica.ReadReplica(f.rack, fp.offset)
 	}
 	if diverging.Epoch >= 0 || res.nearer != machine.NoBroker || fp.withheld {
-		res.logStart, res.stable, res.highWatermark, _ = fp.p.log.Offsets()
+		res.logStart, res.stable, res.highWatermark, _ = fp.p.Log.Offsets()
 		fp.result = res
 		f.urgent = f.urgent || !fp.withheld
 		return errcode.None
@@ -285,7 +285,7 @@ func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code e
 func (f *fetch) leaderOnly() bool { return f.replica >= 0 || f.request.Version < 11 }
 
 func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize bool) errcode.Code {
-	log := fp.p.log
+	log := fp.p.Log
 	limit := min(int(fp.maxBytes), left)
 	if limit < 0 {
 		return errcode.UnknownServerError
@@ -311,7 +311,7 @@ func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize 
 	}
 	// There is more to read than one read gives (a segment ends, a limit was met): nothing would be gained by waiting.
 	f.urgent = f.urgent || res.size > 0 && data.NextOffset < end
-	res.quiet = fp.cached != nil && fp.offset >= end && (f.replica < 0 || data.HighWatermark == end && fp.p.replica.InSync(f.replica))
+	res.quiet = fp.cached != nil && fp.offset >= end && (f.replica < 0 || data.HighWatermark == end && fp.p.Replica.InSync(f.replica))
 	fp.result = res
 	return errcode.None
 }
@@ -382,7 +382,7 @@ func (f *fetch) release() {
 
 // answer responds with what was read; the session decides which partitions are worth mentioning.
 func (f *fetch) answer() {
-	if f.replica < 0 && f.request.consume(quota.ConsumerByteRate, float64(f.bytes)) > 0 {
+	if f.replica < 0 && f.request.Consume(quota.ConsumerByteRate, float64(f.bytes)) > 0 {
 		f.answerLater()
 		return
 	}
@@ -422,8 +422,8 @@ func (f *fetch) leaderHints() []message.FetchResponseNodeEndpoint {
 		}
 		seen[fp.result.leader] = true
 		t, _ := f.handler.fetchTopic(f.request.Version, fp)
-		if id, _, node := f.handler.replicas.currentLeader(f.request.Listener, t, fp.index); node != nil {
-			hints = append(hints, message.FetchResponseNodeEndpoint{NodeId: id, Host: f.request.told(node.host), Port: node.port, Rack: node.rack})
+		if id, _, node := f.handler.replicas.CurrentLeader(f.request.Listener, t, fp.index); node != nil {
+			hints = append(hints, message.FetchResponseNodeEndpoint{NodeId: id, Host: f.request.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
 		}
 	}
 	return hints
@@ -436,7 +436,7 @@ func (f *fetch) count() {
 	}
 	for i := range f.ctx.parts {
 		if fp := &f.ctx.parts[i]; fp.result.size > 0 {
-			fp.p.topic.CountFetched(int64(fp.result.size))
+			fp.p.Topic.CountFetched(int64(fp.result.size))
 		}
 	}
 }
@@ -450,7 +450,7 @@ type askedTopics struct {
 
 func (a *askedTopics) may(r *Request, o acl.Operation, name string) bool {
 	if a.first == "" {
-		a.first, a.answer = name, r.may(o, acl.TopicType, name)
+		a.first, a.answer = name, r.May(o, acl.TopicType, name)
 	}
 	if a.first == name {
 		return a.answer
@@ -460,7 +460,7 @@ func (a *askedTopics) may(r *Request, o acl.Operation, name string) bool {
 		if a.others == nil {
 			a.others = make(map[string]bool)
 		}
-		answer = r.may(o, acl.TopicType, name)
+		answer = r.May(o, acl.TopicType, name)
 		a.others[name] = answer
 	}
 	return answer

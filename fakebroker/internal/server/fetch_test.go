@@ -23,7 +23,7 @@ func TestAFetchWaitsOnWhenTooLittleHasCome(t *testing.T) {
 		t.Cleanup(func() { require.NoError(t, b.Close()) })
 		a := &admin{t: t, broker: b, conn: conn}
 		a.create("orders", 1)
-		p := b.replicas.Topic("orders").partition(0)
+		p := b.replicas.Topic("orders").Partition(0)
 		size := appendTo(t, p, 600)
 		began := time.Now()
 		more := make(chan int, 1)
@@ -40,8 +40,8 @@ func appendTo(t *testing.T, p *partition, bytes int) int {
 	r := record.NewBuilder(nil)
 	r.Append(1, nil, make([]byte, bytes), nil)
 	batch := r.Seal(record.NoProducer())
-	_, err := p.replica.Append(time.Now(), true, func(epoch int32) (storage.AppendInfo, error) {
-		return p.log.AppendAsLeader(batch, epoch, storage.FromClient, time.Now())
+	_, err := p.Replica.Append(time.Now(), true, func(epoch int32) (storage.AppendInfo, error) {
+		return p.Log.AppendAsLeader(batch, epoch, storage.FromClient, time.Now())
 	})
 	assert.NoError(t, err)
 	return len(batch)
@@ -91,15 +91,15 @@ func TestAFetchWaitsForTheWatermarkNotForTheAppend(t *testing.T) {
 				t.Cleanup(func() { require.NoError(t, b.Close()) })
 				a := &admin{t: t, broker: b, conn: conn}
 				a.create("orders", 1)
-				p := b.replicas.Topic("orders").partition(0)
+				p := b.replicas.Topic("orders").Partition(0)
 				r := record.NewBuilder(nil)
 				r.Append(1, nil, make([]byte, 200), nil)
-				info, err := p.log.AppendAsLeader(r.Seal(record.NoProducer()), 0, storage.FromClient, time.Now())
+				info, err := p.Log.AppendAsLeader(r.Seal(record.NoProducer()), 0, storage.FromClient, time.Now())
 				require.NoError(t, err)
 				began := time.Now()
 				time.AfterFunc(time.Second, func() {
-					p.log.SetHighWatermark(info.LastOffset + 1)
-					b.replicas.changed(p.replica)
+					p.Log.SetHighWatermark(info.LastOffset + 1)
+					b.replicas.Changed(p.Replica)
 				})
 				req := waitingFetch(minBytes, "orders")
 				req.IsolationLevel = isolation

@@ -33,7 +33,7 @@ func (f *fetch) wait(left time.Duration) {
 	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+2)
 	for i := range f.ctx.parts {
 		if fp := &f.ctx.parts[i]; fp.p != nil && fp.result.code == errcode.None && !fp.withheld {
-			w.parts, keys = append(w.parts, awaitedPartition{fetchPartition: fp}), append(keys, fp.p.replica)
+			w.parts, keys = append(w.parts, awaitedPartition{fetchPartition: fp}), append(keys, fp.p.Replica)
 		}
 	}
 	if f.called != nil {
@@ -102,11 +102,11 @@ func (w *fetchWait) arrivedLate() bool {
 // look counts what a partition has now, and reports whether the wait is over.
 func (w *fetchWait) look(a *awaitedPartition) bool {
 	f := w.f
-	if a.p == nil || a.p.mayRead(a.currentEpoch, f.leaderOnly()) != errcode.None {
+	if a.p == nil || a.p.MayRead(a.currentEpoch, f.leaderOnly()) != errcode.None {
 		f.lost = true
 		return true
 	}
-	now := min(a.result.size+int(a.p.log.Readable(f.bound)-a.readable), int(a.maxBytes))
+	now := min(a.result.size+int(a.p.Log.Readable(f.bound)-a.readable), int(a.maxBytes))
 	w.bytes += now - a.bytes
 	a.bytes = now
 	return w.bytes > 0 && w.bytes >= f.minBytes

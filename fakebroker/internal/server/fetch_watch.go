@@ -164,13 +164,13 @@ func (c *fetchContext) watch(fp *fetchPartition) {
 	if cached := fp.cached; c.current() && !cached.dropped {
 		cached.unwatch()
 		cached.watched, fp.watched = fp.p, fp.p
-		fp.p.replica.Watch(cached)
+		fp.p.Replica.Watch(cached)
 	}
 }
 
 func (c *cachedPartition) unwatch() {
 	if c.watched != nil {
-		c.watched.replica.Unwatch(c)
+		c.watched.Replica.Unwatch(c)
 		c.watched = nil
 	}
 }

@@ -91,7 +91,7 @@ func (c *sessionClient) fetch() []message.FetchResponsePartitionData {
 }
 
 func (a *admin) orders(index int32) *partition {
-	return a.broker.replicas.Topic("orders").partition(index)
+	return a.broker.replicas.Topic("orders").Partition(index)
 }
 
 func withOrders(t *testing.T, partitions int32, test func(t *testing.T, a *admin)) {
@@ -148,21 +148,21 @@ func TestChangesOfARestingPartitionAreTold(t *testing.T) {
 	}{
 		"records": {func(t *testing.T, _ *admin, p *partition) { appendTo(t, p, 10) }, early, func(p data) bool { return len(p.Records) > 0 }},
 		"retention": {func(t *testing.T, _ *admin, p *partition) {
-			_, err := p.log.DeleteOldSegments(time.Now())
+			_, err := p.Log.DeleteOldSegments(time.Now())
 			assert.NoError(t, err)
 		}, fetchWaitInTests, func(p data) bool { return p.LogStartOffset == 1 }},
-		"truncation": {func(t *testing.T, _ *admin, p *partition) { assert.NoError(t, p.log.TruncateTo(0, time.Now())) },
+		"truncation": {func(t *testing.T, _ *admin, p *partition) { assert.NoError(t, p.Log.TruncateTo(0, time.Now())) },
 			fetchWaitInTests, fails(errcode.OffsetOutOfRange)},
 		"leader epoch": {func(t *testing.T, _ *admin, p *partition) {
-			r := p.replica.Registration()
+			r := p.Replica.Registration()
 			r.LeaderEpoch++
-			assert.NoError(t, p.replica.Become(time.Now(), r))
+			assert.NoError(t, p.Replica.Become(time.Now(), r))
 		}, early, fails(errcode.FencedLeaderEpoch)},
 		"deletion": {func(t *testing.T, a *admin, _ *partition) {
 			_, err := a.broker.Propose(context.Background(), &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: new("orders")}}})
 			assert.NoError(t, err)
 		}, early, fails(errcode.UnknownTopicOrPartition)},
-		"a log that ends": {func(t *testing.T, _ *admin, p *partition) { assert.NoError(t, p.log.Close(time.Now())) },
+		"a log that ends": {func(t *testing.T, _ *admin, p *partition) { assert.NoError(t, p.Log.Close(time.Now())) },
 			fetchWaitInTests, fails(errcode.KafkaStorageError)},
 	} {
 		for _, waits := range []bool{true, false} {
@@ -242,18 +242,18 @@ func TestASessionMissesNothing(t *testing.T) {
 			c := resting(a, -1, func(c *sessionClient) { c.isolation = int8(seed % 2) })
 			for range 60 {
 				p, kind := a.orders(rnd.Int32N(5)), rnd.IntN(4)
-				read := c.offsets[p.index]
+				read := c.offsets[p.Index]
 				time.AfterFunc(time.Duration(rnd.IntN(4))*fetchWaitInTests/2, func() {
 					switch kind {
 					case 0: // the watermark stays behind
 						r := record.NewBuilder(nil)
 						r.Append(1, nil, nil, nil)
-						_, err := p.log.AppendAsLeader(r.Seal(record.NoProducer()), 0, storage.FromClient, time.Now())
+						_, err := p.Log.AppendAsLeader(r.Seal(record.NoProducer()), 0, storage.FromClient, time.Now())
 						assert.NoError(t, err)
 					case 1:
-						p.replica.SetMinInSync(time.Now(), 1) // which moves it
+						p.Replica.SetMinInSync(time.Now(), 1) // which moves it
 					case 2:
-						_, err := p.log.DeleteRecordsTo(read)
+						_, err := p.Log.DeleteRecordsTo(read)
 						assert.NoError(t, err)
 					default:
 						appendTo(t, p, 10)
@@ -266,7 +266,7 @@ func TestASessionMissesNothing(t *testing.T) {
 			time.Sleep(time.Second)
 			c.settle()
 			for i, got := range c.known {
-				start, _, high, _ := a.orders(int32(i)).log.Offsets()
+				start, _, high, _ := a.orders(int32(i)).Log.Offsets()
 				require.Equal(t, []int64{start, high, high}, []int64{got.LogStartOffset, got.HighWatermark, c.offsets[i]}, "seed %d", seed)
 			}
 		})
@@ -278,9 +278,9 @@ func TestAnIdleFollowerStaysInSyncAndADeadOneLeavesOnTime(t *testing.T) {
 	withFollower(t, 2, func(t *testing.T, a *admin) {
 		c, p := resting(a, 2), a.orders(0)
 		inSync := func() bool {
-			p.replica.Tick(time.Now())
+			p.Replica.Tick(time.Now())
 			synctest.Wait()
-			return slices.Contains(p.replica.Registration().ISR, 2)
+			return slices.Contains(p.Replica.Registration().ISR, 2)
 		}
 		for range 2 * lag / fetchWaitInTests {
 			c.fetch()
@@ -296,16 +296,16 @@ func TestAnIdleFollowerStaysInSyncAndADeadOneLeavesOnTime(t *testing.T) {
 func TestARestingFollowerJoinsTheISRAgain(t *testing.T) {
 	withFollower(t, 2, func(t *testing.T, a *admin) {
 		c, p := resting(a, 2), a.orders(1)
-		r, epoch := p.replica.Registration(), a.broker.meta.BrokerEpoch()
+		r, epoch := p.Replica.Registration(), a.broker.meta.BrokerEpoch()
 		alter := message.NewAlterPartitionRequest()
 		alter.BrokerId, alter.BrokerEpoch = 1, epoch
-		alter.Topics = []message.AlterPartitionRequestTopicData{{TopicId: p.topic.id, Partitions: []message.AlterPartitionRequestPartitionData{{PartitionIndex: 1,
+		alter.Topics = []message.AlterPartitionRequestTopicData{{TopicId: p.Topic.ID, Partitions: []message.AlterPartitionRequestPartitionData{{PartitionIndex: 1,
 			LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch, NewIsrWithEpochs: []message.BrokerState{{BrokerId: 1, BrokerEpoch: epoch}}}}}}
 		_, err := a.broker.Propose(t.Context(), alter)
 		require.NoError(t, err)
-		require.Equal(t, []int32{1}, p.replica.Registration().ISR)
+		require.Equal(t, []int32{1}, p.Replica.Registration().ISR)
 		c.fetch()
-		require.ElementsMatch(t, []int32{1, 2}, p.replica.Registration().ISR)
+		require.ElementsMatch(t, []int32{1, 2}, p.Replica.Registration().ISR)
 	})
 }
 

@@ -27,7 +27,7 @@ func handleFindCoordinator(b *brokerAPI, r *Request) {
 		r.Respond(coordinatorsFound(r.Version, keys, func(key string) message.Coordinator { return b.findCoordinator(r, kind, key) }))
 	}
 	if topic := coordinatorTopic(kind); topic != "" && len(keys) > 0 && b.Image().Topic(topic) == nil {
-		b.Topics.createMissing([]string{topic}, answer)
+		b.Topics.Create([]string{topic}, answer)
 		return
 	}
 	answer()
@@ -55,7 +55,7 @@ func (b *brokerAPI) findCoordinator(r *Request, kind int8, key string) message.C
 		return noCoordinator(errcode.CoordinatorNotAvailable, "")
 	}
 	none := ""
-	return message.Coordinator{NodeId: p.Leader, Host: r.told(e.Host), Port: int32(e.Port), ErrorMessage: &none}
+	return message.Coordinator{NodeId: p.Leader, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port), ErrorMessage: &none}
 }
 
 // validShareKey checks the form group:topicId:partition; the group may hold colons.

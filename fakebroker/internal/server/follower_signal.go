@@ -22,15 +22,15 @@ const (
 )
 
 // wait is how long a fetch of the follower may wait that wants to wait for most.
-func (c *call) wait(now time.Time, most time.Duration) time.Duration {
+func (c *call) MaxWait(now time.Time, most time.Duration) time.Duration {
 	if now.UnixNano()-c.last.Load() < int64(callsFor) {
 		return min(most, calledWait)
 	}
 	return most
 }
 
-// callOf returns the signal of a follower, by its broker id.
-func (m *replicaManager) callOf(broker int32) *call {
+// FollowerSignal returns the signal of a follower, by its broker id.
+func (m *replicaManager) FollowerSignal(broker int32) *call {
 	if c, ok := m.replication.calls.Load(broker); ok {
 		return c.(*call)
 	}

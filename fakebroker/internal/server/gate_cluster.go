@@ -16,8 +16,8 @@ func gateDescribeCluster(_ *authzContext, r *Request, next func()) {
 			return
 		}
 		c.ClusterAuthorizedOperations = 0
-		if r.ask(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
-			c.ClusterAuthorizedOperations = r.operationsOn(clusterOperations, acl.ClusterType, acl.ClusterName)
+		if r.Authorize(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
+			c.ClusterAuthorizedOperations = r.AuthorizedOperations(clusterOperations, acl.ClusterType, acl.ClusterName)
 		}
 	})
 	next()
@@ -28,15 +28,15 @@ func gateDescribeCluster(_ *authzContext, r *Request, next func()) {
 func mayConfigure(r *Request, o acl.Operation, t int8, name string) errcode.Code {
 	switch config.ResourceType(t) {
 	case config.TopicResource:
-		if !r.may(o, acl.TopicType, name) {
+		if !r.May(o, acl.TopicType, name) {
 			return errcode.TopicAuthorizationFailed
 		}
 	case config.GroupResource:
-		if !r.mayGroup(o, name) {
+		if !r.MayGroup(o, name) {
 			return errcode.GroupAuthorizationFailed
 		}
 	case config.BrokerResource, config.BrokerLoggerResource, config.ClientMetricsResource:
-		if !r.mayCluster(o) {
+		if !r.MayCluster(o) {
 			return errcode.ClusterAuthorizationFailed
 		}
 	}
@@ -59,7 +59,7 @@ func gateDescribeConfigs(_ *authzContext, r *Request, next func()) {
 		described := resp.(*message.DescribeConfigsResponse)
 		described.Results = append(described.Results, rows...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 func gateIncrementalAlterConfigs(c *authzContext, r *Request, next func()) {
@@ -83,7 +83,7 @@ func gateIncrementalAlterConfigs(c *authzContext, r *Request, next func()) {
 		altered := resp.(*message.IncrementalAlterConfigsResponse)
 		altered.Responses = append(altered.Responses, rows...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 func gateAlterConfigs(_ *authzContext, r *Request, next func()) {
@@ -103,5 +103,5 @@ func gateAlterConfigs(_ *authzContext, r *Request, next func()) {
 		altered := resp.(*message.AlterConfigsResponse)
 		altered.Responses = append(altered.Responses, rows...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }

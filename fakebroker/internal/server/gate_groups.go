@@ -21,7 +21,7 @@ func gateGroup(_ *authzContext, r *Request, next func()) {
 	case *message.LeaveGroupRequest:
 		id = req.GroupId
 	}
-	if !r.mayGroup(acl.Read, id) {
+	if !r.MayGroup(acl.Read, id) {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
@@ -31,11 +31,11 @@ func gateGroup(_ *authzContext, r *Request, next func()) {
 // gateConsumerGroupHeartbeat also asks about the topics that the member names.
 func gateConsumerGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupHeartbeatRequest)
-	if !r.mayGroup(acl.Read, req.GroupId) {
+	if !r.MayGroup(acl.Read, req.GroupId) {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
-	if _, refused := sift(req.SubscribedTopicNames, func(t *string) bool { return r.may(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
+	if _, refused := sift(req.SubscribedTopicNames, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
@@ -45,12 +45,12 @@ func gateConsumerGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 // gateFindCoordinator: who looks for a coordinator has to be allowed to see the group or the transactional id.
 func gateFindCoordinator(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.FindCoordinatorRequest)
-	may, code := func(key *string) bool { return r.mayGroup(acl.Describe, *key) }, errcode.GroupAuthorizationFailed
+	may, code := func(key *string) bool { return r.MayGroup(acl.Describe, *key) }, errcode.GroupAuthorizationFailed
 	switch req.KeyType {
 	case transactionKey:
-		may, code = func(key *string) bool { return r.mayTransact(acl.Describe, *key) }, errcode.TransactionalIdAuthorizationFailed
+		may, code = func(key *string) bool { return r.MayTransact(acl.Describe, *key) }, errcode.TransactionalIdAuthorizationFailed
 	case shareKey: // asked by brokers
-		if !r.mayCluster(acl.ClusterAction) {
+		if !r.MayCluster(acl.ClusterAction) {
 			r.Respond(coordinatorsFound(r.Version, req.CoordinatorKeys, func(string) message.Coordinator {
 				return noCoordinator(errcode.ClusterAuthorizationFailed, *refusalText(errcode.ClusterAuthorizationFailed))
 			}))
@@ -77,19 +77,19 @@ func gateFindCoordinator(_ *authzContext, r *Request, next func()) {
 			found.Coordinators = append(found.Coordinators, c)
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // gateOffsetCommit asks for the group, then for each topic.
 func gateOffsetCommit(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.OffsetCommitRequest)
-	if !r.mayGroup(acl.Read, req.GroupId) {
+	if !r.MayGroup(acl.Read, req.GroupId) {
 		r.Respond(failedGroupResponse(req, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
 	may := mayTopics(r, acl.Read)
 	allowed, refused := sift(req.Topics, func(t *message.OffsetCommitRequestTopic) bool {
-		name, known := c.topicNamed(r.Version >= 10, t.Name, t.TopicId)
+		name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
 	})
 	req.Topics = allowed
@@ -98,7 +98,7 @@ func gateOffsetCommit(c *authzContext, r *Request, next func()) {
 		committed := resp.(*message.OffsetCommitResponse)
 		committed.Topics = append(errors.Topics, committed.Topics...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // gateOffsetFetch asks for each group, and for each topic. Of all topics those are left out that the client may not see.
@@ -108,7 +108,7 @@ func gateOffsetFetch(c *authzContext, r *Request, next func()) {
 		gateOldOffsetFetch(c, r, req, next)
 		return
 	}
-	groups, refused := sift(req.Groups, func(g *message.OffsetFetchRequestGroup) bool { return r.mayGroup(acl.Describe, g.GroupId) })
+	groups, refused := sift(req.Groups, func(g *message.OffsetFetchRequestGroup) bool { return r.MayGroup(acl.Describe, g.GroupId) })
 	req.Groups = groups
 	errors := make([][]message.OffsetFetchResponseTopics, len(groups))
 	all := make([]bool, len(groups))
@@ -123,7 +123,7 @@ func gateOffsetFetch(c *authzContext, r *Request, next func()) {
 			if all[i] {
 				may := mayTopics(r, acl.Describe)
 				g.Topics = slices.DeleteFunc(g.Topics, func(t message.OffsetFetchResponseTopics) bool {
-					name, known := c.topicNamed(r.Version >= 10, t.Name, t.TopicId)
+					name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)
 					return known && !may(name)
 				})
 			}
@@ -135,14 +135,14 @@ func gateOffsetFetch(c *authzContext, r *Request, next func()) {
 			fetched.Groups = append(fetched.Groups, message.OffsetFetchResponseGroup{GroupId: refused[i].GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
-	r.rest(len(groups), len(refused), next)
+	r.Continue(len(groups), len(refused), next)
 }
 
 // fetchableOffsets sorts out the topics whose offsets the client may not see.
 func (c *authzContext) fetchableOffsets(r *Request, topics []message.OffsetFetchRequestTopics) (allowed []message.OffsetFetchRequestTopics, errors []message.OffsetFetchResponseTopics) {
 	may := mayTopics(r, acl.Describe)
 	allowed, refused := sift(topics, func(t *message.OffsetFetchRequestTopics) bool {
-		name, known := c.topicNamed(r.Version >= 10, t.Name, t.TopicId)
+		name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
 	})
 	for i := range refused {
@@ -158,7 +158,7 @@ func (c *authzContext) fetchableOffsets(r *Request, topics []message.OffsetFetch
 
 // gateOldOffsetFetch is for versions with one group.
 func gateOldOffsetFetch(_ *authzContext, r *Request, req *message.OffsetFetchRequest, next func()) {
-	if !r.mayGroup(acl.Describe, req.GroupId) {
+	if !r.MayGroup(acl.Describe, req.GroupId) {
 		r.Respond(failedGroupResponse(req, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
@@ -190,7 +190,7 @@ func gateOldOffsetFetch(_ *authzContext, r *Request, req *message.OffsetFetchReq
 // gateOffsetDelete asks for the group, then for each topic.
 func gateOffsetDelete(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.OffsetDeleteRequest)
-	if !r.mayGroup(acl.Delete, req.GroupId) {
+	if !r.MayGroup(acl.Delete, req.GroupId) {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
@@ -211,15 +211,15 @@ func gateOffsetDelete(_ *authzContext, r *Request, next func()) {
 			deleted.Topics = append(deleted.Topics, t)
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // gateListGroups lists all groups to those who may describe the cluster, and else those that the client may see.
 func gateListGroups(_ *authzContext, r *Request, next func()) {
-	if !r.shows(acl.Describe, acl.ClusterType, acl.ClusterName) {
+	if !r.MaySee(acl.Describe, acl.ClusterType, acl.ClusterName) {
 		r.Amend(func(resp message.Response) {
 			listed := resp.(*message.ListGroupsResponse)
-			listed.Groups = slices.DeleteFunc(listed.Groups, func(g message.ListedGroup) bool { return !r.shows(acl.Describe, acl.GroupType, g.GroupId) })
+			listed.Groups = slices.DeleteFunc(listed.Groups, func(g message.ListedGroup) bool { return !r.MaySee(acl.Describe, acl.GroupType, g.GroupId) })
 		})
 	}
 	next()
@@ -227,18 +227,18 @@ func gateListGroups(_ *authzContext, r *Request, next func()) {
 
 func gateDescribeGroups(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeGroupsRequest)
-	allowed, refused := sift(req.Groups, func(id *string) bool { return r.mayGroup(acl.Describe, *id) })
+	allowed, refused := sift(req.Groups, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.Groups = allowed
 	errors := failedGroupResponse(&message.DescribeGroupsRequest{Groups: refused}, 0, errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeGroupsResponse)
 		for i := range described.Groups {
 			g := &described.Groups[i]
-			g.AuthorizedOperations = r.operationsOn(g.AuthorizedOperations, acl.GroupType, g.GroupId)
+			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 const hiddenTopics = "The group has described topic(s) that the client is not authorized to describe."
@@ -246,7 +246,7 @@ const hiddenTopics = "The group has described topic(s) that the client is not au
 // gateConsumerGroupDescribe hides a group whose members read topics that the client may not see.
 func gateConsumerGroupDescribe(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupDescribeRequest)
-	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.mayGroup(acl.Describe, *id) })
+	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
 	errors := failedGroupResponse(&message.ConsumerGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
@@ -261,11 +261,11 @@ func gateConsumerGroupDescribe(_ *authzContext, r *Request, next func()) {
 				*g = hidden
 				continue
 			}
-			g.AuthorizedOperations = r.operationsOn(g.AuthorizedOperations, acl.GroupType, g.GroupId)
+			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // assignedTopics are the topics that members of a group have or are to have.
@@ -283,7 +283,7 @@ func assignedTopics(g *message.ConsumerGroupDescribeResponseDescribedGroup) []st
 
 func gateDeleteGroups(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DeleteGroupsRequest)
-	allowed, refused := sift(req.GroupsNames, func(id *string) bool { return r.mayGroup(acl.Delete, *id) })
+	allowed, refused := sift(req.GroupsNames, func(id *string) bool { return r.MayGroup(acl.Delete, *id) })
 	req.GroupsNames = allowed
 	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteGroupsResponse)
@@ -291,5 +291,5 @@ func gateDeleteGroups(_ *authzContext, r *Request, next func()) {
 			deleted.Results = append(deleted.Results, message.DeletableGroupResult{GroupId: id, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }

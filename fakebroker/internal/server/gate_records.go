@@ -26,7 +26,7 @@ func gateListOffsets(_ *authzContext, r *Request, next func()) {
 			listed.Topics = append(listed.Topics, t)
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 func gateDeleteRecords(_ *authzContext, r *Request, next func()) {
@@ -45,12 +45,12 @@ func gateDeleteRecords(_ *authzContext, r *Request, next func()) {
 			deleted.Topics = append(deleted.Topics, t)
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // gateOffsetForLeaderEpoch: followers ask it with the permission of a broker.
 func gateOffsetForLeaderEpoch(_ *authzContext, r *Request, next func()) {
-	if r.holds(acl.ClusterAction, acl.ClusterType, acl.ClusterName) {
+	if r.MayInstead(acl.ClusterAction, acl.ClusterType, acl.ClusterName) {
 		next()
 		return
 	}
@@ -71,7 +71,7 @@ func gateOffsetForLeaderEpoch(_ *authzContext, r *Request, next func()) {
 			answered.Topics = append(answered.Topics, t)
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 func gateDescribeProducers(_ *authzContext, r *Request, next func()) {
@@ -90,5 +90,5 @@ func gateDescribeProducers(_ *authzContext, r *Request, next func()) {
 			described.Topics = append(described.Topics, t)
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }

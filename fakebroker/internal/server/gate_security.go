@@ -7,7 +7,7 @@ import (
 )
 
 func gateDescribeScram(_ *authzContext, r *Request, next func()) {
-	if r.mayCluster(acl.Describe) {
+	if r.MayCluster(acl.Describe) {
 		next()
 		return
 	}

@@ -11,11 +11,11 @@ import (
 // gateShareGroupHeartbeat asks for the group, and about the topics that the member names.
 func gateShareGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ShareGroupHeartbeatRequest)
-	if !r.mayGroup(acl.Read, req.GroupId) {
+	if !r.MayGroup(acl.Read, req.GroupId) {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
-	if _, refused := sift(req.SubscribedTopicNames, func(t *string) bool { return r.may(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
+	if _, refused := sift(req.SubscribedTopicNames, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
@@ -25,7 +25,7 @@ func gateShareGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 // gateShareGroupDescribe hides a group whose members read topics that the client may not see.
 func gateShareGroupDescribe(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.ShareGroupDescribeRequest)
-	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.mayGroup(acl.Describe, *id) })
+	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
 	errors := failedGroupResponse(&message.ShareGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.ShareGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
@@ -42,16 +42,16 @@ func gateShareGroupDescribe(_ *authzContext, r *Request, next func()) {
 				*g = hidden
 				continue
 			}
-			g.AuthorizedOperations = r.operationsOn(g.AuthorizedOperations, acl.GroupType, g.GroupId)
+			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // gateShareFetch asks for the group. The handler asks for the topics, which a session remembers.
 func gateShareFetch(_ *authzContext, r *Request, next func()) {
-	if id := r.Body.(*message.ShareFetchRequest).GroupId; id != nil && !r.mayGroup(acl.Read, *id) {
+	if id := r.Body.(*message.ShareFetchRequest).GroupId; id != nil && !r.MayGroup(acl.Read, *id) {
 		resp := message.NewShareFetchResponse()
 		resp.ErrorCode = int16(errcode.GroupAuthorizationFailed)
 		r.Respond(resp)
@@ -62,7 +62,7 @@ func gateShareFetch(_ *authzContext, r *Request, next func()) {
 
 // gateShareAcknowledge is like gateShareFetch.
 func gateShareAcknowledge(_ *authzContext, r *Request, next func()) {
-	if id := r.Body.(*message.ShareAcknowledgeRequest).GroupId; id != nil && !r.mayGroup(acl.Read, *id) {
+	if id := r.Body.(*message.ShareAcknowledgeRequest).GroupId; id != nil && !r.MayGroup(acl.Read, *id) {
 		resp := message.NewShareAcknowledgeResponse()
 		resp.ErrorCode = int16(errcode.GroupAuthorizationFailed)
 		r.Respond(resp)
@@ -74,7 +74,7 @@ func gateShareAcknowledge(_ *authzContext, r *Request, next func()) {
 func gateDescribeShareGroupOffsets(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeShareGroupOffsetsRequest)
 	groups, refused := sift(req.Groups, func(g *message.DescribeShareGroupOffsetsRequestGroup) bool {
-		return r.mayGroup(acl.Describe, g.GroupId)
+		return r.MayGroup(acl.Describe, g.GroupId)
 	})
 	req.Groups = groups
 	may := mayTopics(r, acl.Describe)
@@ -110,7 +110,7 @@ func gateDescribeShareGroupOffsets(_ *authzContext, r *Request, next func()) {
 
 func gateAlterShareGroupOffsets(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
-	if !r.mayGroup(acl.Read, req.GroupId) {
+	if !r.MayGroup(acl.Read, req.GroupId) {
 		resp := message.NewAlterShareGroupOffsetsResponse()
 		resp.ErrorCode, resp.ErrorMessage = int16(errcode.GroupAuthorizationFailed), refusalText(errcode.GroupAuthorizationFailed)
 		r.Respond(resp)
@@ -130,12 +130,12 @@ func gateAlterShareGroupOffsets(c *authzContext, r *Request, next func()) {
 			altered.Responses = append(altered.Responses, t)
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 func gateDeleteShareGroupOffsets(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
-	if !r.mayGroup(acl.Delete, req.GroupId) {
+	if !r.MayGroup(acl.Delete, req.GroupId) {
 		resp := message.NewDeleteShareGroupOffsetsResponse()
 		resp.ErrorCode, resp.ErrorMessage = int16(errcode.GroupAuthorizationFailed), refusalText(errcode.GroupAuthorizationFailed)
 		r.Respond(resp)
@@ -151,5 +151,5 @@ func gateDeleteShareGroupOffsets(_ *authzContext, r *Request, next func()) {
 				ErrorCode: int16(errcode.TopicAuthorizationFailed), ErrorMessage: refusalText(errcode.TopicAuthorizationFailed)})
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }

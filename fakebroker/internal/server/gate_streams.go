@@ -9,7 +9,7 @@ import (
 // gateStreamsGroupHeartbeat also asks about all topics of the application.
 func gateStreamsGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.StreamsGroupHeartbeatRequest)
-	if !r.mayGroup(acl.Read, req.GroupId) {
+	if !r.MayGroup(acl.Read, req.GroupId) {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
@@ -18,7 +18,7 @@ func gateStreamsGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 		next() // says so
 		return
 	}
-	if _, refused := sift(names, func(t *string) bool { return r.may(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
+	if _, refused := sift(names, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
@@ -26,7 +26,7 @@ func gateStreamsGroupHeartbeat(_ *authzContext, r *Request, next func()) {
 }
 
 func gateStreamsTopologyDescription(_ *authzContext, r *Request, next func()) {
-	if !r.mayGroup(acl.Read, r.Body.(*message.StreamsGroupTopologyDescriptionUpdateRequest).GroupId) {
+	if !r.MayGroup(acl.Read, r.Body.(*message.StreamsGroupTopologyDescriptionUpdateRequest).GroupId) {
 		r.Respond(failedGroupResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
@@ -36,7 +36,7 @@ func gateStreamsTopologyDescription(_ *authzContext, r *Request, next func()) {
 // gateStreamsGroupDescribe hides a group whose application has topics that the client may not see.
 func gateStreamsGroupDescribe(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.StreamsGroupDescribeRequest)
-	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.mayGroup(acl.Describe, *id) })
+	allowed, refused := sift(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
 	errors := failedGroupResponse(&message.StreamsGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.StreamsGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
@@ -51,11 +51,11 @@ func gateStreamsGroupDescribe(_ *authzContext, r *Request, next func()) {
 				*g = hidden
 				continue
 			}
-			g.AuthorizedOperations = r.operationsOn(g.AuthorizedOperations, acl.GroupType, g.GroupId)
+			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // describedTopics are all topics of a topology.

@@ -22,7 +22,7 @@ func gateMetadata(c *authzContext, r *Request, next func()) {
 	byID := slices.ContainsFunc(req.Topics, func(t message.MetadataRequestTopic) bool { return !t.TopicId.IsZero() })
 	nameOf := func(t *message.MetadataRequestTopic) (string, bool) {
 		if byID {
-			return c.topicNamed(true, "", t.TopicId)
+			return c.TopicName(true, "", t.TopicId)
 		}
 		return orNothing(t.Name), true
 	}
@@ -45,20 +45,20 @@ func gateMetadata(c *authzContext, r *Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		m := resp.(*message.MetadataResponse)
 		if all {
-			m.Topics = slices.DeleteFunc(m.Topics, func(t message.MetadataResponseTopic) bool { return !r.shows(acl.Describe, acl.TopicType, *t.Name) })
+			m.Topics = slices.DeleteFunc(m.Topics, func(t message.MetadataResponseTopic) bool { return !r.MaySee(acl.Describe, acl.TopicType, *t.Name) })
 		}
 		if r.Version == 0 && len(allowed) == 0 && !all {
 			m.Topics = nil
 		}
 		if m.ClusterAuthorizedOperations != notAsked {
 			m.ClusterAuthorizedOperations = 0
-			if r.ask(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
-				m.ClusterAuthorizedOperations = r.operationsOn(clusterOperations, acl.ClusterType, acl.ClusterName)
+			if r.Authorize(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
+				m.ClusterAuthorizedOperations = r.AuthorizedOperations(clusterOperations, acl.ClusterType, acl.ClusterName)
 			}
 		}
 		for i := range m.Topics {
 			if t := &m.Topics[i]; t.Name != nil && t.ErrorCode == 0 {
-				t.TopicAuthorizedOperations = r.operationsOn(t.TopicAuthorizedOperations, acl.TopicType, *t.Name)
+				t.TopicAuthorizedOperations = r.AuthorizedOperations(t.TopicAuthorizedOperations, acl.TopicType, *t.Name)
 			}
 		}
 		seen := make(map[string]bool, len(refused))
@@ -79,7 +79,7 @@ func (c *authzContext) creatable(r *Request, topics []message.MetadataRequestTop
 		return c.Image().Topic(orNothing(t.Name)) == nil && controller.ValidateTopicName(orNothing(t.Name)) == ""
 	}
 	if !slices.ContainsFunc(topics, func(t message.MetadataRequestTopic) bool { return missing(&t) }) ||
-		r.holds(acl.Create, acl.ClusterType, acl.ClusterName) {
+		r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
 		return topics, nil
 	}
 	create := mayTopics(r, acl.Create)
@@ -99,7 +99,7 @@ func gateDescribeTopicPartitions(c *authzContext, r *Request, next func()) {
 	}
 	describe := mayTopics(r, acl.Describe)
 	if all {
-		describe = once(func(name string) bool { return r.ask(acl.Describe, acl.TopicType, name, authorizer.Noted) })
+		describe = once(func(name string) bool { return r.Authorize(acl.Describe, acl.TopicType, name, authorizer.Noted) })
 	}
 	allowed, refused := sift(req.Topics, func(t *message.DescribeTopicPartitionsRequestTopicRequest) bool { return describe(t.Name) })
 	req.Topics = allowed
@@ -113,7 +113,7 @@ func gateDescribeTopicPartitions(c *authzContext, r *Request, next func()) {
 		described := resp.(*message.DescribeTopicPartitionsResponse)
 		for i := range described.Topics {
 			t := &described.Topics[i]
-			t.TopicAuthorizedOperations = r.operationsOn(t.TopicAuthorizedOperations, acl.TopicType, *t.Name)
+			t.TopicAuthorizedOperations = r.AuthorizedOperations(t.TopicAuthorizedOperations, acl.TopicType, *t.Name)
 		}
 		for i := range refused {
 			described.Topics = append(described.Topics, message.DescribeTopicPartitionsResponseTopic{ErrorCode: int16(errcode.TopicAuthorizationFailed),
@@ -132,11 +132,11 @@ func gateDescribeTopicPartitions(c *authzContext, r *Request, next func()) {
 func gateCreateTopics(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.CreateTopicsRequest)
 	allowed, refused := req.Topics, []message.CreatableTopic(nil)
-	if !r.holds(acl.Create, acl.ClusterType, acl.ClusterName) {
+	if !r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
 		create := mayTopics(r, acl.Create)
 		allowed, refused = sift(req.Topics, func(t *message.CreatableTopic) bool { return create(t.Name) })
 	}
-	visible := once(func(name string) bool { return r.shows(acl.DescribeConfigs, acl.TopicType, name) })
+	visible := once(func(name string) bool { return r.MaySee(acl.DescribeConfigs, acl.TopicType, name) })
 	for i := range req.Topics {
 		visible(req.Topics[i].Name)
 	}
@@ -156,12 +156,12 @@ func gateCreateTopics(_ *authzContext, r *Request, next func()) {
 			created.Topics = append(created.Topics, t)
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // gateDeleteTopics: who may not see a topic does not learn whether it exists.
 func gateDeleteTopics(c *authzContext, r *Request, next func()) {
-	if r.holds(acl.Delete, acl.ClusterType, acl.ClusterName) {
+	if r.MayInstead(acl.Delete, acl.ClusterType, acl.ClusterName) {
 		next()
 		return
 	}
@@ -169,7 +169,7 @@ func gateDeleteTopics(c *authzContext, r *Request, next func()) {
 	describe, remove := mayTopics(r, acl.Describe), mayTopics(r, acl.Delete)
 	var asked []string // everything is asked first, as Apache Kafka does
 	for i := range req.Topics {
-		if name, known := c.topicNamed(req.Topics[i].Name == nil, orNothing(req.Topics[i].Name), req.Topics[i].TopicId); known {
+		if name, known := c.TopicName(req.Topics[i].Name == nil, orNothing(req.Topics[i].Name), req.Topics[i].TopicId); known {
 			asked = append(asked, name)
 		}
 	}
@@ -181,7 +181,7 @@ func gateDeleteTopics(c *authzContext, r *Request, next func()) {
 	}
 	names, refusedNames := sift(req.TopicNames, func(name *string) bool { return describe(*name) && remove(*name) })
 	topics, refused := sift(req.Topics, func(t *message.DeleteTopicState) bool {
-		name, known := c.topicNamed(t.Name == nil, orNothing(t.Name), t.TopicId)
+		name, known := c.TopicName(t.Name == nil, orNothing(t.Name), t.TopicId)
 		return !known || describe(name) && remove(name)
 	})
 	req.TopicNames, req.Topics = names, topics
@@ -199,7 +199,7 @@ func gateDeleteTopics(c *authzContext, r *Request, next func()) {
 			deleted.Responses = append(deleted.Responses, row)
 		}
 	})
-	r.rest(len(names)+len(topics), len(refusedNames)+len(refused), next)
+	r.Continue(len(names)+len(topics), len(refusedNames)+len(refused), next)
 }
 
 func gateCreatePartitions(_ *authzContext, r *Request, next func()) {
@@ -213,5 +213,5 @@ func gateCreatePartitions(_ *authzContext, r *Request, next func()) {
 			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: refused[i].Name, ErrorCode: int16(errcode.TopicAuthorizationFailed)})
 		}
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }

@@ -15,10 +15,10 @@ func gateInitProducerID(_ *authzContext, r *Request, next func()) {
 	code := errcode.None
 	switch {
 	case req.TransactionalId == nil:
-		if !r.holds(acl.IdempotentWrite, acl.ClusterType, acl.ClusterName) && !r.mayOnAny(acl.Write, acl.TopicType) {
+		if !r.MayInstead(acl.IdempotentWrite, acl.ClusterType, acl.ClusterName) && !r.MayOnAny(acl.Write, acl.TopicType) {
 			code = errcode.ClusterAuthorizationFailed
 		}
-	case !r.mayTransact(acl.Write, *req.TransactionalId), req.Enable2Pc && !r.mayTransact(acl.TwoPhaseCommit, *req.TransactionalId):
+	case !r.MayTransact(acl.Write, *req.TransactionalId), req.Enable2Pc && !r.MayTransact(acl.TwoPhaseCommit, *req.TransactionalId):
 		code = errcode.TransactionalIdAuthorizationFailed
 	}
 	if code != errcode.None {
@@ -33,14 +33,14 @@ func gateInitProducerID(_ *authzContext, r *Request, next func()) {
 func gateAddPartitionsToTxn(c *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.AddPartitionsToTxnRequest)
 	if r.Version >= 4 {
-		if !r.mayCluster(acl.ClusterAction) {
+		if !r.MayCluster(acl.ClusterAction) {
 			r.Respond(failedResponse(r.Body, r.Version, errcode.ClusterAuthorizationFailed))
 			return
 		}
 		next()
 		return
 	}
-	if !r.mayTransact(acl.Write, req.V3AndBelowTransactionalId) {
+	if !r.MayTransact(acl.Write, req.V3AndBelowTransactionalId) {
 		r.Respond(failedResponse(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
 		return
 	}
@@ -77,9 +77,9 @@ func gateEndTxn(_ *authzContext, r *Request, next func()) {
 // gateTransaction asks for a transactional id, and for the group whose offsets are to be part of the transaction.
 func gateTransaction(r *Request, id string, group *string, next func()) {
 	switch {
-	case !r.mayTransact(acl.Write, id):
+	case !r.MayTransact(acl.Write, id):
 		r.Respond(failedResponse(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
-	case group != nil && !r.mayGroup(acl.Read, *group):
+	case group != nil && !r.MayGroup(acl.Read, *group):
 		r.Respond(failedResponse(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 	default:
 		next()
@@ -91,7 +91,7 @@ func gateTxnOffsetCommit(c *authzContext, r *Request, next func()) {
 	gateTransaction(r, req.TransactionalId, &req.GroupId, func() {
 		may := mayTopics(r, acl.Read)
 		allowed, refused := sift(req.Topics, func(t *message.TxnOffsetCommitRequestTopic) bool {
-			name, known := c.topicNamed(r.Version >= 6, t.Name, t.TopicId)
+			name, known := c.TopicName(r.Version >= 6, t.Name, t.TopicId)
 			return !known || may(name)
 		})
 		req.Topics = allowed
@@ -100,13 +100,13 @@ func gateTxnOffsetCommit(c *authzContext, r *Request, next func()) {
 			committed := resp.(*message.TxnOffsetCommitResponse)
 			committed.Topics = append(errors.Topics, committed.Topics...)
 		})
-		r.rest(len(allowed), len(refused), next)
+		r.Continue(len(allowed), len(refused), next)
 	})
 }
 
 // gateWriteTxnMarkers: markers come from brokers, and from operators who end what hangs.
 func gateWriteTxnMarkers(_ *authzContext, r *Request, next func()) {
-	if r.holds(acl.Alter, acl.ClusterType, acl.ClusterName) || r.mayCluster(acl.ClusterAction) {
+	if r.MayInstead(acl.Alter, acl.ClusterType, acl.ClusterName) || r.MayCluster(acl.ClusterAction) {
 		next()
 		return
 	}
@@ -116,7 +116,7 @@ func gateWriteTxnMarkers(_ *authzContext, r *Request, next func()) {
 // gateDescribeTransactions leaves out the topics that the client may not see.
 func gateDescribeTransactions(_ *authzContext, r *Request, next func()) {
 	req := r.Body.(*message.DescribeTransactionsRequest)
-	allowed, refused := sift(req.TransactionalIds, func(id *string) bool { return r.mayTransact(acl.Describe, *id) })
+	allowed, refused := sift(req.TransactionalIds, func(id *string) bool { return r.MayTransact(acl.Describe, *id) })
 	req.TransactionalIds = allowed
 	errors := failedResponse(&message.DescribeTransactionsRequest{TransactionalIds: refused}, 0, errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
 	r.Amend(func(resp message.Response) {
@@ -124,12 +124,12 @@ func gateDescribeTransactions(_ *authzContext, r *Request, next func()) {
 		for i := range described.TransactionStates {
 			t := &described.TransactionStates[i]
 			t.Topics = slices.DeleteFunc(t.Topics, func(topic message.DescribeTransactionsResponseTopicData) bool {
-				return !r.ask(acl.Describe, acl.TopicType, topic.Topic, authorizer.Noted)
+				return !r.Authorize(acl.Describe, acl.TopicType, topic.Topic, authorizer.Noted)
 			})
 		}
 		described.TransactionStates = append(errors.TransactionStates, described.TransactionStates...)
 	})
-	r.rest(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(refused), next)
 }
 
 // gateListTransactions lists the transactional ids that the client may see.
@@ -137,7 +137,7 @@ func gateListTransactions(_ *authzContext, r *Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		listed := resp.(*message.ListTransactionsResponse)
 		listed.TransactionStates = slices.DeleteFunc(listed.TransactionStates, func(t message.ListTransactionsResponseTransactionState) bool {
-			return !r.ask(acl.Describe, acl.TransactionalIDType, t.TransactionalId, authorizer.Noted)
+			return !r.Authorize(acl.Describe, acl.TransactionalIDType, t.TransactionalId, authorizer.Noted)
 		})
 	})
 	next()

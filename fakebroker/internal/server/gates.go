@@ -156,17 +156,17 @@ func open(_ *authzContext, _ *Request, next func()) { next() }
 // onCluster is the gate of an API that is about the cluster as a whole.
 func onCluster(o acl.Operation) gate {
 	return func(_ *authzContext, r *Request, next func()) {
-		if r.mayCluster(o) {
+		if r.MayCluster(o) {
 			next()
 			return
 		}
-		r.refuseAll(errcode.ClusterAuthorizationFailed)
+		r.Reject(errcode.ClusterAuthorizationFailed)
 	}
 }
 
 // mayTopics returns a function that asks for an operation on topics, once for each name.
 func mayTopics(r *Request, o acl.Operation) func(name string) bool {
-	return once(func(name string) bool { return r.may(o, acl.TopicType, name) })
+	return once(func(name string) bool { return r.May(o, acl.TopicType, name) })
 }
 
 // once returns a function that asks about each name once: requests may name a topic for each of its partitions.

@@ -91,7 +91,7 @@ func TestHandlersAskForWhatApacheKafkasDo(t *testing.T) {
 		if c.Listener != "broker" {
 			continue // see TestControllersAskForWhatApacheKafkasDo
 		}
-		if !brokerAPIs.has(c.Key) {
+		if !brokerAPIs.Has(c.Key) {
 			unserved[c.API] = true
 			continue
 		}
@@ -343,7 +343,7 @@ func refusals(path string, v any) (found []string) {
 
 func TestEachHandlerHasAGate(t *testing.T) {
 	for k := range wire.Keys {
-		if brokerAPIs.has(k) || controllerAPIs.has(k) {
+		if brokerAPIs.Has(k) || controllerAPIs.Has(k) {
 			require.True(t, hasGate(k), "%s: say in package authz which permissions it needs", k)
 		}
 	}

@@ -12,8 +12,8 @@ func (b *brokerAPI) askGroup(r *Request, id string, body any, respond func(respo
 	if r.ClientID != nil {
 		client = *r.ClientID
 	}
-	b.Groups.runtime.Submit(b.Groups.partitionOf(id), coordinator.Request{
-		Body: body, Version: r.Version, ClientID: client, Sees: r.sight(),
+	b.Groups.Runtime.Submit(b.Groups.PartitionOf(id), coordinator.Request{
+		Body: body, Version: r.Version, ClientID: client, Sees: r.TopicFilter(),
 		ClientHost: "/" + r.Host(), // as Java prints an address
 	}, respond)
 }

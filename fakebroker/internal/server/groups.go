@@ -28,7 +28,7 @@ func newGroups(o *coordinatorOptions) *groups {
 }
 
 // follow tells the coordinators what a new image brings: what they go by first, then which partitions they have.
-func (g *groups) follow(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
+func (g *groups) Apply(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
 	configs := false
 	for _, r := range delta.Configs() {
 		configs = configs || r.Type == config.GroupResource || r.Type == config.BrokerResource
@@ -36,12 +36,12 @@ func (g *groups) follow(img *image.Image, delta *image.Delta, changes []image.To
 	if len(changes) > 0 || configs {
 		e := group.Environment{Image: img, Config: g.opts.Metadata.Config(), Changed: changes}
 		g.environment.Store(&group.Environment{Image: img, Config: e.Config})
-		g.runtime.Tell(e)
+		g.Runtime.Tell(e)
 	}
 	g.lead(changes, func(int32) {})
 }
 
-// askGroupItself asks the coordinator of a group for what no client has asked for.
-func (g *groups) askGroupItself(id string, body any, done func(response any, code errcode.Code)) {
-	g.runtime.Submit(g.partitionOf(id), coordinator.Request{Body: body}, done)
+// Submit asks the coordinator of a group for what no client has asked for.
+func (g *groups) Submit(id string, body any, done func(response any, code errcode.Code)) {
+	g.Runtime.Submit(g.PartitionOf(id), coordinator.Request{Body: body}, done)
 }

@@ -52,7 +52,7 @@ func newGuard(c *config.Layers, audit *Audit, log *slog.Logger) (*guard, error) 
 }
 
 // follow takes over the ACLs of an image.
-func (g *guard) follow(img *image.Image) {
+func (g *guard) Apply(img *image.Image) {
 	if g != nil {
 		g.SetRules(authorizer.New(g.config, img.ACLs()))
 	}
@@ -62,23 +62,23 @@ func (g *guard) follow(img *image.Image) {
 func (g *guard) SetRules(rules *authorizer.Authorizer) { g.rules.Store(rules) }
 
 // may asks whether the client may do what it wants. A no is an error to the client, and has a line in the broker's log.
-func (r *Request) may(o acl.Operation, t acl.ResourceType, name string) bool {
-	return r.guard == nil || r.ask(o, t, name, authorizer.Required)
+func (r *Request) May(o acl.Operation, t acl.ResourceType, name string) bool {
+	return r.guard == nil || r.Authorize(o, t, name, authorizer.Required)
 }
 
 // holds asks for a permission that makes others unnecessary, or is only to be told to the client.
-func (r *Request) holds(o acl.Operation, t acl.ResourceType, name string) bool {
-	return r.guard == nil || r.ask(o, t, name, authorizer.Instead)
+func (r *Request) MayInstead(o acl.Operation, t acl.ResourceType, name string) bool {
+	return r.guard == nil || r.Authorize(o, t, name, authorizer.Instead)
 }
 
 // shows asks whether the answer may mention something.
-func (r *Request) shows(o acl.Operation, t acl.ResourceType, name string) bool {
-	return r.guard == nil || r.ask(o, t, name, authorizer.Shown)
+func (r *Request) MaySee(o acl.Operation, t acl.ResourceType, name string) bool {
+	return r.guard == nil || r.Authorize(o, t, name, authorizer.Shown)
 }
 
 // ask checks one permission. need says what depends on the result, which decides whether a denial is logged. The
 // request must be Restricted.
-func (r *Request) ask(o acl.Operation, t acl.ResourceType, name string, need authorizer.Need) bool {
+func (r *Request) Authorize(o acl.Operation, t acl.ResourceType, name string, need authorizer.Need) bool {
 	g := r.guard
 	rules := g.rules.Load()
 	last := &r.session.allowed[o&1]
@@ -103,7 +103,7 @@ type permission struct {
 }
 
 // sight returns whether the client may see a topic, for questions that come after the request; nil when it may see all.
-func (r *Request) sight() func(topic string) bool {
+func (r *Request) TopicFilter() func(topic string) bool {
 	if r.guard == nil || r.Key != wire.KeyConsumerGroupHeartbeat {
 		return nil
 	}
@@ -115,8 +115,8 @@ func (r *Request) sight() func(topic string) bool {
 	}
 }
 
-// mayOnAny asks whether the client may do something with any topic.
-func (r *Request) mayOnAny(o acl.Operation, t acl.ResourceType) bool {
+// MayOnAny asks whether the client may do something with any topic.
+func (r *Request) MayOnAny(o acl.Operation, t acl.ResourceType) bool {
 	q := authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t}
 	return r.guard.settle(r.Key, q, r.guard.rules.Load().May(q), authorizer.AnyTopic)
 }
@@ -136,17 +136,17 @@ func (g *guard) settle(k wire.Key, q authorizer.Question, d authorizer.Decision,
 	return need != authorizer.Instead && g.audit != nil && g.audit.Lenient
 }
 
-// mayCluster is May for the cluster.
-func (r *Request) mayCluster(o acl.Operation) bool { return r.may(o, acl.ClusterType, acl.ClusterName) }
+// MayCluster is May for the cluster.
+func (r *Request) MayCluster(o acl.Operation) bool { return r.May(o, acl.ClusterType, acl.ClusterName) }
 
-// mayGroup is May for a group.
-func (r *Request) mayGroup(o acl.Operation, id string) bool {
-	return r.may(o, acl.GroupType, id)
+// MayGroup is May for a group.
+func (r *Request) MayGroup(o acl.Operation, id string) bool {
+	return r.May(o, acl.GroupType, id)
 }
 
-// mayTransact is May for a transactional id.
-func (r *Request) mayTransact(o acl.Operation, id string) bool {
-	return r.may(o, acl.TransactionalIDType, id)
+// MayTransact is May for a transactional id.
+func (r *Request) MayTransact(o acl.Operation, id string) bool {
+	return r.May(o, acl.TransactionalIDType, id)
 }
 
 // Restricted reports whether an authorizer limits what the client may do.

@@ -55,9 +55,9 @@ func (m *imitation) hangUp(r *Request) error {
 	switch {
 	case most > 0 && size > most:
 		return fmt.Errorf("%s request of %d bytes: profile %s accepts %d", r.Key, size, m.Name, most)
-	case r.Key == wire.KeyApiVersions && (!m.HangsUpAtNewVersion || m.apis.serve(r.Key, r.Version)):
+	case r.Key == wire.KeyApiVersions && (!m.HangsUpAtNewVersion || m.apis.Serves(r.Key, r.Version)):
 		return nil
-	case !m.apis.has(r.Key) || !m.apis.serve(r.Key, r.Version):
+	case !m.apis.Has(r.Key) || !m.apis.Serves(r.Key, r.Version):
 		return fmt.Errorf("%s request of version %d: profile %s does not serve it", r.Key, r.Version, m.Name)
 	}
 	return nil
@@ -101,7 +101,7 @@ func (m *imitation) amendFeatures(resp *message.ApiVersionsResponse) {
 	if m.Versions == nil {
 		return
 	}
-	if !m.apis.has(wire.KeyUpdateFeatures) { // before KIP-584
+	if !m.apis.Has(wire.KeyUpdateFeatures) { // before KIP-584
 		resp.FinalizedFeaturesEpoch = -1
 	}
 	unknown := func(name string) bool { return m.Features[name].Max == 0 }

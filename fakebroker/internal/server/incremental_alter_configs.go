@@ -159,7 +159,7 @@ func (b *brokerAPI) checkBrokerProps(r config.Resource, props map[string]string)
 			}
 		}
 	}
-	if err := b.Requests.checkKeys(props); err != nil {
+	if err := b.Requests.CheckKeys(props); err != nil {
 		return refusef(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of SSLFactory failed: %s for configuration Invalid dynamic configuration", err)
 	}
 	return nil

@@ -24,7 +24,7 @@ func handleInitProducerId(b *brokerAPI, r *Request) {
 		respond(transaction.NoProducer, errcode.InvalidRequest)
 		return
 	case req.TransactionalId == nil:
-		b.ProducerIDs.next(func(id int64, code errcode.Code) {
+		b.ProducerIDs.Next(func(id int64, code errcode.Code) {
 			if code != errcode.None {
 				respond(transaction.NoProducer, code)
 				return
@@ -39,7 +39,7 @@ func handleInitProducerId(b *brokerAPI, r *Request) {
 		respond(transaction.NoProducer, code)
 		return
 	}
-	b.Transactions.askTransactions(body.ID, body, func(answer any, code errcode.Code) {
+	b.Transactions.Submit(body.ID, body, func(answer any, code errcode.Code) {
 		p, ok := answer.(transaction.Producer)
 		if !ok {
 			p = transaction.NoProducer

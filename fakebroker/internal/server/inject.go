@@ -58,7 +58,7 @@ func (srv *requestServer) strike(r *Request) {
 		srv.late.detach(srv, r)
 		r.Close(fmt.Errorf("fault rule for %s: connection dropped, the request comes later", r.Key))
 	case o.Hang:
-		srv.neverAnswer(r, fmt.Errorf("fault rule for %s: hang", r.Key))
+		srv.NeverRespond(r, fmt.Errorf("fault rule for %s: hang", r.Key))
 	case o.Drop:
 		r.Close(fmt.Errorf("fault rule for %s: connection dropped", r.Key))
 	case o.Code == errcode.None:

@@ -23,10 +23,10 @@ func (b *Broker) Group(ctx context.Context, id string) (*group.View, error) {
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
-	if !b.groups.exist() {
+	if !b.groups.TopicExists() {
 		return &group.View{ID: id, State: group.Dead}, nil
 	}
-	v, err := b.groups.command(ctx, id, group.Inspect{Group: id})
+	v, err := b.groups.Call(ctx, id, group.Inspect{Group: id})
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (b *Broker) Group(ctx context.Context, id string) (*group.View, error) {
 
 // Groups returns the ids of all groups, sorted.
 func (b *Broker) Groups(ctx context.Context) ([]string, error) {
-	answers, err := b.groups.askAll(ctx, coordinator.Request{Body: &message.ListGroupsRequest{}, Version: 5})
+	answers, err := b.groups.CallAll(ctx, coordinator.Request{Body: &message.ListGroupsRequest{}, Version: 5})
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (b *Broker) Groups(ctx context.Context) ([]string, error) {
 
 // CommandGroup has the coordinator of a group do what body says: group.ForceRebalance, FenceMember or ExpireSession.
 func (b *Broker) CommandGroup(ctx context.Context, id string, body any) error {
-	answer, err := b.groups.command(ctx, id, body)
+	answer, err := b.groups.Call(ctx, id, body)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (b *Broker) AwaitGroup(ctx context.Context, id string, check func(*group.Vi
 
 // ReloadCoordinator has the coordinator of a group resign and load its log again.
 func (b *Broker) ReloadCoordinator(ctx context.Context, id string) error {
-	return b.groups.reload(ctx, id)
+	return b.groups.Reload(ctx, id)
 }
 
 // Transaction returns a transactional id as its coordinator sees it, of state Dead when there is none. While the
@@ -84,10 +84,10 @@ func (b *Broker) Transaction(ctx context.Context, id string) (*transaction.View,
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
-	if !b.transactions.exist() {
+	if !b.transactions.TopicExists() {
 		return &transaction.View{ID: id, State: transaction.Dead, ProducerID: -1, ProducerEpoch: -1}, nil
 	}
-	v, err := b.transactions.commandTransaction(ctx, id, transaction.Inspect{ID: id})
+	v, err := b.transactions.Call(ctx, id, transaction.Inspect{ID: id})
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func (b *Broker) Transaction(ctx context.Context, id string) (*transaction.View,
 // Transactions returns all transactional ids that this broker coordinates, by id. While a partition is loading its ids
 // would be missing, and the error is COORDINATOR_LOAD_IN_PROGRESS.
 func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) {
-	answers, err := b.transactions.askAll(ctx, coordinator.Request{Body: transaction.InspectAll{}})
+	answers, err := b.transactions.CallAll(ctx, coordinator.Request{Body: transaction.InspectAll{}})
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) 
 
 // TimeOutTransaction aborts the open transaction of an id as if its timeout had passed.
 func (b *Broker) TimeOutTransaction(ctx context.Context, id string) error {
-	_, err := b.transactions.commandTransaction(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer, NewProducerID: -1})
+	_, err := b.transactions.Call(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer, NewProducerID: -1})
 	return err
 }
 
@@ -133,15 +133,15 @@ func (b *Broker) AwaitTransaction(ctx context.Context, id string, check func(*tr
 
 // ReloadTransactions has the coordinator of a transactional id resign and load its log again.
 func (b *Broker) ReloadTransactions(ctx context.Context, id string) error {
-	return b.transactions.reload(ctx, id)
+	return b.transactions.Reload(ctx, id)
 }
 
 // SharedTopics returns the partitions that a share group has state for. This broker is its coordinator.
 func (b *Broker) SharedTopics(ctx context.Context, id string) (map[wire.UUID][]int32, error) {
-	if !b.groups.exist() {
+	if !b.groups.TopicExists() {
 		return nil, context.Cause(ctx)
 	}
-	answer, err := b.groups.command(ctx, id, group.SharedTopics{Group: id})
+	answer, err := b.groups.Call(ctx, id, group.SharedTopics{Group: id})
 	topics, _ := answer.(map[wire.UUID][]int32)
 	return topics, err
 }
@@ -149,7 +149,7 @@ func (b *Broker) SharedTopics(ctx context.Context, id string) (map[wire.UUID][]i
 // AwaitShare returns when check says so of the stored state of a partition. This broker is its share coordinator.
 func (b *Broker) AwaitShare(ctx context.Context, key share.Key, check func(*sharepartition.Partition) bool) error {
 	_, err := awaitKey(ctx, &b.shares.coordinators, key.Group, func() (*sharepartition.Partition, error) {
-		answer, err := b.shares.command(ctx, key.String(), share.Inspect{Key: key})
+		answer, err := b.shares.Call(ctx, key.String(), share.Inspect{Key: key})
 		s, _ := answer.(share.State)
 		p, _ := sharepartition.New(sharepartition.Settings{}, s.Start, s.Batches)
 		return p, err

@@ -27,19 +27,19 @@ func (b *Broker) HangTransaction(ctx context.Context, topic string, index int32,
 	if image.Internal(topic) {
 		return fail(fmt.Errorf("%w: a coordinator keeps its state there", errcode.InvalidTopicException))
 	}
-	p, code := b.replicas.leads(b.replicas.Topic(topic), index, -1)
+	p, code := b.replicas.Leader(b.replicas.Topic(topic), index, -1)
 	if code != errcode.None {
 		return fail(code)
 	}
-	id, err := b.producerIDs.newProducerID(ctx)
+	id, err := b.producerIDs.Allocate(ctx)
 	if err != nil {
 		return fail(err)
 	}
 	r := record.NewBuilder(nil)
 	r.Append(since.UnixMilli(), []byte("hanging"), []byte("hanging"), nil)
 	batch := r.Seal(record.Stamp{ProducerID: id, Transactional: true})
-	info, err := p.replica.Append(time.Now(), false, func(epoch int32) (storage.AppendInfo, error) {
-		return p.log.AppendTransactional(batch, epoch, storage.FromClient, storage.Verification{}, time.Now())
+	info, err := p.Replica.Append(time.Now(), false, func(epoch int32) (storage.AppendInfo, error) {
+		return p.Log.AppendTransactional(batch, epoch, storage.FromClient, storage.Verification{}, time.Now())
 	})
 	if err != nil {
 		return fail(err)

@@ -53,9 +53,9 @@ type topicCreator struct {
 	Logger     *slog.Logger
 }
 
-// createMissing asks the controller for topics with the broker's defaults and goes on when it has answered, whatever it
+// Create asks the controller for topics with the broker's defaults and goes on when it has answered, whatever it
 // was: the client asks again and sees.
-func (tc *topicCreator) createMissing(names []string, then func()) {
+func (tc *topicCreator) Create(names []string, then func()) {
 	req := message.NewCreateTopicsRequest()
 	for _, name := range names {
 		t := message.CreatableTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}

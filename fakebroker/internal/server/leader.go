@@ -4,19 +4,19 @@ import "github.com/ottla-kafka/ottla/fakebroker/internal/image"
 
 // endpoint is where clients of one listener find a broker.
 type endpoint struct {
-	host string
-	port int32
-	rack *string
+	Host string
+	Port int32
+	Rack *string
 }
 
-// currentLeader looks in the image who leads a partition; node is nil when that broker cannot be reached through the
+// CurrentLeader looks in the image who leads a partition; node is nil when that broker cannot be reached through the
 // listener of the request.
-func (m *replicaManager) currentLeader(listener string, t *topic, index int32) (leader, epoch int32, node *endpoint) {
+func (m *replicaManager) CurrentLeader(listener string, t *topic, index int32) (leader, epoch int32, node *endpoint) {
 	if t == nil {
 		return image.NoLeader, -1, nil
 	}
 	img := m.meta.Image()
-	p := img.TopicByID(t.id).Partition(index)
+	p := img.TopicByID(t.ID).Partition(index)
 	if p == nil {
 		return image.NoLeader, -1, nil
 	}
@@ -26,7 +26,7 @@ func (m *replicaManager) currentLeader(listener string, t *topic, index int32) (
 	broker := img.Broker(p.Leader)
 	for i := range broker.Endpoints {
 		if e := &broker.Endpoints[i]; e.Listener == listener {
-			return p.Leader, p.LeaderEpoch, &endpoint{host: e.Host, port: int32(e.Port), rack: broker.Rack}
+			return p.Leader, p.LeaderEpoch, &endpoint{Host: e.Host, Port: int32(e.Port), Rack: broker.Rack}
 		}
 	}
 	return p.Leader, p.LeaderEpoch, nil

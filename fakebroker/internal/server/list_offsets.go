@@ -64,16 +64,16 @@ func timesAsked(req *message.ListOffsetsRequest) map[topicPartition]int {
 }
 
 func (b *brokerAPI) listOffset(r *Request, req *message.ListOffsetsRequest, t *topic, rp *message.ListOffsetsPartition) (storage.TimestampOffset, errcode.Code) {
-	if t.partition(rp.PartitionIndex) == nil {
+	if t.Partition(rp.PartitionIndex) == nil {
 		return storage.TimestampOffset{}, errcode.UnknownTopicOrPartition
 	}
-	if code := r.InjectedError(t.name); code != errcode.None {
+	if code := r.InjectedError(t.Name); code != errcode.None {
 		return storage.TimestampOffset{}, code
 	}
 	if since, ok := timestampSince[rp.Timestamp]; rp.Timestamp < 0 && (!ok || r.Version < since) {
 		return storage.TimestampOffset{}, errcode.UnsupportedVersion
 	}
-	p, code := b.Replicas.leads(t, rp.PartitionIndex, rp.CurrentLeaderEpoch)
+	p, code := b.Replicas.Leader(t, rp.PartitionIndex, rp.CurrentLeaderEpoch)
 	if code != errcode.None {
 		return storage.TimestampOffset{}, code
 	}
@@ -84,8 +84,8 @@ func (b *brokerAPI) listOffset(r *Request, req *message.ListOffsetsRequest, t *t
 	case req.IsolationLevel == 1:
 		bound = storage.BoundStable
 	}
-	found, err := p.offsetFor(rp.Timestamp, bound)
-	if code = storage.CodeOf(err); code == errcode.None && bound != storage.BoundLogEnd && p.early(rp.Timestamp, found) {
+	found, err := p.OffsetFor(rp.Timestamp, bound)
+	if code = storage.CodeOf(err); code == errcode.None && bound != storage.BoundLogEnd && p.OffsetNotAvailable(rp.Timestamp, found) {
 		if code = errcode.OffsetNotAvailable; r.Version < 5 {
 			code = errcode.LeaderNotAvailable
 		}

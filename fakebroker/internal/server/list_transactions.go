@@ -18,7 +18,7 @@ func handleListTransactions(b *brokerAPI, r *Request) {
 		r.Respond(&message.ListTransactionsResponse{ErrorCode: int16(code)})
 		return
 	}
-	b.Transactions.runtime.SubmitAll(coordinator.Request{Body: filter}, func(answers map[int32]coordinator.Reply) {
+	b.Transactions.Runtime.SubmitAll(coordinator.Request{Body: filter}, func(answers map[int32]coordinator.Reply) {
 		resp := message.NewListTransactionsResponse()
 		resp.UnknownStateFilters = unknown
 		for _, partition := range slices.Sorted(maps.Keys(answers)) {

@@ -73,7 +73,7 @@ func (b *Broker) Voters(ctx context.Context) (all []Voter) {
 
 func (b *Broker) reportLoad(ctx context.Context, p *prometheus.Page) {
 	const raft = "kafka_server_raft_metrics_"
-	l, own := b.Load(), []string{"broker", b.meta.nodeName()}
+	l, own := b.Load(), []string{"broker", b.meta.NodeName()}
 	p.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent", "Share of the time since the start that handlers were idle.", l.HandlerIdle, own...)
 	p.Gauge("kafka_network_socketserver_networkprocessoravgidlepercent", "Share of the time since the start that no answers were written.", l.NetworkIdle, own...)
 	p.Gauge("kafka_network_requestchannel_requestqueuesize", "Requests that wait for a handler.", float64(l.RequestQueue), own...)

@@ -38,9 +38,9 @@ func (m *replicaManager) logDirFailed(dir string, err error) {
 			continue // deleted meanwhile
 		}
 		for _, p := range t.partitions {
-			if p != nil && p.log != nil && p.log.LogDir() == dir {
+			if p != nil && p.Log != nil && p.Log.LogDir() == dir {
 				p.offline.Store(true)
-				p.replica.Offline()
+				p.Replica.Offline()
 			}
 		}
 	}
@@ -61,8 +61,8 @@ func (m *replicaManager) cordoned(path string) bool {
 	return slices.Contains(list, path) || slices.Contains(list, "*")
 }
 
-// onlineDirs returns the ids of the log dirs that can be used.
-func (m *replicaManager) onlineDirs() (ids []wire.UUID) {
+// OnlineDirs returns the ids of the log dirs that can be used.
+func (m *replicaManager) OnlineDirs() (ids []wire.UUID) {
 	for _, d := range m.storage.Dirs() {
 		if d.Err == nil {
 			ids = append(ids, d.ID)
@@ -92,22 +92,22 @@ func undecided(dir wire.UUID) bool { return dir == image.DirUnassigned || dir ==
 // openReplica returns the log of a partition, which it makes if need be. Records that are in a log dir that has failed, or may be
 // there, are not begun anew elsewhere.
 func (m *replicaManager) openReplica(t *topic, index int32, assigned wire.UUID, at time.Time) (*storage.Log, error) {
-	tp := storage.TopicPartition{Topic: t.name, Partition: index}
-	if online := m.onlineDirs(); !m.member.Alone && len(online) == len(m.storage.Dirs()) && !slices.Contains(online, assigned) {
+	tp := storage.TopicPartition{Topic: t.Name, Partition: index}
+	if online := m.OnlineDirs(); !m.member.Alone && len(online) == len(m.storage.Dirs()) && !slices.Contains(online, assigned) {
 		assigned = image.DirUnassigned // the disk was replaced: the records come from other replicas
 	}
 	if undecided(assigned) {
 		assigned = wire.UUID{}
 		_, there := m.storage.Log(tp)
-		if old := m.meta.BrokerEpoch() == 0; old && !there && len(m.onlineDirs()) < len(m.storage.Dirs()) {
+		if old := m.meta.BrokerEpoch() == 0; old && !there && len(m.OnlineDirs()) < len(m.storage.Dirs()) {
 			return nil, fmt.Errorf("%w: its log may be in a log dir that has failed", errcode.KafkaStorageError)
 		}
 	}
-	return m.storage.CreateIn(assigned, tp, t.id, t.config.Load().log, at)
+	return m.storage.CreateIn(assigned, tp, t.ID, t.config.Load().log, at)
 }
 
-// assignReplicas tells the controller in which log dirs the replicas of topics are, where it does not know.
-func (m *replicaManager) assignReplicas(img *image.Image, topics []*image.Topic) {
+// AssignLogDirs tells the controller in which log dirs the replicas of topics are, where it does not know.
+func (m *replicaManager) AssignLogDirs(img *image.Image, topics []*image.Topic) {
 	epoch := m.meta.BrokerEpoch()
 	if epoch == 0 || !img.MetadataVersion().AssignedDirs() {
 		return
@@ -147,14 +147,14 @@ func (m *replicaManager) misplaced(t *image.Topic, d storage.DirState) (moved []
 		if want == nil {
 			continue
 		}
-		if p := mine.partition(want.ID); p != nil && p.log != nil && want.Directory(m.meta.NodeID) != d.ID && p.log.LogDir() == d.Path {
+		if p := mine.Partition(want.ID); p != nil && p.Log != nil && want.Directory(m.meta.NodeID) != d.ID && p.Log.LogDir() == d.Path {
 			moved = append(moved, message.AssignReplicasToDirsRequestPartitionData{PartitionIndex: want.ID})
 		}
 	}
 	return moved
 }
 
-func (m *replicaManager) moveReplica(topic string, index int32, dir string) errcode.Code {
+func (m *replicaManager) MoveReplica(topic string, index int32, dir string) errcode.Code {
 	err := m.storage.Move(storage.TopicPartition{Topic: topic, Partition: index}, dir, time.Now())
 	if err != nil {
 		m.log.Info("log is not moved", "topic", topic, "partition", index, "to", dir, "err", err)
@@ -170,7 +170,7 @@ func (m *replicaManager) moveReplica(topic string, index int32, dir string) errc
 func (m *replicaManager) replicaMoved(p storage.TopicPartition) {
 	img := m.meta.Image()
 	if t := img.Topic(p.Topic); t != nil {
-		m.assignReplicas(img, []*image.Topic{t})
+		m.AssignLogDirs(img, []*image.Topic{t})
 	}
 }
 

@@ -89,7 +89,7 @@ func TestCordonedLogDirsTakeNoNewReplicas(t *testing.T) {
 		require.True(t, dirs[0].IsCordoned)
 		require.Empty(t, dirs[0].Topics)
 		require.False(t, dirs[1].IsCordoned)
-		require.Equal(t, errcode.InvalidReplicaAssignment, b.replicas.moveReplica("orders", 0, "/a"))
+		require.Equal(t, errcode.InvalidReplicaAssignment, b.replicas.MoveReplica("orders", 0, "/a"))
 		require.Zero(t, cordon("*"))
 		refused := ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{{Name: "x", NumPartitions: 1, ReplicationFactor: 1}}})
 		require.Equal(t, errcode.InvalidReplicationFactor, errcode.Code(refused.Topics[0].ErrorCode))
@@ -127,7 +127,7 @@ func TestMovesBetweenLogDirsHaveALimit(t *testing.T) {
 		if log.LogDir() == to {
 			to = b.storage.Dirs()[1].Path
 		}
-		require.Zero(t, b.replicas.moveReplica("orders", 0, to))
+		require.Zero(t, b.replicas.MoveReplica("orders", 0, to))
 		time.Sleep(90 * time.Second)
 		require.NotEqual(t, to, log.LogDir())
 		limit(remove, "")

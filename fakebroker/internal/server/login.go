@@ -62,15 +62,15 @@ func (srv *requestServer) warnOfWeakLogins(l *Listener) {
 	}
 }
 
-// followKeys has the listeners follow the configs of their certificates.
-func (srv *requestServer) followKeys() {
+// ReloadKeys has the listeners follow the configs of their certificates.
+func (srv *requestServer) ReloadKeys() {
 	for _, k := range srv.keys {
 		k.Follow(srv.meta.Config())
 	}
 }
 
-// checkKeys reports whether the listeners could go on with other dynamic configs of this broker. The text is Apache Kafka's, with the cause.
-func (srv *requestServer) checkKeys(props map[string]string) error {
+// CheckKeys reports whether the listeners could go on with other dynamic configs of this broker. The text is Apache Kafka's, with the cause.
+func (srv *requestServer) CheckKeys(props map[string]string) error {
 	all := srv.meta.Config().With(props, srv.meta.Image().Configs(config.Resource{Type: config.BrokerResource}))
 	for _, k := range srv.keys {
 		if err := k.Check(all); err != nil {
@@ -162,7 +162,7 @@ func (srv *requestServer) expired(s *session, c *network.Conn) bool {
 
 // token returns a delegation token for logins.
 func (srv *requestServer) token(id string) *security.Token {
-	t, key := srv.meta.Image().Token(id), srv.meta.tokenKey()
+	t, key := srv.meta.Image().Token(id), srv.meta.TokenKey()
 	if t == nil || key == "" {
 		return nil
 	}

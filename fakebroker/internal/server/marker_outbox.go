@@ -75,7 +75,7 @@ func (s *markerSender) withdraw(letters []*markerLetter) {
 func (o *markerOutbox) sort() {
 	img := o.s.image.Load()
 	o.waiting = slices.DeleteFunc(o.waiting, func(l *markerLetter) bool {
-		stays := o.s.brokers.reaches(img, o.broker)
+		stays := o.s.brokers.Reachable(img, o.broker)
 		for _, p := range l.partitions() {
 			leader, _ := leaderOf(img, p)
 			stays = stays && leader == o.broker
@@ -108,7 +108,7 @@ func (o *markerOutbox) send() {
 		return
 	}
 	o.waiting, o.busy = later, true
-	o.s.brokers.askBroker(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) { o.arrived(sent, resp, err) })
+	o.s.brokers.Send(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) { o.arrived(sent, resp, err) })
 }
 
 // arrived hands out the answer to some letters. Without one they wait for another attempt.

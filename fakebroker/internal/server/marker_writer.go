@@ -21,12 +21,12 @@ type markerWriter struct {
 	}
 }
 
-// writeTxnMarkers ends transactions in partitions that this broker leads and calls done once, from any goroutine, when
+// Write ends transactions in partitions that this broker leads and calls done once, from any goroutine, when
 // every marker is below the high watermark of its partition, or refused, or request.timeout.ms is over. Those for
 // __consumer_offsets go through the group coordinator, which then commits the offsets or drops them.
 //
 // A marker is appended also where nothing is open: the coordinator may have missed an earlier answer.
-func (mw *markerWriter) writeTxnMarkers(req *message.WriteTxnMarkersRequest, done func(*message.WriteTxnMarkersResponse)) {
+func (mw *markerWriter) Write(req *message.WriteTxnMarkersRequest, done func(*message.WriteTxnMarkersResponse)) {
 	w := newMarkerWrite(req)
 	if w.impossible(req) {
 		done(w.resp)
@@ -41,13 +41,13 @@ func (mw *markerWriter) writeTxnMarkers(req *message.WriteTxnMarkersRequest, don
 			name := m.Topics[j].Name
 			for _, index := range m.Topics[j].PartitionIndexes {
 				code := w.code(m.ProducerId, name, index)
-				if name == offsetsTopic && mw.Replicas.Topic(name).partition(index) != nil {
+				if name == offsetsTopic && mw.Replicas.Topic(name).Partition(index) != nil {
 					groups = append(groups, func(done func()) { mw.endGroupTransaction(index, m, code, done) })
 					continue
 				}
 				wait, refused := mw.writeMarker(name, index, m, now)
 				if *code = int16(refused); refused == errcode.None {
-					wait.code = code
+					wait.Code = code
 					waits = append(waits, wait)
 				}
 			}
@@ -59,25 +59,25 @@ func (mw *markerWriter) writeTxnMarkers(req *message.WriteTxnMarkersRequest, don
 			groups[i](done)
 			return
 		}
-		mw.Replicas.awaitReplicas(waits, timeout, done)
+		mw.Replicas.AwaitReplicated(waits, timeout, done)
 	}, func() { done(w.resp) })
 }
 
 // writeMarker appends one marker.
 func (mw *markerWriter) writeMarker(topic string, index int32, m *message.WritableTxnMarker, now time.Time) (produceWait, errcode.Code) {
-	p, code := mw.Replicas.hosted(mw.Replicas.Topic(topic), index)
+	p, code := mw.Replicas.Hosted(mw.Replicas.Topic(topic), index)
 	if code != errcode.None {
 		return produceWait{}, code
 	}
-	a, err := p.replica.Append(now, true, func(epoch int32) (storage.AppendInfo, error) {
-		return p.log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
-			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, mw.Replicas.timeOfDay(now))
+	a, err := p.Replica.Append(now, true, func(epoch int32) (storage.AppendInfo, error) {
+		return p.Log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
+			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, mw.Replicas.TimeOfDay(now))
 	})
 	if err != nil {
 		mw.Logger.Debug("marker refused", "topic", topic, "partition", index, "producer", m.ProducerId, "err", err)
 		return produceWait{}, storage.CodeOf(err)
 	}
-	return produceWait{p: p, offset: a.LastOffset + 1, epoch: a.Epoch}, errcode.None
+	return produceWait{Partition: p, Offset: a.LastOffset + 1, Epoch: a.Epoch}, errcode.None
 }
 
 // endGroupTransaction has the group coordinator of a partition write a marker. A coordinator that is not ready is to the

@@ -30,7 +30,7 @@ func handleMetadata(b *brokerAPI, r *Request) {
 	resp := message.NewMetadataResponse()
 	resp.Brokers, resp.ControllerId = view.brokers()
 	for i := range resp.Brokers {
-		resp.Brokers[i].Host = r.told(resp.Brokers[i].Host)
+		resp.Brokers[i].Host = r.AdvertisedHost(resp.Brokers[i].Host)
 	}
 	resp.ClusterId = new(b.ClusterID)
 	resp.ClusterAuthorizedOperations = operations(req.IncludeClusterAuthorizedOperations && r.Version >= 8 && r.Version <= 10, clusterOperations)
@@ -54,7 +54,7 @@ func handleMetadata(b *brokerAPI, r *Request) {
 	for i := range resp.Topics {
 		resp.Topics[i].TopicAuthorizedOperations = operations(req.IncludeTopicAuthorizedOperations, topicOperations)
 	}
-	b.Topics.createMissing(missing, func() { r.Respond(resp) })
+	b.Topics.Create(missing, func() { r.Respond(resp) })
 }
 
 func failedMetadata(req *message.MetadataRequest, version int16, code errcode.Code) *message.MetadataResponse {

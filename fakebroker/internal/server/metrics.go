@@ -171,12 +171,12 @@ func (r *recentTimes) sorted(requests int64) (all []float64) {
 	return all
 }
 
-// reportRequests adds the times and sizes of the requests of each API to a page.
-func (srv *requestServer) reportRequests(p *prometheus.Page) {
+// ReportRequests adds the times and sizes of the requests of each API to a page.
+func (srv *requestServer) ReportRequests(p *prometheus.Page) {
 	const name = "kafka_network_requestmetrics_"
 	for _, m := range srv.metrics.All() {
 		total := time.Duration(0)
-		labels := []string{"request", m.Key.String(), "broker", srv.meta.nodeName()}
+		labels := []string{"request", m.Key.String(), "broker", srv.meta.NodeName()}
 		for _, phase := range []struct {
 			name, help string
 			took       time.Duration

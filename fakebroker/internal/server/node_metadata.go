@@ -36,7 +36,7 @@ func (m *nodeMetadata) Publish(img *image.Image) { m.image.Store(img) }
 
 // ApplyConfigs puts the dynamic broker configs of an image into effect: this node's, and the cluster-wide defaults.
 func (m *nodeMetadata) ApplyConfigs(img *image.Image) {
-	own := config.Resource{Type: config.BrokerResource, Name: m.nodeName()}
+	own := config.Resource{Type: config.BrokerResource, Name: m.NodeName()}
 	m.config.Store(m.Config().With(img.Configs(own), img.Configs(config.Resource{Type: config.BrokerResource})))
 }
 
@@ -53,17 +53,17 @@ func (m *nodeMetadata) Image() *image.Image { return m.image.Load() }
 // Config returns the configs in effect: server properties under the dynamic ones of the image. It is immutable.
 func (m *nodeMetadata) Config() *config.Layers { return m.config.Load() }
 
-// nodeName returns the node id as text: the name of its config resource, and its label in metrics.
-func (m *nodeMetadata) nodeName() string { return strconv.Itoa(int(m.NodeID)) }
+// NodeName returns the node id as text: the name of its config resource, and its label in metrics.
+func (m *nodeMetadata) NodeName() string { return strconv.Itoa(int(m.NodeID)) }
 
 // millis returns a config that is given in milliseconds.
-func (m *nodeMetadata) millis(name string) time.Duration {
+func (m *nodeMetadata) Millis(name string) time.Duration {
 	return time.Duration(m.Config().Int(name)) * time.Millisecond
 }
 
-// topicNamed is the name of a topic that a request names, or has the id of. For an id that does not exist nobody is asked: the
+// TopicName is the name of a topic that a request names, or has the id of. For an id that does not exist nobody is asked: the
 // client hears that it is unknown, and learns nothing.
-func (m *nodeMetadata) topicNamed(byID bool, name string, id wire.UUID) (string, bool) {
+func (m *nodeMetadata) TopicName(byID bool, name string, id wire.UUID) (string, bool) {
 	if !byID {
 		return name, true
 	}
@@ -73,12 +73,12 @@ func (m *nodeMetadata) topicNamed(byID bool, name string, id wire.UUID) (string,
 	return "", false
 }
 
-// tokenKey is the key of delegation tokens; without it there are none.
-func (m *nodeMetadata) tokenKey() string { return m.Config().String("delegation.token.secret.key") }
+// TokenKey is the key of delegation tokens; without it there are none.
+func (m *nodeMetadata) TokenKey() string { return m.Config().String("delegation.token.secret.key") }
 
-// verifiesTransactions says whether leaders ask before they append the first batch of a transaction. It may change at any
+// VerifiesTransactions says whether leaders ask before they append the first batch of a transaction. It may change at any
 // time. Where they have to add the partition they ask anyway.
-func (m *nodeMetadata) verifiesTransactions() bool {
+func (m *nodeMetadata) VerifiesTransactions() bool {
 	return m.Config().Bool("transaction.partition.verification.enable")
 }
 

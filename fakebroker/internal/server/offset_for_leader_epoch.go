@@ -20,12 +20,12 @@ func handleOffsetForLeaderEpoch(b *brokerAPI, r *Request) {
 			rp, op := &rt.Partitions[j], &out.Partitions[j]
 			op.SetDefaults()
 			op.Partition = rp.Partition
-			p, code := b.Replicas.leads(t, rp.Partition, rp.CurrentLeaderEpoch)
+			p, code := b.Replicas.Leader(t, rp.Partition, rp.CurrentLeaderEpoch)
 			if code == errcode.None {
-				code = r.InjectedError(t.name)
+				code = r.InjectedError(t.Name)
 			}
 			if op.ErrorCode = int16(code); code == errcode.None {
-				end := p.log.EndOffsetForEpoch(rp.LeaderEpoch)
+				end := p.Log.EndOffsetForEpoch(rp.LeaderEpoch)
 				op.LeaderEpoch, op.EndOffset = end.Epoch, end.EndOffset
 			}
 		}

@@ -13,18 +13,18 @@ const (
 )
 
 // early reports whether a new leader cannot give an answer yet: what is committed may reach further than it knows.
-func (p *partition) early(timestamp int64, found storage.TimestampOffset) bool {
-	return (timestamp == latestTimestamp || timestamp >= 0 && found.Offset < 0) && !p.replica.Settled()
+func (p *partition) OffsetNotAvailable(timestamp int64, found storage.TimestampOffset) bool {
+	return (timestamp == latestTimestamp || timestamp >= 0 && found.Offset < 0) && !p.Replica.Settled()
 }
 
-// offsetFor answers one question about offsets. The epoch it returns is that of the record, not the current one, except
+// OffsetFor answers one question about offsets. The epoch it returns is that of the record, not the current one, except
 // for the latest offset, where there is no record yet.
-func (p *partition) offsetFor(timestamp int64, bound storage.Bound) (storage.TimestampOffset, error) {
+func (p *partition) OffsetFor(timestamp int64, bound storage.Bound) (storage.TimestampOffset, error) {
 	none := storage.TimestampOffset{Timestamp: -1, Offset: -1, LeaderEpoch: -1}
-	start, stable, high, end := p.log.Offsets()
+	start, stable, high, end := p.Log.Offsets()
 	switch timestamp {
 	case latestTimestamp:
-		none.Offset, none.LeaderEpoch = high, p.replica.Registration().LeaderEpoch
+		none.Offset, none.LeaderEpoch = high, p.Replica.Registration().LeaderEpoch
 		switch bound {
 		case storage.BoundStable:
 			none.Offset = stable
@@ -33,12 +33,12 @@ func (p *partition) offsetFor(timestamp int64, bound storage.Bound) (storage.Tim
 		}
 		return none, nil
 	case earliestTimestamp, earliestLocalTimestamp:
-		none.Offset, none.LeaderEpoch = start, p.log.EpochForOffset(start)
+		none.Offset, none.LeaderEpoch = start, p.Log.EpochForOffset(start)
 		return none, nil
 	case maxTimestamp:
-		return p.log.MaxTimestampOffset()
+		return p.Log.MaxTimestampOffset()
 	case latestTieredTimestamp, earliestPendingUpload:
 		return none, nil
 	}
-	return p.log.OffsetForTimestamp(timestamp, bound)
+	return p.Log.OffsetForTimestamp(timestamp, bound)
 }

@@ -81,16 +81,16 @@ func (b *Broker) open(ctx context.Context, peers *brokerClient) error {
 		return err
 	}
 	b.driver, b.lifecycle = b.member.Metadata, newLifecycle(b.lifecycleOptions())
-	if err := b.lifecycle.catchUp(ctx); err != nil {
+	if err := b.lifecycle.CatchUp(ctx); err != nil {
 		return fmt.Errorf("read the metadata of the cluster: %w", err)
 	}
 	b.firstRead = b.driver.Read()
 	img := b.driver.Image()
-	b.authorizer.follow(img)
-	b.requests.followQuotas(img)
+	b.authorizer.Apply(img)
+	b.requests.ApplyQuotas(img)
 	b.telemetry = newTelemetry(o.Config, img, o.NewUUID, o.Logger)
 	b.meta.ApplyConfigs(img)
-	b.requests.followKeys()
+	b.requests.ReloadKeys()
 	if err := b.replicas.LoadLogs(&b.member, img, now); err != nil {
 		return err
 	}
@@ -101,9 +101,9 @@ func (b *Broker) open(ctx context.Context, peers *brokerClient) error {
 		return err
 	}
 	if o.Copied {
-		b.groups.runtime.Tell(group.Departed{}) // by now the coordinators are elected, and no client of ours has come
+		b.groups.Runtime.Tell(group.Departed{}) // by now the coordinators are elected, and no client of ours has come
 	}
-	b.front, err = b.requests.listen(ctx, &brokerAPIs, authorized(b.authorizer, b.meta, false, handlers.handle))
+	b.front, err = b.requests.Listen(ctx, &brokerAPIs, authorized(b.authorizer, b.meta, false, handlers.Handle))
 	return err
 }
 
@@ -115,7 +115,7 @@ func (b *Broker) startCoordinators(peers *brokerClient) *brokerAPI {
 		Logger: b.log, NewUUID: b.opts.NewUUID, Leaving: b.lifecycle.Leaving}
 	b.producerIDs = &producerIDs{Metadata: b.meta, Controller: controller, Logger: b.log}
 	b.groups = newGroups(o)
-	markers := &markerWriter{Metadata: b.meta, Replicas: b.replicas, Groups: b.groups.runtime, Logger: b.log}
+	markers := &markerWriter{Metadata: b.meta, Replicas: b.replicas, Groups: b.groups.Runtime, Logger: b.log}
 	b.transactions = newTransactions(o, markers, b.producerIDs)
 	b.shares = newShares(o)
 	b.shareFetch = newShareLeaders(shareOptions{Metadata: b.meta, Replicas: b.replicas, Persister: b.shares,
@@ -132,7 +132,7 @@ func (b *Broker) startCoordinators(peers *brokerClient) *brokerAPI {
 
 // register registers the broker, applies the first image and starts the heartbeats.
 func (b *Broker) register(ctx context.Context) error {
-	epoch, err := b.lifecycle.register(ctx)
+	epoch, err := b.lifecycle.Register(ctx)
 	if err != nil {
 		return fmt.Errorf("register with the controller: %w", err)
 	}
@@ -148,9 +148,9 @@ func (b *Broker) register(ctx context.Context) error {
 		}
 	}
 	if len(b.storage.Dirs()) > 1 {
-		b.lifecycle.reportDirs() // what has failed while it registered
+		b.lifecycle.ReportLogDirs() // what has failed while it registered
 	}
-	b.replicas.assignReplicas(b.Image(), slices.Collect(b.Image().Topics()))
+	b.replicas.AssignLogDirs(b.Image(), slices.Collect(b.Image().Topics()))
 	return nil
 }
 
@@ -170,7 +170,7 @@ func (b *Broker) replicaOptions(peers *brokerClient) replicaOptions {
 				c.Elect(partition, leaderEpoch)
 			}
 		},
-		OnDirFailure: func() { b.lifecycle.reportDirs() }, // lifecycle is created later
+		OnDirFailure: func() { b.lifecycle.ReportLogDirs() }, // lifecycle is created later
 	}
 }
 
@@ -178,18 +178,18 @@ func (b *Broker) replicaOptions(peers *brokerClient) replicaOptions {
 func (b *Broker) coordinatorsOf(topic string) *coordinator.Runtime {
 	switch topic {
 	case offsetsTopic:
-		return b.groups.runtime
+		return b.groups.Runtime
 	case transactionsTopic:
-		return b.transactions.runtime
+		return b.transactions.Runtime
 	case shareStateTopic:
-		return b.shares.runtime
+		return b.shares.Runtime
 	}
 	return nil
 }
 
 func (b *Broker) lifecycleOptions() lifecycleOptions {
 	o := lifecycleOptions{Metadata: b.meta, Membership: &b.member, Storage: b.storage, Logger: b.log, Rack: b.opts.Rack,
-		NewUUID: b.opts.NewUUID, OnlineDirs: b.replicas.onlineDirs, Resumes: b.opts.Resumes, Duplicate: b.opts.Duplicate}
+		NewUUID: b.opts.NewUUID, OnlineDirs: b.replicas.OnlineDirs, Resumes: b.opts.Resumes, Duplicate: b.opts.Duplicate}
 	for i := range b.opts.Listeners {
 		l := &b.opts.Listeners[i]
 		o.Listeners = append(o.Listeners, message.BrokerRegistrationRequestListener{Name: l.Name, Host: l.Host,
@@ -238,14 +238,14 @@ func (b *Broker) shut(now time.Time) error {
 		b.requests.Close()
 	}
 	if b.groups != nil {
-		b.groups.close()
+		b.groups.Close()
 	}
 	if b.transactions != nil {
-		b.transactions.close()
+		b.transactions.Close()
 	}
 	if b.shares != nil {
-		b.shares.close()
-		b.shareFetch.close()
+		b.shares.Close()
+		b.shareFetch.Close()
 	}
 	b.replicas.CloseWaits()
 	b.tasks.Stop()

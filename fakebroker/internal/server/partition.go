@@ -16,11 +16,11 @@ import (
 // A partition is a partition of a topic that this broker knows. If it has a replica, package replica decides who may read and
 // write, and what is committed. Requests that wait for it are woken by Broker.changed.
 type partition struct {
-	topic *topic
-	index int32
-	// log is nil when only other brokers have replicas (elsewhere), and when it could not be opened. There is no replica then.
-	log       *storage.Log
-	replica   *replica.Partition
+	Topic *topic
+	Index int32
+	// Log is nil when only other brokers have replicas (elsewhere), and when it could not be opened. There is no replica then.
+	Log       *storage.Log
+	Replica   *replica.Partition
 	elsewhere bool
 	// source is the broker from which a fetcher copies it, image.NoLeader for none. It belongs to the goroutine that applies images.
 	source int32
@@ -32,15 +32,15 @@ type partition struct {
 
 // A topic is one topic that this broker has partitions of.
 type topic struct {
-	name       string
-	id         wire.UUID
+	Name       string
+	ID         wire.UUID
 	partitions []*partition // by index; fixed once published
 	config     *atomic.Pointer[topicConfig]
 	traffic    *traffic
 }
 
 func newTopic(name string, id wire.UUID, cfg *topicConfig) *topic {
-	t := &topic{name: name, id: id, traffic: new(traffic), config: new(atomic.Pointer[topicConfig])}
+	t := &topic{Name: name, ID: id, traffic: new(traffic), config: new(atomic.Pointer[topicConfig])}
 	t.config.Store(cfg)
 	return t
 }
@@ -48,7 +48,7 @@ func newTopic(name string, id wire.UUID, cfg *topicConfig) *topic {
 // grown returns a copy with room for n partitions: readers of the old one are not disturbed. Partitions keep pointing
 // at the topic they were made with, whose name, id and config are the same.
 func (t *topic) grown(n int) *topic {
-	g := &topic{name: t.name, id: t.id, config: t.config, traffic: t.traffic, partitions: make([]*partition, n)}
+	g := &topic{Name: t.Name, ID: t.ID, config: t.config, traffic: t.traffic, partitions: make([]*partition, n)}
 	copy(g.partitions, t.partitions)
 	return g
 }
@@ -58,15 +58,15 @@ func (p *partition) isNew(want *image.Partition, node int32) bool {
 	return p == nil || p.elsewhere == want.HasReplica(node)
 }
 
-// mayRead judges a request that names a leader epoch, -1 for none; see replica.Partition.
-func (p *partition) mayRead(epoch int32, leaderOnly bool) errcode.Code {
+// MayRead judges a request that names a leader epoch, -1 for none; see replica.Partition.
+func (p *partition) MayRead(epoch int32, leaderOnly bool) errcode.Code {
 	switch {
 	case p.gone.Load():
 		return errcode.UnknownTopicOrPartition
 	case p.offline.Load():
 		return errcode.KafkaStorageError
 	}
-	return p.replica.MayRead(epoch, leaderOnly)
+	return p.Replica.MayRead(epoch, leaderOnly)
 }
 
 // partitionTable finds partitions by topic name or id.
@@ -101,14 +101,14 @@ func (t *partitionTable) names() []string {
 func (t *partitionTable) put(tp *topic) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.byName[tp.name], t.byID[tp.id] = tp, tp
+	t.byName[tp.Name], t.byID[tp.ID] = tp, tp
 }
 
 func (t *partitionTable) remove(tp *topic) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.byName, tp.name)
-	delete(t.byID, tp.id)
+	delete(t.byName, tp.Name)
+	delete(t.byID, tp.ID)
 }
 
 // all returns the partitions by index. A nil topic has none.
@@ -120,7 +120,7 @@ func (t *topic) all() []*partition {
 }
 
 // partition returns one partition of a topic, nil when this broker does not have it. A nil topic has none.
-func (t *topic) partition(index int32) *partition {
+func (t *topic) Partition(index int32) *partition {
 	if t == nil || index < 0 || int(index) >= len(t.partitions) {
 		return nil
 	}

@@ -89,7 +89,7 @@ func TestADeletedTopicDoesNotComeBackAfterAPowerCut(t *testing.T) {
 		a := &admin{t: t, broker: b, conn: conn}
 		a.create("orders", 1)
 		require.Zero(t, a.produce("orders", "old").ErrorCode)
-		old := b.replicas.Topic("orders").partition(0).log
+		old := b.replicas.Topic("orders").Partition(0).Log
 		if seed%2 == 0 {
 			require.NoError(t, old.Flush(time.Now()))
 		}
@@ -119,7 +119,7 @@ func TestADeletedTopicDoesNotComeBackAfterAPowerCut(t *testing.T) {
 		p := a.produce("orders", "new")
 		require.Equal(t, errcode.None, errcode.Code(p.ErrorCode), "seed %d", seed)
 		require.Zero(t, p.BaseOffset, "seed %d", seed)
-		log := b.replicas.Topic("orders").partition(0).log
+		log := b.replicas.Topic("orders").Partition(0).Log
 		require.Equal(t, b.Image().Topic("orders").ID, log.TopicID(), "seed %d", seed)
 		require.NoError(t, conn.Close())
 		require.NoError(t, b.Close())

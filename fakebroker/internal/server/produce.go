@@ -55,7 +55,7 @@ func (b *brokerAPI) produce(r *Request, req *message.ProduceRequest, barred []in
 			pr.Index, pr.BaseOffset = pd.Index, -1
 			if pd.Records == nil {
 				// Apache Kafka's handler fails on null records and the client never hears of it; so it is here.
-				b.Requests.neverAnswer(r, errors.New("null records in Produce"))
+				b.Requests.NeverRespond(r, errors.New("null records in Produce"))
 				return
 			}
 			code := unknown
@@ -63,14 +63,14 @@ func (b *brokerAPI) produce(r *Request, req *message.ProduceRequest, barred []in
 				code = v.refused
 			}
 			if code == errcode.None && t != nil {
-				code = r.InjectedError(t.name)
+				code = r.InjectedError(t.Name)
 			}
 			if code == errcode.None {
 				var a replica.Appended
 				var p *partition
 				p, a, code = b.producePartition(r, req.Acks, now, t, pd, pr, v, v.at(i, j))
 				if code == errcode.None && req.Acks == -1 && !a.Committed {
-					waits = append(waits, produceWait{p: p, offset: a.LastOffset + 1, epoch: a.Epoch, code: &pr.ErrorCode})
+					waits = append(waits, produceWait{Partition: p, Offset: a.LastOffset + 1, Epoch: a.Epoch, Code: &pr.ErrorCode})
 				}
 			}
 			if pr.ErrorCode = int16(code); code != errcode.None {
@@ -82,7 +82,7 @@ func (b *brokerAPI) produce(r *Request, req *message.ProduceRequest, barred []in
 			}
 		}
 	}
-	r.consume(quota.ProducerByteRate, float64(r.Size()))
+	r.Consume(quota.ProducerByteRate, float64(r.Size()))
 	switch {
 	case req.Acks == 0 && r.Profile() != nil && r.Profile().RespondsToAcksZero:
 		r.Respond(resp)
@@ -93,7 +93,7 @@ func (b *brokerAPI) produce(r *Request, req *message.ProduceRequest, barred []in
 	case len(waits) == 0: // always so with one replica
 		r.Respond(resp)
 	default:
-		b.Replicas.awaitReplicas(waits, time.Duration(req.TimeoutMs)*time.Millisecond-time.Since(r.Received), func() { r.Respond(resp) })
+		b.Replicas.AwaitReplicated(waits, time.Duration(req.TimeoutMs)*time.Millisecond-time.Since(r.Received), func() { r.Respond(resp) })
 	}
 }
 
@@ -116,7 +116,7 @@ func (b *brokerAPI) barTopics(r *Request, req *message.ProduceRequest) (barred [
 	}
 	for i := range req.TopicData {
 		td := &req.TopicData[i]
-		if name, known := b.topicNamed(r.Version >= 13, td.Name, td.TopicId); known && !r.may(acl.Write, acl.TopicType, name) {
+		if name, known := b.TopicName(r.Version >= 13, td.Name, td.TopicId); known && !r.May(acl.Write, acl.TopicType, name) {
 			barred = append(barred, i)
 		}
 	}
@@ -142,7 +142,7 @@ func (b *brokerAPI) produceTopic(r *Request, barred []int, i int, td *message.To
 
 // producePartition appends to one partition and fills in its answer but for the error code.
 func (b *brokerAPI) producePartition(r *Request, acks int16, now time.Time, t *topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse, v *verifying, is verified) (*partition, replica.Appended, errcode.Code) {
-	if t.partition(pd.Index) == nil {
+	if t.Partition(pd.Index) == nil {
 		return nil, replica.Appended{}, errcode.UnknownTopicOrPartition
 	}
 	if err := storage.ValidateProduce(pd.Records, r.Version); err != nil {
@@ -164,18 +164,18 @@ func (b *brokerAPI) producePartition(r *Request, acks int16, now time.Time, t *t
 	if acks < -1 || acks > 1 {
 		return nil, replica.Appended{}, errcode.InvalidRequiredAcks
 	}
-	if image.Internal(t.name) && (r.ClientID == nil || *r.ClientID != "__admin_client") {
+	if image.Internal(t.Name) && (r.ClientID == nil || *r.ClientID != "__admin_client") {
 		return nil, replica.Appended{}, errcode.InvalidTopicException
 	}
-	p, code := b.Replicas.hosted(t, pd.Index)
+	p, code := b.Replicas.Hosted(t, pd.Index)
 	if code != errcode.None {
 		return nil, replica.Appended{}, code
 	}
-	a, err := p.replica.Append(now, acks == -1, func(epoch int32) (storage.AppendInfo, error) {
+	a, err := p.Replica.Append(now, acks == -1, func(epoch int32) (storage.AppendInfo, error) {
 		if v == nil {
-			return p.log.AppendAsLeader(pd.Records, epoch, storage.FromClient, b.Replicas.timeOfDay(now))
+			return p.Log.AppendAsLeader(pd.Records, epoch, storage.FromClient, b.Replicas.TimeOfDay(now))
 		}
-		return p.log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, b.Replicas.timeOfDay(now))
+		return p.Log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, b.Replicas.TimeOfDay(now))
 	})
 	if a.Epoch < 0 { // it is not for this broker to write
 		return nil, a, storage.CodeOf(err)
@@ -222,9 +222,9 @@ func (b *brokerAPI) refuseBatch(t *topic, pr *message.PartitionProduceResponse, 
 		return code
 	}
 	if code == errcode.KafkaStorageError {
-		b.Logger.Error("append failed", "topic", t.name, "partition", pr.Index, "err", err)
+		b.Logger.Error("append failed", "topic", t.Name, "partition", pr.Index, "err", err)
 	} else {
-		b.Logger.Debug("batch refused", "topic", t.name, "partition", pr.Index, "err", err)
+		b.Logger.Debug("batch refused", "topic", t.Name, "partition", pr.Index, "err", err)
 	}
 	return code
 }
@@ -234,7 +234,7 @@ func (b *brokerAPI) hintLeader(r *Request, resp *message.ProduceResponse, t *top
 	if r.Version < 10 || errcode.Code(pr.ErrorCode) != errcode.NotLeaderOrFollower {
 		return
 	}
-	leader, epoch, node := b.Replicas.currentLeader(r.Listener, t, index)
+	leader, epoch, node := b.Replicas.CurrentLeader(r.Listener, t, index)
 	pr.CurrentLeader.LeaderId, pr.CurrentLeader.LeaderEpoch = leader, epoch
 	if node == nil {
 		return
@@ -245,7 +245,7 @@ func (b *brokerAPI) hintLeader(r *Request, resp *message.ProduceResponse, t *top
 		}
 	}
 	resp.NodeEndpoints = append(resp.NodeEndpoints, message.ProduceResponseNodeEndpoint{
-		NodeId: leader, Host: r.told(node.host), Port: node.port, Rack: node.rack,
+		NodeId: leader, Host: r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack,
 	})
 }
 

@@ -27,7 +27,7 @@ type producerIDs struct {
 
 // next calls respond once with a new producer id, or with the code that Apache Kafka has while there is no block. It may
 // call it at once.
-func (p *producerIDs) next(respond func(int64, errcode.Code)) {
+func (p *producerIDs) Next(respond func(int64, errcode.Code)) {
 	p.mu.Lock()
 	if len(p.waiting) == 0 && p.id < p.end {
 		id := p.id
@@ -89,14 +89,14 @@ func (p *producerIDs) refuse() {
 	}
 }
 
-// newProducerID is Next for callers that wait.
-func (p *producerIDs) newProducerID(ctx context.Context) (int64, error) {
+// Allocate is Next for callers that wait.
+func (p *producerIDs) Allocate(ctx context.Context) (int64, error) {
 	type answer struct {
 		id   int64
 		code errcode.Code
 	}
 	a, err := wait(ctx, func(done func(answer)) {
-		p.next(func(id int64, code errcode.Code) { done(answer{id, code}) })
+		p.Next(func(id int64, code errcode.Code) { done(answer{id, code}) })
 	})
 	if err != nil {
 		return 0, err

@@ -61,8 +61,8 @@ func withoutEndpoints(resp message.Response, version int16) {
 
 // handleQuorumFetch asks for permission itself: on the brokers' listeners Fetch has no gate.
 func handleQuorumFetch(c *controllerAPI, r *Request) {
-	if !r.mayCluster(acl.ClusterAction) {
-		r.refuseAll(errcode.ClusterAuthorizationFailed)
+	if !r.MayCluster(acl.ClusterAction) {
+		r.Reject(errcode.ClusterAuthorizationFailed)
 		return
 	}
 	handleByQuorum(c, r)

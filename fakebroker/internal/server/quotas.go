@@ -25,8 +25,8 @@ type consumption struct {
 	waits  map[string]time.Duration // asked of clients, by the name of the quota
 }
 
-// followQuotas takes over the quotas of an image. What clients have used up stays.
-func (srv *requestServer) followQuotas(img *image.Image) {
+// ApplyQuotas takes over the quotas of an image. What clients have used up stays.
+func (srv *requestServer) ApplyQuotas(img *image.Image) {
 	limits := make(quota.Limits)
 	for _, e := range img.QuotaEntities() {
 		if !e.IP.Set {
@@ -48,8 +48,8 @@ func (srv *requestServer) followQuotas(img *image.Image) {
 	srv.quotas.Store(q)
 }
 
-// reportQuotas says which quotas have slowed clients down.
-func (srv *requestServer) reportQuotas(p *prometheus.Page) {
+// ReportQuotas says which quotas have slowed clients down.
+func (srv *requestServer) ReportQuotas(p *prometheus.Page) {
 	q := srv.quotas.Load()
 	if q == nil {
 		return
@@ -58,7 +58,7 @@ func (srv *requestServer) reportQuotas(p *prometheus.Page) {
 	defer q.mu.Unlock()
 	for _, name := range []string{quota.ProducerByteRate, quota.ConsumerByteRate, quota.RequestTime, quota.MutationRate} {
 		p.Counter("kafka_server_quota_throttle_seconds_total", "Time for which clients over a quota were asked to wait.", q.waits[name].Seconds(),
-			"quota", name, "broker", srv.meta.nodeName())
+			"quota", name, "broker", srv.meta.NodeName())
 	}
 }
 
@@ -73,7 +73,7 @@ func (r *Request) consumer() (user, clientID string) {
 }
 
 // consume counts what a request has used, and makes the client silent if it was too much.
-func (r *Request) consume(key string, amount float64) time.Duration {
+func (r *Request) Consume(key string, amount float64) time.Duration {
 	if r.quotas == nil {
 		return 0
 	}
@@ -91,7 +91,7 @@ func (r *Request) consume(key string, amount float64) time.Duration {
 // consumeTime counts the time that the request has taken, without waits, as percent of a second.
 func (r *Request) consumeTime() {
 	if r.Key != wire.KeySaslHandshake && r.Key != wire.KeySaslAuthenticate {
-		r.consume(quota.RequestTime, r.x.Timing.Local.Seconds()*100)
+		r.Consume(quota.RequestTime, r.x.Timing.Local.Seconds()*100)
 	}
 }
 
@@ -134,8 +134,8 @@ func setThrottle(resp message.Response, ms int32) {
 	}
 }
 
-// fetchAllowance is the most that one fetch may return: what a client may read in all windows. More would never come through.
-func (r *Request) fetchAllowance(most int) int {
+// MaxFetchBytes is the most that one fetch may return: what a client may read in all windows. More would never come through.
+func (r *Request) MaxFetchBytes(most int) int {
 	if r.quotas == nil {
 		return most
 	}
@@ -152,7 +152,7 @@ func (r *Request) fetchAllowance(most int) int {
 // Refund takes back an amount that Consume has counted. The throttle time stays.
 func (r *Request) Refund(key string, amount float64) {
 	silence := r.silence
-	r.consume(key, -amount)
+	r.Consume(key, -amount)
 	r.silence = silence
 }
 

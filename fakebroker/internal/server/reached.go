@@ -28,7 +28,7 @@ func (srv *requestServer) reachedBy(c *network.Conn) wayIn {
 }
 
 // told returns the host that the client is told for a broker. Brokers on other machines keep the host that they have registered.
-func (r *Request) told(host string) string {
+func (r *Request) AdvertisedHost(host string) string {
 	if r.session != nil && host == r.session.reached.registered {
 		return r.session.reached.host
 	}

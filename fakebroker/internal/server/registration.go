@@ -59,17 +59,17 @@ func newLifecycle(o lifecycleOptions) *lifecycleManager {
 	return m
 }
 
-// catchUp waits until this node has read all metadata that is committed now. Which logs there are and how they are kept follows from
+// CatchUp waits until this node has read all metadata that is committed now. Which logs there are and how they are kept follows from
 // it.
-func (m *lifecycleManager) catchUp(ctx context.Context) error {
+func (m *lifecycleManager) CatchUp(ctx context.Context) error {
 	if m.member.Alone {
 		return nil
 	}
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic, Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
 	const key = "initial.broker.registration.timeout.ms"
-	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.millis(key),
-		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run", errcode.RequestTimedOut, m.meta.millis(key), key))
+	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.Millis(key),
+		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run", errcode.RequestTimedOut, m.meta.Millis(key), key))
 	defer cancel()
 	for {
 		read := m.driver.Read()
@@ -98,7 +98,7 @@ const again = 20 * time.Millisecond
 
 // register registers this broker and waits until it may lead. Its first published image then has all that it leads: it takes over
 // each partition once, and coordinators read their logs once.
-func (m *lifecycleManager) register(ctx context.Context) (epoch int64, err error) {
+func (m *lifecycleManager) Register(ctx context.Context) (epoch int64, err error) {
 	req := m.registration()
 	for {
 		resp, err := m.member.Propose(ctx, req)
@@ -152,7 +152,7 @@ var errHeartbeatDue = errors.New("the next heartbeat is due")
 // awaitUnfenced waits until this broker's own metadata says that it may lead, but not beyond the next heartbeat: the controller may
 // have fenced it again meanwhile.
 func (m *lifecycleManager) awaitUnfenced(ctx context.Context, epoch int64) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.millis("broker.heartbeat.interval.ms"), errHeartbeatDue)
+	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.Millis("broker.heartbeat.interval.ms"), errHeartbeatDue)
 	defer cancel()
 	return m.driver.Await(ctx, func() bool {
 		me := m.driver.Image().Broker(m.meta.NodeID)

@@ -65,6 +65,6 @@ func distinct[K comparable](n int, key func(i int) K) bool {
 
 // topicKey names a topic as requests do: by name in older versions, by id in newer ones.
 type topicKey struct {
-	name string
-	id   wire.UUID
+	Name string
+	ID   wire.UUID
 }

@@ -129,8 +129,8 @@ func (m *replicaManager) Watch(op *purgatory.Operation, timeout time.Duration, k
 // Wake tries the operations that wait for a key.
 func (m *replicaManager) Wake(key *replica.Partition) { m.waiting.Check(key) }
 
-// timeOfDay returns what the clock of this broker shows at a time.
-func (m *replicaManager) timeOfDay(now time.Time) time.Time {
+// TimeOfDay returns what the clock of this broker shows at a time.
+func (m *replicaManager) TimeOfDay(now time.Time) time.Time {
 	if m.opts.Skew == nil {
 		return now
 	}
@@ -141,14 +141,14 @@ func (m *replicaManager) timeOfDay(now time.Time) time.Time {
 func (m *replicaManager) Storage() *storage.Manager { return m.storage }
 
 // hosted returns the partition that a request names if this broker has a replica, and otherwise the error to answer with.
-func (m *replicaManager) hosted(t *topic, index int32) (*partition, errcode.Code) {
-	p := t.partition(index)
+func (m *replicaManager) Hosted(t *topic, index int32) (*partition, errcode.Code) {
+	p := t.Partition(index)
 	switch {
 	case p == nil:
 		return nil, errcode.UnknownTopicOrPartition
 	case p.elsewhere:
 		return p, errcode.NotLeaderOrFollower
-	case p.log == nil || p.offline.Load():
+	case p.Log == nil || p.offline.Load():
 		return nil, errcode.KafkaStorageError
 	}
 	return p, errcode.None
@@ -156,24 +156,24 @@ func (m *replicaManager) hosted(t *topic, index int32) (*partition, errcode.Code
 
 // leads returns the partition that a request names if this broker leads it in the epoch that the request names (-1 for none), and
 // otherwise the error to answer with. Who writes is judged once more where the bytes are written.
-func (m *replicaManager) leads(t *topic, index, epoch int32) (*partition, errcode.Code) {
-	p, code := m.hosted(t, index)
+func (m *replicaManager) Leader(t *topic, index, epoch int32) (*partition, errcode.Code) {
+	p, code := m.Hosted(t, index)
 	if code == errcode.None {
-		code = p.mayRead(epoch, true)
+		code = p.MayRead(epoch, true)
 	}
 	return p, code
 }
 
 // changed wakes everything that waits for a partition: fetches, producers with acks=all, coordinators, and those who await records.
 // It is the one event that they all hang on.
-func (m *replicaManager) changed(p *replica.Partition) {
+func (m *replicaManager) Changed(p *replica.Partition) {
 	p.Stir()
 	m.waiting.Check(p)
 	if !p.Shared() { // what is written is committed already, and the coordinators know
 		return
 	}
 	for _, id := range p.Awaited() {
-		c := m.callOf(id)
+		c := m.FollowerSignal(id)
 		c.last.Store(time.Now().UnixNano())
 		c.count.Add(1)
 		m.waiting.Check(&c.key)

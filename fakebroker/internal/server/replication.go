@@ -38,12 +38,12 @@ func newReplication(m *replicaManager) *replication {
 	r := &replication{m: m, fetchers: make(map[int32]*replica.Fetcher), moving: make(map[int32][]*replica.Partition)}
 	r.epoch.Store(machine.AnyEpoch)
 	c := m.meta.Config()
-	r.options = replica.Options{Logger: m.log, Changed: m.changed, Observer: m.opts.ReplicaObserver, Machine: machine.Options{
+	r.options = replica.Options{Logger: m.log, Changed: m.Changed, Observer: m.opts.ReplicaObserver, Machine: machine.Options{
 		ID: m.meta.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker,
-		LagTimeMax:   m.meta.millis("replica.lag.time.max.ms"),
-		FetchWaitMax: m.meta.millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
+		LagTimeMax:   m.meta.Millis("replica.lag.time.max.ms"),
+		FetchWaitMax: m.meta.Millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
 		FetchMaxBytes: int32(c.Int("replica.fetch.max.bytes")), FetchResponseMaxBytes: int32(c.Int("replica.fetch.response.max.bytes")),
-		FetchBackoff: m.meta.millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff, FetchTimeout: m.meta.millis("replica.socket.timeout.ms"),
+		FetchBackoff: m.meta.Millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff, FetchTimeout: m.meta.Millis("replica.socket.timeout.ms"),
 	}}
 	r.sent = newThrottle(m, leading)
 	fetched := newThrottle(m, following)
@@ -76,7 +76,7 @@ func (r *replication) broker(id int32) (out machine.Broker) {
 
 // send takes a fetcher's request to a leader.
 func (r *replication) send(to int32, req message.Request, timeout time.Duration, done func(message.Response, error)) {
-	node, ok := r.m.opts.Brokers.brokerAt(r.m.member.Metadata.Image(), to)
+	node, ok := r.m.opts.Brokers.Address(r.m.member.Metadata.Image(), to)
 	if !ok {
 		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, to)) // ends with done
 		return
@@ -99,8 +99,8 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 			if p == nil || p.source == image.NoLeader {
 				continue
 			}
-			if want := c.New.Partition(int32(i)); want == nil || t.id != c.New.ID || want.Leader != p.source || !want.HasReplica(r.m.meta.NodeID) {
-				gone[p.source] = append(gone[p.source], p.replica)
+			if want := c.New.Partition(int32(i)); want == nil || t.ID != c.New.ID || want.Leader != p.source || !want.HasReplica(r.m.meta.NodeID) {
+				gone[p.source] = append(gone[p.source], p.Replica)
 				p.source = image.NoLeader
 			}
 		}
@@ -116,7 +116,7 @@ func (r *replication) releaseFailed() {
 	for _, name := range r.m.table.names() {
 		for _, p := range r.m.table.named(name).all() {
 			if p != nil && p.source != image.NoLeader && p.offline.Load() {
-				r.fetchers[p.source].Leave(now, p.replica)
+				r.fetchers[p.source].Leave(now, p.Replica)
 				p.source = image.NoLeader
 			}
 		}
@@ -125,15 +125,15 @@ func (r *replication) releaseFailed() {
 
 // become gives a replica the role that the metadata wants.
 func (r *replication) become(p *partition, want *image.Partition, now time.Time) {
-	err := p.replica.Become(now, machine.Registration{Leader: want.Leader, LeaderEpoch: want.LeaderEpoch, PartitionEpoch: want.PartitionEpoch,
+	err := p.Replica.Become(now, machine.Registration{Leader: want.Leader, LeaderEpoch: want.LeaderEpoch, PartitionEpoch: want.PartitionEpoch,
 		Replicas: want.Replicas, ISR: want.ISR})
 	if err != nil {
-		r.m.log.Error("partition is offline: its leader epoch was not noted", "topic", p.topic.name, "partition", p.index, "epoch", want.LeaderEpoch, "err", err)
+		r.m.log.Error("partition is offline: its leader epoch was not noted", "topic", p.Topic.Name, "partition", p.Index, "epoch", want.LeaderEpoch, "err", err)
 		return
 	}
 	if want.Leader != r.m.meta.NodeID && want.Leader != image.NoLeader && !p.offline.Load() {
 		p.source = want.Leader
-		r.moving[want.Leader] = append(r.moving[want.Leader], p.replica)
+		r.moving[want.Leader] = append(r.moving[want.Leader], p.Replica)
 	}
 }
 
@@ -159,8 +159,8 @@ func (r *replication) watch() {
 		case now := <-every.C:
 			for _, name := range r.m.table.names() {
 				for _, p := range r.m.table.named(name).all() {
-					if p != nil && p.replica != nil {
-						p.replica.Tick(now)
+					if p != nil && p.Replica != nil {
+						p.Replica.Tick(now)
 					}
 				}
 			}

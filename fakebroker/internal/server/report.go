@@ -22,12 +22,12 @@ import (
 // partition from its leader, and a group from its coordinator. All else has the label broker. The lag of a group needs the leaders
 // of its partitions: all are the brokers of this process.
 func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) {
-	b.requests.reportRequests(p)
+	b.requests.ReportRequests(p)
 	first := &b.opts.Listeners[0]
-	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.meta.nodeName(), "address", net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
-	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()), "broker", b.meta.nodeName())
-	b.requests.reportQuotas(p)
-	b.replicas.reportTraffic(p)
+	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.meta.NodeName(), "address", net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
+	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()), "broker", b.meta.NodeName())
+	b.requests.ReportQuotas(p)
+	b.replicas.ReportTraffic(p)
 	b.reportReplicas(p)
 	ReportQuorum(p, b.opts.NodeID, b.driver.Quorum(), b.Image())
 	b.reportLoad(ctx, p)
@@ -35,8 +35,8 @@ func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) 
 	b.reportClients(p, time.Now())
 	written, lost := b.shareFetch.DeadLetters()
 	const letters = "kafka_server_sharegroupmetrics_deadletters_"
-	p.Counter(letters+"written_total", "Dead letters of share groups.", float64(written), "broker", b.meta.nodeName())
-	p.Counter(letters+"lost_total", "Dead letters that could not be written.", float64(lost), "broker", b.meta.nodeName())
+	p.Counter(letters+"written_total", "Dead letters of share groups.", float64(written), "broker", b.meta.NodeName())
+	p.Counter(letters+"lost_total", "Dead letters that could not be written.", float64(lost), "broker", b.meta.NodeName())
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
@@ -56,7 +56,7 @@ func (b *Broker) reportReplicas(p *prometheus.Page) {
 			labels := []string{"topic", t.Name, "partition", strconv.Itoa(int(part.ID))}
 			if ok {
 				start, _, high, end := log.Offsets()
-				own := append(slices.Clone(labels), "broker", b.meta.nodeName())
+				own := append(slices.Clone(labels), "broker", b.meta.NodeName())
 				p.Gauge("kafka_log_log_size", "Bytes of a replica.", float64(log.Size()), own...)
 				p.Gauge("kafka_log_log_logstartoffset", "First offset of a replica.", float64(start), own...)
 				p.Gauge("kafka_log_log_logendoffset", "Offset of the next record of a replica.", float64(end), own...)
@@ -79,9 +79,9 @@ func (b *Broker) reportReplicas(p *prometheus.Page) {
 		}
 	}
 	const name = "kafka_server_replicamanager_"
-	p.Gauge(name+"partitioncount", "Replicas on this broker.", float64(hosted), "broker", b.meta.nodeName())
-	p.Gauge(name+"leadercount", "Partitions that this broker leads.", float64(leads), "broker", b.meta.nodeName())
-	p.Gauge(name+"underreplicatedpartitions", "Of them, those with replicas that are not in sync.", float64(under), "broker", b.meta.nodeName())
+	p.Gauge(name+"partitioncount", "Replicas on this broker.", float64(hosted), "broker", b.meta.NodeName())
+	p.Gauge(name+"leadercount", "Partitions that this broker leads.", float64(leads), "broker", b.meta.NodeName())
+	p.Gauge(name+"underreplicatedpartitions", "Of them, those with replicas that are not in sync.", float64(under), "broker", b.meta.NodeName())
 }
 
 func count(yes bool) int {

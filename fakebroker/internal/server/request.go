@@ -92,17 +92,17 @@ func (r *Request) Close(reason error) {
 	r.x.Fail(reason)
 }
 
-// neverAnswer leaves a request without answer, as Apache Kafka does where its handler fails without one; the connection
+// NeverRespond leaves a request without answer, as Apache Kafka does where its handler fails without one; the connection
 // is closed when it has been idle for too long.
-func (srv *requestServer) neverAnswer(r *Request, reason error) {
+func (srv *requestServer) NeverRespond(r *Request, reason error) {
 	srv.log.Warn("request is never answered", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
 	idle := time.Duration(srv.meta.Config().Int("connections.max.idle.ms")) * time.Millisecond
 	x := r.x
 	time.AfterFunc(idle, func() { x.Fail(errors.New("idle: its last request was never answered")) })
 }
 
-// refuseAll answers a request that failed as a whole.
-func (r *Request) refuseAll(code errcode.Code) {
+// Reject answers a request that failed as a whole.
+func (r *Request) Reject(code errcode.Code) {
 	resp := failedChange(r.Body, r.Version, code, refusalText(code))
 	if resp == nil {
 		panic("server: " + r.Key.String() + " has no error code at the top; its gate has to answer itself")

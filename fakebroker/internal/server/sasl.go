@@ -15,8 +15,8 @@ import (
 
 const textLateAuthenticate = "SaslAuthenticate request received after successful authentication"
 
-// handleSaslHandshake chooses the mechanism for a login, or for a re-authentication.
-func (srv *requestServer) handleSaslHandshake(r *Request) {
+// HandleSaslHandshake chooses the mechanism for a login, or for a re-authentication.
+func (srv *requestServer) HandleSaslHandshake(r *Request) {
 	req := r.Body.(*message.SaslHandshakeRequest)
 	resp := &message.SaslHandshakeResponse{}
 	door := srv.doors.Of(r.Listener)
@@ -40,8 +40,8 @@ func (srv *requestServer) handleSaslHandshake(r *Request) {
 	r.Respond(resp)
 }
 
-// handleSaslAuthenticate runs one step of a login. A failure closes the connection.
-func (srv *requestServer) handleSaslAuthenticate(r *Request) {
+// HandleSaslAuthenticate runs one step of a login. A failure closes the connection.
+func (srv *requestServer) HandleSaslAuthenticate(r *Request) {
 	req := r.Body.(*message.SaslAuthenticateRequest)
 	resp := &message.SaslAuthenticateResponse{}
 	if r.session.auth == authenticated {

@@ -63,7 +63,7 @@ func (srv *requestServer) Handle(x *network.Exchange) {
 		r.Close(early)
 		return
 	}
-	if !srv.apisFor(r).serve(head.Key, head.Version) {
+	if !srv.apisFor(r).Serves(head.Key, head.Version) {
 		if head.Key == wire.KeyApiVersions {
 			srv.answerUnknownApiVersions(r)
 			return
@@ -90,7 +90,7 @@ func (srv *requestServer) Handle(x *network.Exchange) {
 // unserved returns why a request is not read at all; nil if it is read.
 func (srv *requestServer) unserved(r *Request) error {
 	switch {
-	case !srv.apis.has(r.Key):
+	case !srv.apis.Has(r.Key):
 		return notServed(r.Key)
 	case r.imitation != nil:
 		return r.imitation.hangUp(r)

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleShareAcknowledge takes what a member has to say about records that it has acquired.
-func (s *shareLeaders) handleShareAcknowledge(r *Request) {
+// HandleAcknowledge takes what a member has to say about records that it has acquired.
+func (s *shareLeaders) HandleAcknowledge(r *Request) {
 	req := r.Body.(*message.ShareAcknowledgeRequest)
 	resp := message.NewShareAcknowledgeResponse()
 	refuse := func(code errcode.Code) {
@@ -57,7 +57,7 @@ func (s *shareLeaders) handleShareAcknowledge(r *Request) {
 				p.ErrorMessage = new(code.Text())
 			}
 			if code == errcode.NotLeaderOrFollower {
-				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = s.replicas.currentLeader(r.Listener, s.replicas.TopicByID(t.TopicId), p.PartitionIndex)
+				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = s.replicas.CurrentLeader(r.Listener, s.replicas.TopicByID(t.TopicId), p.PartitionIndex)
 			}
 			done()
 		})
@@ -68,8 +68,8 @@ func (s *shareLeaders) handleShareAcknowledge(r *Request) {
 				if p.ErrorCode != int16(errcode.NotLeaderOrFollower) {
 					continue
 				}
-				if id, _, node := s.replicas.currentLeader(r.Listener, s.replicas.TopicByID(resp.Responses[i].TopicId), p.PartitionIndex); node != nil {
-					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id, Host: r.told(node.host), Port: node.port, Rack: node.rack})
+				if id, _, node := s.replicas.CurrentLeader(r.Listener, s.replicas.TopicByID(resp.Responses[i].TopicId), p.PartitionIndex); node != nil {
+					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id, Host: r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
 				}
 			}
 		}

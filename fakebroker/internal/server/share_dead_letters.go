@@ -99,7 +99,7 @@ func (l *shareLeader) post(d sharepartition.DeadLetter) {
 	if err == nil {
 		return
 	}
-	err = fmt.Errorf("offsets %d to %d of %s-%d have no dead letters: %w", d.First, d.Last, l.p.topic.name, l.key.Partition, err)
+	err = fmt.Errorf("offsets %d to %d of %s-%d have no dead letters: %w", d.First, d.Last, l.p.Topic.Name, l.key.Partition, err)
 	s.log.Warn("a share group has lost records that it gave up", "group", l.key.Group, "err", err)
 	s.lettersLost.Add(d.Last - d.First + 1)
 	s.mu.Lock()
@@ -132,7 +132,7 @@ func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) 
 	for offset := d.First; offset <= d.Last; offset++ {
 		r := originals[offset]
 		headers := []record.Header{
-			{Key: letterHeader + "topic", Value: []byte(l.p.topic.name)},
+			{Key: letterHeader + "topic", Value: []byte(l.p.Topic.Name)},
 			{Key: letterHeader + "partition", Value: strconv.AppendInt(nil, int64(l.key.Partition), 10)},
 			{Key: letterHeader + "offset", Value: strconv.AppendInt(nil, offset, 10)},
 			{Key: letterHeader + "group", Value: []byte(l.key.Group)},
@@ -154,8 +154,8 @@ func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) 
 func (l *shareLeader) originals(d sharepartition.DeadLetter) (map[int64]record.Record, error) {
 	all := make(map[int64]record.Record)
 	var c compress.Decompressor
-	for next := max(d.First, l.p.log.LogStartOffset()); next <= d.Last; {
-		data, err := l.p.log.Read(next, firstShareRead, storage.BoundHighWatermark, true)
+	for next := max(d.First, l.p.Log.LogStartOffset()); next <= d.Last; {
+		data, err := l.p.Log.Read(next, firstShareRead, storage.BoundHighWatermark, true)
 		if err != nil {
 			return nil, err
 		}

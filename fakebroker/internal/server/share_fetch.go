@@ -13,12 +13,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleShareFetch takes a member's answers, if it sends any, and gives it records, which it has until their lock ends.
+// HandleFetch takes a member's answers, if it sends any, and gives it records, which it has until their lock ends.
 //
 //	session ──► answers ──► load what nobody has read yet ──► acquire ──something──► answer
 //	                                                            ▲ └──nothing──► purgatory ──new, freed, deadline──┐
 //	                                                            └────────────────────────────────────────────────┘
-func (s *shareLeaders) handleShareFetch(r *Request) {
+func (s *shareLeaders) HandleFetch(r *Request) {
 	req := r.Body.(*message.ShareFetchRequest)
 	f := &shareFetch{all: s, r: r, req: req, maxWait: time.Duration(req.MaxWaitMs) * time.Millisecond, results: make(map[sharedKey]*message.ShareFetchResponsePartitionData)}
 	if code := f.begin(); code != errcode.None {
@@ -172,14 +172,14 @@ func (s *shareLeaders) find(r *Request, who shareMember, part *sharedPart) (*sha
 		return nil, errcode.UnknownTopicOrPartition
 	case t == nil:
 		return nil, errcode.UnknownTopicId
-	case !r.may(acl.Read, acl.TopicType, t.name):
+	case !r.May(acl.Read, acl.TopicType, t.Name):
 		return nil, errcode.TopicAuthorizationFailed
 	}
 	part.known.Store(true)
-	if code := r.InjectedError(t.name); code != errcode.None {
+	if code := r.InjectedError(t.Name); code != errcode.None {
 		return nil, code
 	}
-	p, code := s.replicas.leads(t, part.index, -1)
+	p, code := s.replicas.Leader(t, part.index, -1)
 	if code != errcode.None {
 		return nil, code
 	}
@@ -201,7 +201,7 @@ func (f *shareFetch) load(then func()) {
 func (f *shareFetch) acquire() {
 	f.seen, f.leaders = make(map[*partition]int64), make(map[*shareLeader]int64)
 	maxBytes, maxRecords := int(min(f.req.MaxBytes, int32(f.all.meta.Config().Int("fetch.max.bytes")))), int64(f.req.MaxRecords)
-	maxBytes = f.r.fetchAllowance(maxBytes)
+	maxBytes = f.r.MaxFetchBytes(maxBytes)
 	for _, part := range f.parts {
 		l, code := f.leader(part)
 		if code == errcode.None {
@@ -224,7 +224,7 @@ func (f *shareFetch) acquire() {
 			out.ErrorCode, out.ErrorMessage = int16(code), new(code.Text())
 			if code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch {
 				f.lost = true
-				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.all.replicas.currentLeader(f.r.Listener, f.all.replicas.TopicByID(part.id), part.index)
+				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.all.replicas.CurrentLeader(f.r.Listener, f.all.replicas.TopicByID(part.id), part.index)
 			}
 		}
 	}
@@ -239,12 +239,12 @@ func (f *shareFetch) acquire() {
 func (f *shareFetch) wait(left time.Duration) {
 	keys := make([]*replica.Partition, 0, len(f.seen))
 	for p := range f.seen {
-		keys = append(keys, p.replica)
+		keys = append(keys, p.Replica)
 	}
 	bound := f.all.shareSettings(f.x.who.group).bound
 	op := &purgatory.Operation{Try: func() bool {
 		for p, seen := range f.seen {
-			if p.mayRead(-1, true) != errcode.None || p.log.Readable(bound) != seen {
+			if p.MayRead(-1, true) != errcode.None || p.Log.Readable(bound) != seen {
 				return true
 			}
 		}
@@ -295,8 +295,8 @@ func (f *shareFetch) answer() {
 		p := f.results[key]
 		resp.Responses[at].Partitions = append(resp.Responses[at].Partitions, *p)
 		if p.CurrentLeader.LeaderId > 0 || p.ErrorCode == int16(errcode.NotLeaderOrFollower) {
-			if id, _, node := f.all.replicas.currentLeader(f.r.Listener, f.all.replicas.TopicByID(key.id), key.index); node != nil {
-				resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareFetchResponseNodeEndpoint{NodeId: id, Host: f.r.told(node.host), Port: node.port, Rack: node.rack})
+			if id, _, node := f.all.replicas.CurrentLeader(f.r.Listener, f.all.replicas.TopicByID(key.id), key.index); node != nil {
+				resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareFetchResponseNodeEndpoint{NodeId: id, Host: f.r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
 			}
 		}
 	}

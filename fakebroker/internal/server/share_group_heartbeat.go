@@ -44,7 +44,7 @@ func (b *brokerAPI) carryOut(order *group.ShareOrder, then func([]errcode.Code))
 		if body = (share.Delete{Key: key}); i < len(order.Make) {
 			body = share.Initialize{Key: key, StateEpoch: order.Epoch, Start: p.Start}
 		}
-		b.Shares.askShare(key, body, func(answer any, code errcode.Code) {
+		b.Shares.Submit(key, body, func(answer any, code errcode.Code) {
 			if o, ok := answer.(share.Outcome); ok {
 				code = o.Code
 			}
@@ -64,6 +64,6 @@ func (b *brokerAPI) carryOut(order *group.ShareOrder, then func([]errcode.Code))
 				report.Deleted = append(report.Deleted, order.Delete[i-len(order.Make)])
 			}
 		}
-		b.Groups.askGroupItself(order.Group, report, func(any, errcode.Code) { then(codes) })
+		b.Groups.Submit(order.Group, report, func(any, errcode.Code) { then(codes) })
 	})
 }

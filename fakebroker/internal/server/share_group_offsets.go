@@ -70,7 +70,7 @@ func (b *brokerAPI) describeShared(g *message.DescribeShareGroupOffsetsResponseG
 			}
 		}
 	}
-	if !b.Shares.exist() {
+	if !b.Shares.TopicExists() {
 		all = nil // no group has read anything
 	}
 	bound := b.ShareFetch.ReadBound(g.GroupId)
@@ -78,7 +78,7 @@ func (b *brokerAPI) describeShared(g *message.DescribeShareGroupOffsetsResponseG
 		t := &g.Topics[all[i].topic]
 		p := &t.Partitions[all[i].partition]
 		key := share.Key{Group: g.GroupId, Topic: t.TopicId, Partition: p.PartitionIndex}
-		b.Shares.askShare(key, share.Summarize{Key: key}, func(answer any, code errcode.Code) {
+		b.Shares.Submit(key, share.Summarize{Key: key}, func(answer any, code errcode.Code) {
 			s, _ := answer.(share.Summary)
 			if code == errcode.None {
 				code = s.Code
@@ -104,8 +104,8 @@ func (b *brokerAPI) describeShared(g *message.DescribeShareGroupOffsetsResponseG
 
 // endOf finds out where a partition ends for readers, from its leader; -1 when that does not answer.
 func (b *brokerAPI) endOf(name string, index int32, bound storage.Bound, done func(int64)) {
-	if p, code := b.Replicas.leads(b.Replicas.Topic(name), index, -1); code == errcode.None {
-		found, err := p.offsetFor(latestTimestamp, bound)
+	if p, code := b.Replicas.Leader(b.Replicas.Topic(name), index, -1); code == errcode.None {
+		found, err := p.OffsetFor(latestTimestamp, bound)
 		if err != nil {
 			found.Offset = -1
 		}
@@ -123,7 +123,7 @@ func (b *brokerAPI) endOf(name string, index int32, bound storage.Bound, done fu
 	if bound == storage.BoundStable {
 		req.IsolationLevel = 1
 	}
-	b.Brokers.askBroker(img, p.Leader, req, func(resp message.Response, err error) {
+	b.Brokers.Send(img, p.Leader, req, func(resp message.Response, err error) {
 		end := int64(-1)
 		if err == nil {
 			if t := resp.(*message.ListOffsetsResponse).Topics; len(t) == 1 && len(t[0].Partitions) == 1 && t[0].Partitions[0].ErrorCode == 0 {
@@ -193,7 +193,7 @@ func handleDeleteShareGroupOffsets(b *brokerAPI, r *Request) {
 // forgetShares deletes the state of share groups, which comes before the groups.
 func (b *brokerAPI) forgetShares(ids []string, then func()) {
 	gather(len(ids), func(i int, done func()) {
-		b.Groups.askGroupItself(ids[i], group.ForgetShare{Group: ids[i]}, func(response any, code errcode.Code) {
+		b.Groups.Submit(ids[i], group.ForgetShare{Group: ids[i]}, func(response any, code errcode.Code) {
 			order, _ := response.(*group.ShareOrder)
 			b.carryOut(order, func([]errcode.Code) { done() })
 		})

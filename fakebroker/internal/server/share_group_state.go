@@ -16,7 +16,7 @@ import (
 // shareStates asks the coordinator of each partition and calls then when all answers are in place.
 func shareStates[T any](b *brokerAPI, r *Request, group string, topics []T, id func(*T) wire.UUID, n func(*T) int, ask func(t *T, i int) (partition int32, body func(share.Key) any),
 	answer func(topic, i int, response any, code errcode.Code), then func()) {
-	denied := !r.mayCluster(acl.ClusterAction)
+	denied := !r.MayCluster(acl.ClusterAction)
 	type place struct{ topic, i int }
 	var all []place
 	if group != "" {
@@ -36,7 +36,7 @@ func shareStates[T any](b *brokerAPI, r *Request, group string, topics []T, id f
 		}
 		partition, body := ask(&topics[at.topic], at.i)
 		key := share.Key{Group: group, Topic: id(&topics[at.topic]), Partition: partition}
-		b.Shares.runtime.Submit(b.Shares.partitionOf(key.String()), coordinator.Request{Body: body(key)}, func(response any, code errcode.Code) {
+		b.Shares.Runtime.Submit(b.Shares.PartitionOf(key.String()), coordinator.Request{Body: body(key)}, func(response any, code errcode.Code) {
 			answer(at.topic, at.i, response, code)
 			done()
 		})

@@ -52,7 +52,7 @@ type shareOptions struct {
 // A sharePersister stores the state of share partitions: the share coordinators, on whichever broker they run.
 type sharePersister interface {
 	// Submit sends a request of package share. It calls done once, on any goroutine, when the result is committed.
-	askShare(key share.Key, body any, done func(any, errcode.Code))
+	Submit(key share.Key, body any, done func(any, errcode.Code))
 }
 
 // newShareLeaders returns a manager without sessions.
@@ -86,7 +86,7 @@ type shareLeader struct {
 
 // of returns the leader of a partition, which may still have to be loaded.
 func (s *shareLeaders) of(key share.Key, p *partition) *shareLeader {
-	epoch := p.replica.Registration().LeaderEpoch
+	epoch := p.Replica.Registration().LeaderEpoch
 	s.mu.Lock()
 	l := s.leaders[key]
 	if l != nil && l.p == p && l.epoch == epoch {
@@ -127,11 +127,11 @@ func (s *shareLeaders) forget(l *shareLeader) {
 }
 
 // follow forgets what this broker does not lead any more.
-func (s *shareLeaders) follow() {
+func (s *shareLeaders) DropLostPartitions() {
 	var lost []*shareLeader
 	s.mu.Lock()
 	for _, l := range s.leaders {
-		if l.p.mayRead(l.epoch, true) != errcode.None {
+		if l.p.MayRead(l.epoch, true) != errcode.None {
 			lost = append(lost, l)
 		}
 	}
@@ -142,7 +142,7 @@ func (s *shareLeaders) follow() {
 }
 
 // close ends all timers.
-func (s *shareLeaders) close() {
+func (s *shareLeaders) Close() {
 	s.mu.Lock()
 	all := s.leaders
 	s.leaders = make(map[share.Key]*shareLeader)
@@ -161,7 +161,7 @@ func (l *shareLeader) end() {
 		l.timer.Stop()
 	}
 	l.mu.Unlock()
-	l.all.replicas.Wake(l.p.replica)
+	l.all.replicas.Wake(l.p.Replica)
 }
 
 // load calls then when the state is there, or could not be read; at once if it is. then runs on any goroutine.
@@ -179,7 +179,7 @@ func (l *shareLeader) load(then func()) {
 	if !begin {
 		return
 	}
-	l.all.opts.Persister.askShare(l.key, share.Read{Key: l.key, LeaderEpoch: l.epoch}, func(answer any, code errcode.Code) {
+	l.all.opts.Persister.Submit(l.key, share.Read{Key: l.key, LeaderEpoch: l.epoch}, func(answer any, code errcode.Code) {
 		s, _ := answer.(share.State)
 		if code == errcode.None {
 			code = s.Code
@@ -221,9 +221,9 @@ func shareStart(p *partition, s shareSettings, now time.Time) (int64, errcode.Co
 	if text, ok := strings.CutPrefix(s.reset, "by_duration:"); ok {
 		timestamp = now.Add(-isoDuration(text)).UnixMilli()
 	}
-	found, err := p.offsetFor(timestamp, s.bound)
+	found, err := p.OffsetFor(timestamp, s.bound)
 	if err == nil && found.Offset < 0 {
-		found, err = p.offsetFor(latestTimestamp, s.bound) // nothing is as young as that
+		found, err = p.OffsetFor(latestTimestamp, s.bound) // nothing is as young as that
 	}
 	if err != nil {
 		return 0, errcode.KafkaStorageError
@@ -278,7 +278,7 @@ func (l *shareLeader) freed() {
 	l.mu.Lock()
 	l.changes++
 	l.mu.Unlock()
-	l.all.replicas.Wake(l.p.replica)
+	l.all.replicas.Wake(l.p.Replica)
 }
 
 // write tells the share coordinator, and then the machine what became of it. A nil Write is done at once.
@@ -291,7 +291,7 @@ func (l *shareLeader) write(w *sharepartition.Write, done func(errcode.Code)) {
 	stateEpoch := l.stateEpoch
 	l.mu.Unlock()
 	body := share.Write{Key: l.key, StateEpoch: stateEpoch, LeaderEpoch: l.epoch, Start: w.Start, Complete: w.Complete, Batches: w.Batches}
-	l.all.opts.Persister.askShare(l.key, body, func(answer any, code errcode.Code) {
+	l.all.opts.Persister.Submit(l.key, body, func(answer any, code errcode.Code) {
 		if o, ok := answer.(share.Outcome); ok {
 			code = o.Code
 		}

@@ -33,8 +33,8 @@ func (s *shareLeaders) checkLetterTopic(img *image.Image, name string) error {
 	return nil
 }
 
-// warnOfLetterTopics warns when a group gets a dead letter topic that cannot be used. Apache Kafka takes such a config, so this broker does.
-func (s *shareLeaders) warnOfLetterTopics(img *image.Image, delta *image.Delta) {
+// WarnOfDeadLetterTopics warns when a group gets a dead letter topic that cannot be used. Apache Kafka takes such a config, so this broker does.
+func (s *shareLeaders) WarnOfDeadLetterTopics(img *image.Image, delta *image.Delta) {
 	for _, r := range delta.Configs() {
 		if name := img.Configs(r)["errors.deadletterqueue.topic.name"]; r.Type == config.GroupResource && name != "" {
 			if err := s.checkLetterTopic(img, name); err != nil {
@@ -91,7 +91,7 @@ func (s *shareLeaders) deliver(ctx context.Context, t *image.Topic, index int32,
 		return fmt.Errorf("%s-%d has no leader", t.Name, index)
 	}
 	if p.Leader == s.meta.NodeID {
-		next, _, err := s.replicas.appendInEpoch(t.Name, index, p.LeaderEpoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
+		next, _, err := s.replicas.AppendInEpoch(t.Name, index, p.LeaderEpoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
 			return log.AppendAsLeader(batch, p.LeaderEpoch, storage.FromCoordinator, now)
 		})
 		if err != nil {
@@ -102,14 +102,14 @@ func (s *shareLeaders) deliver(ctx context.Context, t *image.Topic, index int32,
 		if err := s.replicas.AwaitOffset(ctx, t.Name, index, next); err != nil {
 			return err
 		}
-		_, err = s.replicas.led(t.Name, index, p.LeaderEpoch) // another leader may have put other records there
+		_, err = s.replicas.LeaderInEpoch(t.Name, index, p.LeaderEpoch) // another leader may have put other records there
 		return err
 	}
 	req := message.NewProduceRequest()
 	req.Acks, req.TimeoutMs = -1, int32(s.meta.Config().Int("request.timeout.ms"))
 	req.TopicData = []message.TopicProduceData{{Name: t.Name, TopicId: t.ID, PartitionData: []message.PartitionProduceData{{Index: index, Records: batch}}}}
 	result := make(chan error, 1)
-	s.opts.Brokers.askBroker(img, p.Leader, req, func(resp message.Response, err error) {
+	s.opts.Brokers.Send(img, p.Leader, req, func(resp message.Response, err error) {
 		if err == nil {
 			for _, topic := range resp.(*message.ProduceResponse).Responses {
 				for _, p := range topic.PartitionResponses {

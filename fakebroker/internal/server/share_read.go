@@ -22,7 +22,7 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 	f.leaders[l] = l.changes
 	failed := l.failed
 	l.mu.Unlock()
-	f.seen[l.p] = l.p.log.Readable(bound)
+	f.seen[l.p] = l.p.Log.Readable(bound)
 	for maxRecords > 0 && len(records) < max(1, maxBytes) {
 		var next int64
 		full := false
@@ -39,9 +39,9 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 		if size := l.recordSize.Load(); size > 0 {
 			limit = int(min(int64(limit), maxRecords*size+shareReadSlack))
 		}
-		data, err := l.p.log.Read(next, limit, bound, len(records) == 0)
+		data, err := l.p.Log.Read(next, limit, bound, len(records) == 0)
 		if storage.CodeOf(err) == errcode.OffsetOutOfRange {
-			start := l.p.log.LogStartOffset()
+			start := l.p.Log.LogStartOffset()
 			moved := false
 			l.with(func(s *sharepartition.Partition) {
 				before := s.Start()

@@ -12,7 +12,7 @@ import (
 // askShareThere sends a request to the share coordinator of another broker, in the protocol's form.
 func (s *shares) askShareThere(img *image.Image, broker int32, body any, done func(any, errcode.Code)) {
 	req, read := shareMessage(body)
-	s.opts.Brokers.askBroker(img, broker, req, func(resp message.Response, err error) {
+	s.opts.Brokers.Send(img, broker, req, func(resp message.Response, err error) {
 		if err != nil {
 			s.opts.Logger.Debug("share coordinator does not answer", "broker", broker, "err", err)
 			done(nil, errcode.CoordinatorNotAvailable)

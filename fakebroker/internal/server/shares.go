@@ -14,7 +14,7 @@ import (
 
 // shares are the share coordinators of this broker.
 //
-//	leaders of partitions, group coordinators ──askShare──► here, or the broker that leads the key's partition
+//	leaders of partitions, group coordinators ──Submit──► here, or the broker that leads the key's partition
 type shares struct {
 	coordinators
 	environment atomic.Pointer[share.Environment] // of machines that are made from now on
@@ -31,7 +31,7 @@ func newShares(o *coordinatorOptions) *shares {
 }
 
 // follow tells the coordinators what a new image brings: what they go by first, then which partitions they have.
-func (s *shares) follow(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
+func (s *shares) Apply(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
 	e := share.Environment{Image: img, Config: s.opts.Metadata.Config()}
 	configs := false
 	for _, r := range delta.Configs() {
@@ -44,32 +44,32 @@ func (s *shares) follow(img *image.Image, delta *image.Delta, changes []image.To
 	}
 	if len(changes) > 0 || configs {
 		s.environment.Store(&share.Environment{Image: img, Config: e.Config})
-		s.runtime.Tell(e)
+		s.Runtime.Tell(e)
 	}
 	s.lead(changes, func(int32) {})
 }
 
 // prune deletes what the coordinator of a partition does not need any more.
 func (s *shares) prune(partition int32, before int64) {
-	p, code := s.opts.Replicas.leads(s.opts.Replicas.Topic(s.topic), partition, -1)
+	p, code := s.opts.Replicas.Leader(s.opts.Replicas.Topic(s.topic), partition, -1)
 	if code != errcode.None {
 		return
 	}
 	s.opts.Tasks.Go(func() { // ends when the log start is written
-		if _, err := p.log.DeleteRecordsTo(before); err != nil {
+		if _, err := p.Log.DeleteRecordsTo(before); err != nil {
 			s.opts.Logger.Warn("old state of share groups was not deleted", "partition", partition, "before", before, "err", err)
 			return
 		}
-		s.opts.Replicas.kickUpkeep()
+		s.opts.Replicas.WakeUpkeep()
 	})
 }
 
-// askShare asks the share coordinator of a key, wherever it is, for one of package share's requests. done runs once, on any
+// Submit asks the share coordinator of a key, wherever it is, for one of package share's requests. done runs once, on any
 // goroutine, with what that request is answered with, or a code. A coordinator that is not there yet is asked again for a while.
-func (s *shares) askShare(key share.Key, body any, done func(answer any, code errcode.Code)) {
+func (s *shares) Submit(key share.Key, body any, done func(answer any, code errcode.Code)) {
 	img := s.opts.Metadata.Image()
 	if img.Topic(shareStateTopic) == nil {
-		s.opts.Topics.createMissing([]string{shareStateTopic}, func() { s.askShareAgain(key, body, firstSharePause, done) })
+		s.opts.Topics.Create([]string{shareStateTopic}, func() { s.askShareAgain(key, body, firstSharePause, done) })
 		return
 	}
 	s.askShareAgain(key, body, firstSharePause, done)
@@ -96,13 +96,13 @@ func (s *shares) askShareAgain(key share.Key, body any, pause time.Duration, don
 
 func (s *shares) askShareOnce(key share.Key, body any, done func(any, errcode.Code)) {
 	img := s.opts.Metadata.Image()
-	partition := s.partitionOf(key.String())
+	partition := s.PartitionOf(key.String())
 	p := img.Topic(shareStateTopic).Partition(partition)
 	switch {
 	case p == nil || p.Leader == image.NoLeader:
 		done(nil, errcode.CoordinatorNotAvailable)
 	case p.Leader == s.opts.Metadata.NodeID:
-		s.runtime.Submit(partition, coordinator.Request{Body: body}, done)
+		s.Runtime.Submit(partition, coordinator.Request{Body: body}, done)
 	default:
 		s.askShareThere(img, p.Leader, body, done)
 	}

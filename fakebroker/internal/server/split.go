@@ -28,7 +28,7 @@ func sift[T any](items []T, may func(*T) bool) (allowed, refused []T) {
 }
 
 // rest hands on what is left of a request; with nothing left the answer is as empty as can be, but for what was refused.
-func (r *Request) rest(left, refused int, next func()) {
+func (r *Request) Continue(left, refused int, next func()) {
 	if left == 0 && refused > 0 {
 		r.Respond(message.NewResponse(r.Key))
 		return

@@ -16,7 +16,7 @@ func (m *replicaManager) storageOptions() storage.ManagerOptions {
 		NewUUID:                m.opts.NewUUID,
 		Jitter:                 m.opts.Random,
 		Logger:                 loggers.Named(m.log, loggers.Logs),
-		TimeOfDay:              m.timeOfDay,
+		TimeOfDay:              m.TimeOfDay,
 		AmongOthers:            m.opts.Leaders != nil,
 		Copied:                 m.opts.Copied,
 		ProducerIDExpirationMs: c.Int("producer.id.expiration.ms"),

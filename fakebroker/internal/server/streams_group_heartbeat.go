@@ -49,10 +49,10 @@ func handleStreamsGroupHeartbeat(b *brokerAPI, r *Request) {
 // makeStreamsTopics has the controller make missing internal topics. The member asks again and sees; why one cannot be made
 // stands in the status of the next answers.
 func (b *brokerAPI) makeStreamsTopics(r *Request, beat group.StreamsBeat) {
-	if !r.holds(acl.Create, acl.ClusterType, acl.ClusterName) {
+	if !r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
 		var refused []string
 		for _, t := range beat.Missing {
-			if !r.may(acl.Create, acl.TopicType, t.Name) {
+			if !r.May(acl.Create, acl.TopicType, t.Name) {
 				refused = append(refused, t.Name)
 			}
 		}

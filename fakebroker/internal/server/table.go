@@ -25,7 +25,7 @@ func either(h func(*apiNode, *Request)) handler {
 }
 
 // handle is the request.Handler of a broker. The API of r must be one of brokerAPIs.
-func (b *brokerAPI) handle(r *Request) { brokerHandlers[r.Key](b, r) }
+func (b *brokerAPI) Handle(r *Request) { brokerHandlers[r.Key](b, r) }
 
 // brokerHandlers are the handlers by key, and brokerAPIs their versions. They are filled by init because handlers lead back here.
 var (

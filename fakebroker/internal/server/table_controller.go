@@ -80,7 +80,7 @@ func init() {
 }
 
 // handle is the request.Handler of a controller. The API of r must be one of controllerAPIs.
-func (c *controllerAPI) handle(r *Request) {
+func (c *controllerAPI) Handle(r *Request) {
 	if r.Listener == c.tools {
 		c.handleTool(r)
 		return
@@ -88,4 +88,4 @@ func (c *controllerAPI) handle(r *Request) {
 	controllerHandlers[r.Key](c, r)
 }
 
-func handleEnvelope(c *controllerAPI, r *Request) { c.Requests.handleEnvelope(r) }
+func handleEnvelope(c *controllerAPI, r *Request) { c.Requests.HandleEnvelope(r) }

@@ -21,6 +21,6 @@ var dataHandlers = map[wire.Key]handler{
 	wire.KeyPushTelemetry:             handlePushTelemetry,
 }
 
-func handleFetch(b *brokerAPI, r *Request)          { b.Fetch.handleFetch(r) }
-func handleSaslHandshake(b *apiNode, r *Request)    { b.Requests.handleSaslHandshake(r) }
-func handleSaslAuthenticate(b *apiNode, r *Request) { b.Requests.handleSaslAuthenticate(r) }
+func handleFetch(b *brokerAPI, r *Request)          { b.Fetch.Handle(r) }
+func handleSaslHandshake(b *apiNode, r *Request)    { b.Requests.HandleSaslHandshake(r) }
+func handleSaslAuthenticate(b *apiNode, r *Request) { b.Requests.HandleSaslAuthenticate(r) }

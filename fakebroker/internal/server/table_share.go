@@ -18,5 +18,5 @@ var shareHandlers = map[wire.Key]handler{
 	wire.KeyReadShareGroupStateSummary: handleReadShareGroupStateSummary,
 }
 
-func handleShareFetch(b *brokerAPI, r *Request)       { b.ShareFetch.handleShareFetch(r) }
-func handleShareAcknowledge(b *brokerAPI, r *Request) { b.ShareFetch.handleShareAcknowledge(r) }
+func handleShareFetch(b *brokerAPI, r *Request)       { b.ShareFetch.HandleFetch(r) }
+func handleShareAcknowledge(b *brokerAPI, r *Request) { b.ShareFetch.HandleAcknowledge(r) }

@@ -32,14 +32,14 @@ func newTelemetry(c *config.Layers, img *image.Image, newUUID func() wire.UUID, 
 	t.clients = telemetry.New(int32(t.maxBytes), newUUID)
 	for _, r := range img.ConfigResources() {
 		if r.Type == config.ClientMetricsResource {
-			t.configure(r.Name, img.Configs(r))
+			t.Configure(r.Name, img.Configs(r))
 		}
 	}
 	return t
 }
 
 // configure sets the configs of a client metrics subscription.
-func (t *telemetryReceiver) configure(name string, configs map[string]string) {
+func (t *telemetryReceiver) Configure(name string, configs map[string]string) {
 	t.mu.Lock()
 	err := t.clients.Configure(name, configs)
 	t.mu.Unlock()

@@ -47,7 +47,7 @@ func (m *replicaManager) throttledHere(overrides map[string]string) (partitions 
 	for s, name := range sides {
 		for _, replica := range config.SplitList(overrides[name+".replication.throttled.replicas"]) {
 			partition, broker, _ := strings.Cut(replica, ":")
-			if n, err := strconv.ParseInt(partition, 10, 32); err == nil && broker == m.meta.nodeName() {
+			if n, err := strconv.ParseInt(partition, 10, 32); err == nil && broker == m.meta.NodeName() {
 				partitions[s] = append(partitions[s], int32(n))
 			} else if replica == "*" {
 				partitions[s] = append(partitions[s], everyPartition)
@@ -97,10 +97,10 @@ func (m *replicaManager) rate(name string) float64 {
 
 // LeaderThrottled reports whether a partition is throttled here and leader.replication.throttled.rate is exceeded.
 func (m *replicaManager) LeaderThrottled(p *partition) bool {
-	return m.replication.sent.holds(p.topic, p.index)
+	return m.replication.sent.holds(p.Topic, p.Index)
 }
 
 // CountReplicated counts bytes that were sent to a follower against leader.replication.throttled.rate.
 func (m *replicaManager) CountReplicated(p *partition, bytes int) {
-	m.replication.sent.count(p.topic, p.index, bytes)
+	m.replication.sent.count(p.Topic, p.Index, bytes)
 }

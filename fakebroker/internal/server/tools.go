@@ -20,7 +20,7 @@ func (c *controllerAPI) handleTool(r *Request) {
 			c.Logger.Warn("another node tries to join, and this cluster is one process: start it with 'ottla serve --controller' or --voters, or with fakebroker.Join",
 				"peer", r.RemoteAddr, "api", r.Key)
 		})
-		r.refuseAll(errcode.ClusterAuthorizationFailed)
+		r.Reject(errcode.ClusterAuthorizationFailed)
 	case wire.KeyAddRaftVoter: // the controller of a node alone says why it takes none
 		handleByController(&c.apiNode, r)
 	default:

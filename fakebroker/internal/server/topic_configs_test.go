@@ -297,7 +297,7 @@ func TestCleanerConfigsReachStorage(t *testing.T) {
 	require.Zero(t, startAdmin(t, map[string]string{"log.cleaner.enable": "false"}).broker.storage.CleanerConfig().Threads)
 
 	a.create("orders", 1)
-	topic := a.orders(0).log.Config()
+	topic := a.orders(0).Log.Config()
 	topic.CompressionLevel = compress.DefaultLevel // there is no codec
 	require.Equal(t, storage.DefaultLogConfig(), topic)
 }

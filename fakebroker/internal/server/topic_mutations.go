@@ -70,7 +70,7 @@ func handleMutation(b *apiNode, r *Request) {
 		}
 	}
 	r.Amend(rows)
-	r.rest(left, over, func() { handleByController(b, r) })
+	r.Continue(left, over, func() { handleByController(b, r) })
 }
 
 // partitionsOf is how many partitions a new topic gets.

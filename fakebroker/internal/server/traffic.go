@@ -21,12 +21,12 @@ func (t *topic) CountRejected() { t.traffic.refused.Add(1) }
 // CountFetched counts bytes that were sent to a consumer.
 func (t *topic) CountFetched(bytes int64) { t.traffic.bytesOut.Add(bytes) }
 
-// reportTraffic adds the counters of each topic to a page.
-func (m *replicaManager) reportTraffic(p *prometheus.Page) {
+// ReportTraffic adds the counters of each topic to a page.
+func (m *replicaManager) ReportTraffic(p *prometheus.Page) {
 	const name = "kafka_server_brokertopicmetrics_"
 	for known := range m.meta.Image().Topics() {
 		if t := m.table.named(known.Name); t != nil {
-			labels := []string{"topic", t.name, "broker", m.meta.nodeName()}
+			labels := []string{"topic", t.Name, "broker", m.meta.NodeName()}
 			p.Counter(name+"messagesin_total", "Records that producers have written.", float64(t.traffic.recordsIn.Load()), labels...)
 			p.Counter(name+"bytesin_total", "Bytes that producers have written.", float64(t.traffic.bytesIn.Load()), labels...)
 			p.Counter(name+"bytesout_total", "Bytes that consumers have fetched, without share groups.", float64(t.traffic.bytesOut.Load()), labels...)

@@ -77,7 +77,7 @@ func newMarkerSender(w *markerWriter, brokers *brokerClient, submit markerSubmit
 }
 
 // send takes an order of the coordinator of a partition and returns at once. Its goroutine ends with the order, or with drop or close.
-func (s *markerSender) send(partition int32, m transaction.Markers) {
+func (s *markerSender) Send(partition int32, m transaction.Markers) {
 	o := &markerOrder{Markers: m, partition: partition, cancel: make(chan struct{}), ended: make(chan struct{})}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,10 +93,10 @@ func (s *markerSender) send(partition int32, m transaction.Markers) {
 }
 
 // know takes a new image, before the coordinators follow it and when the partitions have.
-func (s *markerSender) know(img *image.Image) { s.image.Store(img) }
+func (s *markerSender) SetImage(img *image.Image) { s.image.Store(img) }
 
 // follow has waiting orders try again: leaders may have moved, topics gone.
-func (s *markerSender) follow(changes []image.TopicChange) {
+func (s *markerSender) Retry(changes []image.TopicChange) {
 	if len(changes) == 0 {
 		return
 	}
@@ -110,7 +110,7 @@ func (s *markerSender) follow(changes []image.TopicChange) {
 }
 
 // drop ends the orders of a coordinator that has resigned; the next one gives them anew.
-func (s *markerSender) drop(partition int32) {
+func (s *markerSender) Drop(partition int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, o := range s.orders {
@@ -121,7 +121,7 @@ func (s *markerSender) drop(partition int32) {
 }
 
 // close ends all orders and returns when their goroutines have ended.
-func (s *markerSender) close() {
+func (s *markerSender) Close() {
 	s.mu.Lock()
 	s.closed = true
 	for _, o := range s.outboxes {
@@ -187,7 +187,7 @@ func (s *markerSender) write(o *markerOrder, parts []transaction.TopicPartition)
 		leader, exists := leaderOf(img, p)
 		switch {
 		case !exists: // the topic was deleted, and its part of the transaction with it
-		case leader != s.meta.NodeID && !s.brokers.reaches(img, leader):
+		case leader != s.meta.NodeID && !s.brokers.Reachable(img, leader):
 			left = append(left, p)
 		default:
 			i := slices.IndexFunc(letters, func(l *markerLetter) bool { return l.to == leader })
@@ -203,7 +203,7 @@ func (s *markerSender) write(o *markerOrder, parts []transaction.TopicPartition)
 	for _, l := range letters {
 		l.answered = answers
 		if l.to == s.meta.NodeID {
-			s.writer.writeTxnMarkers(&message.WriteTxnMarkersRequest{Markers: []message.WritableTxnMarker{l.marker}}, func(resp *message.WriteTxnMarkersResponse) {
+			s.writer.Write(&message.WriteTxnMarkersRequest{Markers: []message.WritableTxnMarker{l.marker}}, func(resp *message.WriteTxnMarkersResponse) {
 				l.results = resp.Markers
 				answers <- l
 			})

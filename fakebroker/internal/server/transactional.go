@@ -24,7 +24,7 @@ const (
 
 // verifying is a produce request with transactional batches on its way to the logs:
 //
-//	logs: StartVerification ──► coordinator: verifyTxn ──► logs: AppendTransactional, with the guards
+//	logs: StartVerification ──► coordinator: Verify ──► logs: AppendTransactional, with the guards
 //	  │ already open: no guard, no question                  │ what was refused is not appended
 type verifying struct {
 	required bool
@@ -67,7 +67,7 @@ func hasTransactional(req *message.ProduceRequest) bool {
 // produceTransactional handles a request with transactional batches. If the coordinator has to be asked, a goroutine of its
 // own waits for the answer and appends; it ends when the request does, and before the logs are closed.
 func (b *brokerAPI) produceTransactional(r *Request, req *message.ProduceRequest) {
-	if req.TransactionalId == nil || !r.mayTransact(acl.Write, *req.TransactionalId) {
+	if req.TransactionalId == nil || !r.MayTransact(acl.Write, *req.TransactionalId) {
 		b.produce(r, req, nil, &verifying{refused: errcode.TransactionalIdAuthorizationFailed})
 		return
 	}
@@ -77,7 +77,7 @@ func (b *brokerAPI) produceTransactional(r *Request, req *message.ProduceRequest
 		b.produce(r, req, barred, &verifying{refused: code})
 		return
 	}
-	v := &verifying{required: b.verifiesTransactions(), results: make(map[partitionAt]verified, len(q.batches))}
+	v := &verifying{required: b.VerifiesTransactions(), results: make(map[partitionAt]verified, len(q.batches))}
 	if !v.required && !q.adds() || !q.start(v) {
 		b.produce(r, req, barred, v)
 		return
@@ -113,12 +113,12 @@ func (b *brokerAPI) toVerify(r *Request, req *message.ProduceRequest, barred []i
 	q := &question{b: b, transactionID: *req.TransactionalId, version: r.Version}
 	for i := range req.TopicData {
 		t, unknown := b.produceTopic(r, barred, i, &req.TopicData[i])
-		if unknown != errcode.None || r.InjectedError(t.name) != errcode.None {
+		if unknown != errcode.None || r.InjectedError(t.Name) != errcode.None {
 			continue
 		}
 		for j := range req.TopicData[i].PartitionData {
 			pd := &req.TopicData[i].PartitionData[j]
-			if t.partition(pd.Index) == nil || !isTransactional(pd.Records) || storage.ValidateProduce(pd.Records, r.Version) != nil {
+			if t.Partition(pd.Index) == nil || !isTransactional(pd.Records) || storage.ValidateProduce(pd.Records, r.Version) != nil {
 				continue
 			}
 			h, err := record.ParseHeader(pd.Records)
@@ -142,12 +142,12 @@ func (q *question) start(v *verifying) (ask bool) {
 	now := time.Now()
 	for i := range q.batches {
 		t := &q.batches[i]
-		p, code := q.b.Replicas.leads(t.topic, t.index, -1)
+		p, code := q.b.Replicas.Leader(t.topic, t.index, -1)
 		if code != errcode.None {
 			v.results[t.at] = verified{code: code}
 			continue
 		}
-		guard, err := p.log.StartVerification(q.producerID, q.epoch, t.sequence, q.adds(), now)
+		guard, err := p.Log.StartVerification(q.producerID, q.epoch, t.sequence, q.adds(), now)
 		if err != nil {
 			v.results[t.at] = verified{code: storage.CodeOf(err)}
 			continue
@@ -195,15 +195,15 @@ func (q *question) ask(v *verifying) (concurrent bool) {
 		if v.results[t.at].guard == 0 {
 			continue
 		}
-		n := slices.IndexFunc(topics, func(a message.AddPartitionsToTxnTopic) bool { return a.Name == t.topic.name })
+		n := slices.IndexFunc(topics, func(a message.AddPartitionsToTxnTopic) bool { return a.Name == t.topic.Name })
 		if n < 0 {
 			n = len(topics)
-			topics = append(topics, message.AddPartitionsToTxnTopic{Name: t.topic.name})
+			topics = append(topics, message.AddPartitionsToTxnTopic{Name: t.topic.Name})
 		}
 		topics[n].Partitions = append(topics[n].Partitions, t.index)
 	}
 	answer := make(chan map[string]map[int32]errcode.Code, 1)
-	q.b.Transactions.verifyTxn(q.transactionID, q.producerID, q.epoch, topics, !q.adds(), func(codes map[string]map[int32]errcode.Code) { answer <- codes })
+	q.b.Transactions.Verify(q.transactionID, q.producerID, q.epoch, topics, !q.adds(), func(codes map[string]map[int32]errcode.Code) { answer <- codes })
 	var codes map[string]map[int32]errcode.Code
 	unasked := errcode.None
 	select {
@@ -217,7 +217,7 @@ func (q *question) ask(v *verifying) (concurrent bool) {
 		if result.guard == 0 {
 			continue
 		}
-		if code := cmp.Or(unasked, codes[t.topic.name][t.index]); code != errcode.None {
+		if code := cmp.Or(unasked, codes[t.topic.Name][t.index]); code != errcode.None {
 			concurrent = concurrent || code == errcode.ConcurrentTransactions
 			v.results[t.at] = verified{code: code}
 		}

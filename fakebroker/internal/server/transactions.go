@@ -18,14 +18,14 @@ const endPatience = 20 * time.Millisecond
 
 // transactions are the transaction coordinators of this broker.
 //
-//	handler ──askTransactions──► Runtime ──► transaction.Machine
+//	handler ──Submit──► Runtime ──► transaction.Machine
 //	   ▲                            ▲  │            │ SendMarkers (decided, committed)
 //	   │ NeedsProducerID: with a    │  ▼            ▼
 //	   └── new id of the block ──── │ the log    markerSender ──► partitions' leaders, until all have them
 //	                                └──────────────── MarkersWritten ──┘
 type transactions struct {
 	coordinators
-	markers      *markerSender
+	Markers      *markerSender
 	producers    *producerIDs
 	environment  atomic.Pointer[transaction.Environment] // of machines that are made from now on
 	incarnations atomic.Int64                            // counts machines
@@ -34,8 +34,8 @@ type transactions struct {
 // newTransactions starts the transaction coordinators. They load nothing until Apply elects them.
 func newTransactions(o *coordinatorOptions, w *markerWriter, ids *producerIDs) *transactions {
 	t := &transactions{producers: ids, coordinators: coordinators{topic: transactionsTopic, partitions: "transaction.state.log.num.partitions"}}
-	t.markers = newMarkerSender(w, o.Brokers, func(partition int32, r coordinator.Request, done func(any, errcode.Code)) {
-		t.runtime.Submit(partition, r, done)
+	t.Markers = newMarkerSender(w, o.Brokers, func(partition int32, r coordinator.Request, done func(any, errcode.Code)) {
+		t.Runtime.Submit(partition, r, done)
 	})
 	t.environment.Store(&transaction.Environment{Level: o.Metadata.Image().Feature(transactionFeature), Config: o.Metadata.Config()})
 	t.start(o, logrecord.TransactionLog, "transaction.state.log.load.buffer.size", "request.timeout.ms", func(partition, epoch int32) coordinator.Shard {
@@ -44,10 +44,10 @@ func newTransactions(o *coordinatorOptions, w *markerWriter, ids *producerIDs) *
 			CoordinatorEpoch: epoch,
 			Incarnation:      t.incarnations.Add(1),
 			Patience:         endPatience,
-			SendMarkers:      func(m transaction.Markers) { t.markers.send(partition, m) },
+			SendMarkers:      func(m transaction.Markers) { t.Markers.Send(partition, m) },
 			AskProducerID:    func(_ string, need transaction.NeedsProducerID) { t.giveProducerID(partition, need) },
 			Changed:          t.changed,
-			TimeOfDay:        o.Replicas.timeOfDay,
+			TimeOfDay:        o.Replicas.TimeOfDay,
 		})
 	})
 	return t
@@ -55,36 +55,36 @@ func newTransactions(o *coordinatorOptions, w *markerWriter, ids *producerIDs) *
 
 // follow tells the coordinators what a new image brings: configs and the feature level first, then which partitions they
 // have.
-func (t *transactions) follow(img *image.Image, changes []image.TopicChange) {
+func (t *transactions) Apply(img *image.Image, changes []image.TopicChange) {
 	e := transaction.Environment{Level: img.Feature(transactionFeature), Config: t.opts.Metadata.Config()}
 	if old := t.environment.Load(); e != *old {
 		t.environment.Store(&e)
-		t.runtime.Tell(e)
+		t.Runtime.Tell(e)
 	}
-	t.lead(changes, t.markers.drop)
+	t.lead(changes, t.Markers.Drop)
 }
 
 // close stops the coordinators and their markers, and ends all waits.
-func (t *transactions) close() {
-	t.runtime.Close()
-	t.markers.close()
+func (t *transactions) Close() {
+	t.Runtime.Close()
+	t.Markers.Close()
 	t.awaiting.Close()
 }
 
-// askTransactions hands a request to the coordinator of a transactional id and its answer to done, which must not block.
-func (t *transactions) askTransactions(id string, body any, done func(answer any, code errcode.Code)) {
-	t.ask(t.partitionOf(id), body, done)
+// Submit hands a request to the coordinator of a transactional id and its answer to done, which must not block.
+func (t *transactions) Submit(id string, body any, done func(answer any, code errcode.Code)) {
+	t.ask(t.PartitionOf(id), body, done)
 }
 
 // ask asks the coordinator of a partition. When it needs a new producer id it gets one, and the request comes again.
 func (t *transactions) ask(partition int32, body any, done func(answer any, code errcode.Code)) {
-	t.runtime.Submit(partition, coordinator.Request{Body: body}, func(answer any, code errcode.Code) {
+	t.Runtime.Submit(partition, coordinator.Request{Body: body}, func(answer any, code errcode.Code) {
 		need, ok := answer.(transaction.NeedsProducerID)
 		if !ok {
 			done(answer, code)
 			return
 		}
-		t.producers.next(func(producerID int64, code errcode.Code) {
+		t.producers.Next(func(producerID int64, code errcode.Code) {
 			if code != errcode.None {
 				done(nil, code)
 				return
@@ -96,14 +96,14 @@ func (t *transactions) ask(partition int32, body any, done func(answer any, code
 
 // giveProducerID carries on what a machine does of its own accord. If it fails, the machine's next check repeats it.
 func (t *transactions) giveProducerID(partition int32, need transaction.NeedsProducerID) {
-	t.producers.next(func(producerID int64, code errcode.Code) {
+	t.producers.Next(func(producerID int64, code errcode.Code) {
 		if code == errcode.None {
 			t.ask(partition, need.With(producerID), func(any, errcode.Code) {})
 		}
 	})
 }
 
-// commandTransaction is Submit for callers that wait. An error code of the coordinator is returned as the error.
-func (t *transactions) commandTransaction(ctx context.Context, id string, body any) (any, error) {
-	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) { t.askTransactions(id, body, done) })
+// Call is Submit for callers that wait. An error code of the coordinator is returned as the error.
+func (t *transactions) Call(ctx context.Context, id string, body any) (any, error) {
+	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) { t.Submit(id, body, done) })
 }

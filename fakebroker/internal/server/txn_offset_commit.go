@@ -67,23 +67,23 @@ func (b *brokerAPI) commitInTransaction(r *Request, req *message.TxnOffsetCommit
 // verifyOffsets asks the transaction coordinator about the partition of a group's offsets.
 func (b *brokerAPI) verifyOffsets(r *Request, req *message.TxnOffsetCommitRequest, done func(guard uint64, code errcode.Code)) {
 	adds := r.Version >= offsetsAdd
-	if !adds && !b.verifiesTransactions() {
+	if !adds && !b.VerifiesTransactions() {
 		done(0, errcode.None)
 		return
 	}
-	index := b.Groups.partitionOf(req.GroupId)
-	p, code := b.Replicas.leads(b.Replicas.Topic(offsetsTopic), index, -1)
+	index := b.Groups.PartitionOf(req.GroupId)
+	p, code := b.Replicas.Leader(b.Replicas.Topic(offsetsTopic), index, -1)
 	if code != errcode.None {
 		done(0, errcode.NotLeaderOrFollower)
 		return
 	}
-	guard, err := p.log.StartVerification(req.ProducerId, req.ProducerEpoch, -1, adds, time.Now())
+	guard, err := p.Log.StartVerification(req.ProducerId, req.ProducerEpoch, -1, adds, time.Now())
 	if err != nil || guard == 0 {
 		done(0, storage.CodeOf(err))
 		return
 	}
 	topics := []message.AddPartitionsToTxnTopic{{Name: offsetsTopic, Partitions: []int32{index}}}
-	b.Transactions.verifyTxn(req.TransactionalId, req.ProducerId, req.ProducerEpoch, topics, !adds, func(codes map[string]map[int32]errcode.Code) {
+	b.Transactions.Verify(req.TransactionalId, req.ProducerId, req.ProducerEpoch, topics, !adds, func(codes map[string]map[int32]errcode.Code) {
 		code := codes[offsetsTopic][index]
 		if code == errcode.TransactionAbortable && r.Version < offsetsAbortable {
 			code = errcode.InvalidTxnState

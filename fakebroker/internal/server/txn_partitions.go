@@ -7,9 +7,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// addPartitionsToTxn serves one transaction of a request. One bad partition spoils all: it gets its error, the others
+// AddPartitions serves one transaction of a request. One bad partition spoils all: it gets its error, the others
 // OPERATION_NOT_ATTEMPTED, and the coordinator is not asked.
-func (c *transactions) addPartitionsToTxn(t *message.AddPartitionsToTxnTransaction, version int16, done func([]message.AddPartitionsToTxnTopicResult)) {
+func (c *transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, version int16, done func([]message.AddPartitionsToTxnTopicResult)) {
 	parts, codes, bad := partitionsToAdd(c.opts.Metadata.Image(), t.Topics, version)
 	if bad {
 		done(partitionResults(t.Topics, codes))
@@ -27,7 +27,7 @@ func (c *transactions) addPartitionsToTxn(t *message.AddPartitionsToTxnTransacti
 	p := transaction.Producer{ID: t.ProducerId, Epoch: t.ProducerEpoch}
 	if t.VerifyOnly {
 		body := transaction.VerifyPartitions{ID: t.TransactionalId, Producer: p, Partitions: parts}
-		c.askTransactions(body.ID, body, func(answer any, code errcode.Code) {
+		c.Submit(body.ID, body, func(answer any, code errcode.Code) {
 			if code != errcode.None {
 				all(code)
 				return
@@ -40,7 +40,7 @@ func (c *transactions) addPartitionsToTxn(t *message.AddPartitionsToTxnTransacti
 	if version >= 4 {
 		body.Version = 2
 	}
-	c.askTransactions(body.ID, body, func(_ any, code errcode.Code) { all(code) })
+	c.Submit(body.ID, body, func(_ any, code errcode.Code) { all(code) })
 }
 
 // partitionsToAdd lists the partitions of a request with the codes that they get if it is not done; bad says so. Clients
@@ -62,23 +62,23 @@ func partitionsToAdd(img *image.Image, topics []message.AddPartitionsToTxnTopic,
 	return parts, codes, bad
 }
 
-// verifyTxn asks the coordinator of a transaction whether partitions are in it, or has them added unless verifyOnly, for a
+// Verify asks the coordinator of a transaction whether partitions are in it, or has them added unless verifyOnly, for a
 // leader that is to append to them. done, which must not block, gets the code of each: NONE, or a refusal in a leader's
 // terms, which the leader then puts in those of the producer's version. It is what Apache Kafka's AddPartitionsToTxnManager is.
-func (c *transactions) verifyTxn(id string, producerID int64, epoch int16, topics []message.AddPartitionsToTxnTopic, verifyOnly bool, done func(map[string]map[int32]errcode.Code)) {
+func (c *transactions) Verify(id string, producerID int64, epoch int16, topics []message.AddPartitionsToTxnTopic, verifyOnly bool, done func(map[string]map[int32]errcode.Code)) {
 	t := &message.AddPartitionsToTxnTransaction{TransactionalId: id, ProducerId: producerID, ProducerEpoch: epoch, VerifyOnly: verifyOnly, Topics: topics}
 	all := func(code errcode.Code) { done(codesByPartition(failedPartitionsOfTxn(topics, int16(code)))) }
 	img := c.opts.Metadata.Image()
-	leader, exists := leaderOf(img, transaction.TopicPartition{Topic: transactionsTopic, Partition: c.partitionOf(id)})
+	leader, exists := leaderOf(img, transaction.TopicPartition{Topic: transactionsTopic, Partition: c.PartitionOf(id)})
 	switch {
 	case !exists:
 		all(errcode.CoordinatorNotAvailable)
-	case leader == c.opts.Metadata.NodeID || !c.opts.Brokers.reaches(img, leader):
-		c.addPartitionsToTxn(t, 5, func(results []message.AddPartitionsToTxnTopicResult) { done(codesByPartition(results)) })
+	case leader == c.opts.Metadata.NodeID || !c.opts.Brokers.Reachable(img, leader):
+		c.AddPartitions(t, 5, func(results []message.AddPartitionsToTxnTopicResult) { done(codesByPartition(results)) })
 	default:
 		req := message.NewAddPartitionsToTxnRequest()
 		req.Transactions = []message.AddPartitionsToTxnTransaction{*t}
-		c.opts.Brokers.askBroker(img, leader, req, func(resp message.Response, err error) {
+		c.opts.Brokers.Send(img, leader, req, func(resp message.Response, err error) {
 			if err != nil {
 				c.opts.Logger.Debug("the coordinator of a transaction does not answer", "id", id, "broker", leader, "err", err)
 				all(errcode.NetworkException)

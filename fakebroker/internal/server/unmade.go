@@ -27,14 +27,14 @@ func (m *replicaManager) makeUnmade() {
 	defer m.replication.follow(time.Now())
 	for _, tp := range tried {
 		t, want := m.table.named(tp.Topic), m.meta.Image().Topic(tp.Topic).Partition(tp.Partition)
-		if old := t.partition(tp.Partition); old == nil || old.log != nil || want == nil {
+		if old := t.Partition(tp.Partition); old == nil || old.Log != nil || want == nil {
 			continue // the topic was deleted meanwhile
 		}
 		t = t.grown(len(t.partitions))
 		t.partitions[tp.Partition] = nil
 		m.followPartition(t, tp.Partition, want, time.Now())
 		m.table.put(t)
-		if t.partitions[tp.Partition].log == nil || want.Leader != m.meta.NodeID {
+		if t.partitions[tp.Partition].Log == nil || want.Leader != m.meta.NodeID {
 			continue
 		}
 		m.log.Info("partition is online", "topic", tp.Topic, "partition", tp.Partition)

@@ -29,8 +29,8 @@ func (m *replicaManager) keepUp(dir int, kick <-chan struct{}) {
 	}
 }
 
-// kickUpkeep has the deadlines looked at again; it never blocks.
-func (m *replicaManager) kickUpkeep() {
+// WakeUpkeep has the deadlines looked at again; it never blocks.
+func (m *replicaManager) WakeUpkeep() {
 	for _, kick := range m.upkeep {
 		select {
 		case kick <- struct{}{}:
