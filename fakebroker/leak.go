@@ -93,7 +93,7 @@ func leakReport(left map[string]string) string {
 		head = fmt.Sprintf("%d goroutines of the test are left", n)
 	}
 	hint := ""
-	if strings.Contains(strings.Join(stacks, ""), "fakebroker/internal/server.") {
+	if strings.Contains(strings.Join(stacks, ""), "fakebroker/internal/server") {
 		hint = "\nOne belongs to a broker: call CheckLeaks before Start, and close clusters made by New."
 	}
 	return fmt.Sprintf("fakebroker.CheckLeaks: %s:%s\n\n%s", head, hint, strings.Join(stacks, "\n\n"))

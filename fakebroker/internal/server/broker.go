@@ -13,12 +13,38 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/api"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/coordinators"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/fetch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/lifecycle"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sharefetch"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/telemetry"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
+
+// Names of the parts that appear in this package's API. Callers need no other import.
+type (
+	Listener   = request.Listener
+	Audit      = request.Audit
+	Membership = cluster.Membership
+	Quorum     = api.Quorum
+)
+
+// See package api.
+const (
+	NoCluster     = api.NoCluster
+	ToolsListener = api.ToolsListener
+)
+
+// ErrClosed is returned by a wait that ends because the broker is closed.
+var ErrClosed = async.ErrClosed
 
 // Options says what a Broker is made of. All fields but Users, Rack and Halt must be set.
 type Options struct {
@@ -71,26 +97,26 @@ type Options struct {
 type Broker struct {
 	opts   Options
 	log    *slog.Logger
-	meta   *nodeMetadata
-	tasks  *backgroundTasks
+	meta   *cluster.Metadata
+	tasks  *async.Tasks
 	member Membership
 	driver *driver.Driver // member.Metadata
 
 	firstRead int64 // how far the metadata was read at the start
 
 	// The parts, in the order of their start. After a failed start the later ones are nil.
-	replicas     *replicaManager
-	authorizer   *guard // nil without authorizer.class.name
-	requests     *requestServer
+	replicas     *replicas.Manager
+	authorizer   *request.Authorizer // nil without authorizer.class.name
+	requests     *request.Server
 	storage      *storage.Manager
-	lifecycle    *lifecycleManager
-	telemetry    *telemetryReceiver
-	fetch        *fetchHandler
-	producerIDs  *producerIDs
-	groups       *groups
-	transactions *transactions
-	shares       *shares
-	shareFetch   *shareLeaders
+	lifecycle    *lifecycle.Manager
+	telemetry    *api.Telemetry
+	fetch        *fetch.Handler
+	producerIDs  *coordinators.ProducerIDs
+	groups       *coordinators.Groups
+	transactions *coordinators.Transactions
+	shares       *coordinators.Shares
+	shareFetch   *sharefetch.Manager
 	front        *network.Front
 }
 
@@ -104,7 +130,7 @@ func (b *Broker) Config() *config.Layers { return b.meta.Config() }
 func (b *Broker) Storage() *storage.Manager { return b.storage }
 
 // Metrics returns the counters of requests.
-func (b *Broker) Metrics() *Metrics { return b.requests.Metrics() }
+func (b *Broker) Metrics() *request.Metrics { return b.requests.Metrics() }
 
 // ExpireLogins ends all SASL sessions. The next request on such a connection closes it.
 func (b *Broker) ExpireLogins() { b.requests.ExpireLogins() }

@@ -10,6 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
@@ -140,7 +142,7 @@ func TestMarkersForADeletedTopicComeBack(t *testing.T) {
 }
 
 func TestTheCoordinatorOfATransactionMayBeAnotherBroker(t *testing.T) {
-	withNeighbour(t, []string{transactionsTopic}, func(r *wiretest.Request) message.Response {
+	withNeighbour(t, []string{cluster.TransactionsTopic}, func(r *wiretest.Request) message.Response {
 		req, ok := r.Body.(*message.AddPartitionsToTxnRequest)
 		if !ok {
 			return nil
@@ -148,7 +150,7 @@ func TestTheCoordinatorOfATransactionMayBeAnotherBroker(t *testing.T) {
 		topics := req.Transactions[0].Topics
 		resp := message.NewAddPartitionsToTxnResponse()
 		resp.ResultsByTransaction = []message.AddPartitionsToTxnResult{{TransactionalId: req.Transactions[0].TransactionalId,
-			TopicResults: failedPartitionsOfTxn(topics, int16(errcode.ProducerFenced))}}
+			TopicResults: errresp.TxnPartitionErrors(topics, int16(errcode.ProducerFenced))}}
 		return resp
 	}, func(t *testing.T, a *admin, two *wiretest.Peer) {
 		verify := func() errcode.Code {

@@ -10,6 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/api"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 )
 
 // ControllerOptions says what a ControllerServer is made of. Audit may be nil, Users too.
@@ -31,17 +35,17 @@ type ControllerOptions struct {
 //	                                         └───> Controller   BrokerHeartbeat, CreateTopics, ..., also out of an Envelope
 //	                                         └───> image        DescribeCluster, DescribeConfigs, ...
 type ControllerServer struct {
-	meta       *nodeMetadata
-	tasks      *backgroundTasks
-	authorizer *guard // nil without authorizer.class.name
-	requests   *requestServer
+	meta       *cluster.Metadata
+	tasks      *async.Tasks
+	authorizer *request.Authorizer // nil without authorizer.class.name
+	requests   *request.Server
 	front      *network.Front
 }
 
 // OpenController begins to serve. Until ApplyImage is called, requests are judged by no metadata: with an authorizer only super users
 // may do something. After an error the listeners are closed.
 func OpenController(o ControllerOptions) (*ControllerServer, error) {
-	c := &ControllerServer{meta: newMetadata(o.NodeID, o.Config), tasks: newTasks()}
+	c := &ControllerServer{meta: cluster.NewMetadata(o.NodeID, o.Config), tasks: async.NewTasks()}
 	c.meta.ClusterID = o.ClusterID
 	if err := c.open(&o); err != nil {
 		if c.requests != nil {
@@ -57,19 +61,19 @@ func OpenController(o ControllerOptions) (*ControllerServer, error) {
 
 func (c *ControllerServer) open(o *ControllerOptions) (err error) {
 	log := requestLogger(o.Logger)
-	if c.authorizer, err = newGuard(o.Config, o.Audit, log); err != nil {
+	if c.authorizer, err = request.NewAuthorizer(o.Config, o.Audit, log); err != nil {
 		return err
 	}
-	c.requests, err = newRequestServer(requestOptions{Metadata: c.meta, Tasks: c.tasks, Logger: log,
+	c.requests, err = request.NewServer(request.Options{Metadata: c.meta, Tasks: c.tasks, Logger: log,
 		Listeners: o.Listeners, Faults: o.Faults, Authorizer: c.authorizer, Users: o.Users,
 		FailedAuthDelay: o.FailedAuthDelay}, time.Now())
 	if err != nil {
 		return err
 	}
-	node := apiNode{nodeMetadata: c.meta, Requests: c.requests, Logger: log, Secured: c.authorizer != nil}
-	handlers := newControllerAPI(node, o.Controller, o.Quorum, o.Listeners)
+	node := api.Node{Metadata: c.meta, Requests: c.requests, Logger: log, Secured: c.authorizer != nil}
+	handlers := api.NewController(node, o.Controller, o.Quorum, o.Listeners)
 	handler := authorized(c.authorizer, c.meta, true, handlers.Handle)
-	c.front, err = c.requests.Listen(context.Background(), &controllerAPIs, handler)
+	c.front, err = c.requests.Listen(context.Background(), &api.ControllerAPIs, handler)
 	return err
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/api"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -59,7 +60,7 @@ func TestControllersAskForWhatApacheKafkasDo(t *testing.T) {
 		if c.Listener != "controller" {
 			continue
 		}
-		if !controllerAPIs.Has(c.Key) {
+		if !api.ControllerAPIs.Has(c.Key) {
 			unserved[c.API] = true
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/api"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -107,7 +108,7 @@ func anyRequest(t *testing.T, c net.Conn, r *rand.Rand) bool {
 	k := keys[r.IntN(len(keys))]
 	low, high, _ := wire.BrokerVersions(k)
 	version := low + int16(r.IntN(int(high-low)+1))
-	if !brokerAPIs.Serves(k, version) {
+	if !api.BrokerAPIs.Serves(k, version) {
 		return true
 	}
 	req := message.NewRequest(k)

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/api"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -18,14 +20,14 @@ import (
 func TestEveryChangeHasAnAnswerThatSaysNotController(t *testing.T) {
 	for k := range wire.Keys {
 		low, high, ok := wire.ControllerVersions(k)
-		if !ok || !controllerAPIs.Has(k) && k != wire.KeyElectLeaders || k == wire.KeyDescribeConfigs {
+		if !ok || !api.ControllerAPIs.Has(k) && k != wire.KeyElectLeaders || k == wire.KeyDescribeConfigs {
 			continue
 		}
 		for version := low; version <= high; version++ {
 			req := message.NewRequest(k)
 			fill(reflect.ValueOf(req).Elem(), 2)
 			text := "The active controller appears to be node 3."
-			resp := failedChange(req, version, errcode.NotController, &text)
+			resp := errresp.ForController(req, version, errcode.NotController, &text)
 			if resp == nil {
 				require.Contains(t, []wire.Key{wire.KeySaslHandshake}, k, "no form for %s", k)
 				continue
@@ -49,7 +51,7 @@ func TestFaultRulesCanRefuseTheRequestsOfQueuesAndStreams(t *testing.T) {
 		}
 		req := message.NewRequest(key)
 		fill(reflect.ValueOf(req).Elem(), 0)
-		resp := failedResponse(req, 0, errcode.NotCoordinator)
+		resp := errresp.For(req, 0, errcode.NotCoordinator)
 		require.Contains(t, fmt.Sprintf("%+v", resp), "ErrorCode:16", key)
 		low, high, _ := wire.BrokerVersions(key)
 		for version := low; version <= high; version++ {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -36,7 +37,7 @@ func TestAFetchWaitsOnWhenTooLittleHasCome(t *testing.T) {
 }
 
 // appendTo appends a record of a size, and returns that of its batch.
-func appendTo(t *testing.T, p *partition, bytes int) int {
+func appendTo(t *testing.T, p *replicas.Partition, bytes int) int {
 	r := record.NewBuilder(nil)
 	r.Append(1, nil, make([]byte, bytes), nil)
 	batch := r.Seal(record.NoProducer())

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -90,7 +91,7 @@ func (c *sessionClient) fetch() []message.FetchResponsePartitionData {
 	return resp.Responses[0].Partitions
 }
 
-func (a *admin) orders(index int32) *partition {
+func (a *admin) orders(index int32) *replicas.Partition {
 	return a.broker.replicas.Topic("orders").Partition(index)
 }
 
@@ -142,27 +143,29 @@ func TestChangesOfARestingPartitionAreTold(t *testing.T) {
 		return func(p data) bool { return p.ErrorCode == int16(code) }
 	}
 	for name, c := range map[string]struct {
-		change func(t *testing.T, a *admin, p *partition)
+		change func(t *testing.T, a *admin, p *replicas.Partition)
 		after  time.Duration
 		told   func(data) bool
 	}{
-		"records": {func(t *testing.T, _ *admin, p *partition) { appendTo(t, p, 10) }, early, func(p data) bool { return len(p.Records) > 0 }},
-		"retention": {func(t *testing.T, _ *admin, p *partition) {
+		"records": {func(t *testing.T, _ *admin, p *replicas.Partition) { appendTo(t, p, 10) }, early, func(p data) bool { return len(p.Records) > 0 }},
+		"retention": {func(t *testing.T, _ *admin, p *replicas.Partition) {
 			_, err := p.Log.DeleteOldSegments(time.Now())
 			assert.NoError(t, err)
 		}, fetchWaitInTests, func(p data) bool { return p.LogStartOffset == 1 }},
-		"truncation": {func(t *testing.T, _ *admin, p *partition) { assert.NoError(t, p.Log.TruncateTo(0, time.Now())) },
+		"truncation": {func(t *testing.T, _ *admin, p *replicas.Partition) {
+			assert.NoError(t, p.Log.TruncateTo(0, time.Now()))
+		},
 			fetchWaitInTests, fails(errcode.OffsetOutOfRange)},
-		"leader epoch": {func(t *testing.T, _ *admin, p *partition) {
+		"leader epoch": {func(t *testing.T, _ *admin, p *replicas.Partition) {
 			r := p.Replica.Registration()
 			r.LeaderEpoch++
 			assert.NoError(t, p.Replica.Become(time.Now(), r))
 		}, early, fails(errcode.FencedLeaderEpoch)},
-		"deletion": {func(t *testing.T, a *admin, _ *partition) {
+		"deletion": {func(t *testing.T, a *admin, _ *replicas.Partition) {
 			_, err := a.broker.Propose(context.Background(), &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: new("orders")}}})
 			assert.NoError(t, err)
 		}, early, fails(errcode.UnknownTopicOrPartition)},
-		"a log that ends": {func(t *testing.T, _ *admin, p *partition) { assert.NoError(t, p.Log.Close(time.Now())) },
+		"a log that ends": {func(t *testing.T, _ *admin, p *replicas.Partition) { assert.NoError(t, p.Log.Close(time.Now())) },
 			fetchWaitInTests, fails(errcode.KafkaStorageError)},
 	} {
 		for _, waits := range []bool{true, false} {
@@ -312,7 +315,7 @@ func TestARestingFollowerJoinsTheISRAgain(t *testing.T) {
 func TestSessionsDoNotKeepADeletedLog(t *testing.T) {
 	withOrders(t, 2, func(t *testing.T, a *admin) {
 		resting(a, -1)
-		partitions := []weak.Pointer[partition]{weak.Make(a.orders(0)), weak.Make(a.orders(1))}
+		partitions := []weak.Pointer[replicas.Partition]{weak.Make(a.orders(0)), weak.Make(a.orders(1))}
 		a.delete("orders")
 		synctest.Wait()
 		runtime.GC()

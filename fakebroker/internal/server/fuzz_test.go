@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/api"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -22,7 +23,7 @@ import (
 func fuzzed() []wire.Key {
 	var keys []wire.Key
 	for k := range wire.Keys {
-		if brokerAPIs.Has(k) {
+		if api.BrokerAPIs.Has(k) {
 			keys = append(keys, k)
 		}
 	}
@@ -34,7 +35,7 @@ func seedBodies(f *testing.F, add func(api, version byte, body []byte)) {
 	for i, k := range fuzzed() {
 		low, high, _ := wire.BrokerVersions(k)
 		for _, version := range []int16{max(low, 3), high} {
-			if !brokerAPIs.Serves(k, version) {
+			if !api.BrokerAPIs.Serves(k, version) {
 				continue
 			}
 			req := message.NewRequest(k)
@@ -163,7 +164,7 @@ func checkAnswer(t *testing.T, answer []byte, k wire.Key, version int16, correla
 	require.NoError(t, err)
 	require.Equal(t, correlation, got)
 	resp := message.NewResponse(k)
-	if k == wire.KeyApiVersions && !brokerAPIs.Serves(k, version) {
+	if k == wire.KeyApiVersions && !api.BrokerAPIs.Serves(k, version) {
 		version = 0
 	}
 	require.NoError(t, resp.ReadFrom(r, version), "%s v%d", k, version)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/coordinators"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
@@ -62,7 +63,7 @@ func (b *Broker) CommandGroup(ctx context.Context, id string, body any) error {
 
 // AwaitGroup returns when check says so of a group, with what it was then.
 func (b *Broker) AwaitGroup(ctx context.Context, id string, check func(*group.View) bool) (*group.View, error) {
-	v, err := awaitKey(ctx, &b.groups.coordinators, id, func() (*group.View, error) { return b.Group(ctx, id) }, check)
+	v, err := coordinators.AwaitKey(ctx, &b.groups.Host, id, func() (*group.View, error) { return b.Group(ctx, id) }, check)
 	if err != nil {
 		state := group.Dead
 		if v != nil {
@@ -120,7 +121,7 @@ func (b *Broker) TimeOutTransaction(ctx context.Context, id string) error {
 
 // AwaitTransaction returns when check says so of a transactional id, with what it was then.
 func (b *Broker) AwaitTransaction(ctx context.Context, id string, check func(*transaction.View) bool) (*transaction.View, error) {
-	v, err := awaitKey(ctx, &b.transactions.coordinators, id, func() (*transaction.View, error) { return b.Transaction(ctx, id) }, check)
+	v, err := coordinators.AwaitKey(ctx, &b.transactions.Host, id, func() (*transaction.View, error) { return b.Transaction(ctx, id) }, check)
 	if err != nil {
 		state := transaction.Dead
 		if v != nil {
@@ -148,7 +149,7 @@ func (b *Broker) SharedTopics(ctx context.Context, id string) (map[wire.UUID][]i
 
 // AwaitShare returns when check says so of the stored state of a partition. This broker is its share coordinator.
 func (b *Broker) AwaitShare(ctx context.Context, key share.Key, check func(*sharepartition.Partition) bool) error {
-	_, err := awaitKey(ctx, &b.shares.coordinators, key.Group, func() (*sharepartition.Partition, error) {
+	_, err := coordinators.AwaitKey(ctx, &b.shares.Host, key.Group, func() (*sharepartition.Partition, error) {
 		answer, err := b.shares.Call(ctx, key.String(), share.Inspect{Key: key})
 		s, _ := answer.(share.State)
 		p, _ := sharepartition.New(sharepartition.Settings{}, s.Start, s.Batches)

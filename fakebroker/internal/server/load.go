@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -50,7 +51,7 @@ func (b *Broker) Voters(ctx context.Context) (all []Voter) {
 	defer cancel()
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic, Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
-	resp, _ := wait(ctx, func(done func(message.Response)) {
+	resp, _ := async.Wait(ctx, func(done func(message.Response)) {
 		b.driver.Submit(req, func(resp message.Response, _ error) { done(resp) })
 	})
 	answer, ok := resp.(*message.DescribeQuorumResponse)

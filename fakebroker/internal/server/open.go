@@ -14,6 +14,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/api"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/authz"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/coordinators"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/fetch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/lifecycle"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sharefetch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/txnmarker"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -23,9 +34,9 @@ import (
 //
 //	log dirs -> Options.Join -> metadata -> partitions' logs -> registration -> publishing -> listeners
 func Open(ctx context.Context, opts Options) (*Broker, error) {
-	b := &Broker{opts: opts, log: requestLogger(opts.Logger), meta: newMetadata(opts.NodeID, opts.Config), tasks: newTasks()}
-	peers := newBrokerClient(b.meta, opts.Brokers)
-	b.replicas = newReplicaManager(b.replicaOptions(peers))
+	b := &Broker{opts: opts, log: requestLogger(opts.Logger), meta: cluster.NewMetadata(opts.NodeID, opts.Config), tasks: async.NewTasks()}
+	peers := cluster.NewBrokers(b.meta, opts.Brokers)
+	b.replicas = replicas.New(b.replicaOptions(peers))
 	if err := b.open(ctx, peers); err != nil {
 		if vfs.IsOutOfFiles(err) {
 			err = fmt.Errorf("%s: %w", vfs.Lack(err), err)
@@ -55,19 +66,19 @@ func (b *Broker) roomLeft() string {
 }
 
 // open starts the parts. Their order is a rule of correctness: each step needs the ones before it.
-func (b *Broker) open(ctx context.Context, peers *brokerClient) error {
+func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
 	o, now := &b.opts, time.Now()
 	var err error
-	if b.authorizer, err = newGuard(o.Config, o.Audit, loggers.Named(b.log, loggers.Authorizer)); err != nil {
+	if b.authorizer, err = request.NewAuthorizer(o.Config, o.Audit, loggers.Named(b.log, loggers.Authorizer)); err != nil {
 		return err
 	}
-	if err = checkTopologyPlugin(o.Config); err != nil {
+	if err = api.CheckTopologyPlugin(o.Config); err != nil {
 		return err
 	}
-	b.requests, err = newRequestServer(requestOptions{Metadata: b.meta, Tasks: b.tasks, Logger: b.log,
+	b.requests, err = request.NewServer(request.Options{Metadata: b.meta, Tasks: b.tasks, Logger: b.log,
 		Listeners: o.Listeners, Faults: o.Faults, Authorizer: b.authorizer, Users: o.Users, Profile: o.Profile,
 		FailedAuthDelay: o.FailedAuthDelay}, now)
 	if err != nil {
@@ -80,7 +91,7 @@ func (b *Broker) open(ctx context.Context, peers *brokerClient) error {
 	if b.member, err = o.Join(b.storage); err != nil {
 		return err
 	}
-	b.driver, b.lifecycle = b.member.Metadata, newLifecycle(b.lifecycleOptions())
+	b.driver, b.lifecycle = b.member.Metadata, lifecycle.New(b.lifecycleOptions())
 	if err := b.lifecycle.CatchUp(ctx); err != nil {
 		return fmt.Errorf("read the metadata of the cluster: %w", err)
 	}
@@ -88,13 +99,13 @@ func (b *Broker) open(ctx context.Context, peers *brokerClient) error {
 	img := b.driver.Image()
 	b.authorizer.Apply(img)
 	b.requests.ApplyQuotas(img)
-	b.telemetry = newTelemetry(o.Config, img, o.NewUUID, o.Logger)
+	b.telemetry = api.NewTelemetry(o.Config, img, o.NewUUID, o.Logger)
 	b.meta.ApplyConfigs(img)
 	b.requests.ReloadKeys()
 	if err := b.replicas.LoadLogs(&b.member, img, now); err != nil {
 		return err
 	}
-	b.fetch = newFetchHandler(b.meta, b.replicas, o.Random)
+	b.fetch = fetch.NewHandler(b.meta, b.replicas, o.Random)
 	b.replicas.StartUpkeep()
 	handlers := b.startCoordinators(peers)
 	if err := b.register(ctx); err != nil {
@@ -103,25 +114,25 @@ func (b *Broker) open(ctx context.Context, peers *brokerClient) error {
 	if o.Copied {
 		b.groups.Runtime.Tell(group.Departed{}) // by now the coordinators are elected, and no client of ours has come
 	}
-	b.front, err = b.requests.Listen(ctx, &brokerAPIs, authorized(b.authorizer, b.meta, false, handlers.Handle))
+	b.front, err = b.requests.Listen(ctx, &api.BrokerAPIs, authorized(b.authorizer, b.meta, false, handlers.Handle))
 	return err
 }
 
 // startCoordinators starts the coordinators and the share fetch manager, and returns the handlers over all parts.
-func (b *Broker) startCoordinators(peers *brokerClient) *brokerAPI {
+func (b *Broker) startCoordinators(peers *cluster.Brokers) *api.Broker {
 	controller := b.member.Controller
-	topics := &topicCreator{Metadata: b.meta, Controller: controller, Logger: b.log}
-	o := &coordinatorOptions{Metadata: b.meta, Replicas: b.replicas, Brokers: peers, Topics: topics, Tasks: b.tasks,
+	topics := &cluster.TopicCreator{Metadata: b.meta, Controller: controller, Logger: b.log}
+	o := &coordinators.Options{Metadata: b.meta, Replicas: b.replicas, Brokers: peers, Topics: topics, Tasks: b.tasks,
 		Logger: b.log, NewUUID: b.opts.NewUUID, Leaving: b.lifecycle.Leaving}
-	b.producerIDs = &producerIDs{Metadata: b.meta, Controller: controller, Logger: b.log}
-	b.groups = newGroups(o)
-	markers := &markerWriter{Metadata: b.meta, Replicas: b.replicas, Groups: b.groups.Runtime, Logger: b.log}
-	b.transactions = newTransactions(o, markers, b.producerIDs)
-	b.shares = newShares(o)
-	b.shareFetch = newShareLeaders(shareOptions{Metadata: b.meta, Replicas: b.replicas, Persister: b.shares,
+	b.producerIDs = &coordinators.ProducerIDs{Metadata: b.meta, Controller: controller, Logger: b.log}
+	b.groups = coordinators.NewGroups(o)
+	markers := &txnmarker.Writer{Metadata: b.meta, Replicas: b.replicas, Groups: b.groups.Runtime, Logger: b.log}
+	b.transactions = coordinators.NewTransactions(o, markers, b.producerIDs)
+	b.shares = coordinators.NewShares(o)
+	b.shareFetch = sharefetch.New(sharefetch.Options{Metadata: b.meta, Replicas: b.replicas, Persister: b.shares,
 		Brokers: peers, Controller: controller, Tasks: b.tasks, Logger: b.log})
-	return &brokerAPI{
-		apiNode: apiNode{nodeMetadata: b.meta, Requests: b.requests, Controller: controller, Logger: b.log,
+	return &api.Broker{
+		Node: api.Node{Metadata: b.meta, Requests: b.requests, Controller: controller, Logger: b.log,
 			Quorum: b.driver, Secured: b.authorizer != nil},
 		Listeners: b.opts.Listeners, LogDirs: b.opts.Dirs,
 		Replicas: b.replicas, Fetch: b.fetch, ShareFetch: b.shareFetch,
@@ -154,9 +165,9 @@ func (b *Broker) register(ctx context.Context) error {
 	return nil
 }
 
-func (b *Broker) replicaOptions(peers *brokerClient) replicaOptions {
+func (b *Broker) replicaOptions(peers *cluster.Brokers) replicas.Options {
 	o := &b.opts
-	return replicaOptions{
+	return replicas.Options{
 		Metadata: b.meta, Tasks: b.tasks, Logger: b.log, Brokers: peers, Leaders: cmp.Or(o.Leaders, o.Brokers),
 		FS: o.FS, Dirs: o.Dirs, ClusterID: o.ClusterID, Copied: o.Copied, NewUUID: o.NewUUID, Random: o.Random,
 		Skew: o.Skew, Halt: o.Halt, Closing: o.Closing, ReplicaObserver: o.ReplicaObserver,
@@ -177,18 +188,18 @@ func (b *Broker) replicaOptions(peers *brokerClient) replicaOptions {
 // coordinatorsOf returns the coordinators that keep their state in a topic, or nil for an ordinary topic.
 func (b *Broker) coordinatorsOf(topic string) *coordinator.Runtime {
 	switch topic {
-	case offsetsTopic:
+	case cluster.OffsetsTopic:
 		return b.groups.Runtime
-	case transactionsTopic:
+	case cluster.TransactionsTopic:
 		return b.transactions.Runtime
-	case shareStateTopic:
+	case cluster.ShareStateTopic:
 		return b.shares.Runtime
 	}
 	return nil
 }
 
-func (b *Broker) lifecycleOptions() lifecycleOptions {
-	o := lifecycleOptions{Metadata: b.meta, Membership: &b.member, Storage: b.storage, Logger: b.log, Rack: b.opts.Rack,
+func (b *Broker) lifecycleOptions() lifecycle.Options {
+	o := lifecycle.Options{Metadata: b.meta, Membership: &b.member, Storage: b.storage, Logger: b.log, Rack: b.opts.Rack,
 		NewUUID: b.opts.NewUUID, OnlineDirs: b.replicas.OnlineDirs, Resumes: b.opts.Resumes, Duplicate: b.opts.Duplicate}
 	for i := range b.opts.Listeners {
 		l := &b.opts.Listeners[i]
@@ -204,11 +215,11 @@ func requestLogger(l *slog.Logger) *slog.Logger {
 }
 
 // authorized puts the permission checks in front of a handler, if there is an authorizer.
-func authorized(a *guard, meta *nodeMetadata, atController bool, h requestHandler) requestHandler {
+func authorized(a *request.Authorizer, meta *cluster.Metadata, atController bool, h request.Handler) request.Handler {
 	if a == nil {
 		return h
 	}
-	return authorizing(meta, atController, h)
+	return authz.Wrap(meta, atController, h)
 }
 
 // Leave runs the controlled shutdown without closing anything; see lifecycle.Manager.Leave. Close calls it too.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -21,7 +22,7 @@ func oneReplica(partitions string) map[string]string {
 // begin has a producer with a transaction in partition 0 of a new topic.
 func (a *admin) begin(id, topic string) transaction.Producer {
 	a.create(topic, 1)
-	ask[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: id, KeyType: transactionKey})
+	ask[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: id, KeyType: cluster.TransactionKey})
 	p := a.init(id)
 	require.Zero(a.t, p.ErrorCode)
 	added := ask[*message.AddPartitionsToTxnResponse](a, 3, &message.AddPartitionsToTxnRequest{V3AndBelowTransactionalId: id, V3AndBelowProducerId: p.ProducerId,

@@ -1,0 +1,31 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// handleAlterReplicaLogDirs begins to move logs to other log dirs and answers at once. DescribeLogDirs tells how far they are.
+func handleAlterReplicaLogDirs(b *Broker, r *request.Request) {
+	resp := message.NewAlterReplicaLogDirsResponse()
+	for _, d := range r.Body.(*message.AlterReplicaLogDirsRequest).Dirs {
+		for _, t := range d.Topics {
+			for _, index := range t.Partitions {
+				answerMove(resp, t.Name, index, b.Replicas.MoveReplica(t.Name, index, d.Path))
+			}
+		}
+	}
+	r.Respond(resp)
+}
+
+func answerMove(resp *message.AlterReplicaLogDirsResponse, topic string, index int32, code errcode.Code) {
+	i := slices.IndexFunc(resp.Results, func(t message.AlterReplicaLogDirTopicResult) bool { return t.TopicName == topic })
+	if i < 0 {
+		i = len(resp.Results)
+		resp.Results = append(resp.Results, message.AlterReplicaLogDirTopicResult{TopicName: topic})
+	}
+	resp.Results[i].Partitions = append(resp.Results[i].Partitions, message.AlterReplicaLogDirPartitionResult{PartitionIndex: index, ErrorCode: int16(code)})
+}

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+func describeLoggers(all *loggers.Set, only config.Only) (found []config.Description) {
+	for _, name := range all.Names() {
+		if only == nil || only[name] {
+			level := all.Level(name)
+			found = append(found, config.Description{Name: name, Value: &level, Source: config.DynamicLoggerSource})
+		}
+	}
+	return found
+}
+
+// alterLoggers changes all of the levels or none. It never has anything for the controller to do.
+func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *refusal {
+	for _, op := range ops {
+		level := ""
+		if op.Value != nil {
+			level = *op.Value
+		}
+		switch {
+		case op.ConfigOperation == alterAppend || op.ConfigOperation == alterSubtract:
+			name := map[int8]string{alterAppend: "APPEND", alterSubtract: "SUBTRACT"}[op.ConfigOperation]
+			return refusef(errcode.InvalidRequest, "%s operation is not allowed for the BROKER_LOGGER resource", name)
+		case op.ConfigOperation != alterSet && op.ConfigOperation != alterDelete:
+			return refusef(errcode.InvalidRequest, "Unknown operation type %d is not allowed for the BROKER_LOGGER resource", op.ConfigOperation)
+		case !all.Exists(op.Name):
+			return refusef(errcode.InvalidConfig, "Logger %s does not exist!", op.Name)
+		case op.ConfigOperation == alterDelete && op.Name == loggers.Root:
+			return refusef(errcode.InvalidRequest, "Removing the log level of the root logger is not allowed")
+		case op.ConfigOperation == alterSet && !loggers.Valid(level):
+			return refusef(errcode.InvalidConfig, "Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN",
+				op.Name, level)
+		}
+	}
+	for _, op := range ops {
+		switch {
+		case validateOnly:
+		case op.ConfigOperation == alterDelete:
+			all.Change(op.Name, "")
+		default:
+			all.Change(op.Name, *op.Value)
+		}
+	}
+	return &refusal{}
+}

@@ -1,0 +1,106 @@
+package api
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// mayUseTokens reports whether a client is known well enough: a token does not make tokens, and neither does somebody anonymous. The
+// broker that a client talks to decides it; controllers take its word.
+func (b *Node) mayUseTokens(r *request.Request) bool {
+	return b.atController || !r.ByToken() && r.Principal != security.Anonymous
+}
+
+func handleCreateDelegationToken(b *Node, r *request.Request) {
+	req := r.Body.(*message.CreateDelegationTokenRequest)
+	owner := r.Principal
+	if req.OwnerPrincipalName != nil && *req.OwnerPrincipalName != "" && req.OwnerPrincipalType != nil {
+		owner = *req.OwnerPrincipalType + ":" + *req.OwnerPrincipalName
+	}
+	code := errcode.None
+	switch {
+	case !b.mayUseTokens(r):
+		code = errcode.DelegationTokenRequestNotAllowed
+	case owner != r.Principal && !r.May(acl.CreateTokens, acl.UserType, owner):
+		code = errcode.DelegationTokenAuthorizationFailed
+	case slices.ContainsFunc(req.Renewers, func(p message.CreatableRenewers) bool { return p.PrincipalType != "User" }):
+		code = errcode.InvalidPrincipalType
+	default:
+		b.proposeToken(r)
+		return
+	}
+	resp := message.NewCreateDelegationTokenResponse()
+	resp.ErrorCode, resp.IssueTimestampMs, resp.ExpiryTimestampMs, resp.MaxTimestampMs = int16(code), -1, -1, -1
+	resp.PrincipalType, resp.PrincipalName, _ = strings.Cut(owner, ":")
+	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName, _ = strings.Cut(r.Principal, ":")
+	r.Respond(resp)
+}
+
+func handleRenewDelegationToken(b *Node, r *request.Request) {
+	if !b.mayUseTokens(r) {
+		r.Respond(&message.RenewDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed), ExpiryTimestampMs: -1})
+		return
+	}
+	b.proposeToken(r)
+}
+
+func handleExpireDelegationToken(b *Node, r *request.Request) {
+	if !b.mayUseTokens(r) {
+		r.Respond(&message.ExpireDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed), ExpiryTimestampMs: -1})
+		return
+	}
+	b.proposeToken(r)
+}
+
+// proposeToken hands a request to the controller with who has sent it.
+func (b *Node) proposeToken(r *request.Request) {
+	r.Body = &controller.TokenRequest{Request: r.Body, Principal: r.Principal}
+	b.propose(r, r.Respond)
+}
+
+// handleDescribeDelegationToken lists the tokens that the client owns, asked for or may renew, and those that it may describe.
+func handleDescribeDelegationToken(b *Node, r *request.Request) {
+	req, resp := r.Body.(*message.DescribeDelegationTokenRequest), message.NewDescribeDelegationTokenResponse()
+	key := b.TokenKey()
+	switch {
+	case !b.mayUseTokens(r):
+		resp.ErrorCode = int16(errcode.DelegationTokenRequestNotAllowed)
+	case key == "":
+		resp.ErrorCode = int16(errcode.DelegationTokenAuthDisabled)
+	default:
+		for _, t := range b.Image().Tokens() {
+			asked := req.Owners == nil || slices.ContainsFunc(req.Owners, func(o message.DescribeDelegationTokenOwner) bool {
+				return concerns(t, o.PrincipalType+":"+o.PrincipalName)
+			})
+			if asked && (concerns(t, r.Principal) || r.May(acl.Describe, acl.DelegationTokenType, t.TokenId) || r.May(acl.DescribeTokens, acl.UserType, t.Owner)) {
+				resp.Tokens = append(resp.Tokens, describedToken(t, key))
+			}
+		}
+	}
+	r.Respond(resp)
+}
+
+// concerns reports whether a principal owns a token, asked for it, or may renew it.
+func concerns(t *logrecord.DelegationTokenRecord, principal string) bool {
+	return t.Owner == principal || t.Requester == principal || slices.Contains(t.Renewers, principal)
+}
+
+func describedToken(t *logrecord.DelegationTokenRecord, key string) message.DescribedDelegationToken {
+	d := message.DescribedDelegationToken{IssueTimestamp: t.IssueTimestamp, ExpiryTimestamp: t.ExpirationTimestamp, MaxTimestamp: t.MaxTimestamp,
+		TokenId: t.TokenId, Hmac: controller.TokenSecret(key, t.TokenId)}
+	d.PrincipalType, d.PrincipalName, _ = strings.Cut(t.Owner, ":")
+	d.TokenRequesterPrincipalType, d.TokenRequesterPrincipalName, _ = strings.Cut(t.Requester, ":")
+	for _, p := range t.Renewers {
+		kind, name, _ := strings.Cut(p, ":")
+		d.Renewers = append(d.Renewers, message.DescribedDelegationTokenRenewer{PrincipalType: kind, PrincipalName: name})
+	}
+	return d
+}

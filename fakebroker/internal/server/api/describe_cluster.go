@@ -1,0 +1,90 @@
+package api
+
+import (
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Endpoint types of DescribeCluster.
+const (
+	endpointBroker     int8 = 1
+	endpointController int8 = 2
+)
+
+// handleDescribeCluster lists the brokers. Controllers are described by controllers, on their own listeners.
+func handleDescribeCluster(b *Broker, r *request.Request) {
+	req := r.Body.(*message.DescribeClusterRequest)
+	resp := message.NewDescribeClusterResponse()
+	resp.ControllerId = -1
+	switch req.EndpointType {
+	case endpointBroker:
+		b.fillCluster(r, req, resp)
+	case endpointController:
+		refuseCluster(resp, errcode.MismatchedEndpointType,
+			"The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
+	default:
+		refuseCluster(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
+	}
+	r.Respond(resp)
+}
+
+func refuseCluster(resp *message.DescribeClusterResponse, code errcode.Code, text string) {
+	resp.ErrorCode, resp.ErrorMessage = int16(code), &text
+}
+
+func (b *Broker) fillCluster(r *request.Request, req *message.DescribeClusterRequest, resp *message.DescribeClusterResponse) {
+	resp.ClusterId = b.ClusterID
+	resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations, request.ClusterOperations)
+	resp.EndpointType = endpointBroker
+	for _, broker := range b.Image().Brokers() {
+		e, ok := broker.Endpoint(r.Listener)
+		if !ok || broker.Fenced && !req.IncludeFencedBrokers {
+			continue
+		}
+		if resp.ControllerId < 0 && !broker.Fenced {
+			resp.ControllerId = broker.ID
+		}
+		resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: broker.ID, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port),
+			Rack: broker.Rack, IsFenced: broker.Fenced})
+	}
+}
+
+// NoCluster is the text with which a controller without a cluster id refuses DescribeCluster. Other nodes go by it.
+const NoCluster = "This controller has an empty data directory, and belongs to no cluster yet."
+
+// handleDescribeControllers lists the controllers, on their own listeners. Unlike the brokers they are told only to who may alter the
+// cluster.
+func handleDescribeControllers(c *Controller, r *request.Request) {
+	req := r.Body.(*message.DescribeClusterRequest)
+	resp := message.NewDescribeClusterResponse()
+	resp.ControllerId = -1
+	switch {
+	case c.ClusterID == "":
+		refuseCluster(resp, errcode.BrokerNotAvailable, NoCluster)
+	case !c.Image().MetadataVersion().Controllers():
+		refuseCluster(resp, errcode.UnsupportedVersion, "Direct-to-controller communication is not supported with the current MetadataVersion.")
+	case !r.MayCluster(acl.Alter):
+		refuseCluster(resp, errcode.ClusterAuthorizationFailed, *errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
+	case req.EndpointType == endpointBroker:
+		refuseCluster(resp, errcode.MismatchedEndpointType,
+			"The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER")
+	case req.EndpointType != endpointController:
+		refuseCluster(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
+	default:
+		resp.ClusterId, resp.EndpointType, resp.ControllerId = c.ClusterID, endpointController, c.raft.Leader().LeaderID
+		resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations, request.ClusterOperations)
+		for _, one := range c.Image().Controllers() {
+			for _, e := range one.Endpoints {
+				if e.Listener == r.Listener {
+					resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: one.ID, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port)})
+				}
+			}
+		}
+	}
+	r.Respond(resp)
+}

@@ -1,0 +1,130 @@
+package api
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// invalidRequestText is what Apache Kafka says about a request that it cannot make sense of as a whole.
+const invalidRequestText = "This most likely occurs because of a request being malformed by the client library or the " +
+	"message was sent to an incompatible broker. See the broker logs for more details."
+
+// refusal is an error of one resource within a request.
+type refusal struct {
+	code errcode.Code
+	text string
+}
+
+func refusef(code errcode.Code, format string, args ...any) *refusal {
+	return &refusal{code, fmt.Sprintf(format, args...)}
+}
+
+// handleDescribeConfigs lists configs of each resource with value, source and synonyms. One resource of a type that does
+// not exist fails the whole request.
+func handleDescribeConfigs(b *Node, r *request.Request) {
+	req := r.Body.(*message.DescribeConfigsRequest)
+	resp := message.NewDescribeConfigsResponse()
+	malformed := false
+	for i := range req.Resources {
+		malformed = malformed || !config.ResourceType(req.Resources[i].ResourceType).Known()
+	}
+	for i := range req.Resources {
+		res := &req.Resources[i]
+		result := message.DescribeConfigsResult{ResourceType: res.ResourceType, ResourceName: res.ResourceName}
+		text := ""
+		if malformed {
+			result.ErrorCode, text = int16(errcode.InvalidRequest), invalidRequestText
+		} else if all, refused := b.describeResource(res); refused != nil {
+			result.ErrorCode, text = int16(refused.code), refused.text
+		} else {
+			result.Configs = configResults(all, req.IncludeSynonyms, req.IncludeDocumentation)
+		}
+		result.ErrorMessage = &text
+		resp.Results = append(resp.Results, result)
+	}
+	r.Respond(resp)
+}
+
+func (b *Node) describeResource(res *message.DescribeConfigsResource) ([]config.Description, *refusal) {
+	img, layers, only := b.Image(), b.Config(), config.OnlyNames(res.ConfigurationKeys)
+	resource := config.Resource{Type: config.ResourceType(res.ResourceType), Name: res.ResourceName}
+	overrides := img.Configs(resource)
+	name := res.ResourceName
+	switch resource.Type {
+	case config.TopicResource:
+		if why := controller.ValidateTopicName(name); why != "" {
+			return nil, refusef(errcode.InvalidTopicException, "%s", why)
+		}
+		if img.Topic(name) == nil {
+			return nil, refusef(errcode.UnknownTopicOrPartition, "")
+		}
+		return layers.DescribeTopic(overrides, only), nil
+	case config.BrokerResource:
+		if name == "" {
+			return layers.DescribeClusterDefault(only), nil
+		}
+		if refused := b.describesItself(name, " or empty string,"); refused != nil {
+			return nil, refused
+		}
+		return layers.DescribeBroker(only), nil
+	case config.BrokerLoggerResource:
+		if name == "" {
+			return nil, refusef(errcode.InvalidRequest, "Broker id must not be empty")
+		}
+		if refused := b.describesItself(name, ""); refused != nil {
+			return nil, refused
+		}
+		return describeLoggers(loggers.Of(b.Logger), only), nil
+	case config.ClientMetricsResource:
+		if name == "" {
+			return nil, refusef(errcode.InvalidRequest, "Client metrics subscription name must not be empty")
+		}
+		return layers.DescribeClientMetrics(overrides, only), nil
+	default:
+		if name == "" {
+			return nil, refusef(errcode.InvalidRequest, "Group name must not be empty")
+		}
+		return layers.DescribeGroup(overrides, only), nil
+	}
+}
+
+// describesItself refuses names of other brokers: each knows only its own configs.
+func (b *Node) describesItself(name, orElse string) *refusal {
+	id, err := strconv.ParseInt(name, 10, 32)
+	switch {
+	case err != nil:
+		return refusef(errcode.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
+	case int32(id) != b.NodeID:
+		return refusef(errcode.InvalidRequest, "Unexpected broker id, expected %d%s but received %s", b.NodeID, orElse, name)
+	}
+	return nil
+}
+
+// configResults writes descriptions as the API does. A sensitive value is null, and so is a documentation nobody asked
+// for.
+func configResults(all []config.Description, synonyms, documentation bool) []message.DescribeConfigsResourceResult {
+	out := make([]message.DescribeConfigsResourceResult, 0, len(all))
+	for i := range all {
+		d := &all[i]
+		c := message.DescribeConfigsResourceResult{Name: d.Name, Value: d.Value, ReadOnly: d.ReadOnly,
+			ConfigSource: int8(d.Source), IsSensitive: d.Sensitive, ConfigType: int8(d.Type())}
+		if synonyms {
+			for _, s := range d.Synonyms {
+				c.Synonyms = append(c.Synonyms, message.DescribeConfigsSynonym{Name: s.Name, Value: s.Value, Source: int8(s.Source)})
+			}
+		}
+		if documentation || d.Source == config.DynamicLoggerSource { // loggers have an empty one in any case
+			text := d.Documentation()
+			c.Documentation = &text
+		}
+		out = append(out, c)
+	}
+	return out
+}

@@ -1,0 +1,32 @@
+package api
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// askGroup hands the body of a request to the coordinator of a group, and its answer to respond.
+func (b *Broker) askGroup(r *request.Request, id string, body any, respond func(response any, code errcode.Code)) {
+	client := ""
+	if r.ClientID != nil {
+		client = *r.ClientID
+	}
+	b.Groups.Runtime.Submit(b.Groups.PartitionOf(id), coordinator.Request{
+		Body: body, Version: r.Version, ClientID: client, Sees: r.TopicFilter(),
+		ClientHost: "/" + r.Host(), // as Java prints an address
+	}, respond)
+}
+
+// handleByGroup passes a request about one group on as it is.
+func handleByGroup(b *Broker, r *request.Request, id string) {
+	b.askGroup(r, id, r.Body, func(response any, code errcode.Code) {
+		if code != errcode.None {
+			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
+			return
+		}
+		r.Respond(response.(message.Response))
+	})
+}

@@ -1,0 +1,35 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// handleJoinGroup answers when the group's join phase ends. Up to version 6 there is no null protocol.
+func handleJoinGroup(b *Broker, r *request.Request) {
+	req := r.Body.(*message.JoinGroupRequest)
+	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
+		resp, ok := response.(*message.JoinGroupResponse)
+		if !ok {
+			resp = errresp.ForGroup(r.Body, r.Version, code).(*message.JoinGroupResponse)
+		}
+		if tooLong(resp) {
+			resp = errresp.ForGroup(r.Body, r.Version, errcode.UnknownServerError).(*message.JoinGroupResponse)
+		}
+		if r.Version < 7 && resp.ProtocolName == nil {
+			resp.ProtocolName = new(string)
+		}
+		r.Respond(resp)
+	})
+}
+
+// tooLong reports whether a member id does not fit into an answer. It begins with the client id, which may be as long as a string can be.
+func tooLong(resp *message.JoinGroupResponse) bool {
+	return max(len(resp.MemberId), len(resp.Leader)) > wire.MaxString ||
+		slices.ContainsFunc(resp.Members, func(m message.JoinGroupResponseMember) bool { return len(m.MemberId) > wire.MaxString })
+}

@@ -1,0 +1,10 @@
+package api
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+func handleLeaveGroup(b *Broker, r *request.Request) {
+	handleByGroup(b, r, r.Body.(*message.LeaveGroupRequest).GroupId)
+}

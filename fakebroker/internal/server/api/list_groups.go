@@ -1,0 +1,33 @@
+package api
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// handleListGroups lists the groups that this broker coordinates. While one of its partitions is loading the list would
+// not be whole, and the client has to come back.
+func handleListGroups(b *Broker, r *request.Request) {
+	req := r.Body.(*message.ListGroupsRequest)
+	b.Groups.Runtime.SubmitAll(coordinator.Request{Body: req, Version: r.Version}, func(answers map[int32]coordinator.Reply) {
+		resp := message.NewListGroupsResponse()
+		for _, partition := range slices.Sorted(maps.Keys(answers)) {
+			a := answers[partition]
+			if a.Code == errcode.NotCoordinator { // it has just gone elsewhere, and another broker lists it
+				continue
+			}
+			if a.Code != errcode.None {
+				r.Respond(errresp.ForGroup(r.Body, r.Version, a.Code))
+				return
+			}
+			resp.Groups = append(resp.Groups, a.Response.(*message.ListGroupsResponse).Groups...)
+		}
+		r.Respond(resp)
+	})
+}

@@ -1,0 +1,266 @@
+package api
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/record"
+)
+
+// handleProduce appends one batch to each partition of the request.
+//
+// The checks come in Apache Kafka's order: a transactional id for transactional batches (for the whole request), then for
+// each partition topic, partition, the batch's outer form, whether it is in the transaction (transactional.go), acks,
+// leadership, in-sync replicas, and last what the log itself checks. With acks=all the answer waits until the high
+// watermark has passed what was appended.
+func handleProduce(b *Broker, r *request.Request) {
+	req := r.Body.(*message.ProduceRequest)
+	mergeProduce(req)
+	if hasTransactional(req) {
+		b.produceTransactional(r, req)
+		return
+	}
+	b.produce(r, req, b.barTopics(r, req), nil)
+}
+
+// produce appends what a request brings; v is nil unless there are transactional batches.
+func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, barred []int, v *verifying) {
+	resp := r.ProduceResponse()
+	resp.ThrottleTimeMs, resp.NodeEndpoints = 0, nil
+	resp.Responses = resized(resp.Responses, len(req.TopicData))
+	now := time.Now()
+	var waits []replicas.Wait
+	failed := errcode.None
+	for i := range req.TopicData {
+		td := &req.TopicData[i]
+		out := &resp.Responses[i]
+		out.Name, out.TopicId = td.Name, td.TopicId
+		out.PartitionResponses = resized(out.PartitionResponses, len(td.PartitionData))
+		t, unknown := b.produceTopic(r, barred, i, td)
+		for j := range td.PartitionData {
+			pd, pr := &td.PartitionData[j], &out.PartitionResponses[j]
+			pr.SetDefaults()
+			pr.Index, pr.BaseOffset = pd.Index, -1
+			if pd.Records == nil {
+				// Apache Kafka's handler fails on null records and the client never hears of it; so it is here.
+				b.Requests.NeverRespond(r, errors.New("null records in Produce"))
+				return
+			}
+			code := unknown
+			if v != nil && v.refused != errcode.None {
+				code = v.refused
+			}
+			if code == errcode.None && t != nil {
+				code = r.InjectedError(t.Name)
+			}
+			if code == errcode.None {
+				var a replica.Appended
+				var p *replicas.Partition
+				p, a, code = b.producePartition(r, req.Acks, now, t, pd, pr, v, v.at(i, j))
+				if code == errcode.None && req.Acks == -1 && !a.Committed {
+					waits = append(waits, replicas.Wait{Partition: p, Offset: a.LastOffset + 1, Epoch: a.Epoch, Code: &pr.ErrorCode})
+				}
+			}
+			if pr.ErrorCode = int16(code); code != errcode.None {
+				failed = code
+				if t != nil {
+					t.CountRejected()
+				}
+				b.hintLeader(r, resp, t, pd.Index, pr)
+			}
+		}
+	}
+	r.Consume(quota.ProducerByteRate, float64(r.Size()))
+	switch {
+	case req.Acks == 0 && r.Profile() != nil && r.Profile().RespondsToAcksZero:
+		r.Respond(resp)
+	case req.Acks == 0 && failed != errcode.None:
+		r.Close(fmt.Errorf("acks=0 and %s: closing is the only way to tell the producer", failed.Name()))
+	case req.Acks == 0:
+		r.NoResponse()
+	case len(waits) == 0: // always so with one replica
+		r.Respond(resp)
+	default:
+		b.Replicas.AwaitReplicated(waits, time.Duration(req.TimeoutMs)*time.Millisecond-time.Since(r.Received), func() { r.Respond(resp) })
+	}
+}
+
+func mergeProduce(req *message.ProduceRequest) {
+	req.TopicData = request.MergeTopics(req.TopicData,
+		func(t *message.TopicProduceData) request.TopicKey { return request.TopicKey{t.Name, t.TopicId} },
+		func(into, from *message.TopicProduceData) {
+			into.PartitionData = append(into.PartitionData, from.PartitionData...)
+		})
+	for i := range req.TopicData {
+		t := &req.TopicData[i]
+		t.PartitionData = request.LastOfEach(t.PartitionData, func(p *message.PartitionProduceData) int32 { return p.Index })
+	}
+}
+
+// barTopics asks which topics of a request its producer may write to.
+func (b *Broker) barTopics(r *request.Request, req *message.ProduceRequest) (barred []int) {
+	if !r.Restricted() {
+		return nil
+	}
+	for i := range req.TopicData {
+		td := &req.TopicData[i]
+		if name, known := b.TopicName(r.Version >= 13, td.Name, td.TopicId); known && !r.May(acl.Write, acl.TopicType, name) {
+			barred = append(barred, i)
+		}
+	}
+	return barred
+}
+
+// produceTopic finds the topic at index i of a request.
+func (b *Broker) produceTopic(r *request.Request, barred []int, i int, td *message.TopicProduceData) (*replicas.Topic, errcode.Code) {
+	if slices.Contains(barred, i) {
+		return nil, errcode.TopicAuthorizationFailed
+	}
+	if r.Version < 13 {
+		if t := b.Replicas.Topic(td.Name); t != nil {
+			return t, errcode.None
+		}
+		return nil, errcode.UnknownTopicOrPartition
+	}
+	if t := b.Replicas.TopicByID(td.TopicId); t != nil {
+		return t, errcode.None
+	}
+	return nil, errcode.UnknownTopicId
+}
+
+// producePartition appends to one partition and fills in its answer but for the error code.
+func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time, t *replicas.Topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse, v *verifying, is verified) (*replicas.Partition, replica.Appended, errcode.Code) {
+	if t.Partition(pd.Index) == nil {
+		return nil, replica.Appended{}, errcode.UnknownTopicOrPartition
+	}
+	if err := storage.ValidateProduce(pd.Records, r.Version); err != nil {
+		if code := storage.CodeOf(err); code != errcode.CorruptMessage {
+			return nil, replica.Appended{}, code
+		}
+		pr.ErrorMessage = uncut(pd.Records) // only then Apache Kafka says why
+		return nil, replica.Appended{}, errcode.CorruptMessage
+	}
+	if p := r.Profile(); p != nil && refusesCodec(p, pd.Records) {
+		return nil, replica.Appended{}, errcode.UnsupportedForMessageFormat
+	}
+	if is.code != errcode.None {
+		if is.message != "" {
+			pr.ErrorMessage = &is.message
+		}
+		return nil, replica.Appended{}, is.code
+	}
+	if acks < -1 || acks > 1 {
+		return nil, replica.Appended{}, errcode.InvalidRequiredAcks
+	}
+	if image.Internal(t.Name) && (r.ClientID == nil || *r.ClientID != "__admin_client") {
+		return nil, replica.Appended{}, errcode.InvalidTopicException
+	}
+	p, code := b.Replicas.Hosted(t, pd.Index)
+	if code != errcode.None {
+		return nil, replica.Appended{}, code
+	}
+	a, err := p.Replica.Append(now, acks == -1, func(epoch int32) (storage.AppendInfo, error) {
+		if v == nil {
+			return p.Log.AppendAsLeader(pd.Records, epoch, storage.FromClient, b.Replicas.TimeOfDay(now))
+		}
+		return p.Log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, b.Replicas.TimeOfDay(now))
+	})
+	if a.Epoch < 0 { // it is not for this broker to write
+		return nil, a, storage.CodeOf(err)
+	}
+	pr.LogStartOffset = a.LogStartOffset
+	if err != nil {
+		return nil, a, b.refuseBatch(t, pr, err)
+	}
+	t.CountAppended(a.LastOffset-a.FirstOffset+1, int64(len(pd.Records)))
+	pr.BaseOffset, pr.LogAppendTimeMs = a.FirstOffset, a.LogAppendTime
+	return p, a, errcode.None
+}
+
+// uncut says in Apache Kafka's words why bytes cannot even be cut into batches: the size or the magic of the first. A batch
+// that can be cut and is still too small for its header has no text.
+func uncut(records []byte) *string {
+	const sizeAt, minimum, magicAt = 8, 14, 16
+	if size := int32(binary.BigEndian.Uint32(records[sizeAt:])); size < minimum {
+		return new(fmt.Sprintf("Record size %d is less than the minimum record overhead (%d)", size, minimum))
+	}
+	if magic := int8(records[magicAt]); magic < 0 || magic > 2 {
+		return new(fmt.Sprintf("Invalid magic found in record: %d", magic))
+	}
+	return nil
+}
+
+// refuseBatch turns a log's refusal into an answer. Only refusals that name records have a text for the client.
+func (b *Broker) refuseBatch(t *replicas.Topic, pr *message.PartitionProduceResponse, err error) errcode.Code {
+	var refusal *storage.Error
+	if errors.As(err, &refusal) && len(refusal.Records) > 0 {
+		pr.RecordErrors = make([]message.BatchIndexAndErrorMessage, len(refusal.Records))
+		for i, re := range refusal.Records {
+			pr.RecordErrors[i] = message.BatchIndexAndErrorMessage{BatchIndex: re.BatchIndex, BatchIndexErrorMessage: &re.Message}
+		}
+		pr.ErrorMessage = &refusal.Message
+	}
+	code := storage.CodeOf(err)
+	if lack := vfs.Lack(err); lack != "" { // storage says so in the log, once
+		pr.ErrorMessage = new("The broker cannot store the records: " + lack)
+		return code
+	}
+	if vfs.IsFull(err) { // likewise
+		pr.ErrorMessage = new("The disk of the broker is full, nothing was written. Writes go on as soon as there is room.")
+		return code
+	}
+	if code == errcode.KafkaStorageError {
+		b.Logger.Error("append failed", "topic", t.Name, "partition", pr.Index, "err", err)
+	} else {
+		b.Logger.Debug("batch refused", "topic", t.Name, "partition", pr.Index, "err", err)
+	}
+	return code
+}
+
+// hintLeader adds the current leader and where to find it (KIP-951) to an answer that says this is not it.
+func (b *Broker) hintLeader(r *request.Request, resp *message.ProduceResponse, t *replicas.Topic, index int32, pr *message.PartitionProduceResponse) {
+	if r.Version < 10 || errcode.Code(pr.ErrorCode) != errcode.NotLeaderOrFollower {
+		return
+	}
+	leader, epoch, node := b.Replicas.CurrentLeader(r.Listener, t, index)
+	pr.CurrentLeader.LeaderId, pr.CurrentLeader.LeaderEpoch = leader, epoch
+	if node == nil {
+		return
+	}
+	for i := range resp.NodeEndpoints {
+		if resp.NodeEndpoints[i].NodeId == leader {
+			return
+		}
+	}
+	resp.NodeEndpoints = append(resp.NodeEndpoints, message.ProduceResponseNodeEndpoint{
+		NodeId: leader, Host: r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack,
+	})
+}
+
+// resized returns s with n elements, reusing its memory; elements keep what they had.
+func resized[T any](s []T, n int) []T {
+	if n <= cap(s) {
+		return s[:n]
+	}
+	return make([]T, n)
+}
+
+// refusesCodec reports whether the profile refuses the codec of a valid batch.
+func refusesCodec(m *profile.Profile, batch []byte) bool {
+	h, err := record.ParseHeader(batch)
+	return err == nil && m.Codecs != nil && !slices.Contains(m.Codecs, h.Codec())
+}

@@ -1,0 +1,70 @@
+package api
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Quorum is what a controller listener needs of a replica of the metadata log; a raft.Node is one.
+type Quorum interface {
+	// Handle answers a request between replicas, or about them. done runs once, now or later, and must not block.
+	Handle(req message.Request, done func(message.Response, error))
+	Leader() raft.LeaderAndEpoch
+	KRaftVersion() int16
+}
+
+// handleByQuorum has this node's replica answer, which knows no versions.
+func handleByQuorum(c *Controller, r *request.Request) {
+	version := r.Version
+	c.raft.Handle(r.Body, func(resp message.Response, err error) {
+		if err != nil {
+			r.Close(ofClosing(err))
+			return
+		}
+		if q, ok := resp.(*message.DescribeQuorumResponse); ok {
+			c.forTools(q)
+		}
+		withoutEndpoints(resp, version)
+		r.Respond(resp)
+	})
+}
+
+// withoutEndpoints takes out of an answer where the leader is reached, if the version has no field for that (KIP-853).
+func withoutEndpoints(resp message.Response, version int16) {
+	switch resp := resp.(type) {
+	case *message.DescribeQuorumResponse:
+		plainQuorum(resp, version)
+	case *message.VoteResponse:
+		if version < 1 {
+			resp.NodeEndpoints = nil
+		}
+	case *message.BeginQuorumEpochResponse:
+		if version < 1 {
+			resp.NodeEndpoints = nil
+		}
+	case *message.EndQuorumEpochResponse:
+		if version < 1 {
+			resp.NodeEndpoints = nil
+		}
+	case *message.FetchSnapshotResponse:
+		if version < 1 {
+			resp.NodeEndpoints = nil
+		}
+	case *message.FetchResponse:
+		if version < 16 {
+			resp.NodeEndpoints = nil
+		}
+	}
+}
+
+// handleQuorumFetch asks for permission itself: on the brokers' listeners Fetch has no gate.
+func handleQuorumFetch(c *Controller, r *request.Request) {
+	if !r.MayCluster(acl.ClusterAction) {
+		r.Reject(errcode.ClusterAuthorizationFailed)
+		return
+	}
+	handleByQuorum(c, r)
+}

@@ -1,0 +1,73 @@
+package api
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// handleShareGroupHeartbeat is the request of the members of share groups (KIP-932). Partitions that are new to the group get
+// their state before the answer leaves, so that the next heartbeat can assign them.
+func handleShareGroupHeartbeat(b *Broker, r *request.Request) {
+	if b.Image().Feature(cluster.ShareFeature) < 1 {
+		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))
+		return
+	}
+	b.askGroup(r, r.Body.(*message.ShareGroupHeartbeatRequest).GroupId, r.Body, func(response any, code errcode.Code) {
+		if code != errcode.None {
+			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
+			return
+		}
+		beat := response.(group.ShareBeat)
+		b.carryOut(beat.Order, func([]errcode.Code) { r.Respond(beat.Response) })
+	})
+}
+
+// carryOut does what a group coordinator wants of the share coordinators, and tells it. then gets a code for each partition, of
+// Make and then of Delete. A nil order is done at once.
+func (b *Broker) carryOut(order *group.ShareOrder, then func([]errcode.Code)) {
+	if order == nil {
+		then(nil)
+		return
+	}
+	codes := make([]errcode.Code, len(order.Make)+len(order.Delete))
+	async.Gather(len(codes), func(i int, done func()) {
+		var p group.SharePartition
+		var body any
+		if i < len(order.Make) {
+			p = order.Make[i]
+		} else {
+			p = order.Delete[i-len(order.Make)]
+		}
+		key := share.Key{Group: order.Group, Topic: p.Topic, Partition: p.Partition}
+		if body = (share.Delete{Key: key}); i < len(order.Make) {
+			body = share.Initialize{Key: key, StateEpoch: order.Epoch, Start: p.Start}
+		}
+		b.Shares.Submit(key, body, func(answer any, code errcode.Code) {
+			if o, ok := answer.(share.Outcome); ok {
+				code = o.Code
+			}
+			codes[i] = code
+			done()
+		})
+	}, func() {
+		report := group.ShareDone{Group: order.Group}
+		for i, code := range codes {
+			switch {
+			case code != errcode.None:
+				report.Failed = true
+				b.Logger.Warn("state of a share group was not made or deleted; the next heartbeat tries again", "group", order.Group, "code", code.Name())
+			case i < len(order.Make):
+				report.Made = append(report.Made, order.Make[i])
+			default:
+				report.Deleted = append(report.Deleted, order.Delete[i-len(order.Make)])
+			}
+		}
+		b.Groups.Submit(order.Group, report, func(any, errcode.Code) { then(codes) })
+	})
+}

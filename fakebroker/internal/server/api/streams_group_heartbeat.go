@@ -1,0 +1,114 @@
+package api
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// streamsFeature switches the streams protocol on for the cluster; it is by default.
+const streamsFeature = "streams.version"
+
+// hasStreams reports whether this broker coordinates streams groups.
+func (b *Broker) hasStreams() bool {
+	return b.Image().Feature(streamsFeature) >= 1 && slices.Contains(b.Config().List("group.coordinator.rebalance.protocols"), "streams")
+}
+
+// handleStreamsGroupHeartbeat is the one request of the members of streams groups (KIP-1071). The group coordinator says which
+// internal topics the application is missing; they are made here, with what the client may do.
+func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
+	req := r.Body.(*message.StreamsGroupHeartbeatRequest)
+	if !b.hasStreams() {
+		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))
+		return
+	}
+	if text := request.CheckStreamsTopics(request.StreamsTopics(req)); text != "" {
+		resp := errresp.ForGroup(r.Body, r.Version, errcode.StreamsInvalidTopology).(*message.StreamsGroupHeartbeatResponse)
+		resp.ErrorMessage = &text
+		r.Respond(resp)
+		return
+	}
+	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
+		if code != errcode.None {
+			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
+			return
+		}
+		beat := response.(group.StreamsBeat)
+		if len(beat.Missing) > 0 {
+			b.makeStreamsTopics(r, beat)
+		}
+		r.Respond(beat.Response)
+	})
+}
+
+// makeStreamsTopics has the controller make missing internal topics. The member asks again and sees; why one cannot be made
+// stands in the status of the next answers.
+func (b *Broker) makeStreamsTopics(r *request.Request, beat group.StreamsBeat) {
+	if !r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
+		var refused []string
+		for _, t := range beat.Missing {
+			if !r.May(acl.Create, acl.TopicType, t.Name) {
+				refused = append(refused, t.Name)
+			}
+		}
+		if len(refused) > 0 {
+			addToMissing(beat.Response, "; Unauthorized to CREATE on topics "+strings.Join(refused, ", ")+".")
+			return
+		}
+	}
+	now := r.Received
+	if failed := b.streams.failures(beat.Missing, now); failed != "" {
+		addToMissing(beat.Response, "; Creation failed: "+failed+".")
+	}
+	req := message.NewCreateTopicsRequest()
+	req.TimeoutMs = int32(b.Config().Int("request.timeout.ms"))
+	req.Topics = b.streams.begin(beat.Missing, now)
+	if len(req.Topics) == 0 {
+		return
+	}
+	id := r.Body.(*message.StreamsGroupHeartbeatRequest).GroupId
+	until := now.Add(2 * time.Duration(beat.Response.HeartbeatIntervalMs) * time.Millisecond)
+	b.Controller.Submit(req, func(resp message.Response, err error) {
+		for i := range req.Topics {
+			text := ""
+			if err != nil {
+				text = err.Error()
+			} else if made := resp.(*message.CreateTopicsResponse); i < len(made.Topics) {
+				text = failureOf(&made.Topics[i])
+			}
+			if text != "" {
+				b.Logger.Warn("an internal topic of a streams application was not created", "group", id, "topic", req.Topics[i].Name, "err", text)
+			}
+			b.streams.end(req.Topics[i].Name, text, until)
+		}
+	})
+}
+
+func failureOf(t *message.CreatableTopicResult) string {
+	switch code := errcode.Code(t.ErrorCode); {
+	case code == errcode.None || code == errcode.TopicAlreadyExists:
+		return ""
+	case t.ErrorMessage != nil && *t.ErrorMessage != "":
+		return *t.ErrorMessage
+	default:
+		return code.Name()
+	}
+}
+
+// missingInternalTopics is the status of an answer whose group waits for internal topics.
+const missingInternalTopics int8 = 3
+
+func addToMissing(resp *message.StreamsGroupHeartbeatResponse, text string) {
+	for i := range resp.Status {
+		if resp.Status[i].StatusCode == missingInternalTopics {
+			resp.Status[i].StatusDetail += text
+		}
+	}
+}

@@ -1,0 +1,29 @@
+package api
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// dataHandlers are the APIs about records, offsets and connections, and the metrics of clients.
+var dataHandlers = map[wire.Key]handler{
+	wire.KeyProduce:              handleProduce,
+	wire.KeyFetch:                handleFetch,
+	wire.KeyListOffsets:          handleListOffsets,
+	wire.KeySaslHandshake:        either(handleSaslHandshake),
+	wire.KeyApiVersions:          either(handleApiVersions),
+	wire.KeyDeleteRecords:        handleDeleteRecords,
+	wire.KeyInitProducerId:       handleInitProducerId,
+	wire.KeyOffsetForLeaderEpoch: handleOffsetForLeaderEpoch,
+	wire.KeySaslAuthenticate:     either(handleSaslAuthenticate),
+	wire.KeyDescribeProducers:    handleDescribeProducers,
+	wire.KeyDescribeLogDirs:      handleDescribeLogDirs,
+	wire.KeyAlterReplicaLogDirs:  handleAlterReplicaLogDirs,
+
+	wire.KeyGetTelemetrySubscriptions: handleGetTelemetrySubscriptions,
+	wire.KeyPushTelemetry:             handlePushTelemetry,
+}
+
+func handleFetch(b *Broker, r *request.Request)          { b.Fetch.Handle(r) }
+func handleSaslHandshake(b *Node, r *request.Request)    { b.Requests.HandleSaslHandshake(r) }
+func handleSaslAuthenticate(b *Node, r *request.Request) { b.Requests.HandleSaslAuthenticate(r) }

@@ -1,0 +1,86 @@
+package api
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// From these versions on a change that is over the quota is refused (KIP-599); older clients only have to be silent after it.
+var strictSince = map[wire.Key]int16{wire.KeyCreateTopics: 6, wire.KeyDeleteTopics: 5, wire.KeyCreatePartitions: 3}
+
+// handleMutation passes a change of topics on, as far as the client's quota of partitions lets it.
+func handleMutation(b *Node, r *request.Request) {
+	if !r.Metered() {
+		handleByController(b, r)
+		return
+	}
+	may := func(partitions int) bool { return r.MayMutate(partitions, r.Version >= strictSince[r.Key]) }
+	img, code := b.Image(), int16(errcode.ThrottlingQuotaExceeded)
+	left, over := 0, 0
+	var rows func(message.Response)
+	switch req := r.Body.(type) {
+	case *message.CreateTopicsRequest:
+		allowed, refused := request.Split(req.Topics, func(t *message.CreatableTopic) bool {
+			return req.ValidateOnly || img.Topic(t.Name) != nil || controller.ValidateTopicName(t.Name) != "" || may(b.partitionsOf(t))
+		})
+		req.Topics, left, over = allowed, len(allowed), len(refused)
+		rows = func(resp message.Response) {
+			for i := range refused {
+				t := message.CreatableTopicResult{}
+				t.SetDefaults()
+				t.Name, t.ErrorCode, t.ErrorMessage = refused[i].Name, code, nil
+				resp.(*message.CreateTopicsResponse).Topics = append(resp.(*message.CreateTopicsResponse).Topics, t)
+			}
+		}
+	case *message.DeleteTopicsRequest:
+		topicOf := func(name *string, id wire.UUID) *image.Topic {
+			if name != nil {
+				return img.Topic(*name)
+			}
+			return img.TopicByID(id)
+		}
+		mayDelete := func(t *image.Topic) bool { return t == nil || may(len(t.Partitions)) }
+		topics, refused := request.Split(req.Topics, func(t *message.DeleteTopicState) bool { return mayDelete(topicOf(t.Name, t.TopicId)) })
+		names, refusedNames := request.Split(req.TopicNames, func(name *string) bool { return mayDelete(img.Topic(*name)) })
+		for i := range refusedNames {
+			refused = append(refused, message.DeleteTopicState{Name: &refusedNames[i]})
+		}
+		req.Topics, req.TopicNames, left, over = topics, names, len(topics)+len(names), len(refused)
+		rows = func(resp message.Response) {
+			for i := range refused {
+				t := topicOf(refused[i].Name, refused[i].TopicId)
+				resp.(*message.DeleteTopicsResponse).Responses = append(resp.(*message.DeleteTopicsResponse).Responses,
+					message.DeletableTopicResult{Name: &t.Name, TopicId: t.ID, ErrorCode: code})
+			}
+		}
+	case *message.CreatePartitionsRequest:
+		allowed, refused := request.Split(req.Topics, func(t *message.CreatePartitionsTopic) bool {
+			there := img.Topic(t.Name)
+			return req.ValidateOnly || there == nil || int(t.Count) <= len(there.Partitions) || may(int(t.Count)-len(there.Partitions))
+		})
+		req.Topics, left, over = allowed, len(allowed), len(refused)
+		rows = func(resp message.Response) {
+			for i := range refused {
+				resp.(*message.CreatePartitionsResponse).Results = append(resp.(*message.CreatePartitionsResponse).Results,
+					message.CreatePartitionsTopicResult{Name: refused[i].Name, ErrorCode: code})
+			}
+		}
+	}
+	r.Amend(rows)
+	r.Continue(left, over, func() { handleByController(b, r) })
+}
+
+// partitionsOf is how many partitions a new topic gets.
+func (b *Node) partitionsOf(t *message.CreatableTopic) int {
+	switch {
+	case len(t.Assignments) > 0:
+		return len(t.Assignments)
+	case t.NumPartitions > 0:
+		return int(t.NumPartitions)
+	}
+	return int(b.Config().Int("num.partitions"))
+}

@@ -1,0 +1,26 @@
+package async
+
+import "sync"
+
+// Gather asks n questions and calls then once when all are answered. ask must have done called exactly once, from
+// whatever goroutine.
+func Gather(n int, ask func(i int, done func()), then func()) {
+	var mu sync.Mutex
+	left := n
+	one := func() {
+		mu.Lock()
+		left--
+		last := left == 0
+		mu.Unlock()
+		if last {
+			then()
+		}
+	}
+	if n == 0 {
+		then()
+		return
+	}
+	for i := range n {
+		ask(i, one)
+	}
+}

@@ -1,0 +1,109 @@
+package authz
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/authorizer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// gateDescribeCluster: the brokers are no secret to those who can connect.
+func gateDescribeCluster(_ *checker, r *request.Request, next func()) {
+	r.Amend(func(resp message.Response) {
+		c := resp.(*message.DescribeClusterResponse)
+		if c.ErrorCode != 0 || c.ClusterAuthorizedOperations == errresp.OperationsOmitted {
+			return
+		}
+		c.ClusterAuthorizedOperations = 0
+		if r.Authorize(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
+			c.ClusterAuthorizedOperations = r.AuthorizedOperations(request.ClusterOperations, acl.ClusterType, acl.ClusterName)
+		}
+	})
+	next()
+}
+
+// mayConfigure asks for an operation on the configs of a resource; the code is that of a no. Types that do not exist pass: the
+// handler refuses them.
+func mayConfigure(r *request.Request, o acl.Operation, t int8, name string) errcode.Code {
+	switch config.ResourceType(t) {
+	case config.TopicResource:
+		if !r.May(o, acl.TopicType, name) {
+			return errcode.TopicAuthorizationFailed
+		}
+	case config.GroupResource:
+		if !r.MayGroup(o, name) {
+			return errcode.GroupAuthorizationFailed
+		}
+	case config.BrokerResource, config.BrokerLoggerResource, config.ClientMetricsResource:
+		if !r.MayCluster(o) {
+			return errcode.ClusterAuthorizationFailed
+		}
+	}
+	return errcode.None
+}
+
+func gateDescribeConfigs(_ *checker, r *request.Request, next func()) {
+	req := r.Body.(*message.DescribeConfigsRequest)
+	var rows []message.DescribeConfigsResult
+	allowed, refused := request.Split(req.Resources, func(res *message.DescribeConfigsResource) bool {
+		code := mayConfigure(r, acl.DescribeConfigs, res.ResourceType, res.ResourceName)
+		if code == errcode.None {
+			return true
+		}
+		rows = append(rows, message.DescribeConfigsResult{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code), ResourceType: res.ResourceType, ResourceName: res.ResourceName})
+		return false
+	})
+	req.Resources = allowed
+	r.Amend(func(resp message.Response) {
+		described := resp.(*message.DescribeConfigsResponse)
+		described.Results = append(described.Results, rows...)
+	})
+	r.Continue(len(allowed), len(refused), next)
+}
+
+func gateIncrementalAlterConfigs(c *checker, r *request.Request, next func()) {
+	req := r.Body.(*message.IncrementalAlterConfigsRequest)
+	var rows []message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse
+	allowed, refused := request.Split(req.Resources, func(res *message.IncrementalAlterConfigsRequestAlterConfigsResource) bool {
+		operation := acl.AlterConfigs
+		if c.atController && config.ResourceType(res.ResourceType) == config.BrokerLoggerResource {
+			operation = acl.ClusterAction
+		}
+		code := mayConfigure(r, operation, res.ResourceType, res.ResourceName)
+		if code == errcode.None {
+			return true
+		}
+		rows = append(rows, message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code),
+			ResourceType: res.ResourceType, ResourceName: res.ResourceName})
+		return false
+	})
+	req.Resources = allowed
+	r.Amend(func(resp message.Response) {
+		altered := resp.(*message.IncrementalAlterConfigsResponse)
+		altered.Responses = append(altered.Responses, rows...)
+	})
+	r.Continue(len(allowed), len(refused), next)
+}
+
+func gateAlterConfigs(_ *checker, r *request.Request, next func()) {
+	req := r.Body.(*message.AlterConfigsRequest)
+	var rows []message.AlterConfigsResponseAlterConfigsResourceResponse
+	allowed, refused := request.Split(req.Resources, func(res *message.AlterConfigsRequestAlterConfigsResource) bool {
+		code := mayConfigure(r, acl.AlterConfigs, res.ResourceType, res.ResourceName)
+		if code == errcode.None {
+			return true
+		}
+		rows = append(rows, message.AlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code),
+			ResourceType: res.ResourceType, ResourceName: res.ResourceName})
+		return false
+	})
+	req.Resources = allowed
+	r.Amend(func(resp message.Response) {
+		altered := resp.(*message.AlterConfigsResponse)
+		altered.Responses = append(altered.Responses, rows...)
+	})
+	r.Continue(len(allowed), len(refused), next)
+}

@@ -1,0 +1,22 @@
+package authz
+
+import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+func gateDescribeScram(_ *checker, r *request.Request, next func()) {
+	if r.MayCluster(acl.Describe) {
+		next()
+		return
+	}
+	req, resp := r.Body.(*message.DescribeUserScramCredentialsRequest), message.NewDescribeUserScramCredentialsResponse()
+	resp.ErrorCode, resp.ErrorMessage = int16(errcode.ClusterAuthorizationFailed), errresp.AuthorizationText(errcode.ClusterAuthorizationFailed)
+	for i := range req.Users {
+		resp.Results = append(resp.Results, message.DescribeUserScramCredentialsResult{User: req.Users[i].Name, ErrorCode: int16(errcode.ClusterAuthorizationFailed)})
+	}
+	r.Respond(resp)
+}

@@ -1,0 +1,148 @@
+package authz
+
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/authorizer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/coordinators"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/txnmarker"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// gateInitProducerID: an idempotent producer has to be allowed to write to any topic, or to write idempotently at all.
+func gateInitProducerID(_ *checker, r *request.Request, next func()) {
+	req := r.Body.(*message.InitProducerIdRequest)
+	code := errcode.None
+	switch {
+	case req.TransactionalId == nil:
+		if !r.MayInstead(acl.IdempotentWrite, acl.ClusterType, acl.ClusterName) && !r.MayOnAny(acl.Write, acl.TopicType) {
+			code = errcode.ClusterAuthorizationFailed
+		}
+	case !r.MayTransact(acl.Write, *req.TransactionalId), req.Enable2Pc && !r.MayTransact(acl.TwoPhaseCommit, *req.TransactionalId):
+		code = errcode.TransactionalIdAuthorizationFailed
+	}
+	if code != errcode.None {
+		r.Respond(errresp.For(r.Body, r.Version, code))
+		return
+	}
+	next()
+}
+
+// gateAddPartitionsToTxn: one topic that the producer may not write to spoils all. Requests about several transactions come from
+// brokers.
+func gateAddPartitionsToTxn(c *checker, r *request.Request, next func()) {
+	req := r.Body.(*message.AddPartitionsToTxnRequest)
+	if r.Version >= 4 {
+		if !r.MayCluster(acl.ClusterAction) {
+			r.Respond(errresp.For(r.Body, r.Version, errcode.ClusterAuthorizationFailed))
+			return
+		}
+		next()
+		return
+	}
+	if !r.MayTransact(acl.Write, req.V3AndBelowTransactionalId) {
+		r.Respond(errresp.For(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
+		return
+	}
+	may, refused := mayTopics(r, acl.Write), false
+	_, codes, _ := coordinators.PartitionsToAdd(c.Image(), req.V3AndBelowTopics, r.Version)
+	at := 0
+	for i := range req.V3AndBelowTopics {
+		t := &req.V3AndBelowTopics[i]
+		for range t.Partitions {
+			if !may(t.Name) {
+				codes[at], refused = errcode.TopicAuthorizationFailed, true
+			}
+			at++
+		}
+	}
+	if refused {
+		resp := message.NewAddPartitionsToTxnResponse()
+		resp.ResultsByTopicV3AndBelow = errresp.TxnPartitionResults(req.V3AndBelowTopics, codes)
+		r.Respond(resp)
+		return
+	}
+	next()
+}
+
+func gateAddOffsetsToTxn(_ *checker, r *request.Request, next func()) {
+	req := r.Body.(*message.AddOffsetsToTxnRequest)
+	gateTransaction(r, req.TransactionalId, &req.GroupId, next)
+}
+
+func gateEndTxn(_ *checker, r *request.Request, next func()) {
+	gateTransaction(r, r.Body.(*message.EndTxnRequest).TransactionalId, nil, next)
+}
+
+// gateTransaction asks for a transactional id, and for the group whose offsets are to be part of the transaction.
+func gateTransaction(r *request.Request, id string, group *string, next func()) {
+	switch {
+	case !r.MayTransact(acl.Write, id):
+		r.Respond(errresp.For(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
+	case group != nil && !r.MayGroup(acl.Read, *group):
+		r.Respond(errresp.For(r.Body, r.Version, errcode.GroupAuthorizationFailed))
+	default:
+		next()
+	}
+}
+
+func gateTxnOffsetCommit(c *checker, r *request.Request, next func()) {
+	req := r.Body.(*message.TxnOffsetCommitRequest)
+	gateTransaction(r, req.TransactionalId, &req.GroupId, func() {
+		may := mayTopics(r, acl.Read)
+		allowed, refused := request.Split(req.Topics, func(t *message.TxnOffsetCommitRequestTopic) bool {
+			name, known := c.TopicName(r.Version >= 6, t.Name, t.TopicId)
+			return !known || may(name)
+		})
+		req.Topics = allowed
+		errors := errresp.For(&message.TxnOffsetCommitRequest{Topics: refused}, 0, errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
+		r.Amend(func(resp message.Response) {
+			committed := resp.(*message.TxnOffsetCommitResponse)
+			committed.Topics = append(errors.Topics, committed.Topics...)
+		})
+		r.Continue(len(allowed), len(refused), next)
+	})
+}
+
+// gateWriteTxnMarkers: markers come from brokers, and from operators who end what hangs.
+func gateWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
+	if r.MayInstead(acl.Alter, acl.ClusterType, acl.ClusterName) || r.MayCluster(acl.ClusterAction) {
+		next()
+		return
+	}
+	r.Respond(txnmarker.ErrorResponse(r.Body.(*message.WriteTxnMarkersRequest), errcode.ClusterAuthorizationFailed))
+}
+
+// gateDescribeTransactions leaves out the topics that the client may not see.
+func gateDescribeTransactions(_ *checker, r *request.Request, next func()) {
+	req := r.Body.(*message.DescribeTransactionsRequest)
+	allowed, refused := request.Split(req.TransactionalIds, func(id *string) bool { return r.MayTransact(acl.Describe, *id) })
+	req.TransactionalIds = allowed
+	errors := errresp.For(&message.DescribeTransactionsRequest{TransactionalIds: refused}, 0, errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
+	r.Amend(func(resp message.Response) {
+		described := resp.(*message.DescribeTransactionsResponse)
+		for i := range described.TransactionStates {
+			t := &described.TransactionStates[i]
+			t.Topics = slices.DeleteFunc(t.Topics, func(topic message.DescribeTransactionsResponseTopicData) bool {
+				return !r.Authorize(acl.Describe, acl.TopicType, topic.Topic, authorizer.Noted)
+			})
+		}
+		described.TransactionStates = append(errors.TransactionStates, described.TransactionStates...)
+	})
+	r.Continue(len(allowed), len(refused), next)
+}
+
+// gateListTransactions lists the transactional ids that the client may see.
+func gateListTransactions(_ *checker, r *request.Request, next func()) {
+	r.Amend(func(resp message.Response) {
+		listed := resp.(*message.ListTransactionsResponse)
+		listed.TransactionStates = slices.DeleteFunc(listed.TransactionStates, func(t message.ListTransactionsResponseTransactionState) bool {
+			return !r.Authorize(acl.Describe, acl.TransactionalIDType, t.TransactionalId, authorizer.Noted)
+		})
+	})
+	next()
+}

@@ -1,0 +1,58 @@
+package cluster
+
+import (
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Brokers sends requests to the other brokers, over the inter-broker listener.
+type Brokers struct {
+	meta    *Metadata
+	channel *channel.Channel
+}
+
+// NewBrokers returns a client that sends over c. With a nil c, no broker is reachable.
+func NewBrokers(meta *Metadata, c *channel.Channel) *Brokers {
+	return &Brokers{meta: meta, channel: c}
+}
+
+// Address returns where another broker takes requests of brokers: at inter.broker.listener.name, or the listener that is called
+// like security.inter.broker.protocol, or else its first one.
+func (b *Brokers) Address(img *image.Image, id int32) (channel.Node, bool) {
+	other := img.Broker(id)
+	if b.channel == nil || other == nil || other.Fenced || len(other.Endpoints) == 0 {
+		return channel.Node{}, false
+	}
+	name := b.meta.Config().String("inter.broker.listener.name")
+	if name == "" {
+		name = b.meta.Config().String("security.inter.broker.protocol")
+	}
+	e, ok := other.Endpoint(name)
+	if !ok {
+		e = other.Endpoints[0]
+	}
+	return channel.Node{ID: id, Addr: net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))}, true
+}
+
+// reaches reports whether requests can be sent to another broker: it is alive, and its address is known.
+func (b *Brokers) Reachable(img *image.Image, id int32) bool {
+	_, ok := b.Address(img, id)
+	return ok
+}
+
+// Send sends a request to another broker, which is where an image says. done runs once, on another goroutine.
+func (b *Brokers) Send(img *image.Image, id int32, req message.Request, done func(message.Response, error)) {
+	to, ok := b.Address(img, id)
+	if !ok {
+		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, id)) // ends with done
+		return
+	}
+	b.channel.Send(to, req, time.Duration(b.meta.Config().Int("request.timeout.ms"))*time.Millisecond, done)
+}

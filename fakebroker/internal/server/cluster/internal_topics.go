@@ -1,0 +1,107 @@
+package cluster
+
+import (
+	"log/slog"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// OffsetsTopic is where the group coordinators keep their state.
+const OffsetsTopic = "__consumer_offsets"
+
+const (
+	// ShareStateTopic is where the share coordinators keep their state.
+	ShareStateTopic = "__share_group_state"
+	// ShareFeature is the feature that allows share groups: level 1, and dead letters with level 2.
+	ShareFeature = "share.version"
+)
+
+const (
+	// TransactionsTopic is where the transaction coordinators keep their state.
+	TransactionsTopic = "__transaction_state"
+	// TransactionFeature is the feature whose level says which protocol of transactions holds.
+	TransactionFeature = "transaction.version"
+)
+
+// The kinds of coordinator keys.
+const (
+	GroupKey       int8 = 0
+	TransactionKey int8 = 1
+	ShareKey       int8 = 2 // group:topicId:partition, from version 6 on
+)
+
+// CoordinatorTopic is the topic whose partitions' leaders coordinate keys of a kind; empty when there is no such coordinator.
+func CoordinatorTopic(kind int8) string {
+	switch kind {
+	case GroupKey:
+		return OffsetsTopic
+	case TransactionKey:
+		return TransactionsTopic
+	case ShareKey:
+		return ShareStateTopic
+	}
+	return ""
+}
+
+// TopicCreator creates topics on demand: internal topics, and others under auto.create.topics.enable.
+type TopicCreator struct {
+	Metadata   *Metadata
+	Controller *channel.Controller
+	Logger     *slog.Logger
+}
+
+// Create asks the controller for topics with the broker's defaults and goes on when it has answered, whatever it
+// was: the client asks again and sees.
+func (tc *TopicCreator) Create(names []string, then func()) {
+	req := message.NewCreateTopicsRequest()
+	for _, name := range names {
+		t := message.CreatableTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}
+		tc.shapeInternal(&t)
+		req.Topics = append(req.Topics, t)
+	}
+	if len(req.Topics) == 0 {
+		then()
+		return
+	}
+	tc.Controller.Submit(req, func(resp message.Response, err error) {
+		if err != nil {
+			tc.Logger.Warn("topics were not created on demand", "topics", names, "err", err)
+		} else {
+			for _, t := range resp.(*message.CreateTopicsResponse).Topics {
+				if t.ErrorCode != 0 && errcode.Code(t.ErrorCode) != errcode.TopicAlreadyExists {
+					tc.Logger.Warn("topic was not created on demand", "topic", t.Name, "code", errcode.Code(t.ErrorCode).Name())
+				}
+			}
+		}
+		then()
+	})
+}
+
+// shapeInternal gives a topic that the broker itself needs the partitions, replicas and configs that its own settings
+// say; other topics get the defaults.
+func (tc *TopicCreator) shapeInternal(t *message.CreatableTopic) {
+	c := tc.Metadata.Config()
+	shape := func(prefix string, configs ...message.CreatableTopicConfig) {
+		t.NumPartitions = int32(c.Int(prefix + "num.partitions"))
+		t.ReplicationFactor = int16(c.Int(prefix + "replication.factor"))
+		segment := c.Value(prefix + "segment.bytes").Format(config.Int)
+		t.Configs = append(configs, setting("segment.bytes", *segment))
+	}
+	switch t.Name {
+	case "__consumer_offsets":
+		shape("offsets.topic.", setting("cleanup.policy", "compact"), setting("compression.type", "producer"))
+	case "__transaction_state":
+		shape("transaction.state.log.", setting("cleanup.policy", "compact"), setting("compression.type", "uncompressed"),
+			setting("min.insync.replicas", *c.Value("transaction.state.log.min.isr").Format(config.Int)), setting("unclean.leader.election.enable", "false"))
+	case "__share_group_state":
+		shape("share.coordinator.state.topic.", setting("cleanup.policy", "delete"), setting("retention.ms", "-1"), setting("compression.type", "producer"),
+			setting("min.insync.replicas", *c.Value("share.coordinator.state.topic.min.isr").Format(config.Short)))
+	}
+}
+
+func setting(name, value string) message.CreatableTopicConfig {
+	return message.CreatableTopicConfig{Name: name, Value: &value}
+}

@@ -1,0 +1,48 @@
+package coordinators
+
+import (
+	"sync/atomic"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// Groups are the group coordinators of this broker.
+type Groups struct {
+	Host
+	environment atomic.Pointer[group.Environment] // of machines that are made from now on
+}
+
+// NewGroups starts the group coordinators. They load nothing until Apply elects them.
+func NewGroups(o *Options) *Groups {
+	g := &Groups{Host: Host{topic: cluster.OffsetsTopic, partitions: "offsets.topic.num.partitions"}}
+	g.environment.Store(&group.Environment{Image: o.Metadata.Image(), Config: o.Metadata.Config()})
+	g.start(o, logrecord.GroupLog, "offsets.load.buffer.size", "offsets.commit.timeout.ms", func(int32, int32) coordinator.Shard {
+		return group.New(group.Options{Environment: *g.environment.Load(), NewUUID: o.NewUUID, Changed: g.changed})
+	})
+	return g
+}
+
+// follow tells the coordinators what a new image brings: what they go by first, then which partitions they have.
+func (g *Groups) Apply(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
+	configs := false
+	for _, r := range delta.Configs() {
+		configs = configs || r.Type == config.GroupResource || r.Type == config.BrokerResource
+	}
+	if len(changes) > 0 || configs {
+		e := group.Environment{Image: img, Config: g.opts.Metadata.Config(), Changed: changes}
+		g.environment.Store(&group.Environment{Image: img, Config: e.Config})
+		g.Runtime.Tell(e)
+	}
+	g.lead(changes, func(int32) {})
+}
+
+// Submit asks the coordinator of a group for what no client has asked for.
+func (g *Groups) Submit(id string, body any, done func(response any, code errcode.Code)) {
+	g.Runtime.Submit(g.PartitionOf(id), coordinator.Request{Body: body}, done)
+}

@@ -1,0 +1,134 @@
+package coordinators
+
+import (
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// askShareThere sends a request to the share coordinator of another broker, in the protocol's form.
+func (s *Shares) askShareThere(img *image.Image, broker int32, body any, done func(any, errcode.Code)) {
+	req, read := shareMessage(body)
+	s.opts.Brokers.Send(img, broker, req, func(resp message.Response, err error) {
+		if err != nil {
+			s.opts.Logger.Debug("share coordinator does not answer", "broker", broker, "err", err)
+			done(nil, errcode.CoordinatorNotAvailable)
+			return
+		}
+		answer, code := read(resp)
+		switch code {
+		case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress:
+			done(nil, code)
+		default:
+			done(answer, errcode.None)
+		}
+	})
+}
+
+func outcomeOf(code int16, text *string) share.Outcome {
+	o := share.Outcome{Code: errcode.Code(code)}
+	if text != nil {
+		o.Message = *text
+	}
+	return o
+}
+
+// onlyOf returns the one partition of an answer; zero if there is none, which is an answer without a code that anybody knows.
+func onlyOf[T, P any](results []T, partitions func(*T) []P) (p P, ok bool) {
+	if len(results) != 1 || len(partitions(&results[0])) != 1 {
+		return p, false
+	}
+	return partitions(&results[0])[0], true
+}
+
+// shareMessage puts a request of package share into a message, and returns how to read the answer.
+func shareMessage(body any) (message.Request, func(message.Response) (answer any, code errcode.Code)) {
+	lost := errcode.UnknownServerError
+	switch r := body.(type) {
+	case share.Initialize:
+		k := r.Key
+		req := &message.InitializeShareGroupStateRequest{GroupId: k.Group, Topics: []message.InitializeStateData{{TopicId: k.Topic,
+			Partitions: []message.InitializeShareGroupStateRequestPartitionData{{Partition: k.Partition, StateEpoch: r.StateEpoch, StartOffset: r.Start}}}}}
+		return req, func(resp message.Response) (any, errcode.Code) {
+			p, ok := onlyOf(resp.(*message.InitializeShareGroupStateResponse).Results,
+				func(t *message.InitializeStateResult) []message.InitializeShareGroupStateResponsePartitionResult {
+					return t.Partitions
+				})
+			if !ok {
+				return share.Outcome{Code: lost}, lost
+			}
+			return outcomeOf(p.ErrorCode, p.ErrorMessage), errcode.Code(p.ErrorCode)
+		}
+	case share.Read:
+		k := r.Key
+		req := &message.ReadShareGroupStateRequest{GroupId: k.Group, Topics: []message.ReadStateData{{TopicId: k.Topic,
+			Partitions: []message.ReadShareGroupStateRequestPartitionData{{Partition: k.Partition, LeaderEpoch: r.LeaderEpoch}}}}}
+		return req, func(resp message.Response) (any, errcode.Code) {
+			p, ok := onlyOf(resp.(*message.ReadShareGroupStateResponse).Results,
+				func(t *message.ReadStateResult) []message.ReadShareGroupStateResponsePartitionResult {
+					return t.Partitions
+				})
+			if !ok {
+				return share.State{Outcome: share.Outcome{Code: lost}}, lost
+			}
+			s := share.State{Outcome: outcomeOf(p.ErrorCode, p.ErrorMessage), StateEpoch: p.StateEpoch, Start: p.StartOffset}
+			for _, x := range p.StateBatches {
+				s.Batches = append(s.Batches, share.Batch{First: x.FirstOffset, Last: x.LastOffset, State: share.DeliveryState(x.DeliveryState), Count: x.DeliveryCount})
+			}
+			return s, s.Code
+		}
+	case share.Write:
+		k := r.Key
+		data := message.WriteShareGroupStateRequestPartitionData{Partition: k.Partition, StateEpoch: r.StateEpoch, LeaderEpoch: r.LeaderEpoch,
+			StartOffset: r.Start, DeliveryCompleteCount: r.Complete}
+		for _, x := range r.Batches {
+			data.StateBatches = append(data.StateBatches, message.WriteShareGroupStateRequestStateBatch{FirstOffset: x.First, LastOffset: x.Last,
+				DeliveryState: int8(x.State), DeliveryCount: x.Count})
+		}
+		req := &message.WriteShareGroupStateRequest{GroupId: k.Group, Topics: []message.WriteStateData{{TopicId: k.Topic,
+			Partitions: []message.WriteShareGroupStateRequestPartitionData{data}}}}
+		return req, func(resp message.Response) (any, errcode.Code) {
+			p, ok := onlyOf(resp.(*message.WriteShareGroupStateResponse).Results,
+				func(t *message.WriteStateResult) []message.WriteShareGroupStateResponsePartitionResult {
+					return t.Partitions
+				})
+			if !ok {
+				return share.Outcome{Code: lost}, lost
+			}
+			return outcomeOf(p.ErrorCode, p.ErrorMessage), errcode.Code(p.ErrorCode)
+		}
+	case share.Delete:
+		k := r.Key
+		req := &message.DeleteShareGroupStateRequest{GroupId: k.Group, Topics: []message.DeleteStateData{{TopicId: k.Topic,
+			Partitions: []message.DeleteShareGroupStateRequestPartitionData{{Partition: k.Partition}}}}}
+		return req, func(resp message.Response) (any, errcode.Code) {
+			p, ok := onlyOf(resp.(*message.DeleteShareGroupStateResponse).Results,
+				func(t *message.DeleteStateResult) []message.DeleteShareGroupStateResponsePartitionResult {
+					return t.Partitions
+				})
+			if !ok {
+				return share.Outcome{Code: lost}, lost
+			}
+			return outcomeOf(p.ErrorCode, p.ErrorMessage), errcode.Code(p.ErrorCode)
+		}
+	case share.Summarize:
+		k := r.Key
+		req := &message.ReadShareGroupStateSummaryRequest{GroupId: k.Group, Topics: []message.ReadStateSummaryData{{TopicId: k.Topic,
+			Partitions: []message.ReadShareGroupStateSummaryRequestPartitionData{{Partition: k.Partition}}}}}
+		return req, func(resp message.Response) (any, errcode.Code) {
+			p, ok := onlyOf(resp.(*message.ReadShareGroupStateSummaryResponse).Results,
+				func(t *message.ReadStateSummaryResult) []message.ReadShareGroupStateSummaryResponsePartitionResult {
+					return t.Partitions
+				})
+			if !ok {
+				return share.Summary{Outcome: share.Outcome{Code: lost}}, lost
+			}
+			return share.Summary{Outcome: outcomeOf(p.ErrorCode, p.ErrorMessage), StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch,
+				Start: p.StartOffset, Complete: p.DeliveryCompleteCount}, errcode.Code(p.ErrorCode)
+		}
+	}
+	panic(fmt.Sprintf("server: %T is no request for a share coordinator", body))
+}

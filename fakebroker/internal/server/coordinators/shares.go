@@ -1,0 +1,110 @@
+package coordinators
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// Shares are the share coordinators of this broker.
+//
+//	leaders of partitions, group coordinators ──Submit──► here, or the broker that leads the key's partition
+type Shares struct {
+	Host
+	environment atomic.Pointer[share.Environment] // of machines that are made from now on
+}
+
+// NewShares starts the share coordinators. They load nothing until Apply elects them.
+func NewShares(o *Options) *Shares {
+	s := &Shares{Host: Host{topic: cluster.ShareStateTopic, partitions: "share.coordinator.state.topic.num.partitions"}}
+	s.environment.Store(&share.Environment{Image: o.Metadata.Image(), Config: o.Metadata.Config()})
+	s.start(o, logrecord.ShareLog, "share.coordinator.load.buffer.size", "share.coordinator.write.timeout.ms", func(partition, _ int32) coordinator.Shard {
+		return share.New(share.Options{Environment: *s.environment.Load(), Changed: s.changed, Prune: func(before int64) { s.prune(partition, before) }})
+	})
+	return s
+}
+
+// follow tells the coordinators what a new image brings: what they go by first, then which partitions they have.
+func (s *Shares) Apply(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
+	e := share.Environment{Image: img, Config: s.opts.Metadata.Config()}
+	configs := false
+	for _, r := range delta.Configs() {
+		configs = configs || r.Type == config.BrokerResource
+	}
+	for _, c := range changes {
+		if c.Old != nil && (c.New == nil || c.New.ID != c.Old.ID) {
+			e.Deleted = append(e.Deleted, c.Old.ID)
+		}
+	}
+	if len(changes) > 0 || configs {
+		s.environment.Store(&share.Environment{Image: img, Config: e.Config})
+		s.Runtime.Tell(e)
+	}
+	s.lead(changes, func(int32) {})
+}
+
+// prune deletes what the coordinator of a partition does not need any more.
+func (s *Shares) prune(partition int32, before int64) {
+	p, code := s.opts.Replicas.Leader(s.opts.Replicas.Topic(s.topic), partition, -1)
+	if code != errcode.None {
+		return
+	}
+	s.opts.Tasks.Go(func() { // ends when the log start is written
+		if _, err := p.Log.DeleteRecordsTo(before); err != nil {
+			s.opts.Logger.Warn("old state of share groups was not deleted", "partition", partition, "before", before, "err", err)
+			return
+		}
+		s.opts.Replicas.WakeUpkeep()
+	})
+}
+
+// Submit asks the share coordinator of a key, wherever it is, for one of package share's requests. done runs once, on any
+// goroutine, with what that request is answered with, or a code. A coordinator that is not there yet is asked again for a while.
+func (s *Shares) Submit(key share.Key, body any, done func(answer any, code errcode.Code)) {
+	img := s.opts.Metadata.Image()
+	if img.Topic(cluster.ShareStateTopic) == nil {
+		s.opts.Topics.Create([]string{cluster.ShareStateTopic}, func() { s.askShareAgain(key, body, firstSharePause, done) })
+		return
+	}
+	s.askShareAgain(key, body, firstSharePause, done)
+}
+
+// The pause before a coordinator is asked again doubles from one to the other.
+const (
+	firstSharePause = 10 * time.Millisecond
+	lastSharePause  = 2 * time.Second
+)
+
+func (s *Shares) askShareAgain(key share.Key, body any, pause time.Duration, done func(any, errcode.Code)) {
+	s.askShareOnce(key, body, func(answer any, code errcode.Code) {
+		switch code {
+		case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress, errcode.BrokerNotAvailable:
+			if pause <= lastSharePause && !s.opts.Leaving() {
+				time.AfterFunc(pause, func() { s.askShareAgain(key, body, 2*pause, done) }) // at most eight times
+				return
+			}
+		}
+		done(answer, code)
+	})
+}
+
+func (s *Shares) askShareOnce(key share.Key, body any, done func(any, errcode.Code)) {
+	img := s.opts.Metadata.Image()
+	partition := s.PartitionOf(key.String())
+	p := img.Topic(cluster.ShareStateTopic).Partition(partition)
+	switch {
+	case p == nil || p.Leader == image.NoLeader:
+		done(nil, errcode.CoordinatorNotAvailable)
+	case p.Leader == s.opts.Metadata.NodeID:
+		s.Runtime.Submit(partition, coordinator.Request{Body: body}, done)
+	default:
+		s.askShareThere(img, p.Leader, body, done)
+	}
+}

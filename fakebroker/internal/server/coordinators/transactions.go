@@ -1,0 +1,111 @@
+package coordinators
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/txnmarker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// endPatience is how long a request waits for the transaction before it to be ended: what clients would wait before they
+// ask again.
+const endPatience = 20 * time.Millisecond
+
+// Transactions are the transaction coordinators of this broker.
+//
+//	handler ──Submit──► Runtime ──► transaction.Machine
+//	   ▲                            ▲  │            │ SendMarkers (decided, committed)
+//	   │ NeedsProducerID: with a    │  ▼            ▼
+//	   └── new id of the block ──── │ the log    Sender ──► partitions' leaders, until all have them
+//	                                └──────────────── MarkersWritten ──┘
+type Transactions struct {
+	Host
+	Markers      *txnmarker.Sender
+	producers    *ProducerIDs
+	environment  atomic.Pointer[transaction.Environment] // of machines that are made from now on
+	incarnations atomic.Int64                            // counts machines
+}
+
+// NewTransactions starts the transaction coordinators. They load nothing until Apply elects them.
+func NewTransactions(o *Options, w *txnmarker.Writer, ids *ProducerIDs) *Transactions {
+	t := &Transactions{producers: ids, Host: Host{topic: cluster.TransactionsTopic, partitions: "transaction.state.log.num.partitions"}}
+	t.Markers = txnmarker.NewSender(w, o.Brokers, func(partition int32, r coordinator.Request, done func(any, errcode.Code)) {
+		t.Runtime.Submit(partition, r, done)
+	})
+	t.environment.Store(&transaction.Environment{Level: o.Metadata.Image().Feature(cluster.TransactionFeature), Config: o.Metadata.Config()})
+	t.start(o, logrecord.TransactionLog, "transaction.state.log.load.buffer.size", "request.timeout.ms", func(partition, epoch int32) coordinator.Shard {
+		return transaction.New(transaction.Options{
+			Environment:      *t.environment.Load(),
+			CoordinatorEpoch: epoch,
+			Incarnation:      t.incarnations.Add(1),
+			Patience:         endPatience,
+			SendMarkers:      func(m transaction.Markers) { t.Markers.Send(partition, m) },
+			AskProducerID:    func(_ string, need transaction.NeedsProducerID) { t.giveProducerID(partition, need) },
+			Changed:          t.changed,
+			TimeOfDay:        o.Replicas.TimeOfDay,
+		})
+	})
+	return t
+}
+
+// follow tells the coordinators what a new image brings: configs and the feature level first, then which partitions they
+// have.
+func (t *Transactions) Apply(img *image.Image, changes []image.TopicChange) {
+	e := transaction.Environment{Level: img.Feature(cluster.TransactionFeature), Config: t.opts.Metadata.Config()}
+	if old := t.environment.Load(); e != *old {
+		t.environment.Store(&e)
+		t.Runtime.Tell(e)
+	}
+	t.lead(changes, t.Markers.Drop)
+}
+
+// close stops the coordinators and their markers, and ends all waits.
+func (t *Transactions) Close() {
+	t.Runtime.Close()
+	t.Markers.Close()
+	t.awaiting.Close()
+}
+
+// Submit hands a request to the coordinator of a transactional id and its answer to done, which must not block.
+func (t *Transactions) Submit(id string, body any, done func(answer any, code errcode.Code)) {
+	t.ask(t.PartitionOf(id), body, done)
+}
+
+// ask asks the coordinator of a partition. When it needs a new producer id it gets one, and the request comes again.
+func (t *Transactions) ask(partition int32, body any, done func(answer any, code errcode.Code)) {
+	t.Runtime.Submit(partition, coordinator.Request{Body: body}, func(answer any, code errcode.Code) {
+		need, ok := answer.(transaction.NeedsProducerID)
+		if !ok {
+			done(answer, code)
+			return
+		}
+		t.producers.Next(func(producerID int64, code errcode.Code) {
+			if code != errcode.None {
+				done(nil, code)
+				return
+			}
+			t.ask(partition, need.With(producerID), done)
+		})
+	})
+}
+
+// giveProducerID carries on what a machine does of its own accord. If it fails, the machine's next check repeats it.
+func (t *Transactions) giveProducerID(partition int32, need transaction.NeedsProducerID) {
+	t.producers.Next(func(producerID int64, code errcode.Code) {
+		if code == errcode.None {
+			t.ask(partition, need.With(producerID), func(any, errcode.Code) {})
+		}
+	})
+}
+
+// Call is Submit for callers that wait. An error code of the coordinator is returned as the error.
+func (t *Transactions) Call(ctx context.Context, id string, body any) (any, error) {
+	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) { t.Submit(id, body, done) })
+}

@@ -1,0 +1,470 @@
+package fetch
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// A Handler serves the Fetch requests of consumers and followers, and owns their sessions.
+type Handler struct {
+	meta     *cluster.Metadata
+	replicas *replicas.Manager
+	sessions *fetchSessions
+	reads    atomic.Int64
+}
+
+// NewHandler returns a handler without sessions. random draws from [0, n), for session ids.
+func NewHandler(meta *cluster.Metadata, m *replicas.Manager, random func(n int64) int64) *Handler {
+	slots := int(meta.Config().Int("max.incremental.fetch.session.cache.slots"))
+	return &Handler{meta: meta, replicas: m, sessions: newFetchSessions(slots, random, m.Wake)}
+}
+
+// Invalidate makes the next fetch of every session read all its partitions. Call it when ACLs or brokers have changed:
+// a read may then give another result although the log is the same.
+func (h *Handler) Invalidate() { h.sessions.era.Add(1) }
+
+// Reads returns how many partition reads all fetches have done. Tests check the cost of idle sessions with it.
+func (h *Handler) Reads() int64 { return h.reads.Load() }
+
+// Handle reads, and answers at once if there is enough; otherwise it waits in purgatory until appends have brought
+// min.bytes over all partitions, a partition has an error, or max.wait has passed since arrival, and reads again: what is
+// answered is always a read of that moment.
+//
+//	session context -> resolve partitions -> read ──enough──> answer
+//	                                           └──not yet──> purgatory ──event, deadline──> read -> answer
+//
+// An incremental fetch reads only the partitions that have changed: see fetch_watch.go.
+// Waiting and waking cost nothing per record; the second read runs on the connection that asked (Exchange.Resume).
+func (h *Handler) Handle(r *request.Request) {
+	req := r.Body.(*message.FetchRequest)
+	if req.IsolationLevel < 0 || req.IsolationLevel > 1 {
+		refuseFetch(r, req, errcode.UnknownServerError)
+		return
+	}
+	f := &fetch{
+		handler:   h,
+		request:   r,
+		replica:   req.ReplicaId,
+		minBytes:  int(req.MinBytes),
+		maxBytes:  int(min(req.MaxBytes, h.fetchMaxBytes())),
+		bound:     storage.BoundHighWatermark,
+		committed: req.IsolationLevel == 1,
+	}
+	f.brokerEpoch = machine.AnyEpoch
+	if r.Version >= 15 {
+		f.replica, f.brokerEpoch = req.ReplicaState.ReplicaId, req.ReplicaState.ReplicaEpoch
+	}
+	switch {
+	case f.replica >= 0:
+		f.bound = storage.BoundLogEnd
+		f.called = h.replicas.FollowerSignal(f.replica)
+		f.calls = f.called.Count()
+	case f.committed:
+		f.bound = storage.BoundStable
+	}
+	if f.replica < 0 {
+		f.maxBytes = r.MaxFetchBytes(f.maxBytes)
+		if h.replicas.RackAware() {
+			f.rack = req.RackId
+		}
+	}
+	f.maxWait = time.Duration(req.MaxWaitMs) * time.Millisecond
+	if f.called != nil {
+		f.maxWait = f.called.MaxWait(r.Received, f.maxWait)
+	}
+	var code errcode.Code
+	if f.ctx, code = h.sessions.context(req, r.Version, f.reader(), r.Received); code != errcode.None {
+		r.RespondRaw(&fetchAnswer{request: r, code: code})
+		return
+	}
+	f.bar(f.ctx.parts)
+	f.readAndAnswer()
+}
+
+func (f *fetch) reader() fetchReader {
+	r := f.request
+	who := fetchReader{replica: f.replica, brokerEpoch: f.brokerEpoch, committed: f.committed, leaderOnly: f.leaderOnly(), rack: f.rack,
+		faulted: r.Faulted()}
+	if r.Restricted() {
+		who.principal, who.host = r.Principal, r.Host()
+	}
+	return who
+}
+
+// bar asks which topics the client may read. A broker that follows needs the permission of brokers instead.
+func (f *fetch) bar(parts []fetchPartition) {
+	r := f.request
+	if !r.Restricted() || len(parts) == 0 {
+		return
+	}
+	if f.replica >= 0 {
+		if !r.MayCluster(acl.ClusterAction) {
+			for i := range parts {
+				parts[i].barred = true
+			}
+		}
+		return
+	}
+	var topics askedTopics
+	for i := range parts {
+		fp := &parts[i]
+		if i > 0 && sameTopic(r.Version, fp, &parts[i-1]) {
+			fp.barred = parts[i-1].barred
+			continue
+		}
+		name, known := f.handler.meta.TopicName(r.Version >= 13, fp.name, fp.id)
+		fp.barred = known && !topics.may(r, acl.Read, name)
+	}
+}
+
+// refuseFetch answers with one error for all: what Apache Kafka does with an isolation level that does not exist.
+func refuseFetch(r *request.Request, req *message.FetchRequest, code errcode.Code) {
+	ctx := &fetchContext{parts: requested(req)}
+	for i := range ctx.parts {
+		ctx.parts[i].result = failedFetch(code)
+		ctx.parts[i].result.abortedSet = true
+	}
+	r.RespondRaw(&fetchAnswer{request: r, code: code, ctx: ctx})
+}
+
+// A fetch is one Fetch request at work.
+type fetch struct {
+	handler     *Handler
+	request     *request.Request
+	ctx         *fetchContext
+	replica     int32            // id of the broker that follows; negative for consumers
+	brokerEpoch int64            // of that broker's registration
+	taken       bool             // the leader knows what the follower has
+	called      *replicas.Signal // of a follower: it is to come again at once
+	calls       int64            // so often it had been called when this fetch came
+	maxWait     time.Duration    // since arrival
+	minBytes    int
+	maxBytes    int
+	rack        string // of a consumer that may be sent to a nearer replica; else empty
+	bound       storage.Bound
+	committed   bool // read_committed: the aborted list is wanted
+
+	bytes   int  // read, over all partitions
+	urgent  bool // an error or a divergence that must not wait
+	lost    bool // a partition has gone, or moved, during the wait; or the follower has to come again
+	readers int  // partitions that were read, or could have been but for an error
+}
+
+// A fetchPartition is one partition of a fetch: what was asked, and what was read.
+type fetchPartition struct {
+	cached *cachedPartition // its place in the session; nil without one
+	fetchParams
+
+	p        *replicas.Partition // nil when it is unknown
+	watched  *replicas.Partition // as in cachedPartition
+	readable int64               // what the log had for this reader; see storage.Log.Readable
+	barred   bool                // the client may not read it
+	withheld bool                // a throttled follower gets no records now
+	silent   bool                // nothing new: the answer leaves it out
+	result   fetchResult
+}
+
+// fetchParams is what a Fetch request says about one partition; a session keeps it between requests.
+type fetchParams struct {
+	name         string // topic, up to version 12
+	id           wire.UUID
+	index        int32
+	maxBytes     int32
+	offset       int64
+	currentEpoch int32 // leader epoch the client knows, -1 none
+	fetchedEpoch int32 // epoch of the last record it has, -1 none
+	logStart     int64 // follower's log start
+}
+
+// fetchResult is the answer for one partition.
+type fetchResult struct {
+	code          errcode.Code
+	highWatermark int64
+	stable        int64
+	logStart      int64
+	diverging     storage.EpochEnd // Epoch -1: none
+	leader, epoch int32            // current leader where the error calls for it; -1 none
+	nearer        int32            // replica that the consumer had better read from, and nothing was read; -1 none
+	aborted       []storage.AbortedTxn
+	abortedSet    bool // read_committed: the list is there, if empty
+	records       storage.Records
+	size          int
+	quiet         bool // until the partition changes, a read gives the same, and a follower's fetch decides nothing
+}
+
+func (h *Handler) fetchMaxBytes() int32 { return int32(h.meta.Config().Int("fetch.max.bytes")) }
+
+// read reads every partition in the order of the context, within the limits of the request. The first batch found is
+// returned whole however large it is, so that a consumer cannot get stuck; only the first.
+func (f *fetch) read() {
+	left, oversize := f.maxBytes, true
+	f.bytes, f.urgent, f.readers = 0, false, f.ctx.resting
+	f.handler.reads.Add(int64(len(f.ctx.parts)))
+	for i := range f.ctx.parts {
+		fp := &f.ctx.parts[i]
+		f.readPartition(fp, left, oversize)
+		if fp.result.size > 0 {
+			oversize = false
+			left = max(0, left-fp.result.size)
+			f.bytes += fp.result.size
+		}
+	}
+}
+
+func failedFetch(code errcode.Code) fetchResult {
+	return fetchResult{code: code, highWatermark: -1, stable: -1, logStart: -1,
+		diverging: noDivergence, leader: -1, epoch: -1, nearer: machine.NoBroker}
+}
+
+func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
+	h := f.handler
+	t, code := h.fetchTopic(f.request.Version, fp)
+	if fp.p = t.Partition(fp.index); code == errcode.None && fp.p == nil {
+		code = errcode.UnknownTopicOrPartition
+	}
+	if code == errcode.None {
+		code = f.request.InjectedError(t.Name)
+		f.urgent = f.urgent || code != errcode.None
+	}
+	if code != errcode.None {
+		fp.result = failedFetch(code)
+		fp.result.abortedSet = true // empty here and null for other errors, as in Apache Kafka's answers
+		return
+	}
+	f.readers++
+	if fp.p, code = h.replicas.Hosted(t, fp.index); code == errcode.None {
+		f.ctx.watch(fp)
+		code = f.readReplica(fp, left, oversize)
+	}
+	if code != errcode.None {
+		fp.result = failedFetch(code)
+		f.urgent = true
+		if f.request.Version >= 16 && (code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch) {
+			fp.result.leader, fp.result.epoch, _ = h.replicas.CurrentLeader(f.request.Listener, t, fp.index)
+		}
+	}
+}
+
+// readReplica reads one partition. The divergence check comes first: a reader whose last record is not ours must be told before it is
+// given more. What a follower has is taken once, when its request comes.
+func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code errcode.Code) {
+	diverging := noDivergence
+	if f.replica >= 0 && !f.taken {
+		a := fp.p.Replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
+			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart, Throttled: f.handler.replicas.LeaderThrottled(fp.p)})
+		code, diverging, fp.withheld = a.Code, a.Diverging, a.Withheld
+	} else if code = fp.p.MayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 && fp.fetchedEpoch >= 0 {
+		diverging, code = divergence(fp.p.Log, fp)
+	}
+	if code != errcode.None {
+		return code
+	}
+	res := fetchResult{diverging: diverging, leader: -1, epoch: -1, nearer: machine.NoBroker}
+	if f.rack != "" {
+		res.nearer = fp.p.Replica.ReadReplica(f.rack, fp.offset)
+	}
+	if diverging.Epoch >= 0 || res.nearer != machine.NoBroker || fp.withheld {
+		res.logStart, res.stable, res.highWatermark, _ = fp.p.Log.Offsets()
+		fp.result = res
+		f.urgent = f.urgent || !fp.withheld
+		return errcode.None
+	}
+	return f.readLog(fp, res, left, oversize)
+}
+
+// leaderOnly tells whether only the leader may answer: followers do since KIP-392.
+func (f *fetch) leaderOnly() bool { return f.replica >= 0 || f.request.Version < 11 }
+
+func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize bool) errcode.Code {
+	log := fp.p.Log
+	limit := min(int(fp.maxBytes), left)
+	if limit < 0 {
+		return errcode.UnknownServerError
+	}
+	data, err := log.Read(fp.offset, limit, f.bound, oversize)
+	if err != nil {
+		return storage.CodeOf(err)
+	}
+	fp.readable = data.Readable
+	res.highWatermark, res.stable, res.logStart = data.HighWatermark, data.LastStableOffset, data.LogStartOffset
+	res.records, res.size = data.Records, data.Records.Len
+	res.aborted, res.abortedSet = data.Aborted, f.committed
+	if m := f.request.Profile(); m != nil && m.UnsortedAborts {
+		res.aborted = slices.Clone(res.aborted)
+		slices.Reverse(res.aborted)
+	}
+	end := data.HighWatermark
+	switch f.bound {
+	case storage.BoundStable:
+		end = data.LastStableOffset
+	case storage.BoundLogEnd:
+		end = data.LogEndOffset
+	}
+	// There is more to read than one read gives (a segment ends, a limit was met): nothing would be gained by waiting.
+	f.urgent = f.urgent || res.size > 0 && data.NextOffset < end
+	res.quiet = fp.cached != nil && fp.offset >= end && (f.replica < 0 || data.HighWatermark == end && fp.p.Replica.InSync(f.replica))
+	fp.result = res
+	return errcode.None
+}
+
+var noDivergence = storage.EpochEnd{Epoch: -1, EndOffset: -1}
+
+// divergence compares the epoch of a reader's last record with the log (KIP-320, KIP-595). Epoch -1 means that they agree.
+// A follower that has no record of the epoch yet responds OFFSET_OUT_OF_RANGE, as Apache Kafka's does.
+func divergence(log *storage.Log, fp *fetchPartition) (storage.EpochEnd, errcode.Code) {
+	if fp.offset < log.LogStartOffset() {
+		return noDivergence, errcode.OffsetOutOfRange
+	}
+	end := log.EndOffsetForEpoch(fp.fetchedEpoch)
+	if end.Epoch < 0 || end.EndOffset < 0 {
+		return noDivergence, errcode.OffsetOutOfRange
+	}
+	if end.Epoch < fp.fetchedEpoch || end.EndOffset < fp.offset {
+		return end, errcode.None
+	}
+	return noDivergence, errcode.None
+}
+
+func (h *Handler) fetchTopic(version int16, fp *fetchPartition) (*replicas.Topic, errcode.Code) {
+	if fp.barred {
+		return nil, errcode.TopicAuthorizationFailed
+	}
+	if version >= 13 {
+		if t := h.replicas.TopicByID(fp.id); t != nil {
+			return t, errcode.None
+		}
+		return nil, errcode.UnknownTopicId
+	}
+	if t := h.replicas.Topic(fp.name); t != nil {
+		return t, errcode.None
+	}
+	return nil, errcode.UnknownTopicOrPartition
+}
+
+// enough reports whether the answer need not wait.
+func (f *fetch) enough() bool {
+	return f.readers == 0 || f.urgent || f.bytes >= f.minBytes
+}
+
+// readAndAnswer answers unless the fetch has to wait, after which it comes here again: what woke it only counted. A partition that
+// was lost ends the wait for all.
+func (f *fetch) readAndAnswer() {
+	if had := len(f.ctx.parts); f.taken {
+		f.ctx.gather()
+		f.bar(f.ctx.parts[had:])
+	}
+	f.read()
+	f.taken = true
+	if f.maxWait > 0 && !f.lost && !f.enough() {
+		if left := f.maxWait - time.Since(f.request.Received); left > 0 {
+			f.wait(left)
+			return
+		}
+	}
+	f.answer()
+}
+
+// release lets go of files that the last read holds.
+func (f *fetch) release() {
+	for i := range f.ctx.parts {
+		f.ctx.parts[i].result.records.Release()
+	}
+}
+
+// answer responds with what was read; the session decides which partitions are worth mentioning.
+func (f *fetch) answer() {
+	if f.replica < 0 && f.request.Consume(quota.ConsumerByteRate, float64(f.bytes)) > 0 {
+		f.answerLater()
+		return
+	}
+	f.count()
+	for i := range f.ctx.parts {
+		if fp := &f.ctx.parts[i]; f.replica >= 0 && fp.result.size > 0 {
+			f.handler.replicas.CountReplicated(fp.p, fp.result.size)
+		}
+	}
+	a := &fetchAnswer{request: f.request, ctx: f.ctx}
+	f.ctx.settle(f.request.Received)
+	if f.replica < 0 && f.request.Version >= 16 && f.urgent {
+		a.hints = f.leaderHints()
+	}
+	f.request.RespondRaw(a)
+}
+
+// answerLater answers a client that has read too much: with nothing, so that it comes again after its silence. The session stays as
+// it is, and what was not sent does not count.
+func (f *fetch) answerLater() {
+	r := f.request
+	r.Refund(quota.ConsumerByteRate, float64(f.bytes))
+	empty := &fetchAnswer{request: r, ctx: &fetchContext{sessionID: f.ctx.sessionID}}
+	f.release()
+	f.ctx.done()
+	r.RespondRaw(empty)
+}
+
+// leaderHints says where the leaders live that the answer names (KIP-951).
+func (f *fetch) leaderHints() []message.FetchResponseNodeEndpoint {
+	var hints []message.FetchResponseNodeEndpoint
+	seen := make(map[int32]bool)
+	for i := range f.ctx.parts {
+		fp := &f.ctx.parts[i]
+		if fp.result.leader < 0 || seen[fp.result.leader] {
+			continue
+		}
+		seen[fp.result.leader] = true
+		t, _ := f.handler.fetchTopic(f.request.Version, fp)
+		if id, _, node := f.handler.replicas.CurrentLeader(f.request.Listener, t, fp.index); node != nil {
+			hints = append(hints, message.FetchResponseNodeEndpoint{NodeId: id, Host: f.request.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
+		}
+	}
+	return hints
+}
+
+// count adds the answer to the traffic of its topics, unless it is for a follower.
+func (f *fetch) count() {
+	if f.replica >= 0 || f.bytes == 0 {
+		return
+	}
+	for i := range f.ctx.parts {
+		if fp := &f.ctx.parts[i]; fp.result.size > 0 {
+			fp.p.Topic.CountFetched(int64(fp.result.size))
+		}
+	}
+}
+
+// askedTopics remembers answers about topics without using memory for the first one: most fetches are of one topic.
+type askedTopics struct {
+	first  string
+	answer bool
+	others map[string]bool
+}
+
+func (a *askedTopics) may(r *request.Request, o acl.Operation, name string) bool {
+	if a.first == "" {
+		a.first, a.answer = name, r.May(o, acl.TopicType, name)
+	}
+	if a.first == name {
+		return a.answer
+	}
+	answer, known := a.others[name]
+	if !known {
+		if a.others == nil {
+			a.others = make(map[string]bool)
+		}
+		answer = r.May(o, acl.TopicType, name)
+		a.others[name] = answer
+	}
+	return answer
+}

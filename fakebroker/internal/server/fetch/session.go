@@ -1,0 +1,355 @@
+package fetch
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Fetch sessions (KIP-227) let a client name only what changed between fetches, and the broker answer only what changed.
+//
+//	request (id, epoch)   meaning
+//	(0, 0)                full fetch, make a session; answered with its id, or 0 when there is no room
+//	(0, -1)               full fetch without a session
+//	(id, 0)               full fetch, close session id, make another
+//	(id, -1)              full fetch, close session id
+//	(id, n)               next fetch of the session: n must be the expected epoch, which then becomes n+1 (1 after 2^31-1)
+//
+// A full fetch is never answered incrementally. A session is for topic ids or for topic names, never both.
+const (
+	noSession    = 0
+	initialEpoch = 0
+	finalEpoch   = -1
+)
+
+// evictAfter is how long a session must have been unused before any newcomer may take its place.
+const evictAfter = 2 * time.Minute
+
+// fetchSessions is the cache of all sessions of a broker, bounded by max.incremental.fetch.session.cache.slots.
+type fetchSessions struct {
+	mu      sync.Mutex
+	slots   int
+	random  func(n int64) int64
+	byID    map[int32]*fetchSession
+	evicted int64
+	check   func(key *replica.Partition) // has what waits for a key look again; called without the lock
+	era     atomic.Int64                 // grows when a read of any partition may end otherwise: ACLs or brokers have changed
+}
+
+// A fetchSession remembers the partitions of one client. Its fields are guarded by the cache's lock; fetches work
+// on copies, because nothing stops two connections from using one session.
+type fetchSession struct {
+	all     *fetchSessions
+	id      int32
+	ids     bool // partitions are named by topic id
+	replica bool // of a broker that follows: evicted last
+	epoch   int32
+	used    time.Time
+	created time.Time
+	parts   map[partKey]*cachedPartition
+	turns   uint64           // the last one that was given out
+	scratch []fetchPartition // memory for the next fetch
+
+	// See fetch_watch.go.
+	active    []*cachedPartition
+	late      []*cachedPartition        // stirred since the open fetch has looked, and not among its partitions
+	reader    fetchReader               // of the last fetch
+	serial    uint64                    // of the last fetch
+	open      bool                      // it has not been answered
+	key       replica.Partition         // what it waits for in Broker.waiting; it is no partition
+	lastFetch atomic.Pointer[lastFetch] // nil for a consumer
+}
+
+type partKey struct {
+	name  string
+	id    wire.UUID
+	index int32
+}
+
+// A cachedPartition is one partition of a session: what the client asks for, and what it was last told.
+type cachedPartition struct {
+	fetchParams
+	highWatermark int64 // last told; -1 makes the next answer mention it
+	logStart      int64
+	turn          uint64 // partitions are read in this order
+
+	// See fetch_watch.go.
+	session  *fetchSession
+	watched  *replicas.Partition // whose replica tells of changes; nil for none
+	readable int64               // as in fetchPartition, when it came to rest
+	serial   uint64              // of the last fetch that has read it
+	active   bool                // in session.active
+	queued   bool                // in session.late
+	changed  bool                // since the last fetch arrived
+	dropped  bool                // the session has forgotten it
+	muted    atomic.Bool         // another change would be no news
+}
+
+// A fetchContext is the partitions of one fetch, in the order in which they are read and answered.
+type fetchContext struct {
+	parts       []fetchPartition
+	sessionID   int32
+	sessions    *fetchSessions
+	session     *fetchSession // incremental: where unchanged partitions are left out
+	serial      uint64        // among the fetches of the session
+	resting     int           // partitions of the session that are not among parts
+	make        bool          // full: a session is wanted
+	ids         bool
+	replica     bool
+	incremental bool
+}
+
+func newFetchSessions(slots int, random func(int64) int64, check func(*replica.Partition)) *fetchSessions {
+	return &fetchSessions{slots: slots, random: random, check: check, byID: make(map[int32]*fetchSession)}
+}
+
+// context finds or ends the session that a request names, and lists the partitions to read.
+func (s *fetchSessions) context(req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
+	s.mu.Lock()
+	session := s.byID[req.SessionId]
+	waits := session != nil && session.open
+	who.era = s.era.Load()
+	ctx, code := s.contextOf(session, req, version, who, now)
+	s.mu.Unlock()
+	if waits {
+		s.check(&session.key) // the older fetch ends
+	}
+	return ctx, code
+}
+
+func (s *fetchSessions) contextOf(session *fetchSession, req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
+	if req.SessionEpoch == initialEpoch || req.SessionEpoch == finalEpoch {
+		if session != nil {
+			s.drop(session)
+		}
+		ctx := &fetchContext{sessions: s, ids: version >= 13, make: req.SessionEpoch == initialEpoch,
+			replica: req.ReplicaId >= 0 || req.ReplicaState.ReplicaId >= 0}
+		ctx.parts = requested(req)
+		return ctx, errcode.None
+	}
+	switch {
+	case session == nil:
+		return nil, errcode.FetchSessionIdNotFound
+	case session.epoch != req.SessionEpoch:
+		return nil, errcode.InvalidFetchSessionEpoch
+	case session.ids != (version >= 13):
+		return nil, errcode.FetchSessionTopicIdError
+	}
+	session.update(req)
+	if len(session.parts) == 0 {
+		s.drop(session)
+		return &fetchContext{sessions: s, ids: session.ids}, errcode.None
+	}
+	session.used = now
+	if session.epoch++; session.epoch < 0 {
+		session.epoch = 1
+	}
+	ctx := &fetchContext{sessions: s, session: session, sessionID: session.id, ids: session.ids, incremental: true}
+	session.begin(ctx, who, now)
+	return ctx, errcode.None
+}
+
+// drop ends a session.
+func (s *fetchSessions) drop(session *fetchSession) {
+	delete(s.byID, session.id)
+	for k := range session.parts {
+		session.forget(k)
+	}
+	session.serial++
+	session.open = false
+}
+
+// requested lists the partitions that a request names.
+func requested(req *message.FetchRequest) []fetchPartition {
+	req.Topics = request.MergeTopics(req.Topics,
+		func(t *message.FetchRequestFetchTopic) request.TopicKey { return request.TopicKey{t.Topic, t.TopicId} },
+		func(into, from *message.FetchRequestFetchTopic) {
+			into.Partitions = append(into.Partitions, from.Partitions...)
+		})
+	n := 0
+	for i := range req.Topics {
+		t := &req.Topics[i]
+		t.Partitions = request.LastOfEach(t.Partitions, func(p *message.FetchRequestFetchPartition) int32 { return p.Partition })
+		n += len(t.Partitions)
+	}
+	parts := make([]fetchPartition, 0, n)
+	for i := range req.Topics {
+		for j := range req.Topics[i].Partitions {
+			parts = append(parts, fetchPartition{fetchParams: paramsOf(&req.Topics[i], j)})
+		}
+	}
+	return parts
+}
+
+func paramsOf(t *message.FetchRequestFetchTopic, j int) fetchParams {
+	p := &t.Partitions[j]
+	return fetchParams{name: t.Topic, id: t.TopicId, index: p.Partition, maxBytes: p.PartitionMaxBytes, offset: p.FetchOffset,
+		currentEpoch: p.CurrentLeaderEpoch, fetchedEpoch: p.LastFetchedEpoch, logStart: p.LogStartOffset}
+}
+
+func (p *fetchParams) key() partKey { return partKey{name: p.name, id: p.id, index: p.index} }
+
+// settle is called with what was read: it decides which partitions the answer mentions, remembers what the client is
+// told, and makes the session that a full fetch asked for.
+func (c *fetchContext) settle(now time.Time) {
+	s := c.sessions
+	var evicted *fetchSession
+	s.mu.Lock()
+	defer func() {
+		if s.mu.Unlock(); evicted != nil {
+			s.check(&evicted.key) // its fetch would not hear of changes
+		}
+	}()
+	switch {
+	case c.incremental:
+		for i := range c.parts {
+			fp := &c.parts[i]
+			if fp.silent = !fp.cached.tell(&fp.result); !fp.silent && fp.result.size > 0 {
+				c.session.moveBack(fp.cached) // who got data is read last next time
+			}
+		}
+		if c.current() {
+			c.session.rest(c.parts)
+		}
+	case c.make:
+		if len(s.byID) >= s.slots {
+			if evicted = s.evict(len(c.parts), c.replica, now); evicted == nil {
+				return // the cache is full of sessions with more right to stay
+			}
+		}
+		c.sessionID = s.create(c, now).id
+	}
+}
+
+// done takes back what the context borrowed.
+func (c *fetchContext) done() {
+	if c.session == nil {
+		return
+	}
+	c.sessions.mu.Lock()
+	if c.current() {
+		c.session.open = false
+	}
+	c.session.giveBack(c.parts)
+	c.sessions.mu.Unlock()
+	c.session = nil
+}
+
+// create makes a session for a full fetch.
+func (s *fetchSessions) create(c *fetchContext, now time.Time) *fetchSession {
+	id := int32(s.random(1<<31-1)) + 1
+	for s.byID[id] != nil || id <= 0 {
+		id = int32(s.random(1<<31-1)) + 1
+	}
+	session := &fetchSession{all: s, id: id, ids: c.ids, replica: c.replica, epoch: 1, used: now, created: now,
+		parts: make(map[partKey]*cachedPartition, len(c.parts))}
+	for i := range c.parts {
+		fp := &c.parts[i]
+		cached := session.add(fp.fetchParams)
+		cached.tell(&fp.result)
+	}
+	s.byID[id] = session
+	return session
+}
+
+// evict makes room for a session of a size: by one that nobody used for two minutes, or by a smaller one that is two
+// minutes old; a follower's session goes before a consumer's only when it is stale. It returns the session that went, or nil.
+func (s *fetchSessions) evict(size int, replica bool, now time.Time) *fetchSession {
+	var victim *fetchSession
+	for _, c := range s.byID {
+		if now.Sub(c.used) > evictAfter && (victim == nil || c.used.Before(victim.used)) {
+			victim = c
+		}
+	}
+	if victim == nil {
+		for _, c := range s.byID {
+			weaker := !c.replica && replica || c.replica == replica && len(c.parts) < size
+			if weaker && now.Sub(c.created) > evictAfter && (victim == nil || len(c.parts) < len(victim.parts)) {
+				victim = c
+			}
+		}
+	}
+	if victim != nil {
+		s.drop(victim)
+		s.evicted++
+	}
+	return victim
+}
+
+// update takes over what an incremental request adds, changes and forgets.
+func (s *fetchSession) update(req *message.FetchRequest) {
+	for i := range req.Topics {
+		for j := range req.Topics[i].Partitions {
+			s.add(paramsOf(&req.Topics[i], j))
+		}
+	}
+	for i := range req.ForgottenTopicsData {
+		f := &req.ForgottenTopicsData[i]
+		for _, index := range f.Partitions {
+			s.forget(partKey{name: f.Topic, id: f.TopicId, index: index})
+		}
+	}
+	if len(req.ForgottenTopicsData) > 0 {
+		s.prune()
+	}
+}
+
+// add adds a partition, or changes what is asked of it.
+func (s *fetchSession) add(p fetchParams) *cachedPartition {
+	c := s.parts[p.key()]
+	if c == nil {
+		c = &cachedPartition{session: s, highWatermark: -1, logStart: -1}
+		s.parts[p.key()] = c
+		s.moveBack(c)
+	}
+	c.fetchParams = p
+	s.activate(c)
+	return c
+}
+
+func (s *fetchSession) moveBack(c *cachedPartition) {
+	s.turns++
+	c.turn = s.turns
+}
+
+func (s *fetchSession) forget(k partKey) {
+	if c := s.parts[k]; c != nil {
+		delete(s.parts, k)
+		c.unwatch()
+		c.active, c.dropped = false, true
+	}
+}
+
+// giveBack keeps the memory of a fetch for the next one, unless it was for far more partitions than are active.
+func (s *fetchSession) giveBack(parts []fetchPartition) {
+	const few = 64
+	if clear(parts); cap(parts) <= 4*len(parts)+few {
+		s.scratch = parts[:0]
+	}
+}
+
+// tell notes what the client hears about a partition and reports whether there is anything to hear: records, a moved
+// high watermark or log start, a divergence, a nearer replica, an error. After an error the partition is mentioned once more.
+func (c *cachedPartition) tell(res *fetchResult) bool {
+	news := res.size > 0 || res.diverging.Epoch >= 0 || res.nearer >= 0
+	if c.highWatermark != res.highWatermark {
+		c.highWatermark, news = res.highWatermark, true
+	}
+	if c.logStart != res.logStart {
+		c.logStart, news = res.logStart, true
+	}
+	if res.code != errcode.None {
+		c.highWatermark, news = -1, true
+	}
+	return news
+}
+
+// mention reports whether the answer names the partition.
+func (fp *fetchPartition) mention() bool { return !fp.silent }

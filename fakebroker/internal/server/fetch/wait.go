@@ -1,0 +1,113 @@
+package fetch
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// A fetchWait is a fetch in purgatory. It only looks at counters, and after a change only at those of the partition that has
+// changed: a follower may have asked for thousands.
+type fetchWait struct {
+	f     *fetch
+	op    purgatory.Operation
+	parts []awaitedPartition                     // in the order of the keys; those of a follower's call and of the session come behind them
+	late  map[*cachedPartition]*awaitedPartition // resting partitions of the session that were stirred
+	bytes int                                    // the sum over parts and late
+	few   [4]awaitedPartition
+}
+
+type awaitedPartition struct {
+	*fetchPartition
+	bytes int // what a read would have returned at the last look
+}
+
+// Wait has readAndAnswer called again when enough has been appended, something has gone wrong, or the time is over.
+func (f *fetch) wait(left time.Duration) {
+	f.release() // files are not held open over a wait: it ends with another read
+	w := &fetchWait{f: f}
+	w.parts = slices.Grow(w.few[:0], len(f.ctx.parts))
+	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+2)
+	for i := range f.ctx.parts {
+		if fp := &f.ctx.parts[i]; fp.p != nil && fp.result.code == errcode.None && !fp.withheld {
+			w.parts, keys = append(w.parts, awaitedPartition{fetchPartition: fp}), append(keys, fp.p.Replica)
+		}
+	}
+	if f.called != nil {
+		keys = append(keys, f.called.Key())
+	}
+	if s := f.ctx.session; s != nil {
+		keys = append(keys, &s.key)
+	}
+	w.op.Try, w.op.TryKey = w.arrived, w.arrivedAt
+	w.op.Done = func(o purgatory.Outcome) {
+		if o != purgatory.Satisfied {
+			f.maxWait = 0
+		}
+		f.request.Resume(f.readAndAnswer)
+	}
+	f.handler.replicas.Watch(&w.op, left, keys...)
+}
+
+// arrived reports whether the wait is over.
+func (w *fetchWait) arrived() bool {
+	for i := range len(w.parts) + 1 {
+		if w.arrivedAt(i) {
+			return true
+		}
+	}
+	return false
+}
+
+// arrivedAt is arrived when only the i-th key has changed.
+func (w *fetchWait) arrivedAt(i int) bool {
+	f := w.f
+	if f.called != nil && f.called.Count() != f.calls {
+		f.lost = true
+		return true
+	}
+	if i >= len(w.parts) {
+		return f.ctx.incremental && w.arrivedLate()
+	}
+	return w.look(&w.parts[i])
+}
+
+// arrivedLate looks at the resting partitions of the session that have changed.
+func (w *fetchWait) arrivedLate() bool {
+	var few [2]fetchPartition
+	stirred, current := w.f.ctx.stirred(few[:0])
+	if !current {
+		w.f.lost = true
+		return true
+	}
+	for _, fp := range stirred {
+		a := w.late[fp.cached]
+		if a == nil {
+			if w.late == nil {
+				w.late = make(map[*cachedPartition]*awaitedPartition)
+			}
+			a = &awaitedPartition{fetchPartition: new(fp)}
+			w.late[fp.cached] = a
+		}
+		if w.look(a) {
+			return true
+		}
+	}
+	return false
+}
+
+// look counts what a partition has now, and reports whether the wait is over.
+func (w *fetchWait) look(a *awaitedPartition) bool {
+	f := w.f
+	if a.p == nil || a.p.MayRead(a.currentEpoch, f.leaderOnly()) != errcode.None {
+		f.lost = true
+		return true
+	}
+	now := min(a.result.size+int(a.p.Log.Readable(f.bound)-a.readable), int(a.maxBytes))
+	w.bytes += now - a.bytes
+	a.bytes = now
+	return w.bytes > 0 && w.bytes >= f.minBytes
+}

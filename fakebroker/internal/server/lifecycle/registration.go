@@ -1,0 +1,200 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// A broker takes part in the cluster as long as the active controller says so, wherever that is:
+//
+//	BrokerRegistration ──► epoch, fenced ──► own metadata has come so far ──► BrokerHeartbeat ──► unfenced: it leads
+//	                                                     BrokerHeartbeat (wants to shut down) ──► it leads nothing, and stops
+
+// Options configure a Manager. Rack and Duplicate may be nil.
+type Options struct {
+	Metadata   *cluster.Metadata
+	Membership *cluster.Membership
+	Storage    *storage.Manager
+	Logger     *slog.Logger
+	Listeners  []message.BrokerRegistrationRequestListener
+	Rack       *string
+	NewUUID    func() wire.UUID
+	// OnlineDirs returns the ids of the log dirs that have not failed.
+	OnlineDirs func() []wire.UUID
+	// Resumes registers with the incarnation id of the last registration, which keeps the broker epoch.
+	Resumes bool
+	// Duplicate is called each time the controller rejects the registration and it will be retried.
+	Duplicate func()
+}
+
+// Manager registers a broker, sends its heartbeats and runs its controlled shutdown.
+type Manager struct {
+	opts   Options
+	meta   *cluster.Metadata
+	member *cluster.Membership
+	driver *driver.Driver
+	log    *slog.Logger
+
+	pulse     pulse // unused on a single node
+	departure departure
+	leaving   atomic.Bool
+}
+
+// New returns a manager that has sent nothing yet.
+func New(o Options) *Manager {
+	m := &Manager{opts: o, meta: o.Metadata, member: o.Membership, driver: o.Membership.Metadata, log: o.Logger}
+	m.departure.over = make(chan struct{})
+	m.departure.asking, m.departure.abandon = context.WithCancel(context.Background())
+	return m
+}
+
+// CatchUp waits until this node has read all metadata that is committed now. Which logs there are and how they are kept follows from
+// it.
+func (m *Manager) CatchUp(ctx context.Context) error {
+	if m.member.Alone {
+		return nil
+	}
+	req := message.NewDescribeQuorumRequest()
+	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic, Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
+	const key = "initial.broker.registration.timeout.ms"
+	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.Millis(key),
+		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run", errcode.RequestTimedOut, m.meta.Millis(key), key))
+	defer cancel()
+	for {
+		read := m.driver.Read()
+		resp, err := m.member.Propose(ctx, req)
+		if errors.Is(err, errcode.RequestTimedOut) && ctx.Err() == nil {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		answer := resp.(*message.DescribeQuorumResponse)
+		if code := errcode.Code(answer.ErrorCode); code != errcode.None || len(answer.Topics) == 0 || len(answer.Topics[0].Partitions) == 0 {
+			return fmt.Errorf("the active controller does not describe the quorum: %w", code)
+		}
+		if committed := answer.Topics[0].Partitions[0].HighWatermark; committed >= 0 {
+			return m.driver.Await(ctx, func() bool { return m.driver.Read() >= committed })
+		}
+		if err := m.pauseForNews(ctx, read); err != nil { // it leads since a moment ago, and does not know yet
+			return err
+		}
+	}
+}
+
+// again is how long a broker waits before it repeats a request that the controller does not grant yet.
+const again = 20 * time.Millisecond
+
+// register registers this broker and waits until it may lead. Its first published image then has all that it leads: it takes over
+// each partition once, and coordinators read their logs once.
+func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
+	req := m.registration()
+	for {
+		resp, err := m.member.Propose(ctx, req)
+		if err != nil {
+			return 0, err
+		}
+		answer := resp.(*message.BrokerRegistrationResponse)
+		if epoch = answer.BrokerEpoch; answer.ErrorCode == 0 {
+			break
+		}
+		// The controller still waits for the broker that this node was before, until broker.session.timeout.ms have passed.
+		if code := errcode.Code(answer.ErrorCode); code != errcode.DuplicateBrokerRegistration && !m.passes(code) {
+			return 0, fmt.Errorf("registration of broker %d: %w", m.meta.NodeID, code)
+		}
+		if m.opts.Duplicate != nil {
+			m.opts.Duplicate()
+		}
+		if err := pause(ctx); err != nil {
+			return 0, err
+		}
+	}
+	// The epoch is the offset of the registration. The controller asks for metadata up to there before it lets a broker lead.
+	if err := m.driver.Await(ctx, func() bool { known, _ := m.driver.Image().Offset(); return known >= epoch }); err != nil {
+		return 0, err
+	}
+	for {
+		beat := m.heartbeat(epoch)
+		beat.CordonedLogDirs = []wire.UUID{}
+		resp, err := m.member.Propose(ctx, beat)
+		if err != nil {
+			return 0, err
+		}
+		answer := resp.(*message.BrokerHeartbeatResponse)
+		code := errcode.Code(answer.ErrorCode)
+		if code != errcode.None && !m.passes(code) {
+			return 0, fmt.Errorf("heartbeat of broker %d: %w", m.meta.NodeID, code)
+		}
+		if code == errcode.None && !answer.IsFenced {
+			if err := m.awaitUnfenced(ctx, epoch); !errors.Is(err, errHeartbeatDue) {
+				return epoch, err
+			}
+		}
+		if err := pause(ctx); err != nil { // the metadata has not come as far as the registration
+			return 0, err
+		}
+	}
+}
+
+var errHeartbeatDue = errors.New("the next heartbeat is due")
+
+// awaitUnfenced waits until this broker's own metadata says that it may lead, but not beyond the next heartbeat: the controller may
+// have fenced it again meanwhile.
+func (m *Manager) awaitUnfenced(ctx context.Context, epoch int64) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.Millis("broker.heartbeat.interval.ms"), errHeartbeatDue)
+	defer cancel()
+	return m.driver.Await(ctx, func() bool {
+		me := m.driver.Image().Broker(m.meta.NodeID)
+		return me != nil && me.Epoch == epoch && !me.Fenced
+	})
+}
+
+// passes reports whether a start or a stop waits for the end of a refusal: another node is the active controller, and cannot write.
+func (m *Manager) passes(code errcode.Code) bool {
+	return code == errcode.KafkaStorageError && m.driver.Quorum().Leader().LeaderID != m.meta.NodeID
+}
+
+// pauseForNews is pause, but ends when more of the metadata is known than had been read before.
+func (m *Manager) pauseForNews(ctx context.Context, read int64) error {
+	news, cancel := context.WithTimeout(ctx, again)
+	defer cancel()
+	_ = m.driver.Await(news, func() bool { return m.driver.Read() > read })
+	return context.Cause(ctx)
+}
+
+func pause(ctx context.Context) error {
+	timer := time.NewTimer(again)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (m *Manager) registration() *message.BrokerRegistrationRequest {
+	req := message.NewBrokerRegistrationRequest()
+	req.BrokerId, req.ClusterId, req.IncarnationId = m.meta.NodeID, m.meta.ClusterID, m.opts.NewUUID()
+	if last := m.driver.Image().Broker(m.meta.NodeID); last != nil && m.opts.Resumes {
+		req.IncarnationId = last.IncarnationID
+	}
+	req.Rack, req.LogDirs, req.PreviousBrokerEpoch = m.opts.Rack, m.opts.OnlineDirs(), m.opts.Storage.PreviousBrokerEpoch()
+	req.Listeners = m.opts.Listeners
+	for _, f := range image.SupportedFeatures() {
+		req.Features = append(req.Features, message.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
+	}
+	return req
+}

@@ -1,0 +1,87 @@
+package replicas
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+)
+
+// AwaitTopic returns when a topic exists and every partition of it has a leader.
+func (m *Manager) AwaitTopic(ctx context.Context, name string) error {
+	err := async.Until(ctx, m.awaiting, func() bool {
+		t := m.meta.Image().Topic(name)
+		if t == nil {
+			return false
+		}
+		for _, p := range t.Partitions {
+			if p == nil || p.Leader == image.NoLeader {
+				return false
+			}
+		}
+		return true
+	}, name)
+	if err != nil {
+		return fmt.Errorf("await topic %s: %w", name, err)
+	}
+	return nil
+}
+
+// AwaitOffset returns when consumers can read up to an offset of a partition: its high watermark is there.
+func (m *Manager) AwaitOffset(ctx context.Context, topic string, index int32, offset int64) error {
+	if err := m.AwaitTopic(ctx, topic); err != nil {
+		return err
+	}
+	p := m.table.named(topic).Partition(index)
+	if p == nil || p.Log == nil {
+		return fmt.Errorf("await records: this broker has no partition %s-%d", topic, index)
+	}
+	err := async.Until(ctx, m.waiting, func() bool { return p.gone.Load() || p.Log.HighWatermark() >= offset }, p.Replica)
+	if err == nil && p.gone.Load() {
+		err = errors.New("the topic was deleted")
+	}
+	if err != nil {
+		return fmt.Errorf("await records: %s-%d is at offset %d of %d: %w", topic, index, p.Log.HighWatermark(), offset, err)
+	}
+	return nil
+}
+
+// AwaitGrowth returns when this broker has more of a topic than seen, which is what Extent has returned.
+func (m *Manager) AwaitGrowth(ctx context.Context, topic string, seen int64) error {
+	return async.Until(ctx, m.waiting, func() bool { return m.Extent(topic) > seen }, m.logged(topic)...)
+}
+
+// Extent returns the sum of the high watermarks of a topic's partitions here.
+func (m *Manager) Extent(topic string) (sum int64) {
+	for _, p := range m.logged(topic) {
+		sum += p.Log.HighWatermark()
+	}
+	return sum
+}
+
+// logged returns the partitions of a topic that have a log at this broker.
+func (m *Manager) logged(topic string) (all []*replica.Partition) {
+	t := m.table.named(topic)
+	if t == nil {
+		return nil
+	}
+	for _, p := range t.partitions {
+		if p != nil && p.Log != nil {
+			all = append(all, p.Replica)
+		}
+	}
+	return all
+}
+
+// Log returns the log of a partition that this broker has.
+func (m *Manager) Log(topic string, index int32) (*storage.Log, bool) {
+	p := m.table.named(topic).Partition(index)
+	if p == nil || p.Log == nil {
+		return nil, false
+	}
+	return p.Log, true
+}

@@ -1,0 +1,33 @@
+package replicas
+
+import "github.com/ottla-kafka/ottla/fakebroker/internal/image"
+
+// Endpoint is where clients of one listener find a broker.
+type Endpoint struct {
+	Host string
+	Port int32
+	Rack *string
+}
+
+// CurrentLeader looks in the image who leads a partition; node is nil when that broker cannot be reached through the
+// listener of the request.
+func (m *Manager) CurrentLeader(listener string, t *Topic, index int32) (leader, epoch int32, node *Endpoint) {
+	if t == nil {
+		return image.NoLeader, -1, nil
+	}
+	img := m.meta.Image()
+	p := img.TopicByID(t.ID).Partition(index)
+	if p == nil {
+		return image.NoLeader, -1, nil
+	}
+	if !img.Alive(p.Leader) {
+		return p.Leader, p.LeaderEpoch, nil
+	}
+	broker := img.Broker(p.Leader)
+	for i := range broker.Endpoints {
+		if e := &broker.Endpoints[i]; e.Listener == listener {
+			return p.Leader, p.LeaderEpoch, &Endpoint{Host: e.Host, Port: int32(e.Port), Rack: broker.Rack}
+		}
+	}
+	return p.Leader, p.LeaderEpoch, nil
+}

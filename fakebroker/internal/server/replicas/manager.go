@@ -1,0 +1,184 @@
+package replicas
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// Options configure a Manager.
+type Options struct {
+	Metadata *cluster.Metadata
+	Tasks    *async.Tasks
+	Logger   *slog.Logger
+
+	// Brokers finds the leaders, and Leaders carries the fetches to them. Leaders is nil if there are no other brokers.
+	Brokers *cluster.Brokers
+	Leaders *channel.Channel
+
+	// These are explained at server.Options.
+	FS              vfs.FS
+	Dirs            []string
+	ClusterID       string
+	Copied          bool
+	NewUUID         func() wire.UUID
+	Random          func(n int64) int64
+	Skew            func() time.Duration
+	Halt            func(error)
+	Closing         func()
+	ReplicaObserver replica.Observer
+
+	// OnChange is called when a partition with several replicas has changed: its high watermark may have moved.
+	OnChange func(*replica.Partition)
+	// OnOnline is called when this broker leads a partition whose log it could not create earlier, for lack of space.
+	OnOnline func(topic string, partition, leaderEpoch int32)
+	// OnDirFailure is called when a log dir has failed and the broker keeps running. None of the three may block.
+	OnDirFailure func()
+}
+
+// Manager owns the partitions of a broker: their logs, their replication, and the operations that wait for them.
+// Start it with OpenLogDirs, LoadLogs and StartUpkeep, in that order.
+type Manager struct {
+	opts    Options
+	meta    *cluster.Metadata
+	tasks   *async.Tasks
+	log     *slog.Logger
+	member  *cluster.Membership
+	storage *storage.Manager
+
+	table       *partitionTable
+	ordinary    atomic.Pointer[ordinaryTopic]
+	replication *replication
+	unmade      unmade
+	waiting     *purgatory.Purgatory[*replica.Partition] // delayed fetch, produce and delete; AwaitOffset
+	awaiting    *purgatory.Purgatory[string]             // AwaitTopic, by topic name
+	upkeep      []chan struct{}                          // for each log dir: wakes its goroutine
+}
+
+// New returns a manager that has not touched the disk yet.
+func New(o Options) *Manager {
+	return &Manager{opts: o, meta: o.Metadata, tasks: o.Tasks, log: o.Logger, table: newPartitionTable(),
+		waiting: purgatory.New[*replica.Partition](), awaiting: purgatory.New[string]()}
+}
+
+// OpenLogDirs locks the log dirs and reads their meta.properties. The caller closes the result, last of all.
+func (m *Manager) OpenLogDirs(now time.Time) (*storage.Manager, error) {
+	logs, err := storage.NewManager(m.storageOptions(), now)
+	if err != nil {
+		return nil, fmt.Errorf("open log dirs %s: %w", strings.Join(m.opts.Dirs, ","), err)
+	}
+	m.storage = logs
+	return logs, nil
+}
+
+// LoadLogs opens and recovers the logs, with the topic configs of an image. From here on a log dir may fail.
+func (m *Manager) LoadLogs(member *cluster.Membership, img *image.Image, now time.Time) error {
+	m.member = member
+	m.replication = newReplication(m)
+	logConfig := func(topic string) storage.LogConfig { return m.topicConfig(img, topic).log }
+	if err := m.storage.LoadLogs(logConfig, now); err != nil {
+		return fmt.Errorf("load logs: %w", err)
+	}
+	return nil
+}
+
+// Registered gives the replicas the broker epoch for their Fetch and AlterPartition requests.
+func (m *Manager) Registered(brokerEpoch int64) { m.replication.epoch.Store(brokerEpoch) }
+
+// StartISRShrink begins to remove lagging followers from the in-sync replicas, until the tasks stop.
+func (m *Manager) StartISRShrink() { m.tasks.Go(m.replication.watch) }
+
+// CloseWaits ends all delayed operations, and those that begin later.
+func (m *Manager) CloseWaits() {
+	m.waiting.Close()
+	m.awaiting.Close()
+}
+
+// CloseFetchers ends replication. No image may be applied after it.
+func (m *Manager) CloseFetchers() {
+	if m.replication != nil {
+		m.replication.close()
+	}
+}
+
+// Topic returns a topic by name, or nil.
+func (m *Manager) Topic(name string) *Topic { return m.table.named(name) }
+
+// TopicByID returns a topic by id, or nil.
+func (m *Manager) TopicByID(id wire.UUID) *Topic { return m.table.identified(id) }
+
+// TopicNames returns the names of all topics, sorted.
+func (m *Manager) TopicNames() []string { return m.table.names() }
+
+// Watch puts an operation into the purgatory. It is tried again when one of the keys is woken.
+func (m *Manager) Watch(op *purgatory.Operation, timeout time.Duration, keys ...*replica.Partition) {
+	m.waiting.Watch(op, timeout, keys...)
+}
+
+// Wake tries the operations that wait for a key.
+func (m *Manager) Wake(key *replica.Partition) { m.waiting.Check(key) }
+
+// TimeOfDay returns what the clock of this broker shows at a time.
+func (m *Manager) TimeOfDay(now time.Time) time.Time {
+	if m.opts.Skew == nil {
+		return now
+	}
+	return now.Add(m.opts.Skew())
+}
+
+// Storage returns the broker's logs.
+func (m *Manager) Storage() *storage.Manager { return m.storage }
+
+// hosted returns the partition that a request names if this broker has a replica, and otherwise the error to answer with.
+func (m *Manager) Hosted(t *Topic, index int32) (*Partition, errcode.Code) {
+	p := t.Partition(index)
+	switch {
+	case p == nil:
+		return nil, errcode.UnknownTopicOrPartition
+	case p.elsewhere:
+		return p, errcode.NotLeaderOrFollower
+	case p.Log == nil || p.offline.Load():
+		return nil, errcode.KafkaStorageError
+	}
+	return p, errcode.None
+}
+
+// leads returns the partition that a request names if this broker leads it in the epoch that the request names (-1 for none), and
+// otherwise the error to answer with. Who writes is judged once more where the bytes are written.
+func (m *Manager) Leader(t *Topic, index, epoch int32) (*Partition, errcode.Code) {
+	p, code := m.Hosted(t, index)
+	if code == errcode.None {
+		code = p.MayRead(epoch, true)
+	}
+	return p, code
+}
+
+// changed wakes everything that waits for a partition: fetches, producers with acks=all, coordinators, and those who await records.
+// It is the one event that they all hang on.
+func (m *Manager) Changed(p *replica.Partition) {
+	p.Stir()
+	m.waiting.Check(p)
+	if !p.Shared() { // what is written is committed already, and the coordinators know
+		return
+	}
+	for _, id := range p.Awaited() {
+		c := m.FollowerSignal(id)
+		c.last.Store(time.Now().UnixNano())
+		c.count.Add(1)
+		m.waiting.Check(&c.key)
+	}
+	m.opts.OnChange(p)
+}

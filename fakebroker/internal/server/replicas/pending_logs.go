@@ -1,0 +1,43 @@
+package replicas
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+)
+
+// unmade are the partitions whose logs the disk had no room for. They are offline until it has: upkeep tries again.
+type unmade struct {
+	count atomic.Int64
+	// partitions belongs to the controller's goroutine, which applies images.
+	partitions []storage.TopicPartition
+}
+
+func (u *unmade) add(p storage.TopicPartition) {
+	u.partitions = append(u.partitions, p)
+	u.count.Store(int64(len(u.partitions)))
+}
+
+// makeUnmade tries again to make the logs of partitions that are offline. It runs where images are applied.
+func (m *Manager) makeUnmade() {
+	tried := m.unmade.partitions
+	m.unmade.partitions = nil
+	m.unmade.count.Store(0)
+	defer m.replication.follow(time.Now())
+	for _, tp := range tried {
+		t, want := m.table.named(tp.Topic), m.meta.Image().Topic(tp.Topic).Partition(tp.Partition)
+		if old := t.Partition(tp.Partition); old == nil || old.Log != nil || want == nil {
+			continue // the topic was deleted meanwhile
+		}
+		t = t.grown(len(t.partitions))
+		t.partitions[tp.Partition] = nil
+		m.followPartition(t, tp.Partition, want, time.Now())
+		m.table.put(t)
+		if t.partitions[tp.Partition].Log == nil || want.Leader != m.meta.NodeID {
+			continue
+		}
+		m.log.Info("partition is online", "topic", tp.Topic, "partition", tp.Partition)
+		m.opts.OnOnline(tp.Topic, tp.Partition, want.LeaderEpoch)
+	}
+}

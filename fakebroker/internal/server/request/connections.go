@@ -1,0 +1,103 @@
+package request
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
+)
+
+// arrivals are how fast connections come, for max.connection.creation.rate and the quotas of addresses.
+type arrivals struct {
+	mu     sync.Mutex
+	meters quota.Arrivals
+}
+
+// arrive is told of each new connection. The listener accepts the next one after pause. If refuse is not 0, this one is closed after it,
+// unanswered: its address has too many.
+func (srv *Server) AdmitConnection(listener, ip string, now time.Time) (pause, refuse time.Duration) {
+	a, c := &srv.arrivals, srv.meta.Config()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	const rate = "max.connection.creation.rate"
+	pause = a.meters.Admit("", float64(c.Int(rate)), false, now)
+	if own := c.Listener(listener); own.Own(rate) {
+		pause = max(pause, a.meters.Admit("listener "+listener, float64(own.Int(rate)), false, now))
+	}
+	if ip == "" {
+		return pause, 0 // in memory
+	}
+	img := srv.meta.Image()
+	limit, ok := img.Quotas(quota.Entity{IP: quota.Named(ip)})[quota.ConnectionRate]
+	if !ok {
+		limit, ok = img.Quotas(quota.Entity{IP: quota.Default})[quota.ConnectionRate]
+	}
+	if ok {
+		refuse = a.meters.Admit(ip, limit, true, now)
+	}
+	return pause, refuse
+}
+
+// overrides reads max.connections.per.ip.overrides: HOST:NUMBER,... A name stands for all its addresses.
+func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
+	const key = "max.connections.per.ip.overrides"
+	all := make(map[string]int)
+	for _, pair := range config.SplitList(c.String(key)) {
+		i := strings.LastIndex(pair, ":")
+		n, err := strconv.Atoi(strings.TrimSpace(pair[i+1:]))
+		if i < 1 || err != nil || n < 0 {
+			return nil, fmt.Errorf("%s: %q is not HOST:NUMBER", key, pair)
+		}
+		host := strings.Trim(strings.TrimSpace(pair[:i]), "[]")
+		addrs := []string{host}
+		if net.ParseIP(host) == nil {
+			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+			addrs, err = net.DefaultResolver.LookupHost(ctx, host)
+			if cancel(); err != nil {
+				return nil, fmt.Errorf("%s: %w", key, err)
+			}
+		}
+		for _, a := range addrs {
+			all[net.ParseIP(a).String()] = n
+		}
+	}
+	return all, nil
+}
+
+// frontConfig maps the broker's network configs; where Apache Kafka has no limit by default, ours holds (network.Config
+// says which).
+func (srv *Server) frontConfig() network.Config {
+	c, f := srv.meta.Config(), network.Defaults()
+	f.Logger, f.Arrive = loggers.Named(srv.log, loggers.Network), srv.AdmitConnection
+	f.IOThreads = int(c.Int("num.io.threads"))
+	f.QueuedMaxRequests = int(c.Int("queued.max.requests"))
+	f.RequestMaxBytes = int32(c.Int("socket.request.max.bytes"))
+	f.LoginMaxBytes = int32(c.Int("sasl.server.max.receive.size"))
+	f.MaxIdle = time.Duration(c.Int("connections.max.idle.ms")) * time.Millisecond
+	set := c.Static()
+	if _, ok := set["socket.send.buffer.bytes"]; ok {
+		f.SendBufferBytes = int(c.Int("socket.send.buffer.bytes"))
+	}
+	if _, ok := set["socket.receive.buffer.bytes"]; ok {
+		f.ReceiveBufferBytes = int(c.Int("socket.receive.buffer.bytes"))
+	}
+	if _, ok := set["queued.max.request.bytes"]; ok && c.Int("queued.max.request.bytes") > 0 {
+		f.QueuedMaxBytes = c.Int("queued.max.request.bytes")
+	}
+	if _, ok := set["max.connections"]; ok {
+		f.MaxConnections = int(c.Int("max.connections"))
+	}
+	if _, ok := set["max.connections.per.ip"]; ok {
+		f.CountLoopback = true
+		f.MaxConnectionsPerIP = int(c.Int("max.connections.per.ip"))
+	}
+	return f
+}

@@ -1,0 +1,207 @@
+package request
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// Metrics counts what the broker does, per API. It may be read at any time.
+type Metrics struct {
+	apis [wire.Keys]apiMetrics
+
+	since             time.Time
+	handling, sending atomic.Int64 // in ns; with the requests of other brokers
+
+	waiters atomic.Int64
+	mu      sync.Mutex
+	changed chan struct{} // closed when a request was counted while somebody waits; nil before anybody did
+}
+
+// apiMetrics are the sums of one API's requests; times in nanoseconds.
+type apiMetrics struct {
+	requests, requestBytes, responseBytes                  atomic.Int64
+	queue, local, remote, throttle, responseQueue, sending atomic.Int64
+	answered                                               atomic.Int64 // requests, and those whose answer is being written
+	recent                                                 recentTimes
+	slowest                                                atomic.Int64
+}
+
+// APIMetrics is what one API has cost: the time of all its requests by where it was spent, as in Apache Kafka's request
+// metrics (RequestQueueTimeMs, LocalTimeMs, RemoteTimeMs, ThrottleTimeMs, ResponseQueueTimeMs, ResponseSendTimeMs).
+type APIMetrics struct {
+	Key                         wire.Key
+	Requests                    int64
+	RequestBytes, ResponseBytes int64
+	Queue                       time.Duration // waiting for a handler
+	Local                       time.Duration // in the handler
+	Remote                      time.Duration // waiting for other requests, replicas, the controller
+	Throttle                    time.Duration // held back by quotas
+	ResponseQueue               time.Duration // answered, not yet picked up by the connection
+	Send                        time.Duration // encoding and writing
+	Slowest                     time.Duration // the longest request, from its last byte to its answer's last byte
+}
+
+func (m *Metrics) record(k wire.Key, t *network.Timing) {
+	if k < 0 || int(k) >= len(m.apis) {
+		return
+	}
+	a := &m.apis[k]
+	n := a.requests.Add(1)
+	a.requestBytes.Add(int64(t.RequestBytes))
+	a.responseBytes.Add(int64(t.ResponseBytes))
+	for _, part := range [...]struct {
+		sum *atomic.Int64
+		d   time.Duration
+	}{{&a.queue, t.Queue}, {&a.local, t.Local}, {&a.remote, t.Remote}, {&a.throttle, t.Throttle}, {&a.responseQueue, t.Response}, {&a.sending, t.Send}} {
+		if part.d > 0 {
+			part.sum.Add(int64(part.d))
+		}
+	}
+	total := int64(t.Queue + t.Local + t.Remote + t.Throttle + t.Response + t.Send)
+	a.recent.add(n-1, total)
+	for old := a.slowest.Load(); total > old && !a.slowest.CompareAndSwap(old, total); old = a.slowest.Load() {
+	}
+	if m.waiters.Load() > 0 {
+		m.mu.Lock()
+		if m.changed != nil {
+			close(m.changed)
+			m.changed = nil
+		}
+		m.mu.Unlock()
+	}
+}
+
+// Await returns when n requests of an API have been answered.
+func (m *Metrics) Await(ctx context.Context, k wire.Key, n int64) error {
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	m.waiters.Add(1)
+	defer m.waiters.Add(-1)
+	for {
+		m.mu.Lock()
+		if m.changed == nil {
+			m.changed = make(chan struct{})
+		}
+		changed := m.changed
+		m.mu.Unlock()
+		have := m.API(k).Requests
+		if have >= n {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return fmt.Errorf("%d of %d %s requests were answered: %w", have, n, k, context.Cause(ctx))
+		}
+	}
+}
+
+// Answered is the number of requests of an API that have an answer. Unlike API, it includes each answer that a client has got.
+func (m *Metrics) Answered(k wire.Key) int64 {
+	if k < 0 || int(k) >= len(m.apis) {
+		return 0
+	}
+	return m.apis[k].answered.Load()
+}
+
+// API returns what one API has cost so far.
+func (m *Metrics) API(k wire.Key) APIMetrics {
+	if k < 0 || int(k) >= len(m.apis) {
+		return APIMetrics{Key: k}
+	}
+	a := &m.apis[k]
+	return APIMetrics{
+		Key:           k,
+		Requests:      a.requests.Load(),
+		RequestBytes:  a.requestBytes.Load(),
+		ResponseBytes: a.responseBytes.Load(),
+		Queue:         time.Duration(a.queue.Load()),
+		Local:         time.Duration(a.local.Load()),
+		Remote:        time.Duration(a.remote.Load()),
+		Throttle:      time.Duration(a.throttle.Load()),
+		ResponseQueue: time.Duration(a.responseQueue.Load()),
+		Send:          time.Duration(a.sending.Load()),
+		Slowest:       time.Duration(a.slowest.Load()),
+	}
+}
+
+// All returns the APIs that had requests, by key.
+func (m *Metrics) All() []APIMetrics {
+	var all []APIMetrics
+	for k := range m.apis {
+		if a := m.API(wire.Key(k)); a.Requests > 0 {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// recentTimes keeps the times of the last requests of an API, for quantiles. An API without requests takes no memory.
+type recentTimes struct {
+	ring atomic.Pointer[[recent]atomic.Int64]
+}
+
+const recent = 256
+
+// add notes the time of request number n, counted from 0.
+func (r *recentTimes) add(n, nanos int64) {
+	if r.ring.Load() == nil {
+		r.ring.CompareAndSwap(nil, new([recent]atomic.Int64))
+	}
+	r.ring.Load()[n%recent].Store(nanos)
+}
+
+// sorted returns the times in milliseconds, after so many requests.
+func (r *recentTimes) sorted(requests int64) (all []float64) {
+	if ring := r.ring.Load(); ring != nil {
+		for i := range min(requests, recent) {
+			all = append(all, inMilliseconds(time.Duration(ring[i].Load())))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// ReportRequests adds the times and sizes of the requests of each API to a page.
+func (srv *Server) ReportRequests(p *prometheus.Page) {
+	const name = "kafka_network_requestmetrics_"
+	for _, m := range srv.metrics.All() {
+		total := time.Duration(0)
+		labels := []string{"request", m.Key.String(), "broker", srv.meta.NodeName()}
+		for _, phase := range []struct {
+			name, help string
+			took       time.Duration
+		}{
+			{"requestqueuetimems", "Time that requests have waited for a free handler.", m.Queue},
+			{"localtimems", "Time that requests have spent in their handler.", m.Local},
+			{"remotetimems", "Time that requests have waited for more data, replicas or the controller.", m.Remote},
+			{"throttletimems", "Time by which quotas have delayed requests.", m.Throttle},
+			{"responsequeuetimems", "Time that answers have waited for their connection.", m.ResponseQueue},
+			{"responsesendtimems", "Time that answers have taken to be encoded and written.", m.Send},
+		} {
+			p.Summary(name+phase.name, phase.help, m.Requests, inMilliseconds(phase.took), labels...)
+			total += phase.took
+		}
+		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer. Quantiles are of the last 256.", m.Requests, inMilliseconds(total), labels...)
+		p.Quantiles(name+"totaltimems", srv.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
+		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.", inMilliseconds(m.Slowest), labels...)
+		p.Summary(name+"requestbytes", "Size of requests.", m.Requests, float64(m.RequestBytes), labels...)
+		p.Summary(name+"responsebytes", "Size of answers.", m.Requests, float64(m.ResponseBytes), labels...)
+	}
+}
+
+// Busy returns the time since the start, and how much time all handlers and all writers of responses have worked since.
+func (m *Metrics) Busy() (uptime, handling, sending time.Duration) {
+	return time.Since(m.since), time.Duration(m.handling.Load()), time.Duration(m.sending.Load())
+}
+
+func inMilliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

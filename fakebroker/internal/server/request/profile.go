@@ -1,0 +1,138 @@
+package request
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// An imitation shows a profile to the clients of one broker. The sessions of clients point to it. Other nodes see the broker as
+// it is, and so do the methods of a Cluster, which send no requests.
+type imitation struct {
+	*profile.Profile
+	apis APIs
+
+	mu     sync.Mutex
+	second time.Time // when the present second of logins began
+	logins int       // since then
+}
+
+// newImitation returns nil for a nil profile.
+func newImitation(p *profile.Profile, served *APIs) *imitation {
+	if p == nil {
+		return nil
+	}
+	if p.Versions == nil {
+		return &imitation{Profile: p, apis: *served}
+	}
+	var keys []wire.Key
+	for _, a := range served.advertised {
+		keys = append(keys, wire.Key(a.ApiKey))
+	}
+	return &imitation{Profile: p, apis: NewAPIs(keys, func(k wire.Key) (low, high int16, ok bool) {
+		low, high, _ = wire.BrokerVersions(k)
+		most, known := p.Versions[k]
+		return low, min(high, most), known && most >= low
+	})}
+}
+
+// isNode reports whether a request is the first one of another node. Nodes in processes of their own use a listener for clients, so
+// only their name tells them apart. The name gives no permission. body is a copy of the request's reader.
+func isNode(key wire.Key, version int16, body wire.Reader) bool {
+	var req message.ApiVersionsRequest
+	return key == wire.KeyApiVersions && req.ReadFrom(&body, version) == nil && req.ClientSoftwareName == channel.SoftwareName
+}
+
+// hangUp returns why the profile closes the connection at a request; nil if it does not.
+func (m *imitation) hangUp(r *Request) error {
+	size, most := len(r.x.Frame), m.MaxRequestBytes
+	switch {
+	case most > 0 && size > most:
+		return fmt.Errorf("%s request of %d bytes: profile %s accepts %d", r.Key, size, m.Name, most)
+	case r.Key == wire.KeyApiVersions && (!m.HangsUpAtNewVersion || m.apis.Serves(r.Key, r.Version)):
+		return nil
+	case !m.apis.Has(r.Key) || !m.apis.Serves(r.Key, r.Version):
+		return fmt.Errorf("%s request of version %d: profile %s does not serve it", r.Key, r.Version, m.Name)
+	}
+	return nil
+}
+
+// amend changes a response to what the profile would say.
+func (m *imitation) amend(resp message.Response) {
+	switch resp := resp.(type) {
+	case *message.ApiVersionsResponse:
+		m.amendFeatures(resp)
+	case *message.ListOffsetsResponse:
+		for i := 0; m.NoLeaderEpochs && i < len(resp.Topics); i++ {
+			for j := range resp.Topics[i].Partitions {
+				resp.Topics[i].Partitions[j].LeaderEpoch = -1
+			}
+		}
+	case *message.OffsetFetchResponse:
+		if m.NoLeaderEpochs {
+			dropCommittedEpochs(resp)
+		}
+	}
+}
+
+func dropCommittedEpochs(resp *message.OffsetFetchResponse) {
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			t.Partitions[i].CommittedLeaderEpoch = -1
+		}
+	}
+	for _, g := range resp.Groups {
+		for _, t := range g.Topics {
+			for i := range t.Partitions {
+				t.Partitions[i].CommittedLeaderEpoch = -1
+			}
+		}
+	}
+}
+
+// amendFeatures limits the features to those of the profile. Data from another profile may have higher levels.
+func (m *imitation) amendFeatures(resp *message.ApiVersionsResponse) {
+	if m.Versions == nil {
+		return
+	}
+	if !m.apis.Has(wire.KeyUpdateFeatures) { // before KIP-584
+		resp.FinalizedFeaturesEpoch = -1
+	}
+	unknown := func(name string) bool { return m.Features[name].Max == 0 }
+	resp.SupportedFeatures = slices.DeleteFunc(resp.SupportedFeatures, func(f message.SupportedFeatureKey) bool { return unknown(f.Name) })
+	for i := range resp.SupportedFeatures {
+		f := &resp.SupportedFeatures[i]
+		f.MinVersion, f.MaxVersion = m.Features[f.Name].Min, m.Features[f.Name].Max
+	}
+	resp.FinalizedFeatures = slices.DeleteFunc(resp.FinalizedFeatures, func(f message.FinalizedFeatureKey) bool { return unknown(f.Name) })
+	for i := range resp.FinalizedFeatures {
+		f := &resp.FinalizedFeatures[i]
+		level := min(f.MaxVersionLevel, m.Features[f.Name].Max)
+		f.MinVersionLevel, f.MaxVersionLevel = level, level
+	}
+}
+
+// admitsLogin counts the first login of a connection, and reports whether it is within the rate.
+func (m *imitation) admitsLogin(now time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now.Sub(m.second) >= time.Second {
+		m.second, m.logins = now, 0
+	}
+	m.logins++
+	return m.LoginsPerSecond == 0 || m.logins <= m.LoginsPerSecond
+}
+
+// Profile returns the profile that the client sees, or nil.
+func (r *Request) Profile() *profile.Profile {
+	if r.imitation == nil {
+		return nil
+	}
+	return r.imitation.Profile
+}

@@ -1,0 +1,183 @@
+package request
+
+import (
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Handle implements network.Handler: one frame becomes one request in its handler's hands. What cannot be read, or is
+// not served, closes the connection, as with Apache Kafka; only ApiVersions has an answer for every version.
+func (srv *Server) Handle(x *network.Exchange) {
+	s := srv.sessionOf(x.Conn)
+	if srv.expired(s, x.Conn) {
+		x.Fail(errExpired)
+		return
+	}
+	if s.auth == awaitRawToken {
+		srv.rawToken(x, s)
+		return
+	}
+	var rd wire.Reader
+	rd.Reset(x.Frame)
+	head, err := wire.ReadRequestHeader(&rd)
+	if err != nil {
+		x.Fail(fmt.Errorf("request header: %w", err))
+		return
+	}
+	if s.imitation != nil && isNode(head.Key, head.Version, rd) {
+		s.imitation = nil
+	}
+	r := &s.request
+	*r = Request{
+		Key:           head.Key,
+		Version:       head.Version,
+		CorrelationID: head.CorrelationID,
+		ClientID:      head.ClientID,
+		Listener:      x.Conn.Listener,
+		Principal:     s.principal,
+		RemoteAddr:    x.Conn.Remote,
+		Received:      x.Timing.Received,
+		x:             x,
+		session:       s,
+		imitation:     s.imitation,
+		guard:         srv.opts.Authorizer,
+		quotas:        srv.quotas.Load(),
+	}
+	if s.peer {
+		r.guard, r.quotas = nil, nil
+	}
+	x.Tag = r
+	if err := srv.unserved(r); err != nil {
+		r.Close(err)
+		return
+	}
+	if !s.peer {
+		x.Answered = &srv.metrics.apis[r.Key].answered
+	}
+	early := s.permits(head.Key, r.Received)
+	if early != nil && s.auth != awaitAuthenticate {
+		r.Close(early)
+		return
+	}
+	if !srv.apisFor(r).Serves(head.Key, head.Version) {
+		if head.Key == wire.KeyApiVersions {
+			srv.answerUnknownApiVersions(r)
+			return
+		}
+		low, high := srv.apis.versions(head.Key)
+		r.Close(fmt.Errorf("%s request of version %d: versions %d to %d are served", head.Key, head.Version, low, high))
+		return
+	}
+	r.Body = s.body(head.Key)
+	if err := r.Body.ReadFrom(&rd, head.Version); err != nil {
+		r.Close(fmt.Errorf("request body: %w", err))
+		return
+	}
+	if early != nil { // between handshake and login there is an answer, as far as the API has a form for it
+		srv.refuseEarly(r, early)
+		return
+	}
+	if !s.peer && (srv.opts.Faults.Active() || srv.late.waiting.Load() > 0) && srv.inject(r) {
+		return
+	}
+	srv.handler(r)
+}
+
+// unserved returns why a request is not read at all; nil if it is read.
+func (srv *Server) unserved(r *Request) error {
+	switch {
+	case !srv.apis.Has(r.Key):
+		return notServed(r.Key)
+	case r.imitation != nil:
+		return r.imitation.hangUp(r)
+	}
+	return nil
+}
+
+// apisFor returns what is served to the sender of a request.
+func (srv *Server) apisFor(r *Request) *APIs {
+	if r.imitation != nil {
+		return &r.imitation.apis
+	}
+	return srv.apis
+}
+
+func notServed(k wire.Key) error {
+	if k.Valid() {
+		return fmt.Errorf("%s requests are not served by this broker (ApiVersions lists those that are)", k)
+	}
+	return fmt.Errorf("unknown API key %d", int16(k))
+}
+
+// Sent implements network.Handler: it files the timing of an answered request, and lets go of its frame.
+func (srv *Server) Sent(x *network.Exchange) {
+	r, ok := x.Tag.(*Request)
+	if !ok {
+		return
+	}
+	srv.metrics.handling.Add(int64(x.Timing.Local))
+	srv.metrics.sending.Add(int64(x.Timing.Send))
+	if !r.session.peer {
+		srv.metrics.record(r.Key, &x.Timing)
+	}
+	if produce, ok := r.Body.(*message.ProduceRequest); ok {
+		for i := range produce.TopicData {
+			partitions := produce.TopicData[i].PartitionData
+			for j := range partitions {
+				partitions[j].Records = nil
+			}
+		}
+	}
+}
+
+// finish hands the answer to the connection, unless a fault rule wants it lost.
+func (r *Request) finish(a network.Answer) {
+	if hook := r.outcome.Answered; hook != nil {
+		r.outcome.Answered = nil
+		go func() { hook(); r.finish(a) }() // ends with the hook, which may well stop this broker
+		return
+	}
+	if r.late != nil {
+		r.late.served(r)
+	}
+	if r.outcome.Lose {
+		if held, ok := a.(network.Releaser); ok {
+			held.Release()
+		}
+		r.x.Fail(fmt.Errorf("fault rule: %s applied, response lost", r.Key))
+		return
+	}
+	if r.quotas != nil {
+		a = &meteredAnswer{a, r}
+	}
+	r.x.Complete(a)
+}
+
+// body returns a request message to read into. Produce and Fetch requests, the hot ones, are reused: a connection has
+// one request at a time, and handlers let go of Body when they have responded.
+func (s *session) body(k wire.Key) message.Request {
+	switch k {
+	case wire.KeyProduce:
+		return &s.produce
+	case wire.KeyFetch:
+		return &s.fetch
+	}
+	return message.NewRequest(k)
+}
+
+// answerUnknownApiVersions tells a client from the future which versions of ApiVersions there are: version 0 of the
+// body, in any case with response header 0, and that one range alone.
+func (srv *Server) answerUnknownApiVersions(r *Request) {
+	low, high := srv.apisFor(r).versions(wire.KeyApiVersions)
+	resp := message.NewApiVersionsResponse()
+	resp.ErrorCode = int16(errcode.UnsupportedVersion)
+	if high >= 3 { // a profile before 2.4 names none (KIP-511)
+		resp.ApiKeys = []message.ApiVersion{{ApiKey: int16(wire.KeyApiVersions), MinVersion: low, MaxVersion: high}}
+	}
+	r.Version = 0
+	r.Respond(resp)
+}

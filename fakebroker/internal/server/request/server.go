@@ -1,0 +1,102 @@
+package request
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+)
+
+// Options configure a Server.
+type Options struct {
+	Metadata  *cluster.Metadata
+	Tasks     *async.Tasks
+	Logger    *slog.Logger
+	Listeners []Listener
+	Faults    *fault.Set
+	// Authorizer is nil if every client may do everything.
+	Authorizer *Authorizer
+	// Users maps names to passwords. They may log in besides the SCRAM users of the cluster.
+	Users map[string]string
+	// Profile limits what clients see of a broker. Nil shows the broker as it is.
+	Profile *profile.Profile
+	// FailedAuthDelay is connection.failed.authentication.delay.ms.
+	FailedAuthDelay time.Duration
+}
+
+// A Handler serves a decoded request whose API and version are supported. It runs on the connection's
+// goroutine and holds one of the num.io.threads slots. It may wait for the disk. If it has to wait for anything else,
+// it returns and responds later from another goroutine.
+type Handler func(*Request)
+
+// A Server turns the frames of a node's listeners into requests for a handler. Brokers and controllers each
+// have one.
+type Server struct {
+	opts    Options
+	meta    *cluster.Metadata
+	tasks   *async.Tasks
+	log     *slog.Logger
+	metrics *Metrics
+
+	// Set by Listen.
+	handler   Handler
+	apis      *APIs
+	imitation *imitation        // nil without a profile
+	peers     []string          // listeners for other nodes
+	anywhere  map[string]string // hosts of the listeners that are Anywhere, by name
+
+	late     lateRequests
+	quotas   atomic.Pointer[consumption] // nil without quotas
+	loginEra atomic.Int64                // see ExpireLogins
+	arrivals arrivals                    // of connections
+	doors    *security.Authenticators    // how clients of each listener say who they are
+	keys     []*security.Keys            // of the listeners that have some
+}
+
+// NewServer reads the security configs of the listeners. It accepts no connection before Listen.
+func NewServer(o Options, now time.Time) (*Server, error) {
+	srv := &Server{opts: o, meta: o.Metadata, tasks: o.Tasks, log: o.Logger, metrics: &Metrics{since: now}}
+	if err := srv.openDoors(o.Listeners, now); err != nil {
+		srv.Close()
+		return nil, err
+	}
+	return srv, nil
+}
+
+// Close releases the authenticators. Close the result of Listen first.
+func (srv *Server) Close() { srv.doors.Close() }
+
+// Metrics returns what is counted of requests.
+func (srv *Server) Metrics() *Metrics { return srv.metrics }
+
+// listen begins to take requests from listeners.
+func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*network.Front, error) {
+	srv.apis, srv.handler, srv.imitation = served, h, newImitation(srv.opts.Profile, served)
+	c := srv.frontConfig()
+	var err error
+	if c.PerIP, err = overrides(ctx, srv.meta.Config()); err != nil {
+		return nil, err
+	}
+	srv.arrivals.meters.Windows = windows(srv.meta.Config(), "quota")
+	front := network.NewFront(c, srv)
+	srv.anywhere = make(map[string]string)
+	for _, l := range srv.opts.Listeners { // before any connection reads them
+		if l.Peers {
+			srv.peers = append(srv.peers, l.Name)
+		}
+		if l.Anywhere {
+			srv.anywhere[l.Name] = l.Host
+		}
+	}
+	for _, l := range srv.opts.Listeners {
+		front.Serve(network.Listener{Name: l.Name, Listener: l.Listener, TLS: l.TLS, Auth: l.SASL})
+	}
+	return front, nil
+}

@@ -1,0 +1,122 @@
+package request
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// authState is how far a connection has come with SASL:
+//
+//	awaitHandshake ──SaslHandshake v0──> awaitRawToken ──token──> authenticated
+//	      │  ^ ApiVersions stays
+//	      └──SaslHandshake v1──> awaitAuthenticate ──SaslAuthenticate──> authenticated
+//
+// Every failure closes the connection. Listeners without SASL start authenticated, as their certificate says or as User:ANONYMOUS.
+// A login that counts for a limited time can be repeated: a SaslHandshake leads from authenticated to awaitAuthenticate (login.go).
+type authState uint8
+
+const (
+	authenticated authState = iota
+	awaitHandshake
+	awaitRawToken
+	awaitAuthenticate
+)
+
+// A session is what the server knows about one connection. The connection's goroutine owns it.
+type session struct {
+	auth      authState
+	peer      bool       // it is another node
+	era       int64      // see base.expired
+	imitation *imitation // nil without a profile, and for another node
+	admitted  bool       // its first login is within the profile's rate
+	principal string
+	reached   wayIn // never changes
+	refused   error // why nothing is answered: the client's certificate has no principal
+	login
+	address           string        // of the client, as ACLs name hosts
+	software, version string        // what the client calls itself in ApiVersions (KIP-511)
+	allowed           [2]permission // see guard.go
+	state             any           // see Request.ConnState
+
+	// What a connection needs again for every request; see Request.
+	request  Request
+	produce  message.ProduceRequest
+	produced message.ProduceResponse
+	fetch    message.FetchRequest
+}
+
+// host returns the client's address as ACLs name it.
+func (s *session) host(a net.Addr) string {
+	if s.address == "" {
+		s.address = clientAddress(a)
+	}
+	return s.address
+}
+
+func (srv *Server) sessionOf(c *network.Conn) *session {
+	if s, ok := c.State.(*session); ok {
+		return s
+	}
+	s := &session{peer: slices.Contains(srv.peers, c.Listener), reached: srv.reachedBy(c)}
+	if !s.peer {
+		s.imitation = srv.imitation
+	}
+	if c.Auth {
+		s.auth = awaitHandshake
+	} else {
+		s.principal, s.refused = srv.doors.Of(c.Listener).Certified(c.TLS())
+	}
+	c.State = s
+	return s
+}
+
+// permits says why a request may not come now: before authentication only what leads to it is read.
+func (s *session) permits(k wire.Key, now time.Time) error {
+	switch s.auth {
+	case authenticated:
+		if s.refused == nil {
+			return s.expired(k, now)
+		}
+		return s.refused
+	case awaitHandshake:
+		if k == wire.KeyApiVersions || k == wire.KeySaslHandshake {
+			return nil
+		}
+	case awaitAuthenticate:
+		if k == wire.KeySaslAuthenticate {
+			return nil
+		}
+	}
+	return fmt.Errorf("unexpected %s request before SASL authentication was finished", k)
+}
+
+// Host returns the client's address as ACLs name it.
+func (r *Request) Host() string { return r.session.host(r.RemoteAddr) }
+
+// ByToken reports whether the client logged in with a delegation token.
+func (r *Request) ByToken() bool { return r.session.byToken }
+
+// Software returns the client's name and version from its ApiVersions request (KIP-511). They may be empty.
+func (r *Request) Software() (name, version string) { return r.session.software, r.session.version }
+
+// SetSoftware stores what Software returns for this connection.
+func (r *Request) SetSoftware(name, version string) {
+	r.session.software, r.session.version = name, version
+}
+
+// ProduceResponse returns the connection's reusable response. It still holds the values of the last request.
+func (r *Request) ProduceResponse() *message.ProduceResponse { return &r.session.produced }
+
+// ConnState returns what SetConnState has stored for this connection, or nil. Share sessions use it.
+func (r *Request) ConnState() any { return r.session.state }
+
+// SetConnState stores a value with the connection. closed is called once when the connection ends, and must not block.
+func (r *Request) SetConnState(state any, closed func()) {
+	r.session.state, r.x.Conn.Ended = state, closed
+}

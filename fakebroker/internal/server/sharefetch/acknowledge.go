@@ -1,0 +1,123 @@
+package sharefetch
+
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// HandleAcknowledge takes what a member has to say about records that it has acquired.
+func (s *Manager) HandleAcknowledge(r *request.Request) {
+	req := r.Body.(*message.ShareAcknowledgeRequest)
+	resp := message.NewShareAcknowledgeResponse()
+	refuse := func(code errcode.Code) {
+		resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
+		r.Respond(resp)
+	}
+	if req.GroupId == nil || *req.GroupId == "" || req.MemberId == nil || *req.MemberId == "" {
+		refuse(errcode.InvalidRequest)
+		return
+	}
+	if s.meta.Image().Feature(cluster.ShareFeature) < 1 {
+		refuse(errcode.UnsupportedVersion)
+		return
+	}
+	if req.ShareSessionEpoch == firstShareEpoch {
+		refuse(errcode.InvalidShareSessionEpoch) // sessions begin with a fetch
+		return
+	}
+	who := shareMember{*req.GroupId, *req.MemberId}
+	x, code := s.next(who, req.ShareSessionEpoch)
+	if code != errcode.None {
+		refuse(code)
+		return
+	}
+	type place struct{ topic, partition int }
+	var all []place
+	for i := range req.Topics {
+		t := message.ShareAcknowledgeTopicResponse{TopicId: req.Topics[i].TopicId}
+		for j := range req.Topics[i].Partitions {
+			if p := &req.Topics[i].Partitions[j]; len(p.AcknowledgementBatches) > 0 {
+				all = append(all, place{len(resp.Responses), len(t.Partitions)})
+				t.Partitions = append(t.Partitions, message.ShareAcknowledgeResponsePartitionData{PartitionIndex: p.PartitionIndex})
+			}
+		}
+		if len(t.Partitions) > 0 {
+			resp.Responses = append(resp.Responses, t)
+		}
+	}
+	asked := answersOf(req)
+	async.Gather(len(all), func(i int, done func()) {
+		t := &resp.Responses[all[i].topic]
+		p := &t.Partitions[all[i].partition]
+		s.acknowledge(r, who, &sharedPart{sharedKey: sharedKey{t.TopicId, p.PartitionIndex}}, asked[i], req.IsRenewAck, func(code errcode.Code) {
+			if p.ErrorCode = int16(code); code != errcode.None {
+				p.ErrorMessage = new(code.Text())
+			}
+			if code == errcode.NotLeaderOrFollower {
+				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = s.replicas.CurrentLeader(r.Listener, s.replicas.TopicByID(t.TopicId), p.PartitionIndex)
+			}
+			done()
+		})
+	}, func() {
+		resp.AcquisitionLockTimeoutMs = int32(s.shareSettings(who.group).Lock.Milliseconds())
+		for i := range resp.Responses {
+			for _, p := range resp.Responses[i].Partitions {
+				if p.ErrorCode != int16(errcode.NotLeaderOrFollower) {
+					continue
+				}
+				if id, _, node := s.replicas.CurrentLeader(r.Listener, s.replicas.TopicByID(resp.Responses[i].TopicId), p.PartitionIndex); node != nil {
+					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id, Host: r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
+				}
+			}
+		}
+		if req.ShareSessionEpoch == finalShareEpoch {
+			s.finish(x, func() { r.Respond(resp) })
+			return
+		}
+		r.Respond(resp)
+	})
+}
+
+// answersOf lists the answers for each partition that has any.
+func answersOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Answer) {
+	for i := range req.Topics {
+		for j := range req.Topics[i].Partitions {
+			var of []sharepartition.Answer
+			for _, a := range req.Topics[i].Partitions[j].AcknowledgementBatches {
+				of = append(of, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
+			}
+			if len(of) > 0 {
+				all = append(all, of)
+			}
+		}
+	}
+	return all
+}
+
+// acknowledge hands a member's answers to the leader of a partition. done runs once, when they are written down or refused.
+func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedPart, answers []sharepartition.Answer, renew bool, done func(errcode.Code)) {
+	l, code := s.find(r, who, part)
+	if code == errcode.None {
+		code = sharepartition.Check(answers, renew)
+	}
+	if code != errcode.None {
+		done(code)
+		return
+	}
+	var w *sharepartition.Write
+	if !l.with(func(p *sharepartition.Partition) { w, code = p.Acknowledge(time.Now(), who.member, answers) }) {
+		done(errcode.InvalidRecordState) // this leader has given nobody anything
+		return
+	}
+	if code != errcode.None {
+		done(code)
+		return
+	}
+	l.write(w, done)
+}

@@ -1,0 +1,190 @@
+package sharefetch
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/wire/compress"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/record"
+)
+
+// What a dead letter says of itself, as with Apache Kafka.
+const (
+	letterHeader    = "__dlq.errors."
+	letterRejected  = "Offset rejected by client."
+	letterExhausted = "Offset delivery count exceeded the threshold."
+	// letterPermission is the config of a topic that lets share groups write dead letters into it.
+	letterPermission = "errors.deadletterqueue.group.enable"
+)
+
+// aside runs f on a goroutine of its own, which may wait for the disk and for other brokers; it ends with f. It reports false when
+// the leader has ended.
+func (l *shareLeader) aside(f func()) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.gone {
+		return false
+	}
+	l.all.opts.Tasks.Go(f)
+	return true
+}
+
+// bury writes the dead letters of records that were given up, and then archives them. A record whose letter cannot be written is
+// archived, too: nobody would get it again, and the group would not go on.
+func (l *shareLeader) bury(dead []sharepartition.DeadLetter) {
+	if len(dead) == 0 {
+		return
+	}
+	l.burying.Add(1)
+	l.aside(func() {
+		for _, d := range dead {
+			if l.post(d); !l.archive(d) {
+				return
+			}
+		}
+		l.burying.Add(-1)
+		l.all.leave(l.key.Group) // its last member may have gone meanwhile
+	})
+}
+
+// archive ends records whose dead letters were written. It reports false when the leader has ended.
+func (l *shareLeader) archive(d sharepartition.DeadLetter) bool {
+	for _, part := range d.Parts() {
+		var w *sharepartition.Write
+		l.with(func(s *sharepartition.Partition) { w = s.DeadLetterWritten(part) })
+		written := make(chan struct{})
+		l.write(w, func(errcode.Code) { close(written) })
+		select {
+		case <-written:
+		case <-l.life.Done():
+			return false
+		}
+	}
+	return true
+}
+
+const (
+	// letterPatience is how long dead letters are retried while their topic cannot be written to.
+	letterPatience = 2 * time.Minute
+	maxLostLetters = 1000
+
+	// The backoff between attempts doubles from firstLetterPause to lastLetterPause.
+	firstLetterPause = 10 * time.Millisecond
+	lastLetterPause  = 2 * time.Second
+)
+
+// A lostLetter says why dead letters of a group were not written.
+type lostLetter struct {
+	group string
+	err   error
+}
+
+// post writes dead letters, or reports that they are lost. If the leader ends first, the next one writes them.
+func (l *shareLeader) post(d sharepartition.DeadLetter) {
+	s, end := l.all, time.Now().Add(letterPatience)
+	err := l.writeLetters(&d, time.Now())
+	for pause := firstLetterPause; err != nil && !errors.Is(err, errLetterTopic) && !errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, lastLetterPause) {
+		select {
+		case <-time.After(pause):
+			err = l.writeLetters(&d, time.Now())
+		case <-l.life.Done():
+			return
+		}
+	}
+	if err == nil {
+		return
+	}
+	err = fmt.Errorf("offsets %d to %d of %s-%d have no dead letters: %w", d.First, d.Last, l.p.Topic.Name, l.key.Partition, err)
+	s.log.Warn("a share group has lost records that it gave up", "group", l.key.Group, "err", err)
+	s.lettersLost.Add(d.Last - d.First + 1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lost = append(s.lost[max(0, len(s.lost)+1-maxLostLetters):], lostLetter{l.key.Group, err})
+}
+
+// writeLetters moves d.First over each letter that it has written.
+func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) error {
+	s := l.all
+	settings := s.shareSettings(l.key.Group)
+	name := settings.deadLetters
+	if name == "" {
+		return fmt.Errorf("%w: the group has no errors.deadletterqueue.topic.name any more", errLetterTopic)
+	}
+	t, err := s.letterTopic(name)
+	if err != nil {
+		return err
+	}
+	var originals map[int64]record.Record
+	if settings.copyRecords {
+		if originals, err = l.originals(*d); err != nil {
+			return err
+		}
+	}
+	reason := letterExhausted
+	if d.Rejected {
+		reason = letterRejected
+	}
+	for offset := d.First; offset <= d.Last; offset++ {
+		r := originals[offset]
+		headers := []record.Header{
+			{Key: letterHeader + "topic", Value: []byte(l.p.Topic.Name)},
+			{Key: letterHeader + "partition", Value: strconv.AppendInt(nil, int64(l.key.Partition), 10)},
+			{Key: letterHeader + "offset", Value: strconv.AppendInt(nil, offset, 10)},
+			{Key: letterHeader + "group", Value: []byte(l.key.Group)},
+			{Key: letterHeader + "delivery.count", Value: strconv.AppendInt(nil, int64(d.Count), 10)},
+			{Key: letterHeader + "message", Value: []byte(reason)},
+		}
+		batch := record.NewBuilder(nil)
+		batch.Append(now.UnixMilli(), r.Key, r.Value, headers)
+		if err := s.deliver(l.life, t, l.key.Partition%int32(len(t.Partitions)), batch.Seal(record.NoProducer()), now); err != nil {
+			return fmt.Errorf("dead letter of offset %d: %w", offset, err)
+		}
+		d.First++
+		l.all.lettersWritten.Add(1)
+	}
+	return nil
+}
+
+// originals reads the records that were given up, by offset.
+func (l *shareLeader) originals(d sharepartition.DeadLetter) (map[int64]record.Record, error) {
+	all := make(map[int64]record.Record)
+	var c compress.Decompressor
+	for next := max(d.First, l.p.Log.LogStartOffset()); next <= d.Last; {
+		data, err := l.p.Log.Read(next, firstShareRead, storage.BoundHighWatermark, true)
+		if err != nil {
+			return nil, err
+		}
+		batches, err := data.AppendBatches(nil)
+		if err != nil {
+			return nil, err
+		}
+		if len(batches) == 0 {
+			break
+		}
+		for len(batches) > 0 {
+			var batch []byte
+			if batch, batches, err = record.Next(batches); err != nil {
+				return nil, err
+			}
+			it, err := record.Open(batch, record.ReadOptions{Decompressor: &c})
+			if err != nil {
+				return nil, err
+			}
+			for r := range it.All() {
+				if r.Offset >= d.First && r.Offset <= d.Last {
+					all[r.Offset] = r
+				}
+			}
+			if err := it.Err(); err != nil {
+				return nil, err
+			}
+		}
+		next = data.NextOffset
+	}
+	return all, nil
+}

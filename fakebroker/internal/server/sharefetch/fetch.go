@@ -1,0 +1,308 @@
+package sharefetch
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// HandleFetch takes a member's answers, if it sends any, and gives it records, which it has until their lock ends.
+//
+//	session ──► answers ──► load what nobody has read yet ──► acquire ──something──► answer
+//	                                                            ▲ └──nothing──► purgatory ──new, freed, deadline──┐
+//	                                                            └────────────────────────────────────────────────┘
+func (s *Manager) HandleFetch(r *request.Request) {
+	req := r.Body.(*message.ShareFetchRequest)
+	f := &shareFetch{all: s, r: r, req: req, maxWait: time.Duration(req.MaxWaitMs) * time.Millisecond, results: make(map[sharedKey]*message.ShareFetchResponsePartitionData)}
+	if code := f.begin(); code != errcode.None {
+		f.refuse(code)
+		return
+	}
+	f.acknowledge(func() {
+		if req.ShareSessionEpoch == finalShareEpoch {
+			s.finish(f.x, func() { f.answer() })
+			return
+		}
+		if req.IsRenewAck { // which gets no records: all limits are zero
+			f.answer()
+			return
+		}
+		f.load(func() { r.Resume(f.acquire) })
+	})
+}
+
+// A shareFetch is one ShareFetch request at work.
+type shareFetch struct {
+	all     *Manager
+	r       *request.Request
+	req     *message.ShareFetchRequest
+	x       *shareSession
+	parts   []*sharedPart // of the session, as the request found it
+	named   map[sharedKey]bool
+	maxWait time.Duration
+	results map[sharedKey]*message.ShareFetchResponsePartitionData
+	order   []sharedKey
+	seen    map[*replicas.Partition]int64 // what was readable, and had changed, at the last look
+	leaders map[*shareLeader]int64
+	found   bool
+	lost    bool // a partition has moved
+}
+
+// begin finds the session, and which partitions it has now.
+func (f *shareFetch) begin() errcode.Code {
+	req, s := f.req, f.all
+	if req.GroupId == nil || *req.GroupId == "" || req.MemberId == nil || *req.MemberId == "" {
+		return errcode.InvalidRequest
+	}
+	if f.all.meta.Image().Feature(cluster.ShareFeature) < 1 {
+		return errcode.UnsupportedVersion
+	}
+	answers := 0
+	for i := range req.Topics {
+		for j := range req.Topics[i].Partitions {
+			answers += len(req.Topics[i].Partitions[j].AcknowledgementBatches)
+		}
+	}
+	if req.ShareSessionEpoch == firstShareEpoch && answers > 0 || req.IsRenewAck && (req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0) {
+		return errcode.InvalidRequest
+	}
+	who := shareMember{*req.GroupId, *req.MemberId}
+	var code errcode.Code
+	if req.ShareSessionEpoch == firstShareEpoch {
+		f.x, code = s.open(who, f.r)
+	} else {
+		f.x, code = s.next(who, req.ShareSessionEpoch)
+	}
+	if code != errcode.None {
+		return code
+	}
+	if req.ShareAcquireMode < 0 || req.ShareAcquireMode > 1 {
+		return errcode.UnknownServerError
+	}
+	f.named = make(map[sharedKey]bool)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range req.Topics {
+		for _, p := range req.Topics[i].Partitions {
+			key := sharedKey{req.Topics[i].TopicId, p.PartitionIndex}
+			if f.x.part(key) == nil {
+				f.x.parts = append(f.x.parts, &sharedPart{sharedKey: key})
+			}
+			f.named[key] = true
+		}
+	}
+	for _, t := range req.ForgottenTopicsData {
+		for _, index := range t.Partitions {
+			f.x.parts = slices.DeleteFunc(slices.Clone(f.x.parts), func(p *sharedPart) bool { return p.sharedKey == sharedKey{t.TopicId, index} })
+		}
+	}
+	// Another partition comes first each time, so that none starves.
+	if n := len(f.x.parts); n > 0 {
+		first := int(f.x.epoch) % n
+		f.parts = append(append(f.parts, f.x.parts[first:]...), f.x.parts[:first]...)
+	}
+	return errcode.None
+}
+
+func (f *shareFetch) refuse(code errcode.Code) {
+	resp := message.NewShareFetchResponse()
+	resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
+	f.r.Respond(resp)
+}
+
+// result is the place of a partition in the answer.
+func (f *shareFetch) result(key sharedKey) *message.ShareFetchResponsePartitionData {
+	p := f.results[key]
+	if p == nil {
+		p = &message.ShareFetchResponsePartitionData{PartitionIndex: key.index, Records: []byte{}}
+		f.results[key] = p
+		f.order = append(f.order, key)
+	}
+	return p
+}
+
+// acknowledge takes the answers that came with the request.
+func (f *shareFetch) acknowledge(then func()) {
+	type place struct {
+		sharedKey
+		p *message.ShareFetchRequestFetchPartition
+	}
+	var all []place
+	for i := range f.req.Topics {
+		for j := range f.req.Topics[i].Partitions {
+			if p := &f.req.Topics[i].Partitions[j]; len(p.AcknowledgementBatches) > 0 {
+				at := place{sharedKey{f.req.Topics[i].TopicId, p.PartitionIndex}, p}
+				f.result(at.sharedKey)
+				all = append(all, at)
+			}
+		}
+	}
+	async.Gather(len(all), func(i int, done func()) {
+		answers := make([]sharepartition.Answer, 0, len(all[i].p.AcknowledgementBatches))
+		for _, a := range all[i].p.AcknowledgementBatches {
+			answers = append(answers, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
+		}
+		out := f.result(all[i].sharedKey)
+		f.all.acknowledge(f.r, f.x.who, &sharedPart{sharedKey: all[i].sharedKey}, answers, f.req.IsRenewAck, func(code errcode.Code) {
+			if out.AcknowledgeErrorCode = int16(code); code != errcode.None {
+				out.AcknowledgeErrorMessage = new(code.Text())
+			}
+			done()
+		})
+	}, then)
+}
+
+// leader returns the partition that is read, or why it cannot be.
+func (f *shareFetch) leader(part *sharedPart) (*shareLeader, errcode.Code) {
+	return f.all.find(f.r, f.x.who, part)
+}
+
+// find returns the leader of a session's partition, or why there is none.
+func (s *Manager) find(r *request.Request, who shareMember, part *sharedPart) (*shareLeader, errcode.Code) {
+	t := s.replicas.TopicByID(part.id)
+	switch {
+	case t == nil && part.known.Load():
+		return nil, errcode.UnknownTopicOrPartition
+	case t == nil:
+		return nil, errcode.UnknownTopicId
+	case !r.May(acl.Read, acl.TopicType, t.Name):
+		return nil, errcode.TopicAuthorizationFailed
+	}
+	part.known.Store(true)
+	if code := r.InjectedError(t.Name); code != errcode.None {
+		return nil, code
+	}
+	p, code := s.replicas.Leader(t, part.index, -1)
+	if code != errcode.None {
+		return nil, code
+	}
+	return s.of(share.Key{Group: who.group, Topic: part.id, Partition: part.index}, p), errcode.None
+}
+
+// load has the state read of partitions that no member of the group has read from here.
+func (f *shareFetch) load(then func()) {
+	var leaders []*shareLeader
+	for _, part := range f.parts {
+		if l, code := f.leader(part); code == errcode.None {
+			leaders = append(leaders, l)
+		}
+	}
+	async.Gather(len(leaders), func(i int, done func()) { leaders[i].load(done) }, then)
+}
+
+// acquire looks for records in all partitions, and answers unless there is a reason to wait.
+func (f *shareFetch) acquire() {
+	f.seen, f.leaders = make(map[*replicas.Partition]int64), make(map[*shareLeader]int64)
+	maxBytes, maxRecords := int(min(f.req.MaxBytes, int32(f.all.meta.Config().Int("fetch.max.bytes")))), int64(f.req.MaxRecords)
+	maxBytes = f.r.MaxFetchBytes(maxBytes)
+	for _, part := range f.parts {
+		l, code := f.leader(part)
+		if code == errcode.None {
+			var records []byte
+			var got []sharepartition.Acquisition
+			records, got, code = f.read(l, maxBytes, maxRecords)
+			if len(got) > 0 {
+				f.found = true
+				out := f.result(part.sharedKey)
+				out.Records = records
+				for _, a := range got {
+					out.AcquiredRecords = append(out.AcquiredRecords, message.AcquiredRecords{FirstOffset: a.First, LastOffset: a.Last, DeliveryCount: a.Count})
+					maxRecords -= a.Last - a.First + 1
+				}
+				maxBytes = max(0, maxBytes-len(records))
+			}
+		}
+		if code != errcode.None {
+			out := f.result(part.sharedKey)
+			out.ErrorCode, out.ErrorMessage = int16(code), new(code.Text())
+			if code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch {
+				f.lost = true
+				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.all.replicas.CurrentLeader(f.r.Listener, f.all.replicas.TopicByID(part.id), part.index)
+			}
+		}
+	}
+	if left := f.maxWait - time.Since(f.r.Received); !f.found && !f.lost && left > 0 && f.req.MaxRecords > 0 {
+		f.wait(left)
+		return
+	}
+	f.answer()
+}
+
+// Wait waits until there is something new in a log, or something was given back.
+func (f *shareFetch) wait(left time.Duration) {
+	keys := make([]*replica.Partition, 0, len(f.seen))
+	for p := range f.seen {
+		keys = append(keys, p.Replica)
+	}
+	bound := f.all.shareSettings(f.x.who.group).bound
+	op := &purgatory.Operation{Try: func() bool {
+		for p, seen := range f.seen {
+			if p.MayRead(-1, true) != errcode.None || p.Log.Readable(bound) != seen {
+				return true
+			}
+		}
+		for l, seen := range f.leaders {
+			l.mu.Lock()
+			changed := l.changes != seen
+			l.mu.Unlock()
+			if changed {
+				return true
+			}
+		}
+		return false
+	}, Done: func(o purgatory.Outcome) {
+		if o != purgatory.Satisfied {
+			f.maxWait = 0
+		}
+		if f.x.ended.Load() { // the member is gone: records would stay locked for nobody
+			f.r.Resume(f.answer)
+			return
+		}
+		f.load(func() { f.r.Resume(f.acquire) }) // a new start may have been set meanwhile
+	}}
+	f.all.replicas.Watch(op, left, keys...)
+}
+
+// answer mentions partitions that the request named, or that have something to tell.
+func (f *shareFetch) answer() {
+	resp := message.NewShareFetchResponse()
+	resp.AcquisitionLockTimeoutMs = int32(f.all.shareSettings(f.x.who.group).Lock.Milliseconds())
+	if f.req.ShareSessionEpoch != finalShareEpoch {
+		for _, part := range f.parts {
+			if f.named[part.sharedKey] {
+				f.result(part.sharedKey)
+			}
+		}
+	}
+	for _, key := range f.order {
+		at := len(resp.Responses) - 1
+		for i := range resp.Responses {
+			if resp.Responses[i].TopicId == key.id {
+				at = i
+			}
+		}
+		if at < 0 || resp.Responses[at].TopicId != key.id {
+			resp.Responses = append(resp.Responses, message.ShareFetchableTopicResponse{TopicId: key.id})
+			at = len(resp.Responses) - 1
+		}
+		p := f.results[key]
+		resp.Responses[at].Partitions = append(resp.Responses[at].Partitions, *p)
+		if p.CurrentLeader.LeaderId > 0 || p.ErrorCode == int16(errcode.NotLeaderOrFollower) {
+			if id, _, node := f.all.replicas.CurrentLeader(f.r.Listener, f.all.replicas.TopicByID(key.id), key.index); node != nil {
+				resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareFetchResponseNodeEndpoint{NodeId: id, Host: f.r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
+			}
+		}
+	}
+	f.r.Respond(resp)
+}

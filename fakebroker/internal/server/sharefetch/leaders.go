@@ -1,0 +1,324 @@
+package sharefetch
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// Manager are the partitions that this broker leads, as the share groups see them that read here. A partition is loaded
+// by the first fetch of a group, and forgotten when the group's last session here has ended: so a new start, which only a group
+// without members can get, counts from its next fetch on.
+//
+//	ShareFetch, ShareAcknowledge ──► shareSession ──► shareLeader ──Write──► share coordinator
+//	                                                     │   ▲                     │
+//	                                                     │   └──────Written────────┘
+//	                                                     └──freed──► fetches that wait
+type Manager struct {
+	opts     Options
+	meta     *cluster.Metadata
+	replicas *replicas.Manager
+	log      *slog.Logger
+
+	mu       sync.Mutex
+	leaders  map[share.Key]*shareLeader
+	sessions map[shareMember]*shareSession
+	lost     []lostLetter // the last ones
+
+	lettersWritten, lettersLost atomic.Int64
+}
+
+// Options configure a Manager.
+type Options struct {
+	Metadata   *cluster.Metadata
+	Replicas   *replicas.Manager
+	Persister  Persister
+	Brokers    *cluster.Brokers    // for dead letters whose partition another broker leads
+	Controller *channel.Controller // creates dead letter topics
+	Tasks      *async.Tasks
+	Logger     *slog.Logger
+}
+
+// A Persister stores the state of share partitions: the share coordinators, on whichever broker they run.
+type Persister interface {
+	// Submit sends a request of package share. It calls done once, on any goroutine, when the result is committed.
+	Submit(key share.Key, body any, done func(any, errcode.Code))
+}
+
+// New returns a manager without sessions.
+func New(o Options) *Manager {
+	return &Manager{opts: o, meta: o.Metadata, replicas: o.Replicas, log: o.Logger,
+		leaders: make(map[share.Key]*shareLeader), sessions: make(map[shareMember]*shareSession)}
+}
+
+// A shareLeader is one partition for one group. Its lock guards the machine, and nothing waits under it.
+type shareLeader struct {
+	all   *Manager
+	key   share.Key
+	p     *replicas.Partition
+	epoch int32 // leader epoch
+
+	life       context.Context // ends with the leader
+	cancel     context.CancelFunc
+	burying    atomic.Int32 // goroutines that write dead letters
+	recordSize atomic.Int64 // bytes of a record in the last read; 0 before it
+
+	mu         sync.Mutex
+	state      *sharepartition.Partition // nil until it is loaded
+	stateEpoch int32
+	failed     errcode.Code // why it was not loaded
+	loading    bool
+	waiting    []func() // for the end of loading
+	changes    int64    // counts what may have made records available
+	timer      *time.Timer
+	gone       bool
+}
+
+// of returns the leader of a partition, which may still have to be loaded.
+func (s *Manager) of(key share.Key, p *replicas.Partition) *shareLeader {
+	epoch := p.Replica.Registration().LeaderEpoch
+	s.mu.Lock()
+	l := s.leaders[key]
+	if l != nil && l.p == p && l.epoch == epoch {
+		s.mu.Unlock()
+		return l
+	}
+	next := &shareLeader{all: s, key: key, p: p, epoch: epoch}
+	next.life, next.cancel = context.WithCancel(context.Background())
+	s.leaders[key] = next
+	s.mu.Unlock()
+	if l != nil {
+		l.end()
+	}
+	return next
+}
+
+// ofGroup returns the leaders of a group, in order. s.mu is held.
+func (s *Manager) ofGroup(group string) (all []*shareLeader) {
+	for key, l := range s.leaders {
+		if key.Group == group {
+			all = append(all, l)
+		}
+	}
+	slices.SortFunc(all, func(a, b *shareLeader) int {
+		return cmp.Or(a.key.Topic.Compare(b.key.Topic), cmp.Compare(a.key.Partition, b.key.Partition))
+	})
+	return all
+}
+
+// forget ends a leader that the share coordinator does not know any more, or that nobody reads from.
+func (s *Manager) forget(l *shareLeader) {
+	s.mu.Lock()
+	if s.leaders[l.key] == l {
+		delete(s.leaders, l.key)
+	}
+	s.mu.Unlock()
+	l.end()
+}
+
+// follow forgets what this broker does not lead any more.
+func (s *Manager) DropLostPartitions() {
+	var lost []*shareLeader
+	s.mu.Lock()
+	for _, l := range s.leaders {
+		if l.p.MayRead(l.epoch, true) != errcode.None {
+			lost = append(lost, l)
+		}
+	}
+	s.mu.Unlock()
+	for _, l := range lost {
+		s.forget(l)
+	}
+}
+
+// close ends all timers.
+func (s *Manager) Close() {
+	s.mu.Lock()
+	all := s.leaders
+	s.leaders = make(map[share.Key]*shareLeader)
+	s.mu.Unlock()
+	for _, l := range all {
+		l.end()
+	}
+}
+
+func (l *shareLeader) end() {
+	l.mu.Lock()
+	l.gone = true
+	l.cancel()
+	l.changes++
+	if l.timer != nil {
+		l.timer.Stop()
+	}
+	l.mu.Unlock()
+	l.all.replicas.Wake(l.p.Replica)
+}
+
+// load calls then when the state is there, or could not be read; at once if it is. then runs on any goroutine.
+func (l *shareLeader) load(then func()) {
+	l.mu.Lock()
+	if l.state != nil || l.gone {
+		l.mu.Unlock()
+		then()
+		return
+	}
+	l.waiting = append(l.waiting, then)
+	begin := !l.loading
+	l.loading = true
+	l.mu.Unlock()
+	if !begin {
+		return
+	}
+	l.all.opts.Persister.Submit(l.key, share.Read{Key: l.key, LeaderEpoch: l.epoch}, func(answer any, code errcode.Code) {
+		s, _ := answer.(share.State)
+		if code == errcode.None {
+			code = s.Code
+		}
+		if code != errcode.None || !l.aside(func() { l.loaded(s, code) }) { // it looks into the log
+			l.loaded(share.State{}, cmp.Or(code, errcode.NotLeaderOrFollower))
+		}
+	})
+}
+
+func (l *shareLeader) loaded(s share.State, code errcode.Code) {
+	settings := l.all.shareSettings(l.key.Group)
+	start := s.Start
+	if code == errcode.None && start < 0 {
+		start, code = shareStart(l.p, settings, time.Now())
+	}
+	var dead []sharepartition.DeadLetter
+	l.mu.Lock()
+	if l.failed = code; code == errcode.None {
+		l.state, dead = sharepartition.New(settings.Settings, start, s.Batches)
+		l.stateEpoch = s.StateEpoch
+	}
+	l.loading = false
+	waiting := l.waiting
+	l.waiting = nil
+	l.mu.Unlock()
+	l.bury(dead)
+	for _, then := range waiting {
+		then()
+	}
+}
+
+// shareStart is where a group begins that has not read the partition before (share.auto.offset.reset).
+func shareStart(p *replicas.Partition, s shareSettings, now time.Time) (int64, errcode.Code) {
+	timestamp := int64(replicas.LatestTimestamp)
+	if s.reset == "earliest" {
+		timestamp = replicas.EarliestTimestamp
+	}
+	if text, ok := strings.CutPrefix(s.reset, "by_duration:"); ok {
+		timestamp = now.Add(-isoDuration(text)).UnixMilli()
+	}
+	found, err := p.OffsetFor(timestamp, s.bound)
+	if err == nil && found.Offset < 0 {
+		found, err = p.OffsetFor(replicas.LatestTimestamp, s.bound) // nothing is as young as that
+	}
+	if err != nil {
+		return 0, errcode.KafkaStorageError
+	}
+	return found.Offset, errcode.None
+}
+
+// with calls f with the machine under the lock, by the group's configs of now. It reports whether there is a machine.
+func (l *shareLeader) with(f func(*sharepartition.Partition)) bool {
+	settings := l.all.shareSettings(l.key.Group)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state == nil || l.gone {
+		return false
+	}
+	l.state.Settings = settings.Settings
+	f(l.state)
+	l.arm()
+	return true
+}
+
+// arm sets the timer for the next lock that ends.
+func (l *shareLeader) arm() {
+	next := l.state.Deadline()
+	switch {
+	case next.IsZero():
+		if l.timer != nil {
+			l.timer.Stop()
+		}
+	case l.timer == nil:
+		l.timer = time.AfterFunc(time.Until(next), func() { l.expire(time.Now()) }) // until end
+	default:
+		l.timer.Reset(time.Until(next))
+	}
+}
+
+func (l *shareLeader) expire(now time.Time) {
+	var writes []*sharepartition.Write
+	var dead []sharepartition.DeadLetter
+	l.with(func(s *sharepartition.Partition) { writes, dead = s.Expire(now) })
+	for _, w := range writes {
+		l.write(w, func(errcode.Code) {})
+	}
+	l.bury(dead)
+	if len(writes) > 0 {
+		l.freed()
+	}
+}
+
+// freed wakes fetches that wait for records.
+func (l *shareLeader) freed() {
+	l.mu.Lock()
+	l.changes++
+	l.mu.Unlock()
+	l.all.replicas.Wake(l.p.Replica)
+}
+
+// write tells the share coordinator, and then the machine what became of it. A nil Write is done at once.
+func (l *shareLeader) write(w *sharepartition.Write, done func(errcode.Code)) {
+	if w == nil {
+		done(errcode.None)
+		return
+	}
+	l.mu.Lock()
+	stateEpoch := l.stateEpoch
+	l.mu.Unlock()
+	body := share.Write{Key: l.key, StateEpoch: stateEpoch, LeaderEpoch: l.epoch, Start: w.Start, Complete: w.Complete, Batches: w.Batches}
+	l.all.opts.Persister.Submit(l.key, body, func(answer any, code errcode.Code) {
+		if o, ok := answer.(share.Outcome); ok {
+			code = o.Code
+		}
+		var dead []sharepartition.DeadLetter
+		l.with(func(s *sharepartition.Partition) { dead = s.Written(w, code == errcode.None) })
+		l.bury(dead)
+		if code == errcode.FencedStateEpoch || code == errcode.FencedLeaderEpoch {
+			l.all.forget(l) // somebody has set a new start, or leads now: the next fetch learns it
+		} else {
+			l.freed()
+		}
+		done(shareWriteCode(code))
+	})
+}
+
+// shareWriteCode is what a client learns when the share coordinator refuses.
+func shareWriteCode(code errcode.Code) errcode.Code {
+	switch code {
+	case errcode.None, errcode.GroupIdNotFound, errcode.UnknownTopicOrPartition:
+		return code
+	case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress:
+		return errcode.CoordinatorNotAvailable
+	case errcode.FencedLeaderEpoch, errcode.FencedStateEpoch:
+		return errcode.NotLeaderOrFollower
+	}
+	return errcode.UnknownServerError
+}
