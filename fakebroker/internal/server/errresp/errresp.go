@@ -1,49 +1,126 @@
 package errresp
 
 import (
+	"reflect"
+
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// For is an answer that has code wherever the request asked for something; nil for APIs without such a form.
-func For(body message.Request, version int16, code errcode.Code) message.Response {
-	c := int16(code)
-	switch req := body.(type) {
-	case *message.MetadataRequest:
-		resp := message.NewMetadataResponse()
-		for i := range req.Topics {
-			t := message.MetadataResponseTopic{ErrorCode: c, Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
-			resp.Topics = append(resp.Topics, t)
-		}
-		return resp
-	case *message.InitProducerIdRequest:
-		return &message.InitProducerIdResponse{ErrorCode: c, ProducerId: -1, ProducerEpoch: -1, OngoingTxnProducerId: -1, OngoingTxnProducerEpoch: -1}
-	case *message.CreateTopicsRequest, *message.DeleteTopicsRequest, *message.CreatePartitionsRequest:
-		return ForController(req, version, code, nil)
-	case *message.SaslHandshakeRequest:
-		return &message.SaslHandshakeResponse{ErrorCode: c}
-	case *message.DescribeClusterRequest:
-		resp := message.NewDescribeClusterResponse()
-		resp.ErrorCode, resp.ErrorMessage = c, new(code.Text())
-		return resp
-	case *message.ApiVersionsRequest:
-		resp := message.NewApiVersionsResponse()
-		resp.ErrorCode = c
-		return resp
-	case *message.DescribeConfigsRequest:
-		resp := message.NewDescribeConfigsResponse()
-		for i := range req.Resources {
-			resp.Results = append(resp.Results, message.DescribeConfigsResult{ErrorCode: c, ResourceType: req.Resources[i].ResourceType, ResourceName: req.Resources[i].ResourceName})
-		}
+// For returns the response to a client's request that failed as a whole. It is nil for an API that has no entry in the
+// tables: a fault rule or a failed login then closes the connection.
+func For(req message.Request, version int16, code errcode.Code) message.Response {
+	if resp := clientAPIs.build(req, failure{version: version, code: int16(code)}); resp != nil {
 		return resp
 	}
-	if resp := failedTransactionResponse(body, version, code); resp != nil {
-		return resp
+	return ForGroup(req, version, code)
+}
+
+// clientAPIs are the APIs that For knows. It looks here first, and then in groupAPIs.
+var clientAPIs = table{
+	wire.KeyApiVersions:               topLevelCode,
+	wire.KeySaslHandshake:             topLevelCode,
+	wire.KeyDescribeCluster:           standardText,
+	wire.KeyMetadata:                  of(metadata),
+	wire.KeyDescribeConfigs:           of(describeConfigs),
+	wire.KeyCreateTopics:              of(createTopics),
+	wire.KeyDeleteTopics:              of(deleteTopics),
+	wire.KeyCreatePartitions:          of(createPartitions),
+	wire.KeyGetTelemetrySubscriptions: topLevelCode,
+	wire.KeyPushTelemetry:             topLevelCode,
+
+	wire.KeyInitProducerId:       of(initProducerId),
+	wire.KeyAddPartitionsToTxn:   of(addPartitionsToTxn),
+	wire.KeyAddOffsetsToTxn:      topLevelCode,
+	wire.KeyEndTxn:               topLevelCode,
+	wire.KeyTxnOffsetCommit:      of(txnOffsetCommit),
+	wire.KeyListTransactions:     topLevelCode,
+	wire.KeyDescribeTransactions: of(describeTransactions),
+
+	wire.KeyShareFetch:                 topLevelCode,
+	wire.KeyShareAcknowledge:           topLevelCode,
+	wire.KeyDescribeShareGroupOffsets:  of(describeShareGroupOffsets),
+	wire.KeyAlterShareGroupOffsets:     topLevelCode,
+	wire.KeyDeleteShareGroupOffsets:    topLevelCode,
+	wire.KeyInitializeShareGroupState:  shareState,
+	wire.KeyReadShareGroupState:        shareState,
+	wire.KeyWriteShareGroupState:       shareState,
+	wire.KeyDeleteShareGroupState:      shareState,
+	wire.KeyReadShareGroupStateSummary: shareState,
+
+	wire.KeyStreamsGroupHeartbeat: topLevelCode,
+	wire.KeyStreamsGroupDescribe:  of(streamsGroupDescribeBare),
+}
+
+// A failure is the error to put into a response of one version.
+type failure struct {
+	version int16
+	code    int16
+	text    *string // nil for no message
+}
+
+// A builder makes the error response of one API.
+type builder func(message.Request, failure) message.Response
+
+type table map[wire.Key]builder
+
+func (t table) build(req message.Request, f failure) message.Response {
+	if build := t[req.Key()]; build != nil {
+		return build(req, f)
 	}
-	if resp := failedShareResponse(body, version, code); resp != nil {
-		return resp
+	return nil
+}
+
+// of adapts a function for one request type to a builder.
+func of[R message.Request](build func(R, failure) message.Response) builder {
+	return func(req message.Request, f failure) message.Response { return build(req.(R), f) }
+}
+
+// topLevelCode sets the ErrorCode field of an empty response. It returns nil if the response has no such field.
+func topLevelCode(req message.Request, f failure) message.Response {
+	resp := req.NewResponse()
+	code := reflect.ValueOf(resp).Elem().FieldByName("ErrorCode")
+	if !code.IsValid() {
+		return nil
 	}
-	return ForGroup(body, version, code)
+	code.SetInt(int64(f.code))
+	return resp
+}
+
+// topLevelError is topLevelCode that also sets ErrorMessage, if the response has that field.
+func topLevelError(req message.Request, f failure) message.Response {
+	resp := topLevelCode(req, f)
+	if resp == nil {
+		return nil
+	}
+	if text := reflect.ValueOf(resp).Elem().FieldByName("ErrorMessage"); text.IsValid() {
+		text.Set(reflect.ValueOf(f.text))
+	}
+	return resp
+}
+
+// standardText is topLevelError with Kafka's standard message for the code.
+func standardText(req message.Request, f failure) message.Response {
+	f.text = new(errcode.Code(f.code).Text())
+	return topLevelError(req, f)
+}
+
+func metadata(req *message.MetadataRequest, f failure) message.Response {
+	resp := message.NewMetadataResponse()
+	for i := range req.Topics {
+		t := message.MetadataResponseTopic{ErrorCode: f.code, Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
+		resp.Topics = append(resp.Topics, t)
+	}
+	return resp
+}
+
+func describeConfigs(req *message.DescribeConfigsRequest, f failure) message.Response {
+	resp := message.NewDescribeConfigsResponse()
+	for i := range req.Resources {
+		resp.Results = append(resp.Results, message.DescribeConfigsResult{ErrorCode: f.code, ResourceType: req.Resources[i].ResourceType, ResourceName: req.Resources[i].ResourceName})
+	}
+	return resp
 }
 
 // AuthorizationText is Apache Kafka's text for a permission that is missing.

@@ -1,120 +1,135 @@
 package errresp
 
 import (
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// ForGroup is the answer to a request about groups that failed as a whole; nil for other APIs.
-func ForGroup(body message.Request, version int16, code errcode.Code) message.Response {
-	c := int16(code)
-	switch req := body.(type) {
-	case *message.JoinGroupRequest:
-		resp := message.NewJoinGroupResponse()
-		resp.ErrorCode, resp.MemberId, resp.ProtocolName = c, req.MemberId, nil
-		if version < 7 {
-			resp.ProtocolName = new(string)
-		}
-		return resp
-	case *message.SyncGroupRequest:
-		return &message.SyncGroupResponse{ErrorCode: c, Assignment: []byte{}}
-	case *message.HeartbeatRequest:
-		return &message.HeartbeatResponse{ErrorCode: c}
-	case *message.LeaveGroupRequest:
-		return &message.LeaveGroupResponse{ErrorCode: c}
-	case *message.OffsetDeleteRequest:
-		return &message.OffsetDeleteResponse{ErrorCode: c}
-	case *message.ListGroupsRequest:
-		return &message.ListGroupsResponse{ErrorCode: c}
-	case *message.OffsetCommitRequest:
-		return failedOffsetCommit(req, c)
-	case *message.OffsetFetchRequest:
-		return failedOffsetFetch(version, req, c)
-	case *message.ConsumerGroupHeartbeatRequest:
-		resp := message.NewConsumerGroupHeartbeatResponse()
-		resp.ErrorCode = c
-		return resp
-	case *message.ShareGroupHeartbeatRequest:
-		resp := message.NewShareGroupHeartbeatResponse()
-		resp.ErrorCode = c
-		return resp
-	case *message.ShareGroupDescribeRequest:
-		resp := message.NewShareGroupDescribeResponse()
-		for _, id := range req.GroupIds {
-			resp.Groups = append(resp.Groups, message.ShareGroupDescribeResponseDescribedGroup{ErrorCode: c, GroupId: id, AuthorizedOperations: OperationsOmitted})
-		}
-		return resp
-	case *message.StreamsGroupHeartbeatRequest:
-		resp := message.NewStreamsGroupHeartbeatResponse()
-		resp.ErrorCode, resp.Status = c, []message.Status{}
-		return resp
-	case *message.StreamsGroupTopologyDescriptionUpdateRequest:
-		resp := message.NewStreamsGroupTopologyDescriptionUpdateResponse()
-		resp.ErrorCode = c
-		return resp
-	case *message.StreamsGroupDescribeRequest:
-		resp := message.NewStreamsGroupDescribeResponse()
-		for _, id := range req.GroupIds {
-			d := message.StreamsGroupDescribeResponseDescribedGroup{}
-			d.SetDefaults()
-			d.GroupId, d.ErrorCode = id, c
-			resp.Groups = append(resp.Groups, d)
-		}
-		return resp
-	case *message.FindCoordinatorRequest:
-		keys := req.CoordinatorKeys
-		if version < 4 {
-			keys = []string{req.CoordinatorKey}
-		}
-		return FindCoordinator(version, keys, func(string) message.Coordinator { return NoCoordinator(code, "") })
-	case *message.DescribeGroupsRequest:
-		resp := message.NewDescribeGroupsResponse()
-		for _, id := range req.Groups {
-			resp.Groups = append(resp.Groups, message.DescribeGroupsResponseDescribedGroup{ErrorCode: c, GroupId: id, AuthorizedOperations: OperationsOmitted})
-		}
-		return resp
-	case *message.ConsumerGroupDescribeRequest:
-		resp := message.NewConsumerGroupDescribeResponse()
-		for _, id := range req.GroupIds {
-			resp.Groups = append(resp.Groups, message.ConsumerGroupDescribeResponseDescribedGroup{ErrorCode: c, GroupId: id, AuthorizedOperations: OperationsOmitted})
-		}
-		return resp
-	case *message.DeleteGroupsRequest:
-		resp := message.NewDeleteGroupsResponse()
-		for _, id := range req.GroupsNames {
-			resp.Results = append(resp.Results, message.DeletableGroupResult{ErrorCode: c, GroupId: id})
-		}
-		return resp
-	}
-	return nil
+// ForGroup returns the response to a request for a group coordinator that failed as a whole, or nil for other APIs.
+func ForGroup(req message.Request, version int16, code errcode.Code) message.Response {
+	return groupAPIs.build(req, failure{version: version, code: int16(code)})
 }
 
-func failedOffsetCommit(req *message.OffsetCommitRequest, c int16) *message.OffsetCommitResponse {
+// groupAPIs are the APIs of the group coordinator.
+var groupAPIs = table{
+	wire.KeyFindCoordinator:        of(findCoordinator),
+	wire.KeyJoinGroup:              of(joinGroup),
+	wire.KeySyncGroup:              of(syncGroup),
+	wire.KeyHeartbeat:              topLevelCode,
+	wire.KeyLeaveGroup:             topLevelCode,
+	wire.KeyListGroups:             topLevelCode,
+	wire.KeyDescribeGroups:         of(describeGroups),
+	wire.KeyDeleteGroups:           of(deleteGroups),
+	wire.KeyOffsetCommit:           of(offsetCommit),
+	wire.KeyOffsetFetch:            of(offsetFetch),
+	wire.KeyOffsetDelete:           topLevelCode,
+	wire.KeyConsumerGroupHeartbeat: topLevelCode,
+	wire.KeyConsumerGroupDescribe:  of(consumerGroupDescribe),
+	wire.KeyShareGroupHeartbeat:    topLevelCode,
+	wire.KeyShareGroupDescribe:     of(shareGroupDescribe),
+
+	wire.KeyStreamsGroupHeartbeat:                 of(streamsGroupHeartbeat),
+	wire.KeyStreamsGroupDescribe:                  of(streamsGroupDescribe),
+	wire.KeyStreamsGroupTopologyDescriptionUpdate: topLevelCode,
+}
+
+func findCoordinator(req *message.FindCoordinatorRequest, f failure) message.Response {
+	keys := req.CoordinatorKeys
+	if f.version < 4 {
+		keys = []string{req.CoordinatorKey}
+	}
+	return FindCoordinator(f.version, keys, func(string) message.Coordinator { return NoCoordinator(errcode.Code(f.code), "") })
+}
+
+func joinGroup(req *message.JoinGroupRequest, f failure) message.Response {
+	resp := message.NewJoinGroupResponse()
+	resp.ErrorCode, resp.MemberId, resp.ProtocolName = f.code, req.MemberId, nil
+	if f.version < 7 {
+		resp.ProtocolName = new(string)
+	}
+	return resp
+}
+
+func syncGroup(_ *message.SyncGroupRequest, f failure) message.Response {
+	return &message.SyncGroupResponse{ErrorCode: f.code, Assignment: []byte{}}
+}
+
+func describeGroups(req *message.DescribeGroupsRequest, f failure) message.Response {
+	resp := message.NewDescribeGroupsResponse()
+	for _, id := range req.Groups {
+		resp.Groups = append(resp.Groups, message.DescribeGroupsResponseDescribedGroup{ErrorCode: f.code, GroupId: id, AuthorizedOperations: OperationsOmitted})
+	}
+	return resp
+}
+
+func deleteGroups(req *message.DeleteGroupsRequest, f failure) message.Response {
+	resp := message.NewDeleteGroupsResponse()
+	for _, id := range req.GroupsNames {
+		resp.Results = append(resp.Results, message.DeletableGroupResult{ErrorCode: f.code, GroupId: id})
+	}
+	return resp
+}
+
+func consumerGroupDescribe(req *message.ConsumerGroupDescribeRequest, f failure) message.Response {
+	resp := message.NewConsumerGroupDescribeResponse()
+	for _, id := range req.GroupIds {
+		resp.Groups = append(resp.Groups, message.ConsumerGroupDescribeResponseDescribedGroup{ErrorCode: f.code, GroupId: id, AuthorizedOperations: OperationsOmitted})
+	}
+	return resp
+}
+
+func shareGroupDescribe(req *message.ShareGroupDescribeRequest, f failure) message.Response {
+	resp := message.NewShareGroupDescribeResponse()
+	for _, id := range req.GroupIds {
+		resp.Groups = append(resp.Groups, message.ShareGroupDescribeResponseDescribedGroup{ErrorCode: f.code, GroupId: id, AuthorizedOperations: OperationsOmitted})
+	}
+	return resp
+}
+
+func streamsGroupHeartbeat(_ *message.StreamsGroupHeartbeatRequest, f failure) message.Response {
+	resp := message.NewStreamsGroupHeartbeatResponse()
+	resp.ErrorCode, resp.Status = f.code, []message.Status{}
+	return resp
+}
+
+func streamsGroupDescribe(req *message.StreamsGroupDescribeRequest, f failure) message.Response {
+	resp := message.NewStreamsGroupDescribeResponse()
+	for _, id := range req.GroupIds {
+		d := message.StreamsGroupDescribeResponseDescribedGroup{}
+		d.SetDefaults()
+		d.GroupId, d.ErrorCode = id, f.code
+		resp.Groups = append(resp.Groups, d)
+	}
+	return resp
+}
+
+func offsetCommit(req *message.OffsetCommitRequest, f failure) message.Response {
 	resp := message.NewOffsetCommitResponse()
 	for i := range req.Topics {
 		t := message.OffsetCommitResponseTopic{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
 		for j := range req.Topics[i].Partitions {
-			t.Partitions = append(t.Partitions, message.OffsetCommitResponsePartition{PartitionIndex: req.Topics[i].Partitions[j].PartitionIndex, ErrorCode: c})
+			t.Partitions = append(t.Partitions, message.OffsetCommitResponsePartition{PartitionIndex: req.Topics[i].Partitions[j].PartitionIndex, ErrorCode: f.code})
 		}
 		resp.Topics = append(resp.Topics, t)
 	}
 	return resp
 }
 
-func failedOffsetFetch(version int16, req *message.OffsetFetchRequest, c int16) *message.OffsetFetchResponse {
+func offsetFetch(req *message.OffsetFetchRequest, f failure) message.Response {
 	resp := message.NewOffsetFetchResponse()
 	switch {
-	case version >= 8:
+	case f.version >= 8:
 		for i := range req.Groups {
-			resp.Groups = append(resp.Groups, message.OffsetFetchResponseGroup{GroupId: req.Groups[i].GroupId, ErrorCode: c})
+			resp.Groups = append(resp.Groups, message.OffsetFetchResponseGroup{GroupId: req.Groups[i].GroupId, ErrorCode: f.code})
 		}
-	case version >= 2:
-		resp.ErrorCode = c
+	case f.version >= 2:
+		resp.ErrorCode = f.code
 	default:
 		for i := range req.Topics {
 			t := message.OffsetFetchResponseTopic{Name: req.Topics[i].Name}
 			for _, p := range req.Topics[i].PartitionIndexes {
-				t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartition{PartitionIndex: p, CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: new(string), ErrorCode: c})
+				t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartition{PartitionIndex: p, CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: new(string), ErrorCode: f.code})
 			}
 			resp.Topics = append(resp.Topics, t)
 		}

@@ -5,45 +5,39 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// failedTransactionResponse is the answer to a request about transactions that failed as a whole; nil for other APIs.
-func failedTransactionResponse(body message.Request, version int16, code errcode.Code) message.Response {
-	c := int16(code)
-	switch req := body.(type) {
-	case *message.AddPartitionsToTxnRequest:
-		resp := message.NewAddPartitionsToTxnResponse()
-		if version >= 4 {
-			resp.ErrorCode = c
-			return resp
-		}
-		resp.ResultsByTopicV3AndBelow = TxnPartitionErrors(req.V3AndBelowTopics, c)
-		return resp
-	case *message.AddOffsetsToTxnRequest:
-		return &message.AddOffsetsToTxnResponse{ErrorCode: c}
-	case *message.EndTxnRequest:
-		resp := message.NewEndTxnResponse()
-		resp.ErrorCode = c
-		return resp
-	case *message.TxnOffsetCommitRequest:
-		resp := message.NewTxnOffsetCommitResponse()
-		for i := range req.Topics {
-			t := message.TxnOffsetCommitResponseTopic{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
-			for j := range req.Topics[i].Partitions {
-				p := message.TxnOffsetCommitResponsePartition{PartitionIndex: req.Topics[i].Partitions[j].PartitionIndex, ErrorCode: c}
-				t.Partitions = append(t.Partitions, p)
-			}
-			resp.Topics = append(resp.Topics, t)
-		}
-		return resp
-	case *message.ListTransactionsRequest:
-		return &message.ListTransactionsResponse{ErrorCode: c}
-	case *message.DescribeTransactionsRequest:
-		resp := message.NewDescribeTransactionsResponse()
-		for _, id := range req.TransactionalIds {
-			resp.TransactionStates = append(resp.TransactionStates, message.DescribeTransactionsResponseTransactionState{TransactionalId: id, ErrorCode: c})
-		}
+func initProducerId(_ *message.InitProducerIdRequest, f failure) message.Response {
+	return &message.InitProducerIdResponse{ErrorCode: f.code, ProducerId: -1, ProducerEpoch: -1, OngoingTxnProducerId: -1, OngoingTxnProducerEpoch: -1}
+}
+
+func addPartitionsToTxn(req *message.AddPartitionsToTxnRequest, f failure) message.Response {
+	resp := message.NewAddPartitionsToTxnResponse()
+	if f.version >= 4 {
+		resp.ErrorCode = f.code
 		return resp
 	}
-	return nil
+	resp.ResultsByTopicV3AndBelow = TxnPartitionErrors(req.V3AndBelowTopics, f.code)
+	return resp
+}
+
+func txnOffsetCommit(req *message.TxnOffsetCommitRequest, f failure) message.Response {
+	resp := message.NewTxnOffsetCommitResponse()
+	for i := range req.Topics {
+		t := message.TxnOffsetCommitResponseTopic{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
+		for j := range req.Topics[i].Partitions {
+			p := message.TxnOffsetCommitResponsePartition{PartitionIndex: req.Topics[i].Partitions[j].PartitionIndex, ErrorCode: f.code}
+			t.Partitions = append(t.Partitions, p)
+		}
+		resp.Topics = append(resp.Topics, t)
+	}
+	return resp
+}
+
+func describeTransactions(req *message.DescribeTransactionsRequest, f failure) message.Response {
+	resp := message.NewDescribeTransactionsResponse()
+	for _, id := range req.TransactionalIds {
+		resp.TransactionStates = append(resp.TransactionStates, message.DescribeTransactionsResponseTransactionState{TransactionalId: id, ErrorCode: f.code})
+	}
+	return resp
 }
 
 func TxnPartitionErrors(topics []message.AddPartitionsToTxnTopic, c int16) []message.AddPartitionsToTxnTopicResult {
