@@ -17,11 +17,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A broker takes part in the cluster as long as the active controller says so, wherever that is:
-//
-//	BrokerRegistration ──► epoch, fenced ──► own metadata has come so far ──► BrokerHeartbeat ──► unfenced: it leads
-//	                                                     BrokerHeartbeat (wants to shut down) ──► it leads nothing, and stops
-
 // Options configure a Manager. Rack and Duplicate may be nil.
 type Options struct {
 	Metadata   *cluster.Metadata
