@@ -3,8 +3,10 @@ package seam
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
@@ -91,6 +93,9 @@ func (f *Frame) Decode(data []byte) ([]byte, error) {
 
 // Encode returns a key or a value in this frame.
 func (f *Frame) Encode(json []byte) ([]byte, error) {
+	if !utf8.Valid(json) { // a JSON parser would write U+FFFD
+		return nil, errors.New("the text is not UTF-8")
+	}
 	payload, err := f.values.Payload(json)
 	if err != nil {
 		return nil, fmt.Errorf("the text does not fit the schema (%v): %w", f, err)

@@ -27,17 +27,21 @@ type Schema struct {
 
 // Parse reads a schema. imports are those that it refers to, and those that these refer to, each after the ones it needs itself.
 func Parse(text string, imports []schema.Import) (*Schema, error) {
-	v, err := ordered.Parse(text)
+	v, err := parseJSON(text)
 	if err != nil {
 		return nil, err
 	}
 	var cache avro.SchemaCache
 	for _, i := range imports {
-		if _, err := cache.Parse(i.Text); err != nil && !strings.Contains(err.Error(), "duplicate") {
+		imported, err := parseJSON(i.Text)
+		if err == nil {
+			_, err = cache.Parse(forValidation(imported, false).String(), avro.WithLaxNames(validName))
+		}
+		if err != nil && !strings.Contains(err.Error(), "duplicate") {
 			return nil, &ImportError{i.Name, err}
 		}
 	}
-	if _, err := cache.Parse(text); err != nil {
+	if _, err := cache.Parse(forValidation(v, false).String(), avro.WithLaxNames(validName)); err != nil {
 		return nil, locate(text, v, err)
 	}
 	return Stored(text, imports)
@@ -56,7 +60,7 @@ func (e *ImportError) Unwrap() error { return e.Err }
 func Stored(text string, imports []schema.Import) (*Schema, error) {
 	b := builder{names: map[string]*node{}}
 	for _, i := range imports {
-		v, err := ordered.Parse(i.Text)
+		v, err := parseJSON(i.Text)
 		if err != nil {
 			return nil, &ImportError{i.Name, err}
 		}
@@ -66,7 +70,7 @@ func Stored(text string, imports []schema.Import) (*Schema, error) {
 	for name := range b.names {
 		s.imported[name] = true
 	}
-	v, err := ordered.Parse(text)
+	v, err := parseJSON(text)
 	if err != nil {
 		return nil, err
 	}

@@ -63,7 +63,7 @@ func (c *comparison) compare(r, w *node, at place) []schema.Problem {
 		return nil
 	}
 	c.seen[key] = nil
-	found := c.kinds(r, w, at)
+	found := schema.Limit(c.kinds(r, w, at))
 	c.seen[key] = found
 	return found
 }
@@ -76,7 +76,7 @@ func (c *comparison) kinds(r, w *node, at place) (found []schema.Problem) {
 			if r.kind == "union" {
 				one = at.below(strconv.Itoa(i))
 			}
-			found = append(found, c.compare(r, branch, one)...)
+			found = schema.Limit(append(found, c.compare(r, branch, one)...))
 		}
 		return found
 	case r.kind == "union":
@@ -144,7 +144,7 @@ func (c *comparison) same(r, w *node, at place) (found []schema.Problem) {
 		found = append(found, symbols(r, w, at)...)
 	case "record", "error":
 		for i, f := range r.fields {
-			found = append(found, c.field(f, w, at.below("fields", strconv.Itoa(i)).in(f.name))...)
+			found = schema.Limit(append(found, c.field(f, r, w, at.below("fields", strconv.Itoa(i)).in(f.name))...))
 		}
 	}
 	return found
@@ -152,8 +152,8 @@ func (c *comparison) same(r, w *node, at place) (found []schema.Problem) {
 
 // symbols: what the writer may write, the reader knows or has a default for.
 func symbols(r, w *node, at place) []schema.Problem {
-	missing := slices.DeleteFunc(slices.Clone(w.symbols), func(s string) bool { return slices.Contains(r.symbols, s) })
-	if len(missing) == 0 || r.fallback != nil && slices.Contains(r.symbols, r.fallback.Text) {
+	missing := slices.DeleteFunc(slices.Clone(w.symbols), func(s string) bool { return r.hasSymbol[s] })
+	if len(missing) == 0 || r.fallback != nil && r.hasSymbol[r.fallback.Text] {
 		return nil
 	}
 	names := "'" + strings.Join(missing, "', '") + "'"
@@ -162,12 +162,23 @@ func symbols(r, w *node, at place) []schema.Problem {
 		Reader: "keep " + names + ", or add a default to the enum", Writer: "do not add " + names}}
 }
 
-func (c *comparison) field(f field, w *node, at place) []schema.Problem {
-	var match []field
-	for _, wf := range w.fields {
-		if wf.name == f.name || slices.Contains(f.aliases, wf.name) {
-			match = append(match, wf)
+// field compares the field f of the reader's record r with the writer's field of that name or of one of its aliases.
+func (c *comparison) field(f field, r, w *node, at place) []schema.Problem {
+	var indexes []int
+	own, hasOwn := w.fieldIndex[f.name]
+	if hasOwn {
+		indexes = append(indexes, own)
+	}
+	for _, alias := range f.aliases {
+		_, taken := r.fieldIndex[alias] // by another field, so a schema with such an alias can read itself
+		if i, found := w.fieldIndex[alias]; found && !(hasOwn && taken) {
+			indexes = append(indexes, i)
 		}
+	}
+	slices.Sort(indexes)
+	var match []field
+	for _, i := range slices.Compact(indexes) {
+		match = append(match, w.fields[i])
 	}
 	switch {
 	case len(match) == 1:

@@ -2,6 +2,7 @@ package avro
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
@@ -21,6 +22,11 @@ type node struct {
 	items    *node // of an array or a map
 	branches []*node
 	props    []ordered.Member
+
+	fieldIndex       map[string]int  // by field name
+	hasSymbol        map[string]bool // the set of symbols
+	logical          string          // the logical type, if it is valid and has its own form in JSON
+	precision, scale int             // of a decimal
 }
 
 type field struct {
@@ -33,6 +39,20 @@ type field struct {
 }
 
 func (n *node) full() string { return join(n.space, n.name) }
+
+// tag returns the name of the type as a branch of a union.
+func (n *node) tag() string {
+	if n.named() {
+		return n.full()
+	}
+	return n.kind
+}
+
+// fixedSize returns the size of a fixed, and 0 for other types.
+func (n *node) fixedSize() int {
+	size, _ := strconv.Atoi(n.size)
+	return size
+}
 
 // named types have a name and are defined once.
 func (n *node) named() bool {
@@ -118,6 +138,7 @@ func (b *builder) object(v *ordered.Value, space string) *node {
 		return b.lookup(n.kind, space)
 	}
 	b.parts(n, v, space)
+	n.readLogicalType(v)
 	n.props = rest(v, "doc", "fields", "items", "name", "namespace", "size", "symbols", "values", "type", "aliases")
 	if n.kind == "enum" {
 		n.props = slices.DeleteFunc(n.props, func(m ordered.Member) bool { return m.Name == "default" })
@@ -130,12 +151,18 @@ func (b *builder) parts(n *node, v *ordered.Value, space string) {
 	switch n.kind {
 	case "record", "error":
 		if fields := v.Get("fields"); fields != nil {
-			for _, f := range fields.Items {
+			n.fieldIndex = make(map[string]int, len(fields.Items))
+			for i, f := range fields.Items {
 				n.fields = append(n.fields, b.field(f, space))
+				n.fieldIndex[n.fields[i].name] = i
 			}
 		}
 	case "enum":
 		n.symbols, n.fallback = v.Get("symbols").Strings(), v.Get("default")
+		n.hasSymbol = make(map[string]bool, len(n.symbols))
+		for _, s := range n.symbols {
+			n.hasSymbol[s] = true
+		}
 	case "fixed":
 		n.size = "0"
 		if size := v.Get("size"); size != nil {

@@ -13,6 +13,9 @@ type printer struct {
 	b      []byte
 	known  map[string]bool
 	sorted bool
+	// encodingOnly leaves out properties, logical types, aliases and the sort order: they do not change the bytes.
+	encodingOnly bool
+	noDefaults   bool
 }
 
 func (s *Schema) print(sorted bool) string {
@@ -51,7 +54,7 @@ func (p *printer) node(n *node, space string) {
 		p.node(n.items, space)
 		p.props(n.props)
 		p.text("}")
-	case len(n.props) == 0:
+	case len(n.props) == 0 || p.encodingOnly:
 		p.b = ordered.AppendString(p.b, n.kind)
 	default:
 		p.text(`{"type":"` + n.kind + `"`)
@@ -113,7 +116,7 @@ func (p *printer) field(f field, space string) {
 	p.node(f.kind, space)
 	p.member("doc", f.doc)
 	p.member("default", f.fallback)
-	if f.order != "" && f.order != "ascending" {
+	if f.order != "" && f.order != "ascending" && !p.encodingOnly {
 		p.pair("order")
 		p.b = ordered.AppendString(p.b, f.order)
 	}
@@ -125,7 +128,7 @@ func (p *printer) field(f field, space string) {
 }
 
 func (p *printer) member(name string, v *ordered.Value) {
-	if v != nil {
+	if v != nil && !(p.noDefaults && name == "default") {
 		p.pair(name)
 		if p.sorted {
 			v = v.Sorted()
@@ -135,6 +138,9 @@ func (p *printer) member(name string, v *ordered.Value) {
 }
 
 func (p *printer) props(list []ordered.Member) {
+	if p.encodingOnly {
+		return
+	}
 	if p.sorted {
 		list = slices.SortedFunc(slices.Values(list), func(a, b ordered.Member) int { return strings.Compare(a.Name, b.Name) })
 	}
@@ -144,6 +150,9 @@ func (p *printer) props(list []ordered.Member) {
 }
 
 func (p *printer) aliases(list []string) {
+	if p.encodingOnly {
+		return
+	}
 	if p.sorted {
 		list = slices.Sorted(slices.Values(list))
 	}

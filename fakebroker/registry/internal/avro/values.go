@@ -1,10 +1,12 @@
 package avro
 
 import (
+	"encoding/binary"
 	"fmt"
 	"maps"
-	"reflect"
+	"math"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/avro"
 
@@ -12,65 +14,157 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-type values struct{ schema *avro.Schema }
-
-// Values returns the reader and writer of records with this schema.
-func (s *Schema) Values() (schema.Values, error) {
-	parsed, err := avro.Parse(s.Format("resolved"))
-	return values{parsed}, err
+// values converts between payloads and JSON. The library handles the binary encoding. It gets the schema without
+// logical types, and this package converts those, so that JSON has them as people write them.
+type values struct {
+	root   *node
+	binary *avro.Schema
 }
 
-// JSON names the branches of unions only if the text would otherwise mean another value.
+// Values returns the decoder and encoder for records with this schema.
+func (s *Schema) Values() (schema.Values, error) {
+	parse := func(defaults bool) (*avro.Schema, error) {
+		p := printer{known: map[string]bool{}, encodingOnly: true, noDefaults: !defaults}
+		p.node(s.root, "")
+		return avro.Parse(string(p.b), avro.WithLaxNames(nil))
+	}
+	parsed, err := parse(true)
+	if err != nil { // other registries accept invalid defaults, and decoding needs none
+		parsed, err = parse(false)
+	}
+	return values{s.root, parsed}, err
+}
+
+// JSON implements schema.Values.
 func (v values) JSON(payload []byte) ([]byte, error) {
-	var value, again any
-	rest, err := v.schema.Decode(payload, &value, avro.TaggedUnions())
+	if v.root.kind == "bytes" { // Confluent's serializers leave out the length of this one schema
+		payload = append(binary.AppendVarint(nil, int64(len(payload))), payload...)
+	}
+	var value any
+	rest, err := v.binary.Decode(payload, &value, avro.TaggedUnions())
 	if err != nil {
 		return nil, err
 	}
 	if len(rest) > 0 {
 		return nil, fmt.Errorf("%d bytes are left after the value", len(rest))
 	}
-	bare, err := v.schema.EncodeJSON(value)
-	if err == nil && v.schema.DecodeJSON(bare, &again, avro.TaggedUnions()) == nil && reflect.DeepEqual(value, again) {
-		return bare, nil
-	}
-	return v.schema.EncodeJSON(value, avro.TaggedUnions())
-}
-
-func (v values) Payload(json []byte) ([]byte, error) {
-	var value any
-	if err := v.schema.DecodeJSON(json, &value, avro.TaggedUnions()); err != nil {
-		return nil, err
-	}
-	// The library skips unknown fields. A misspelt name would leave the real field at its default.
-	kept, err := v.schema.EncodeJSON(value, avro.TaggedUnions())
+	tree, err := newConverter().toJSON(v.root, value)
 	if err != nil {
 		return nil, err
 	}
-	known := members(kept)
-	for _, name := range slices.Sorted(maps.Keys(members(json))) {
-		if !known[name] {
-			return nil, fmt.Errorf("it has no field %q", name)
-		}
-	}
-	return v.schema.Encode(value)
+	return tree.Append(nil), nil
 }
 
-// members returns the names of the members of all objects in a text.
-func members(json []byte) map[string]bool {
-	all := map[string]bool{}
-	var walk func(*ordered.Value)
-	walk = func(v *ordered.Value) {
-		for _, item := range v.Items {
-			walk(item)
+// Payload implements schema.Values.
+func (v values) Payload(json []byte) ([]byte, error) {
+	tree, err := ordered.ParseData(string(json))
+	if err != nil {
+		return nil, err
+	}
+	value, err := newConverter().fromJSON(v.root, tree)
+	if err != nil {
+		return nil, err
+	}
+	if v.root.kind == "bytes" {
+		return value.([]byte), nil
+	}
+	return v.binary.Encode(value)
+}
+
+// toJSON converts a value that the library has decoded with the type n.
+func (c *converter) toJSON(n *node, value any) (*ordered.Value, error) {
+	if shown, err := showLogical(n, value); shown != nil || err != nil {
+		return shown, err
+	}
+	switch value := value.(type) {
+	case nil:
+		return &ordered.Value{Text: "null"}, nil
+	case bool:
+		return &ordered.Value{Kind: ordered.Bool, Text: strconv.FormatBool(value)}, nil
+	case int32, int64:
+		return jsonNumber(fmt.Sprint(value)), nil
+	case float32:
+		return jsonFloat(float64(value), 32), nil
+	case float64:
+		return jsonFloat(value, 64), nil
+	case string:
+		return jsonString(value), nil
+	case []byte: // one character for each byte, as in Avro's JSON encoding
+		runes := make([]rune, len(value))
+		for i, b := range value {
+			runes[i] = rune(b)
 		}
-		for _, m := range v.Members {
-			all[m.Name] = true
-			walk(m.Value)
+		return jsonString(string(runes)), nil
+	case []any:
+		out := &ordered.Value{Kind: ordered.Array}
+		for _, item := range value {
+			converted, err := c.toJSON(n.items, item)
+			if err != nil {
+				return nil, err
+			}
+			out.Items = append(out.Items, converted)
+		}
+		return out, nil
+	case map[string]any:
+		if n.kind == "union" {
+			return c.unionToJSON(n, value)
+		}
+		return c.objectToJSON(n, value)
+	}
+	return nil, fmt.Errorf("a value of %v was decoded as %T", n, value)
+}
+
+func (c *converter) objectToJSON(n *node, value map[string]any) (*ordered.Value, error) {
+	fields := n.fields
+	if n.kind == "map" {
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			fields = append(fields, field{name: key, kind: n.items})
 		}
 	}
-	if v, err := ordered.Parse(string(json)); err == nil {
-		walk(v)
+	out := &ordered.Value{Kind: ordered.Object}
+	for _, f := range fields {
+		converted, err := c.toJSON(f.kind, value[f.name])
+		if err != nil {
+			return nil, err
+		}
+		out.Members = append(out.Members, ordered.Member{Name: f.name, Value: converted})
 	}
-	return all
+	return out, nil
+}
+
+// unionToJSON names the branch only if the bare value would be read back as another branch.
+func (c *converter) unionToJSON(union *node, tagged map[string]any) (*ordered.Value, error) {
+	for _, branch := range union.branches {
+		value, ok := tagged[branch.tag()]
+		if !ok {
+			continue
+		}
+		bare, err := c.toJSON(branch, value)
+		if err != nil {
+			return nil, err
+		}
+		if chosen := c.chooseBranch(union, bare); chosen.branch == branch && !chosen.tagged {
+			return bare, nil
+		}
+		return &ordered.Value{Kind: ordered.Object, Members: []ordered.Member{{Name: branch.tag(), Value: bare}}}, nil
+	}
+	return nil, fmt.Errorf("a value of a union was decoded with the branch %v", slices.Collect(maps.Keys(tagged)))
+}
+
+func jsonString(s string) *ordered.Value { return &ordered.Value{Kind: ordered.String, Text: s} }
+func jsonNumber(s string) *ordered.Value { return &ordered.Value{Kind: ordered.Number, Text: s} }
+
+// jsonFloat writes the values that JSON lacks as strings, as Avro for Java does.
+func jsonFloat(f float64, bits int) *ordered.Value {
+	switch size := math.Abs(f); {
+	case math.IsNaN(f):
+		return jsonString("NaN")
+	case math.IsInf(f, 1):
+		return jsonString("Infinity")
+	case math.IsInf(f, -1):
+		return jsonString("-Infinity")
+	case size != 0 && (size < 1e-6 || size >= 1e21):
+		return jsonNumber(strconv.FormatFloat(f, 'e', -1, bits))
+	}
+	return jsonNumber(strconv.FormatFloat(f, 'f', -1, bits))
 }

@@ -12,12 +12,11 @@ import (
 	"strings"
 )
 
-// Limits of one text. Real schemas are far below them.
-const (
-	maxDepth  = 500
-	maxValues = 100_000
-	maxDigits = 400 // of a number, and its exponent; validators compute with exact numbers
-)
+// limits bound the memory and the time that one text takes.
+type limits struct {
+	maxDepth, maxValues int
+	maxDigits           int // of a number, and the size of its exponent: validators compute with exact numbers
+}
 
 // Kind is the kind of a JSON value.
 type Kind uint8
@@ -65,15 +64,23 @@ func At(text string, offset int, problem string) error {
 }
 
 type parser struct {
-	d      *json.Decoder
+	d *json.Decoder
+	limits
 	values int
 }
 
-var errTooDeep = fmt.Errorf("nested more than %d levels deep", maxDepth)
-
-// Parse reads a text that is one JSON value.
+// Parse parses a schema that is one JSON value. Real schemas are far below its limits.
 func Parse(text string) (*Value, error) {
-	p := parser{d: json.NewDecoder(strings.NewReader(text))}
+	return parse(text, limits{maxDepth: 500, maxValues: 100_000, maxDigits: 400})
+}
+
+// ParseData is Parse for the key or value of a record, which may have more values than a schema.
+func ParseData(text string) (*Value, error) {
+	return parse(text, limits{maxDepth: 2000, maxValues: 2_000_000, maxDigits: 2000})
+}
+
+func parse(text string, l limits) (*Value, error) {
+	p := parser{d: json.NewDecoder(strings.NewReader(text)), limits: l}
 	p.d.UseNumber()
 	v, err := p.next(0)
 	if err == nil {
@@ -105,11 +112,11 @@ func (p *parser) next(depth int) (*Value, error) {
 }
 
 func (p *parser) value(t json.Token, depth int) (*Value, error) {
-	if depth > maxDepth {
-		return nil, errTooDeep
+	if depth > p.maxDepth {
+		return nil, fmt.Errorf("nested more than %d levels deep", p.maxDepth)
 	}
-	if p.values++; p.values > maxValues {
-		return nil, fmt.Errorf("more than %d values", maxValues)
+	if p.values++; p.values > p.maxValues {
+		return nil, fmt.Errorf("more than %d values", p.maxValues)
 	}
 	v := &Value{Offset: int(p.d.InputOffset())}
 	switch t := t.(type) {
@@ -120,8 +127,8 @@ func (p *parser) value(t json.Token, depth int) (*Value, error) {
 	case json.Number:
 		v.Kind, v.Text = Number, t.String()
 		_, exponent, _ := strings.Cut(strings.ToLower(v.Text), "e")
-		if n, _ := strconv.Atoi(exponent); len(v.Text) > maxDigits || n > maxDigits || n < -maxDigits {
-			return nil, fmt.Errorf("a number with more than %d digits, or with an exponent beyond that", maxDigits)
+		if n, _ := strconv.Atoi(exponent); len(v.Text) > p.maxDigits || n > p.maxDigits || n < -p.maxDigits {
+			return nil, fmt.Errorf("a number with more than %d digits, or with an exponent beyond that", p.maxDigits)
 		}
 	case string:
 		v.Kind, v.Text = String, t

@@ -41,3 +41,10 @@ func (p Problem) Explain(newReads bool, old string) string {
 	}
 	return text
 }
+
+// MaxProblems is how many problems a comparison keeps. A type that is used in many places repeats its problems in each
+// of them, so their number can grow exponentially.
+const MaxProblems = 100
+
+// Limit returns the first MaxProblems problems.
+func Limit(found []Problem) []Problem { return found[:min(len(found), MaxProblems)] }
