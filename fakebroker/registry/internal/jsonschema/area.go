@@ -121,12 +121,15 @@ func (a area) values() (list []any, small bool) {
 	for _, s := range a.all {
 		if s.Const != nil {
 			list, small = []any{*s.Const}, true
-		} else if s.Enum != nil && !small {
-			list, small = s.Enum.Values, true
+		} else if values := enumValues(s); values != nil && !small {
+			list, small = values, true
 		}
 	}
 	if !small && a.kinds&^(null|boolean) == 0 {
 		list, small = []any{nil, true, false}, true
+	}
+	if !a.j.spend(len(list) * (len(a.all) + len(a.none)) / 8) {
+		return nil, false
 	}
 	return slices.DeleteFunc(slices.Clone(list), func(v any) bool {
 		return slices.ContainsFunc(a.all, func(s *js.Schema) bool { return s.Validate(v) != nil }) ||
@@ -134,26 +137,8 @@ func (a area) values() (list []any, small bool) {
 	}), small
 }
 
-// parts divides the area by an anyOf or oneOf of its schemas, or by kinds. Together the parts have all its values. There are none if
-// it cannot be divided.
-func (a area) parts() (out []area) {
-	for _, s := range a.all {
-		for exclusive, choices := range map[bool][]*js.Schema{false: s.AnyOf, true: s.OneOf} {
-			if len(choices) == 0 || slices.ContainsFunc(choices, func(c *js.Schema) bool { return slices.Contains(a.all, c) }) {
-				continue
-			}
-			for i, c := range choices {
-				part := a.and(c)
-				for j, other := range choices {
-					if exclusive && j != i {
-						part = part.without(other)
-					}
-				}
-				out = append(out, part)
-			}
-			return out
-		}
-	}
+// byKind divides the area into one part for each of its kinds. It returns nothing if there is only one kind.
+func (a area) byKind() (out []area) {
 	for k := null; k <= object && k != 0; k <<= 1 {
 		if part := a; a.kinds&k != 0 && a.kinds != k {
 			part.kinds = k

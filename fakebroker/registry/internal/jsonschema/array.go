@@ -64,7 +64,7 @@ func (j *judge) arrays(s *js.Schema, a area, at place) (found []schema.Problem) 
 		found = append(found, j.covers(own, a.item(i), at.below(fmt.Sprintf("[%d]", i)))...)
 	}
 	found = append(found, j.covers(rest, a.item(longest), at.below("[]"))...)
-	if s.UnevaluatedItems != nil && rest != s.UnevaluatedItems && !j.evaluated(s, a) {
+	if s.UnevaluatedItems != nil && rest != s.UnevaluatedItems {
 		found = append(found, at.problem("UNEVALUATED_ITEMS_NARROWED", "%s has unevaluatedItems beside other schemas in {reader}, which cannot be compared", "use items", "use items"))
 	}
 	found = append(found, most(s.MaxItems, a, func(o *js.Schema) *int { return o.MaxItems }, at, "MAX_ITEMS")...)

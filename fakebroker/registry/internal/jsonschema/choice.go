@@ -46,6 +46,12 @@ func (j *judge) one(choices []*js.Schema, exclusive bool, a area, at place) (nea
 	if a.kinds == 0 {
 		return nil
 	}
+	if !j.spend(1 + len(choices)/16) {
+		return tooComplex
+	}
+	if old := j.undivided(a, choices); old != nil {
+		return j.branchByBranch(old, choices, exclusive, a, at)
+	}
 	rule := "SUM_TYPE_NARROWED"
 	for i, c := range choices {
 		found := j.covers(c, a, at)
@@ -64,10 +70,7 @@ func (j *judge) one(choices []*js.Schema, exclusive bool, a area, at place) (nea
 			nearest = found
 		}
 	}
-	if j.steps++; j.steps > maxSteps || j.depth > maxDepth {
-		return nearest
-	}
-	if parts := a.parts(); len(parts) > 0 {
+	if parts := a.byKind(); len(parts) > 0 {
 		nearest = nil
 		j.depth++
 		for _, part := range parts {
@@ -86,6 +89,9 @@ func (j *judge) one(choices []*js.Schema, exclusive bool, a area, at place) (nea
 
 // apart reports whether a schema and an area have no value in common. If that is not clear, they are not apart.
 func (j *judge) apart(s *js.Schema, a area, at place) bool {
+	if !j.spend(1 + len(a.none)/16) {
+		return false
+	}
 	both := a.and(s)
 	if both.kinds == 0 {
 		return true
@@ -93,12 +99,15 @@ func (j *judge) apart(s *js.Schema, a area, at place) bool {
 	if list, small := both.values(); small {
 		return len(list) == 0
 	}
+	if slices.ContainsFunc(a.none, func(other *js.Schema) bool { return j.equal(other, s) }) {
+		return true
+	}
 	for _, other := range a.none { // whatever fits s fits something that no value of the area fits
-		if other == s || len(j.covers(other, j.anything().and(s), at)) == 0 {
+		if len(j.covers(other, j.anything().and(s), at)) == 0 {
 			return true
 		}
 	}
-	if j.steps++; both.kinds != object || j.depth > maxDepth || j.steps > maxSteps {
+	if both.kinds != object {
 		return false
 	}
 	j.depth++

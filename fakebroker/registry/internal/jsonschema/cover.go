@@ -13,31 +13,46 @@ import (
 
 // Limits of the work for two schemas. What needs more is refused.
 const (
-	maxSteps = 100_000
+	maxSteps = 200_000
 	maxDepth = 400
 )
 
 // judge finds out what schemas cover.
 type judge struct {
-	numbers map[*js.Schema]int // for keys
-	kinds   map[*js.Schema]kinds
-	known   map[string][]schema.Problem
-	open    map[string]bool             // questions that are being answered: the answer is taken for yes
-	assumed map[string]bool             // and those for which that was necessary
-	refuted map[string][]schema.Problem // of these the answer is no, as an earlier pass found out
-	steps   int
-	depth   int
+	numbers         map[*js.Schema]int // for keys
+	classes         map[*js.Schema]int // see classify
+	kinds           map[*js.Schema]kinds
+	required        map[*js.Schema]map[string]bool
+	known           map[string][]schema.Problem
+	open            map[string]bool             // questions that are being answered: the answer is taken for yes
+	assumed         map[string]bool             // and those for which that was necessary
+	refuted         map[string][]schema.Problem // of these the answer is no, as an earlier pass found out
+	steps, maxSteps int
+	depth           int
 }
 
-// compare says what new forbids and old allows.
-func compare(old, new *js.Schema) []schema.Problem {
-	j := judge{numbers: map[*js.Schema]int{}, kinds: map[*js.Schema]kinds{}, refuted: map[string][]schema.Problem{}}
+// tooComplex is the result of every question after the steps are used up. compare replaces it by a full message.
+var tooComplex = []schema.Problem{{Rule: "TOO_COMPLEX"}}
+
+// spend counts steps, and reports whether the comparison may go on. A step is a few microseconds of work.
+func (j *judge) spend(steps int) bool {
+	if j.steps += steps; j.depth > maxDepth {
+		j.steps = j.maxSteps + 1
+	}
+	return j.steps <= j.maxSteps
+}
+
+// compare returns what new forbids and old allows, and the steps that it took.
+func compare(old, new *js.Schema, maxSteps int) ([]schema.Problem, int) {
+	j := judge{maxSteps: maxSteps, numbers: map[*js.Schema]int{}, classes: classify(old, new), kinds: map[*js.Schema]kinds{},
+		required: map[*js.Schema]map[string]bool{}, refuted: map[string][]schema.Problem{}}
 	for {
 		j.known, j.open, j.assumed = map[string][]schema.Problem{}, map[string]bool{}, map[string]bool{}
 		found := j.covers(new, j.anything().and(old), place{})
 		if j.steps > maxSteps {
+			const advice = "fewer changes at once, or fewer nested anyOf and oneOf"
 			return []schema.Problem{{Rule: "TOO_COMPLEX", Path: "/", Text: fmt.Sprintf("comparing {reader} with {writer} takes more than %d steps", maxSteps),
-				Reader: "fewer nested anyOf and oneOf", Writer: "fewer nested anyOf and oneOf"}}
+				Reader: advice, Writer: advice}}, j.steps
 		}
 		again := false
 		for key := range j.assumed {
@@ -46,7 +61,7 @@ func compare(old, new *js.Schema) []schema.Problem {
 			}
 		}
 		if !again {
-			return found
+			return found, j.steps
 		}
 	}
 }
@@ -79,8 +94,11 @@ func (j *judge) key(s *js.Schema, a area) string {
 // covers returns what a schema forbids of the values of an area: nothing if it covers the area. The area is of the schema that was
 // written with.
 func (j *judge) covers(s *js.Schema, a area, at place) []schema.Problem {
-	if a.kinds == 0 || s == nil || s.Bool != nil && *s.Bool || slices.Contains(a.all, s) {
+	if a.kinds == 0 || s == nil || s.Bool != nil && *s.Bool || has(a, func(o *js.Schema) bool { return j.equal(o, s) }) {
 		return nil
+	}
+	if !j.spend(1 + (len(a.all)+len(a.none))/16) {
+		return tooComplex
 	}
 	key := j.key(s, a)
 	if found, ok := j.known[key]; ok {
@@ -93,13 +111,9 @@ func (j *judge) covers(s *js.Schema, a area, at place) []schema.Problem {
 		j.assumed[key] = true
 		return nil
 	}
-	if j.steps++; j.steps > maxSteps || j.depth > maxDepth {
-		j.steps = maxSteps + 1
-		return []schema.Problem{{Rule: "TOO_COMPLEX"}}
-	}
 	j.open[key] = true
 	j.depth++
-	found := j.keywords(s, a, at)
+	found := schema.Limit(j.keywords(s, a, at))
 	j.depth--
 	delete(j.open, key)
 	j.known[key] = found
@@ -119,7 +133,7 @@ func (j *judge) keywords(s *js.Schema, a area, at place) (found []schema.Problem
 			"add "+lost.String()+" to the types", "use "+kindsOf(s).String()))
 		a.kinds &^= lost
 	}
-	if s.Const != nil || s.Enum != nil {
+	if s.Const != nil || enumValues(s) != nil {
 		found = append(found, at.problem("ENUM_ARRAY_NARROWED", "%s can have any value in {writer}, and {reader} has a list of values", "remove the enum", "add the same enum"))
 	}
 	for _, more := range slices.Concat([]*js.Schema{s.Ref, s.RecursiveRef}, s.AllOf) {

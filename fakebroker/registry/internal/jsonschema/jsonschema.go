@@ -36,6 +36,31 @@ type Schema struct {
 // home is the address of the schema itself. References are relative to it, unless the schema has an $id.
 const home = "registry:///"
 
+// MaxObjects is the most JSON objects in a new schema. The library's compiler takes time that is quadratic in the number
+// of subschemas.
+const MaxObjects = 20_000
+
+// ParseNew is Parse for a schema that is being registered. It refuses more than MaxObjects objects.
+func ParseNew(text string, imports []schema.Import) (*Schema, error) {
+	if tree, err := ordered.Parse(text); err == nil && countObjects(tree) > MaxObjects {
+		return nil, fmt.Errorf("it has %d objects, and the limit is %d: split it", countObjects(tree), MaxObjects)
+	}
+	return Parse(text, imports)
+}
+
+func countObjects(v *ordered.Value) (n int) {
+	if v.Kind == ordered.Object {
+		n++
+	}
+	for _, item := range v.Items {
+		n += countObjects(item)
+	}
+	for _, m := range v.Members {
+		n += countObjects(m.Value)
+	}
+	return n
+}
+
 // Parse reads a schema. imports are the schemas that references to other documents mean, by the name in the reference.
 func Parse(text string, imports []schema.Import) (*Schema, error) {
 	tree, err := ordered.Parse(text)
@@ -63,6 +88,9 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 	if s := circle(root); s != nil {
 		return nil, ordered.At(text, tree.Offset, fmt.Sprintf("'%s' refers to itself in a circle, so no value can be judged", strings.TrimPrefix(s.Location, home+"schema.json")))
 	}
+	for _, s := range reachable(root) {
+		indexEnum(s)
+	}
 	return &Schema{tree, root}, nil
 }
 
@@ -77,17 +105,22 @@ func (s *Schema) Format(string) string { return s.Canonical() }
 
 // CanRead implements schema.Schema: whatever the written schema allows, this one has to allow.
 func (s *Schema) CanRead(written schema.Schema) []schema.Problem {
-	return compare(written.(*Schema).root, s.root)
+	found, _ := compare(written.(*Schema).root, s.root, maxSteps)
+	return found
 }
 
 // loader finds schemas of other documents among the imports. It never reads files or asks the network.
 type loader []schema.Import
 
 func (l loader) Load(url string) (any, error) {
+	var best schema.Import // "b/a.json" wins over "a.json"
 	for _, i := range l {
-		if url == i.Name || strings.HasSuffix(url, "/"+strings.TrimLeft(i.Name, "./")) {
-			return js.UnmarshalJSON(strings.NewReader(i.Text))
+		if (url == i.Name || strings.HasSuffix(url, "/"+strings.TrimLeft(i.Name, "./"))) && len(i.Name) > len(best.Name) {
+			best = i
 		}
+	}
+	if best.Name != "" {
+		return js.UnmarshalJSON(strings.NewReader(best.Text))
 	}
 	return nil, fmt.Errorf("no reference is called '%s': name the subject that has it in \"references\"", strings.TrimPrefix(url, home))
 }

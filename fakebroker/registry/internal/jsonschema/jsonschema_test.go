@@ -17,6 +17,8 @@ var pairs = flag.Int("pairs", 60, "how many pairs of schemas TestCompatibleSchem
 // author writes schemas and values at random, from few words, so that they meet.
 type author struct{ *rand.Rand }
 
+func newAuthor(seed uint64) author { return author{rand.New(rand.NewPCG(seed, 9))} }
+
 func (a author) pick(list ...string) string { return list[a.IntN(len(list))] }
 
 func (a author) schemas(n, depth int) string {

@@ -56,21 +56,26 @@ func (l *loops) find(s *js.Schema) *js.Schema {
 	return nil
 }
 
-// circle looks at a schema and all below it.
+// circle returns a schema at or below root that is in a cycle, or nil.
 func circle(root *js.Schema) *js.Schema {
 	l := loops{map[*js.Schema]bool{}}
-	seen, todo := map[*js.Schema]bool{}, []*js.Schema{root}
-	for len(todo) > 0 {
-		s := todo[len(todo)-1]
-		todo = todo[:len(todo)-1]
-		if s == nil || seen[s] {
-			continue
-		}
-		seen[s] = true
+	for _, s := range reachable(root) {
 		if found := l.find(s); found != nil {
 			return found
 		}
-		todo = append(append(todo, inPlace(s)...), below(s)...)
 	}
 	return nil
+}
+
+// reachable returns root and all schemas below it.
+func reachable(root *js.Schema) (all []*js.Schema) {
+	seen, todo := map[*js.Schema]bool{}, []*js.Schema{root}
+	for len(todo) > 0 {
+		s := todo[len(todo)-1]
+		if todo = todo[:len(todo)-1]; s != nil && s != &never && !seen[s] {
+			seen[s], all = true, append(all, s)
+			todo = append(append(todo, inPlace(s)...), below(s)...)
+		}
+	}
+	return all
 }

@@ -2,7 +2,6 @@ package jsonschema
 
 import (
 	"maps"
-	"reflect"
 	"slices"
 
 	js "github.com/santhosh-tekuri/jsonschema/v6"
@@ -74,7 +73,15 @@ func (a area) unnamed() area {
 
 // requires reports whether all objects of the area have a property.
 func (a area) requires(name string) bool {
-	return has(a, func(o *js.Schema) bool { return slices.Contains(o.Required, name) })
+	return has(a, func(o *js.Schema) bool {
+		if a.j.required[o] == nil && len(o.Required) > 0 {
+			a.j.required[o] = make(map[string]bool, len(o.Required))
+			for _, name := range o.Required {
+				a.j.required[o][name] = true
+			}
+		}
+		return a.j.required[o][name]
+	})
 }
 
 // names are all properties that schemas of the area name.
@@ -85,6 +92,7 @@ func (a area) names() []string {
 			all[name] = true
 		}
 	}
+	a.j.spend(len(all) / 16)
 	return slices.Sorted(maps.Keys(all))
 }
 
@@ -97,11 +105,11 @@ func (j *judge) objects(s *js.Schema, a area, at place) (found []schema.Problem)
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		was := a.property(name)
 		problems := j.covers(s.Properties[name], was, at.below(name))
-		if len(problems) > 0 && len(was.all) == 0 && !slices.Contains(a.names(), name) {
+		if len(problems) > 0 && len(was.all) == 0 {
 			problems = []schema.Problem{at.below(name).problem("PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "%s is new in {reader}, and {writer} allows any value there, because it does not forbid additional properties",
 				"give it the schema true, or begin with additionalProperties false", "set additionalProperties to false")}
 		}
-		found = append(found, problems...)
+		found = schema.Limit(append(found, problems...))
 	}
 	found = append(found, j.patterns(s, a, at)...)
 	found = append(found, j.additional(s, a, at)...)
@@ -122,6 +130,9 @@ func (j *judge) objects(s *js.Schema, a area, at place) (found []schema.Problem)
 // patterns: what has a name that fits a pattern.
 func (j *judge) patterns(s *js.Schema, a area, at place) (found []schema.Problem) {
 	for re, p := range s.PatternProperties {
+		if !j.spend(1) {
+			return tooComplex
+		}
 		for _, name := range a.names() {
 			if re.MatchString(name) {
 				found = append(found, j.covers(p, a.property(name), at.below(name))...)
@@ -158,10 +169,9 @@ func (a area) pattern(re string) (out []*js.Schema) {
 func (j *judge) additional(s *js.Schema, a area, at place) (found []schema.Problem) {
 	rest := others(s)
 	if rest == nil && s.UnevaluatedProperties != nil && s.AdditionalProperties == nil {
-		if !j.evaluated(s, a) {
-			return []schema.Problem{at.problem("UNEVALUATED_PROPERTIES_NARROWED", "%s has unevaluatedProperties beside other schemas in {reader}, which cannot be compared", "use additionalProperties", "use additionalProperties")}
-		}
-		return nil
+		return []schema.Problem{at.problem("UNEVALUATED_PROPERTIES_NARROWED",
+			"%s has changed and has unevaluatedProperties beside other schemas in {reader}, which cannot be compared",
+			"use additionalProperties", "use additionalProperties")}
 	}
 	if rest == nil {
 		return nil
@@ -190,13 +200,6 @@ func (j *judge) additional(s *js.Schema, a area, at place) (found []schema.Probl
 	return found
 }
 
-// evaluated reports whether a schema with unevaluatedProperties or unevaluatedItems was there before, without any difference.
-func (j *judge) evaluated(s *js.Schema, a area) bool {
-	return has(a, func(o *js.Schema) bool {
-		return o.Location == s.Location && same(reflect.ValueOf(o), reflect.ValueOf(s), map[[2]any]bool{})
-	})
-}
-
 // dependencies: what has to be there because of another property.
 func (j *judge) dependencies(s *js.Schema, a area, at place) (found []schema.Problem) {
 	lists, schemas := dependencies(s)
@@ -221,11 +224,10 @@ func (j *judge) dependencies(s *js.Schema, a area, at place) (found []schema.Pro
 }
 
 func dependencies(s *js.Schema) (map[string][]string, map[string]*js.Schema) {
-	lists, schemas := maps.Clone(s.DependentRequired), maps.Clone(s.DependentSchemas)
+	lists, schemas := map[string][]string{}, map[string]*js.Schema{}
+	maps.Copy(lists, s.DependentRequired)
+	maps.Copy(schemas, s.DependentSchemas)
 	for name, d := range s.Dependencies {
-		if lists == nil || schemas == nil {
-			lists, schemas = map[string][]string{}, map[string]*js.Schema{}
-		}
 		switch d := d.(type) {
 		case []string:
 			lists[name] = d

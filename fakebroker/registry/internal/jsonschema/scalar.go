@@ -13,7 +13,7 @@ import (
 // values: a schema that has to allow a few values is simply asked.
 func values(s *js.Schema, list []any, at place) (found []schema.Problem) {
 	for _, v := range list {
-		if s.Validate(v) != nil {
+		if len(found) < schema.MaxProblems && s.Validate(v) != nil {
 			b, _ := json.Marshal(v) // it was JSON
 			found = append(found, at.problem("ENUM_ARRAY_NARROWED", "%s can be "+string(b)+" in {writer}, and {reader} forbids it", "allow "+string(b), "leave out "+string(b)))
 		}
@@ -45,7 +45,8 @@ func bounds(s *js.Schema, sign int) []bound {
 }
 
 func numbers(s *js.Schema, a area, at place) (found []schema.Problem) {
-	for sign, name := range map[int]string{1: "MAXIMUM", -1: "MINIMUM"} {
+	for i, name := range []string{"MAXIMUM", "MINIMUM"} {
+		sign := 1 - 2*i
 		for _, limit := range bounds(s, sign) {
 			if limit.at == nil || has(a, func(o *js.Schema) bool {
 				own := bounds(o, sign)
