@@ -3,39 +3,61 @@ package protobuf
 import (
 	"strings"
 
+	"github.com/bufbuild/protocompile/walk"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
-// names are the full names of all types that a file can see, to find the shortest name of each.
-type names map[string]bool
+// names holds the full names of all symbols that a file can see. It finds the text that refers to a symbol from a scope.
+type names map[string]symbolKind
 
+type symbolKind int
+
+const (
+	leaf      symbolKind = iota + 1 // a field, oneof, enum value, extension or method
+	service                         // it has symbols below it, and is no type
+	container                       // a package, message or enum
+)
+
+// statementWords begin a statement in a message, so the type of a field without a label cannot begin with one.
+var statementWords = []string{"message", "enum", "oneof", "option", "reserved", "extensions", "extend", "optional",
+	"required", "repeated"}
+
+// add adds the symbols of a file and of its imports.
 func (n names) add(f protoreflect.FileDescriptor, seen map[string]bool) {
 	if seen[f.Path()] {
 		return
 	}
 	seen[f.Path()] = true
-	var messages func(protoreflect.MessageDescriptors)
-	enums := func(list protoreflect.EnumDescriptors) {
-		for i := range list.Len() {
-			n[string(list.Get(i).FullName())] = true
+	_ = walk.Descriptors(f, func(d protoreflect.Descriptor) error { // fails only if this function does
+		switch d.(type) {
+		case protoreflect.MessageDescriptor, protoreflect.EnumDescriptor:
+			n[string(d.FullName())] = container
+		case protoreflect.ServiceDescriptor:
+			n[string(d.FullName())] = service
+		default:
+			n[string(d.FullName())] = leaf
 		}
-	}
-	messages = func(list protoreflect.MessageDescriptors) {
-		for i := range list.Len() {
-			n[string(list.Get(i).FullName())] = true
-			messages(list.Get(i).Messages())
-			enums(list.Get(i).Enums())
-		}
-	}
-	messages(f.Messages())
-	enums(f.Enums())
+		return nil
+	})
 	for package_ := string(f.Package()); package_ != ""; package_ = parent(package_) {
-		n[package_] = true
+		n[package_] = container
 	}
 	for i := range f.Imports().Len() {
 		n.add(f.Imports().Get(i).FileDescriptor, seen)
 	}
+}
+
+// option returns the name of a custom option inside a scope. That is its full name, with a leading dot if a symbol of
+// the scope would capture its first part: in the package shop.confluent, "confluent.field_meta" means something else.
+func (n names) option(full, scope string) string {
+	first, _, compound := strings.Cut(full, ".")
+	for ; scope != ""; scope = parent(scope) {
+		if kind := n[join(scope, first)]; kind > leaf || kind == leaf && !compound {
+			return "." + full
+		}
+	}
+	return full
 }
 
 func parent(name string) string {
@@ -63,9 +85,9 @@ func (n names) short(full, scope, package_ string) string {
 
 // means reports whether a name is that of a type inside a scope: the innermost scope that has the first part of the name decides.
 func (n names) means(name, scope, full string) bool {
-	first, rest, _ := strings.Cut(name, ".")
+	first, rest, compound := strings.Cut(name, ".")
 	for {
-		if found := join(scope, first); n[found] {
+		if found := join(scope, first); n[found] == container || n[found] == service && compound {
 			return join(found, rest) == full
 		}
 		if scope == "" {

@@ -11,7 +11,7 @@ import (
 )
 
 // options are the options of an element, each as name = value.
-func options(m proto.Message) (out []string) {
+func (p *printer) options(m proto.Message, scope string) (out []string) {
 	r := m.ProtoReflect()
 	if !r.IsValid() {
 		return nil
@@ -19,7 +19,7 @@ func options(m proto.Message) (out []string) {
 	for _, f := range set(r) {
 		name := string(f.Name())
 		if f.IsExtension() {
-			name = "(" + string(f.FullName()) + ")"
+			name = "(" + p.names.option(string(f.FullName()), scope) + ")"
 		}
 		if name == "map_entry" || name == "uninterpreted_option" {
 			continue

@@ -15,13 +15,15 @@ import (
 type printer struct {
 	file   *descriptorpb.FileDescriptorProto
 	names  names
+	groups map[string]bool // full names of the messages that group fields define
 	normal bool
 }
 
 func (s *Schema) print(normal bool) string {
-	p := printer{s.proto, names{}, normal}
+	p := printer{s.proto, names{}, map[string]bool{}, normal}
 	p.names.add(s.file, map[string]bool{})
 	f := p.file
+	p.findGroups(f.GetExtension(), f.GetMessageType())
 	var head strings.Builder
 	switch f.GetSyntax() {
 	case "editions":
@@ -40,7 +42,7 @@ func (s *Schema) print(normal bool) string {
 	for _, svc := range f.GetService() {
 		services = append(services, p.service(svc))
 	}
-	return head.String() + body("\n", p.imports(), statements(options(f.GetOptions())), p.types(f.GetMessageType(), f.GetEnumType(), f.GetPackage()),
+	return head.String() + body("\n", p.imports(), statements(p.options(f.GetOptions(), f.GetPackage())), p.types(f.GetMessageType(), f.GetEnumType(), f.GetPackage()),
 		p.extensions(f.GetExtension(), f.GetMessageType(), f.GetPackage()), strings.Join(services, ""))
 }
 
@@ -60,11 +62,12 @@ func block(head string, sections ...string) string {
 	return head + " {" + indent(body("\n", sections...)) + "}\n"
 }
 
-func statements(list []string) (out string) {
+func statements(list []string) string {
+	var out strings.Builder
 	for _, o := range list {
-		out += "option " + o + ";\n"
+		out.WriteString("option " + o + ";\n")
 	}
-	return out
+	return out.String()
 }
 
 func (p *printer) imports() (out string) {
@@ -85,46 +88,59 @@ func (p *printer) imports() (out string) {
 }
 
 // types are messages and enums, without the messages that fields make for themselves.
-func (p *printer) types(messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, scope string) (out string) {
+func (p *printer) types(messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, scope string) string {
+	var out strings.Builder
 	for _, m := range messages {
-		if !m.GetOptions().GetMapEntry() && !p.group(m, scope) {
-			out += p.message("message "+m.GetName(), m, scope)
+		if !m.GetOptions().GetMapEntry() && !p.groups[join(scope, m.GetName())] {
+			out.WriteString(p.message("message "+m.GetName(), m, scope))
 		}
 	}
 	for _, e := range enums {
-		out += p.enum(e)
+		out.WriteString(p.enum(e, scope))
 	}
-	return out
+	return out.String()
 }
 
 func join(scope, name string) string { return strings.Trim(scope+"."+name, ".") }
 
 func (p *printer) message(head string, m *descriptorpb.DescriptorProto, scope string) string {
+	outer := scope // the compiler resolves the names of a message's own options there
 	scope = join(scope, m.GetName())
+	nested := byFullName(m.GetNestedType(), scope)
 	fields := m.GetField()
 	if p.normal {
 		fields = slices.SortedFunc(slices.Values(fields), func(a, b *descriptorpb.FieldDescriptorProto) int { return cmp.Compare(a.GetNumber(), b.GetNumber()) })
 	}
-	var plain, choices string
+	var plain, choices strings.Builder
 	var order []int32 // of the oneofs, by their first field
-	members := map[int32]string{}
+	members := map[int32][]string{}
 	for _, f := range fields {
-		text := p.field(f, m.GetNestedType(), scope)
+		text := p.field(f, nested, scope)
 		if f.OneofIndex == nil || f.GetProto3Optional() {
-			plain += text
+			plain.WriteString(text)
 			continue
 		}
-		if members[f.GetOneofIndex()] == "" {
+		if members[f.GetOneofIndex()] == nil {
 			order = append(order, f.GetOneofIndex())
 		}
-		members[f.GetOneofIndex()] += text
+		members[f.GetOneofIndex()] = append(members[f.GetOneofIndex()], text)
 	}
 	for _, i := range order {
 		o := m.GetOneofDecl()[i]
-		choices += block("oneof "+o.GetName(), statements(options(o.GetOptions())), members[i])
+		choices.WriteString(block("oneof "+o.GetName(), statements(p.options(o.GetOptions(), scope)), strings.Join(members[i], "")))
 	}
-	return block(head, p.reserved(m), statements(options(m.GetOptions())), plain, choices, ranges(m), p.extensions(m.GetExtension(), m.GetNestedType(), scope),
+	return block(head, p.reserved(m), statements(p.options(m.GetOptions(), outer)), plain.String(), choices.String(),
+		p.ranges(m, outer), p.extensions(m.GetExtension(), m.GetNestedType(), scope),
 		p.types(m.GetNestedType(), m.GetEnumType(), scope))
+}
+
+// byFullName indexes messages by the name that a field's type has in a descriptor.
+func byFullName(messages []*descriptorpb.DescriptorProto, scope string) map[string]*descriptorpb.DescriptorProto {
+	out := make(map[string]*descriptorpb.DescriptorProto, len(messages))
+	for _, m := range messages {
+		out["."+join(scope, m.GetName())] = m
+	}
+	return out
 }
 
 func span(from, to int32) string {
@@ -163,14 +179,15 @@ func list(word string, of []string) string {
 	return word + strings.Join(of, ", ") + ";\n"
 }
 
-func ranges(m *descriptorpb.DescriptorProto) (out string) {
+func (p *printer) ranges(m *descriptorpb.DescriptorProto, scope string) string {
+	var out strings.Builder
 	for _, r := range m.GetExtensionRange() {
-		out += "extensions " + span(r.GetStart(), r.GetEnd()-1) + bracketed(options(r.GetOptions())) + ";\n"
+		out.WriteString("extensions " + span(r.GetStart(), r.GetEnd()-1) + bracketed(p.options(r.GetOptions(), scope)) + ";\n")
 	}
-	return out
+	return out.String()
 }
 
-func (p *printer) field(f *descriptorpb.FieldDescriptorProto, nested []*descriptorpb.DescriptorProto, scope string) string {
+func (p *printer) field(f *descriptorpb.FieldDescriptorProto, nested map[string]*descriptorpb.DescriptorProto, scope string) string {
 	label := ""
 	switch {
 	case f.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REPEATED:
@@ -180,22 +197,16 @@ func (p *printer) field(f *descriptorpb.FieldDescriptorProto, nested []*descript
 	case f.GetProto3Optional() || p.proto2() && f.OneofIndex == nil:
 		label = "optional "
 	}
-	kind := scalars[f.GetType()]
-	if kind == "" {
-		kind = p.names.short(f.GetTypeName(), scope, p.file.GetPackage())
-		for _, n := range nested {
-			if strings.TrimPrefix(f.GetTypeName(), ".") != join(scope, n.GetName()) {
-				continue
-			}
-			if n.GetOptions().GetMapEntry() {
-				label, kind = "", "map<"+scalars[n.GetField()[0].GetType()]+", "+p.kind(n.GetField()[1], scope)+">"
-			}
-			if f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP && p.proto2() {
-				return p.message(fmt.Sprintf("%sgroup %s = %d%s", label, n.GetName(), f.GetNumber(), bracketed(options(f.GetOptions()))), n, scope)
-			}
-		}
+	kind, all := p.kind(f, scope), p.options(f.GetOptions(), scope)
+	if first, _, _ := strings.Cut(kind, "."); first == "group" || label == "" && slices.Contains(statementWords, first) {
+		kind = f.GetTypeName()
 	}
-	all := options(f.GetOptions())
+	switch n := nested[f.GetTypeName()]; {
+	case n.GetOptions().GetMapEntry():
+		label, kind = "", "map<"+scalars[n.GetField()[0].GetType()]+", "+p.kind(n.GetField()[1], scope)+">"
+	case n != nil && f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP && p.proto2():
+		return p.message(fmt.Sprintf("%sgroup %s = %d%s", label, n.GetName(), f.GetNumber(), bracketed(all)), n, scope)
+	}
 	if f.DefaultValue != nil {
 		all = append(all, "default = "+fallback(f))
 	}
@@ -211,26 +222,25 @@ func (p *printer) kind(f *descriptorpb.FieldDescriptorProto, scope string) strin
 	if s := scalars[f.GetType()]; s != "" {
 		return s
 	}
-	return p.names.short(f.GetTypeName(), scope, p.file.GetPackage())
+	name := p.names.short(f.GetTypeName(), scope, p.file.GetPackage())
+	for _, scalar := range scalars {
+		if name == scalar {
+			return f.GetTypeName()
+		}
+	}
+	return name
 }
 
-// group reports whether a field has made the message, as in "optional group Result = 1 { ... }".
-func (p *printer) group(m *descriptorpb.DescriptorProto, scope string) bool {
-	fields := p.file.GetExtension()
-	level := p.file.GetMessageType()
-	rest := strings.TrimPrefix(strings.TrimPrefix(scope, p.file.GetPackage()), ".")
-	for rest != "" {
-		var name string
-		name, rest, _ = strings.Cut(rest, ".")
-		i := slices.IndexFunc(level, func(m *descriptorpb.DescriptorProto) bool { return m.GetName() == name })
-		if i < 0 {
-			return false
+// findGroups fills p.groups. In proto2 a field can define its message, as in "optional group Result = 1 { ... }".
+func (p *printer) findGroups(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
+	for _, f := range fields {
+		if p.proto2() && f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP {
+			p.groups[strings.TrimPrefix(f.GetTypeName(), ".")] = true
 		}
-		fields, level = slices.Concat(level[i].GetField(), level[i].GetExtension()), level[i].GetNestedType()
 	}
-	return p.proto2() && slices.ContainsFunc(fields, func(f *descriptorpb.FieldDescriptorProto) bool {
-		return f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP && strings.TrimPrefix(f.GetTypeName(), ".") == join(scope, m.GetName())
-	})
+	for _, m := range messages {
+		p.findGroups(slices.Concat(m.GetField(), m.GetExtension()), m.GetNestedType())
+	}
 }
 
 func fallback(f *descriptorpb.FieldDescriptorProto) string {
@@ -261,7 +271,7 @@ func camel(name string) string {
 	return b.String()
 }
 
-func (p *printer) enum(e *descriptorpb.EnumDescriptorProto) string {
+func (p *printer) enum(e *descriptorpb.EnumDescriptorProto, scope string) string {
 	var numbers, words []string
 	for _, r := range e.GetReservedRange() {
 		if r.GetEnd() == math.MaxInt32 {
@@ -282,36 +292,49 @@ func (p *printer) enum(e *descriptorpb.EnumDescriptorProto) string {
 			values = slices.Insert(slices.Delete(slices.Clone(values), i, i+1), 0, values[i]) // the first one is 0 there
 		}
 	}
-	constants := statements(options(e.GetOptions()))
+	var constants strings.Builder
+	constants.WriteString(statements(p.options(e.GetOptions(), scope)))
 	for _, v := range values {
-		constants += fmt.Sprintf("%s = %d%s;\n", v.GetName(), v.GetNumber(), bracketed(options(v.GetOptions())))
+		fmt.Fprintf(&constants, "%s = %d%s;\n", v.GetName(), v.GetNumber(), bracketed(p.options(v.GetOptions(), scope)))
 	}
-	return block("enum "+e.GetName(), list("reserved ", numbers)+list("reserved ", words)+constants)
+	return block("enum "+e.GetName(), list("reserved ", numbers)+list("reserved ", words)+constants.String())
 }
 
-func (p *printer) extensions(fields []*descriptorpb.FieldDescriptorProto, nested []*descriptorpb.DescriptorProto, scope string) (out string) {
+func (p *printer) extensions(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto, scope string) string {
+	var out strings.Builder
+	nested := byFullName(messages, scope)
 	for i := 0; i < len(fields); {
-		to, text := fields[i].GetExtendee(), ""
+		var text strings.Builder
+		to := fields[i].GetExtendee()
 		for ; i < len(fields) && fields[i].GetExtendee() == to; i++ {
-			text += p.field(fields[i], nested, scope)
+			text.WriteString(p.field(fields[i], nested, scope))
 		}
-		out += block("extend "+p.names.short(to, scope, p.file.GetPackage()), text)
+		out.WriteString(block("extend "+p.names.short(to, scope, p.file.GetPackage()), text.String()))
 	}
-	return out
+	return out.String()
 }
 
 func (p *printer) service(s *descriptorpb.ServiceDescriptorProto) string {
 	scope := join(p.file.GetPackage(), s.GetName())
-	stream := map[bool]string{true: "stream "}
-	var calls string
+	argument := func(stream bool, full string) string {
+		name := p.names.short(full, scope, p.file.GetPackage())
+		if stream {
+			return "stream " + name
+		}
+		if first, _, _ := strings.Cut(name, "."); first == "stream" {
+			return full
+		}
+		return name
+	}
+	var calls strings.Builder
 	for _, m := range s.GetMethod() {
-		calls += fmt.Sprintf("rpc %s (%s%s) returns (%s%s)", m.GetName(), stream[m.GetClientStreaming()], p.names.short(m.GetInputType(), scope, p.file.GetPackage()),
-			stream[m.GetServerStreaming()], p.names.short(m.GetOutputType(), scope, p.file.GetPackage()))
-		if o := statements(options(m.GetOptions())); o != "" {
-			calls += " {\n" + indent(o) + "}\n"
+		fmt.Fprintf(&calls, "rpc %s (%s) returns (%s)", m.GetName(),
+			argument(m.GetClientStreaming(), m.GetInputType()), argument(m.GetServerStreaming(), m.GetOutputType()))
+		if o := statements(p.options(m.GetOptions(), scope)); o != "" {
+			calls.WriteString(" {\n" + indent(o) + "}\n")
 		} else {
-			calls += ";\n"
+			calls.WriteString(";\n")
 		}
 	}
-	return block("service "+s.GetName(), statements(options(s.GetOptions())), calls)
+	return block("service "+s.GetName(), statements(p.options(s.GetOptions(), p.file.GetPackage())), calls.String())
 }

@@ -31,6 +31,7 @@ import (
 type Schema struct {
 	file      protoreflect.FileDescriptor
 	proto     *descriptorpb.FileDescriptorProto
+	types     linker.Resolver // of the file and its imports
 	canonical string
 }
 
@@ -57,16 +58,16 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 		return nil, errors.New("the compiler returned no descriptor")
 	}
 	// Options of imported files are bytes until they are read with those files.
-	d := &descriptorpb.FileDescriptorProto{}
+	d, types := &descriptorpb.FileDescriptorProto{}, linker.Files(dependencies(linked[0], nil)).AsResolver()
 	b, err := proto.Marshal(result.FileDescriptorProto())
 	if err == nil {
-		err = proto.UnmarshalOptions{Resolver: linker.Files(dependencies(linked[0], nil)).AsResolver()}.Unmarshal(b, d)
+		err = proto.UnmarshalOptions{Resolver: types}.Unmarshal(b, d)
 	}
 	if err != nil {
 		return nil, err
 	}
 	d.SourceCodeInfo = nil
-	s := &Schema{file: result, proto: d}
+	s := &Schema{file: result, proto: d, types: types}
 	s.canonical = s.print(false)
 	return s, nil
 }

@@ -1,0 +1,40 @@
+package protobuf
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
+)
+
+func TestAnAnyIsShownAndTypedWithItsMessage(t *testing.T) {
+	s, err := Parse(`syntax = "proto3"; import "google/protobuf/any.proto"; import "tag.proto";
+		message Envelope { google.protobuf.Any body = 1; } message Note { string text = 1; }`,
+		[]schema.Import{{Name: "tag.proto", Text: `syntax = "proto3"; package shop; message Tag { int32 n = 1; }`}})
+	require.NoError(t, err)
+	v, _, err := s.Values([]byte{0})
+	require.NoError(t, err)
+	field := func(tag byte, b string) string { return string([]byte{tag, byte(len(b))}) + b }
+	envelope := func(url, value string) string { return field(0x0a, field(0x0a, url)+field(0x12, value)) }
+	for body, bytes := range map[string]string{
+		`{"@type":"type.googleapis.com/Note","text":"hi"}`:                 envelope("type.googleapis.com/Note", "\x0a\x02hi"),
+		`{"@type":"x/shop.Tag","n":7}`:                                     envelope("x/shop.Tag", "\x08\x07"),
+		`{"@type":"x/google.protobuf.StringValue","value":"hi"}`:           envelope("x/google.protobuf.StringValue", "\x0a\x02hi"),
+		`{"@type":"x/Other","value":"CAc="}`:                               envelope("x/Other", "\x08\x07"),
+		`{"@type":"x/Envelope","body":{"@type":"x/Other","value":"CAc="}}`: envelope("x/Envelope", envelope("x/Other", "\x08\x07")),
+		`{}`: "\x0a\x00",
+	} {
+		shown, err := v.JSON([]byte(bytes))
+		require.NoError(t, err, body)
+		require.JSONEq(t, `{"body":`+body+`}`, string(shown))
+		b, err := v.Payload(shown)
+		require.NoError(t, err, body)
+		require.Equal(t, bytes, string(b), body)
+	}
+	b, err := v.Payload([]byte(`{"body":{"@type":"Note","text":"hi"}}`))
+	require.NoError(t, err)
+	require.Equal(t, envelope("type.googleapis.com/Note", "\x0a\x02hi"), string(b))
+	_, err = v.Payload([]byte(`{"body":{"@type":"x/Nte","text":"hi"}}`))
+	require.ErrorContains(t, err, `have no message "x/Nte"`)
+}
