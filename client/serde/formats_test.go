@@ -127,3 +127,21 @@ func TestJSONReferencesAndVersions(t *testing.T) {
 		require.ErrorContains(t, err, `no reference has the name "order.json"`)
 	})
 }
+
+func TestSchemasAreReadAsJavaReadsThem(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		const sale = "\ufeff// Written by the till.\r\n" + `{"type":"record","name":"Sale","doc":"see http://x/*","fields":[
+			{"name":"größe","type":"long","order":"IGNORE","aliases":["raw"]}, /* never reused */
+			{"name":"raw","type":{"type":"bytes","logicalType":"decimal"}}]} // end`
+		value := map[string]any{"größe": int64(7), "raw": []byte("d")}
+		own := must(avroserde.New[map[string]any](s.Registry, sale))
+		data := encode(t, own, "sales", value)
+		require.Equal(t, value, decode(t, own, "sales", data))
+		require.Equal(t, value, decode(t, must(avroserde.New[map[string]any](s.Registry, "")), "sales", data))
+		require.Equal(t, "Sale", must(own.RecordName("sales", nil, data)))
+		require.Contains(t, must(s.Version(t.Context(), "sales-value", 1)).Text, `"doc":"see http://x/*"`)
+
+		counts := must(jsonserde.New[int](s.Registry, "\ufeff"+`{"type":"integer"}`))
+		require.Equal(t, 7, decode(t, counts, "counts", encode(t, counts, "counts", 7)))
+	})
+}

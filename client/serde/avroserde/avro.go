@@ -2,6 +2,8 @@
 //
 // Values are structs with tags such as `avro:"item"`, maps, or single values. Package github.com/twmb/avro encodes them,
 // and its documentation lists the Go type of each Avro type.
+//
+// A schema may have comments and a byte order mark. If a field's alias is the name of another field, the alias is ignored.
 package avroserde
 
 import (
@@ -26,6 +28,7 @@ import (
 // schema may be empty. Records are then read with the schema that wrote them, and Encoder needs serde.UseLatest.
 // Otherwise a struct needs a field for each field of the schema. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
+	schema = plainJSON(schema)
 	f := format.Format[T]{Type: string(serde.Avro), Text: schema, Name: recordName(schema)}
 	f.Compile = func(imports []format.Import, _ bool) (format.Codec[T], error) {
 		if schema == "" {
@@ -68,11 +71,11 @@ func parse(s format.Source) (*avro.Schema, error) {
 	var types avro.SchemaCache
 	for _, i := range s.Imports {
 		// Two references may lead to different versions of one type. The first one counts.
-		if _, err := types.Parse(i.Text); err != nil && !strings.Contains(err.Error(), "duplicate") {
+		if _, err := types.Parse(forLibrary(i.Text), avro.WithLaxNames(validName)); err != nil && !strings.Contains(err.Error(), "duplicate") {
 			return nil, fmt.Errorf("the reference '%s': %w", i.Name, err)
 		}
 	}
-	return types.Parse(s.Text)
+	return types.Parse(forLibrary(s.Text), avro.WithLaxNames(validName))
 }
 
 // isBytes reports the one schema whose values Confluent's serializers write without Avro's length in front.
@@ -119,7 +122,7 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	name, raw := recordName(written.Text), isBytes(schema)
+	name, raw := recordName(plainJSON(written.Text)), isBytes(schema)
 	var opts []avro.Opt
 	if c.own == nil {
 		opts = append(opts, avro.SkipUnknown()) // a newer writer may have fields that T lacks

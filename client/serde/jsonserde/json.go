@@ -26,6 +26,7 @@ import (
 // Each value is checked against the schema that it is written with, on both sides; serde.Validate turns that off.
 // schema may be empty for a Serde that only reads, or that has serde.UseLatest. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
+	schema = strings.TrimPrefix(schema, "\ufeff") // the byte order mark of an embedded file
 	f := format.Format[T]{Type: string(serde.JSON), Text: schema, Name: title(schema)}
 	f.Compile = func(imports []format.Import, validate bool) (format.Codec[T], error) {
 		if schema == "" {
