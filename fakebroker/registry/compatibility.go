@@ -37,7 +37,11 @@ func (r *Registry) compare(e *catalog.Entry, parsed schema.Schema, versions []*c
 		}
 	}
 	if len(problems) > maxProblems {
-		problems = append(problems[:maxProblems], fmt.Sprintf("and %d more", len(problems)-maxProblems))
+		more := fmt.Sprintf("and %d more", len(problems)-maxProblems)
+		if len(problems) >= schema.MaxProblems {
+			more = "and many more"
+		}
+		problems = append(problems[:maxProblems], more)
 	}
 	if len(problems) > 0 {
 		problems = append(problems, "compatibility level: "+cfg.Level)
@@ -83,7 +87,7 @@ type verdict struct {
 
 // checkCompatibility: version 0 means those that the level asks for.
 func (r *Registry) checkCompatibility(q *query) (any, error) {
-	subject, verbose := q.subject(), q.flag("verbose")
+	subject, verbose := r.subject(q), q.flag("verbose")
 	in, err := q.registration()
 	if err != nil {
 		return nil, err
@@ -104,6 +108,9 @@ func (r *Registry) checkCompatibility(q *query) (any, error) {
 	}
 	e, cfg := in.entry(subject), r.config(subject)
 	parsed, err := r.canonical(e, in.normalize || cfg.Normalize != nil && *cfg.Normalize, true)
+	if err == nil {
+		err = r.readBack(e, parsed)
+	}
 	if err != nil {
 		if own := (*Error)(nil); verbose && errors.As(err, &own) {
 			return verdict{Messages: []string{own.Message}}, nil

@@ -45,7 +45,7 @@ func (r *Registry) removal(subject string, gone, versions []*catalog.Entry) (rec
 }
 
 func (r *Registry) deleteVersion(q *query) (any, error) {
-	subject, permanent := q.subject(), q.flag("permanent")
+	subject, permanent := r.subject(q), q.flag("permanent")
 	version, err := q.version()
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func (r *Registry) deleteVersion(q *query) (any, error) {
 }
 
 func (r *Registry) deleteSubject(q *query) (any, error) {
-	subject, permanent := q.subject(), q.flag("permanent")
+	subject, permanent := r.subject(q), q.flag("permanent")
 	var out []int
 	err := r.update(q.Context(), func() ([]catalog.Record, error) {
 		versions := r.catalog.Versions(subject)

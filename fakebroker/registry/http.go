@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -62,13 +63,17 @@ func (r *Registry) mux() http.Handler {
 		"GET /associations/resources/{cluster}/{resource}":       noAssociations,
 		"GET /associations/resources/{cluster}/{resource}/{rest...}": noAssociations,
 	} {
-		m.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
+		serve := func(w http.ResponseWriter, q *http.Request) {
 			out, err := answer(&query{Request: q, w: w})
 			r.write(w, out, err)
 			if q.ContentLength != 0 {
 				io.Copy(io.Discard, io.LimitReader(q.Body, maxRest))
 			}
-		})
+		}
+		m.HandleFunc(pattern, serve)
+		if method, path, _ := strings.Cut(pattern, " "); !strings.HasPrefix(path, "/contexts") {
+			m.HandleFunc(method+" /contexts/{in}"+strings.TrimSuffix(path, "/{$}"), serve)
+		}
 	}
 	m.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", prometheus.ContentType)
@@ -100,11 +105,24 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		r.write(w, nil, fail(unsupportedMedia, "HTTP 415 Unsupported Media Type: send Content-Type: %s", mediaType))
 		return
 	}
-	r.routes.ServeHTTP(w, q)
+	r.routes.ServeHTTP(w, trimSlashes(q))
 }
 
-// text is an answer as it is: a schema alone.
-type text string
+// trimSlashes removes slashes at the end of the path, and all but one at its start, which come from a URL that ends
+// with a slash. An escaped slash is a part of a subject, and stays.
+func trimSlashes(q *http.Request) *http.Request {
+	escaped := "/" + strings.Trim(q.URL.EscapedPath(), "/")
+	path, err := url.PathUnescape(escaped)
+	if err != nil || escaped == q.URL.EscapedPath() {
+		return q
+	}
+	q = q.Clone(q.Context())
+	q.URL.Path, q.URL.RawPath = path, escaped
+	return q
+}
+
+// rawText is a response that is sent as it is, not as JSON: a schema alone.
+type rawText string
 
 // nothing is an answer without a body.
 type nothing struct{}
@@ -127,7 +145,7 @@ func (r *Registry) write(w http.ResponseWriter, out any, err error) {
 	case nothing:
 		w.WriteHeader(status)
 		return
-	case text:
+	case rawText:
 		io.WriteString(w, string(out))
 		return
 	}

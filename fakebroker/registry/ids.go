@@ -14,7 +14,7 @@ func (r *Registry) identified(q *query) ([]*catalog.Entry, error) {
 	if err != nil {
 		return nil, fail(notFound, "HTTP 404 Not Found: '%s' is no schema id", q.PathValue("id"))
 	}
-	subject := catalog.Normalize(q.URL.Query().Get("subject"))
+	subject := r.subjectParameter(q)
 	context, name := catalog.Split(subject)
 	found := slices.Clone(r.catalog.ByID(context, id))
 	if context == "." && name != "" {
@@ -52,8 +52,8 @@ func (r *Registry) byID(q *query) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, subject := found[0], q.URL.Query().Get("subject")
-	if i := slices.IndexFunc(found, func(e *catalog.Entry) bool { return e.Subject == catalog.Normalize(subject) }); i >= 0 {
+	e, subject := found[0], r.subjectParameter(q)
+	if i := slices.IndexFunc(found, func(e *catalog.Entry) bool { return e.Subject == subject }); i >= 0 {
 		e = found[i]
 	}
 	if e, err = r.formatted(q, e); err != nil {
@@ -80,7 +80,7 @@ func (r *Registry) schemaByID(q *query) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return text(e.Schema), nil
+	return rawText(e.Schema), nil
 }
 
 func (r *Registry) subjectsByID(q *query) (any, error) {
@@ -153,9 +153,9 @@ func (r *Registry) byGUID(q *query) (any, error) {
 func (r *Registry) idsByGUID(q *query) (any, error) { return r.guid(q) }
 
 func (r *Registry) listSchemas(q *query) (any, error) {
-	prefix := ":*:"
-	if p := q.URL.Query().Get("subjectPrefix"); p != "" {
-		prefix = p
+	prefix := q.subjectPrefix()
+	if q.URL.Query().Get("subjectPrefix") == "" && q.PathValue("in") == "" {
+		prefix = allContexts
 	}
 	var out []*catalog.Entry
 	for _, subject := range r.catalog.Subjects(prefix) {

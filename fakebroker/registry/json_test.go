@@ -14,8 +14,8 @@ import (
 )
 
 // withClient starts a registry, and a client that reaches it without a socket.
-func withClient(t *testing.T) (*registry.Server, *seam.Client) {
-	r := registry.Start(t, fakebroker.Start(t))
+func withClient(t *testing.T, opts ...registry.Option) (*registry.Server, *seam.Client) {
+	r := registry.Start(t, fakebroker.Start(t), opts...)
 	schemas, err := seam.Connect(serde.URL("http://registry"), serde.Transport(r))
 	require.NoError(t, err)
 	return r, seam.Wrap(schemas)

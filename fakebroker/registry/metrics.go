@@ -16,7 +16,7 @@ type answers [600]atomic.Int64
 // their answer. Status 409 counts schemas that were refused as incompatible. GET /metrics has the same text.
 func (r *Registry) WriteMetrics(w io.Writer) error {
 	subjects, deleted, versions := 0, 0, map[string]int{}
-	for _, name := range r.catalog.Subjects(":*:") {
+	for _, name := range r.catalog.Subjects(allContexts) {
 		alive := 0
 		for _, e := range r.catalog.Versions(name) {
 			if e.Deleted {

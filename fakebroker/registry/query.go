@@ -1,16 +1,20 @@
 package registry
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"io"
 	"math"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // query is a request, and what its parts mean.
@@ -22,14 +26,53 @@ type query struct {
 // latest is the newest version that is not deleted.
 const latest = -1
 
-// subject is the subject in the path, empty for all.
-func (q *query) subject() string { return catalog.Normalize(q.PathValue("name")) }
+// allContexts is the subject prefix that matches every context.
+const allContexts = ":*:"
 
-// validSubject is the subject of a request that writes to it.
-func (q *query) validSubject() (string, error) {
-	s := q.subject()
+// inContext puts a subject or a prefix into the context of the path /contexts/NAME/..., unless it names one itself.
+func (q *query) inContext(name string) string {
+	context := strings.Trim(q.PathValue("in"), ":")
+	if context != "" && !strings.HasPrefix(name, ":.") && !strings.HasPrefix(name, allContexts) {
+		return catalog.Join("."+strings.TrimPrefix(context, "."), name)
+	}
+	return name
+}
+
+// subject returns the subject in the path, without following an alias. It is empty for the global settings.
+func (q *query) subject() string { return catalog.Normalize(q.inContext(q.PathValue("name"))) }
+
+// subjectPrefix returns the prefix of the subjects that a list is to have.
+func (q *query) subjectPrefix() string {
+	if !q.URL.Query().Has("subjectPrefix") && q.PathValue("in") == "" {
+		return allContexts
+	}
+	prefix := q.inContext(q.URL.Query().Get("subjectPrefix"))
+	return strings.TrimPrefix(prefix, ":.:") // the default context is not a part of stored names
+}
+
+// subject returns the subject in the path, or the subject that it is an alias for.
+func (r *Registry) subject(q *query) string { return r.followAlias(q.subject()) }
+
+// subjectParameter is subject for the parameter that comes with a schema id.
+func (r *Registry) subjectParameter(q *query) string {
+	return r.followAlias(catalog.Normalize(q.inContext(q.URL.Query().Get("subject"))))
+}
+
+// followAlias follows one alias, as Confluent's registry does. An alias of an alias is not followed, so no cycle arises.
+func (r *Registry) followAlias(subject string) string {
+	if _, name := catalog.Split(subject); name != "" {
+		if own := r.catalog.Config(subject); own != nil && own.Alias != "" {
+			return catalog.Qualify(subject, own.Alias)
+		}
+	}
+	return subject
+}
+
+// validSubject returns s if a schema may be registered under it.
+func validSubject(s string) (string, error) {
 	context, name := catalog.Split(s)
-	if name == "" || name == "__GLOBAL" || name == "__EMPTY" || catalog.Join(context, "") == catalog.GlobalContext || strings.ContainsFunc(s, unicode.IsControl) {
+	if name == "" || name == "__GLOBAL" || name == "__EMPTY" || catalog.Join(context, "") == catalog.GlobalContext ||
+		strings.ContainsFunc(s, unicode.IsControl) || !utf8.ValidString(s) {
 		return "", fail(invalidSubject, "The specified subject '%s' is not a valid subject.", s)
 	}
 	return s, nil
@@ -84,16 +127,25 @@ func (q *query) body(into any) error {
 	if q.ContentLength > maxBody {
 		return fail(tooLarge, "The request has %d bytes, and the registry takes %d", q.ContentLength, maxBody)
 	}
-	d := json.NewDecoder(http.MaxBytesReader(q.w, q.Body, maxBody))
+	b, err := io.ReadAll(http.MaxBytesReader(q.w, q.Body, maxBody))
+	if _, large := errors.AsType[*http.MaxBytesError](err); large {
+		return fail(tooLarge, "The request has more than %d bytes", maxBody)
+	}
+	if err == nil {
+		b, err = text.Decode(b) // curl sends a file as it was saved
+	}
+	if err != nil {
+		return fail(badRequest, "The body cannot be read: %v", err)
+	}
+	if !utf8.Valid(b) { // the JSON decoder would store U+FFFD
+		return fail(badRequest, "The body is not UTF-8: save the file as UTF-8")
+	}
+	d := json.NewDecoder(bytes.NewReader(b))
 	if !strings.EqualFold(q.Header.Get("Confluent-Accept-Unknown-Properties"), "true") {
 		d.DisallowUnknownFields()
 	}
-	err := d.Decode(into)
-	if err == nil {
+	if err = d.Decode(into); err == nil {
 		return nil
-	}
-	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
-		return fail(tooLarge, "The request has more than %d bytes", maxBody)
 	}
 	problem := strings.TrimPrefix(err.Error(), "json: ")
 	if strings.HasPrefix(problem, "unknown field") {

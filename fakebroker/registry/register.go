@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 
@@ -102,7 +103,14 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 			return nil, nil, fail(incompatible, "Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]", subject, strings.Join(problems, "; "))
 		}
 	}
-	return r.admit(e, q, versions, next, importing)
+	e, records, err := r.admit(e, q, versions, next, importing)
+	if err == nil {
+		err = r.readBack(e, parsed)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return e, records, nil
 }
 
 // canonical reads the schema of an entry, writes it in the way that is stored, and gives it its GUID.
@@ -114,7 +122,7 @@ func (r *Registry) canonical(e *catalog.Entry, normalize, strict bool) (schema.S
 	if err != nil {
 		return nil, err
 	}
-	e.Schema = parsed.Canonical()
+	e.Schema, e.References = parsed.Canonical(), r.pinned(e)
 	if normalize {
 		e.Schema = parsed.Normal()
 		e.References = slices.Compact(slices.SortedFunc(slices.Values(e.References), func(a, b catalog.Reference) int {
@@ -133,7 +141,8 @@ func (r *Registry) admit(e *catalog.Entry, q registration, versions []*catalog.E
 		return nil, nil, fail(invalidSchema, "Version %d is not one more than the last version %d", e.Version, next-1)
 	}
 	context, _ := catalog.Split(e.Subject)
-	if e.ID = r.catalog.ByGUID(context, e.GUID); e.ID == 0 {
+	e.ID = r.catalog.ByGUID(context, e.GUID)
+	if same := r.catalog.ByID(context, e.ID); e.ID == 0 || len(same) > 0 && same[0].Type != e.Type { // the GUID ignores the type
 		e.ID = r.catalog.LastID(context) + 1
 	}
 	if q.ID != nil && *q.ID >= 0 {
@@ -141,6 +150,9 @@ func (r *Registry) admit(e *catalog.Entry, q registration, versions []*catalog.E
 		if other := r.catalog.ByID(context, e.ID); len(other) > 0 && other[0].GUID != e.GUID {
 			return nil, nil, fail(notPermitted, "Overwrite new schema with id %d in context %s is not permitted: it is that of subject %s", e.ID, context, other[0].Subject)
 		}
+	}
+	if e.ID > math.MaxInt32 || e.Version > math.MaxInt32 {
+		return nil, nil, fail(invalidSchema, "Id %d or version %d is too large: the most is %d", e.ID, e.Version, math.MaxInt32)
 	}
 	var records []catalog.Record
 	if context != "." && !slices.Contains(r.catalog.Contexts(), context) {
@@ -157,7 +169,7 @@ func (r *Registry) admit(e *catalog.Entry, q registration, versions []*catalog.E
 // find looks for a schema among the versions of a subject, the newest first.
 func (r *Registry) find(e *catalog.Entry, parsed schema.Schema, versions []*catalog.Entry, deleted bool) *catalog.Entry {
 	for _, old := range slices.Backward(versions) {
-		if !old.Deleted && old.GUID == e.GUID {
+		if !old.Deleted && old.GUID == e.GUID && old.Type == e.Type {
 			return old
 		}
 	}
@@ -165,7 +177,7 @@ func (r *Registry) find(e *catalog.Entry, parsed schema.Schema, versions []*cata
 		if old.Deleted && !deleted || old.Type != e.Type {
 			continue
 		}
-		if old.GUID == e.GUID || old.Schema == e.Schema && sameContract(old, e) && slices.Equal(old.References, e.References) {
+		if old.GUID == e.GUID || old.Schema == e.Schema && sameContract(old, e) && slices.Equal(r.pinned(old), e.References) {
 			return old
 		}
 		if len(e.References) == 0 && len(old.References) > 0 && sameContract(old, e) { // sent with everything that it refers to inside

@@ -28,11 +28,7 @@ func (q *query) shown(versions []*catalog.Entry) []*catalog.Entry {
 }
 
 func (r *Registry) listSubjects(q *query) (any, error) {
-	prefix := ":*:"
-	if q.URL.Query().Has("subjectPrefix") {
-		prefix = q.URL.Query().Get("subjectPrefix")
-	}
-	names := r.catalog.Subjects(prefix)
+	names := r.catalog.Subjects(q.subjectPrefix())
 	only := q.flag("deletedOnly", "deleted_only")
 	names = slices.DeleteFunc(names, func(s string) bool {
 		versions := r.catalog.Versions(s)
@@ -42,14 +38,18 @@ func (r *Registry) listSubjects(q *query) (any, error) {
 }
 
 func (r *Registry) listVersions(q *query) (any, error) {
-	subject := q.subject()
+	subject := r.subject(q)
 	versions := r.catalog.Versions(subject)
 	if !has(versions, q.flag("deleted", "deletedOnly", "deleted_only")) {
 		return nil, noSubject(subject)
 	}
 	var out []int
 	for _, e := range q.shown(versions) {
-		out = append(out, e.Version)
+		if e.Deleted && q.flag("deletedAsNegative") {
+			out = append(out, -e.Version)
+		} else {
+			out = append(out, e.Version)
+		}
 	}
 	return page(q, out), nil
 }
@@ -71,7 +71,7 @@ func (r *Registry) anywhere(subject string, fits func(versions []*catalog.Entry)
 
 // get is the version that a request names.
 func (r *Registry) get(q *query, deleted bool) (*catalog.Entry, error) {
-	subject := q.subject()
+	subject := r.subject(q)
 	version, err := q.version()
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (r *Registry) versionSchema(q *query) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return text(e.Schema), nil
+	return rawText(e.Schema), nil
 }
 
 // formatted is an entry with its schema in the form that a request asks for.
@@ -137,7 +137,7 @@ func (r *Registry) postVersion(q *query) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	subject, err := q.validSubject()
+	subject, err := validSubject(r.subject(q))
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (r *Registry) postVersion(q *query) (any, error) {
 
 // lookUp finds the version of a subject that has a schema.
 func (r *Registry) lookUp(q *query) (any, error) {
-	subject, deleted := q.subject(), q.flag("deleted")
+	subject, deleted := r.subject(q), q.flag("deleted")
 	in, err := q.registration()
 	if err != nil {
 		return nil, err
@@ -188,7 +188,7 @@ func (r *Registry) lookUp(q *query) (any, error) {
 }
 
 func (r *Registry) latestWithMetadata(q *query) (any, error) {
-	subject, deleted := q.subject(), q.flag("deleted")
+	subject, deleted := r.subject(q), q.flag("deleted")
 	keys, values := q.URL.Query()["key"], q.URL.Query()["value"]
 	versions := r.catalog.Versions(subject)
 	for _, e := range slices.Backward(versions) {

@@ -124,10 +124,13 @@ func (c *Catalog) put(e *Entry) {
 	c.remove(e.Subject, e.Version)
 	list := c.subjects[e.Subject]
 	at, _ := slices.BinarySearchFunc(list, e.Version, func(e *Entry, version int) int { return e.Version - version })
-	c.subjects[e.Subject] = slices.Insert(slices.Clone(list), at, e) // readers have the old slice
+	if at < len(list) {
+		list = slices.Clone(list) // readers have the old slice; appending changes nothing that they see
+	}
+	c.subjects[e.Subject] = slices.Insert(list, at, e)
 	context, _ := Split(e.Subject)
 	id := contextID{context, e.ID}
-	c.ids[id] = append(slices.Clone(c.ids[id]), e)
+	c.ids[id] = append(c.ids[id], e)
 	c.guids[contextGUID{context, e.GUID}] = e.ID
 	c.last[context] = max(c.last[context], e.ID)
 	if context != "." {
@@ -196,14 +199,14 @@ func (c *Catalog) Subjects(prefix string) []string {
 func (c *Catalog) Versions(subject string) []*Entry {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.subjects[subject]
+	return slices.Clip(c.subjects[subject])
 }
 
 // ByID are the entries with an id in a context. Do not change the slice.
 func (c *Catalog) ByID(context string, id int) []*Entry {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.ids[contextID{context, id}]
+	return slices.Clip(c.ids[contextID{context, id}])
 }
 
 // ByGUID is the id of a GUID in a context, 0 if there is none.
