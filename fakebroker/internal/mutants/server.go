@@ -1,7 +1,7 @@
 package mutants
 
 // Anchors that several mutants of server share.
-const writeMarkers = `var letters []*markerLetter`
+const writeMarkers = `var deliveries []*delivery`
 
 // server has the bugs of transaction markers, producer ids and the coordinators' logs.
 var server = []mutant{

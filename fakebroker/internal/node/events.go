@@ -69,8 +69,8 @@ func (n *Node) brokerChanged(id int32, before, now *image.Broker) {
 	}
 }
 
-// moved counts partitions, and names one of them.
-type moved struct {
+// isrChange counts partitions, and names one of them.
+type isrChange struct {
 	count int
 	first string
 }
@@ -78,7 +78,7 @@ type moved struct {
 // logISRs logs changes of the in-sync replicas of the partitions that this broker leads: one line for each broker, not for each
 // partition.
 func (n *Node) logISRs(img *image.Image, delta *image.Delta) {
-	left, back := map[int32]moved{}, map[int32]moved{}
+	left, back := map[int32]isrChange{}, map[int32]isrChange{}
 	for _, c := range delta.Topics() {
 		if c.Old == nil || c.New == nil || c.Old.ID != c.New.ID {
 			continue

@@ -29,8 +29,8 @@ func (n *Node) hasMetadata() bool {
 	})
 }
 
-// checkFolder refuses the data of a broker with ZooKeeper. Without metadata, all its partitions would be set aside.
-func (n *Node) checkFolder() error {
+// checkNotZooKeeper refuses the data of a broker with ZooKeeper. Without metadata, all its partitions would be set aside.
+func (n *Node) checkNotZooKeeper() error {
 	if dir := n.metadataPath(); storage.OfZooKeeper(n.o.FS, dir) {
 		return fmt.Errorf("%s belongs to a broker with ZooKeeper: migrate it to KRaft with Apache Kafka 3.9 first, or use another folder", dir)
 	}
@@ -54,14 +54,14 @@ func (n *Node) metadataDir(logs *storage.Manager) (storage.DirState, error) {
 			return dir, dir.Err
 		}
 	}
-	if err := n.openFolder(path, logs.ClusterID()); err != nil {
+	if err := n.openMetadataDir(path, logs.ClusterID()); err != nil {
 		return storage.DirState{}, err
 	}
 	return n.storage.Dirs()[0], nil
 }
 
-// openFolder locks a folder that has no partitions, and reads or writes its meta.properties. leave closes it.
-func (n *Node) openFolder(path, clusterID string) (err error) {
+// openMetadataDir locks a folder that has no partitions, and reads or writes its meta.properties. leave closes it.
+func (n *Node) openMetadataDir(path, clusterID string) (err error) {
 	o := &n.o
 	n.storage, err = storage.NewManager(storage.ManagerOptions{FS: o.FS, Dirs: []string{path}, ClusterID: clusterID, NodeID: o.NodeID, NewUUID: o.NewUUID,
 		Logger:       loggers.Named(o.Logger, loggers.Logs),

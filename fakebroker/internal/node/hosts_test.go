@@ -37,7 +37,7 @@ var (
 )
 
 // eachSeed runs a trial in virtual time. A seed decides what happens, not the order of goroutines.
-func eachSeed(t *testing.T, sample int, trial func(*testing.T, *rand.Rand)) {
+func eachSeed(t *testing.T, sample int, run func(*testing.T, *rand.Rand)) {
 	first, end := 0, sample
 	if *oneSeed >= 0 {
 		first, end = *oneSeed, *oneSeed+1
@@ -46,7 +46,7 @@ func eachSeed(t *testing.T, sample int, trial func(*testing.T, *rand.Rand)) {
 	}
 	for seed := first; seed < end; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { trial(t, rand.New(rand.NewPCG(uint64(seed), 1))) })
+			synctest.Test(t, func(t *testing.T) { run(t, rand.New(rand.NewPCG(uint64(seed), 1))) })
 		})
 	}
 }
@@ -118,19 +118,19 @@ func (b *logBook) warnings() (all string) {
 func newHosts(t *testing.T, n int, dynamic bool) *hosts {
 	c := &hosts{t: t}
 	c.client = channel.New(channel.Options{Dial: c.net.mesh.Dial, Connections: 8})
-	var voters, others []string
+	var voters, channelOptions []string
 	for id := 1; id <= n; id++ {
-		voters, others = append(voters, fmt.Sprintf("%d@node-%d:9093", id, id)), append(others, fmt.Sprintf("node-%d:9093", id))
+		voters, channelOptions = append(voters, fmt.Sprintf("%d@node-%d:9093", id, id)), append(channelOptions, fmt.Sprintf("node-%d:9093", id))
 	}
 	for id := range int32(n) {
 		place := map[string]string{"controller.quorum.voters": strings.Join(voters, ",")}
 		if dynamic {
-			place = map[string]string{"controller.quorum.bootstrap.servers": strings.Join(others, ","), autoJoin: "true"}
+			place = map[string]string{"controller.quorum.bootstrap.servers": strings.Join(channelOptions, ","), autoJoin: "true"}
 		}
 		c.add(id+1, fmt.Sprint("node-", id+1), place)
 	}
 	if dynamic {
-		c.all[0].properties["controller.quorum.bootstrap.servers"] = others[0] // --controller without --join
+		c.all[0].properties["controller.quorum.bootstrap.servers"] = channelOptions[0] // --controller without --join
 	}
 	t.Cleanup(func() {
 		for _, h := range c.all {
@@ -254,7 +254,7 @@ func (c *hosts) inSync() bool {
 }
 
 // ask sends a request to the broker of a host.
-func (c *hosts) ask(h *host, req message.Request, timeout time.Duration) (resp message.Response, err error) {
+func (c *hosts) send(h *host, req message.Request, timeout time.Duration) (resp message.Response, err error) {
 	done := make(chan struct{})
 	c.client.Send(channel.Node{ID: h.id, Addr: h.name + ":9092"}, req, timeout, func(r message.Response, e error) {
 		resp, err = r, e
@@ -282,7 +282,7 @@ func (c *hosts) create(name string, partitions ...[]int32) {
 	}
 	req := message.NewCreateTopicsRequest()
 	req.Topics = []message.CreatableTopic{topic}
-	resp, err := c.ask(c.all[0], req, time.Minute)
+	resp, err := c.send(c.all[0], req, time.Minute)
 	require.NoError(c.t, err)
 	require.NoError(c.t, errcode.Code(resp.(*message.CreateTopicsResponse).Topics[0].ErrorCode).Err())
 	time.Sleep(time.Second)

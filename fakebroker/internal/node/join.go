@@ -20,9 +20,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// pause is for how long a request waits when nobody seems to be the active controller. Apache Kafka's brokers wait for 100 ms; here
+// retryBackoff is for how long a request waits when nobody seems to be the active controller. Apache Kafka's brokers wait for 100 ms; here
 // the news of another leader ends it sooner as a rule.
-const pause = 20 * time.Millisecond
+const retryBackoff = 20 * time.Millisecond
 
 // join gives the node its place in the cluster: a copy of the metadata log, and the way to the active controller. After an error
 // nothing of it is left.
@@ -54,22 +54,22 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	if o.Joined != nil {
 		o.Joined(n.metadata)
 	}
-	way := channel.ControllerOptions{NodeID: o.NodeID, Local: n.metadata}
+	toController := channel.ControllerOptions{NodeID: o.NodeID, Local: n.metadata}
 	if o.Peers != nil {
 		q := n.metadata.Quorum()
 		if !d.StaticQuorum { // meet has counted those
 			n.warnOfEven(len(q.Voters()))
 		}
-		way.Active, way.Channel, way.Pause = server.Active(q.Leader, q.Voters), n.toControllers(), pause
+		toController.Active, toController.Channel, toController.Pause = server.Active(q.Leader, q.Voters), n.controllerChannelOptions(), retryBackoff
 	}
-	n.way.Store(channel.NewController(way))
+	n.controllerChannel.Store(channel.NewController(toController))
 	if o.Peers != nil && has(o.Config, controllerRole) {
-		if err := n.control(); err != nil {
+		if err := n.openControllerServer(); err != nil {
 			return server.Membership{}, errors.Join(err, n.leave())
 		}
 		n.register()
 	}
-	return server.Membership{Metadata: n.metadata, Controller: n.way.Load(), Alone: o.Peers == nil, Close: n.leave}, nil
+	return server.Membership{Metadata: n.metadata, Controller: n.controllerChannel.Load(), Alone: o.Peers == nil, Close: n.leave}, nil
 }
 
 // endpoint is where this controller is reached.
@@ -85,14 +85,14 @@ func (n *Node) endpoint() *driver.Endpoint {
 }
 
 // others is how this node speaks to others.
-func (n *Node) others(l channel.Login) channel.Options {
+func (n *Node) channelOptions(l channel.Login) channel.Options {
 	return channel.Options{Dial: n.o.Peers.Dial, Login: l, ClientID: strconv.Itoa(int(n.o.NodeID)), Watch: n.watch,
 		Logger: loggers.Named(n.o.Logger, loggers.Channel)}
 }
 
-// toControllers is how it speaks to controllers.
-func (n *Node) toControllers() channel.Options {
-	o := n.others(n.atControllers)
+// controllerChannelOptions is how it speaks to controllers.
+func (n *Node) controllerChannelOptions() channel.Options {
+	o := n.channelOptions(n.atControllers)
 	o.Patient = true
 	return o
 }
@@ -107,10 +107,10 @@ func (n *Node) joinOthers(d *driver.Options) error {
 		return err
 	}
 	d.StaticQuorum = len(all) > 0
-	d.Quorum = &driver.Quorum{Transport: callingQuorum{n}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver, NewLeader: func(now raft.LeaderAndEpoch) {
+	d.Quorum = &driver.Quorum{Transport: outboundQuorum{n}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver, NewLeader: func(now raft.LeaderAndEpoch) {
 		n.newLeader(now)
-		if way := n.way.Load(); way != nil {
-			way.Changed()
+		if toController := n.controllerChannel.Load(); toController != nil {
+			toController.Changed()
 		}
 		if changed := n.o.Peers.NewLeader; changed != nil {
 			changed()
@@ -126,14 +126,14 @@ func (n *Node) joinOthers(d *driver.Options) error {
 }
 
 // control opens the controller's listeners.
-func (n *Node) control() (err error) {
+func (n *Node) openControllerServer() (err error) {
 	o := &n.o
 	if o.Peers != nil && o.Peers.Listener == nil {
 		return errors.New("a controller among others needs a listener")
 	}
 	n.controller, err = server.OpenController(server.ControllerOptions{
 		Common:    server.Common{NodeID: o.NodeID, Config: o.Config, Users: o.Users, Faults: new(fault.Set), Logger: o.Logger, FailedAuthDelay: o.FailedAuthDelay},
-		ClusterID: o.ClusterID, Listeners: o.controllerListeners(), Controller: n.metadata, Quorum: calledQuorum{n.metadata.Quorum(), n}, Audit: n.audit(),
+		ClusterID: o.ClusterID, Listeners: o.controllerListeners(), Controller: n.metadata, Quorum: inboundQuorum{n.metadata.Quorum(), n}, Audit: n.audit(),
 	})
 	if err != nil {
 		return err
@@ -156,7 +156,7 @@ func (n *Node) register() {
 		req.Listeners = append(req.Listeners, message.ControllerRegistrationRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port),
 			SecurityProtocol: int16(l.Protocol())})
 	}
-	n.way.Load().Submit(req, func(resp message.Response, err error) {
+	n.controllerChannel.Load().Submit(req, func(resp message.Response, err error) {
 		if errors.Is(err, errcode.RequestTimedOut) {
 			n.register()
 			return
@@ -172,8 +172,8 @@ func (n *Node) register() {
 
 // leave gives up the node's place in the cluster. The quorum goes first, while its connections still work.
 func (n *Node) leave() (err error) {
-	if way := n.way.Load(); way != nil {
-		err = way.Close()
+	if toController := n.controllerChannel.Load(); toController != nil {
+		err = toController.Close()
 	}
 	if n.metadata != nil {
 		err = errors.Join(err, n.metadata.Close())
@@ -194,10 +194,10 @@ func (n *Node) leave() (err error) {
 	return err
 }
 
-// closeWays ends the connections to other nodes.
-func (n *Node) closeWays() {
+// closeChannels ends the connections to other nodes.
+func (n *Node) closeChannels() {
 	_, _, _ = n.replicas.Close(), n.o.Brokers.Close(), n.o.Leaders.Close()
-	if way := n.way.Load(); way != nil {
-		_ = way.Close()
+	if toController := n.controllerChannel.Load(); toController != nil {
+		_ = toController.Close()
 	}
 }

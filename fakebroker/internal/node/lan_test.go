@@ -42,12 +42,12 @@ func (l *lan) cut(ways func(a, b string) bool) {
 	l.isCut = ways
 	l.mu.Unlock()
 	if ways != nil {
-		l.silence(ways)
+		l.blackhole(ways)
 	}
 }
 
 // silence hits the connections that exist now. New ones work.
-func (l *lan) silence(ways func(a, b string) bool) {
+func (l *lan) blackhole(ways func(a, b string) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.conns {

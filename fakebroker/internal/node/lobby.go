@@ -16,7 +16,7 @@ import (
 
 // A lobby serves the controller listener of a node that belongs to no cluster yet, and has written nothing. It tells other nodes so,
 // and notes those that take this address for a member of their cluster.
-type lobby struct {
+type discoveryServer struct {
 	server *server.ControllerServer
 	wanted string // the cluster id that this node was given; callers of other clusters do not count. Empty: all do
 
@@ -30,13 +30,13 @@ type caller struct {
 	cluster string
 }
 
-// openLobby begins to serve. After close the controller listener is there for the real server.
-func (n *Node) openLobby(wanted string) (_ *lobby, err error) {
+// openDiscoveryServer begins to serve. After close the controller listener is there for the real server.
+func (n *Node) openDiscoveryServer(wanted string) (_ *discoveryServer, err error) {
 	peers, own := *n.o.Peers, *n.o.Peers.Listener
 	lent := own
 	lent.Listener, own.Listener = share(own.Listener)
 	peers.Listener, n.o.Peers = &own, &peers
-	o, l := &n.o, &lobby{wanted: wanted, called: make(chan struct{}, 1)}
+	o, l := &n.o, &discoveryServer{wanted: wanted, called: make(chan struct{}, 1)}
 	l.server, err = server.OpenController(server.ControllerOptions{
 		Common:    server.Common{NodeID: o.NodeID, Config: o.Config, Users: o.Users, Faults: new(fault.Set), Logger: o.Logger, FailedAuthDelay: o.FailedAuthDelay},
 		Listeners: []server.Listener{lent}, Controller: l, Quorum: l, Audit: n.audit(),
@@ -44,10 +44,10 @@ func (n *Node) openLobby(wanted string) (_ *lobby, err error) {
 	return l, err
 }
 
-func (l *lobby) close() { l.server.Close() }
+func (l *discoveryServer) close() { l.server.Close() }
 
 // Handle implements server.Quorum.
-func (l *lobby) Handle(req message.Request, done func(message.Response, error)) {
+func (l *discoveryServer) Handle(req message.Request, done func(message.Response, error)) {
 	switch req := req.(type) {
 	case *message.BeginQuorumEpochRequest:
 		if len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1 {
@@ -70,7 +70,7 @@ func (l *lobby) Handle(req message.Request, done func(message.Response, error)) 
 	done(resp, nil)
 }
 
-func (l *lobby) note(kind *atomic.Pointer[caller], id int32, cluster *string) {
+func (l *discoveryServer) note(kind *atomic.Pointer[caller], id int32, cluster *string) {
 	if cluster == nil || *cluster == "" || l.wanted != "" && *cluster != l.wanted {
 		return
 	}
@@ -83,13 +83,15 @@ func (l *lobby) note(kind *atomic.Pointer[caller], id int32, cluster *string) {
 }
 
 // Leader implements server.Quorum.
-func (*lobby) Leader() raft.LeaderAndEpoch { return raft.LeaderAndEpoch{LeaderID: raft.NoLeader} }
+func (*discoveryServer) Leader() raft.LeaderAndEpoch {
+	return raft.LeaderAndEpoch{LeaderID: raft.NoLeader}
+}
 
 // KRaftVersion implements server.Quorum.
-func (*lobby) KRaftVersion() int16 { return 0 }
+func (*discoveryServer) KRaftVersion() int16 { return 0 }
 
 // Submit implements channel.Local.
-func (*lobby) Submit(_ message.Request, done func(message.Response, error)) {
+func (*discoveryServer) Submit(_ message.Request, done func(message.Response, error)) {
 	done(nil, errcode.NotController)
 }
 

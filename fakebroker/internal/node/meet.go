@@ -30,14 +30,14 @@ import (
 // Each founding draws its own id, so the nodes of an earlier one refuse to follow it. With a cluster id that the operator gives, that is
 // up to the operator. raft/machine/catch_up.go keeps empty voters from electing each other.
 
-// lookAgain is how often a node looks for controllers that do not run.
-const lookAgain = 100 * time.Millisecond
+// pollInterval is how often a node looks for controllers that do not run.
+const pollInterval = 100 * time.Millisecond
 
 // A search finds out which cluster a node belongs to. The id is empty for a new cluster that is to draw one.
 type search func(context.Context) (clusterID string, err error)
 
 // meet prepares the ways to the other nodes. It returns nil if the node knows its cluster.
-func (n *Node) meet() (search, error) {
+func (n *Node) prepareDiscovery() (search, error) {
 	o := &n.o
 	if err := Check(o.Config); err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (n *Node) meet() (search, error) {
 		return nil, err
 	}
 	n.watch = channel.NewWatch(loggers.Named(o.Logger, loggers.Channel), n.noticeLevel(), n.millis("broker.session.timeout.ms"))
-	n.replicas, o.Brokers, o.Leaders = channel.New(n.toControllers()), channel.New(n.others(atBrokers)), channel.New(n.others(atBrokers))
+	n.replicas, o.Brokers, o.Leaders = channel.New(n.controllerChannelOptions()), channel.New(n.channelOptions(atBrokers)), channel.New(n.channelOptions(atBrokers))
 
 	static, _ := voters(o.Config) // Check has read both
 	seeds, _ := bootstrap(o.Config)
@@ -68,10 +68,10 @@ func (n *Node) meet() (search, error) {
 			all = append(all, channel.Node{ID: int32(-2 - i), Addr: address(e)})
 		}
 		return func(ctx context.Context) (string, error) {
-			return n.askForClusterID(ctx, append(all, nodesOf(static, -1)...), nil, false)
+			return n.fetchClusterID(ctx, append(all, nodesOf(static, -1)...), nil, false)
 		}, nil
 	}
-	l, err := n.openLobby(known)
+	l, err := n.openDiscoveryServer(known)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (n *Node) meet() (search, error) {
 		if n.founder {
 			return n.listenForCluster(ctx, l)
 		}
-		return n.askForClusterID(ctx, nodesOf(static, o.NodeID), l, static[0].ID == o.NodeID)
+		return n.fetchClusterID(ctx, nodesOf(static, o.NodeID), l, static[0].ID == o.NodeID)
 	}, nil
 }
 
@@ -104,7 +104,7 @@ func nodesOf(all raft.Voters, but int32) (nodes []channel.Node) {
 }
 
 // patiently limits the search of a broker.
-func (n *Node) patiently(ctx context.Context) (context.Context, context.CancelFunc) {
+func (n *Node) withRegistrationTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	const key = "initial.broker.registration.timeout.ms"
 	return context.WithTimeoutCause(ctx, n.millis(key), fmt.Errorf("no answer within %s (%s): most of the controllers have to run, and all of them "+
 		"for a new cluster", n.millis(key), key))
@@ -113,14 +113,14 @@ func (n *Node) patiently(ctx context.Context) (context.Context, context.CancelFu
 // errNoCluster is the response of a node in its lobby.
 var errNoCluster = errors.New("it belongs to no cluster yet")
 
-// askForClusterID asks controllers until one has an id. l is nil unless this node is a voter. If it may found, it does when none has.
-func (n *Node) askForClusterID(ctx context.Context, all []channel.Node, l *lobby, mayFound bool) (string, error) {
+// fetchClusterID asks controllers until one has an id. l is nil unless this node is a voter. If it may found, it does when none has.
+func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discoveryServer, mayFound bool) (string, error) {
 	var called <-chan struct{}
 	if l != nil {
 		called = l.called
 	}
-	for pause := lookAgain / 16; ; pause = min(2*pause, lookAgain) {
-		id, errs := n.askAll(all)
+	for pause := pollInterval / 16; ; pause = min(2*pause, pollInterval) {
+		id, errs := n.describeAll(all)
 		var reader *caller
 		if l != nil {
 			if c := cmp.Or(l.leader.Load(), l.voter.Load()); c != nil { // also one that cannot describe the cluster without a leader
@@ -155,30 +155,30 @@ func (n *Node) askForClusterID(ctx context.Context, all []channel.Node, l *lobby
 	}
 }
 
-// askAll asks nodes at the same time. It returns the first cluster id that comes, or else what each has said.
-func (n *Node) askAll(all []channel.Node) (string, []error) {
-	type answer struct {
+// describeAll asks nodes at the same time. It returns the first cluster id that comes, or else what each has said.
+func (n *Node) describeAll(all []channel.Node) (string, []error) {
+	type reply struct {
 		from int
 		id   string
 		err  error
 	}
-	answers := make(chan answer, len(all))
+	replies := make(chan reply, len(all))
 	for i, to := range all {
 		req := message.NewDescribeClusterRequest()
 		req.EndpointType = 2 // controllers
 		n.replicas.Send(to, req, n.millis("controller.quorum.request.timeout.ms"), func(resp message.Response, err error) {
-			a := answer{from: i, err: err}
+			a := reply{from: i, err: err}
 			if r, ok := resp.(*message.DescribeClusterResponse); ok && err == nil {
 				if a.id, a.err = r.ClusterId, errcode.Code(r.ErrorCode).Err(); r.ErrorMessage != nil && *r.ErrorMessage == server.NoCluster {
 					a.err = errNoCluster
 				}
 			}
-			answers <- a
+			replies <- a
 		})
 	}
 	errs := make([]error, len(all))
 	for range all {
-		a := <-answers
+		a := <-replies
 		if errs[a.from] = a.err; a.err == nil {
 			return a.id, nil
 		}
@@ -188,7 +188,7 @@ func (n *Node) askAll(all []channel.Node) (string, []error) {
 
 // listenForCluster lets the first voter of a dynamic quorum found one, unless there is a sign of an earlier one. An active controller
 // calls its voters twice within the fetch timeout. If one does, this node follows it as an observer.
-func (n *Node) listenForCluster(ctx context.Context, l *lobby) (string, error) {
+func (n *Node) listenForCluster(ctx context.Context, l *discoveryServer) (string, error) {
 	quiet := time.After(n.millis("controller.quorum.fetch.timeout.ms"))
 	for over := false; ; {
 		if c := l.leader.Load(); c != nil {

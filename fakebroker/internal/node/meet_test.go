@@ -71,9 +71,9 @@ func TestOnlyAStrangerWithoutTopicsIsAdvisedToEmptyItsDirectory(t *testing.T) {
 			advice := map[bool]string{false: "has no topics: stop the node, check its mount and --data, or else empty it", true: "keep it"}
 			require.Contains(t, first.log.warnings(), advice[topics])
 			require.NotContains(t, first.log.warnings(), advice[!topics])
-			others := c.all[1].log.warnings() + c.all[2].log.warnings()
-			require.Regexp(t, `belongs to another cluster.*address=node-1:9093.*delete nothing`, others)
-			require.NotContains(t, others, "empty")
+			channelOptions := c.all[1].log.warnings() + c.all[2].log.warnings()
+			require.Regexp(t, `belongs to another cluster.*address=node-1:9093.*delete nothing`, channelOptions)
+			require.NotContains(t, channelOptions, "empty")
 		})
 	}
 }

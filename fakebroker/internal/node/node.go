@@ -18,32 +18,32 @@ import (
 
 // A Node is a running node. Its methods may be called from any goroutine.
 type Node struct {
-	o        Options
-	broker   *server.Broker   // nil for one that is only a controller
-	storage  *storage.Manager // of a folder that has only the metadata; the broker has its own
-	metadata *driver.Driver
-	way      atomic.Pointer[channel.Controller] // to the active controller
-	replicas *channel.Channel                   // to the others of the quorum
+	o                 Options
+	broker            *server.Broker   // nil for one that is only a controller
+	storage           *storage.Manager // of a folder that has only the metadata; the broker has its own
+	metadata          *driver.Driver
+	controllerChannel atomic.Pointer[channel.Controller] // to the active controller
+	replicas          *channel.Channel                   // to the others of the quorum
 
-	joined        bool          // join was called, which ends what it has begun
-	atControllers channel.Login // see secure
-	controller    *server.ControllerServer
-	founder       bool   // of a dynamic quorum, if the data directory is new
-	later         *later // nil if Open has finished the start
+	joined          bool          // join was called, which ends what it has begun
+	atControllers   channel.Login // see secure
+	controller      *server.ControllerServer
+	founder         bool             // of a dynamic quorum, if the data directory is new
+	backgroundStart *backgroundStart // nil if Open has finished the start
 
 	// For the log.
 	watch           *channel.Watch                // nil without other nodes
 	visible         atomic.Pointer[driver.Driver] // metadata, for other goroutines than that of the start
 	ready, stopping atomic.Bool
-	waits           atomic.Pointer[wait]
-	duplicate       atomic.Pointer[refusals]
+	waitReason      atomic.Pointer[wait]
+	duplicate       atomic.Pointer[rejections]
 	otherCluster    atomic.Pointer[string] // address of a controller
 	announced       raft.LeaderAndEpoch
-	seldom          loggers.Seldom
+	logLimiter      loggers.Seldom
 }
 
-// later is a start that goes on after Open has returned.
-type later struct {
+// backgroundStart is a start that goes on after Open has returned.
+type backgroundStart struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	err    error // set before done is closed
@@ -63,9 +63,9 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		}
 	}
 	var find search
-	err := n.checkFolder()
+	err := n.checkNotZooKeeper()
 	if err == nil && o.Peers != nil {
-		find, err = n.meet()
+		find, err = n.prepareDiscovery()
 	}
 	if err != nil {
 		return nil, n.abort(err)
@@ -77,11 +77,11 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		return n, nil
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	n.later = &later{cancel: cancel, done: make(chan struct{})}
+	n.backgroundStart = &backgroundStart{cancel: cancel, done: make(chan struct{})}
 	go func() { // ends with the start, or by Close
-		defer close(n.later.done)
-		if n.later.err = n.start(ctx, find); n.later.err != nil && ctx.Err() == nil {
-			n.halt(n.later.err)
+		defer close(n.backgroundStart.done)
+		if n.backgroundStart.err = n.start(ctx, find); n.backgroundStart.err != nil && ctx.Err() == nil {
+			n.halt(n.backgroundStart.err)
 		}
 	}()
 	return n, nil
@@ -104,8 +104,8 @@ func (n *Node) start(ctx context.Context, find search) (err error) {
 	defer func() { n.ready.Store(err == nil) }()
 	if find != nil {
 		searching, cancel := ctx, func() {}
-		if n.later == nil {
-			searching, cancel = n.patiently(ctx)
+		if n.backgroundStart == nil {
+			searching, cancel = n.withRegistrationTimeout(ctx)
 		}
 		o.ClusterID, err = find(searching)
 		if cancel(); err != nil {
@@ -117,10 +117,10 @@ func (n *Node) start(ctx context.Context, find search) (err error) {
 			if !n.joined {
 				err = errors.Join(err, n.leave())
 			}
-			return n.barred(err)
+			return n.withRejection(err)
 		}
 		if o.Peers == nil && o.Tools != nil { // last, for the broker of a node alone does not need it
-			if err := n.control(); err != nil {
+			if err := n.openControllerServer(); err != nil {
 				return errors.Join(err, n.broker.Close())
 			}
 		}
@@ -129,7 +129,7 @@ func (n *Node) start(ctx context.Context, find search) (err error) {
 	if !has(o.Config, controllerRole) || o.Peers == nil {
 		return fmt.Errorf("process.roles=%s: a node needs the role broker, or controller and other nodes", strings.Join(o.Config.List("process.roles"), ","))
 	}
-	if err := n.openFolder(n.metadataPath(), o.ClusterID); err != nil {
+	if err := n.openMetadataDir(n.metadataPath(), o.ClusterID); err != nil {
 		return errors.Join(err, n.leave())
 	}
 	_, err = n.join(n.storage)
@@ -150,8 +150,8 @@ func (n *Node) halt(err error) {
 
 // Cut ends all connections at once, in both directions, and waits for nothing. Close is still to be called.
 func (n *Node) Cut() {
-	if n.later != nil && !n.ready.Load() {
-		n.later.cancel()
+	if n.backgroundStart != nil && !n.ready.Load() {
+		n.backgroundStart.cancel()
 		return
 	}
 	if n.broker != nil {
@@ -161,7 +161,7 @@ func (n *Node) Cut() {
 		n.controller.Cut()
 	}
 	if n.replicas != nil {
-		go n.closeWays() // ends when those who wait for answers have an error
+		go n.closeChannels() // ends when those who wait for answers have an error
 	}
 }
 
@@ -203,14 +203,14 @@ func CloseTogether(nodes []*Node, done, lost bool) []error {
 // Close stops the node as a whole. Nothing acknowledged is lost, and every goroutine has ended.
 func (n *Node) Close() error {
 	n.stopping.Store(true)
-	if l := n.later; l != nil {
+	if l := n.backgroundStart; l != nil {
 		l.cancel()
 		if <-l.done; l.err != nil {
 			return nil // the start has ended what it had begun
 		}
 	}
 	if p := n.o.Peers; p != nil && p.Processes {
-		return n.part()
+		return n.shutDownProcess()
 	}
 	return n.close()
 }

@@ -121,8 +121,8 @@ func newUUID() (u wire.UUID) {
 	return u
 }
 
-// ask sends a request to the broker of a node.
-func ask[R message.Response](c *cluster, node int, version int16, req message.Request) R {
+// send sends a request to the broker of a node.
+func send[R message.Response](c *cluster, node int, version int16, req message.Request) R {
 	c.t.Helper()
 	conn, err := c.mesh.Dial(context.Background(), "", fmt.Sprintf("node-%d:9092", node+1))
 	require.NoError(c.t, err)
@@ -154,7 +154,7 @@ func (c *cluster) create(node int, name string, replicas ...int32) {
 		t.Assignments = []message.CreatableReplicaAssignment{{BrokerIds: replicas}}
 	}
 	req.Topics = []message.CreatableTopic{t}
-	got := ask[*message.CreateTopicsResponse](c, node, 7, req).Topics[0]
+	got := send[*message.CreateTopicsResponse](c, node, 7, req).Topics[0]
 	require.Equal(c.t, errcode.None, errcode.Code(got.ErrorCode), "%s at node %d: %v", name, node+1, got.ErrorMessage)
 }
 

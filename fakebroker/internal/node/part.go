@@ -12,9 +12,9 @@ import (
 
 // part stops a node among other processes. When all of them are stopped, the last ones find no controller that lets their broker go,
 // and none that takes over. They do not wait for one.
-func (n *Node) part() (err error) {
+func (n *Node) shutDownProcess() (err error) {
 	if n.broker != nil {
-		n.whileQuorate(true, func() { _ = n.broker.Leave() }, func() { _ = n.way.Load().Close() }) // close returns the error
+		n.whileQuorate(true, func() { _ = n.broker.Leave() }, func() { _ = n.controllerChannel.Load().Close() }) // close returns the error
 	}
 	n.linger()
 	n.whileQuorate(false, func() { err = n.close() }, n.metadata.Quorum().GiveUp)
@@ -26,7 +26,7 @@ func (n *Node) part() (err error) {
 func (n *Node) linger() {
 	leaving := func(b *image.Broker) bool { return b.InControlledShutdown && !b.Fenced }
 	for i := 0; i < 20 && has(n.o.Config, controllerRole) && n.majorityRuns(true); i++ {
-		time.Sleep(lookAgain)
+		time.Sleep(pollInterval)
 		if !slices.ContainsFunc(n.metadata.Image().Brokers(), leaving) {
 			return
 		}
@@ -44,7 +44,7 @@ func (n *Node) whileQuorate(stays bool, work, giveUp func()) {
 		select {
 		case <-done:
 			return
-		case <-time.After(lookAgain):
+		case <-time.After(pollInterval):
 			if !n.majorityRuns(stays) {
 				giveUp()
 			}
@@ -63,7 +63,7 @@ func (n *Node) majorityRuns(stays bool) bool {
 		if v.ID == n.o.NodeID || len(v.Endpoints) == 0 {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), lookAgain)
+		ctx, cancel := context.WithTimeout(context.Background(), pollInterval)
 		conn, err := n.o.Peers.Dial(ctx, "tcp", address(v.Endpoints[0]))
 		cancel()
 		if err == nil {

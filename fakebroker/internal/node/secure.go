@@ -40,7 +40,7 @@ func (n *Node) secure() (atBrokers channel.Login, err error) {
 		peers := *n.o.Peers
 		peers.Listener, n.o.Peers = &own, &peers
 	}
-	if err := n.knownToItself(); err != nil || !n.asksBrokers() {
+	if err := n.checkSuperUser(); err != nil || !n.hasInterBrokerListener() {
 		return atBrokers, err
 	}
 	if p, err = security.BrokerPassage(c); err == nil {
@@ -49,17 +49,17 @@ func (n *Node) secure() (atBrokers channel.Login, err error) {
 	return atBrokers, err
 }
 
-// asksBrokers reports whether the server properties, or the name of a listener, say where brokers ask each other.
-func (n *Node) asksBrokers() bool {
+// hasInterBrokerListener reports whether the server properties, or the name of a listener, say where brokers ask each other.
+func (n *Node) hasInterBrokerListener() bool {
 	set := n.o.Config.Static()
 	_, named := set["inter.broker.listener.name"]
 	_, secured := set["security.inter.broker.protocol"]
 	return has(n.o.Config, brokerRole) && (named || secured || slices.ContainsFunc(n.o.Listeners, func(l server.Listener) bool { return l.Name == "PLAINTEXT" }))
 }
 
-// knownToItself refuses a controller that could not take part in its own quorum. The controllers of a cluster have the same super.users,
+// checkSuperUser refuses a controller that could not take part in its own quorum. The controllers of a cluster have the same super.users,
 // and know no ACL before they have a leader.
-func (n *Node) knownToItself() error {
+func (n *Node) checkSuperUser() error {
 	c := n.o.Config
 	if l := n.o.Peers.Listener; l != nil && l.Peers { // nobody else can connect there
 		return nil
@@ -76,7 +76,7 @@ func (n *Node) knownToItself() error {
 }
 
 // barred adds to the error of a start what another node has against this one.
-func (n *Node) barred(err error) error {
+func (n *Node) withRejection(err error) error {
 	if n.replicas == nil {
 		return err
 	}

@@ -90,14 +90,14 @@ func TestNodesShowEachOtherWhoTheyAre(t *testing.T) {
 			require.Zero(t, c.active(), name)
 
 			markers := &message.WriteTxnMarkersRequest{Markers: []message.WritableTxnMarker{{ProducerId: 1, Topics: []message.WritableTxnMarkerTopic{{Name: "none", PartitionIndexes: []int32{0}}}}}}
-			asked := make(chan error)
+			checked := make(chan error)
 			c.nodes[0].o.Brokers.Send(channel.Node{ID: 2, Addr: "node-2:9094"}, markers, time.Second, func(resp message.Response, err error) {
 				if err == nil {
 					err = errcode.Code(resp.(*message.WriteTxnMarkersResponse).Markers[0].Topics[0].Partitions[0].ErrorCode)
 				}
-				asked <- err
+				checked <- err
 			})
-			require.ErrorIs(t, <-asked, errcode.UnknownTopicOrPartition, name)
+			require.ErrorIs(t, <-checked, errcode.UnknownTopicOrPartition, name)
 			c.close()
 		}
 	})

@@ -15,14 +15,14 @@ import (
 // by accident. So a node is told to give up its data directory only if the other side has elected a leader that counts it as a voter,
 // and there is no topic to lose.
 
-// calledQuorum is the quorum as other nodes reach it.
-type calledQuorum struct {
+// inboundQuorum is the quorum as other nodes reach it.
+type inboundQuorum struct {
 	*raft.Node
 	n *Node
 }
 
 // Handle implements server.Quorum.
-func (q calledQuorum) Handle(req message.Request, done func(message.Response, error)) {
+func (q inboundQuorum) Handle(req message.Request, done func(message.Response, error)) {
 	if r, ok := req.(*message.BeginQuorumEpochRequest); ok && r.ClusterId != nil && *r.ClusterId != q.n.o.ClusterID && r.VoterId == q.n.o.NodeID {
 		q.n.calledByOtherCluster(*r.ClusterId)
 	}
@@ -30,7 +30,7 @@ func (q calledQuorum) Handle(req message.Request, done func(message.Response, er
 }
 
 func (n *Node) calledByOtherCluster(cluster string) {
-	if !n.seldom.Due("called", time.Now()) {
+	if !n.logLimiter.Due("called", time.Now()) {
 		return
 	}
 	hint := "this directory has metadata that the other cluster lacks: keep it. If it is the right one, check the mounts and --data of the other nodes"
@@ -44,11 +44,11 @@ func (n *Node) calledByOtherCluster(cluster string) {
 	n.o.Logger.Error("the active controller of another cluster has this node as a voter", "dir", n.metadataPath(), "cluster", n.o.ClusterID, "other", cluster, "hint", hint)
 }
 
-// callingQuorum takes the requests of this node's replica to the others.
-type callingQuorum struct{ n *Node }
+// outboundQuorum takes the requests of this node's replica to the others.
+type outboundQuorum struct{ n *Node }
 
 // Send implements raft.Transport.
-func (t callingQuorum) Send(to machine.Node, req message.Request, timeout time.Duration, done func(message.Response, error)) {
+func (t outboundQuorum) Send(to machine.Node, req message.Request, timeout time.Duration, done func(message.Response, error)) {
 	server.Replicas{Channel: t.n.replicas}.Send(to, req, timeout, func(resp message.Response, err error) {
 		if ofOtherCluster(resp) {
 			t.n.refusedByOtherCluster(address(to.Endpoint))
@@ -72,7 +72,7 @@ func ofOtherCluster(resp message.Response) bool {
 
 func (n *Node) refusedByOtherCluster(addr string) {
 	n.otherCluster.CompareAndSwap(nil, &addr)
-	if n.seldom.Due(addr, time.Now()) {
+	if n.logLimiter.Due(addr, time.Now()) {
 		n.o.Logger.Warn("a controller belongs to another cluster (INCONSISTENT_CLUSTER_ID)", "address", addr, "hint",
 			fmt.Sprintf("this node has the cluster id %s. Compare cluster.id in meta.properties of all nodes, and delete nothing until you know which has your topics", n.o.ClusterID))
 	}

@@ -46,14 +46,14 @@ var outages = []outage{
 		c.start(h)
 	}},
 	{name: "silent connections", brief: true, begin: func(c *hosts, h *host, _ *rand.Rand) {
-		c.net.silence(around(h))
+		c.net.blackhole(around(h))
 		time.Sleep(3 * time.Second) // nobody can know it sooner
 	}},
 	{name: "cut between two brokers", brief: true, begin: func(c *hosts, h *host, r *rand.Rand) {
-		others := slices.DeleteFunc(slices.Clone(c.all), func(o *host) bool { return o == h })
-		other := others[0]
+		channelOptions := slices.DeleteFunc(slices.Clone(c.all), func(o *host) bool { return o == h })
+		other := channelOptions[0]
 		if other == c.controller() {
-			other = others[1]
+			other = channelOptions[1]
 		}
 		c.net.cut(func(a, b string) bool { return around(h)(a, b) && around(other)(a, b) })
 		time.Sleep(time.Duration(6000+r.IntN(1000)) * time.Millisecond)
@@ -129,7 +129,7 @@ func (c *hosts) survive(o outage, h *host, r *rand.Rand) {
 		}
 		req := message.NewElectLeadersRequest()
 		req.TopicPartitions = []message.ElectLeadersRequestTopicPartitions{{Topic: "orders", Partitions: []int32{0, 1, 2}}}
-		_, _ = c.ask(c.controller(), req, time.Second) // the metadata shows the result
+		_, _ = c.send(c.controller(), req, time.Second) // the metadata shows the result
 		return !slices.ContainsFunc(c.orders().Partitions, func(p *image.Partition) bool { return p.Leader != p.Replicas[0] })
 	})
 	time.Sleep(3 * time.Second)
@@ -161,6 +161,6 @@ func (c *hosts) write(partition int32) bool {
 	req.Acks, req.TimeoutMs = -1, 500
 	req.TopicData = []message.TopicProduceData{{TopicId: orders.ID, Name: orders.Name,
 		PartitionData: []message.PartitionProduceData{{Index: partition, Records: b.Seal(record.NoProducer())}}}}
-	resp, err := c.ask(c.all[leader-1], req, time.Second)
+	resp, err := c.send(c.all[leader-1], req, time.Second)
 	return err == nil && resp.(*message.ProduceResponse).Responses[0].PartitionResponses[0].ErrorCode == 0
 }

@@ -15,7 +15,7 @@ const bothRoles = "broker,controller"
 
 // raise asks for kraft.version 1, and returns the text of a refusal.
 func (c *cluster) raise(validateOnly bool) string {
-	resp := ask[*message.UpdateFeaturesResponse](c, 1, 2, &message.UpdateFeaturesRequest{ValidateOnly: validateOnly,
+	resp := send[*message.UpdateFeaturesResponse](c, 1, 2, &message.UpdateFeaturesRequest{ValidateOnly: validateOnly,
 		FeatureUpdates: []message.FeatureUpdateKey{{Feature: "kraft.version", MaxVersionLevel: 1, UpgradeType: 1}}})
 	if resp.ErrorCode == 0 {
 		return ""

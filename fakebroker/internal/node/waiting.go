@@ -24,15 +24,15 @@ type wait struct {
 }
 
 const (
-	// A start says why it waits after firstWord, when the reason changes, and again after every repeatAfter.
-	firstWord, repeatAfter = 3 * time.Second, 10 * time.Second
+	// A start says why it waits after firstReportAfter, when the reason changes, and again after every repeatAfter.
+	firstReportAfter, repeatAfter = 3 * time.Second, 10 * time.Second
 
 	emptyVoter = "its data directory is empty, so it needs an active controller, or all voters at once. " +
 		"If this is not the first start, check the mount and --data. To found a cluster without all voters, start one node with --new-cluster"
 )
 
 // waitFor notes what the present step of the start waits for.
-func (n *Node) waitFor(w wait) { n.waits.Store(&w) }
+func (n *Node) waitFor(w wait) { n.waitReason.Store(&w) }
 
 // explainWait logs why the start takes long, until stop is called.
 func (n *Node) explainWait() (stop func()) {
@@ -42,7 +42,7 @@ func (n *Node) explainWait() (stop func()) {
 		defer close(done)
 		var last wait
 		var at time.Time
-		for pause := firstWord; ; pause = time.Second {
+		for pause := firstReportAfter; ; pause = time.Second {
 			select {
 			case <-time.After(pause):
 			case <-ctx.Done():
@@ -68,7 +68,7 @@ func (n *Node) explainWait() (stop func()) {
 // reason finds out what holds up the start now.
 func (n *Node) reason() wait {
 	var step wait
-	if w := n.waits.Load(); w != nil {
+	if w := n.waitReason.Load(); w != nil {
 		step = *w
 	}
 	d := n.visible.Load()
@@ -140,11 +140,11 @@ func isVoterAt(all raft.Voters, e raft.Endpoint) bool {
 	return slices.ContainsFunc(all, func(v raft.Voter) bool { return len(v.Endpoints) > 0 && address(v.Endpoints[0]) == address(e) })
 }
 
-// refusals are the first and the last time at which the controller has refused this broker's id as a duplicate.
-type refusals struct{ first, last time.Time }
+// rejections are the first and the last time at which the controller has refused this broker's id as a duplicate.
+type rejections struct{ first, last time.Time }
 
 func (n *Node) refusedAsDuplicate() {
-	r := refusals{time.Now(), time.Now()}
+	r := rejections{time.Now(), time.Now()}
 	if old := n.duplicate.Load(); old != nil {
 		r.first = old.first
 	}

@@ -52,8 +52,8 @@ func startAdminAs(t testing.TB, user string, properties map[string]string, audit
 	a := &admin{t: t, broker: b}
 	a.conn, err = l.Dial(context.Background())
 	require.NoError(t, err)
-	require.Zero(t, ask[*message.SaslHandshakeResponse](a, 1, &message.SaslHandshakeRequest{Mechanism: "PLAIN"}).ErrorCode)
-	require.Zero(t, ask[*message.SaslAuthenticateResponse](a, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00" + user + "\x00secret")}).ErrorCode)
+	require.Zero(t, send[*message.SaslHandshakeResponse](a, 1, &message.SaslHandshakeRequest{Mechanism: "PLAIN"}).ErrorCode)
+	require.Zero(t, send[*message.SaslAuthenticateResponse](a, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00" + user + "\x00secret")}).ErrorCode)
 	return a
 }
 
@@ -94,8 +94,8 @@ func alone(o Options) Options {
 	return o
 }
 
-// ask sends a request in a version and returns the answer.
-func ask[R message.Response](a *admin, version int16, req message.Request) R {
+// send sends a request in a version and returns the answer.
+func send[R message.Response](a *admin, version int16, req message.Request) R {
 	a.t.Helper()
 	frame := wire.AppendRequestHeader(make([]byte, 4), req.Key(), version, 7, nil)
 	frame, err := req.AppendTo(frame, version)
@@ -119,7 +119,7 @@ func ask[R message.Response](a *admin, version int16, req message.Request) R {
 }
 
 func (a *admin) create(name string, partitions int32, configs ...message.CreatableTopicConfig) {
-	resp := ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{TimeoutMs: 1000, Topics: []message.CreatableTopic{
+	resp := send[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{TimeoutMs: 1000, Topics: []message.CreatableTopic{
 		{Name: name, NumPartitions: partitions, ReplicationFactor: 1, Configs: configs}}})
 	require.Equal(a.t, errcode.None, errcode.Code(resp.Topics[0].ErrorCode))
 }
@@ -131,7 +131,7 @@ func (a *admin) metadata(version int16, create bool, names ...string) map[string
 		req.Topics = append(req.Topics, message.MetadataRequestTopic{Name: &names[i]})
 	}
 	codes := make(map[string]errcode.Code)
-	for _, t := range ask[*message.MetadataResponse](a, version, req).Topics {
+	for _, t := range send[*message.MetadataResponse](a, version, req).Topics {
 		codes[*t.Name] = errcode.Code(t.ErrorCode)
 	}
 	return codes
@@ -166,7 +166,7 @@ func TestNullAndEmptyTopicListsOfMetadata(t *testing.T) {
 	a := startAdmin(t, nil)
 	a.create("orders", 1)
 	count := func(version int16, topics []message.MetadataRequestTopic) int {
-		return len(ask[*message.MetadataResponse](a, version, &message.MetadataRequest{Topics: topics, AllowAutoTopicCreation: true}).Topics)
+		return len(send[*message.MetadataResponse](a, version, &message.MetadataRequest{Topics: topics, AllowAutoTopicCreation: true}).Topics)
 	}
 	empty := []message.MetadataRequestTopic{}
 	require.Equal(t, 1, count(0, empty))
@@ -179,7 +179,7 @@ func TestNullAndEmptyTopicListsOfMetadata(t *testing.T) {
 func TestNamesAndIdsThatAVersionCannotSayAreRefused(t *testing.T) {
 	a := startAdmin(t, nil)
 	for _, topic := range []message.MetadataRequestTopic{{}, {Name: new(string), TopicId: wire.UUID{1}}} {
-		resp := ask[*message.MetadataResponse](a, 10, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{topic}})
+		resp := send[*message.MetadataResponse](a, 10, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{topic}})
 		require.Equal(t, errcode.InvalidRequest, errcode.Code(resp.Topics[0].ErrorCode))
 	}
 }
@@ -193,7 +193,7 @@ func TestPartitionsAreDescribedPageByPage(t *testing.T) {
 	req := &message.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 2}
 	for page := 0; ; page++ {
 		require.Less(t, page, 10)
-		resp := ask[*message.DescribeTopicPartitionsResponse](a, 0, req)
+		resp := send[*message.DescribeTopicPartitionsResponse](a, 0, req)
 		n := 0
 		for _, topic := range resp.Topics {
 			for _, p := range topic.Partitions {
@@ -211,7 +211,7 @@ func TestPartitionsAreDescribedPageByPage(t *testing.T) {
 
 	name := []message.DescribeTopicPartitionsRequestTopicRequest{{Name: "b"}}
 	for _, cursor := range []message.DescribeTopicPartitionsRequestCursor{{TopicName: "a", PartitionIndex: -1}, {TopicName: "zz"}} {
-		resp := ask[*message.DescribeTopicPartitionsResponse](a, 0, &message.DescribeTopicPartitionsRequest{Topics: name, ResponsePartitionLimit: 2, Cursor: &cursor})
+		resp := send[*message.DescribeTopicPartitionsResponse](a, 0, &message.DescribeTopicPartitionsRequest{Topics: name, ResponsePartitionLimit: 2, Cursor: &cursor})
 		require.Equal(t, errcode.InvalidRequest, errcode.Code(resp.Topics[0].ErrorCode))
 	}
 }
@@ -224,7 +224,7 @@ func TestOneRequestMayAlterSeveralResources(t *testing.T) {
 		return message.IncrementalAlterConfigsRequestAlterConfigsResource{ResourceType: int8(kind), ResourceName: name,
 			Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: key, Value: value(v)}}}
 	}
-	resp := ask[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
+	resp := send[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
 		Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{
 			set(config.BrokerLoggerResource, "1", "kafka", "DEBUG"),
 			set(config.TopicResource, "orders", "retention.ms", "5"),
@@ -242,7 +242,7 @@ func TestOneRequestMayAlterSeveralResources(t *testing.T) {
 		errcode.InvalidRequest, errcode.None, errcode.InvalidRequest}, codes)
 	require.Equal(t, "orders", resp.Responses[1].ResourceName)
 
-	got := ask[*message.DescribeConfigsResponse](a, 4, &message.DescribeConfigsRequest{IncludeSynonyms: true, IncludeDocumentation: true,
+	got := send[*message.DescribeConfigsResponse](a, 4, &message.DescribeConfigsRequest{IncludeSynonyms: true, IncludeDocumentation: true,
 		Resources: []message.DescribeConfigsResource{{ResourceType: int8(config.TopicResource), ResourceName: "orders",
 			ConfigurationKeys: []string{"max.message.bytes", "retention.ms"}}}}).Results[0].Configs
 	require.Len(t, got, 2)
@@ -251,7 +251,7 @@ func TestOneRequestMayAlterSeveralResources(t *testing.T) {
 	require.Equal(t, "INT, importance medium, default 1048588, valid values [0,...], broker config message.max.bytes.", *got[0].Documentation)
 	require.Equal(t, "5", *got[1].Value)
 
-	old := ask[*message.AlterConfigsResponse](a, 2, &message.AlterConfigsRequest{Resources: []message.AlterConfigsRequestAlterConfigsResource{
+	old := send[*message.AlterConfigsResponse](a, 2, &message.AlterConfigsRequest{Resources: []message.AlterConfigsRequestAlterConfigsResource{
 		{ResourceType: int8(config.BrokerLoggerResource), ResourceName: "1"},
 		{ResourceType: int8(config.TopicResource), ResourceName: "orders"}}})
 	require.Equal(t, errcode.InvalidRequest, errcode.Code(old.Responses[0].ErrorCode))
@@ -270,12 +270,12 @@ func TestLongValuesAreRefusedAndTheConnectionStays(t *testing.T) {
 		create.Topics = append(create.Topics, message.CreatableTopic{Name: "topic-" + value[:1], NumPartitions: 1, ReplicationFactor: 1,
 			Configs: []message.CreatableTopicConfig{{Name: list, Value: &value}}})
 	}
-	for _, topic := range ask[*message.CreateTopicsResponse](a, 7, create).Topics {
+	for _, topic := range send[*message.CreateTopicsResponse](a, 7, create).Topics {
 		require.Equal(t, message.CreatableTopicResult{Name: topic.Name, ErrorCode: -1, NumPartitions: -1, ReplicationFactor: -1,
 			Configs: []message.CreatableTopicConfigs{}}, topic)
 	}
 	alter := func(operation int8, value string) message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse {
-		return ask[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
+		return send[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
 			Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{{ResourceType: 2, ResourceName: "orders",
 				Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: list, ConfigOperation: operation, Value: &value}}}}}).Responses[0]
 	}
@@ -290,7 +290,7 @@ func TestDynamicBrokerConfigsComeIntoEffect(t *testing.T) {
 	a := startAdmin(t, map[string]string{"auto.create.topics.enable": "false"})
 	a.create("orders", 1)
 	bytes := "1234"
-	ask[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
+	send[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
 		Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{{ResourceType: int8(config.BrokerResource), ResourceName: "1",
 			Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: "message.max.bytes", Value: &bytes}}}}})
 	require.EqualValues(t, 1234, a.broker.Config().Int("message.max.bytes"))
@@ -302,11 +302,11 @@ func TestDynamicBrokerConfigsComeIntoEffect(t *testing.T) {
 func TestTheLoggersLevelIsToldAndNotAltered(t *testing.T) {
 	a := startAdmin(t, nil)
 	res := []message.DescribeConfigsResource{{ResourceType: int8(config.BrokerLoggerResource), ResourceName: "1"}}
-	got := ask[*message.DescribeConfigsResponse](a, 4, &message.DescribeConfigsRequest{Resources: res}).Results[0]
+	got := send[*message.DescribeConfigsResponse](a, 4, &message.DescribeConfigsRequest{Resources: res}).Results[0]
 	require.Equal(t, "root", got.Configs[0].Name)
 	require.Equal(t, "OFF", *got.Configs[0].Value)
 	res[0].ResourceName = "x"
-	got = ask[*message.DescribeConfigsResponse](a, 4, &message.DescribeConfigsRequest{Resources: res}).Results[0]
+	got = send[*message.DescribeConfigsResponse](a, 4, &message.DescribeConfigsRequest{Resources: res}).Results[0]
 	require.Equal(t, errcode.InvalidRequest, errcode.Code(got.ErrorCode))
 }
 
@@ -314,7 +314,7 @@ func TestConfigResourcesAreListedByType(t *testing.T) {
 	a := startAdmin(t, nil)
 	a.create("orders", 1)
 	list := func(version int16, types ...int8) *message.ListConfigResourcesResponse {
-		return ask[*message.ListConfigResourcesResponse](a, version, &message.ListConfigResourcesRequest{ResourceTypes: types})
+		return send[*message.ListConfigResourcesResponse](a, version, &message.ListConfigResourcesRequest{ResourceTypes: types})
 	}
 	require.Len(t, list(1).ConfigResources, 3)
 	require.Len(t, list(1, int8(config.TopicResource)).ConfigResources, 1)
@@ -325,18 +325,18 @@ func TestConfigResourcesAreListedByType(t *testing.T) {
 func TestTheQuorumIsDescribed(t *testing.T) {
 	a := startAdmin(t, nil)
 	topics := []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
-	resp := ask[*message.DescribeQuorumResponse](a, 2, &message.DescribeQuorumRequest{Topics: topics})
+	resp := send[*message.DescribeQuorumResponse](a, 2, &message.DescribeQuorumRequest{Topics: topics})
 	p := resp.Topics[0].Partitions[0]
 	require.Equal(t, int32(1), p.LeaderId)
 	require.Equal(t, int32(1), p.LeaderEpoch)
 	require.Positive(t, p.HighWatermark)
 	require.Equal(t, p.HighWatermark, p.CurrentVoters[0].LogEndOffset)
 	for v := range int16(2) { // which have fewer fields
-		resp = ask[*message.DescribeQuorumResponse](a, v, &message.DescribeQuorumRequest{Topics: topics})
+		resp = send[*message.DescribeQuorumResponse](a, v, &message.DescribeQuorumRequest{Topics: topics})
 		require.Len(t, resp.Topics[0].Partitions[0].CurrentVoters, 1)
 	}
 	topics[0].TopicName = "orders"
-	resp = ask[*message.DescribeQuorumResponse](a, 2, &message.DescribeQuorumRequest{Topics: topics})
+	resp = send[*message.DescribeQuorumResponse](a, 2, &message.DescribeQuorumRequest{Topics: topics})
 	require.Equal(t, errcode.UnknownTopicOrPartition, errcode.Code(resp.Topics[0].Partitions[0].ErrorCode))
 }
 
@@ -352,7 +352,7 @@ func TestApiVersionsKnowsWhomAClientExpects(t *testing.T) {
 		{&cluster, -1, errcode.InvalidRequest}, {nil, 1, errcode.InvalidRequest},
 		{&other, 1, errcode.RebootstrapRequired}, {&cluster, 2, errcode.RebootstrapRequired},
 	} {
-		resp := ask[*message.ApiVersionsResponse](a, 5, &message.ApiVersionsRequest{ClientSoftwareName: "x", ClientSoftwareVersion: "1", ClusterId: c.cluster, NodeId: c.node})
+		resp := send[*message.ApiVersionsResponse](a, 5, &message.ApiVersionsRequest{ClientSoftwareName: "x", ClientSoftwareVersion: "1", ClusterId: c.cluster, NodeId: c.node})
 		require.Equal(t, c.code, errcode.Code(resp.ErrorCode))
 		require.Equal(t, c.code == errcode.None, len(resp.ApiKeys) > 0)
 	}
@@ -362,7 +362,7 @@ func TestFeatureUpdatesThatGoWellAreListedForOldClients(t *testing.T) {
 	a := startAdmin(t, nil)
 	update := &message.UpdateFeaturesRequest{FeatureUpdates: []message.FeatureUpdateKey{{Feature: "group.version", MaxVersionLevel: 1, UpgradeType: 1}}}
 	for v := range int16(3) {
-		resp := ask[*message.UpdateFeaturesResponse](a, v, update)
+		resp := send[*message.UpdateFeaturesResponse](a, v, update)
 		require.Zero(t, resp.ErrorCode)
 		require.Equal(t, v < 2, len(resp.Results) == 1, "version %d", v)
 	}
@@ -373,7 +373,7 @@ func TestTheOnlyBrokerLeadsAlready(t *testing.T) {
 	a := startAdmin(t, nil)
 	a.create("multi", 3)
 	for v := range int16(3) {
-		resp := ask[*message.ElectLeadersResponse](a, v, &message.ElectLeadersRequest{TopicPartitions: []message.ElectLeadersRequestTopicPartitions{
+		resp := send[*message.ElectLeadersResponse](a, v, &message.ElectLeadersRequest{TopicPartitions: []message.ElectLeadersRequestTopicPartitions{
 			{Topic: "multi", Partitions: []int32{0, 9}}, {Topic: "nope", Partitions: []int32{0}}}})
 		require.Zero(t, resp.ErrorCode)
 		require.Equal(t, []message.ReplicaElectionResult{
@@ -384,6 +384,6 @@ func TestTheOnlyBrokerLeadsAlready(t *testing.T) {
 				{PartitionId: 0, ErrorCode: int16(errcode.UnknownTopicOrPartition), ErrorMessage: new("No such topic as nope")}}},
 		}, resp.ReplicaElectionResults, "version %d", v)
 	}
-	gone := ask[*message.UnregisterBrokerResponse](a, 0, &message.UnregisterBrokerRequest{BrokerId: 9})
+	gone := send[*message.UnregisterBrokerResponse](a, 0, &message.UnregisterBrokerRequest{BrokerId: 9})
 	require.Equal(t, errcode.BrokerIdNotRegistered, errcode.Code(gone.ErrorCode))
 }

@@ -56,8 +56,8 @@ func BenchmarkAuthorizer(b *testing.B) {
 			a := sides[(i+n)%2]
 			before := cpu(b)
 			for range round {
-				require.Zero(b, ask[*message.ProduceResponse](a, 12, produce).Responses[0].PartitionResponses[0].ErrorCode)
-				require.Zero(b, ask[*message.FetchResponse](a, 12, fetch).Responses[0].Partitions[0].ErrorCode)
+				require.Zero(b, send[*message.ProduceResponse](a, 12, produce).Responses[0].PartitionResponses[0].ErrorCode)
+				require.Zero(b, send[*message.FetchResponse](a, 12, fetch).Responses[0].Partitions[0].ErrorCode)
 			}
 			spent[(i+n)%2] += cpu(b) - before
 		}

@@ -39,12 +39,12 @@ type recordedCase struct {
 	Version             int16
 	Request             json.RawMessage
 	Steps               []struct {
-		Asked  []askedKafka
+		Asked  []authzCheck
 		Answer any
 	}
 }
 
-type askedKafka struct {
+type authzCheck struct {
 	What                 string
 	Allowed, LogIfDenied bool
 }
@@ -90,7 +90,7 @@ func (s *spied) makeToken(owner string) *message.CreateDelegationTokenResponse {
 var disordered = []string{"DescribeTransactions"}
 
 func TestHandlersAskForWhatApacheKafkasDo(t *testing.T) {
-	asked, unserved := 0, map[string]bool{}
+	checks, unserved := 0, map[string]bool{}
 	for _, c := range recordedCases(t) {
 		if c.Listener != "broker" {
 			continue // see TestControllersAskForWhatApacheKafkasDo
@@ -99,7 +99,7 @@ func TestHandlersAskForWhatApacheKafkasDo(t *testing.T) {
 			unserved[c.API] = true
 			continue
 		}
-		asked++
+		checks++
 		t.Run(strings.TrimSpace(fmt.Sprint(c.API, " ", c.Case)), func(t *testing.T) {
 			s := newSpied(t)
 			if c.API == "ShareFetch" { // with an authorizer Apache Kafka fails on a topic id that it does not know
@@ -111,25 +111,25 @@ func TestHandlersAskForWhatApacheKafkasDo(t *testing.T) {
 			switch c.API {
 			case "StreamsGroupHeartbeat": // has them made
 				s.allow(nil)
-				ask[*message.DeleteTopicsResponse](s.admin, 5, &message.DeleteTopicsRequest{TopicNames: []string{"st-rep", "st-log"}})
+				send[*message.DeleteTopicsResponse](s.admin, 5, &message.DeleteTopicsRequest{TopicNames: []string{"st-rep", "st-log"}})
 			case "StreamsGroupDescribe":
 				s.joinStreamsGroup(recordedCases(t))
 			}
 			s.replay(c)
 		})
 	}
-	require.Greater(t, asked, 70)
-	t.Logf("%d cases; not served: %v", asked, slices.Sorted(maps.Keys(unserved)))
+	require.Greater(t, checks, 70)
+	t.Logf("%d cases; not served: %v", checks, slices.Sorted(maps.Keys(unserved)))
 }
 
 // spied is a broker, or a controller beside it, whose authorizer is told what to say.
 type spied struct {
 	*admin
-	guard *request.Authorizer
-	mu    sync.Mutex
-	asked []askedKafka
-	more  chan struct{}     // a slot: something was asked
-	ids   *strings.Replacer // ids of the recording to those of this broker
+	authorizer *request.Authorizer
+	mu         sync.Mutex
+	checks     []authzCheck
+	more       chan struct{}     // a slot: something was asked
+	ids        *strings.Replacer // ids of the recording to those of this broker
 }
 
 func newSpied(t *testing.T) *spied {
@@ -142,7 +142,7 @@ func newSpied(t *testing.T) *spied {
 	properties["authorizer.class.name"], properties["delegation.token.secret.key"] = request.StandardAuthorizer, "secret"
 	s := &spied{more: make(chan struct{}, 1)}
 	s.admin = startAdminAs(t, "spied", properties, s.spy())
-	s.guard = s.broker.authorizer
+	s.authorizer = s.broker.authorizer
 	s.allow(nil)
 	s.furnishSpied()
 	img := s.broker.Image()
@@ -161,7 +161,7 @@ func (s *spied) spy() *Audit {
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.asked = append(s.asked, askedKafka{What: what, Allowed: d.Allowed, LogIfDenied: need <= authorizer.Noted})
+		s.checks = append(s.checks, authzCheck{What: what, Allowed: d.Allowed, LogIfDenied: need <= authorizer.Noted})
 		select {
 		case s.more <- struct{}{}:
 		default:
@@ -170,18 +170,18 @@ func (s *spied) spy() *Audit {
 }
 
 // all returns what was asked, when there are as many questions as expected: those about a pattern come after the answer.
-func (s *spied) all(expected []askedKafka) []askedKafka {
+func (s *spied) all(expected []authzCheck) []authzCheck {
 	for {
 		s.mu.Lock()
-		asked := slices.Clone(s.asked)
+		checks := slices.Clone(s.checks)
 		s.mu.Unlock()
-		if len(questions(asked, false)) >= len(questions(expected, false)) {
-			return asked
+		if len(questions(checks, false)) >= len(questions(expected, false)) {
+			return checks
 		}
 		select {
 		case <-s.more:
 		case <-time.After(time.Minute):
-			return asked
+			return checks
 		}
 	}
 }
@@ -192,20 +192,20 @@ func (s *spied) furnishSpied() {
 	for _, name := range []string{"orders", "other", "st-rep", "st-log"} {
 		create.Topics = append(create.Topics, message.CreatableTopic{Name: name, NumPartitions: 1, ReplicationFactor: 1})
 	}
-	ask[*message.CreateTopicsResponse](s.admin, 7, create)
+	send[*message.CreateTopicsResponse](s.admin, 7, create)
 	for kind, key := range map[int8]string{cluster.GroupKey: "g", cluster.TransactionKey: "tx"} {
-		ask[*message.FindCoordinatorResponse](s.admin, 4, &message.FindCoordinatorRequest{KeyType: kind, CoordinatorKeys: []string{key}})
+		send[*message.FindCoordinatorResponse](s.admin, 4, &message.FindCoordinatorRequest{KeyType: kind, CoordinatorKeys: []string{key}})
 	}
 	for _, id := range []string{"g", "g2"} {
 		commit := message.NewOffsetCommitRequest()
 		commit.GroupId = id
 		commit.Topics = []message.OffsetCommitRequestTopic{{Name: "orders", Partitions: []message.OffsetCommitRequestPartition{{CommittedOffset: 1, CommittedLeaderEpoch: -1}}}}
-		require.Zero(s.t, ask[*message.OffsetCommitResponse](s.admin, 9, commit).Topics[0].Partitions[0].ErrorCode)
+		require.Zero(s.t, send[*message.OffsetCommitResponse](s.admin, 9, commit).Topics[0].Partitions[0].ErrorCode)
 	}
 	for _, id := range []string{"tx", "tx-open"} {
 		init := message.NewInitProducerIdRequest()
 		init.TransactionalId, init.TransactionTimeoutMs = &id, 60_000
-		p := ask[*message.InitProducerIdResponse](s.admin, 5, init)
+		p := send[*message.InitProducerIdResponse](s.admin, 5, init)
 		require.Zero(s.t, p.ErrorCode)
 		if id == "tx-open" {
 			b := record.NewBuilder(nil)
@@ -214,7 +214,7 @@ func (s *spied) furnishSpied() {
 			producer.ProducerID, producer.ProducerEpoch, producer.BaseSequence, producer.Transactional = p.ProducerId, p.ProducerEpoch, 0, true
 			req := &message.ProduceRequest{TransactionalId: &id, Acks: -1, TimeoutMs: 5000, TopicData: []message.TopicProduceData{{Name: "orders",
 				PartitionData: []message.PartitionProduceData{{Records: b.Seal(producer)}}}}}
-			require.Zero(s.t, ask[*message.ProduceResponse](s.admin, 12, req).Responses[0].PartitionResponses[0].ErrorCode)
+			require.Zero(s.t, send[*message.ProduceResponse](s.admin, 12, req).Responses[0].PartitionResponses[0].ErrorCode)
 		}
 	}
 }
@@ -224,7 +224,7 @@ func (s *spied) joinConsumerGroup() {
 	member := message.NewConsumerGroupHeartbeatRequest()
 	member.GroupId, member.MemberId, member.RebalanceTimeoutMs = "g3", "AAAAAAAAAAAAAAAAAAAAJw", 10_000
 	member.SubscribedTopicNames, member.TopicPartitions = []string{"orders", "nope"}, []message.ConsumerGroupHeartbeatRequestTopicPartitions{}
-	require.Zero(s.t, ask[*message.ConsumerGroupHeartbeatResponse](s.admin, 1, member).ErrorCode)
+	require.Zero(s.t, send[*message.ConsumerGroupHeartbeatResponse](s.admin, 1, member).ErrorCode)
 }
 
 func (s *spied) joinStreamsGroup(all []recordedCase) {
@@ -233,14 +233,14 @@ func (s *spied) joinStreamsGroup(all []recordedCase) {
 		if c.API == "StreamsGroupHeartbeat" {
 			req := message.NewStreamsGroupHeartbeatRequest()
 			require.NoError(s.t, wirejson.Decode(c.Request, req))
-			require.Zero(s.t, ask[*message.StreamsGroupHeartbeatResponse](s.admin, c.Version, req).ErrorCode)
+			require.Zero(s.t, send[*message.StreamsGroupHeartbeatResponse](s.admin, c.Version, req).ErrorCode)
 		}
 	}
 }
 
 // allow makes the authorizer allow what the questions say, and no more: nothing that is refused may be included in something
 // that is allowed. Without questions everything is allowed.
-func (s *spied) allow(questions []askedKafka) {
+func (s *spied) allow(questions []authzCheck) {
 	var rules []acl.ACL
 	for _, q := range questions {
 		words := strings.SplitN(q.What, " ", 3)
@@ -258,13 +258,13 @@ func (s *spied) allow(questions []askedKafka) {
 			rules = append(rules, acl.Deny(acl.Everybody, r, operation)...)
 		}
 	}
-	s.guard.SetRules(authorizer.New(authorizer.Config{AllowIfNone: len(questions) == 0}, slices.Values(rules)))
+	s.authorizer.SetRules(authorizer.New(authorizer.Config{AllowIfNone: len(questions) == 0}, slices.Values(rules)))
 }
 
 func (s *spied) replay(c recordedCase) {
 	for n, step := range c.Steps {
 		if c.Key == wire.KeyStreamsGroupHeartbeat { // nobody is told the configs of the topics that the broker makes
-			step.Asked = slices.DeleteFunc(step.Asked, func(q askedKafka) bool { return strings.HasPrefix(q.What, "DESCRIBE_CONFIGS") })
+			step.Asked = slices.DeleteFunc(step.Asked, func(q authzCheck) bool { return strings.HasPrefix(q.What, "DESCRIBE_CONFIGS") })
 		}
 		for i := range step.Asked {
 			step.Asked[i].What = s.ids.Replace(step.Asked[i].What)
@@ -272,16 +272,16 @@ func (s *spied) replay(c recordedCase) {
 		req := message.NewRequest(c.Key)
 		require.NoError(s.t, wirejson.Decode([]byte(s.ids.Replace(string(c.Request))), req))
 		s.mu.Lock()
-		s.asked = nil
+		s.checks = nil
 		s.mu.Unlock()
-		s.allow(append(slices.Clone(step.Asked), askedKafka{What: "READ TOPIC no-such-topic"}))
-		resp := ask[message.Response](s.admin, c.Version, req)
-		asked := s.all(step.Asked)
+		s.allow(append(slices.Clone(step.Asked), authzCheck{What: "READ TOPIC no-such-topic"}))
+		resp := send[message.Response](s.admin, c.Version, req)
+		checks := s.all(step.Asked)
 		if !slices.Contains(disordered, c.API) {
-			require.Equal(s.t, questions(step.Asked, true), questions(asked, true), "step %d: questions whose no is logged, in this order", n)
+			require.Equal(s.t, questions(step.Asked, true), questions(checks, true), "step %d: questions whose no is logged, in this order", n)
 		}
-		require.Equal(s.t, questions(step.Asked, false), questions(asked, false), "step %d: everything that is asked", n)
-		if c.Key == wire.KeyStreamsGroupHeartbeat && slices.Contains(step.Asked, askedKafka{"CREATE CLUSTER kafka-cluster", true, false}) {
+		require.Equal(s.t, questions(step.Asked, false), questions(checks, false), "step %d: everything that is asked", n)
+		if c.Key == wire.KeyStreamsGroupHeartbeat && slices.Contains(step.Asked, authzCheck{"CREATE CLUSTER kafka-cluster", true, false}) {
 			require.NoError(s.t, s.broker.AwaitTopic(s.t.Context(), "st-rep")) // made after the answer
 		}
 		if step.Answer == nil {
@@ -289,15 +289,15 @@ func (s *spied) replay(c recordedCase) {
 		}
 		text, err := wirejson.Append(nil, resp, c.Version)
 		require.NoError(s.t, err)
-		var answer any
-		require.NoError(s.t, json.Unmarshal(text, &answer))
-		require.Equal(s.t, refusals("", step.Answer), refusals("", answer), "step %d: errors in %s", n, text)
+		var decoded any
+		require.NoError(s.t, json.Unmarshal(text, &decoded))
+		require.Equal(s.t, refusals("", step.Answer), refusals("", decoded), "step %d: errors in %s", n, text)
 	}
 }
 
 // questions lists what is asked once each: those whose no is logged in order, where the order within one operation is
 // that of a map; or all of them, sorted.
-func questions(all []askedKafka, loud bool) (list []string) {
+func questions(all []authzCheck, loud bool) (list []string) {
 	seen := map[string]bool{}
 	for _, q := range all {
 		if seen[q.What] || loud && !q.LogIfDenied || strings.HasSuffix(q.What, " ") || strings.Contains(q.What, "__share_group_state") {
@@ -345,7 +345,7 @@ func refusals(path string, v any) (found []string) {
 	return found
 }
 
-func TestEachHandlerHasAGate(t *testing.T) {
+func TestEachHandlerHasAnAuthorizationCheck(t *testing.T) {
 	for k := range wire.Keys {
 		if api.BrokerAPIs.Has(k) || api.ControllerAPIs.Has(k) {
 			require.True(t, authz.Covers(k), "%s: say in package authz which permissions it needs", k)

@@ -29,7 +29,7 @@ func BenchmarkProduceToAThousandPartitions(b *testing.B) {
 	req.TopicData = []message.TopicProduceData{topic}
 	b.ReportAllocs()
 	for b.Loop() {
-		resp := ask[*message.ProduceResponse](a, 12, req)
+		resp := send[*message.ProduceResponse](a, 12, req)
 		require.Zero(b, resp.Responses[0].PartitionResponses[0].ErrorCode)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/partitions, "ns/batch")
@@ -56,7 +56,7 @@ func BenchmarkFirstBatchOfAThousandPartitions(b *testing.B) {
 		}
 		req.TopicData = []message.TopicProduceData{topic}
 		b.StartTimer()
-		resp := ask[*message.ProduceResponse](a, 12, req)
+		resp := send[*message.ProduceResponse](a, 12, req)
 		require.Zero(b, resp.Responses[0].PartitionResponses[0].ErrorCode)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/partitions, "ns/batch")

@@ -117,7 +117,7 @@ type Broker struct {
 	transactions *coordinators.Transactions
 	shares       *coordinators.Shares
 	shareFetch   *sharefetch.Manager
-	front        *network.Front
+	sockets      *network.Front
 }
 
 // Image returns the metadata image that handlers read. It is immutable.
@@ -149,10 +149,10 @@ func (b *Broker) AwaitMetadata(ctx context.Context, check func() bool) error {
 func (b *Broker) ClientMetrics() []telemetry.Pushed { return b.telemetry.All() }
 
 // Disconnect closes every client connection; the listeners go on accepting.
-func (b *Broker) Disconnect() { b.front.Disconnect() }
+func (b *Broker) Disconnect() { b.sockets.Disconnect() }
 
 // Connections returns how many client connections are open.
-func (b *Broker) Connections() int { return b.front.Connections() }
+func (b *Broker) Connections() int { return b.sockets.Connections() }
 
 // Settle makes a broker start quickly on a copy of the disk that is made now.
 func (b *Broker) Settle() { b.storage.Settle(time.Now()) }

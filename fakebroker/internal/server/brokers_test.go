@@ -54,9 +54,9 @@ func withNeighbour(t *testing.T, topics []string, script wiretest.Script, test f
 		registered, err := b.Propose(t.Context(), register)
 		require.NoError(t, err)
 		epoch := registered.(*message.BrokerRegistrationResponse).BrokerEpoch
-		beat := message.NewBrokerHeartbeatRequest()
-		beat.BrokerId, beat.BrokerEpoch, beat.CurrentMetadataOffset = 2, epoch, epoch
-		alive, err := b.Propose(t.Context(), beat)
+		heartbeat := message.NewBrokerHeartbeatRequest()
+		heartbeat.BrokerId, heartbeat.BrokerEpoch, heartbeat.CurrentMetadataOffset = 2, epoch, epoch
+		alive, err := b.Propose(t.Context(), heartbeat)
 		require.NoError(t, err)
 		require.False(t, alive.(*message.BrokerHeartbeatResponse).IsFenced)
 		defer func() { // or broker 1 would wait at its end until it has taken over
@@ -66,7 +66,7 @@ func withNeighbour(t *testing.T, topics []string, script wiretest.Script, test f
 		for _, name := range topics {
 			create := message.NewCreateTopicsRequest()
 			create.Topics = []message.CreatableTopic{{Name: name, NumPartitions: -1, ReplicationFactor: -1, Assignments: []message.CreatableReplicaAssignment{{BrokerIds: []int32{2}}}}}
-			require.Zero(t, ask[*message.CreateTopicsResponse](a, 7, create).Topics[0].ErrorCode)
+			require.Zero(t, send[*message.CreateTopicsResponse](a, 7, create).Topics[0].ErrorCode)
 		}
 		test(t, a, two)
 	})
@@ -96,7 +96,7 @@ func takeMarkers(r *wiretest.Request) message.Response {
 // decide has a transaction in a partition of each broker committed.
 func (a *admin) decide(id, near, far string) transaction.Producer {
 	p := a.begin(id, near)
-	ask[*message.AddPartitionsToTxnResponse](a, 3, &message.AddPartitionsToTxnRequest{V3AndBelowTransactionalId: id, V3AndBelowProducerId: p.ID,
+	send[*message.AddPartitionsToTxnResponse](a, 3, &message.AddPartitionsToTxnRequest{V3AndBelowTransactionalId: id, V3AndBelowProducerId: p.ID,
 		V3AndBelowProducerEpoch: p.Epoch, V3AndBelowTopics: []message.AddPartitionsToTxnTopic{{Name: far, Partitions: []int32{0}}}})
 	a.commit(id, p)
 	return p
@@ -135,7 +135,7 @@ func TestMarkersForADeletedTopicComeBack(t *testing.T) {
 		two.Stop(2)
 		a.decide("shop", "near", "far")
 		time.Sleep(time.Second)
-		ask[*message.DeleteTopicsResponse](a, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: new("far")}}})
+		send[*message.DeleteTopicsResponse](a, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: new("far")}}})
 		time.Sleep(time.Second)
 		require.Equal(t, transaction.CompleteCommit, a.stateOf("shop"))
 	})

@@ -14,7 +14,7 @@ func TestConnectionsHaveRates(t *testing.T) {
 	quota := func(address *string, value float64) {
 		req := &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasRequestEntryData{{
 			Entity: []message.AlterClientQuotasRequestEntityData{{EntityType: "ip", EntityName: address}}, Ops: []message.OpData{{Key: "connection_creation_rate", Value: value}}}}}
-		require.Zero(t, ask[*message.AlterClientQuotasResponse](a, 1, req).Entries[0].ErrorCode)
+		require.Zero(t, send[*message.AlterClientQuotasResponse](a, 1, req).Entries[0].ErrorCode)
 	}
 	quota(new("10.0.0.1"), 2)
 	quota(nil, 1)

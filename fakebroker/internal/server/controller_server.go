@@ -39,7 +39,7 @@ type ControllerServer struct {
 	tasks      *async.Tasks
 	authorizer *request.Authorizer // nil without authorizer.class.name
 	requests   *request.Server
-	front      *network.Front
+	sockets    *network.Front
 }
 
 // OpenController begins to serve. Until ApplyImage is called, requests are judged by no metadata: with an authorizer only super users
@@ -73,7 +73,7 @@ func (c *ControllerServer) open(o *ControllerOptions) (err error) {
 	node := api.Node{Metadata: c.meta, Requests: c.requests, Logger: log, Secured: c.authorizer != nil}
 	handlers := api.NewController(node, o.Controller, o.Quorum, o.Listeners)
 	handler := authorized(c.authorizer, c.meta, true, handlers.Handle)
-	c.front, err = c.requests.Listen(context.Background(), &api.ControllerAPIs, handler)
+	c.sockets, err = c.requests.Listen(context.Background(), &api.ControllerAPIs, handler)
 	return err
 }
 
@@ -94,12 +94,12 @@ func (c *ControllerServer) ApplyImage(img *image.Image, delta *image.Delta) {
 }
 
 // Cut closes listeners and connections at once and waits for nothing. Close is still to be called.
-func (c *ControllerServer) Cut() { c.front.Cut() }
+func (c *ControllerServer) Cut() { c.sockets.Cut() }
 
 // Close stops serving. Every goroutine of the server has ended when it returns; requests that the controller still has are answered
 // into nowhere.
 func (c *ControllerServer) Close() {
-	c.front.Close()
+	c.sockets.Close()
 	c.requests.Close()
 	c.tasks.Stop()
 	c.tasks.Wait()

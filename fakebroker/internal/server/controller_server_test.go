@@ -34,8 +34,8 @@ func (s *standIn) Leader() raft.LeaderAndEpoch {
 }
 func (s *standIn) KRaftVersion() int16 { return 1 }
 
-// besides starts a controller listener for the controller of a broker, and returns a connection to it.
-func besides(t testing.TB, a *admin, q Quorum, local channel.Local) (*ControllerServer, *admin) {
+// startControllerServer starts a controller listener for the controller of a broker, and returns a connection to it.
+func startControllerServer(t testing.TB, a *admin, q Quorum, local channel.Local) (*ControllerServer, *admin) {
 	l := network.NewMemoryListener("broker:9093")
 	o := a.broker.opts
 	c, err := OpenController(ControllerOptions{
@@ -55,7 +55,7 @@ func besides(t testing.TB, a *admin, q Quorum, local channel.Local) (*Controller
 }
 
 func TestControllersAskForWhatApacheKafkasDo(t *testing.T) {
-	asked, unserved := 0, map[string]bool{}
+	checks, unserved := 0, map[string]bool{}
 	for _, c := range recordedCases(t) {
 		if c.Listener != "controller" {
 			continue
@@ -64,16 +64,16 @@ func TestControllersAskForWhatApacheKafkasDo(t *testing.T) {
 			unserved[c.API] = true
 			continue
 		}
-		asked++
+		checks++
 		t.Run(strings.TrimSpace(fmt.Sprint(c.API, " ", c.Case)), func(t *testing.T) {
 			s := newSpied(t)
-			server, conn := besides(t, s.admin, &standIn{1}, s.broker.driver)
-			s.admin, s.guard = conn, server.authorizer
+			server, conn := startControllerServer(t, s.admin, &standIn{1}, s.broker.driver)
+			s.admin, s.authorizer = conn, server.authorizer
 			s.replay(c)
 		})
 	}
-	require.Greater(t, asked, 30)
-	t.Logf("%d cases; not served: %v", asked, slices.Sorted(maps.Keys(unserved)))
+	require.Greater(t, checks, 30)
+	t.Logf("%d cases; not served: %v", checks, slices.Sorted(maps.Keys(unserved)))
 }
 
 // another refuses everything, as a controller does that is not the active one.
@@ -86,45 +86,45 @@ func (another) Submit(_ message.Request, done func(message.Response, error)) {
 // TestAControllerThatIsNotTheActiveOne holds answers against those of Apache Kafka 4.4.0 in the same place.
 func TestAControllerThatIsNotTheActiveOne(t *testing.T) {
 	a := startAdmin(t, oneReplica("1"))
-	_, c := besides(t, a, &standIn{3}, another{})
+	_, c := startControllerServer(t, a, &standIn{3}, another{})
 	text, code := "The active controller appears to be node 3.", int16(errcode.NotController)
 	create := message.NewCreateTopicsRequest()
 	create.Topics = []message.CreatableTopic{{Name: "a", NumPartitions: 1, ReplicationFactor: 1}, {Name: "a", NumPartitions: 1, ReplicationFactor: 1}}
-	for _, row := range ask[*message.CreateTopicsResponse](c, 7, create).Topics {
+	for _, row := range send[*message.CreateTopicsResponse](c, 7, create).Topics {
 		require.Equal(t, "a", row.Name)
 		require.Equal(t, code, row.ErrorCode)
 		require.Equal(t, text, *row.ErrorMessage)
 		require.EqualValues(t, -1, row.NumPartitions)
 	}
-	beat := ask[*message.BrokerHeartbeatResponse](c, 2, message.NewBrokerHeartbeatRequest())
-	require.Equal(t, code, beat.ErrorCode)
-	require.True(t, beat.IsFenced)
-	registered := ask[*message.BrokerRegistrationResponse](c, 4, message.NewBrokerRegistrationRequest())
+	heartbeat := send[*message.BrokerHeartbeatResponse](c, 2, message.NewBrokerHeartbeatRequest())
+	require.Equal(t, code, heartbeat.ErrorCode)
+	require.True(t, heartbeat.IsFenced)
+	registered := send[*message.BrokerRegistrationResponse](c, 4, message.NewBrokerRegistrationRequest())
 	require.Equal(t, message.BrokerRegistrationResponse{ErrorCode: code, BrokerEpoch: -1}, *registered)
-	require.Equal(t, errcode.NotController.Text(), *ask[*message.ControllerRegistrationResponse](c, 0, message.NewControllerRegistrationRequest()).ErrorMessage)
+	require.Equal(t, errcode.NotController.Text(), *send[*message.ControllerRegistrationResponse](c, 0, message.NewControllerRegistrationRequest()).ErrorMessage)
 
 	const topic, unknown, logger int8 = 2, 9, 8
 	alter := message.NewIncrementalAlterConfigsRequest()
 	for _, kind := range []int8{topic, unknown, logger} {
 		alter.Resources = append(alter.Resources, message.IncrementalAlterConfigsRequestAlterConfigsResource{ResourceType: kind, ResourceName: "1"})
 	}
-	altered := ask[*message.IncrementalAlterConfigsResponse](c, 1, alter)
+	altered := send[*message.IncrementalAlterConfigsResponse](c, 1, alter)
 	require.Len(t, altered.Responses, 3)
 	for _, row := range altered.Responses {
 		require.Equal(t, code, row.ErrorCode)
 		require.Equal(t, text, *row.ErrorMessage)
 	}
 	alter.Resources = alter.Resources[2:]
-	require.Zero(t, ask[*message.IncrementalAlterConfigsResponse](c, 1, alter).Responses[0].ErrorCode, "every controller has loggers")
+	require.Zero(t, send[*message.IncrementalAlterConfigsResponse](c, 1, alter).Responses[0].ErrorCode, "every controller has loggers")
 
 	reassign := &message.AlterPartitionReassignmentsRequest{Topics: []message.ReassignableTopic{{Name: "a", Partitions: []message.ReassignablePartition{{}}}}}
-	reassigned := ask[*message.AlterPartitionReassignmentsResponse](c, 1, reassign)
+	reassigned := send[*message.AlterPartitionReassignmentsResponse](c, 1, reassign)
 	require.Equal(t, code, reassigned.ErrorCode)
 	require.Equal(t, code, reassigned.Responses[0].Partitions[0].ErrorCode)
 	drop := &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{{Name: "x", Mechanism: 1}}}
-	require.Equal(t, message.AlterUserScramCredentialsResult{User: "x", ErrorCode: code, ErrorMessage: &text}, ask[*message.AlterUserScramCredentialsResponse](c, 0, drop).Results[0])
+	require.Equal(t, message.AlterUserScramCredentialsResult{User: "x", ErrorCode: code, ErrorMessage: &text}, send[*message.AlterUserScramCredentialsResponse](c, 0, drop).Results[0])
 
-	require.Equal(t, code, ask[*message.EnvelopeResponse](c, 0, wrapped(t, 7, create)).ErrorCode, "the broker looks for another controller")
+	require.Equal(t, code, send[*message.EnvelopeResponse](c, 0, wrapped(t, 7, create)).ErrorCode, "the broker looks for another controller")
 }
 
 // wrapped is a request as a broker passes it on.
@@ -140,7 +140,7 @@ func wrapped(t *testing.T, version int16, req message.Request) *message.Envelope
 
 func TestAnEnvelopeIsJudgedAsItsClient(t *testing.T) {
 	s := newSpied(t)
-	server, conn := besides(t, s.admin, &standIn{1}, s.broker.driver)
+	server, conn := startControllerServer(t, s.admin, &standIn{1}, s.broker.driver)
 	broker := acl.Allow("User:ANONYMOUS", acl.Resource{Type: acl.ClusterType, Name: acl.ClusterName, Pattern: acl.Literal}, acl.ClusterAction)
 	alice := acl.Allow("User:alice", acl.Resource{Type: acl.TopicType, Name: "hers", Pattern: acl.Literal}, acl.Create)
 	alice[0].Host = "10.0.0.7"
@@ -150,7 +150,7 @@ func TestAnEnvelopeIsJudgedAsItsClient(t *testing.T) {
 	for _, name := range []string{"hers", "his"} {
 		create.Topics = append(create.Topics, message.CreatableTopic{Name: name, NumPartitions: 1, ReplicationFactor: 1})
 	}
-	e := ask[*message.EnvelopeResponse](conn, 0, wrapped(t, 7, create))
+	e := send[*message.EnvelopeResponse](conn, 0, wrapped(t, 7, create))
 	require.Zero(t, e.ErrorCode)
 	rd := wire.NewReader(e.ResponseData)
 	id, err := wire.ReadResponseHeader(rd, create.Key(), 7)
@@ -169,18 +169,18 @@ func TestAnEnvelopeIsJudgedAsItsClient(t *testing.T) {
 		errcode.PrincipalDeserializationFailure: {RequestData: e.ResponseData, ClientHostAddress: make([]byte, 4)},
 		errcode.UnsupportedVersion:              {RequestData: []byte{0}, RequestPrincipal: wrapped(t, 7, create).RequestPrincipal, ClientHostAddress: make([]byte, 4)},
 	} {
-		require.Equal(t, int16(code), ask[*message.EnvelopeResponse](conn, 0, req).ErrorCode, code)
+		require.Equal(t, int16(code), send[*message.EnvelopeResponse](conn, 0, req).ErrorCode, code)
 	}
 }
 
 func TestDescribeClusterAtAController(t *testing.T) {
 	a := startAdmin(t, oneReplica("1"))
-	_, c := besides(t, a, &standIn{1}, a.broker.driver)
+	_, c := startControllerServer(t, a, &standIn{1}, a.broker.driver)
 	req := message.NewDescribeClusterRequest()
-	require.Equal(t, int16(errcode.MismatchedEndpointType), ask[*message.DescribeClusterResponse](c, 2, req).ErrorCode)
+	require.Equal(t, int16(errcode.MismatchedEndpointType), send[*message.DescribeClusterResponse](c, 2, req).ErrorCode)
 	const controllers int8 = 2
 	req.EndpointType = controllers
-	resp := ask[*message.DescribeClusterResponse](c, 2, req)
+	resp := send[*message.DescribeClusterResponse](c, 2, req)
 	require.Equal(t, []message.DescribeClusterBroker{{BrokerId: 1, Host: "broker", Port: 9093}}, resp.Brokers)
 	require.EqualValues(t, 1, resp.ControllerId)
 	require.Equal(t, controllers, resp.EndpointType)

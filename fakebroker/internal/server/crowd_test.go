@@ -72,7 +72,7 @@ func TestACrowdOfClientsOverTopicsThatComeAndGo(t *testing.T) {
 			case 4:
 				_, _ = b.Groups(context.Background())
 			case 5:
-				b.opts.Faults.Add(mishap(n / 6).Times(1))
+				b.opts.Faults.Add(faultRule(n / 6).Times(1))
 			}
 		}
 	})
@@ -82,8 +82,8 @@ func TestACrowdOfClientsOverTopicsThatComeAndGo(t *testing.T) {
 	require.NoError(t, b.Close())
 }
 
-// mishap is what a test may have happen to a request, one kind after the other.
-func mishap(n int) fault.Rule {
+// faultRule is what a test may have happen to a request, one kind after the other.
+func faultRule(n int) fault.Rule {
 	hook := func(p fault.Point) {
 		p.Topics()
 		runtime.Gosched()
@@ -136,19 +136,19 @@ func anyRequest(t *testing.T, c net.Conn, r *rand.Rand) bool {
 	if err != nil {
 		return true // a field that this version does not have
 	}
-	return converse(t, c, k, version, body)
+	return roundTrip(t, c, k, version, body)
 }
 
-// converse sends one request and reads its answer, if the connection lives that long.
-func converse(t *testing.T, c net.Conn, k wire.Key, version int16, body []byte) bool {
+// roundTrip sends one request and reads its answer, if the connection lives that long.
+func roundTrip(t *testing.T, c net.Conn, k wire.Key, version int16, body []byte) bool {
 	require.NoError(t, c.SetDeadline(time.Now().Add(time.Minute)))
 	if _, err := c.Write(requestFrame(k, version, 5, body)); err != nil {
 		return false
 	}
-	answer := readAnswer(t, c)
-	if answer == nil {
+	frame := readResponse(t, c)
+	if frame == nil {
 		return false
 	}
-	checkAnswer(t, answer, k, version, 5)
+	checkResponse(t, frame, k, version, 5)
 	return true
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // A broker finds the active controller by such answers, so every change has one, in every version.
-func TestEveryChangeHasAnAnswerThatSaysNotController(t *testing.T) {
+func TestEveryChangeHasAResponseThatSaysNotController(t *testing.T) {
 	for k := range wire.Keys {
 		low, high, ok := wire.ControllerVersions(k)
 		if !ok || !api.ControllerAPIs.Has(k) && k != wire.KeyElectLeaders || k == wire.KeyDescribeConfigs {

@@ -29,7 +29,7 @@ func TestAFetchWaitsOnWhenTooLittleHasCome(t *testing.T) {
 		began := time.Now()
 		more := make(chan int, 1)
 		time.AfterFunc(time.Second, func() { more <- appendTo(t, p, 100) })
-		got := ask[*message.FetchResponse](a, 12, waitingFetch(1000, "orders")).Responses[0].Partitions[0]
+		got := send[*message.FetchResponse](a, 12, waitingFetch(1000, "orders")).Responses[0].Partitions[0]
 		require.Len(t, got.Records, size+<-more)
 		require.Equal(t, 5*time.Second, time.Since(began))
 		require.NoError(t, conn.Close())
@@ -73,7 +73,7 @@ func TestAPartitionThatIsDeletedEndsTheWaitOfAFetch(t *testing.T) {
 			_, err := b.Propose(context.Background(), &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: &name}}})
 			deleted <- err
 		})
-		got := ask[*message.FetchResponse](a, 12, waitingFetch(1, "stays", "goes"))
+		got := send[*message.FetchResponse](a, 12, waitingFetch(1, "stays", "goes"))
 		require.Equal(t, time.Second, time.Since(began))
 		require.NoError(t, <-deleted)
 		require.Zero(t, got.Responses[0].Partitions[0].ErrorCode)
@@ -104,7 +104,7 @@ func TestAFetchWaitsForTheWatermarkNotForTheAppend(t *testing.T) {
 				})
 				req := waitingFetch(minBytes, "orders")
 				req.IsolationLevel = isolation
-				require.NotEmpty(t, ask[*message.FetchResponse](a, 12, req).Responses[0].Partitions[0].Records)
+				require.NotEmpty(t, send[*message.FetchResponse](a, 12, req).Responses[0].Partitions[0].Records)
 				require.Equal(t, time.Second, time.Since(began), "isolation level %d, %d bytes", isolation, minBytes)
 				require.NoError(t, conn.Close())
 			})

@@ -74,7 +74,7 @@ func (c *sessionClient) fetch() []message.FetchResponsePartitionData {
 		req.Topics = append(req.Topics, message.FetchRequestFetchTopic{Topic: "orders", Partitions: []message.FetchRequestFetchPartition{
 			{Partition: i, FetchOffset: c.offsets[i], CurrentLeaderEpoch: 0, LastFetchedEpoch: -1, PartitionMaxBytes: 1 << 20}}})
 	}
-	resp := ask[*message.FetchResponse](c.admin, 12, req)
+	resp := send[*message.FetchResponse](c.admin, 12, req)
 	require.Zero(c.t, resp.ErrorCode)
 	c.id, c.epoch, c.moved = resp.SessionId, c.epoch+1, nil
 	if len(resp.Responses) == 0 {
@@ -113,7 +113,7 @@ func withFollower(t *testing.T, partitions int32, test func(t *testing.T, a *adm
 		for i := range partitions {
 			topic.Assignments = append(topic.Assignments, message.CreatableReplicaAssignment{PartitionIndex: i, BrokerIds: []int32{1, 2}})
 		}
-		require.Zero(t, ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{topic}}).Topics[0].ErrorCode)
+		require.Zero(t, send[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{topic}}).Topics[0].ErrorCode)
 		time.Sleep(250 * time.Millisecond) // from now on fetches wait as long as they ask for
 		test(t, a)
 	}, change...)
@@ -143,9 +143,9 @@ func TestChangesOfARestingPartitionAreTold(t *testing.T) {
 		return func(p data) bool { return p.ErrorCode == int16(code) }
 	}
 	for name, c := range map[string]struct {
-		change func(t *testing.T, a *admin, p *replicas.Partition)
-		after  time.Duration
-		told   func(data) bool
+		change   func(t *testing.T, a *admin, p *replicas.Partition)
+		after    time.Duration
+		reported func(data) bool
 	}{
 		"records": {func(t *testing.T, _ *admin, p *replicas.Partition) { appendTo(t, p, 10) }, early, func(p data) bool { return len(p.Records) > 0 }},
 		"retention": {func(t *testing.T, _ *admin, p *replicas.Partition) {
@@ -180,7 +180,7 @@ func TestChangesOfARestingPartitionAreTold(t *testing.T) {
 					c.change(t, a, p)
 				}
 				got := client.fetch()
-				require.True(t, len(got) > 0 && c.told(got[0]), "%s, during the wait: %t: %+v", name, waits, got)
+				require.True(t, len(got) > 0 && c.reported(got[0]), "%s, during the wait: %t: %+v", name, waits, got)
 				if waits {
 					require.Equal(t, c.after, time.Since(began), name)
 				}

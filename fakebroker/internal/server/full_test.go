@@ -41,7 +41,7 @@ func TestABrokerWhoseDiskIsFullReadsAndWaitsForRoom(t *testing.T) {
 		commit := func() errcode.Code {
 			req := &message.OffsetCommitRequest{GroupId: "g", GenerationIdOrMemberEpoch: -1, Topics: []message.OffsetCommitRequestTopic{
 				{Name: "orders", Partitions: []message.OffsetCommitRequestPartition{{CommittedOffset: 1}}}}}
-			return errcode.Code(ask[*message.OffsetCommitResponse](a, 8, req).Topics[0].Partitions[0].ErrorCode)
+			return errcode.Code(send[*message.OffsetCommitResponse](a, 8, req).Topics[0].Partitions[0].ErrorCode)
 		}
 		said.Reset()
 
@@ -53,7 +53,7 @@ func TestABrokerWhoseDiskIsFullReadsAndWaitsForRoom(t *testing.T) {
 		})
 		a.create("later", 3)
 		require.Equal(t, errcode.KafkaStorageError, errcode.Code(a.produce("later", "x").ErrorCode))
-		ask[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: "g"})
+		send[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: "g"})
 		require.Equal(t, errcode.NotCoordinator, commit(), "its log cannot be made")
 		fs.Set(func(op vfs.Op) error {
 			switch op.Kind {
@@ -70,10 +70,10 @@ func TestABrokerWhoseDiskIsFullReadsAndWaitsForRoom(t *testing.T) {
 			require.Contains(t, *refused.ErrorMessage, "disk of the broker is full")
 			time.Sleep(time.Minute)
 		}
-		created := ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{{Name: "refused", NumPartitions: 1, ReplicationFactor: 1}}})
+		created := send[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{{Name: "refused", NumPartitions: 1, ReplicationFactor: 1}}})
 		require.Equal(t, errcode.KafkaStorageError, errcode.Code(created.Topics[0].ErrorCode))
 		require.Contains(t, *created.Topics[0].ErrorMessage, "is full, nothing was changed")
-		got := ask[*message.FetchResponse](a, 12, waitingFetch(1, "orders")).Responses[0].Partitions[0]
+		got := send[*message.FetchResponse](a, 12, waitingFetch(1, "orders")).Responses[0].Partitions[0]
 		require.EqualValues(t, 1, got.HighWatermark)
 		require.NotEmpty(t, got.Records)
 		require.LessOrEqual(t, strings.Count(said.String(), "the disk is full"), 2, "%s", said.String()) // one of them of the metadata log
@@ -138,7 +138,7 @@ func TestABrokerStartsOnAFullDisk(t *testing.T) {
 					said.Reset()
 				}
 				read := func(a *admin) int64 {
-					got := ask[*message.FetchResponse](a, 12, waitingFetch(0, "orders")).Responses[0].Partitions[0]
+					got := send[*message.FetchResponse](a, 12, waitingFetch(0, "orders")).Responses[0].Partitions[0]
 					require.Zero(t, got.ErrorCode)
 					require.NotEmpty(t, got.Records)
 					return got.HighWatermark
@@ -152,7 +152,7 @@ func TestABrokerStartsOnAFullDisk(t *testing.T) {
 					a, p, _ := start(true)
 					require.EqualValues(t, 1, read(a))
 					require.Equal(t, errcode.KafkaStorageError, errcode.Code(a.produce("orders", "refused").ErrorCode))
-					created := ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{{Name: "refused", NumPartitions: 1, ReplicationFactor: 1}}})
+					created := send[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{{Name: "refused", NumPartitions: 1, ReplicationFactor: 1}}})
 					require.Equal(t, errcode.KafkaStorageError, errcode.Code(created.Topics[0].ErrorCode))
 					require.Contains(t, said.String(), "the start is written to the metadata log when there is room")
 					end(a, p)

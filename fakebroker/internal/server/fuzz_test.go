@@ -72,7 +72,7 @@ func FuzzHandlers(f *testing.F) {
 			require.NoError(t, hostile.Close())
 			require.NoError(t, conn.Close())
 			a.conn = dial() // the first may have been idle for too long
-			require.NotEmpty(t, ask[*message.MetadataResponse](a, 12, message.NewMetadataRequest()).Brokers)
+			require.NotEmpty(t, send[*message.MetadataResponse](a, 12, message.NewMetadataRequest()).Brokers)
 		})
 	})
 }
@@ -111,9 +111,9 @@ func FuzzLogin(f *testing.F) {
 					break // closed
 				}
 			}
-			for answer := readAnswer(t, c); answer != nil; answer = readAnswer(t, c) {
+			for frame := readResponse(t, c); frame != nil; frame = readResponse(t, c) {
 				if !bytes.Contains(sent, good) {
-					require.NotContains(t, string(answer), "behind-the-login")
+					require.NotContains(t, string(frame), "behind-the-login")
 				}
 			}
 		})
@@ -129,11 +129,11 @@ func (a *admin) furnish(name string) {
 	req.Acks, req.TransactionalId = -1, &name
 	req.TopicData = []message.TopicProduceData{{Name: name, PartitionData: []message.PartitionProduceData{
 		{Records: r.Seal(record.Stamp{ProducerID: p.ID, ProducerEpoch: p.Epoch, Transactional: true})}}}}
-	require.Zero(a.t, ask[*message.ProduceResponse](a, 11, req).Responses[0].PartitionResponses[0].ErrorCode)
-	ask[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: name})
+	require.Zero(a.t, send[*message.ProduceResponse](a, 11, req).Responses[0].PartitionResponses[0].ErrorCode)
+	send[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: name})
 	commit := &message.OffsetCommitRequest{GroupId: name, GenerationIdOrMemberEpoch: -1, Topics: []message.OffsetCommitRequestTopic{
 		{Name: name, Partitions: []message.OffsetCommitRequestPartition{{CommittedOffset: 1}}}}}
-	require.Zero(a.t, ask[*message.OffsetCommitResponse](a, 8, commit).Topics[0].Partitions[0].ErrorCode)
+	require.Zero(a.t, send[*message.OffsetCommitResponse](a, 8, commit).Topics[0].Partitions[0].ErrorCode)
 }
 
 // requestFrame is a whole request as it goes over a connection.
@@ -149,17 +149,17 @@ func exchange(t *testing.T, c net.Conn, k wire.Key, version int16, body []byte) 
 	const correlation = 77
 	_, err := c.Write(append(requestFrame(k, version, correlation, body), requestFrame(wire.KeyApiVersions, 0, correlation+1, nil)...))
 	require.NoError(t, err)
-	answer := readAnswer(t, c)
-	if answer == nil || int32(binary.BigEndian.Uint32(answer)) == correlation+1 {
+	frame := readResponse(t, c)
+	if frame == nil || int32(binary.BigEndian.Uint32(frame)) == correlation+1 {
 		return
 	}
-	checkAnswer(t, answer, k, version, correlation)
-	_ = readAnswer(t, c)
+	checkResponse(t, frame, k, version, correlation)
+	_ = readResponse(t, c)
 }
 
-// checkAnswer reads an answer to its last byte.
-func checkAnswer(t *testing.T, answer []byte, k wire.Key, version int16, correlation int32) {
-	r := wire.NewReader(answer)
+// checkResponse reads an answer to its last byte.
+func checkResponse(t *testing.T, frame []byte, k wire.Key, version int16, correlation int32) {
+	r := wire.NewReader(frame)
 	got, err := wire.ReadResponseHeader(r, k, version)
 	require.NoError(t, err)
 	require.Equal(t, correlation, got)
@@ -171,17 +171,17 @@ func checkAnswer(t *testing.T, answer []byte, k wire.Key, version int16, correla
 	require.Zero(t, r.Remaining())
 }
 
-// readAnswer returns one frame, or nil at the end of the connection.
-func readAnswer(t *testing.T, c net.Conn) []byte {
+// readResponse returns one frame, or nil at the end of the connection.
+func readResponse(t *testing.T, c net.Conn) []byte {
 	size := make([]byte, 4)
 	if _, err := io.ReadFull(c, size); err != nil {
 		require.ErrorIs(t, err, io.EOF)
 		return nil
 	}
-	answer := make([]byte, binary.BigEndian.Uint32(size))
-	_, err := io.ReadFull(c, answer)
+	frame := make([]byte, binary.BigEndian.Uint32(size))
+	_, err := io.ReadFull(c, frame)
 	require.NoError(t, err, "answers come whole")
-	return answer
+	return frame
 }
 
 // fill puts one element into every list and some-name into every string.

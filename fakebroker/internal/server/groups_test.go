@@ -26,18 +26,18 @@ func TestAWaitForAGroupOutlivesTheLoadingOfItsCoordinator(t *testing.T) {
 		b, conn := openBroker(t, fs, map[string]string{"offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1"})
 		a := &admin{t: t, broker: b, conn: conn}
 		a.create("orders", 20)
-		ask[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: "g"})
+		send[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: "g"})
 		commit := &message.OffsetCommitRequest{GroupId: "g", GenerationIdOrMemberEpoch: -1, Topics: []message.OffsetCommitRequestTopic{{Name: "orders"}}}
 		text := strings.Repeat("x", 4000) // in all more than a coordinator loads at once
 		for i := range int32(20) {
 			commit.Topics[0].Partitions = append(commit.Topics[0].Partitions, message.OffsetCommitRequestPartition{PartitionIndex: i, CommittedOffset: 7, CommittedMetadata: &text})
 		}
-		require.Zero(t, ask[*message.OffsetCommitResponse](a, 8, commit).Topics[0].Partitions[0].ErrorCode)
+		require.Zero(t, send[*message.OffsetCommitResponse](a, 8, commit).Topics[0].Partitions[0].ErrorCode)
 
-		gate := make(chan struct{})
+		release := make(chan struct{})
 		fs.Set(func(op vfs.Op) error {
 			if op.Kind == vfs.OpRead {
-				<-gate
+				<-release
 			}
 			return nil
 		})
@@ -50,7 +50,7 @@ func TestAWaitForAGroupOutlivesTheLoadingOfItsCoordinator(t *testing.T) {
 			found <- err
 		}()
 		synctest.Wait()
-		close(gate)
+		close(release)
 		require.NoError(t, <-found)
 		require.NoError(t, conn.Close())
 		require.NoError(t, b.Close())
@@ -97,14 +97,14 @@ func TestNothingIsDoneUnderAContextThatHasEnded(t *testing.T) {
 func TestACoordinatorLoadsALogThatIsLongerThanItsBuffer(t *testing.T) {
 	a := startAdmin(t, map[string]string{"offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1", "offsets.load.buffer.size": "1000"})
 	a.create("orders", 1)
-	ask[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: "g"})
+	send[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: "g"})
 	for i := range int64(50) {
 		commit := &message.OffsetCommitRequest{GroupId: "g", GenerationIdOrMemberEpoch: -1, Topics: []message.OffsetCommitRequestTopic{
 			{Name: "orders", Partitions: []message.OffsetCommitRequestPartition{{CommittedOffset: i}}}}}
-		require.Zero(t, ask[*message.OffsetCommitResponse](a, 8, commit).Topics[0].Partitions[0].ErrorCode)
+		require.Zero(t, send[*message.OffsetCommitResponse](a, 8, commit).Topics[0].Partitions[0].ErrorCode)
 	}
 	require.NoError(t, a.broker.ReloadCoordinator(t.Context(), "g"))
-	got := ask[*message.OffsetFetchResponse](a, 7, &message.OffsetFetchRequest{GroupId: "g", Topics: []message.OffsetFetchRequestTopic{{Name: "orders", PartitionIndexes: []int32{0}}}})
+	got := send[*message.OffsetFetchResponse](a, 7, &message.OffsetFetchRequest{GroupId: "g", Topics: []message.OffsetFetchRequestTopic{{Name: "orders", PartitionIndexes: []int32{0}}}})
 	require.Equal(t, errcode.None, errcode.Code(got.ErrorCode))
 	require.EqualValues(t, 49, got.Topics[0].Partitions[0].CommittedOffset)
 }

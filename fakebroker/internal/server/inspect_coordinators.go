@@ -36,13 +36,13 @@ func (b *Broker) Group(ctx context.Context, id string) (*group.View, error) {
 
 // Groups returns the ids of all groups, sorted.
 func (b *Broker) Groups(ctx context.Context) ([]string, error) {
-	answers, err := b.groups.CallAll(ctx, coordinator.Request{Body: &message.ListGroupsRequest{}, Version: 5})
+	replies, err := b.groups.CallAll(ctx, coordinator.Request{Body: &message.ListGroupsRequest{}, Version: 5})
 	if err != nil {
 		return nil, err
 	}
 	var ids []string
-	for _, partition := range slices.Sorted(maps.Keys(answers)) {
-		if list, ok := answers[partition].Response.(*message.ListGroupsResponse); ok {
+	for _, partition := range slices.Sorted(maps.Keys(replies)) {
+		if list, ok := replies[partition].Response.(*message.ListGroupsResponse); ok {
 			for _, g := range list.Groups {
 				ids = append(ids, g.GroupId)
 			}
@@ -54,11 +54,11 @@ func (b *Broker) Groups(ctx context.Context) ([]string, error) {
 
 // CommandGroup has the coordinator of a group do what body says: group.ForceRebalance, FenceMember or ExpireSession.
 func (b *Broker) CommandGroup(ctx context.Context, id string, body any) error {
-	answer, err := b.groups.Call(ctx, id, body)
+	result, err := b.groups.Call(ctx, id, body)
 	if err != nil {
 		return err
 	}
-	return answer.(errcode.Code).Err()
+	return result.(errcode.Code).Err()
 }
 
 // AwaitGroup returns when check says so of a group, with what it was then.
@@ -98,12 +98,12 @@ func (b *Broker) Transaction(ctx context.Context, id string) (*transaction.View,
 // Transactions returns all transactional ids that this broker coordinates, by id. While a partition is loading its ids
 // would be missing, and the error is COORDINATOR_LOAD_IN_PROGRESS.
 func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) {
-	answers, err := b.transactions.CallAll(ctx, coordinator.Request{Body: transaction.InspectAll{}})
+	replies, err := b.transactions.CallAll(ctx, coordinator.Request{Body: transaction.InspectAll{}})
 	if err != nil {
 		return nil, err
 	}
 	var all []*transaction.View
-	for _, a := range answers {
+	for _, a := range replies {
 		if a.Code != errcode.None {
 			return nil, a.Code
 		}
@@ -142,16 +142,16 @@ func (b *Broker) SharedTopics(ctx context.Context, id string) (map[wire.UUID][]i
 	if !b.groups.TopicExists() {
 		return nil, context.Cause(ctx)
 	}
-	answer, err := b.groups.Call(ctx, id, group.SharedTopics{Group: id})
-	topics, _ := answer.(map[wire.UUID][]int32)
+	result, err := b.groups.Call(ctx, id, group.SharedTopics{Group: id})
+	topics, _ := result.(map[wire.UUID][]int32)
 	return topics, err
 }
 
 // AwaitShare returns when check says so of the stored state of a partition. This broker is its share coordinator.
 func (b *Broker) AwaitShare(ctx context.Context, key share.Key, check func(*sharepartition.Partition) bool) error {
 	_, err := coordinators.AwaitKey(ctx, &b.shares.Host, key.Group, func() (*sharepartition.Partition, error) {
-		answer, err := b.shares.Call(ctx, key.String(), share.Inspect{Key: key})
-		s, _ := answer.(share.State)
+		result, err := b.shares.Call(ctx, key.String(), share.Inspect{Key: key})
+		s, _ := result.(share.State)
 		p, _ := sharepartition.New(sharepartition.Settings{}, s.Start, s.Batches)
 		return p, err
 	}, check)

@@ -26,7 +26,7 @@ type Load struct {
 // Load returns how busy the broker is.
 func (b *Broker) Load() Load {
 	uptime, handling, sending := b.Metrics().Busy()
-	l := Load{ID: b.opts.NodeID, Uptime: uptime, RequestQueue: b.front.Queued(), MetadataRecords: b.driver.Read() - b.firstRead}
+	l := Load{ID: b.opts.NodeID, Uptime: uptime, RequestQueue: b.sockets.Queued(), MetadataRecords: b.driver.Read() - b.firstRead}
 	idle := func(busy time.Duration, threads string) float64 {
 		return max(0, 1-float64(busy)/float64(max(1, l.Uptime))/float64(b.Config().Int(threads)))
 	}
@@ -54,11 +54,11 @@ func (b *Broker) Voters(ctx context.Context) (all []Voter) {
 	resp, _ := async.Wait(ctx, func(done func(message.Response)) {
 		b.driver.Submit(req, func(resp message.Response, _ error) { done(resp) })
 	})
-	answer, ok := resp.(*message.DescribeQuorumResponse)
+	quorum, ok := resp.(*message.DescribeQuorumResponse)
 	if !ok {
 		return nil
 	}
-	voters, end := answer.Topics[0].Partitions[0].CurrentVoters, int64(0)
+	voters, end := quorum.Topics[0].Partitions[0].CurrentVoters, int64(0)
 	for _, v := range voters {
 		end = max(end, v.LogEndOffset)
 	}

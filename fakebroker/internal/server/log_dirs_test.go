@@ -34,7 +34,7 @@ func TestAReplicaMovesToAnotherLogDir(t *testing.T) {
 		a.create("orders", 2)
 		require.Zero(t, a.produce("orders", "x").ErrorCode)
 		move := func(dir string, partitions ...int32) (codes []errcode.Code) {
-			resp := ask[*message.AlterReplicaLogDirsResponse](a, 2, &message.AlterReplicaLogDirsRequest{Dirs: []message.AlterReplicaLogDir{
+			resp := send[*message.AlterReplicaLogDirsResponse](a, 2, &message.AlterReplicaLogDirsRequest{Dirs: []message.AlterReplicaLogDir{
 				{Path: dir, Topics: []message.AlterReplicaLogDirTopic{{Name: "orders", Partitions: partitions}}}}})
 			for _, p := range resp.Results[0].Partitions {
 				codes = append(codes, errcode.Code(p.ErrorCode))
@@ -45,7 +45,7 @@ func TestAReplicaMovesToAnotherLogDir(t *testing.T) {
 		require.Equal(t, []errcode.Code{errcode.None, errcode.None, errcode.UnknownTopicOrPartition}, move("/b", 0, 1, 2))
 		synctest.Wait()
 		for range 2 {
-			dirs := ask[*message.DescribeLogDirsResponse](a, 4, &message.DescribeLogDirsRequest{}).Results
+			dirs := send[*message.DescribeLogDirsResponse](a, 4, &message.DescribeLogDirsRequest{}).Results
 			require.Len(t, dirs, 2)
 			require.Empty(t, dirs[0].Topics)
 			require.Len(t, dirs[1].Topics[0].Partitions, 2)
@@ -58,7 +58,7 @@ func TestAReplicaMovesToAnotherLogDir(t *testing.T) {
 			require.NoError(t, a.broker.Close())
 			a = open()
 		}
-		named := ask[*message.DescribeLogDirsResponse](a, 4, &message.DescribeLogDirsRequest{Topics: []message.DescribableLogDirTopic{{Topic: "orders", Partitions: []int32{1, 7}}}})
+		named := send[*message.DescribeLogDirsResponse](a, 4, &message.DescribeLogDirsRequest{Topics: []message.DescribableLogDirTopic{{Topic: "orders", Partitions: []int32{1, 7}}}})
 		require.Len(t, named.Results[1].Topics[0].Partitions, 1)
 		require.NoError(t, a.conn.Close())
 		require.NoError(t, a.broker.Close())
@@ -77,7 +77,7 @@ func TestCordonedLogDirsTakeNoNewReplicas(t *testing.T) {
 		require.NoError(t, err)
 		a := &admin{t: t, broker: b, conn: conn}
 		cordon := func(list string) errcode.Code {
-			resp := ask[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{
+			resp := send[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{
 				{ResourceType: 4, ResourceName: "1", Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: "cordoned.log.dirs", Value: &list}}}}})
 			synctest.Wait()
 			return errcode.Code(resp.Responses[0].ErrorCode)
@@ -85,13 +85,13 @@ func TestCordonedLogDirsTakeNoNewReplicas(t *testing.T) {
 		require.Equal(t, errcode.InvalidRequest, cordon("/c"))
 		require.Zero(t, cordon("/a"))
 		a.create("orders", 3)
-		dirs := ask[*message.DescribeLogDirsResponse](a, 5, &message.DescribeLogDirsRequest{}).Results
+		dirs := send[*message.DescribeLogDirsResponse](a, 5, &message.DescribeLogDirsRequest{}).Results
 		require.True(t, dirs[0].IsCordoned)
 		require.Empty(t, dirs[0].Topics)
 		require.False(t, dirs[1].IsCordoned)
 		require.Equal(t, errcode.InvalidReplicaAssignment, b.replicas.MoveReplica("orders", 0, "/a"))
 		require.Zero(t, cordon("*"))
-		refused := ask[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{{Name: "x", NumPartitions: 1, ReplicationFactor: 1}}})
+		refused := send[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{{Name: "x", NumPartitions: 1, ReplicationFactor: 1}}})
 		require.Equal(t, errcode.InvalidReplicationFactor, errcode.Code(refused.Topics[0].ErrorCode))
 		require.Zero(t, cordon(""))
 		a.create("x", 1)
@@ -114,7 +114,7 @@ func TestMovesBetweenLogDirsHaveALimit(t *testing.T) {
 		a.create("orders", 1)
 		require.Zero(t, a.produce("orders", strings.Repeat("x", 100_000)).ErrorCode)
 		limit := func(operation int8, rate string) {
-			resp := ask[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
+			resp := send[*message.IncrementalAlterConfigsResponse](a, 1, &message.IncrementalAlterConfigsRequest{
 				Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{{ResourceType: int8(config.BrokerResource), ResourceName: "1",
 					Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: "replica.alter.log.dirs.io.max.bytes.per.second", Value: &rate, ConfigOperation: operation}}}}})
 			require.Zero(t, resp.Responses[0].ErrorCode)

@@ -41,7 +41,7 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 		if vfs.IsOutOfFiles(err) {
 			err = fmt.Errorf("%s: %w", vfs.Lack(err), err)
 		} else if vfs.IsFull(err) {
-			err = fmt.Errorf("the disk is full%s, and this start has to write up to 100 kB: free some space and start again: %w", b.roomLeft(), err)
+			err = fmt.Errorf("the disk is full%s, and this start has to write up to 100 kB: free some space and start again: %w", b.freeSpace(), err)
 		}
 		for i := range opts.Listeners {
 			_ = opts.Listeners[i].Listener.Close()
@@ -51,8 +51,8 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 	return b, nil
 }
 
-// roomLeft says how much may still be written to each log dir; nothing if the disk does not say.
-func (b *Broker) roomLeft() string {
+// freeSpace says how much may still be written to each log dir; nothing if the disk does not say.
+func (b *Broker) freeSpace() string {
 	var all []string
 	for _, dir := range b.opts.Dirs {
 		if _, usable := vfs.Room(b.opts.FS, dir); usable >= 0 {
@@ -114,7 +114,7 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 	if o.Copied {
 		b.groups.Runtime.Tell(group.Departed{}) // by now the coordinators are elected, and no client of ours has come
 	}
-	b.front, err = b.requests.Listen(ctx, &api.BrokerAPIs, authorized(b.authorizer, b.meta, false, handlers.Handle))
+	b.sockets, err = b.requests.Listen(ctx, &api.BrokerAPIs, authorized(b.authorizer, b.meta, false, handlers.Handle))
 	return err
 }
 
@@ -233,7 +233,7 @@ func (b *Broker) Abandon() { b.lifecycle.Abandon() }
 func (b *Broker) Close() error { return b.shut(time.Now()) }
 
 // Cut closes listeners and connections at once and waits for nothing. Close is still to be called.
-func (b *Broker) Cut() { b.front.Cut() }
+func (b *Broker) Cut() { b.sockets.Cut() }
 
 // shut ends what was started, in reverse; parts that were never started are passed over.
 func (b *Broker) shut(now time.Time) error {
@@ -241,9 +241,9 @@ func (b *Broker) shut(now time.Time) error {
 	if b.member.Metadata != nil && !b.member.Alone {
 		errs = append(errs, b.Leave()) // others take over while this broker still answers
 	}
-	if b.front != nil {
-		b.front.Drain(300 * time.Millisecond)
-		b.front.Close()
+	if b.sockets != nil {
+		b.sockets.Drain(300 * time.Millisecond)
+		b.sockets.Close()
 	}
 	if b.requests != nil {
 		b.requests.Close()

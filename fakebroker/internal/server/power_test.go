@@ -70,11 +70,11 @@ func (a *admin) produce(topic, value string) *message.PartitionProduceResponse {
 	req := message.NewProduceRequest()
 	req.Acks, req.TimeoutMs = -1, 30_000
 	req.TopicData = []message.TopicProduceData{{Name: topic, PartitionData: []message.PartitionProduceData{{Records: r.Seal(record.NoProducer())}}}}
-	return &ask[*message.ProduceResponse](a, 12, req).Responses[0].PartitionResponses[0]
+	return &send[*message.ProduceResponse](a, 12, req).Responses[0].PartitionResponses[0]
 }
 
 func (a *admin) delete(topic string) {
-	resp := ask[*message.DeleteTopicsResponse](a, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: &topic}}})
+	resp := send[*message.DeleteTopicsResponse](a, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicState{{Name: &topic}}})
 	require.Equal(a.t, errcode.None, errcode.Code(resp.Responses[0].ErrorCode))
 }
 

@@ -37,7 +37,7 @@ func replicaAlone(t *testing.T, a *admin) *raft.Node {
 func TestTheQuorumAnswersInEveryVersion(t *testing.T) {
 	a := startAdmin(t, oneReplica("1"))
 	node := replicaAlone(t, a)
-	_, c := besides(t, a, node, a.broker.driver)
+	_, c := startControllerServer(t, a, node, a.broker.driver)
 	cluster, topic := a.broker.meta.ClusterID, "__cluster_metadata"
 	vote := message.NewVoteRequest()
 	vote.ClusterId, vote.VoterId = &cluster, -1
@@ -66,7 +66,7 @@ func TestTheQuorumAnswersInEveryVersion(t *testing.T) {
 			low = 13 // replicas of the metadata log know topics by id
 		}
 		for version := low; version <= high; version++ {
-			got, endpointsSince := quorumResultOf(ask[message.Response](c, version, req))
+			got, endpointsSince := quorumResultOf(send[message.Response](c, version, req))
 			want := quorumResult{code: errcode.FencedLeaderEpoch, leader: 1, epoch: node.Leader().Epoch}
 			if req == describe || req == vote { // the others have epoch 0, which is over
 				want.code = errcode.None

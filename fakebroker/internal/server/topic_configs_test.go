@@ -85,7 +85,7 @@ func (s *shop) produce(r sent) message.PartitionProduceResponse {
 	req := message.NewProduceRequest()
 	req.Acks, req.TimeoutMs = -1, 1000
 	req.TopicData = []message.TopicProduceData{{Name: "orders", PartitionData: []message.PartitionProduceData{{Records: batch}}}}
-	resp := ask[*message.ProduceResponse](s.admin, 9, req)
+	resp := send[*message.ProduceResponse](s.admin, 9, req)
 	return resp.Responses[0].PartitionResponses[0]
 }
 
@@ -140,7 +140,7 @@ func (s *shop) files(ending string) (n int) {
 // does not.
 var effects = map[string]struct {
 	configs string
-	story   func(s *shop) (happened bool)
+	script  func(s *shop) (happened bool)
 }{
 	"segment.bytes": {"segment.bytes=1048576", func(s *shop) bool {
 		s.write(strings.Repeat("a", 700<<10), strings.Repeat("b", 700<<10))
@@ -276,7 +276,7 @@ func TestEachTopicConfigHasItsEffect(t *testing.T) {
 		}
 		t.Run(k.Name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				require.True(t, e.story(openShop(t, e.configs, nil)), "with %s", e.configs)
+				require.True(t, e.script(openShop(t, e.configs, nil)), "with %s", e.configs)
 			})
 			synctest.Test(t, func(t *testing.T) {
 				var others []string
@@ -285,7 +285,7 @@ func TestEachTopicConfigHasItsEffect(t *testing.T) {
 						others = append(others, pair)
 					}
 				}
-				require.False(t, e.story(openShop(t, strings.Join(others, " "), nil)), "without %s", k.Name)
+				require.False(t, e.script(openShop(t, strings.Join(others, " "), nil)), "without %s", k.Name)
 			})
 		})
 	}

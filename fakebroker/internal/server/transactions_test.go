@@ -22,21 +22,21 @@ func oneReplica(partitions string) map[string]string {
 // begin has a producer with a transaction in partition 0 of a new topic.
 func (a *admin) begin(id, topic string) transaction.Producer {
 	a.create(topic, 1)
-	ask[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: id, KeyType: cluster.TransactionKey})
+	send[*message.FindCoordinatorResponse](a, 3, &message.FindCoordinatorRequest{CoordinatorKey: id, KeyType: cluster.TransactionKey})
 	p := a.init(id)
 	require.Zero(a.t, p.ErrorCode)
-	added := ask[*message.AddPartitionsToTxnResponse](a, 3, &message.AddPartitionsToTxnRequest{V3AndBelowTransactionalId: id, V3AndBelowProducerId: p.ProducerId,
+	added := send[*message.AddPartitionsToTxnResponse](a, 3, &message.AddPartitionsToTxnRequest{V3AndBelowTransactionalId: id, V3AndBelowProducerId: p.ProducerId,
 		V3AndBelowProducerEpoch: p.ProducerEpoch, V3AndBelowTopics: []message.AddPartitionsToTxnTopic{{Name: topic, Partitions: []int32{0}}}})
 	require.Zero(a.t, added.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode)
 	return transaction.Producer{ID: p.ProducerId, Epoch: p.ProducerEpoch}
 }
 
 func (a *admin) init(id string) *message.InitProducerIdResponse {
-	return ask[*message.InitProducerIdResponse](a, 4, &message.InitProducerIdRequest{TransactionalId: &id, TransactionTimeoutMs: 60_000, ProducerId: -1, ProducerEpoch: -1})
+	return send[*message.InitProducerIdResponse](a, 4, &message.InitProducerIdRequest{TransactionalId: &id, TransactionTimeoutMs: 60_000, ProducerId: -1, ProducerEpoch: -1})
 }
 
 func (a *admin) commit(id string, p transaction.Producer) {
-	end := ask[*message.EndTxnResponse](a, 4, &message.EndTxnRequest{TransactionalId: id, ProducerId: p.ID, ProducerEpoch: p.Epoch, Committed: true})
+	end := send[*message.EndTxnResponse](a, 4, &message.EndTxnRequest{TransactionalId: id, ProducerId: p.ID, ProducerEpoch: p.Epoch, Committed: true})
 	require.Zero(a.t, end.ErrorCode)
 }
 
@@ -46,7 +46,7 @@ func (a *admin) commit(id string, p transaction.Producer) {
 func TestACoordinatorThatAStrayMarkerFencesLeavesItsTransactionDecided(t *testing.T) {
 	a := startAdmin(t, oneReplica("1"))
 	p := a.begin("shop", "orders")
-	stray := ask[*message.WriteTxnMarkersResponse](a, 1, &message.WriteTxnMarkersRequest{Markers: []message.WritableTxnMarker{{ProducerId: p.ID, ProducerEpoch: p.Epoch,
+	stray := send[*message.WriteTxnMarkersResponse](a, 1, &message.WriteTxnMarkersRequest{Markers: []message.WritableTxnMarker{{ProducerId: p.ID, ProducerEpoch: p.Epoch,
 		CoordinatorEpoch: 5, Topics: []message.WritableTxnMarkerTopic{{Name: "orders", PartitionIndexes: []int32{0}}}}}})
 	require.Zero(t, stray.Markers[0].Topics[0].Partitions[0].ErrorCode)
 	a.commit("shop", p)

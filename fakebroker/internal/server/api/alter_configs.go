@@ -12,17 +12,17 @@ import (
 // handleAlterConfigs is the old form of IncrementalAlterConfigs: what a resource is not given it loses.
 func handleAlterConfigs(b *Broker, r *request.Request) {
 	configs := r.Body.(*message.AlterConfigsRequest).Resources
-	b.alterConfigs(r, alterer{repeated: repeatedAtBroker, check: func(res config.Resource, i int) *refusal { return b.checkReplacement(res, configs[i].Configs) }})
+	b.alterConfigs(r, alterRules{repeated: repeatedAtBroker, check: func(res config.Resource, i int) *apiError { return b.checkReplacement(res, configs[i].Configs) }})
 }
 
-func (b *Node) alterConfigs(r *request.Request, a alterer) {
+func (b *Node) alterConfigs(r *request.Request, a alterRules) {
 	req := r.Body.(*message.AlterConfigsRequest)
 	named := make([]config.Resource, len(req.Resources))
 	for i := range req.Resources {
 		named[i] = config.Resource{Type: config.ResourceType(req.Resources[i].ResourceType), Name: req.Resources[i].ResourceName}
 	}
-	forward, join := divided(named, req.Resources, a,
-		func(r config.Resource, f *refusal) message.AlterConfigsResponseAlterConfigsResourceResponse {
+	forward, join := splitResources(named, req.Resources, a,
+		func(r config.Resource, f *apiError) message.AlterConfigsResponseAlterConfigsResourceResponse {
 			return message.AlterConfigsResponseAlterConfigsResourceResponse{
 				ErrorCode: int16(f.code), ErrorMessage: f.message(), ResourceType: int8(r.Type), ResourceName: r.Name}
 		})
@@ -34,16 +34,16 @@ func (b *Node) alterConfigs(r *request.Request, a alterer) {
 		return
 	}
 	r.Body = &message.AlterConfigsRequest{ValidateOnly: req.ValidateOnly, Resources: forward}
-	b.propose(r, func(resp message.Response) { respond(resp.(*message.AlterConfigsResponse).Responses) })
+	b.forward(r, func(resp message.Response) { respond(resp.(*message.AlterConfigsResponse).Responses) })
 }
 
-func (b *Broker) checkReplacement(r config.Resource, configs []message.AlterConfigsRequestAlterableConfig) *refusal {
+func (b *Broker) checkReplacement(r config.Resource, configs []message.AlterConfigsRequestAlterableConfig) *apiError {
 	props := make(map[string]string, len(configs))
 	seen := make(map[string]bool, len(configs))
 	var null []string
 	for _, c := range configs {
 		if seen[c.Name] {
-			return refusef(errcode.InvalidRequest, "Error due to duplicate config keys")
+			return apiErrorf(errcode.InvalidRequest, "Error due to duplicate config keys")
 		}
 		seen[c.Name] = true
 		if c.Value == nil {
@@ -53,12 +53,12 @@ func (b *Broker) checkReplacement(r config.Resource, configs []message.AlterConf
 		props[c.Name] = *c.Value
 	}
 	if len(null) > 0 {
-		return refusef(errcode.InvalidRequest, "Null value not supported for : %s", strings.Join(null, ", "))
+		return apiErrorf(errcode.InvalidRequest, "Null value not supported for : %s", strings.Join(null, ", "))
 	}
 	switch r.Type {
 	case config.BrokerResource:
 		if r.Name != "" {
-			if refused := b.isThisNode(r.Name); refused != nil {
+			if refused := b.checkNodeID(r.Name); refused != nil {
 				return refused
 			}
 		}
@@ -66,5 +66,5 @@ func (b *Broker) checkReplacement(r config.Resource, configs []message.AlterConf
 	case config.TopicResource, config.ClientMetricsResource, config.GroupResource:
 		return nil
 	}
-	return refusef(errcode.InvalidRequest, "Unknown resource type %d", int8(r.Type))
+	return apiErrorf(errcode.InvalidRequest, "Unknown resource type %d", int8(r.Type))
 }

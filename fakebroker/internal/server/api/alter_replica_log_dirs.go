@@ -14,14 +14,14 @@ func handleAlterReplicaLogDirs(b *Broker, r *request.Request) {
 	for _, d := range r.Body.(*message.AlterReplicaLogDirsRequest).Dirs {
 		for _, t := range d.Topics {
 			for _, index := range t.Partitions {
-				answerMove(resp, t.Name, index, b.Replicas.MoveReplica(t.Name, index, d.Path))
+				addMoveResult(resp, t.Name, index, b.Replicas.MoveReplica(t.Name, index, d.Path))
 			}
 		}
 	}
 	r.Respond(resp)
 }
 
-func answerMove(resp *message.AlterReplicaLogDirsResponse, topic string, index int32, code errcode.Code) {
+func addMoveResult(resp *message.AlterReplicaLogDirsResponse, topic string, index int32, code errcode.Code) {
 	i := slices.IndexFunc(resp.Results, func(t message.AlterReplicaLogDirTopicResult) bool { return t.TopicName == topic })
 	if i < 0 {
 		i = len(resp.Results)

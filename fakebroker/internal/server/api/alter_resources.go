@@ -5,11 +5,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// alterer is what brokers and controllers decide differently about a request that alters configurations.
-type alterer struct {
+// alterRules is what brokers and controllers decide differently about a request that alters configurations.
+type alterRules struct {
 	repeated string // what is said of a resource that is mentioned twice
 	// check says what is not for the controller: refusals, and with code None what is done. nil: the controller is to do it.
-	check func(r config.Resource, i int) *refusal
+	check func(r config.Resource, i int) *apiError
 }
 
 const (
@@ -17,23 +17,23 @@ const (
 	repeatedAtController = "Duplicate resource."
 )
 
-// divided sorts the resources of a request that alters configurations: check says what the broker refuses, or has done
+// splitResources sorts the resources of a request that alters configurations: check says what the broker refuses, or has done
 // itself (code None), and nil for what the controller is to do. join puts the controller's rows between the broker's own,
 // in the order of the request.
-func divided[Resource, Row any](named []config.Resource, resources []Resource, a alterer,
-	row func(config.Resource, *refusal) Row) (forward []Resource, join func(controlled []Row) []Row) {
-	answers := make([]*refusal, len(named))
-	refuseRepeated(named, answers, a.repeated)
+func splitResources[Resource, Row any](named []config.Resource, resources []Resource, a alterRules,
+	row func(config.Resource, *apiError) Row) (forward []Resource, join func(controlled []Row) []Row) {
+	results := make([]*apiError, len(named))
+	rejectRepeated(named, results, a.repeated)
 	for i := range named {
-		if answers[i] == nil {
-			answers[i] = a.check(named[i], i)
+		if results[i] == nil {
+			results[i] = a.check(named[i], i)
 		}
-		if answers[i] == nil {
+		if results[i] == nil {
 			forward = append(forward, resources[i])
 		}
 	}
 	return forward, func(controlled []Row) (rows []Row) {
-		for i, a := range answers {
+		for i, a := range results {
 			if a == nil {
 				rows, controlled = append(rows, controlled[0]), controlled[1:]
 				continue
@@ -44,20 +44,20 @@ func divided[Resource, Row any](named []config.Resource, resources []Resource, a
 	}
 }
 
-func (f *refusal) message() *string {
+func (f *apiError) message() *string {
 	if f.code == errcode.None || f.text == "" {
 		return nil
 	}
 	return &f.text
 }
 
-// refuseRepeated refuses every mention of a resource that is mentioned twice.
-func refuseRepeated(resources []config.Resource, answers []*refusal, text string) {
+// rejectRepeated refuses every mention of a resource that is mentioned twice.
+func rejectRepeated(resources []config.Resource, results []*apiError, text string) {
 	first := make(map[config.Resource]int, len(resources))
 	for i, r := range resources {
 		if at, ok := first[r]; ok {
-			answers[at] = refusef(errcode.InvalidRequest, "%s", text)
-			answers[i] = answers[at]
+			results[at] = apiErrorf(errcode.InvalidRequest, "%s", text)
+			results[i] = results[at]
 			continue
 		}
 		first[r] = i

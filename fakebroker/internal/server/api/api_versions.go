@@ -26,7 +26,7 @@ func handleApiVersions(b *Node, r *request.Request) {
 		r.SetSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
 	if !b.atController && r.Version >= 5 { // controllers do not ask
-		if code := b.meant(req); code != errcode.None {
+		if code := b.checkIdentity(req); code != errcode.None {
 			resp.ErrorCode = int16(code)
 			r.Respond(resp)
 			return
@@ -39,7 +39,7 @@ func handleApiVersions(b *Node, r *request.Request) {
 
 // meant tells whether a client that says whom it expects here has come to the right broker: its address may belong to
 // another cluster or node by now. Cluster and node come together or not at all.
-func (b *Node) meant(req *message.ApiVersionsRequest) errcode.Code {
+func (b *Node) checkIdentity(req *message.ApiVersionsRequest) errcode.Code {
 	switch id, node := req.ClusterId, req.NodeId; {
 	case (id == nil) != (node == -1):
 		return errcode.InvalidRequest

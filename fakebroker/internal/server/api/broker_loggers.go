@@ -18,7 +18,7 @@ func describeLoggers(all *loggers.Set, only config.Only) (found []config.Descrip
 }
 
 // alterLoggers changes all of the levels or none. It never has anything for the controller to do.
-func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *refusal {
+func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *apiError {
 	for _, op := range ops {
 		level := ""
 		if op.Value != nil {
@@ -27,15 +27,15 @@ func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequest
 		switch {
 		case op.ConfigOperation == alterAppend || op.ConfigOperation == alterSubtract:
 			name := map[int8]string{alterAppend: "APPEND", alterSubtract: "SUBTRACT"}[op.ConfigOperation]
-			return refusef(errcode.InvalidRequest, "%s operation is not allowed for the BROKER_LOGGER resource", name)
+			return apiErrorf(errcode.InvalidRequest, "%s operation is not allowed for the BROKER_LOGGER resource", name)
 		case op.ConfigOperation != alterSet && op.ConfigOperation != alterDelete:
-			return refusef(errcode.InvalidRequest, "Unknown operation type %d is not allowed for the BROKER_LOGGER resource", op.ConfigOperation)
+			return apiErrorf(errcode.InvalidRequest, "Unknown operation type %d is not allowed for the BROKER_LOGGER resource", op.ConfigOperation)
 		case !all.Exists(op.Name):
-			return refusef(errcode.InvalidConfig, "Logger %s does not exist!", op.Name)
+			return apiErrorf(errcode.InvalidConfig, "Logger %s does not exist!", op.Name)
 		case op.ConfigOperation == alterDelete && op.Name == loggers.Root:
-			return refusef(errcode.InvalidRequest, "Removing the log level of the root logger is not allowed")
+			return apiErrorf(errcode.InvalidRequest, "Removing the log level of the root logger is not allowed")
 		case op.ConfigOperation == alterSet && !loggers.Valid(level):
-			return refusef(errcode.InvalidConfig, "Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN",
+			return apiErrorf(errcode.InvalidConfig, "Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN",
 				op.Name, level)
 		}
 	}
@@ -48,5 +48,5 @@ func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequest
 			all.Change(op.Name, *op.Value)
 		}
 	}
-	return &refusal{}
+	return &apiError{}
 }

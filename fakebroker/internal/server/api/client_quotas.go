@@ -58,30 +58,30 @@ func quotaMatches(e quota.Entity, req *message.DescribeClientQuotasRequest) bool
 }
 
 // checkQuotaFilter refuses filters that make no sense, in Apache Kafka's words.
-func checkQuotaFilter(components []message.ComponentData) *refusal {
+func checkQuotaFilter(components []message.ComponentData) *apiError {
 	seen := make(map[string]bool)
 	for i := range components {
 		c := &components[i]
 		switch {
 		case c.EntityType == "":
-			return refusef(errcode.InvalidRequest, "Invalid empty entity type.")
+			return apiErrorf(errcode.InvalidRequest, "Invalid empty entity type.")
 		case seen[c.EntityType]:
-			return refusef(errcode.InvalidRequest, "Entity type %s cannot appear more than once in the filter.", c.EntityType)
+			return apiErrorf(errcode.InvalidRequest, "Entity type %s cannot appear more than once in the filter.", c.EntityType)
 		case new(quota.Entity).Part(c.EntityType) == nil:
-			return refusef(errcode.UnsupportedVersion, "Unsupported entity type %s", c.EntityType)
+			return apiErrorf(errcode.UnsupportedVersion, "Unsupported entity type %s", c.EntityType)
 		case c.MatchType == matchExact && c.Match == nil:
-			return refusef(errcode.InvalidRequest, "Request specified MATCH_TYPE_EXACT, but set match string to null.")
+			return apiErrorf(errcode.InvalidRequest, "Request specified MATCH_TYPE_EXACT, but set match string to null.")
 		case c.MatchType == matchDefault && c.Match != nil:
-			return refusef(errcode.InvalidRequest, "Request specified MATCH_TYPE_DEFAULT, but also specified a match string.")
+			return apiErrorf(errcode.InvalidRequest, "Request specified MATCH_TYPE_DEFAULT, but also specified a match string.")
 		case c.MatchType == matchSpecified && c.Match != nil:
-			return refusef(errcode.InvalidRequest, "Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.")
+			return apiErrorf(errcode.InvalidRequest, "Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.")
 		case c.MatchType < matchExact || c.MatchType > matchSpecified:
-			return refusef(errcode.InvalidRequest, "Unknown match type %d", c.MatchType)
+			return apiErrorf(errcode.InvalidRequest, "Unknown match type %d", c.MatchType)
 		}
 		seen[c.EntityType] = true
 	}
 	if seen[quota.IPPart] && len(seen) > 1 {
-		return refusef(errcode.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.")
+		return apiErrorf(errcode.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.")
 	}
 	return nil
 }

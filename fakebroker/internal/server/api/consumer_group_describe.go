@@ -22,7 +22,7 @@ func handleConsumerGroupDescribe(b *Broker, r *request.Request) {
 			done()
 			return
 		}
-		b.askGroup(r, d.GroupId, group.DescribeConsumer{Group: d.GroupId}, func(response any, code errcode.Code) {
+		b.submitToGroup(r, d.GroupId, group.DescribeConsumer{Group: d.GroupId}, func(response any, code errcode.Code) {
 			if code != errcode.None {
 				d.ErrorCode = int16(code)
 			} else {

@@ -29,16 +29,16 @@ type Forwarder interface {
 // propose hands the body of r to the controller and its answer to respond. Nothing of r is touched while it waits. Without an
 // answer the client gets an error; if there is no code for that (the node is closing, or its log failed), the connection ends,
 // and the client asks another broker or later.
-func (b *Node) propose(r *request.Request, respond func(message.Response)) {
+func (b *Node) forward(r *request.Request, respond func(message.Response)) {
 	req, version := r.Body, r.Version
-	b.Controller.Forward(clientOfRequest(r), req, func(resp message.Response, err error) {
+	b.Controller.Forward(forwardedClient(r), req, func(resp message.Response, err error) {
 		if err != nil {
 			var code errcode.Code
 			if errors.As(err, &code) {
 				resp = errresp.ForController(req, version, code, textOf(err))
 			}
 			if resp == nil {
-				r.Close(ofClosing(err))
+				r.Close(markClosing(err))
 				return
 			}
 		}
@@ -46,16 +46,16 @@ func (b *Node) propose(r *request.Request, respond func(message.Response)) {
 	})
 }
 
-// ofClosing marks an error that comes from the end of this node, which is no reason for a warning.
-func ofClosing(err error) error {
+// markClosing marks an error that comes from the end of this node, which is no reason for a warning.
+func markClosing(err error) error {
 	if errors.Is(err, driver.ErrClosed) || errors.Is(err, channel.ErrClosed) || errors.Is(err, raft.ErrClosed) {
 		return fmt.Errorf("%w: %w", net.ErrClosed, err)
 	}
 	return err
 }
 
-// clientOfRequest is who has sent the request, for the active controller.
-func clientOfRequest(r *request.Request) channel.Client {
+// forwardedClient is who has sent the request, for the active controller.
+func forwardedClient(r *request.Request) channel.Client {
 	return channel.Client{Principal: r.Principal, Address: addressBytes(r.RemoteAddr), ClientID: r.ClientID, CorrelationID: r.CorrelationID, Version: r.Version}
 }
 

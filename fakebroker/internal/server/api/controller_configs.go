@@ -16,13 +16,13 @@ import (
 // values that only the broker can know.
 
 func handleAlterConfigsAtController(c *Controller, r *request.Request) {
-	if err := c.inactive(); err != nil {
+	if err := c.checkActive(); err != nil {
 		r.Respond(errresp.ForController(r.Body, r.Version, err.Code, &err.text))
 		return
 	}
-	c.alterConfigs(r, alterer{repeated: repeatedAtController, check: func(res config.Resource, _ int) *refusal {
+	c.alterConfigs(r, alterRules{repeated: repeatedAtController, check: func(res config.Resource, _ int) *apiError {
 		if res.Type == config.BrokerLoggerResource {
-			return refusef(errcode.InvalidRequest, "Unexpected resource type BROKER_LOGGER.")
+			return apiErrorf(errcode.InvalidRequest, "Unexpected resource type BROKER_LOGGER.")
 		}
 		return unknownResource(res)
 	}})
@@ -37,30 +37,30 @@ func handleIncrementalAlterConfigsAtController(c *Controller, r *request.Request
 			own++
 		}
 	}
-	if err := c.inactive(); err != nil && own < len(resources) { // every controller has loggers
+	if err := c.checkActive(); err != nil && own < len(resources) { // every controller has loggers
 		r.Respond(errresp.ForController(r.Body, r.Version, err.Code, &err.text))
 		return
 	}
-	c.incrementalAlterConfigs(r, alterer{repeated: repeatedAtController, check: func(res config.Resource, i int) *refusal {
+	c.incrementalAlterConfigs(r, alterRules{repeated: repeatedAtController, check: func(res config.Resource, i int) *apiError {
 		if res.Type != config.BrokerLoggerResource {
 			return unknownResource(res)
 		}
-		if refused := c.isThisNode(res.Name); refused != nil {
+		if refused := c.checkNodeID(res.Name); refused != nil {
 			return refused
 		}
 		return alterLoggers(loggers.Of(c.Logger), resources[i].Configs, req.ValidateOnly)
 	}})
 }
 
-func unknownResource(r config.Resource) *refusal {
+func unknownResource(r config.Resource) *apiError {
 	if r.Type.Known() {
 		return nil
 	}
-	return refusef(errcode.UnsupportedVersion, "Unknown resource type %d.", int8(r.Type))
+	return apiErrorf(errcode.UnsupportedVersion, "Unknown resource type %d.", int8(r.Type))
 }
 
 // inactive returns nil if this node leads the quorum, and otherwise what is answered to who takes it for the active controller.
-func (c *Controller) inactive() *controllerError {
+func (c *Controller) checkActive() *controllerError {
 	if c.raft.Leader().LeaderID == c.NodeID {
 		return nil
 	}

@@ -34,7 +34,7 @@ func handleCreateDelegationToken(b *Node, r *request.Request) {
 	case slices.ContainsFunc(req.Renewers, func(p message.CreatableRenewers) bool { return p.PrincipalType != "User" }):
 		code = errcode.InvalidPrincipalType
 	default:
-		b.proposeToken(r)
+		b.forwardToken(r)
 		return
 	}
 	resp := message.NewCreateDelegationTokenResponse()
@@ -49,7 +49,7 @@ func handleRenewDelegationToken(b *Node, r *request.Request) {
 		r.Respond(&message.RenewDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed), ExpiryTimestampMs: -1})
 		return
 	}
-	b.proposeToken(r)
+	b.forwardToken(r)
 }
 
 func handleExpireDelegationToken(b *Node, r *request.Request) {
@@ -57,13 +57,13 @@ func handleExpireDelegationToken(b *Node, r *request.Request) {
 		r.Respond(&message.ExpireDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed), ExpiryTimestampMs: -1})
 		return
 	}
-	b.proposeToken(r)
+	b.forwardToken(r)
 }
 
-// proposeToken hands a request to the controller with who has sent it.
-func (b *Node) proposeToken(r *request.Request) {
+// forwardToken hands a request to the controller with who has sent it.
+func (b *Node) forwardToken(r *request.Request) {
 	r.Body = &controller.TokenRequest{Request: r.Body, Principal: r.Principal}
-	b.propose(r, r.Respond)
+	b.forward(r, r.Respond)
 }
 
 // handleDescribeDelegationToken lists the tokens that the client owns, asked for or may renew, and those that it may describe.
@@ -77,10 +77,10 @@ func handleDescribeDelegationToken(b *Node, r *request.Request) {
 		resp.ErrorCode = int16(errcode.DelegationTokenAuthDisabled)
 	default:
 		for _, t := range b.Image().Tokens() {
-			asked := req.Owners == nil || slices.ContainsFunc(req.Owners, func(o message.DescribeDelegationTokenOwner) bool {
-				return concerns(t, o.PrincipalType+":"+o.PrincipalName)
+			requested := req.Owners == nil || slices.ContainsFunc(req.Owners, func(o message.DescribeDelegationTokenOwner) bool {
+				return tokenInvolves(t, o.PrincipalType+":"+o.PrincipalName)
 			})
-			if asked && (concerns(t, r.Principal) || r.May(acl.Describe, acl.DelegationTokenType, t.TokenId) || r.May(acl.DescribeTokens, acl.UserType, t.Owner)) {
+			if requested && (tokenInvolves(t, r.Principal) || r.May(acl.Describe, acl.DelegationTokenType, t.TokenId) || r.May(acl.DescribeTokens, acl.UserType, t.Owner)) {
 				resp.Tokens = append(resp.Tokens, describedToken(t, key))
 			}
 		}
@@ -88,8 +88,8 @@ func handleDescribeDelegationToken(b *Node, r *request.Request) {
 	r.Respond(resp)
 }
 
-// concerns reports whether a principal owns a token, asked for it, or may renew it.
-func concerns(t *logrecord.DelegationTokenRecord, principal string) bool {
+// tokenInvolves reports whether a principal owns a token, asked for it, or may renew it.
+func tokenInvolves(t *logrecord.DelegationTokenRecord, principal string) bool {
 	return t.Owner == principal || t.Requester == principal || slices.Contains(t.Renewers, principal)
 }
 

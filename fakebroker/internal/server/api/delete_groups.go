@@ -15,7 +15,7 @@ import (
 // handleDeleteGroups asks each coordinator once, for all of its groups.
 func handleDeleteGroups(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DeleteGroupsRequest)
-	b.forgetShares(req.GroupsNames, func() { deleteGroups(b, r, req) })
+	b.deleteShareState(req.GroupsNames, func() { deleteGroups(b, r, req) })
 }
 
 func deleteGroups(b *Broker, r *request.Request, req *message.DeleteGroupsRequest) {

@@ -51,10 +51,10 @@ func handleDeleteRecords(b *Broker, r *request.Request) {
 	for i := range waits {
 		keys[i] = waits[i].p.Replica
 	}
-	over := func() bool { return !slices.ContainsFunc(waits, func(d deletion) bool { return !d.over() }) }
-	b.Replicas.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
+	done := func() bool { return !slices.ContainsFunc(waits, func(d deletion) bool { return !d.done() }) }
+	b.Replicas.Watch(&purgatory.Operation{Try: done, Done: func(purgatory.Outcome) {
 		for _, d := range waits {
-			d.settle()
+			d.setResult()
 		}
 		r.Respond(resp)
 	}}, time.Duration(req.TimeoutMs)*time.Millisecond, keys...)
@@ -85,11 +85,11 @@ type deletion struct {
 	result *message.DeleteRecordsPartitionResult
 }
 
-func (d deletion) over() bool {
+func (d deletion) done() bool {
 	return d.p.MayRead(-1, true) != errcode.None || d.p.Replica.LowWatermark() >= d.offset
 }
 
-func (d deletion) settle() {
+func (d deletion) setResult() {
 	code := d.p.MayRead(-1, true)
 	if code != errcode.None {
 		d.result.LowWatermark = -1

@@ -25,15 +25,15 @@ func handleDescribeCluster(b *Broker, r *request.Request) {
 	case endpointBroker:
 		b.fillCluster(r, req, resp)
 	case endpointController:
-		refuseCluster(resp, errcode.MismatchedEndpointType,
+		setClusterError(resp, errcode.MismatchedEndpointType,
 			"The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
 	default:
-		refuseCluster(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
+		setClusterError(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
 	}
 	r.Respond(resp)
 }
 
-func refuseCluster(resp *message.DescribeClusterResponse, code errcode.Code, text string) {
+func setClusterError(resp *message.DescribeClusterResponse, code errcode.Code, text string) {
 	resp.ErrorCode, resp.ErrorMessage = int16(code), &text
 }
 
@@ -65,16 +65,16 @@ func handleDescribeControllers(c *Controller, r *request.Request) {
 	resp.ControllerId = -1
 	switch {
 	case c.ClusterID == "":
-		refuseCluster(resp, errcode.BrokerNotAvailable, NoCluster)
+		setClusterError(resp, errcode.BrokerNotAvailable, NoCluster)
 	case !c.Image().MetadataVersion().Controllers():
-		refuseCluster(resp, errcode.UnsupportedVersion, "Direct-to-controller communication is not supported with the current MetadataVersion.")
+		setClusterError(resp, errcode.UnsupportedVersion, "Direct-to-controller communication is not supported with the current MetadataVersion.")
 	case !r.MayCluster(acl.Alter):
-		refuseCluster(resp, errcode.ClusterAuthorizationFailed, *errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
+		setClusterError(resp, errcode.ClusterAuthorizationFailed, *errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
 	case req.EndpointType == endpointBroker:
-		refuseCluster(resp, errcode.MismatchedEndpointType,
+		setClusterError(resp, errcode.MismatchedEndpointType,
 			"The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER")
 	case req.EndpointType != endpointController:
-		refuseCluster(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
+		setClusterError(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
 	default:
 		resp.ClusterId, resp.EndpointType, resp.ControllerId = c.ClusterID, endpointController, c.raft.Leader().LeaderID
 		resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations, request.ClusterOperations)

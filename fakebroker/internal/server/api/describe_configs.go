@@ -16,14 +16,14 @@ import (
 const invalidRequestText = "This most likely occurs because of a request being malformed by the client library or the " +
 	"message was sent to an incompatible broker. See the broker logs for more details."
 
-// refusal is an error of one resource within a request.
-type refusal struct {
+// apiError is an error of one resource within a request.
+type apiError struct {
 	code errcode.Code
 	text string
 }
 
-func refusef(code errcode.Code, format string, args ...any) *refusal {
-	return &refusal{code, fmt.Sprintf(format, args...)}
+func apiErrorf(code errcode.Code, format string, args ...any) *apiError {
+	return &apiError{code, fmt.Sprintf(format, args...)}
 }
 
 // handleDescribeConfigs lists configs of each resource with value, source and synonyms. One resource of a type that does
@@ -52,7 +52,7 @@ func handleDescribeConfigs(b *Node, r *request.Request) {
 	r.Respond(resp)
 }
 
-func (b *Node) describeResource(res *message.DescribeConfigsResource) ([]config.Description, *refusal) {
+func (b *Node) describeResource(res *message.DescribeConfigsResource) ([]config.Description, *apiError) {
 	img, layers, only := b.Image(), b.Config(), config.OnlyNames(res.ConfigurationKeys)
 	resource := config.Resource{Type: config.ResourceType(res.ResourceType), Name: res.ResourceName}
 	overrides := img.Configs(resource)
@@ -60,49 +60,49 @@ func (b *Node) describeResource(res *message.DescribeConfigsResource) ([]config.
 	switch resource.Type {
 	case config.TopicResource:
 		if why := controller.ValidateTopicName(name); why != "" {
-			return nil, refusef(errcode.InvalidTopicException, "%s", why)
+			return nil, apiErrorf(errcode.InvalidTopicException, "%s", why)
 		}
 		if img.Topic(name) == nil {
-			return nil, refusef(errcode.UnknownTopicOrPartition, "")
+			return nil, apiErrorf(errcode.UnknownTopicOrPartition, "")
 		}
 		return layers.DescribeTopic(overrides, only), nil
 	case config.BrokerResource:
 		if name == "" {
 			return layers.DescribeClusterDefault(only), nil
 		}
-		if refused := b.describesItself(name, " or empty string,"); refused != nil {
+		if refused := b.checkOwnID(name, " or empty string,"); refused != nil {
 			return nil, refused
 		}
 		return layers.DescribeBroker(only), nil
 	case config.BrokerLoggerResource:
 		if name == "" {
-			return nil, refusef(errcode.InvalidRequest, "Broker id must not be empty")
+			return nil, apiErrorf(errcode.InvalidRequest, "Broker id must not be empty")
 		}
-		if refused := b.describesItself(name, ""); refused != nil {
+		if refused := b.checkOwnID(name, ""); refused != nil {
 			return nil, refused
 		}
 		return describeLoggers(loggers.Of(b.Logger), only), nil
 	case config.ClientMetricsResource:
 		if name == "" {
-			return nil, refusef(errcode.InvalidRequest, "Client metrics subscription name must not be empty")
+			return nil, apiErrorf(errcode.InvalidRequest, "Client metrics subscription name must not be empty")
 		}
 		return layers.DescribeClientMetrics(overrides, only), nil
 	default:
 		if name == "" {
-			return nil, refusef(errcode.InvalidRequest, "Group name must not be empty")
+			return nil, apiErrorf(errcode.InvalidRequest, "Group name must not be empty")
 		}
 		return layers.DescribeGroup(overrides, only), nil
 	}
 }
 
-// describesItself refuses names of other brokers: each knows only its own configs.
-func (b *Node) describesItself(name, orElse string) *refusal {
+// checkOwnID refuses names of other brokers: each knows only its own configs.
+func (b *Node) checkOwnID(name, orElse string) *apiError {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {
 	case err != nil:
-		return refusef(errcode.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
+		return apiErrorf(errcode.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
 	case int32(id) != b.NodeID:
-		return refusef(errcode.InvalidRequest, "Unexpected broker id, expected %d%s but received %s", b.NodeID, orElse, name)
+		return apiErrorf(errcode.InvalidRequest, "Unexpected broker id, expected %d%s but received %s", b.NodeID, orElse, name)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ func handleDescribeGroups(b *Broker, r *request.Request) {
 		d := &resp.Groups[i]
 		d.SetDefaults()
 		d.GroupId = req.Groups[i]
-		b.askGroup(r, d.GroupId, group.Describe{Group: d.GroupId}, func(response any, code errcode.Code) {
+		b.submitToGroup(r, d.GroupId, group.Describe{Group: d.GroupId}, func(response any, code errcode.Code) {
 			if code != errcode.None {
 				d.ErrorCode = int16(code)
 			} else {

@@ -13,7 +13,7 @@ import (
 // A log that is being moved is in two of them. Nobody knows what is in a log dir that has failed.
 func handleDescribeLogDirs(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DescribeLogDirsRequest)
-	asked := func(p storage.TopicPartition) bool {
+	requested := func(p storage.TopicPartition) bool {
 		return req.Topics == nil || slices.ContainsFunc(req.Topics, func(t message.DescribableLogDirTopic) bool {
 			return t.Topic == p.Topic && slices.Contains(t.Partitions, p.Partition)
 		})
@@ -25,7 +25,7 @@ func handleDescribeLogDirs(b *Broker, r *request.Request) {
 			result.ErrorCode = int16(errcode.KafkaStorageError)
 		}
 		for _, l := range d.Logs {
-			if asked(l.Partition) {
+			if requested(l.Partition) {
 				appendLog(&result, l)
 			}
 		}

@@ -8,15 +8,15 @@ import (
 // handleDescribeQuorum asks the controller, which knows no versions.
 func handleDescribeQuorum(b *Node, r *request.Request) {
 	version := r.Version
-	b.propose(r, func(answer message.Response) {
-		b.forTools(answer.(*message.DescribeQuorumResponse))
-		plainQuorum(answer.(*message.DescribeQuorumResponse), version)
-		r.Respond(answer)
+	b.forward(r, func(resp message.Response) {
+		b.useToolsListener(resp.(*message.DescribeQuorumResponse))
+		downgradeQuorum(resp.(*message.DescribeQuorumResponse), version)
+		r.Respond(resp)
 	})
 }
 
-// plainQuorum takes out of an answer what a version has no field for.
-func plainQuorum(resp *message.DescribeQuorumResponse, version int16) {
+// downgradeQuorum takes out of an answer what a version has no field for.
+func downgradeQuorum(resp *message.DescribeQuorumResponse, version int16) {
 	if version >= 2 {
 		return
 	}
@@ -24,14 +24,14 @@ func plainQuorum(resp *message.DescribeQuorumResponse, version int16) {
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
 			p := &resp.Topics[i].Partitions[j]
-			plainReplicas(p.CurrentVoters, version)
-			plainReplicas(p.Observers, version)
+			downgradeReplicas(p.CurrentVoters, version)
+			downgradeReplicas(p.Observers, version)
 		}
 	}
 }
 
-// plainReplicas leaves of replicas what version 0 (times came with 1) or 1 (folders came with 2) can say.
-func plainReplicas(list []message.DescribeQuorumResponseReplicaState, version int16) {
+// downgradeReplicas leaves of replicas what version 0 (times came with 1) or 1 (folders came with 2) can say.
+func downgradeReplicas(list []message.DescribeQuorumResponseReplicaState, version int16) {
 	for i := range list {
 		s := &list[i]
 		plain := message.DescribeQuorumResponseReplicaState{}

@@ -22,8 +22,8 @@ func handleDescribeTransactions(b *Broker, r *request.Request) {
 			done()
 			return
 		}
-		b.Transactions.Submit(id, transaction.Describe{ID: id}, func(answer any, code errcode.Code) {
-			if d, ok := answer.(message.DescribeTransactionsResponseTransactionState); ok && code == errcode.None {
+		b.Transactions.Submit(id, transaction.Describe{ID: id}, func(result any, code errcode.Code) {
+			if d, ok := result.(message.DescribeTransactionsResponseTransactionState); ok && code == errcode.None {
 				*out = d
 			} else {
 				out.ErrorCode = int16(code)

@@ -17,13 +17,13 @@ func handleEndTxn(b *Broker, r *request.Request) {
 	if r.Version >= 5 {
 		body.Version = 2
 	}
-	b.Transactions.Submit(body.ID, body, func(answer any, code errcode.Code) {
+	b.Transactions.Submit(body.ID, body, func(result any, code errcode.Code) {
 		if r.Version < 2 {
 			code = errresp.FencedForOldClient(code)
 		}
 		resp := message.NewEndTxnResponse()
 		resp.ErrorCode = int16(code)
-		if p, ok := answer.(transaction.Producer); ok && code == errcode.None {
+		if p, ok := result.(transaction.Producer); ok && code == errcode.None {
 			resp.ProducerId, resp.ProducerEpoch = p.ID, p.Epoch
 		}
 		r.Respond(resp)

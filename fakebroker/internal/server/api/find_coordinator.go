@@ -28,14 +28,14 @@ func handleFindCoordinator(b *Broker, r *request.Request) {
 		}))
 		return
 	}
-	answer := func() {
+	respond := func() {
 		r.Respond(errresp.FindCoordinator(r.Version, keys, func(key string) message.Coordinator { return b.findCoordinator(r, kind, key) }))
 	}
 	if topic := cluster.CoordinatorTopic(kind); topic != "" && len(keys) > 0 && b.Image().Topic(topic) == nil {
-		b.Topics.Create([]string{topic}, answer)
+		b.Topics.Create([]string{topic}, respond)
 		return
 	}
-	answer()
+	respond()
 }
 
 func (b *Broker) findCoordinator(r *request.Request, kind int8, key string) message.Coordinator {

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// askGroup hands the body of a request to the coordinator of a group, and its answer to respond.
-func (b *Broker) askGroup(r *request.Request, id string, body any, respond func(response any, code errcode.Code)) {
+// submitToGroup hands the body of a request to the coordinator of a group, and its answer to respond.
+func (b *Broker) submitToGroup(r *request.Request, id string, body any, respond func(response any, code errcode.Code)) {
 	client := ""
 	if r.ClientID != nil {
 		client = *r.ClientID
@@ -22,7 +22,7 @@ func (b *Broker) askGroup(r *request.Request, id string, body any, respond func(
 
 // handleByGroup passes a request about one group on as it is.
 func handleByGroup(b *Broker, r *request.Request, id string) {
-	b.askGroup(r, id, r.Body, func(response any, code errcode.Code) {
+	b.submitToGroup(r, id, r.Body, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
 			return

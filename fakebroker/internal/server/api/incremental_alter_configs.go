@@ -26,19 +26,19 @@ const (
 // the controller, and puts the answers together in the order of the request.
 func handleIncrementalAlterConfigs(b *Broker, r *request.Request) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
-	b.incrementalAlterConfigs(r, alterer{repeated: repeatedAtBroker, check: func(res config.Resource, i int) *refusal {
+	b.incrementalAlterConfigs(r, alterRules{repeated: repeatedAtBroker, check: func(res config.Resource, i int) *apiError {
 		return b.checkIncremental(res, req.Resources[i].Configs, req.ValidateOnly)
 	}})
 }
 
-func (b *Node) incrementalAlterConfigs(r *request.Request, a alterer) {
+func (b *Node) incrementalAlterConfigs(r *request.Request, a alterRules) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	named := make([]config.Resource, len(req.Resources))
 	for i := range req.Resources {
 		named[i] = config.Resource{Type: config.ResourceType(req.Resources[i].ResourceType), Name: req.Resources[i].ResourceName}
 	}
-	forward, join := divided(named, req.Resources, a,
-		func(r config.Resource, f *refusal) message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse {
+	forward, join := splitResources(named, req.Resources, a,
+		func(r config.Resource, f *apiError) message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse {
 			return message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{
 				ErrorCode: int16(f.code), ErrorMessage: f.message(), ResourceType: int8(r.Type), ResourceName: r.Name}
 		})
@@ -50,16 +50,16 @@ func (b *Node) incrementalAlterConfigs(r *request.Request, a alterer) {
 		return
 	}
 	r.Body = &message.IncrementalAlterConfigsRequest{ValidateOnly: req.ValidateOnly, Resources: forward}
-	b.propose(r, func(resp message.Response) { respond(resp.(*message.IncrementalAlterConfigsResponse).Responses) })
+	b.forward(r, func(resp message.Response) { respond(resp.(*message.IncrementalAlterConfigsResponse).Responses) })
 }
 
 // checkIncremental is what happens to a resource before the controller sees it.
-func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *refusal {
+func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *apiError {
 	seen := make(map[string]bool, len(ops))
 	var null []string
 	for _, op := range ops {
 		if seen[op.Name] {
-			return refusef(errcode.InvalidRequest, "Error due to duplicate config keys")
+			return apiErrorf(errcode.InvalidRequest, "Error due to duplicate config keys")
 		}
 		seen[op.Name] = true
 		if op.Value == nil && op.ConfigOperation != alterDelete {
@@ -67,17 +67,17 @@ func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAl
 		}
 	}
 	if len(null) > 0 {
-		return refusef(errcode.InvalidRequest, "Null value not supported for : %s", strings.Join(null, ", "))
+		return apiErrorf(errcode.InvalidRequest, "Null value not supported for : %s", strings.Join(null, ", "))
 	}
 	switch r.Type {
 	case config.BrokerLoggerResource:
-		if refused := b.isThisNode(r.Name); refused != nil {
+		if refused := b.checkNodeID(r.Name); refused != nil {
 			return refused
 		}
 		return alterLoggers(loggers.Of(b.Logger), ops, validateOnly)
 	case config.BrokerResource:
 		if r.Name != "" {
-			if refused := b.isThisNode(r.Name); refused != nil {
+			if refused := b.checkNodeID(r.Name); refused != nil {
 				return refused
 			}
 		}
@@ -92,22 +92,22 @@ func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAl
 	case config.TopicResource, config.ClientMetricsResource, config.GroupResource:
 		return nil
 	}
-	return refusef(errcode.InvalidRequest, "Unknown resource type %d", int8(r.Type))
+	return apiErrorf(errcode.InvalidRequest, "Unknown resource type %d", int8(r.Type))
 }
 
-func (b *Node) isThisNode(name string) *refusal {
+func (b *Node) checkNodeID(name string) *apiError {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {
 	case err != nil:
-		return refusef(errcode.InvalidRequest, "Node id must be an integer, but it is: %s", name)
+		return apiErrorf(errcode.InvalidRequest, "Node id must be an integer, but it is: %s", name)
 	case int32(id) != b.NodeID:
-		return refusef(errcode.InvalidRequest, "Unexpected broker id, expected %d, but received %s", b.NodeID, name)
+		return apiErrorf(errcode.InvalidRequest, "Unexpected broker id, expected %d, but received %s", b.NodeID, name)
 	}
 	return nil
 }
 
 // brokerPropsAfter are the dynamic configs that the resource would have after the operations.
-func (b *Broker) brokerPropsAfter(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig) (map[string]string, *refusal) {
+func (b *Broker) brokerPropsAfter(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig) (map[string]string, *apiError) {
 	props := maps.Clone(b.Image().Configs(r))
 	if props == nil {
 		props = make(map[string]string)
@@ -122,11 +122,11 @@ func (b *Broker) brokerPropsAfter(r config.Resource, ops []message.IncrementalAl
 			k, ok := config.BrokerKeys().Lookup(config.BaseName(op.Name))
 			if !ok || k.Type != config.List {
 				what := map[int8]string{alterAppend: "append", alterSubtract: "subtract"}[op.ConfigOperation]
-				return nil, refusef(errcode.InvalidConfig, "Config value %s is not allowed for config key: %s", what, op.Name)
+				return nil, apiErrorf(errcode.InvalidConfig, "Config value %s is not allowed for config key: %s", what, op.Name)
 			}
 			props[op.Name] = editedList(props[op.Name], *op.Value, op.ConfigOperation == alterAppend)
 		default:
-			return nil, refusef(errcode.InvalidRequest, "Unknown operations type %d", op.ConfigOperation)
+			return nil, apiErrorf(errcode.InvalidRequest, "Unknown operations type %d", op.ConfigOperation)
 		}
 	}
 	return props, nil
@@ -146,9 +146,9 @@ func editedList(old, value string, add bool) string {
 	return strings.Join(parts, ",")
 }
 
-func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *refusal {
+func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *apiError {
 	if err := b.Config().CheckBroker(props, r.Name != ""); err != nil {
-		return &refusal{errcode.InvalidRequest, fmt.Sprint(err)}
+		return &apiError{errcode.InvalidRequest, fmt.Sprint(err)}
 	}
 	if r.Name == "" {
 		return nil
@@ -156,22 +156,22 @@ func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *r
 	if protocols, set := props["listener.security.protocol.map"]; set {
 		for i := range b.Listeners {
 			if l := &b.Listeners[i]; !slices.Contains(config.SplitList(protocols), l.Name+":"+l.Protocol().String()) {
-				return refusef(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Security protocol cannot be updated for existing listener ListenerName(%s) for configuration Invalid dynamic configuration", l.Name)
+				return apiErrorf(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Security protocol cannot be updated for existing listener ListenerName(%s) for configuration Invalid dynamic configuration", l.Name)
 			}
 		}
 	}
 	if err := b.Requests.CheckKeys(props); err != nil {
-		return refusef(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of SSLFactory failed: %s for configuration Invalid dynamic configuration", err)
+		return apiErrorf(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of SSLFactory failed: %s for configuration Invalid dynamic configuration", err)
 	}
 	return nil
 }
 
 // checkCordoned refuses names of log dirs that this broker has not.
-func (b *Broker) checkCordoned(list string) *refusal {
+func (b *Broker) checkCordoned(list string) *apiError {
 	unknown := slices.DeleteFunc(config.SplitList(list), func(path string) bool { return path == "*" || slices.Contains(b.LogDirs, path) })
 	if len(unknown) == 0 {
 		return nil
 	}
-	return refusef(errcode.InvalidRequest, "requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : %s",
+	return apiErrorf(errcode.InvalidRequest, "requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : %s",
 		strings.Join(unknown, ","))
 }

@@ -41,8 +41,8 @@ func handleInitProducerId(b *Broker, r *request.Request) {
 		respond(transaction.NoProducer, code)
 		return
 	}
-	b.Transactions.Submit(body.ID, body, func(answer any, code errcode.Code) {
-		p, ok := answer.(transaction.Producer)
+	b.Transactions.Submit(body.ID, body, func(result any, code errcode.Code) {
+		p, ok := result.(transaction.Producer)
 		if !ok {
 			p = transaction.NoProducer
 		}

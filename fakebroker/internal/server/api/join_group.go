@@ -13,7 +13,7 @@ import (
 // handleJoinGroup answers when the group's join phase ends. Up to version 6 there is no null protocol.
 func handleJoinGroup(b *Broker, r *request.Request) {
 	req := r.Body.(*message.JoinGroupRequest)
-	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
+	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		resp, ok := response.(*message.JoinGroupResponse)
 		if !ok {
 			resp = errresp.ForGroup(r.Body, r.Version, code).(*message.JoinGroupResponse)

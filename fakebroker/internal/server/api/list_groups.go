@@ -15,10 +15,10 @@ import (
 // not be whole, and the client has to come back.
 func handleListGroups(b *Broker, r *request.Request) {
 	req := r.Body.(*message.ListGroupsRequest)
-	b.Groups.Runtime.SubmitAll(coordinator.Request{Body: req, Version: r.Version}, func(answers map[int32]coordinator.Reply) {
+	b.Groups.Runtime.SubmitAll(coordinator.Request{Body: req, Version: r.Version}, func(results map[int32]coordinator.Reply) {
 		resp := message.NewListGroupsResponse()
-		for _, partition := range slices.Sorted(maps.Keys(answers)) {
-			a := answers[partition]
+		for _, partition := range slices.Sorted(maps.Keys(results)) {
+			a := results[partition]
 			if a.Code == errcode.NotCoordinator { // it has just gone elsewhere, and another broker lists it
 				continue
 			}

@@ -21,7 +21,7 @@ func handleListOffsets(b *Broker, r *request.Request) {
 			into.Partitions = append(into.Partitions, from.Partitions...)
 		})
 	resp.Topics = make([]message.ListOffsetsTopicResponse, len(req.Topics))
-	asked := timesAsked(req)
+	requested := countRequested(req)
 	for i := range req.Topics {
 		rt, out := &req.Topics[i], &resp.Topics[i]
 		out.Name = rt.Name
@@ -34,13 +34,13 @@ func handleListOffsets(b *Broker, r *request.Request) {
 			op.PartitionIndex = rp.PartitionIndex
 			code := errcode.InvalidRequest
 			var found storage.TimestampOffset
-			switch k := (topicPartition{name: rt.Name, index: rp.PartitionIndex}); asked[k] {
+			switch k := (topicPartition{name: rt.Name, index: rp.PartitionIndex}); requested[k] {
 			case 1:
 				found, code = b.listOffset(r, req, t, rp)
 			case 0:
 				continue // answered already
 			default:
-				asked[k] = 0
+				requested[k] = 0
 			}
 			if op.ErrorCode = int16(code); code == errcode.None {
 				op.Timestamp, op.Offset = found.Timestamp, found.Offset
@@ -54,15 +54,15 @@ func handleListOffsets(b *Broker, r *request.Request) {
 	r.Respond(resp)
 }
 
-// timesAsked counts how often each partition is asked for: what comes twice gets one answer, INVALID_REQUEST.
-func timesAsked(req *message.ListOffsetsRequest) map[topicPartition]int {
-	asked := make(map[topicPartition]int)
+// countRequested counts how often each partition is asked for: what comes twice gets one answer, INVALID_REQUEST.
+func countRequested(req *message.ListOffsetsRequest) map[topicPartition]int {
+	requested := make(map[topicPartition]int)
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			asked[topicPartition{name: req.Topics[i].Name, index: req.Topics[i].Partitions[j].PartitionIndex}]++
+			requested[topicPartition{name: req.Topics[i].Name, index: req.Topics[i].Partitions[j].PartitionIndex}]++
 		}
 	}
-	return asked
+	return requested
 }
 
 func (b *Broker) listOffset(r *request.Request, req *message.ListOffsetsRequest, t *replicas.Topic, rp *message.ListOffsetsPartition) (storage.TimestampOffset, errcode.Code) {

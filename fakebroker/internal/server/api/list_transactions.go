@@ -19,11 +19,11 @@ func handleListTransactions(b *Broker, r *request.Request) {
 		r.Respond(&message.ListTransactionsResponse{ErrorCode: int16(code)})
 		return
 	}
-	b.Transactions.Runtime.SubmitAll(coordinator.Request{Body: filter}, func(answers map[int32]coordinator.Reply) {
+	b.Transactions.Runtime.SubmitAll(coordinator.Request{Body: filter}, func(results map[int32]coordinator.Reply) {
 		resp := message.NewListTransactionsResponse()
 		resp.UnknownStateFilters = unknown
-		for _, partition := range slices.Sorted(maps.Keys(answers)) {
-			a := answers[partition]
+		for _, partition := range slices.Sorted(maps.Keys(results)) {
+			a := results[partition]
 			if a.Code == errcode.NotCoordinator { // it has just gone elsewhere, and another broker lists it
 				continue
 			}

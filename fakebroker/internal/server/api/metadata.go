@@ -100,11 +100,11 @@ func (v *metadataView) brokers() (all []message.MetadataResponseBroker, controll
 	return all, controllerID
 }
 
-func (v *metadataView) byID(out []message.MetadataResponseTopic, asked []message.MetadataRequestTopic) []message.MetadataResponseTopic {
+func (v *metadataView) byID(out []message.MetadataResponseTopic, requested []message.MetadataRequestTopic) []message.MetadataResponseTopic {
 	var known []*image.Topic
-	seen := make(map[wire.UUID]bool, len(asked))
-	for i := range asked {
-		id := asked[i].TopicId
+	seen := make(map[wire.UUID]bool, len(requested))
+	for i := range requested {
+		id := requested[i].TopicId
 		if id.IsZero() || seen[id] {
 			continue
 		}
@@ -122,13 +122,13 @@ func (v *metadataView) byID(out []message.MetadataResponseTopic, asked []message
 }
 
 // byName answers each name once; missing are valid names of topics that are not there.
-func (v *metadataView) byName(out []message.MetadataResponseTopic, asked []message.MetadataRequestTopic) (_ []message.MetadataResponseTopic, missing []string) {
-	seen := make(map[string]bool, len(asked))
+func (v *metadataView) byName(out []message.MetadataResponseTopic, requested []message.MetadataRequestTopic) (_ []message.MetadataResponseTopic, missing []string) {
+	seen := make(map[string]bool, len(requested))
 	var unknown []message.MetadataResponseTopic
-	for i := range asked {
+	for i := range requested {
 		var name string
-		if asked[i].Name != nil {
-			name = *asked[i].Name
+		if requested[i].Name != nil {
+			name = *requested[i].Name
 		}
 		if seen[name] {
 			continue

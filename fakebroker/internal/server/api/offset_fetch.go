@@ -20,16 +20,16 @@ func handleOffsetFetch(b *Broker, r *request.Request) {
 		r.Respond(message.NewOffsetFetchResponse())
 		return
 	}
-	answers := make([]message.OffsetFetchResponseGroup, len(groups))
+	results := make([]message.OffsetFetchResponseGroup, len(groups))
 	async.Gather(len(groups), func(i int, done func()) {
-		b.askGroup(r, groups[i].GroupId, group.FetchOffsets{Group: groups[i], RequireStable: req.RequireStable}, func(response any, code errcode.Code) {
+		b.submitToGroup(r, groups[i].GroupId, group.FetchOffsets{Group: groups[i], RequireStable: req.RequireStable}, func(response any, code errcode.Code) {
 			var ok bool
-			if answers[i], ok = response.(message.OffsetFetchResponseGroup); !ok {
-				answers[i] = message.OffsetFetchResponseGroup{GroupId: groups[i].GroupId, ErrorCode: int16(code)}
+			if results[i], ok = response.(message.OffsetFetchResponseGroup); !ok {
+				results[i] = message.OffsetFetchResponseGroup{GroupId: groups[i].GroupId, ErrorCode: int16(code)}
 			}
 			done()
 		})
-	}, func() { r.Respond(offsetFetchResponse(r, answers)) })
+	}, func() { r.Respond(offsetFetchResponse(r, results)) })
 }
 
 // offsetFetchGroup is a request of the older form as one group of the newer.
@@ -46,13 +46,13 @@ func offsetFetchGroup(req *message.OffsetFetchRequest) message.OffsetFetchReques
 
 // offsetFetchResponse puts the groups' answers into the form of the request's version. Version 1 has errors on partitions
 // only.
-func offsetFetchResponse(r *request.Request, answers []message.OffsetFetchResponseGroup) *message.OffsetFetchResponse {
+func offsetFetchResponse(r *request.Request, results []message.OffsetFetchResponseGroup) *message.OffsetFetchResponse {
 	resp := message.NewOffsetFetchResponse()
 	if r.Version >= 8 {
-		resp.Groups = answers
+		resp.Groups = results
 		return resp
 	}
-	a := &answers[0]
+	a := &results[0]
 	resp.ErrorCode = a.ErrorCode
 	if a.ErrorCode != 0 && r.Version < 2 {
 		return errresp.ForGroup(r.Body, r.Version, errcode.Code(a.ErrorCode)).(*message.OffsetFetchResponse)

@@ -34,11 +34,11 @@ func handleProduce(b *Broker, r *request.Request) {
 		b.produceTransactional(r, req)
 		return
 	}
-	b.produce(r, req, b.barTopics(r, req), nil)
+	b.produce(r, req, b.deniedTopics(r, req), nil)
 }
 
 // produce appends what a request brings; v is nil unless there are transactional batches.
-func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, barred []int, v *verifying) {
+func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied []int, v *verification) {
 	resp := r.ProduceResponse()
 	resp.ThrottleTimeMs, resp.NodeEndpoints = 0, nil
 	resp.Responses = resized(resp.Responses, len(req.TopicData))
@@ -50,7 +50,7 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, barred
 		out := &resp.Responses[i]
 		out.Name, out.TopicId = td.Name, td.TopicId
 		out.PartitionResponses = resized(out.PartitionResponses, len(td.PartitionData))
-		t, unknown := b.produceTopic(r, barred, i, td)
+		t, unknown := b.produceTopic(r, denied, i, td)
 		for j := range td.PartitionData {
 			pd, pr := &td.PartitionData[j], &out.PartitionResponses[j]
 			pr.SetDefaults()
@@ -80,7 +80,7 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, barred
 				if t != nil {
 					t.CountRejected()
 				}
-				b.hintLeader(r, resp, t, pd.Index, pr)
+				b.addLeaderHint(r, resp, t, pd.Index, pr)
 			}
 		}
 	}
@@ -111,23 +111,23 @@ func mergeProduce(req *message.ProduceRequest) {
 	}
 }
 
-// barTopics asks which topics of a request its producer may write to.
-func (b *Broker) barTopics(r *request.Request, req *message.ProduceRequest) (barred []int) {
+// deniedTopics asks which topics of a request its producer may write to.
+func (b *Broker) deniedTopics(r *request.Request, req *message.ProduceRequest) (denied []int) {
 	if !r.Restricted() {
 		return nil
 	}
 	for i := range req.TopicData {
 		td := &req.TopicData[i]
 		if name, known := b.TopicName(r.Version >= 13, td.Name, td.TopicId); known && !r.May(acl.Write, acl.TopicType, name) {
-			barred = append(barred, i)
+			denied = append(denied, i)
 		}
 	}
-	return barred
+	return denied
 }
 
 // produceTopic finds the topic at index i of a request.
-func (b *Broker) produceTopic(r *request.Request, barred []int, i int, td *message.TopicProduceData) (*replicas.Topic, errcode.Code) {
-	if slices.Contains(barred, i) {
+func (b *Broker) produceTopic(r *request.Request, denied []int, i int, td *message.TopicProduceData) (*replicas.Topic, errcode.Code) {
+	if slices.Contains(denied, i) {
 		return nil, errcode.TopicAuthorizationFailed
 	}
 	if r.Version < 13 {
@@ -143,7 +143,7 @@ func (b *Broker) produceTopic(r *request.Request, barred []int, i int, td *messa
 }
 
 // producePartition appends to one partition and fills in its answer but for the error code.
-func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time, t *replicas.Topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse, v *verifying, is verified) (*replicas.Partition, replica.Appended, errcode.Code) {
+func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time, t *replicas.Topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse, v *verification, is verified) (*replicas.Partition, replica.Appended, errcode.Code) {
 	if t.Partition(pd.Index) == nil {
 		return nil, replica.Appended{}, errcode.UnknownTopicOrPartition
 	}
@@ -151,7 +151,7 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 		if code := storage.CodeOf(err); code != errcode.CorruptMessage {
 			return nil, replica.Appended{}, code
 		}
-		pr.ErrorMessage = uncut(pd.Records) // only then Apache Kafka says why
+		pr.ErrorMessage = corruptBatchText(pd.Records) // only then Apache Kafka says why
 		return nil, replica.Appended{}, errcode.CorruptMessage
 	}
 	if p := r.Profile(); p != nil && refusesCodec(p, pd.Records) {
@@ -184,16 +184,16 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 	}
 	pr.LogStartOffset = a.LogStartOffset
 	if err != nil {
-		return nil, a, b.refuseBatch(t, pr, err)
+		return nil, a, b.rejectBatch(t, pr, err)
 	}
 	t.CountAppended(a.LastOffset-a.FirstOffset+1, int64(len(pd.Records)))
 	pr.BaseOffset, pr.LogAppendTimeMs = a.FirstOffset, a.LogAppendTime
 	return p, a, errcode.None
 }
 
-// uncut says in Apache Kafka's words why bytes cannot even be cut into batches: the size or the magic of the first. A batch
+// corruptBatchText says in Apache Kafka's words why bytes cannot even be cut into batches: the size or the magic of the first. A batch
 // that can be cut and is still too small for its header has no text.
-func uncut(records []byte) *string {
+func corruptBatchText(records []byte) *string {
 	const sizeAt, minimum, magicAt = 8, 14, 16
 	if size := int32(binary.BigEndian.Uint32(records[sizeAt:])); size < minimum {
 		return new(fmt.Sprintf("Record size %d is less than the minimum record overhead (%d)", size, minimum))
@@ -204,15 +204,15 @@ func uncut(records []byte) *string {
 	return nil
 }
 
-// refuseBatch turns a log's refusal into an answer. Only refusals that name records have a text for the client.
-func (b *Broker) refuseBatch(t *replicas.Topic, pr *message.PartitionProduceResponse, err error) errcode.Code {
-	var refusal *storage.Error
-	if errors.As(err, &refusal) && len(refusal.Records) > 0 {
-		pr.RecordErrors = make([]message.BatchIndexAndErrorMessage, len(refusal.Records))
-		for i, re := range refusal.Records {
+// rejectBatch turns a log's refusal into an answer. Only refusals that name records have a text for the client.
+func (b *Broker) rejectBatch(t *replicas.Topic, pr *message.PartitionProduceResponse, err error) errcode.Code {
+	var apiError *storage.Error
+	if errors.As(err, &apiError) && len(apiError.Records) > 0 {
+		pr.RecordErrors = make([]message.BatchIndexAndErrorMessage, len(apiError.Records))
+		for i, re := range apiError.Records {
 			pr.RecordErrors[i] = message.BatchIndexAndErrorMessage{BatchIndex: re.BatchIndex, BatchIndexErrorMessage: &re.Message}
 		}
-		pr.ErrorMessage = &refusal.Message
+		pr.ErrorMessage = &apiError.Message
 	}
 	code := storage.CodeOf(err)
 	if lack := vfs.Lack(err); lack != "" { // storage says so in the log, once
@@ -231,8 +231,8 @@ func (b *Broker) refuseBatch(t *replicas.Topic, pr *message.PartitionProduceResp
 	return code
 }
 
-// hintLeader adds the current leader and where to find it (KIP-951) to an answer that says this is not it.
-func (b *Broker) hintLeader(r *request.Request, resp *message.ProduceResponse, t *replicas.Topic, index int32, pr *message.PartitionProduceResponse) {
+// addLeaderHint adds the current leader and where to find it (KIP-951) to an answer that says this is not it.
+func (b *Broker) addLeaderHint(r *request.Request, resp *message.ProduceResponse, t *replicas.Topic, index int32, pr *message.PartitionProduceResponse) {
 	if r.Version < 10 || errcode.Code(pr.ErrorCode) != errcode.NotLeaderOrFollower {
 		return
 	}

@@ -21,11 +21,11 @@ func handleByQuorum(c *Controller, r *request.Request) {
 	version := r.Version
 	c.raft.Handle(r.Body, func(resp message.Response, err error) {
 		if err != nil {
-			r.Close(ofClosing(err))
+			r.Close(markClosing(err))
 			return
 		}
 		if q, ok := resp.(*message.DescribeQuorumResponse); ok {
-			c.forTools(q)
+			c.useToolsListener(q)
 		}
 		withoutEndpoints(resp, version)
 		r.Respond(resp)
@@ -36,7 +36,7 @@ func handleByQuorum(c *Controller, r *request.Request) {
 func withoutEndpoints(resp message.Response, version int16) {
 	switch resp := resp.(type) {
 	case *message.DescribeQuorumResponse:
-		plainQuorum(resp, version)
+		downgradeQuorum(resp, version)
 	case *message.VoteResponse:
 		if version < 1 {
 			resp.NodeEndpoints = nil

@@ -18,19 +18,19 @@ func handleShareGroupHeartbeat(b *Broker, r *request.Request) {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))
 		return
 	}
-	b.askGroup(r, r.Body.(*message.ShareGroupHeartbeatRequest).GroupId, r.Body, func(response any, code errcode.Code) {
+	b.submitToGroup(r, r.Body.(*message.ShareGroupHeartbeatRequest).GroupId, r.Body, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
 			return
 		}
-		beat := response.(group.ShareBeat)
-		b.carryOut(beat.Order, func([]errcode.Code) { r.Respond(beat.Response) })
+		result := response.(group.ShareBeat)
+		b.applyShareOrder(result.Order, func([]errcode.Code) { r.Respond(result.Response) })
 	})
 }
 
-// carryOut does what a group coordinator wants of the share coordinators, and tells it. then gets a code for each partition, of
+// applyShareOrder does what a group coordinator wants of the share coordinators, and tells it. then gets a code for each partition, of
 // Make and then of Delete. A nil order is done at once.
-func (b *Broker) carryOut(order *group.ShareOrder, then func([]errcode.Code)) {
+func (b *Broker) applyShareOrder(order *group.ShareOrder, then func([]errcode.Code)) {
 	if order == nil {
 		then(nil)
 		return
@@ -48,8 +48,8 @@ func (b *Broker) carryOut(order *group.ShareOrder, then func([]errcode.Code)) {
 		if body = (share.Delete{Key: key}); i < len(order.Make) {
 			body = share.Initialize{Key: key, StateEpoch: order.Epoch, Start: p.Start}
 		}
-		b.Shares.Submit(key, body, func(answer any, code errcode.Code) {
-			if o, ok := answer.(share.Outcome); ok {
+		b.Shares.Submit(key, body, func(result any, code errcode.Code) {
+			if o, ok := result.(share.Outcome); ok {
 				code = o.Code
 			}
 			codes[i] = code

@@ -28,12 +28,12 @@ func handleDescribeShareGroupOffsets(b *Broker, r *request.Request) {
 		g.GroupId = req.Groups[i].GroupId
 		if req.Groups[i].Topics != nil {
 			for _, t := range req.Groups[i].Topics {
-				g.Topics = append(g.Topics, b.sharedTopic(t.TopicName, t.Partitions))
+				g.Topics = append(g.Topics, b.unknownShareOffsets(t.TopicName, t.Partitions))
 			}
-			b.describeShared(g, done)
+			b.describeShareOffsets(g, done)
 			return
 		}
-		b.askGroup(r, g.GroupId, group.SharedTopics{Group: g.GroupId}, func(response any, code errcode.Code) {
+		b.submitToGroup(r, g.GroupId, group.SharedTopics{Group: g.GroupId}, func(response any, code errcode.Code) {
 			if code != errcode.None {
 				g.ErrorCode, g.ErrorMessage = int16(code), new(code.Text())
 				done()
@@ -42,16 +42,16 @@ func handleDescribeShareGroupOffsets(b *Broker, r *request.Request) {
 			all := response.(map[wire.UUID][]int32)
 			for _, id := range slices.SortedFunc(maps.Keys(all), func(a, b wire.UUID) int { return bytes.Compare(a[:], b[:]) }) {
 				if t := b.Image().TopicByID(id); t != nil {
-					g.Topics = append(g.Topics, b.sharedTopic(t.Name, all[id]))
+					g.Topics = append(g.Topics, b.unknownShareOffsets(t.Name, all[id]))
 				}
 			}
-			b.describeShared(g, done)
+			b.describeShareOffsets(g, done)
 		})
 	}, func() { r.Respond(resp) })
 }
 
-// sharedTopic is an answer that knows nothing yet.
-func (b *Broker) sharedTopic(name string, partitions []int32) message.DescribeShareGroupOffsetsResponseTopic {
+// unknownShareOffsets is an answer that knows nothing yet.
+func (b *Broker) unknownShareOffsets(name string, partitions []int32) message.DescribeShareGroupOffsetsResponseTopic {
 	t := message.DescribeShareGroupOffsetsResponseTopic{TopicName: name}
 	if known := b.Image().Topic(name); known != nil {
 		t.TopicId = known.ID
@@ -62,8 +62,8 @@ func (b *Broker) sharedTopic(name string, partitions []int32) message.DescribeSh
 	return t
 }
 
-// describeShared asks for each partition of a group.
-func (b *Broker) describeShared(g *message.DescribeShareGroupOffsetsResponseGroup, then func()) {
+// describeShareOffsets asks for each partition of a group.
+func (b *Broker) describeShareOffsets(g *message.DescribeShareGroupOffsetsResponseGroup, then func()) {
 	type place struct{ topic, partition int }
 	var all []place
 	for i := range g.Topics {
@@ -81,8 +81,8 @@ func (b *Broker) describeShared(g *message.DescribeShareGroupOffsetsResponseGrou
 		t := &g.Topics[all[i].topic]
 		p := &t.Partitions[all[i].partition]
 		key := share.Key{Group: g.GroupId, Topic: t.TopicId, Partition: p.PartitionIndex}
-		b.Shares.Submit(key, share.Summarize{Key: key}, func(answer any, code errcode.Code) {
-			s, _ := answer.(share.Summary)
+		b.Shares.Submit(key, share.Summarize{Key: key}, func(result any, code errcode.Code) {
+			s, _ := result.(share.Summary)
 			if code == errcode.None {
 				code = s.Code
 			}
@@ -95,7 +95,7 @@ func (b *Broker) describeShared(g *message.DescribeShareGroupOffsetsResponseGrou
 				done()
 				return
 			}
-			b.endOf(t.TopicName, p.PartitionIndex, bound, func(end int64) {
+			b.endOffset(t.TopicName, p.PartitionIndex, bound, func(end int64) {
 				if end >= 0 {
 					p.Lag = max(0, end-s.Start-int64(s.Complete))
 				}
@@ -105,8 +105,8 @@ func (b *Broker) describeShared(g *message.DescribeShareGroupOffsetsResponseGrou
 	}, then)
 }
 
-// endOf finds out where a partition ends for readers, from its leader; -1 when that does not answer.
-func (b *Broker) endOf(name string, index int32, bound storage.Bound, done func(int64)) {
+// endOffset finds out where a partition ends for readers, from its leader; -1 when that does not answer.
+func (b *Broker) endOffset(name string, index int32, bound storage.Bound, done func(int64)) {
 	if p, code := b.Replicas.Leader(b.Replicas.Topic(name), index, -1); code == errcode.None {
 		found, err := p.OffsetFor(replicas.LatestTimestamp, bound)
 		if err != nil {
@@ -140,7 +140,7 @@ func (b *Broker) endOf(name string, index int32, bound storage.Bound, done func(
 // handleAlterShareGroupOffsets gives a group without members another start.
 func handleAlterShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
-	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
+	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			resp := message.NewAlterShareGroupOffsetsResponse()
 			resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
@@ -148,7 +148,7 @@ func handleAlterShareGroupOffsets(b *Broker, r *request.Request) {
 			return
 		}
 		a := response.(group.ShareAlteration)
-		b.carryOut(a.Order, func(codes []errcode.Code) {
+		b.applyShareOrder(a.Order, func(codes []errcode.Code) {
 			for i, code := range codes {
 				if code != errcode.None {
 					failedAlteration(a.Response, a.Order.Make[i], code)
@@ -172,7 +172,7 @@ func failedAlteration(resp *message.AlterShareGroupOffsetsResponse, at group.Sha
 // handleDeleteShareGroupOffsets forgets what a group without members has read of topics.
 func handleDeleteShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
-	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
+	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			resp := message.NewDeleteShareGroupOffsetsResponse()
 			resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
@@ -180,7 +180,7 @@ func handleDeleteShareGroupOffsets(b *Broker, r *request.Request) {
 			return
 		}
 		d := response.(group.ShareDeletion)
-		b.carryOut(d.Order, func(codes []errcode.Code) {
+		b.applyShareOrder(d.Order, func(codes []errcode.Code) {
 			for i, code := range codes {
 				for j := range d.Response.Responses {
 					if t := &d.Response.Responses[j]; code != errcode.None && t.TopicId == d.Order.Delete[i].Topic {
@@ -193,12 +193,12 @@ func handleDeleteShareGroupOffsets(b *Broker, r *request.Request) {
 	})
 }
 
-// forgetShares deletes the state of share groups, which comes before the groups.
-func (b *Broker) forgetShares(ids []string, then func()) {
+// deleteShareState deletes the state of share groups, which comes before the groups.
+func (b *Broker) deleteShareState(ids []string, then func()) {
 	async.Gather(len(ids), func(i int, done func()) {
 		b.Groups.Submit(ids[i], group.ForgetShare{Group: ids[i]}, func(response any, code errcode.Code) {
 			order, _ := response.(*group.ShareOrder)
-			b.carryOut(order, func([]errcode.Code) { done() })
+			b.applyShareOrder(order, func([]errcode.Code) { done() })
 		})
 	}, then)
 }

@@ -17,8 +17,8 @@ import (
 // partition has a coordinator of its own.
 
 // shareStates asks the coordinator of each partition and calls then when all answers are in place.
-func shareStates[T any](b *Broker, r *request.Request, group string, topics []T, id func(*T) wire.UUID, n func(*T) int, ask func(t *T, i int) (partition int32, body func(share.Key) any),
-	answer func(topic, i int, response any, code errcode.Code), then func()) {
+func shareStates[T any](b *Broker, r *request.Request, group string, topics []T, id func(*T) wire.UUID, n func(*T) int, requestOf func(t *T, i int) (partition int32, body func(share.Key) any),
+	fill func(topic, i int, response any, code errcode.Code), then func()) {
 	denied := !r.MayCluster(acl.ClusterAction)
 	type place struct{ topic, i int }
 	var all []place
@@ -33,14 +33,14 @@ func shareStates[T any](b *Broker, r *request.Request, group string, topics []T,
 		at := all[j]
 		if denied {
 			const code = errcode.ClusterAuthorizationFailed
-			answer(at.topic, at.i, share.Outcome{Code: code, Message: *errresp.AuthorizationText(code)}, code)
+			fill(at.topic, at.i, share.Outcome{Code: code, Message: *errresp.AuthorizationText(code)}, code)
 			done()
 			return
 		}
-		partition, body := ask(&topics[at.topic], at.i)
+		partition, body := requestOf(&topics[at.topic], at.i)
 		key := share.Key{Group: group, Topic: id(&topics[at.topic]), Partition: partition}
 		b.Shares.Runtime.Submit(b.Shares.PartitionOf(key.String()), coordinator.Request{Body: body(key)}, func(response any, code errcode.Code) {
-			answer(at.topic, at.i, response, code)
+			fill(at.topic, at.i, response, code)
 			done()
 		})
 	}, then)

@@ -30,7 +30,7 @@ func handleStreamsGroupDescribe(b *Broker, r *request.Request) {
 			done()
 			return
 		}
-		b.askGroup(r, d.GroupId, group.DescribeStreams{Group: d.GroupId, Graph: req.IncludeTopologyDescription}, func(response any, code errcode.Code) {
+		b.submitToGroup(r, d.GroupId, group.DescribeStreams{Group: d.GroupId, Graph: req.IncludeTopologyDescription}, func(response any, code errcode.Code) {
 			if code != errcode.None {
 				d.ErrorCode = int16(code)
 			} else {

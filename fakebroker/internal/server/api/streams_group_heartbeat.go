@@ -35,46 +35,46 @@ func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
 		r.Respond(resp)
 		return
 	}
-	b.askGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
+	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
 			return
 		}
-		beat := response.(group.StreamsBeat)
-		if len(beat.Missing) > 0 {
-			b.makeStreamsTopics(r, beat)
+		result := response.(group.StreamsBeat)
+		if len(result.Missing) > 0 {
+			b.makeStreamsTopics(r, result)
 		}
-		r.Respond(beat.Response)
+		r.Respond(result.Response)
 	})
 }
 
 // makeStreamsTopics has the controller make missing internal topics. The member asks again and sees; why one cannot be made
 // stands in the status of the next answers.
-func (b *Broker) makeStreamsTopics(r *request.Request, beat group.StreamsBeat) {
+func (b *Broker) makeStreamsTopics(r *request.Request, result group.StreamsBeat) {
 	if !r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
 		var refused []string
-		for _, t := range beat.Missing {
+		for _, t := range result.Missing {
 			if !r.May(acl.Create, acl.TopicType, t.Name) {
 				refused = append(refused, t.Name)
 			}
 		}
 		if len(refused) > 0 {
-			addToMissing(beat.Response, "; Unauthorized to CREATE on topics "+strings.Join(refused, ", ")+".")
+			addToMissing(result.Response, "; Unauthorized to CREATE on topics "+strings.Join(refused, ", ")+".")
 			return
 		}
 	}
 	now := r.Received
-	if failed := b.streams.failures(beat.Missing, now); failed != "" {
-		addToMissing(beat.Response, "; Creation failed: "+failed+".")
+	if failed := b.streams.failures(result.Missing, now); failed != "" {
+		addToMissing(result.Response, "; Creation failed: "+failed+".")
 	}
 	req := message.NewCreateTopicsRequest()
 	req.TimeoutMs = int32(b.Config().Int("request.timeout.ms"))
-	req.Topics = b.streams.begin(beat.Missing, now)
+	req.Topics = b.streams.begin(result.Missing, now)
 	if len(req.Topics) == 0 {
 		return
 	}
 	id := r.Body.(*message.StreamsGroupHeartbeatRequest).GroupId
-	until := now.Add(2 * time.Duration(beat.Response.HeartbeatIntervalMs) * time.Millisecond)
+	until := now.Add(2 * time.Duration(result.Response.HeartbeatIntervalMs) * time.Millisecond)
 	b.Controller.Submit(req, func(resp message.Response, err error) {
 		for i := range req.Topics {
 			text := ""

@@ -51,8 +51,8 @@ func (m *streamsTopicMaker) end(name, text string, until time.Time) {
 	}
 }
 
-// maxFailuresTold bounds how many failures one answer names.
-const maxFailuresTold = 5
+// maxFailuresReported bounds how many failures one answer names.
+const maxFailuresReported = 5
 
 // failures says which of some topics could not be made, and why.
 func (m *streamsTopicMaker) failures(topics []message.CreatableTopic, now time.Time) string {
@@ -60,7 +60,7 @@ func (m *streamsTopicMaker) failures(topics []message.CreatableTopic, now time.T
 	defer m.mu.Unlock()
 	var all []string
 	for _, t := range topics {
-		if f, ok := m.failed[t.Name]; ok && now.Before(f.until) && len(all) < maxFailuresTold {
+		if f, ok := m.failed[t.Name]; ok && now.Before(f.until) && len(all) < maxFailuresReported {
 			all = append(all, fmt.Sprintf("%s (%s)", t.Name, f.text))
 		}
 	}

@@ -20,8 +20,8 @@ var handlers = func() map[wire.Key]handler {
 	return all
 }()
 
-// either is a handler that controllers have, too.
-func either(h func(*Node, *request.Request)) handler {
+// onBroker is a handler that controllers have, too.
+func onBroker(h func(*Node, *request.Request)) handler {
 	return func(b *Broker, r *request.Request) { h(&b.Node, r) }
 }
 

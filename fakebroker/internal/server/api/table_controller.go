@@ -13,9 +13,9 @@ type controllerHandler func(c *Controller, r *request.Request)
 
 // atController are the APIs of controller listeners.
 var atController = map[wire.Key]controllerHandler{
-	wire.KeySaslHandshake:    ofBase(handleSaslHandshake),
-	wire.KeySaslAuthenticate: ofBase(handleSaslAuthenticate),
-	wire.KeyApiVersions:      ofBase(handleApiVersions),
+	wire.KeySaslHandshake:    onController(handleSaslHandshake),
+	wire.KeySaslAuthenticate: onController(handleSaslAuthenticate),
+	wire.KeyApiVersions:      onController(handleApiVersions),
 	wire.KeyDescribeCluster:  handleDescribeControllers,
 	wire.KeyEnvelope:         handleEnvelope,
 
@@ -31,38 +31,38 @@ var atController = map[wire.Key]controllerHandler{
 	wire.KeyUpdateRaftVoter:  handleByQuorum,
 
 	// From brokers and other controllers.
-	wire.KeyBrokerRegistration:     ofBase(handleByController),
-	wire.KeyBrokerHeartbeat:        ofBase(handleByController),
-	wire.KeyControllerRegistration: ofBase(handleByController),
-	wire.KeyAllocateProducerIds:    ofBase(handleByController),
-	wire.KeyAlterPartition:         ofBase(handleByController),
-	wire.KeyAssignReplicasToDirs:   ofBase(handleByController),
+	wire.KeyBrokerRegistration:     onController(handleByController),
+	wire.KeyBrokerHeartbeat:        onController(handleByController),
+	wire.KeyControllerRegistration: onController(handleByController),
+	wire.KeyAllocateProducerIds:    onController(handleByController),
+	wire.KeyAlterPartition:         onController(handleByController),
+	wire.KeyAssignReplicasToDirs:   onController(handleByController),
 
 	// From clients, directly or in an Envelope.
-	wire.KeyCreateTopics:                ofBase(handleMutation),
-	wire.KeyDeleteTopics:                ofBase(handleMutation),
-	wire.KeyCreatePartitions:            ofBase(handleMutation),
-	wire.KeyDescribeConfigs:             ofBase(handleDescribeConfigs),
+	wire.KeyCreateTopics:                onController(handleMutation),
+	wire.KeyDeleteTopics:                onController(handleMutation),
+	wire.KeyCreatePartitions:            onController(handleMutation),
+	wire.KeyDescribeConfigs:             onController(handleDescribeConfigs),
 	wire.KeyAlterConfigs:                handleAlterConfigsAtController,
 	wire.KeyIncrementalAlterConfigs:     handleIncrementalAlterConfigsAtController,
-	wire.KeyAlterPartitionReassignments: ofBase(handleByController),
-	wire.KeyListPartitionReassignments:  ofBase(handleByController),
-	wire.KeyElectLeaders:                ofBase(handleByController),
-	wire.KeyUnregisterBroker:            ofBase(handleByController),
-	wire.KeyUnregisterController:        ofBase(handleByController),
-	wire.KeyUpdateFeatures:              ofBase(handleByController),
-	wire.KeyDescribeAcls:                ofBase(handleDescribeAcls),
-	wire.KeyCreateAcls:                  ofBase(handleCreateAcls),
-	wire.KeyDeleteAcls:                  ofBase(handleDeleteAcls),
-	wire.KeyAlterUserScramCredentials:   ofBase(handleByController),
-	wire.KeyAlterClientQuotas:           ofBase(handleByController),
-	wire.KeyCreateDelegationToken:       ofBase(handleCreateDelegationToken),
-	wire.KeyRenewDelegationToken:        ofBase(handleRenewDelegationToken),
-	wire.KeyExpireDelegationToken:       ofBase(handleExpireDelegationToken),
+	wire.KeyAlterPartitionReassignments: onController(handleByController),
+	wire.KeyListPartitionReassignments:  onController(handleByController),
+	wire.KeyElectLeaders:                onController(handleByController),
+	wire.KeyUnregisterBroker:            onController(handleByController),
+	wire.KeyUnregisterController:        onController(handleByController),
+	wire.KeyUpdateFeatures:              onController(handleByController),
+	wire.KeyDescribeAcls:                onController(handleDescribeAcls),
+	wire.KeyCreateAcls:                  onController(handleCreateAcls),
+	wire.KeyDeleteAcls:                  onController(handleDeleteAcls),
+	wire.KeyAlterUserScramCredentials:   onController(handleByController),
+	wire.KeyAlterClientQuotas:           onController(handleByController),
+	wire.KeyCreateDelegationToken:       onController(handleCreateDelegationToken),
+	wire.KeyRenewDelegationToken:        onController(handleRenewDelegationToken),
+	wire.KeyExpireDelegationToken:       onController(handleExpireDelegationToken),
 }
 
-// ofBase is a handler that brokers have, too.
-func ofBase(h func(*Node, *request.Request)) controllerHandler {
+// onController is a handler that brokers have, too.
+func onController(h func(*Node, *request.Request)) controllerHandler {
 	return func(c *Controller, r *request.Request) { h(&c.Node, r) }
 }
 

@@ -11,28 +11,28 @@ var metadataHandlers = map[wire.Key]handler{
 	wire.KeyMetadata:                   handleMetadata,
 	wire.KeyDescribeTopicPartitions:    handleDescribeTopicPartitions,
 	wire.KeyDescribeCluster:            handleDescribeCluster,
-	wire.KeyCreateTopics:               either(handleCreateTopics),
-	wire.KeyDeleteTopics:               either(handleMutation),
-	wire.KeyCreatePartitions:           either(handleMutation),
-	wire.KeyDescribeConfigs:            either(handleDescribeConfigs),
+	wire.KeyCreateTopics:               onBroker(handleCreateTopics),
+	wire.KeyDeleteTopics:               onBroker(handleMutation),
+	wire.KeyCreatePartitions:           onBroker(handleMutation),
+	wire.KeyDescribeConfigs:            onBroker(handleDescribeConfigs),
 	wire.KeyIncrementalAlterConfigs:    handleIncrementalAlterConfigs,
 	wire.KeyAlterConfigs:               handleAlterConfigs,
 	wire.KeyListConfigResources:        handleListConfigResources,
-	wire.KeyListPartitionReassignments: either(handleByController),
+	wire.KeyListPartitionReassignments: onBroker(handleByController),
 
-	wire.KeyAlterPartitionReassignments: either(handleByController),
-	wire.KeyElectLeaders:                either(handleByController),
-	wire.KeyUnregisterBroker:            either(handleByController),
-	wire.KeyUnregisterController:        either(handleByController),
-	wire.KeyAddRaftVoter:                either(handleByController),
-	wire.KeyRemoveRaftVoter:             either(handleByController),
-	wire.KeyUpdateFeatures:              either(handleByController),
-	wire.KeyDescribeQuorum:              either(handleDescribeQuorum),
+	wire.KeyAlterPartitionReassignments: onBroker(handleByController),
+	wire.KeyElectLeaders:                onBroker(handleByController),
+	wire.KeyUnregisterBroker:            onBroker(handleByController),
+	wire.KeyUnregisterController:        onBroker(handleByController),
+	wire.KeyAddRaftVoter:                onBroker(handleByController),
+	wire.KeyRemoveRaftVoter:             onBroker(handleByController),
+	wire.KeyUpdateFeatures:              onBroker(handleByController),
+	wire.KeyDescribeQuorum:              onBroker(handleDescribeQuorum),
 }
 
 // handleByController passes a request on as it is: the controller knows best, and its answer comes when this broker has
 // followed the change. Without a controller (it is closing, or its log failed) the connection ends, and the client asks
 // another broker or later.
 func handleByController(b *Node, r *request.Request) {
-	b.propose(r, r.Respond)
+	b.forward(r, r.Respond)
 }

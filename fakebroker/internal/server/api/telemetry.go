@@ -49,8 +49,8 @@ func (t *Telemetry) Configure(name string, configs map[string]string) {
 	}
 }
 
-// who is what the connection and the request say of the client.
-func who(r *request.Request) telemetry.Who {
+// telemetryClient is what the connection and the request say of the client.
+func telemetryClient(r *request.Request) telemetry.Who {
 	w := telemetry.Who{Software: "unknown", Version: "unknown", Address: r.Host()}
 	if r.ClientID != nil {
 		w.ClientID = *r.ClientID
@@ -68,7 +68,7 @@ func who(r *request.Request) telemetry.Who {
 func handleGetTelemetrySubscriptions(b *Broker, r *request.Request) {
 	t, req := b.Telemetry, r.Body.(*message.GetTelemetrySubscriptionsRequest)
 	t.mu.Lock()
-	resp := t.clients.Ask(r.Received, req.ClientInstanceId, who(r))
+	resp := t.clients.Ask(r.Received, req.ClientInstanceId, telemetryClient(r))
 	t.mu.Unlock()
 	r.Respond(resp)
 }
@@ -79,7 +79,7 @@ func handlePushTelemetry(b *Broker, r *request.Request) {
 	t, req := b.Telemetry, r.Body.(*message.PushTelemetryRequest)
 	resp := message.NewPushTelemetryResponse()
 	t.mu.Lock()
-	code := t.clients.Push(r.Received, req, who(r))
+	code := t.clients.Push(r.Received, req, telemetryClient(r))
 	t.mu.Unlock()
 	if code == errcode.None && len(req.Metrics) > 0 {
 		code = t.take(r.Received, req)

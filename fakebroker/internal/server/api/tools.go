@@ -29,8 +29,8 @@ func (c *Controller) handleTool(r *request.Request) {
 	}
 }
 
-// forTools names the ToolsListener of each controller that has one, instead of its address in memory.
-func (b *Node) forTools(resp *message.DescribeQuorumResponse) {
+// useToolsListener names the ToolsListener of each controller that has one, instead of its address in memory.
+func (b *Node) useToolsListener(resp *message.DescribeQuorumResponse) {
 	for i := range resp.Nodes {
 		c := b.Image().Controller(resp.Nodes[i].NodeId)
 		if c == nil {

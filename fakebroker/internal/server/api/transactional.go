@@ -24,11 +24,11 @@ const (
 	offsetsAbortable, offsetsAdd  = 4, 5
 )
 
-// verifying is a produce request with transactional batches on its way to the logs:
+// verification is a produce request with transactional batches on its way to the logs:
 //
 //	logs: StartVerification ──► coordinator: Verify ──► logs: AppendTransactional, with the guards
 //	  │ already open: no guard, no question                  │ what was refused is not appended
-type verifying struct {
+type verification struct {
 	required bool
 	refused  errcode.Code // the whole request; NONE when partitions have results of their own
 	results  map[partitionAt]verified
@@ -45,7 +45,7 @@ type verified struct {
 }
 
 // at returns the result of a partition. A request without transactional batches is a nil verifying.
-func (v *verifying) at(topic, partition int) verified {
+func (v *verification) at(topic, partition int) verified {
 	if v == nil {
 		return verified{}
 	}
@@ -70,30 +70,30 @@ func hasTransactional(req *message.ProduceRequest) bool {
 // own waits for the answer and appends; it ends when the request does, and before the logs are closed.
 func (b *Broker) produceTransactional(r *request.Request, req *message.ProduceRequest) {
 	if req.TransactionalId == nil || !r.MayTransact(acl.Write, *req.TransactionalId) {
-		b.produce(r, req, nil, &verifying{refused: errcode.TransactionalIdAuthorizationFailed})
+		b.produce(r, req, nil, &verification{refused: errcode.TransactionalIdAuthorizationFailed})
 		return
 	}
-	barred := b.barTopics(r, req)
-	q, code := b.toVerify(r, req, barred)
+	denied := b.deniedTopics(r, req)
+	q, code := b.newVerifier(r, req, denied)
 	if code != errcode.None {
-		b.produce(r, req, barred, &verifying{refused: code})
+		b.produce(r, req, denied, &verification{refused: code})
 		return
 	}
-	v := &verifying{required: b.VerifiesTransactions(), results: make(map[partitionAt]verified, len(q.batches))}
+	v := &verification{required: b.VerifiesTransactions(), results: make(map[partitionAt]verified, len(q.batches))}
 	if !v.required && !q.adds() || !q.start(v) {
-		b.produce(r, req, barred, v)
+		b.produce(r, req, denied, v)
 		return
 	}
 	b.Tasks.Add(1)
 	go func() {
 		defer b.Tasks.Done()
 		q.verify(v)
-		b.produce(r, req, barred, v)
+		b.produce(r, req, denied, v)
 	}()
 }
 
 // A question is what a request's transactional batches have to have verified.
-type question struct {
+type verifier struct {
 	b             *Broker
 	transactionID string
 	version       int16 // of the Produce request
@@ -109,12 +109,12 @@ type transactionalBatch struct {
 	sequence int32
 }
 
-// toVerify collects the transactional batches of a request, of those partitions that it may write to at all. They must be
+// newVerifier collects the transactional batches of a request, of those partitions that it may write to at all. They must be
 // of one producer.
-func (b *Broker) toVerify(r *request.Request, req *message.ProduceRequest, barred []int) (*question, errcode.Code) {
-	q := &question{b: b, transactionID: *req.TransactionalId, version: r.Version}
+func (b *Broker) newVerifier(r *request.Request, req *message.ProduceRequest, denied []int) (*verifier, errcode.Code) {
+	q := &verifier{b: b, transactionID: *req.TransactionalId, version: r.Version}
 	for i := range req.TopicData {
-		t, unknown := b.produceTopic(r, barred, i, &req.TopicData[i])
+		t, unknown := b.produceTopic(r, denied, i, &req.TopicData[i])
 		if unknown != errcode.None || r.InjectedError(t.Name) != errcode.None {
 			continue
 		}
@@ -137,10 +137,10 @@ func (b *Broker) toVerify(r *request.Request, req *message.ProduceRequest, barre
 	return q, errcode.None
 }
 
-func (q *question) adds() bool { return q.version >= produceAdds }
+func (q *verifier) adds() bool { return q.version >= produceAdds }
 
 // start asks the logs for guards and reports whether there is something to ask the coordinator.
-func (q *question) start(v *verifying) (ask bool) {
+func (q *verifier) start(v *verification) (needed bool) {
 	now := time.Now()
 	for i := range q.batches {
 		t := &q.batches[i]
@@ -155,19 +155,19 @@ func (q *question) start(v *verifying) (ask bool) {
 			continue
 		}
 		v.results[t.at] = verified{guard: guard}
-		ask = ask || guard != 0
+		needed = needed || guard != 0
 	}
-	return ask
+	return needed
 }
 
 // verify asks the coordinator. While it says that the last transaction is still being ended it is asked again for a
 // moment, sooner than the producer would: the next transaction follows at once as a rule.
-func (q *question) verify(v *verifying) {
+func (q *verifier) verify(v *verification) {
 	c := q.b.Config()
 	backoff := time.Duration(c.Int("add.partitions.to.txn.retry.backoff.ms")) * time.Millisecond
 	deadline := time.Now().Add(time.Duration(min(c.Int("add.partitions.to.txn.retry.backoff.max.ms"), c.Int("request.timeout.ms"))) * time.Millisecond)
 	for {
-		concurrent := q.ask(v)
+		concurrent := q.sendOnce(v)
 		if !concurrent || !q.adds() || !time.Now().Before(deadline) {
 			break
 		}
@@ -184,13 +184,13 @@ func (q *question) verify(v *verifying) {
 	}
 	for at, result := range v.results {
 		if result.code != errcode.None {
-			v.results[at] = q.told(result)
+			v.results[at] = q.forProducer(result)
 		}
 	}
 }
 
 // ask asks once; concurrent means that the last transaction has not been ended yet.
-func (q *question) ask(v *verifying) (concurrent bool) {
+func (q *verifier) sendOnce(v *verification) (concurrent bool) {
 	var topics []message.AddPartitionsToTxnTopic
 	for i := range q.batches {
 		t := &q.batches[i]
@@ -204,14 +204,14 @@ func (q *question) ask(v *verifying) (concurrent bool) {
 		}
 		topics[n].Partitions = append(topics[n].Partitions, t.index)
 	}
-	answer := make(chan map[string]map[int32]errcode.Code, 1)
-	q.b.Transactions.Verify(q.transactionID, q.producerID, q.epoch, topics, !q.adds(), func(codes map[string]map[int32]errcode.Code) { answer <- codes })
+	result := make(chan map[string]map[int32]errcode.Code, 1)
+	q.b.Transactions.Verify(q.transactionID, q.producerID, q.epoch, topics, !q.adds(), func(codes map[string]map[int32]errcode.Code) { result <- codes })
 	var codes map[string]map[int32]errcode.Code
-	unasked := errcode.None
+	aborted := errcode.None
 	select {
-	case codes = <-answer:
+	case codes = <-result:
 	case <-q.b.Tasks.Stopping(): // the coordinator is another broker, which may take its time
-		unasked = errcode.CoordinatorNotAvailable
+		aborted = errcode.CoordinatorNotAvailable
 	}
 	for i := range q.batches {
 		t := &q.batches[i]
@@ -219,7 +219,7 @@ func (q *question) ask(v *verifying) (concurrent bool) {
 		if result.guard == 0 {
 			continue
 		}
-		if code := cmp.Or(unasked, codes[t.topic.Name][t.index]); code != errcode.None {
+		if code := cmp.Or(aborted, codes[t.topic.Name][t.index]); code != errcode.None {
 			concurrent = concurrent || code == errcode.ConcurrentTransactions
 			v.results[t.at] = verified{code: code}
 		}
@@ -229,7 +229,7 @@ func (q *question) ask(v *verifying) (concurrent bool) {
 
 // told puts a coordinator's refusal into words that the producer of this version knows, as Apache Kafka's ReplicaManager
 // does: NOT_ENOUGH_REPLICAS makes every producer try again, and not look for another leader.
-func (q *question) told(v verified) verified {
+func (q *verifier) forProducer(v verified) verified {
 	switch code := v.code; code {
 	case errcode.TransactionAbortable:
 		if q.version < produceAbortable {

@@ -58,7 +58,7 @@ func (b *Broker) knowsPartition(r *request.Request, req *message.TxnOffsetCommit
 }
 
 func (b *Broker) commitInTransaction(r *request.Request, req *message.TxnOffsetCommitRequest, guard uint64, refuse func(errcode.Code)) {
-	b.askGroup(r, req.GroupId, group.CommitInTransaction{Request: req, Guard: guard}, func(response any, code errcode.Code) {
+	b.submitToGroup(r, req.GroupId, group.CommitInTransaction{Request: req, Guard: guard}, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			refuse(code)
 			return

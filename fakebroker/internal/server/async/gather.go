@@ -4,7 +4,7 @@ import "sync"
 
 // Gather asks n questions and calls then once when all are answered. ask must have done called exactly once, from
 // whatever goroutine.
-func Gather(n int, ask func(i int, done func()), then func()) {
+func Gather(n int, start func(i int, done func()), then func()) {
 	var mu sync.Mutex
 	left := n
 	one := func() {
@@ -21,6 +21,6 @@ func Gather(n int, ask func(i int, done func()), then func()) {
 		return
 	}
 	for i := range n {
-		ask(i, one)
+		start(i, one)
 	}
 }

@@ -33,16 +33,16 @@ func Until[K comparable](ctx context.Context, in *purgatory.Purgatory[K], try fu
 
 // Wait asks and returns the answer, or at ctx's end its cause; what was asked for may still happen then. With a ctx that has
 // ended already nothing is asked.
-func Wait[T any](ctx context.Context, ask func(done func(T))) (answer T, err error) {
+func Wait[T any](ctx context.Context, start func(done func(T))) (result T, err error) {
 	if err := context.Cause(ctx); err != nil {
-		return answer, err
+		return result, err
 	}
-	answered := make(chan T, 1)
-	ask(func(a T) { answered <- a })
+	results := make(chan T, 1)
+	start(func(a T) { results <- a })
 	select {
-	case answer = <-answered:
-		return answer, nil
+	case result = <-results:
+		return result, nil
 	case <-ctx.Done():
-		return answer, context.Cause(ctx)
+		return result, context.Cause(ctx)
 	}
 }

@@ -12,91 +12,91 @@ import (
 
 // A gate asks for the permissions that a request needs. It answers what is refused, and hands the rest to next, which is the
 // API's handler, or answers itself when nothing is left.
-type gate func(c *checker, r *request.Request, next func())
+type authorizeFunc func(c *checker, r *request.Request, next func())
 
-// gates is what each API needs. With an authorizer, an API without a gate is closed to everybody: a test keeps the list whole.
-var gates = map[wire.Key]gate{
-	wire.KeyApiVersions:      open,
-	wire.KeySaslHandshake:    open,
-	wire.KeySaslAuthenticate: open,
+// checks is what each API needs. With an authorizer, an API without a gate is closed to everybody: a test keeps the list whole.
+var checks = map[wire.Key]authorizeFunc{
+	wire.KeyApiVersions:      unchecked,
+	wire.KeySaslHandshake:    unchecked,
+	wire.KeySaslAuthenticate: unchecked,
 
 	// These handlers ask themselves: the hot path, and fetch sessions, whose requests do not name their topics.
-	wire.KeyProduce: open,
-	wire.KeyFetch:   open,
+	wire.KeyProduce: unchecked,
+	wire.KeyFetch:   unchecked,
 
-	wire.KeyListOffsets:          gateListOffsets,
-	wire.KeyDeleteRecords:        gateDeleteRecords,
-	wire.KeyOffsetForLeaderEpoch: gateOffsetForLeaderEpoch,
-	wire.KeyDescribeProducers:    gateDescribeProducers,
-	wire.KeyInitProducerId:       gateInitProducerID,
+	wire.KeyListOffsets:          authorizeListOffsets,
+	wire.KeyDeleteRecords:        authorizeDeleteRecords,
+	wire.KeyOffsetForLeaderEpoch: authorizeOffsetForLeaderEpoch,
+	wire.KeyDescribeProducers:    authorizeDescribeProducers,
+	wire.KeyInitProducerId:       authorizeInitProducerID,
 
-	wire.KeyFindCoordinator:        gateFindCoordinator,
-	wire.KeyJoinGroup:              gateGroup,
-	wire.KeySyncGroup:              gateGroup,
-	wire.KeyHeartbeat:              gateGroup,
-	wire.KeyLeaveGroup:             gateGroup,
-	wire.KeyOffsetCommit:           gateOffsetCommit,
-	wire.KeyOffsetFetch:            gateOffsetFetch,
-	wire.KeyOffsetDelete:           gateOffsetDelete,
-	wire.KeyListGroups:             gateListGroups,
-	wire.KeyDescribeGroups:         gateDescribeGroups,
-	wire.KeyDeleteGroups:           gateDeleteGroups,
-	wire.KeyConsumerGroupHeartbeat: gateConsumerGroupHeartbeat,
-	wire.KeyConsumerGroupDescribe:  gateConsumerGroupDescribe,
+	wire.KeyFindCoordinator:        authorizeFindCoordinator,
+	wire.KeyJoinGroup:              authorizeGroup,
+	wire.KeySyncGroup:              authorizeGroup,
+	wire.KeyHeartbeat:              authorizeGroup,
+	wire.KeyLeaveGroup:             authorizeGroup,
+	wire.KeyOffsetCommit:           authorizeOffsetCommit,
+	wire.KeyOffsetFetch:            authorizeOffsetFetch,
+	wire.KeyOffsetDelete:           authorizeOffsetDelete,
+	wire.KeyListGroups:             authorizeListGroups,
+	wire.KeyDescribeGroups:         authorizeDescribeGroups,
+	wire.KeyDeleteGroups:           authorizeDeleteGroups,
+	wire.KeyConsumerGroupHeartbeat: authorizeConsumerGroupHeartbeat,
+	wire.KeyConsumerGroupDescribe:  authorizeConsumerGroupDescribe,
 
-	wire.KeyStreamsGroupHeartbeat:                 gateStreamsGroupHeartbeat,
-	wire.KeyStreamsGroupDescribe:                  gateStreamsGroupDescribe,
-	wire.KeyStreamsGroupTopologyDescriptionUpdate: gateStreamsTopologyDescription,
-	wire.KeyShareGroupHeartbeat:                   gateShareGroupHeartbeat,
-	wire.KeyShareGroupDescribe:                    gateShareGroupDescribe,
-	wire.KeyShareFetch:                            gateShareFetch,
-	wire.KeyShareAcknowledge:                      gateShareAcknowledge,
-	wire.KeyDescribeShareGroupOffsets:             gateDescribeShareGroupOffsets,
-	wire.KeyAlterShareGroupOffsets:                gateAlterShareGroupOffsets,
-	wire.KeyDeleteShareGroupOffsets:               gateDeleteShareGroupOffsets,
+	wire.KeyStreamsGroupHeartbeat:                 authorizeStreamsGroupHeartbeat,
+	wire.KeyStreamsGroupDescribe:                  authorizeStreamsGroupDescribe,
+	wire.KeyStreamsGroupTopologyDescriptionUpdate: authorizeStreamsTopologyDescription,
+	wire.KeyShareGroupHeartbeat:                   authorizeShareGroupHeartbeat,
+	wire.KeyShareGroupDescribe:                    authorizeShareGroupDescribe,
+	wire.KeyShareFetch:                            authorizeShareFetch,
+	wire.KeyShareAcknowledge:                      authorizeShareAcknowledge,
+	wire.KeyDescribeShareGroupOffsets:             authorizeDescribeShareGroupOffsets,
+	wire.KeyAlterShareGroupOffsets:                authorizeAlterShareGroupOffsets,
+	wire.KeyDeleteShareGroupOffsets:               authorizeDeleteShareGroupOffsets,
 
 	// These handlers check CLUSTER_ACTION themselves: their responses have error codes only for partitions.
-	wire.KeyInitializeShareGroupState:  open,
-	wire.KeyReadShareGroupState:        open,
-	wire.KeyWriteShareGroupState:       open,
-	wire.KeyDeleteShareGroupState:      open,
-	wire.KeyReadShareGroupStateSummary: open,
+	wire.KeyInitializeShareGroupState:  unchecked,
+	wire.KeyReadShareGroupState:        unchecked,
+	wire.KeyWriteShareGroupState:       unchecked,
+	wire.KeyDeleteShareGroupState:      unchecked,
+	wire.KeyReadShareGroupStateSummary: unchecked,
 
-	wire.KeyAddPartitionsToTxn:   gateAddPartitionsToTxn,
-	wire.KeyAddOffsetsToTxn:      gateAddOffsetsToTxn,
-	wire.KeyEndTxn:               gateEndTxn,
-	wire.KeyWriteTxnMarkers:      gateWriteTxnMarkers,
-	wire.KeyTxnOffsetCommit:      gateTxnOffsetCommit,
-	wire.KeyDescribeTransactions: gateDescribeTransactions,
-	wire.KeyListTransactions:     gateListTransactions,
+	wire.KeyAddPartitionsToTxn:   authorizeAddPartitionsToTxn,
+	wire.KeyAddOffsetsToTxn:      authorizeAddOffsetsToTxn,
+	wire.KeyEndTxn:               authorizeEndTxn,
+	wire.KeyWriteTxnMarkers:      authorizeWriteTxnMarkers,
+	wire.KeyTxnOffsetCommit:      authorizeTxnOffsetCommit,
+	wire.KeyDescribeTransactions: authorizeDescribeTransactions,
+	wire.KeyListTransactions:     authorizeListTransactions,
 
-	wire.KeyMetadata:                gateMetadata,
-	wire.KeyDescribeTopicPartitions: gateDescribeTopicPartitions,
-	wire.KeyDescribeCluster:         gateDescribeCluster,
-	wire.KeyCreateTopics:            gateCreateTopics,
-	wire.KeyDeleteTopics:            gateDeleteTopics,
-	wire.KeyCreatePartitions:        gateCreatePartitions,
-	wire.KeyDescribeConfigs:         gateDescribeConfigs,
-	wire.KeyIncrementalAlterConfigs: gateIncrementalAlterConfigs,
-	wire.KeyAlterConfigs:            gateAlterConfigs,
+	wire.KeyMetadata:                authorizeMetadata,
+	wire.KeyDescribeTopicPartitions: authorizeDescribeTopicPartitions,
+	wire.KeyDescribeCluster:         authorizeDescribeCluster,
+	wire.KeyCreateTopics:            authorizeCreateTopics,
+	wire.KeyDeleteTopics:            authorizeDeleteTopics,
+	wire.KeyCreatePartitions:        authorizeCreatePartitions,
+	wire.KeyDescribeConfigs:         authorizeDescribeConfigs,
+	wire.KeyIncrementalAlterConfigs: authorizeIncrementalAlterConfigs,
+	wire.KeyAlterConfigs:            authorizeAlterConfigs,
 
 	wire.KeyDescribeAcls:                 onCluster(acl.Describe),
 	wire.KeyCreateAcls:                   onCluster(acl.Alter), // the right to change ACLs is the right to everything
 	wire.KeyDeleteAcls:                   onCluster(acl.Alter),
-	wire.KeyDescribeUserScramCredentials: gateDescribeScram,
+	wire.KeyDescribeUserScramCredentials: authorizeDescribeScram,
 	wire.KeyAlterUserScramCredentials:    onCluster(acl.Alter),
 	wire.KeyDescribeClientQuotas:         onCluster(acl.DescribeConfigs),
 	wire.KeyAlterClientQuotas:            onCluster(acl.AlterConfigs),
 
 	// Everybody may have tokens of his own; these handlers ask about those of others.
-	wire.KeyCreateDelegationToken:   open,
-	wire.KeyRenewDelegationToken:    open,
-	wire.KeyExpireDelegationToken:   open,
-	wire.KeyDescribeDelegationToken: open,
+	wire.KeyCreateDelegationToken:   unchecked,
+	wire.KeyRenewDelegationToken:    unchecked,
+	wire.KeyExpireDelegationToken:   unchecked,
+	wire.KeyDescribeDelegationToken: unchecked,
 
 	// Apache Kafka asks nobody about the metrics of clients.
-	wire.KeyGetTelemetrySubscriptions: open,
-	wire.KeyPushTelemetry:             open,
+	wire.KeyGetTelemetrySubscriptions: unchecked,
+	wire.KeyPushTelemetry:             unchecked,
 
 	wire.KeyListConfigResources:         onCluster(acl.DescribeConfigs),
 	wire.KeyListPartitionReassignments:  onCluster(acl.Describe),
@@ -141,7 +141,7 @@ func Wrap(meta *cluster.Metadata, atController bool, next request.Handler) reque
 			next(r)
 			return
 		}
-		g, ok := gates[r.Key]
+		g, ok := checks[r.Key]
 		if !ok {
 			r.Close(fmt.Errorf("%s has no gate: nobody may use it while there is an authorizer", r.Key))
 			return
@@ -151,12 +151,12 @@ func Wrap(meta *cluster.Metadata, atController bool, next request.Handler) reque
 }
 
 // Covers reports whether the permissions of an API are defined. With an authorizer, no client can use one that has none.
-func Covers(k wire.Key) bool { return gates[k] != nil }
+func Covers(k wire.Key) bool { return checks[k] != nil }
 
-func open(_ *checker, _ *request.Request, next func()) { next() }
+func unchecked(_ *checker, _ *request.Request, next func()) { next() }
 
 // onCluster is the gate of an API that is about the cluster as a whole.
-func onCluster(o acl.Operation) gate {
+func onCluster(o acl.Operation) authorizeFunc {
 	return func(_ *checker, r *request.Request, next func()) {
 		if r.MayCluster(o) {
 			next()
@@ -168,18 +168,18 @@ func onCluster(o acl.Operation) gate {
 
 // mayTopics returns a function that asks for an operation on topics, once for each name.
 func mayTopics(r *request.Request, o acl.Operation) func(name string) bool {
-	return once(func(name string) bool { return r.May(o, acl.TopicType, name) })
+	return cached(func(name string) bool { return r.May(o, acl.TopicType, name) })
 }
 
-// once returns a function that asks about each name once: requests may name a topic for each of its partitions.
-func once(ask func(name string) bool) func(name string) bool {
-	answers := make(map[string]bool)
+// cached returns a function that asks about each name once: requests may name a topic for each of its partitions.
+func cached(check func(name string) bool) func(name string) bool {
+	results := make(map[string]bool)
 	return func(name string) bool {
-		answer, known := answers[name]
+		allowed, known := results[name]
 		if !known {
-			answer = ask(name)
-			answers[name] = answer
+			allowed = check(name)
+			results[name] = allowed
 		}
-		return answer
+		return allowed
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// gateDescribeCluster: the brokers are no secret to those who can connect.
-func gateDescribeCluster(_ *checker, r *request.Request, next func()) {
+// authorizeDescribeCluster: the brokers are no secret to those who can connect.
+func authorizeDescribeCluster(_ *checker, r *request.Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		c := resp.(*message.DescribeClusterResponse)
 		if c.ErrorCode != 0 || c.ClusterAuthorizedOperations == errresp.OperationsOmitted {
@@ -45,10 +45,10 @@ func mayConfigure(r *request.Request, o acl.Operation, t int8, name string) errc
 	return errcode.None
 }
 
-func gateDescribeConfigs(_ *checker, r *request.Request, next func()) {
+func authorizeDescribeConfigs(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeConfigsRequest)
 	var rows []message.DescribeConfigsResult
-	allowed, refused := request.Split(req.Resources, func(res *message.DescribeConfigsResource) bool {
+	allowed, denied := request.Split(req.Resources, func(res *message.DescribeConfigsResource) bool {
 		code := mayConfigure(r, acl.DescribeConfigs, res.ResourceType, res.ResourceName)
 		if code == errcode.None {
 			return true
@@ -61,13 +61,13 @@ func gateDescribeConfigs(_ *checker, r *request.Request, next func()) {
 		described := resp.(*message.DescribeConfigsResponse)
 		described.Results = append(described.Results, rows...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-func gateIncrementalAlterConfigs(c *checker, r *request.Request, next func()) {
+func authorizeIncrementalAlterConfigs(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	var rows []message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse
-	allowed, refused := request.Split(req.Resources, func(res *message.IncrementalAlterConfigsRequestAlterConfigsResource) bool {
+	allowed, denied := request.Split(req.Resources, func(res *message.IncrementalAlterConfigsRequestAlterConfigsResource) bool {
 		operation := acl.AlterConfigs
 		if c.atController && config.ResourceType(res.ResourceType) == config.BrokerLoggerResource {
 			operation = acl.ClusterAction
@@ -85,13 +85,13 @@ func gateIncrementalAlterConfigs(c *checker, r *request.Request, next func()) {
 		altered := resp.(*message.IncrementalAlterConfigsResponse)
 		altered.Responses = append(altered.Responses, rows...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-func gateAlterConfigs(_ *checker, r *request.Request, next func()) {
+func authorizeAlterConfigs(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.AlterConfigsRequest)
 	var rows []message.AlterConfigsResponseAlterConfigsResourceResponse
-	allowed, refused := request.Split(req.Resources, func(res *message.AlterConfigsRequestAlterConfigsResource) bool {
+	allowed, denied := request.Split(req.Resources, func(res *message.AlterConfigsRequestAlterConfigsResource) bool {
 		code := mayConfigure(r, acl.AlterConfigs, res.ResourceType, res.ResourceName)
 		if code == errcode.None {
 			return true
@@ -105,5 +105,5 @@ func gateAlterConfigs(_ *checker, r *request.Request, next func()) {
 		altered := resp.(*message.AlterConfigsResponse)
 		altered.Responses = append(altered.Responses, rows...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// gateGroup is the gate of the members of classic groups: they read with their group.
-func gateGroup(_ *checker, r *request.Request, next func()) {
+// authorizeGroup is the gate of the members of classic groups: they read with their group.
+func authorizeGroup(_ *checker, r *request.Request, next func()) {
 	var id string
 	switch req := r.Body.(type) {
 	case *message.JoinGroupRequest:
@@ -31,22 +31,22 @@ func gateGroup(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// gateConsumerGroupHeartbeat also asks about the topics that the member names.
-func gateConsumerGroupHeartbeat(_ *checker, r *request.Request, next func()) {
+// authorizeConsumerGroupHeartbeat also asks about the topics that the member names.
+func authorizeConsumerGroupHeartbeat(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupHeartbeatRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
-	if _, refused := request.Split(req.SubscribedTopicNames, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
+	if _, denied := request.Split(req.SubscribedTopicNames, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(denied) > 0 {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
 	next()
 }
 
-// gateFindCoordinator: who looks for a coordinator has to be allowed to see the group or the transactional id.
-func gateFindCoordinator(_ *checker, r *request.Request, next func()) {
+// authorizeFindCoordinator: who looks for a coordinator has to be allowed to see the group or the transactional id.
+func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.FindCoordinatorRequest)
 	may, code := func(key *string) bool { return r.MayGroup(acl.Describe, *key) }, errcode.GroupAuthorizationFailed
 	switch req.KeyType {
@@ -70,48 +70,48 @@ func gateFindCoordinator(_ *checker, r *request.Request, next func()) {
 		next()
 		return
 	}
-	allowed, refused := request.Split(req.CoordinatorKeys, may)
+	allowed, denied := request.Split(req.CoordinatorKeys, may)
 	req.CoordinatorKeys = allowed
 	r.Amend(func(resp message.Response) {
 		found := resp.(*message.FindCoordinatorResponse)
-		for _, key := range refused {
+		for _, key := range denied {
 			c := errresp.NoCoordinator(code, "")
 			c.Key = key
 			found.Coordinators = append(found.Coordinators, c)
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-// gateOffsetCommit asks for the group, then for each topic.
-func gateOffsetCommit(c *checker, r *request.Request, next func()) {
+// authorizeOffsetCommit asks for the group, then for each topic.
+func authorizeOffsetCommit(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetCommitRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
 		r.Respond(errresp.ForGroup(req, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	allowed, refused := request.Split(req.Topics, func(t *message.OffsetCommitRequestTopic) bool {
+	allowed, denied := request.Split(req.Topics, func(t *message.OffsetCommitRequestTopic) bool {
 		name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
 	})
 	req.Topics = allowed
-	errors := errresp.ForGroup(&message.OffsetCommitRequest{Topics: refused}, r.Version, errcode.TopicAuthorizationFailed).(*message.OffsetCommitResponse)
+	errors := errresp.ForGroup(&message.OffsetCommitRequest{Topics: denied}, r.Version, errcode.TopicAuthorizationFailed).(*message.OffsetCommitResponse)
 	r.Amend(func(resp message.Response) {
 		committed := resp.(*message.OffsetCommitResponse)
 		committed.Topics = append(errors.Topics, committed.Topics...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-// gateOffsetFetch asks for each group, and for each topic. Of all topics those are left out that the client may not see.
-func gateOffsetFetch(c *checker, r *request.Request, next func()) {
+// authorizeOffsetFetch asks for each group, and for each topic. Of all topics those are left out that the client may not see.
+func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetFetchRequest)
 	if r.Version < 8 {
-		gateOldOffsetFetch(c, r, req, next)
+		authorizeOldOffsetFetch(c, r, req, next)
 		return
 	}
-	groups, refused := request.Split(req.Groups, func(g *message.OffsetFetchRequestGroup) bool { return r.MayGroup(acl.Describe, g.GroupId) })
+	groups, denied := request.Split(req.Groups, func(g *message.OffsetFetchRequestGroup) bool { return r.MayGroup(acl.Describe, g.GroupId) })
 	req.Groups = groups
 	errors := make([][]message.OffsetFetchResponseTopics, len(groups))
 	all := make([]bool, len(groups))
@@ -134,23 +134,23 @@ func gateOffsetFetch(c *checker, r *request.Request, next func()) {
 				g.Topics = append(errors[i], g.Topics...)
 			}
 		}
-		for i := range refused {
-			fetched.Groups = append(fetched.Groups, message.OffsetFetchResponseGroup{GroupId: refused[i].GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
+		for i := range denied {
+			fetched.Groups = append(fetched.Groups, message.OffsetFetchResponseGroup{GroupId: denied[i].GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
-	r.Continue(len(groups), len(refused), next)
+	r.Continue(len(groups), len(denied), next)
 }
 
 // fetchableOffsets sorts out the topics whose offsets the client may not see.
 func (c *checker) fetchableOffsets(r *request.Request, topics []message.OffsetFetchRequestTopics) (allowed []message.OffsetFetchRequestTopics, errors []message.OffsetFetchResponseTopics) {
 	may := mayTopics(r, acl.Describe)
-	allowed, refused := request.Split(topics, func(t *message.OffsetFetchRequestTopics) bool {
+	allowed, denied := request.Split(topics, func(t *message.OffsetFetchRequestTopics) bool {
 		name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
 	})
-	for i := range refused {
-		t := message.OffsetFetchResponseTopics{Name: refused[i].Name, TopicId: refused[i].TopicId}
-		for _, p := range refused[i].PartitionIndexes {
+	for i := range denied {
+		t := message.OffsetFetchResponseTopics{Name: denied[i].Name, TopicId: denied[i].TopicId}
+		for _, p := range denied[i].PartitionIndexes {
 			t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartitions{PartitionIndex: p, CommittedOffset: -1, CommittedLeaderEpoch: -1,
 				Metadata: new(string), ErrorCode: int16(errcode.TopicAuthorizationFailed)})
 		}
@@ -159,8 +159,8 @@ func (c *checker) fetchableOffsets(r *request.Request, topics []message.OffsetFe
 	return allowed, errors
 }
 
-// gateOldOffsetFetch is for versions with one group.
-func gateOldOffsetFetch(_ *checker, r *request.Request, req *message.OffsetFetchRequest, next func()) {
+// authorizeOldOffsetFetch is for versions with one group.
+func authorizeOldOffsetFetch(_ *checker, r *request.Request, req *message.OffsetFetchRequest, next func()) {
 	if !r.MayGroup(acl.Describe, req.GroupId) {
 		r.Respond(errresp.ForGroup(req, r.Version, errcode.GroupAuthorizationFailed))
 		return
@@ -174,13 +174,13 @@ func gateOldOffsetFetch(_ *checker, r *request.Request, req *message.OffsetFetch
 		next()
 		return
 	}
-	allowed, refused := request.Split(req.Topics, func(t *message.OffsetFetchRequestTopic) bool { return may(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.OffsetFetchRequestTopic) bool { return may(t.Name) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		fetched := resp.(*message.OffsetFetchResponse)
-		for i := range refused {
-			t := message.OffsetFetchResponseTopic{Name: refused[i].Name}
-			for _, p := range refused[i].PartitionIndexes {
+		for i := range denied {
+			t := message.OffsetFetchResponseTopic{Name: denied[i].Name}
+			for _, p := range denied[i].PartitionIndexes {
 				t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartition{PartitionIndex: p, CommittedOffset: -1, CommittedLeaderEpoch: -1,
 					Metadata: new(string), ErrorCode: int16(errcode.TopicAuthorizationFailed)})
 			}
@@ -190,35 +190,35 @@ func gateOldOffsetFetch(_ *checker, r *request.Request, req *message.OffsetFetch
 	next()
 }
 
-// gateOffsetDelete asks for the group, then for each topic.
-func gateOffsetDelete(_ *checker, r *request.Request, next func()) {
+// authorizeOffsetDelete asks for the group, then for each topic.
+func authorizeOffsetDelete(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetDeleteRequest)
 	if !r.MayGroup(acl.Delete, req.GroupId) {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	allowed, refused := request.Split(req.Topics, func(t *message.OffsetDeleteRequestTopic) bool { return may(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.OffsetDeleteRequestTopic) bool { return may(t.Name) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.OffsetDeleteResponse)
 		if deleted.ErrorCode != 0 {
 			return
 		}
-		for i := range refused {
-			t := message.OffsetDeleteResponseTopic{Name: refused[i].Name}
-			for j := range refused[i].Partitions {
-				t.Partitions = append(t.Partitions, message.OffsetDeleteResponsePartition{PartitionIndex: refused[i].Partitions[j].PartitionIndex,
+		for i := range denied {
+			t := message.OffsetDeleteResponseTopic{Name: denied[i].Name}
+			for j := range denied[i].Partitions {
+				t.Partitions = append(t.Partitions, message.OffsetDeleteResponsePartition{PartitionIndex: denied[i].Partitions[j].PartitionIndex,
 					ErrorCode: int16(errcode.TopicAuthorizationFailed)})
 			}
 			deleted.Topics = append(deleted.Topics, t)
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-// gateListGroups lists all groups to those who may describe the cluster, and else those that the client may see.
-func gateListGroups(_ *checker, r *request.Request, next func()) {
+// authorizeListGroups lists all groups to those who may describe the cluster, and else those that the client may see.
+func authorizeListGroups(_ *checker, r *request.Request, next func()) {
 	if !r.MaySee(acl.Describe, acl.ClusterType, acl.ClusterName) {
 		r.Amend(func(resp message.Response) {
 			listed := resp.(*message.ListGroupsResponse)
@@ -228,11 +228,11 @@ func gateListGroups(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-func gateDescribeGroups(_ *checker, r *request.Request, next func()) {
+func authorizeDescribeGroups(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeGroupsRequest)
-	allowed, refused := request.Split(req.Groups, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
+	allowed, denied := request.Split(req.Groups, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.Groups = allowed
-	errors := errresp.ForGroup(&message.DescribeGroupsRequest{Groups: refused}, 0, errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
+	errors := errresp.ForGroup(&message.DescribeGroupsRequest{Groups: denied}, 0, errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeGroupsResponse)
 		for i := range described.Groups {
@@ -241,17 +241,17 @@ func gateDescribeGroups(_ *checker, r *request.Request, next func()) {
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
 const hiddenTopics = "The group has described topic(s) that the client is not authorized to describe."
 
-// gateConsumerGroupDescribe hides a group whose members read topics that the client may not see.
-func gateConsumerGroupDescribe(_ *checker, r *request.Request, next func()) {
+// authorizeConsumerGroupDescribe hides a group whose members read topics that the client may not see.
+func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupDescribeRequest)
-	allowed, refused := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
+	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := errresp.ForGroup(&message.ConsumerGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
+	errors := errresp.ForGroup(&message.ConsumerGroupDescribeRequest{GroupIds: denied}, 0, errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.ConsumerGroupDescribeResponse)
 		may := mayTopics(r, acl.Describe)
@@ -268,7 +268,7 @@ func gateConsumerGroupDescribe(_ *checker, r *request.Request, next func()) {
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
 // assignedTopics are the topics that members of a group have or are to have.
@@ -284,15 +284,15 @@ func assignedTopics(g *message.ConsumerGroupDescribeResponseDescribedGroup) []st
 	return names
 }
 
-func gateDeleteGroups(_ *checker, r *request.Request, next func()) {
+func authorizeDeleteGroups(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DeleteGroupsRequest)
-	allowed, refused := request.Split(req.GroupsNames, func(id *string) bool { return r.MayGroup(acl.Delete, *id) })
+	allowed, denied := request.Split(req.GroupsNames, func(id *string) bool { return r.MayGroup(acl.Delete, *id) })
 	req.GroupsNames = allowed
 	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteGroupsResponse)
-		for _, id := range refused {
+		for _, id := range denied {
 			deleted.Results = append(deleted.Results, message.DeletableGroupResult{GroupId: id, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }

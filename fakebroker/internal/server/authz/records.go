@@ -8,89 +8,89 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-const topicRefused = int16(errcode.TopicAuthorizationFailed)
+const topicDenied = int16(errcode.TopicAuthorizationFailed)
 
-func gateListOffsets(_ *checker, r *request.Request, next func()) {
+func authorizeListOffsets(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ListOffsetsRequest)
 	may := mayTopics(r, acl.Describe)
-	allowed, refused := request.Split(req.Topics, func(t *message.ListOffsetsTopic) bool { return may(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.ListOffsetsTopic) bool { return may(t.Name) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		listed := resp.(*message.ListOffsetsResponse)
-		for i := range refused {
-			t := message.ListOffsetsTopicResponse{Name: refused[i].Name}
-			for j := range refused[i].Partitions {
+		for i := range denied {
+			t := message.ListOffsetsTopicResponse{Name: denied[i].Name}
+			for j := range denied[i].Partitions {
 				p := message.ListOffsetsPartitionResponse{}
 				p.SetDefaults()
-				p.PartitionIndex, p.ErrorCode = refused[i].Partitions[j].PartitionIndex, topicRefused
+				p.PartitionIndex, p.ErrorCode = denied[i].Partitions[j].PartitionIndex, topicDenied
 				t.Partitions = append(t.Partitions, p)
 			}
 			listed.Topics = append(listed.Topics, t)
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-func gateDeleteRecords(_ *checker, r *request.Request, next func()) {
+func authorizeDeleteRecords(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DeleteRecordsRequest)
 	may := mayTopics(r, acl.Delete)
-	allowed, refused := request.Split(req.Topics, func(t *message.DeleteRecordsTopic) bool { return may(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.DeleteRecordsTopic) bool { return may(t.Name) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteRecordsResponse)
-		for i := range refused {
-			t := message.DeleteRecordsTopicResult{Name: refused[i].Name}
-			for j := range refused[i].Partitions {
-				t.Partitions = append(t.Partitions, message.DeleteRecordsPartitionResult{PartitionIndex: refused[i].Partitions[j].PartitionIndex,
-					LowWatermark: -1, ErrorCode: topicRefused})
+		for i := range denied {
+			t := message.DeleteRecordsTopicResult{Name: denied[i].Name}
+			for j := range denied[i].Partitions {
+				t.Partitions = append(t.Partitions, message.DeleteRecordsPartitionResult{PartitionIndex: denied[i].Partitions[j].PartitionIndex,
+					LowWatermark: -1, ErrorCode: topicDenied})
 			}
 			deleted.Topics = append(deleted.Topics, t)
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-// gateOffsetForLeaderEpoch: followers ask it with the permission of a broker.
-func gateOffsetForLeaderEpoch(_ *checker, r *request.Request, next func()) {
+// authorizeOffsetForLeaderEpoch: followers ask it with the permission of a broker.
+func authorizeOffsetForLeaderEpoch(_ *checker, r *request.Request, next func()) {
 	if r.MayInstead(acl.ClusterAction, acl.ClusterType, acl.ClusterName) {
 		next()
 		return
 	}
 	req := r.Body.(*message.OffsetForLeaderEpochRequest)
 	may := mayTopics(r, acl.Describe)
-	allowed, refused := request.Split(req.Topics, func(t *message.OffsetForLeaderTopic) bool { return may(t.Topic) })
+	allowed, denied := request.Split(req.Topics, func(t *message.OffsetForLeaderTopic) bool { return may(t.Topic) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
-		answered := resp.(*message.OffsetForLeaderEpochResponse)
-		for i := range refused {
-			t := message.OffsetForLeaderTopicResult{Topic: refused[i].Topic}
-			for j := range refused[i].Partitions {
+		ends := resp.(*message.OffsetForLeaderEpochResponse)
+		for i := range denied {
+			t := message.OffsetForLeaderTopicResult{Topic: denied[i].Topic}
+			for j := range denied[i].Partitions {
 				p := message.OffsetForLeaderEpochResponseEpochEndOffset{}
 				p.SetDefaults()
-				p.Partition, p.ErrorCode = refused[i].Partitions[j].Partition, topicRefused
+				p.Partition, p.ErrorCode = denied[i].Partitions[j].Partition, topicDenied
 				t.Partitions = append(t.Partitions, p)
 			}
-			answered.Topics = append(answered.Topics, t)
+			ends.Topics = append(ends.Topics, t)
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-func gateDescribeProducers(_ *checker, r *request.Request, next func()) {
+func authorizeDescribeProducers(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeProducersRequest)
 	may := mayTopics(r, acl.Read)
-	allowed, refused := request.Split(req.Topics, func(t *message.DescribeProducersRequestTopicRequest) bool { return may(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.DescribeProducersRequestTopicRequest) bool { return may(t.Name) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeProducersResponse)
-		for i := range refused {
-			t := message.TopicResponse{Name: refused[i].Name}
-			for _, index := range refused[i].PartitionIndexes {
-				t.Partitions = append(t.Partitions, message.PartitionResponse{PartitionIndex: index, ErrorCode: topicRefused,
+		for i := range denied {
+			t := message.TopicResponse{Name: denied[i].Name}
+			for _, index := range denied[i].PartitionIndexes {
+				t.Partitions = append(t.Partitions, message.PartitionResponse{PartitionIndex: index, ErrorCode: topicDenied,
 					ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 			}
 			described.Topics = append(described.Topics, t)
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func gateDescribeScram(_ *checker, r *request.Request, next func()) {
+func authorizeDescribeScram(_ *checker, r *request.Request, next func()) {
 	if r.MayCluster(acl.Describe) {
 		next()
 		return

@@ -10,26 +10,26 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// gateShareGroupHeartbeat asks for the group, and about the topics that the member names.
-func gateShareGroupHeartbeat(_ *checker, r *request.Request, next func()) {
+// authorizeShareGroupHeartbeat asks for the group, and about the topics that the member names.
+func authorizeShareGroupHeartbeat(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ShareGroupHeartbeatRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
 	}
-	if _, refused := request.Split(req.SubscribedTopicNames, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
+	if _, denied := request.Split(req.SubscribedTopicNames, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(denied) > 0 {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
 	next()
 }
 
-// gateShareGroupDescribe hides a group whose members read topics that the client may not see.
-func gateShareGroupDescribe(_ *checker, r *request.Request, next func()) {
+// authorizeShareGroupDescribe hides a group whose members read topics that the client may not see.
+func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ShareGroupDescribeRequest)
-	allowed, refused := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
+	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := errresp.ForGroup(&message.ShareGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.ShareGroupDescribeResponse)
+	errors := errresp.ForGroup(&message.ShareGroupDescribeRequest{GroupIds: denied}, 0, errcode.GroupAuthorizationFailed).(*message.ShareGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.ShareGroupDescribeResponse)
 		may := mayTopics(r, acl.Describe)
@@ -48,11 +48,11 @@ func gateShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-// gateShareFetch asks for the group. The handler asks for the topics, which a session remembers.
-func gateShareFetch(_ *checker, r *request.Request, next func()) {
+// authorizeShareFetch asks for the group. The handler asks for the topics, which a session remembers.
+func authorizeShareFetch(_ *checker, r *request.Request, next func()) {
 	if id := r.Body.(*message.ShareFetchRequest).GroupId; id != nil && !r.MayGroup(acl.Read, *id) {
 		resp := message.NewShareFetchResponse()
 		resp.ErrorCode = int16(errcode.GroupAuthorizationFailed)
@@ -62,8 +62,8 @@ func gateShareFetch(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// gateShareAcknowledge is like gateShareFetch.
-func gateShareAcknowledge(_ *checker, r *request.Request, next func()) {
+// authorizeShareAcknowledge is like authorizeShareFetch.
+func authorizeShareAcknowledge(_ *checker, r *request.Request, next func()) {
 	if id := r.Body.(*message.ShareAcknowledgeRequest).GroupId; id != nil && !r.MayGroup(acl.Read, *id) {
 		resp := message.NewShareAcknowledgeResponse()
 		resp.ErrorCode = int16(errcode.GroupAuthorizationFailed)
@@ -73,9 +73,9 @@ func gateShareAcknowledge(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-func gateDescribeShareGroupOffsets(_ *checker, r *request.Request, next func()) {
+func authorizeDescribeShareGroupOffsets(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeShareGroupOffsetsRequest)
-	groups, refused := request.Split(req.Groups, func(g *message.DescribeShareGroupOffsetsRequestGroup) bool {
+	groups, denied := request.Split(req.Groups, func(g *message.DescribeShareGroupOffsetsRequestGroup) bool {
 		return r.MayGroup(acl.Describe, g.GroupId)
 	})
 	req.Groups = groups
@@ -95,22 +95,22 @@ func gateDescribeShareGroupOffsets(_ *checker, r *request.Request, next func()) 
 				g.Topics = slices.DeleteFunc(g.Topics, func(t message.DescribeShareGroupOffsetsResponseTopic) bool { return !may(t.TopicName) })
 			}
 			for _, t := range hidden[i] {
-				answer := message.DescribeShareGroupOffsetsResponseTopic{TopicName: t.TopicName}
+				row := message.DescribeShareGroupOffsetsResponseTopic{TopicName: t.TopicName}
 				for _, p := range t.Partitions {
-					answer.Partitions = append(answer.Partitions, message.DescribeShareGroupOffsetsResponsePartition{PartitionIndex: p, StartOffset: -1, Lag: -1,
+					row.Partitions = append(row.Partitions, message.DescribeShareGroupOffsetsResponsePartition{PartitionIndex: p, StartOffset: -1, Lag: -1,
 						ErrorCode: int16(errcode.TopicAuthorizationFailed), ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 				}
-				g.Topics = append(g.Topics, answer)
+				g.Topics = append(g.Topics, row)
 			}
 		}
-		for i := range refused {
-			described.Groups = append(described.Groups, message.DescribeShareGroupOffsetsResponseGroup{GroupId: refused[i].GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
+		for i := range denied {
+			described.Groups = append(described.Groups, message.DescribeShareGroupOffsetsResponseGroup{GroupId: denied[i].GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
 	next()
 }
 
-func gateAlterShareGroupOffsets(c *checker, r *request.Request, next func()) {
+func authorizeAlterShareGroupOffsets(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
 		resp := message.NewAlterShareGroupOffsetsResponse()
@@ -119,23 +119,23 @@ func gateAlterShareGroupOffsets(c *checker, r *request.Request, next func()) {
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	allowed, refused := request.Split(req.Topics, func(t *message.AlterShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
+	allowed, denied := request.Split(req.Topics, func(t *message.AlterShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		altered := resp.(*message.AlterShareGroupOffsetsResponse)
-		for i := range refused {
-			t := message.AlterShareGroupOffsetsResponseTopic{TopicName: refused[i].TopicName}
-			for _, p := range refused[i].Partitions {
+		for i := range denied {
+			t := message.AlterShareGroupOffsetsResponseTopic{TopicName: denied[i].TopicName}
+			for _, p := range denied[i].Partitions {
 				t.Partitions = append(t.Partitions, message.AlterShareGroupOffsetsResponsePartition{PartitionIndex: p.PartitionIndex,
 					ErrorCode: int16(errcode.TopicAuthorizationFailed), ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 			}
 			altered.Responses = append(altered.Responses, t)
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-func gateDeleteShareGroupOffsets(_ *checker, r *request.Request, next func()) {
+func authorizeDeleteShareGroupOffsets(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
 	if !r.MayGroup(acl.Delete, req.GroupId) {
 		resp := message.NewDeleteShareGroupOffsetsResponse()
@@ -144,14 +144,14 @@ func gateDeleteShareGroupOffsets(_ *checker, r *request.Request, next func()) {
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	allowed, refused := request.Split(req.Topics, func(t *message.DeleteShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
+	allowed, denied := request.Split(req.Topics, func(t *message.DeleteShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteShareGroupOffsetsResponse)
-		for i := range refused {
-			deleted.Responses = append(deleted.Responses, message.DeleteShareGroupOffsetsResponseTopic{TopicName: refused[i].TopicName,
+		for i := range denied {
+			deleted.Responses = append(deleted.Responses, message.DeleteShareGroupOffsetsResponseTopic{TopicName: denied[i].TopicName,
 				ErrorCode: int16(errcode.TopicAuthorizationFailed), ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// gateStreamsGroupHeartbeat also asks about all topics of the application.
-func gateStreamsGroupHeartbeat(_ *checker, r *request.Request, next func()) {
+// authorizeStreamsGroupHeartbeat also asks about all topics of the application.
+func authorizeStreamsGroupHeartbeat(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.StreamsGroupHeartbeatRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.GroupAuthorizationFailed))
@@ -20,14 +20,14 @@ func gateStreamsGroupHeartbeat(_ *checker, r *request.Request, next func()) {
 		next() // says so
 		return
 	}
-	if _, refused := request.Split(names, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(refused) > 0 {
+	if _, denied := request.Split(names, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(denied) > 0 {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.TopicAuthorizationFailed))
 		return
 	}
 	next()
 }
 
-func gateStreamsTopologyDescription(_ *checker, r *request.Request, next func()) {
+func authorizeStreamsTopologyDescription(_ *checker, r *request.Request, next func()) {
 	if !r.MayGroup(acl.Read, r.Body.(*message.StreamsGroupTopologyDescriptionUpdateRequest).GroupId) {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.GroupAuthorizationFailed))
 		return
@@ -35,18 +35,18 @@ func gateStreamsTopologyDescription(_ *checker, r *request.Request, next func())
 	next()
 }
 
-// gateStreamsGroupDescribe hides a group whose application has topics that the client may not see.
-func gateStreamsGroupDescribe(_ *checker, r *request.Request, next func()) {
+// authorizeStreamsGroupDescribe hides a group whose application has topics that the client may not see.
+func authorizeStreamsGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.StreamsGroupDescribeRequest)
-	allowed, refused := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
+	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := errresp.ForGroup(&message.StreamsGroupDescribeRequest{GroupIds: refused}, 0, errcode.GroupAuthorizationFailed).(*message.StreamsGroupDescribeResponse)
+	errors := errresp.ForGroup(&message.StreamsGroupDescribeRequest{GroupIds: denied}, 0, errcode.GroupAuthorizationFailed).(*message.StreamsGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.StreamsGroupDescribeResponse)
 		may := mayTopics(r, acl.Describe)
 		for i := range described.Groups {
 			g := &described.Groups[i]
-			if _, refused := request.Split(describedTopics(g.Topology), func(name *string) bool { return may(*name) }); len(refused) > 0 {
+			if _, denied := request.Split(describedTopics(g.Topology), func(name *string) bool { return may(*name) }); len(denied) > 0 {
 				hidden := message.StreamsGroupDescribeResponseDescribedGroup{}
 				hidden.SetDefaults()
 				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId, int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
@@ -57,7 +57,7 @@ func gateStreamsGroupDescribe(_ *checker, r *request.Request, next func()) {
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
 // describedTopics are all topics of a topology.

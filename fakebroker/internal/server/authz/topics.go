@@ -12,9 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// gateMetadata leaves out of all topics those that the client may not see. Of those that it names it hears
+// authorizeMetadata leaves out of all topics those that the client may not see. Of those that it names it hears
 // TOPIC_AUTHORIZATION_FAILED, whether they exist or not. Topics are created on demand for those who may create them.
-func gateMetadata(c *checker, r *request.Request, next func()) {
+func authorizeMetadata(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.MetadataRequest)
 	if request.CheckMetadata(req, r.Version) != errcode.None {
 		next()
@@ -29,19 +29,19 @@ func gateMetadata(c *checker, r *request.Request, next func()) {
 		return request.OrEmpty(t.Name), true
 	}
 	describe := mayTopics(r, acl.Describe)
-	allowed, refused := request.Split(req.Topics, func(t *message.MetadataRequestTopic) bool {
+	allowed, denied := request.Split(req.Topics, func(t *message.MetadataRequestTopic) bool {
 		name, known := nameOf(t)
 		return !known || describe(name)
 	})
 	if !all && !byID && req.AllowAutoTopicCreation && c.Config().Bool("auto.create.topics.enable") {
 		var uncreated []message.MetadataRequestTopic
 		allowed, uncreated = c.creatable(r, allowed)
-		refused = append(refused, uncreated...)
+		denied = append(denied, uncreated...)
 	}
 	if !all {
 		req.Topics = allowed
-		if len(allowed) == 0 && len(refused) > 0 && r.Version == 0 { // no topics would be all topics
-			req.Topics, req.AllowAutoTopicCreation = refused[:1], false
+		if len(allowed) == 0 && len(denied) > 0 && r.Version == 0 { // no topics would be all topics
+			req.Topics, req.AllowAutoTopicCreation = denied[:1], false
 		}
 	}
 	r.Amend(func(resp message.Response) {
@@ -63,10 +63,10 @@ func gateMetadata(c *checker, r *request.Request, next func()) {
 				t.TopicAuthorizedOperations = r.AuthorizedOperations(t.TopicAuthorizedOperations, acl.TopicType, *t.Name)
 			}
 		}
-		seen := make(map[string]bool, len(refused))
-		for i := range refused {
-			t := message.MetadataResponseTopic{ErrorCode: int16(errcode.TopicAuthorizationFailed), Name: refused[i].Name,
-				TopicId: refused[i].TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
+		seen := make(map[string]bool, len(denied))
+		for i := range denied {
+			t := message.MetadataResponseTopic{ErrorCode: int16(errcode.TopicAuthorizationFailed), Name: denied[i].Name,
+				TopicId: denied[i].TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
 			if key := request.OrEmpty(t.Name) + t.TopicId.String(); !seen[key] {
 				seen[key], m.Topics = true, append(m.Topics, t)
 			}
@@ -76,7 +76,7 @@ func gateMetadata(c *checker, r *request.Request, next func()) {
 }
 
 // creatable sorts out the topics that would be created on demand, and that the client may not create.
-func (c *checker) creatable(r *request.Request, topics []message.MetadataRequestTopic) (allowed, refused []message.MetadataRequestTopic) {
+func (c *checker) creatable(r *request.Request, topics []message.MetadataRequestTopic) (allowed, denied []message.MetadataRequestTopic) {
 	missing := func(t *message.MetadataRequestTopic) bool {
 		return c.Image().Topic(request.OrEmpty(t.Name)) == nil && controller.ValidateTopicName(request.OrEmpty(t.Name)) == ""
 	}
@@ -88,8 +88,8 @@ func (c *checker) creatable(r *request.Request, topics []message.MetadataRequest
 	return request.Split(topics, func(t *message.MetadataRequestTopic) bool { return !missing(t) || create(*t.Name) })
 }
 
-// gateDescribeTopicPartitions pages through the topics that the client may see.
-func gateDescribeTopicPartitions(c *checker, r *request.Request, next func()) {
+// authorizeDescribeTopicPartitions pages through the topics that the client may see.
+func authorizeDescribeTopicPartitions(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeTopicPartitionsRequest)
 	all := len(req.Topics) == 0
 	if all {
@@ -101,12 +101,12 @@ func gateDescribeTopicPartitions(c *checker, r *request.Request, next func()) {
 	}
 	describe := mayTopics(r, acl.Describe)
 	if all {
-		describe = once(func(name string) bool { return r.Authorize(acl.Describe, acl.TopicType, name, authorizer.Noted) })
+		describe = cached(func(name string) bool { return r.Authorize(acl.Describe, acl.TopicType, name, authorizer.Noted) })
 	}
-	allowed, refused := request.Split(req.Topics, func(t *message.DescribeTopicPartitionsRequestTopicRequest) bool { return describe(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.DescribeTopicPartitionsRequestTopicRequest) bool { return describe(t.Name) })
 	req.Topics = allowed
 	if all {
-		refused = nil
+		denied = nil
 		if req.Cursor != nil && !slices.ContainsFunc(allowed, func(t message.DescribeTopicPartitionsRequestTopicRequest) bool { return t.Name == req.Cursor.TopicName }) {
 			req.Cursor = nil // the page begins after a topic that is gone, or hidden
 		}
@@ -117,9 +117,9 @@ func gateDescribeTopicPartitions(c *checker, r *request.Request, next func()) {
 			t := &described.Topics[i]
 			t.TopicAuthorizedOperations = r.AuthorizedOperations(t.TopicAuthorizedOperations, acl.TopicType, *t.Name)
 		}
-		for i := range refused {
+		for i := range denied {
 			described.Topics = append(described.Topics, message.DescribeTopicPartitionsResponseTopic{ErrorCode: int16(errcode.TopicAuthorizationFailed),
-				Name: &refused[i].Name, TopicAuthorizedOperations: errresp.OperationsOmitted})
+				Name: &denied[i].Name, TopicAuthorizedOperations: errresp.OperationsOmitted})
 		}
 	})
 	if len(allowed) == 0 { // no topics would be all topics
@@ -129,16 +129,16 @@ func gateDescribeTopicPartitions(c *checker, r *request.Request, next func()) {
 	next()
 }
 
-// gateCreateTopics: who may create on the cluster may create every topic. Configs of a new topic are for those who may describe
+// authorizeCreateTopics: who may create on the cluster may create every topic. Configs of a new topic are for those who may describe
 // them.
-func gateCreateTopics(_ *checker, r *request.Request, next func()) {
+func authorizeCreateTopics(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.CreateTopicsRequest)
-	allowed, refused := req.Topics, []message.CreatableTopic(nil)
+	allowed, denied := req.Topics, []message.CreatableTopic(nil)
 	if !r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
 		create := mayTopics(r, acl.Create)
-		allowed, refused = request.Split(req.Topics, func(t *message.CreatableTopic) bool { return create(t.Name) })
+		allowed, denied = request.Split(req.Topics, func(t *message.CreatableTopic) bool { return create(t.Name) })
 	}
-	visible := once(func(name string) bool { return r.MaySee(acl.DescribeConfigs, acl.TopicType, name) })
+	visible := cached(func(name string) bool { return r.MaySee(acl.DescribeConfigs, acl.TopicType, name) })
 	for i := range req.Topics {
 		visible(req.Topics[i].Name)
 	}
@@ -151,49 +151,49 @@ func gateCreateTopics(_ *checker, r *request.Request, next func()) {
 				t.NumPartitions, t.ReplicationFactor, t.Configs = -1, -1, []message.CreatableTopicConfigs{}
 			}
 		}
-		for i := range refused {
+		for i := range denied {
 			t := message.CreatableTopicResult{}
 			t.SetDefaults()
-			t.Name, t.ErrorCode, t.ErrorMessage = refused[i].Name, int16(errcode.TopicAuthorizationFailed), new("Authorization failed.")
+			t.Name, t.ErrorCode, t.ErrorMessage = denied[i].Name, int16(errcode.TopicAuthorizationFailed), new("Authorization failed.")
 			created.Topics = append(created.Topics, t)
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-// gateDeleteTopics: who may not see a topic does not learn whether it exists.
-func gateDeleteTopics(c *checker, r *request.Request, next func()) {
+// authorizeDeleteTopics: who may not see a topic does not learn whether it exists.
+func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 	if r.MayInstead(acl.Delete, acl.ClusterType, acl.ClusterName) {
 		next()
 		return
 	}
 	req := r.Body.(*message.DeleteTopicsRequest)
 	describe, remove := mayTopics(r, acl.Describe), mayTopics(r, acl.Delete)
-	var asked []string // everything is asked first, as Apache Kafka does
+	var requested []string // everything is asked first, as Apache Kafka does
 	for i := range req.Topics {
 		if name, known := c.TopicName(req.Topics[i].Name == nil, request.OrEmpty(req.Topics[i].Name), req.Topics[i].TopicId); known {
-			asked = append(asked, name)
+			requested = append(requested, name)
 		}
 	}
-	asked = append(asked, req.TopicNames...)
-	for _, ask := range []func(string) bool{describe, remove} {
-		for _, name := range asked {
-			ask(name)
+	requested = append(requested, req.TopicNames...)
+	for _, check := range []func(string) bool{describe, remove} {
+		for _, name := range requested {
+			check(name)
 		}
 	}
-	names, refusedNames := request.Split(req.TopicNames, func(name *string) bool { return describe(*name) && remove(*name) })
-	topics, refused := request.Split(req.Topics, func(t *message.DeleteTopicState) bool {
+	names, deniedNames := request.Split(req.TopicNames, func(name *string) bool { return describe(*name) && remove(*name) })
+	topics, denied := request.Split(req.Topics, func(t *message.DeleteTopicState) bool {
 		name, known := c.TopicName(t.Name == nil, request.OrEmpty(t.Name), t.TopicId)
 		return !known || describe(name) && remove(name)
 	})
 	req.TopicNames, req.Topics = names, topics
 	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteTopicsResponse)
-		for i := range refusedNames {
-			refused = append(refused, message.DeleteTopicState{Name: &refusedNames[i]})
+		for i := range deniedNames {
+			denied = append(denied, message.DeleteTopicState{Name: &deniedNames[i]})
 		}
-		for i := range refused {
-			row := message.DeletableTopicResult{Name: refused[i].Name, TopicId: refused[i].TopicId, ErrorCode: int16(errcode.TopicAuthorizationFailed),
+		for i := range denied {
+			row := message.DeletableTopicResult{Name: denied[i].Name, TopicId: denied[i].TopicId, ErrorCode: int16(errcode.TopicAuthorizationFailed),
 				ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)}
 			if t := c.Image().TopicByID(row.TopicId); t != nil && describe(t.Name) {
 				row.Name = &t.Name
@@ -201,19 +201,19 @@ func gateDeleteTopics(c *checker, r *request.Request, next func()) {
 			deleted.Responses = append(deleted.Responses, row)
 		}
 	})
-	r.Continue(len(names)+len(topics), len(refusedNames)+len(refused), next)
+	r.Continue(len(names)+len(topics), len(deniedNames)+len(denied), next)
 }
 
-func gateCreatePartitions(_ *checker, r *request.Request, next func()) {
+func authorizeCreatePartitions(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.CreatePartitionsRequest)
 	alter := mayTopics(r, acl.Alter)
-	allowed, refused := request.Split(req.Topics, func(t *message.CreatePartitionsTopic) bool { return alter(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.CreatePartitionsTopic) bool { return alter(t.Name) })
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		created := resp.(*message.CreatePartitionsResponse)
-		for i := range refused {
-			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: refused[i].Name, ErrorCode: int16(errcode.TopicAuthorizationFailed)})
+		for i := range denied {
+			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: denied[i].Name, ErrorCode: int16(errcode.TopicAuthorizationFailed)})
 		}
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// gateInitProducerID: an idempotent producer has to be allowed to write to any topic, or to write idempotently at all.
-func gateInitProducerID(_ *checker, r *request.Request, next func()) {
+// authorizeInitProducerID: an idempotent producer has to be allowed to write to any topic, or to write idempotently at all.
+func authorizeInitProducerID(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.InitProducerIdRequest)
 	code := errcode.None
 	switch {
@@ -32,9 +32,9 @@ func gateInitProducerID(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// gateAddPartitionsToTxn: one topic that the producer may not write to spoils all. Requests about several transactions come from
+// authorizeAddPartitionsToTxn: one topic that the producer may not write to spoils all. Requests about several transactions come from
 // brokers.
-func gateAddPartitionsToTxn(c *checker, r *request.Request, next func()) {
+func authorizeAddPartitionsToTxn(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.AddPartitionsToTxnRequest)
 	if r.Version >= 4 {
 		if !r.MayCluster(acl.ClusterAction) {
@@ -48,19 +48,19 @@ func gateAddPartitionsToTxn(c *checker, r *request.Request, next func()) {
 		r.Respond(errresp.For(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
 		return
 	}
-	may, refused := mayTopics(r, acl.Write), false
+	may, denied := mayTopics(r, acl.Write), false
 	_, codes, _ := coordinators.PartitionsToAdd(c.Image(), req.V3AndBelowTopics, r.Version)
 	at := 0
 	for i := range req.V3AndBelowTopics {
 		t := &req.V3AndBelowTopics[i]
 		for range t.Partitions {
 			if !may(t.Name) {
-				codes[at], refused = errcode.TopicAuthorizationFailed, true
+				codes[at], denied = errcode.TopicAuthorizationFailed, true
 			}
 			at++
 		}
 	}
-	if refused {
+	if denied {
 		resp := message.NewAddPartitionsToTxnResponse()
 		resp.ResultsByTopicV3AndBelow = errresp.TxnPartitionResults(req.V3AndBelowTopics, codes)
 		r.Respond(resp)
@@ -69,17 +69,17 @@ func gateAddPartitionsToTxn(c *checker, r *request.Request, next func()) {
 	next()
 }
 
-func gateAddOffsetsToTxn(_ *checker, r *request.Request, next func()) {
+func authorizeAddOffsetsToTxn(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.AddOffsetsToTxnRequest)
-	gateTransaction(r, req.TransactionalId, &req.GroupId, next)
+	authorizeTransaction(r, req.TransactionalId, &req.GroupId, next)
 }
 
-func gateEndTxn(_ *checker, r *request.Request, next func()) {
-	gateTransaction(r, r.Body.(*message.EndTxnRequest).TransactionalId, nil, next)
+func authorizeEndTxn(_ *checker, r *request.Request, next func()) {
+	authorizeTransaction(r, r.Body.(*message.EndTxnRequest).TransactionalId, nil, next)
 }
 
-// gateTransaction asks for a transactional id, and for the group whose offsets are to be part of the transaction.
-func gateTransaction(r *request.Request, id string, group *string, next func()) {
+// authorizeTransaction asks for a transactional id, and for the group whose offsets are to be part of the transaction.
+func authorizeTransaction(r *request.Request, id string, group *string, next func()) {
 	switch {
 	case !r.MayTransact(acl.Write, id):
 		r.Respond(errresp.For(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
@@ -90,26 +90,26 @@ func gateTransaction(r *request.Request, id string, group *string, next func()) 
 	}
 }
 
-func gateTxnOffsetCommit(c *checker, r *request.Request, next func()) {
+func authorizeTxnOffsetCommit(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.TxnOffsetCommitRequest)
-	gateTransaction(r, req.TransactionalId, &req.GroupId, func() {
+	authorizeTransaction(r, req.TransactionalId, &req.GroupId, func() {
 		may := mayTopics(r, acl.Read)
-		allowed, refused := request.Split(req.Topics, func(t *message.TxnOffsetCommitRequestTopic) bool {
+		allowed, denied := request.Split(req.Topics, func(t *message.TxnOffsetCommitRequestTopic) bool {
 			name, known := c.TopicName(r.Version >= 6, t.Name, t.TopicId)
 			return !known || may(name)
 		})
 		req.Topics = allowed
-		errors := errresp.For(&message.TxnOffsetCommitRequest{Topics: refused}, 0, errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
+		errors := errresp.For(&message.TxnOffsetCommitRequest{Topics: denied}, 0, errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
 		r.Amend(func(resp message.Response) {
 			committed := resp.(*message.TxnOffsetCommitResponse)
 			committed.Topics = append(errors.Topics, committed.Topics...)
 		})
-		r.Continue(len(allowed), len(refused), next)
+		r.Continue(len(allowed), len(denied), next)
 	})
 }
 
-// gateWriteTxnMarkers: markers come from brokers, and from operators who end what hangs.
-func gateWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
+// authorizeWriteTxnMarkers: markers come from brokers, and from operators who end what hangs.
+func authorizeWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
 	if r.MayInstead(acl.Alter, acl.ClusterType, acl.ClusterName) || r.MayCluster(acl.ClusterAction) {
 		next()
 		return
@@ -117,12 +117,12 @@ func gateWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
 	r.Respond(txnmarker.ErrorResponse(r.Body.(*message.WriteTxnMarkersRequest), errcode.ClusterAuthorizationFailed))
 }
 
-// gateDescribeTransactions leaves out the topics that the client may not see.
-func gateDescribeTransactions(_ *checker, r *request.Request, next func()) {
+// authorizeDescribeTransactions leaves out the topics that the client may not see.
+func authorizeDescribeTransactions(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeTransactionsRequest)
-	allowed, refused := request.Split(req.TransactionalIds, func(id *string) bool { return r.MayTransact(acl.Describe, *id) })
+	allowed, denied := request.Split(req.TransactionalIds, func(id *string) bool { return r.MayTransact(acl.Describe, *id) })
 	req.TransactionalIds = allowed
-	errors := errresp.For(&message.DescribeTransactionsRequest{TransactionalIds: refused}, 0, errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
+	errors := errresp.For(&message.DescribeTransactionsRequest{TransactionalIds: denied}, 0, errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeTransactionsResponse)
 		for i := range described.TransactionStates {
@@ -133,11 +133,11 @@ func gateDescribeTransactions(_ *checker, r *request.Request, next func()) {
 		}
 		described.TransactionStates = append(errors.TransactionStates, described.TransactionStates...)
 	})
-	r.Continue(len(allowed), len(refused), next)
+	r.Continue(len(allowed), len(denied), next)
 }
 
-// gateListTransactions lists the transactional ids that the client may see.
-func gateListTransactions(_ *checker, r *request.Request, next func()) {
+// authorizeListTransactions lists the transactional ids that the client may see.
+func authorizeListTransactions(_ *checker, r *request.Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		listed := resp.(*message.ListTransactionsResponse)
 		listed.TransactionStates = slices.DeleteFunc(listed.TransactionStates, func(t message.ListTransactionsResponseTransactionState) bool {

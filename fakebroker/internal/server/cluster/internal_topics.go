@@ -59,7 +59,7 @@ func (tc *TopicCreator) Create(names []string, then func()) {
 	req := message.NewCreateTopicsRequest()
 	for _, name := range names {
 		t := message.CreatableTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}
-		tc.shapeInternal(&t)
+		tc.configureInternal(&t)
 		req.Topics = append(req.Topics, t)
 	}
 	if len(req.Topics) == 0 {
@@ -80,9 +80,9 @@ func (tc *TopicCreator) Create(names []string, then func()) {
 	})
 }
 
-// shapeInternal gives a topic that the broker itself needs the partitions, replicas and configs that its own settings
+// configureInternal gives a topic that the broker itself needs the partitions, replicas and configs that its own settings
 // say; other topics get the defaults.
-func (tc *TopicCreator) shapeInternal(t *message.CreatableTopic) {
+func (tc *TopicCreator) configureInternal(t *message.CreatableTopic) {
 	c := tc.Metadata.Config()
 	shape := func(prefix string, configs ...message.CreatableTopicConfig) {
 		t.NumPartitions = int32(c.Int(prefix + "num.partitions"))

@@ -24,12 +24,12 @@ type Membership struct {
 // Propose hands a request to the controller, as a client's would be, and returns its answer when this broker follows
 // what came of it. A request that ctx ends waiting for may still take effect.
 func (m *Membership) Propose(ctx context.Context, req message.Request) (message.Response, error) {
-	type answer struct {
+	type result struct {
 		resp message.Response
 		err  error
 	}
-	a, err := async.Wait(ctx, func(done func(answer)) {
-		m.Controller.SubmitUntil(ctx, req, func(resp message.Response, err error) { done(answer{resp, err}) })
+	a, err := async.Wait(ctx, func(done func(result)) {
+		m.Controller.SubmitUntil(ctx, req, func(resp message.Response, err error) { done(result{resp, err}) })
 	})
 	if err != nil || a.err != nil && ctx.Err() != nil {
 		return nil, context.Cause(ctx)

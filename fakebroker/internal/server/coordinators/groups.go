@@ -39,7 +39,7 @@ func (g *Groups) Apply(img *image.Image, delta *image.Delta, changes []image.Top
 		g.environment.Store(&group.Environment{Image: img, Config: e.Config})
 		g.Runtime.Tell(e)
 	}
-	g.lead(changes, func(int32) {})
+	g.applyLeadership(changes, func(int32) {})
 }
 
 // Submit asks the coordinator of a group for what no client has asked for.

@@ -73,7 +73,7 @@ func (c *Host) changed(key string) {
 // lead follows the partitions of the topic: they are loaded where this broker has come to lead, and dropped elsewhere;
 // resigned hears of those. It is called when the partitions follow the image already, and before clients are answered
 // from it.
-func (c *Host) lead(changes []image.TopicChange, resigned func(partition int32)) {
+func (c *Host) applyLeadership(changes []image.TopicChange, resigned func(partition int32)) {
 	resign := func(partition int32) {
 		c.Runtime.Resign(partition)
 		resigned(partition)
@@ -124,9 +124,9 @@ func (c *Host) Call(ctx context.Context, key string, body any) (any, error) {
 	})
 }
 
-func waitForCoordinator(ctx context.Context, ask func(done func(any, errcode.Code))) (any, error) {
+func waitForCoordinator(ctx context.Context, submit func(done func(any, errcode.Code))) (any, error) {
 	a, err := async.Wait(ctx, func(done func(coordinator.Reply)) {
-		ask(func(response any, code errcode.Code) { done(coordinator.Reply{Response: response, Code: code}) })
+		submit(func(response any, code errcode.Code) { done(coordinator.Reply{Response: response, Code: code}) })
 	})
 	if err != nil {
 		return nil, err

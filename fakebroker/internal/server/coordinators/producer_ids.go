@@ -21,10 +21,10 @@ type ProducerIDs struct {
 	Controller *channel.Controller
 	Logger     *slog.Logger
 
-	mu      sync.Mutex
-	id, end int64 // the next id and the end of the block; equal when it is used up
-	asking  bool
-	waiting []func(int64, errcode.Code)
+	mu         sync.Mutex
+	id, end    int64 // the next id and the end of the block; equal when it is used up
+	requesting bool
+	waiting    []func(int64, errcode.Code)
 }
 
 // next calls respond once with a new producer id, or with the code that Apache Kafka has while there is no block. It may
@@ -39,22 +39,22 @@ func (p *ProducerIDs) Next(respond func(int64, errcode.Code)) {
 		return
 	}
 	p.waiting = append(p.waiting, respond)
-	ask := !p.asking
-	p.asking = true
+	first := !p.requesting
+	p.requesting = true
 	p.mu.Unlock()
-	if ask {
-		p.ask()
+	if first {
+		p.requestBlock()
 	}
 }
 
-func (p *ProducerIDs) ask() {
+func (p *ProducerIDs) requestBlock() {
 	req := message.NewAllocateProducerIdsRequest()
 	req.BrokerId, req.BrokerEpoch = p.Metadata.NodeID, p.Metadata.BrokerEpoch()
 	p.Controller.Submit(req, func(resp message.Response, err error) {
 		block, ok := resp.(*message.AllocateProducerIdsResponse)
 		if err != nil || !ok || block.ErrorCode != 0 {
 			p.Logger.Warn("no block of producer ids from the controller", "err", err)
-			p.refuse()
+			p.failWaiters()
 			return
 		}
 		p.refill(block.ProducerIdStart, int64(block.ProducerIdLen))
@@ -69,22 +69,22 @@ func (p *ProducerIDs) refill(start, n int64) {
 	p.waiting = slices.Clone(p.waiting[len(served):])
 	first := p.id
 	p.id += int64(len(served))
-	p.asking = len(p.waiting) > 0
-	again := p.asking
+	p.requesting = len(p.waiting) > 0
+	again := p.requesting
 	p.mu.Unlock()
 	for i, respond := range served {
 		respond(first+int64(i), errcode.None)
 	}
 	if again {
-		p.ask()
+		p.requestBlock()
 	}
 }
 
 // refuse tells who waited to try again, as Apache Kafka does while it has no block.
-func (p *ProducerIDs) refuse() {
+func (p *ProducerIDs) failWaiters() {
 	p.mu.Lock()
 	waiting := p.waiting
-	p.waiting, p.asking = nil, false
+	p.waiting, p.requesting = nil, false
 	p.mu.Unlock()
 	for _, respond := range waiting {
 		respond(-1, errcode.CoordinatorLoadInProgress)
@@ -93,12 +93,12 @@ func (p *ProducerIDs) refuse() {
 
 // Allocate is Next for callers that wait.
 func (p *ProducerIDs) Allocate(ctx context.Context) (int64, error) {
-	type answer struct {
+	type allocation struct {
 		id   int64
 		code errcode.Code
 	}
-	a, err := async.Wait(ctx, func(done func(answer)) {
-		p.Next(func(id int64, code errcode.Code) { done(answer{id, code}) })
+	a, err := async.Wait(ctx, func(done func(allocation)) {
+		p.Next(func(id int64, code errcode.Code) { done(allocation{id, code}) })
 	})
 	if err != nil {
 		return 0, err

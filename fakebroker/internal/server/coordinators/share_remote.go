@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// askShareThere sends a request to the share coordinator of another broker, in the protocol's form.
-func (s *Shares) askShareThere(img *image.Image, broker int32, body any, done func(any, errcode.Code)) {
+// submitRemote sends a request to the share coordinator of another broker, in the protocol's form.
+func (s *Shares) submitRemote(img *image.Image, broker int32, body any, done func(any, errcode.Code)) {
 	req, read := shareMessage(body)
 	s.opts.Brokers.Send(img, broker, req, func(resp message.Response, err error) {
 		if err != nil {
@@ -18,12 +18,12 @@ func (s *Shares) askShareThere(img *image.Image, broker int32, body any, done fu
 			done(nil, errcode.CoordinatorNotAvailable)
 			return
 		}
-		answer, code := read(resp)
+		result, code := read(resp)
 		switch code {
 		case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress:
 			done(nil, code)
 		default:
-			done(answer, errcode.None)
+			done(result, errcode.None)
 		}
 	})
 }
@@ -45,7 +45,7 @@ func onlyOf[T, P any](results []T, partitions func(*T) []P) (p P, ok bool) {
 }
 
 // shareMessage puts a request of package share into a message, and returns how to read the answer.
-func shareMessage(body any) (message.Request, func(message.Response) (answer any, code errcode.Code)) {
+func shareMessage(body any) (message.Request, func(message.Response) (result any, code errcode.Code)) {
 	lost := errcode.UnknownServerError
 	switch r := body.(type) {
 	case share.Initialize:

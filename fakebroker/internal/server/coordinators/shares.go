@@ -47,7 +47,7 @@ func (s *Shares) Apply(img *image.Image, delta *image.Delta, changes []image.Top
 		s.environment.Store(&share.Environment{Image: img, Config: e.Config})
 		s.Runtime.Tell(e)
 	}
-	s.lead(changes, func(int32) {})
+	s.applyLeadership(changes, func(int32) {})
 }
 
 // prune deletes what the coordinator of a partition does not need any more.
@@ -67,35 +67,35 @@ func (s *Shares) prune(partition int32, before int64) {
 
 // Submit asks the share coordinator of a key, wherever it is, for one of package share's requests. done runs once, on any
 // goroutine, with what that request is answered with, or a code. A coordinator that is not there yet is asked again for a while.
-func (s *Shares) Submit(key share.Key, body any, done func(answer any, code errcode.Code)) {
+func (s *Shares) Submit(key share.Key, body any, done func(result any, code errcode.Code)) {
 	img := s.opts.Metadata.Image()
 	if img.Topic(cluster.ShareStateTopic) == nil {
-		s.opts.Topics.Create([]string{cluster.ShareStateTopic}, func() { s.askShareAgain(key, body, firstSharePause, done) })
+		s.opts.Topics.Create([]string{cluster.ShareStateTopic}, func() { s.submitWithRetry(key, body, minShareBackoff, done) })
 		return
 	}
-	s.askShareAgain(key, body, firstSharePause, done)
+	s.submitWithRetry(key, body, minShareBackoff, done)
 }
 
 // The pause before a coordinator is asked again doubles from one to the other.
 const (
-	firstSharePause = 10 * time.Millisecond
-	lastSharePause  = 2 * time.Second
+	minShareBackoff = 10 * time.Millisecond
+	maxShareBackoff = 2 * time.Second
 )
 
-func (s *Shares) askShareAgain(key share.Key, body any, pause time.Duration, done func(any, errcode.Code)) {
-	s.askShareOnce(key, body, func(answer any, code errcode.Code) {
+func (s *Shares) submitWithRetry(key share.Key, body any, pause time.Duration, done func(any, errcode.Code)) {
+	s.submitOnce(key, body, func(result any, code errcode.Code) {
 		switch code {
 		case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress, errcode.BrokerNotAvailable:
-			if pause <= lastSharePause && !s.opts.Leaving() {
-				time.AfterFunc(pause, func() { s.askShareAgain(key, body, 2*pause, done) }) // at most eight times
+			if pause <= maxShareBackoff && !s.opts.Leaving() {
+				time.AfterFunc(pause, func() { s.submitWithRetry(key, body, 2*pause, done) }) // at most eight times
 				return
 			}
 		}
-		done(answer, code)
+		done(result, code)
 	})
 }
 
-func (s *Shares) askShareOnce(key share.Key, body any, done func(any, errcode.Code)) {
+func (s *Shares) submitOnce(key share.Key, body any, done func(any, errcode.Code)) {
 	img := s.opts.Metadata.Image()
 	partition := s.PartitionOf(key.String())
 	p := img.Topic(cluster.ShareStateTopic).Partition(partition)
@@ -105,6 +105,6 @@ func (s *Shares) askShareOnce(key share.Key, body any, done func(any, errcode.Co
 	case p.Leader == s.opts.Metadata.NodeID:
 		s.Runtime.Submit(partition, coordinator.Request{Body: body}, done)
 	default:
-		s.askShareThere(img, p.Leader, body, done)
+		s.submitRemote(img, p.Leader, body, done)
 	}
 }

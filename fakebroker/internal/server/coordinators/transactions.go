@@ -14,9 +14,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// endPatience is how long a request waits for the transaction before it to be ended: what clients would wait before they
+// concurrentTxnWait is how long a request waits for the transaction before it to be ended: what clients would wait before they
 // ask again.
-const endPatience = 20 * time.Millisecond
+const concurrentTxnWait = 20 * time.Millisecond
 
 // Transactions are the transaction coordinators of this broker.
 //
@@ -45,7 +45,7 @@ func NewTransactions(o *Options, w *txnmarker.Writer, ids *ProducerIDs) *Transac
 			Environment:      *t.environment.Load(),
 			CoordinatorEpoch: epoch,
 			Incarnation:      t.incarnations.Add(1),
-			Patience:         endPatience,
+			Patience:         concurrentTxnWait,
 			SendMarkers:      func(m transaction.Markers) { t.Markers.Send(partition, m) },
 			AskProducerID:    func(_ string, need transaction.NeedsProducerID) { t.giveProducerID(partition, need) },
 			Changed:          t.changed,
@@ -63,7 +63,7 @@ func (t *Transactions) Apply(img *image.Image, changes []image.TopicChange) {
 		t.environment.Store(&e)
 		t.Runtime.Tell(e)
 	}
-	t.lead(changes, t.Markers.Drop)
+	t.applyLeadership(changes, t.Markers.Drop)
 }
 
 // close stops the coordinators and their markers, and ends all waits.
@@ -74,16 +74,16 @@ func (t *Transactions) Close() {
 }
 
 // Submit hands a request to the coordinator of a transactional id and its answer to done, which must not block.
-func (t *Transactions) Submit(id string, body any, done func(answer any, code errcode.Code)) {
-	t.ask(t.PartitionOf(id), body, done)
+func (t *Transactions) Submit(id string, body any, done func(result any, code errcode.Code)) {
+	t.submit(t.PartitionOf(id), body, done)
 }
 
 // ask asks the coordinator of a partition. When it needs a new producer id it gets one, and the request comes again.
-func (t *Transactions) ask(partition int32, body any, done func(answer any, code errcode.Code)) {
-	t.Runtime.Submit(partition, coordinator.Request{Body: body}, func(answer any, code errcode.Code) {
-		need, ok := answer.(transaction.NeedsProducerID)
+func (t *Transactions) submit(partition int32, body any, done func(result any, code errcode.Code)) {
+	t.Runtime.Submit(partition, coordinator.Request{Body: body}, func(result any, code errcode.Code) {
+		need, ok := result.(transaction.NeedsProducerID)
 		if !ok {
-			done(answer, code)
+			done(result, code)
 			return
 		}
 		t.producers.Next(func(producerID int64, code errcode.Code) {
@@ -91,7 +91,7 @@ func (t *Transactions) ask(partition int32, body any, done func(answer any, code
 				done(nil, code)
 				return
 			}
-			t.ask(partition, need.With(producerID), done)
+			t.submit(partition, need.With(producerID), done)
 		})
 	})
 }
@@ -100,7 +100,7 @@ func (t *Transactions) ask(partition int32, body any, done func(answer any, code
 func (t *Transactions) giveProducerID(partition int32, need transaction.NeedsProducerID) {
 	t.producers.Next(func(producerID int64, code errcode.Code) {
 		if code == errcode.None {
-			t.ask(partition, need.With(producerID), func(any, errcode.Code) {})
+			t.submit(partition, need.With(producerID), func(any, errcode.Code) {})
 		}
 	})
 }

@@ -29,12 +29,12 @@ func (c *Transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, v
 	p := transaction.Producer{ID: t.ProducerId, Epoch: t.ProducerEpoch}
 	if t.VerifyOnly {
 		body := transaction.VerifyPartitions{ID: t.TransactionalId, Producer: p, Partitions: parts}
-		c.Submit(body.ID, body, func(answer any, code errcode.Code) {
+		c.Submit(body.ID, body, func(result any, code errcode.Code) {
 			if code != errcode.None {
 				all(code)
 				return
 			}
-			done(errresp.TxnPartitionResults(t.Topics, answer.([]errcode.Code)))
+			done(errresp.TxnPartitionResults(t.Topics, result.([]errcode.Code)))
 		})
 		return
 	}
@@ -86,17 +86,17 @@ func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics [
 				all(errcode.NetworkException)
 				return
 			}
-			answer := resp.(*message.AddPartitionsToTxnResponse)
-			switch code := errcode.Code(answer.ErrorCode); {
+			result := resp.(*message.AddPartitionsToTxnResponse)
+			switch code := errcode.Code(result.ErrorCode); {
 			case code == errcode.ClusterAuthorizationFailed:
 				c.opts.Logger.Error("brokers may not ask each other about transactions; allow CLUSTER_ACTION on the cluster to their principals", "broker", leader)
 				all(errcode.InvalidTxnState)
 			case code != errcode.None:
 				all(code)
-			case len(answer.ResultsByTransaction) != 1:
+			case len(result.ResultsByTransaction) != 1:
 				all(errcode.UnknownServerError)
 			default:
-				done(codesByPartition(answer.ResultsByTransaction[0].TopicResults))
+				done(codesByPartition(result.ResultsByTransaction[0].TopicResults))
 			}
 		})
 	}
@@ -112,16 +112,16 @@ func codesByPartition(results []message.AddPartitionsToTxnTopicResult) map[strin
 			codes[results[i].Name] = of
 		}
 		for _, p := range results[i].ResultsByPartition {
-			of[p.PartitionIndex] = leadersWord(errcode.Code(p.PartitionErrorCode))
+			of[p.PartitionIndex] = leaderCode(errcode.Code(p.PartitionErrorCode))
 		}
 	}
 	return codes
 }
 
-// leadersWord is what a leader says where a coordinator says code. A producer that was fenced hears PRODUCER_FENCED from
+// leaderCode is what a leader says where a coordinator says code. A producer that was fenced hears PRODUCER_FENCED from
 // the coordinator alone; leaders have one word for every epoch that is too old, whether they know it from their log or
 // from the coordinator.
-func leadersWord(code errcode.Code) errcode.Code {
+func leaderCode(code errcode.Code) errcode.Code {
 	if code == errcode.ProducerFenced {
 		return errcode.InvalidProducerEpoch
 	}

@@ -21,7 +21,7 @@ import (
 type Handler struct {
 	meta     *cluster.Metadata
 	replicas *replicas.Manager
-	sessions *fetchSessions
+	sessions *sessionCache
 	reads    atomic.Int64
 }
 
@@ -33,7 +33,7 @@ func NewHandler(meta *cluster.Metadata, m *replicas.Manager, random func(n int64
 
 // Invalidate makes the next fetch of every session read all its partitions. Call it when ACLs or brokers have changed:
 // a read may then give another result although the log is the same.
-func (h *Handler) Invalidate() { h.sessions.era.Add(1) }
+func (h *Handler) Invalidate() { h.sessions.generation.Add(1) }
 
 // Reads returns how many partition reads all fetches have done. Tests check the cost of idle sessions with it.
 func (h *Handler) Reads() int64 { return h.reads.Load() }
@@ -50,7 +50,7 @@ func (h *Handler) Reads() int64 { return h.reads.Load() }
 func (h *Handler) Handle(r *request.Request) {
 	req := r.Body.(*message.FetchRequest)
 	if req.IsolationLevel < 0 || req.IsolationLevel > 1 {
-		refuseFetch(r, req, errcode.UnknownServerError)
+		reject(r, req, errcode.UnknownServerError)
 		return
 	}
 	f := &fetch{
@@ -69,8 +69,8 @@ func (h *Handler) Handle(r *request.Request) {
 	switch {
 	case f.replica >= 0:
 		f.bound = storage.BoundLogEnd
-		f.called = h.replicas.FollowerSignal(f.replica)
-		f.calls = f.called.Count()
+		f.signal = h.replicas.FollowerSignal(f.replica)
+		f.signalCount = f.signal.Count()
 	case f.committed:
 		f.bound = storage.BoundStable
 	}
@@ -81,16 +81,16 @@ func (h *Handler) Handle(r *request.Request) {
 		}
 	}
 	f.maxWait = time.Duration(req.MaxWaitMs) * time.Millisecond
-	if f.called != nil {
-		f.maxWait = f.called.MaxWait(r.Received, f.maxWait)
+	if f.signal != nil {
+		f.maxWait = f.signal.MaxWait(r.Received, f.maxWait)
 	}
 	var code errcode.Code
 	if f.ctx, code = h.sessions.context(req, r.Version, f.reader(), r.Received); code != errcode.None {
-		r.RespondRaw(&fetchAnswer{request: r, code: code})
+		r.RespondRaw(&response{request: r, code: code})
 		return
 	}
-	f.bar(f.ctx.parts)
-	f.readAndAnswer()
+	f.authorize(f.ctx.parts)
+	f.readAndRespond()
 }
 
 func (f *fetch) reader() fetchReader {
@@ -104,7 +104,7 @@ func (f *fetch) reader() fetchReader {
 }
 
 // bar asks which topics the client may read. A broker that follows needs the permission of brokers instead.
-func (f *fetch) bar(parts []fetchPartition) {
+func (f *fetch) authorize(parts []partition) {
 	r := f.request
 	if !r.Restricted() || len(parts) == 0 {
 		return
@@ -112,31 +112,31 @@ func (f *fetch) bar(parts []fetchPartition) {
 	if f.replica >= 0 {
 		if !r.MayCluster(acl.ClusterAction) {
 			for i := range parts {
-				parts[i].barred = true
+				parts[i].denied = true
 			}
 		}
 		return
 	}
-	var topics askedTopics
+	var topics topicPermissions
 	for i := range parts {
 		fp := &parts[i]
 		if i > 0 && sameTopic(r.Version, fp, &parts[i-1]) {
-			fp.barred = parts[i-1].barred
+			fp.denied = parts[i-1].denied
 			continue
 		}
 		name, known := f.handler.meta.TopicName(r.Version >= 13, fp.name, fp.id)
-		fp.barred = known && !topics.may(r, acl.Read, name)
+		fp.denied = known && !topics.may(r, acl.Read, name)
 	}
 }
 
-// refuseFetch answers with one error for all: what Apache Kafka does with an isolation level that does not exist.
-func refuseFetch(r *request.Request, req *message.FetchRequest, code errcode.Code) {
+// reject answers with one error for all: what Apache Kafka does with an isolation level that does not exist.
+func reject(r *request.Request, req *message.FetchRequest, code errcode.Code) {
 	ctx := &fetchContext{parts: requested(req)}
 	for i := range ctx.parts {
 		ctx.parts[i].result = failedFetch(code)
 		ctx.parts[i].result.abortedSet = true
 	}
-	r.RespondRaw(&fetchAnswer{request: r, code: code, ctx: ctx})
+	r.RespondRaw(&response{request: r, code: code, ctx: ctx})
 }
 
 // A fetch is one Fetch request at work.
@@ -146,9 +146,9 @@ type fetch struct {
 	ctx         *fetchContext
 	replica     int32            // id of the broker that follows; negative for consumers
 	brokerEpoch int64            // of that broker's registration
-	taken       bool             // the leader knows what the follower has
-	called      *replicas.Signal // of a follower: it is to come again at once
-	calls       int64            // so often it had been called when this fetch came
+	registered  bool             // the leader knows what the follower has
+	signal      *replicas.Signal // of a follower: it is to come again at once
+	signalCount int64            // so often it had been called when this fetch came
 	maxWait     time.Duration    // since arrival
 	minBytes    int
 	maxBytes    int
@@ -162,22 +162,22 @@ type fetch struct {
 	readers int  // partitions that were read, or could have been but for an error
 }
 
-// A fetchPartition is one partition of a fetch: what was asked, and what was read.
-type fetchPartition struct {
+// A partition is one partition of a fetch: what was asked, and what was read.
+type partition struct {
 	cached *cachedPartition // its place in the session; nil without one
-	fetchParams
+	params
 
 	p        *replicas.Partition // nil when it is unknown
 	watched  *replicas.Partition // as in cachedPartition
 	readable int64               // what the log had for this reader; see storage.Log.Readable
-	barred   bool                // the client may not read it
+	denied   bool                // the client may not read it
 	withheld bool                // a throttled follower gets no records now
-	silent   bool                // nothing new: the answer leaves it out
-	result   fetchResult
+	omitted  bool                // nothing new: the answer leaves it out
+	result   readResult
 }
 
-// fetchParams is what a Fetch request says about one partition; a session keeps it between requests.
-type fetchParams struct {
+// params is what a Fetch request says about one partition; a session keeps it between requests.
+type params struct {
 	name         string // topic, up to version 12
 	id           wire.UUID
 	index        int32
@@ -188,20 +188,20 @@ type fetchParams struct {
 	logStart     int64 // follower's log start
 }
 
-// fetchResult is the answer for one partition.
-type fetchResult struct {
+// readResult is the answer for one partition.
+type readResult struct {
 	code          errcode.Code
 	highWatermark int64
 	stable        int64
 	logStart      int64
 	diverging     storage.EpochEnd // Epoch -1: none
 	leader, epoch int32            // current leader where the error calls for it; -1 none
-	nearer        int32            // replica that the consumer had better read from, and nothing was read; -1 none
+	preferred     int32            // replica that the consumer had better read from, and nothing was read; -1 none
 	aborted       []storage.AbortedTxn
 	abortedSet    bool // read_committed: the list is there, if empty
 	records       storage.Records
 	size          int
-	quiet         bool // until the partition changes, a read gives the same, and a follower's fetch decides nothing
+	unchanged     bool // until the partition changes, a read gives the same, and a follower's fetch decides nothing
 }
 
 func (h *Handler) fetchMaxBytes() int32 { return int32(h.meta.Config().Int("fetch.max.bytes")) }
@@ -210,7 +210,7 @@ func (h *Handler) fetchMaxBytes() int32 { return int32(h.meta.Config().Int("fetc
 // returned whole however large it is, so that a consumer cannot get stuck; only the first.
 func (f *fetch) read() {
 	left, oversize := f.maxBytes, true
-	f.bytes, f.urgent, f.readers = 0, false, f.ctx.resting
+	f.bytes, f.urgent, f.readers = 0, false, f.ctx.idle
 	f.handler.reads.Add(int64(len(f.ctx.parts)))
 	for i := range f.ctx.parts {
 		fp := &f.ctx.parts[i]
@@ -223,12 +223,12 @@ func (f *fetch) read() {
 	}
 }
 
-func failedFetch(code errcode.Code) fetchResult {
-	return fetchResult{code: code, highWatermark: -1, stable: -1, logStart: -1,
-		diverging: noDivergence, leader: -1, epoch: -1, nearer: machine.NoBroker}
+func failedFetch(code errcode.Code) readResult {
+	return readResult{code: code, highWatermark: -1, stable: -1, logStart: -1,
+		diverging: noDivergence, leader: -1, epoch: -1, preferred: machine.NoBroker}
 }
 
-func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
+func (f *fetch) readPartition(fp *partition, left int, oversize bool) {
 	h := f.handler
 	t, code := h.fetchTopic(f.request.Version, fp)
 	if fp.p = t.Partition(fp.index); code == errcode.None && fp.p == nil {
@@ -259,9 +259,9 @@ func (f *fetch) readPartition(fp *fetchPartition, left int, oversize bool) {
 
 // readReplica reads one partition. The divergence check comes first: a reader whose last record is not ours must be told before it is
 // given more. What a follower has is taken once, when its request comes.
-func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code errcode.Code) {
+func (f *fetch) readReplica(fp *partition, left int, oversize bool) (code errcode.Code) {
 	diverging := noDivergence
-	if f.replica >= 0 && !f.taken {
+	if f.replica >= 0 && !f.registered {
 		a := fp.p.Replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
 			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart, Throttled: f.handler.replicas.LeaderThrottled(fp.p)})
 		code, diverging, fp.withheld = a.Code, a.Diverging, a.Withheld
@@ -271,11 +271,11 @@ func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code e
 	if code != errcode.None {
 		return code
 	}
-	res := fetchResult{diverging: diverging, leader: -1, epoch: -1, nearer: machine.NoBroker}
+	res := readResult{diverging: diverging, leader: -1, epoch: -1, preferred: machine.NoBroker}
 	if f.rack != "" {
-		res.nearer = fp.p.Replica.ReadReplica(f.rack, fp.offset)
+		res.preferred = fp.p.Replica.ReadReplica(f.rack, fp.offset)
 	}
-	if diverging.Epoch >= 0 || res.nearer != machine.NoBroker || fp.withheld {
+	if diverging.Epoch >= 0 || res.preferred != machine.NoBroker || fp.withheld {
 		res.logStart, res.stable, res.highWatermark, _ = fp.p.Log.Offsets()
 		fp.result = res
 		f.urgent = f.urgent || !fp.withheld
@@ -287,7 +287,7 @@ func (f *fetch) readReplica(fp *fetchPartition, left int, oversize bool) (code e
 // leaderOnly tells whether only the leader may answer: followers do since KIP-392.
 func (f *fetch) leaderOnly() bool { return f.replica >= 0 || f.request.Version < 11 }
 
-func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize bool) errcode.Code {
+func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) errcode.Code {
 	log := fp.p.Log
 	limit := min(int(fp.maxBytes), left)
 	if limit < 0 {
@@ -314,7 +314,7 @@ func (f *fetch) readLog(fp *fetchPartition, res fetchResult, left int, oversize 
 	}
 	// There is more to read than one read gives (a segment ends, a limit was met): nothing would be gained by waiting.
 	f.urgent = f.urgent || res.size > 0 && data.NextOffset < end
-	res.quiet = fp.cached != nil && fp.offset >= end && (f.replica < 0 || data.HighWatermark == end && fp.p.Replica.InSync(f.replica))
+	res.unchanged = fp.cached != nil && fp.offset >= end && (f.replica < 0 || data.HighWatermark == end && fp.p.Replica.InSync(f.replica))
 	fp.result = res
 	return errcode.None
 }
@@ -323,7 +323,7 @@ var noDivergence = storage.EpochEnd{Epoch: -1, EndOffset: -1}
 
 // divergence compares the epoch of a reader's last record with the log (KIP-320, KIP-595). Epoch -1 means that they agree.
 // A follower that has no record of the epoch yet responds OFFSET_OUT_OF_RANGE, as Apache Kafka's does.
-func divergence(log *storage.Log, fp *fetchPartition) (storage.EpochEnd, errcode.Code) {
+func divergence(log *storage.Log, fp *partition) (storage.EpochEnd, errcode.Code) {
 	if fp.offset < log.LogStartOffset() {
 		return noDivergence, errcode.OffsetOutOfRange
 	}
@@ -337,8 +337,8 @@ func divergence(log *storage.Log, fp *fetchPartition) (storage.EpochEnd, errcode
 	return noDivergence, errcode.None
 }
 
-func (h *Handler) fetchTopic(version int16, fp *fetchPartition) (*replicas.Topic, errcode.Code) {
-	if fp.barred {
+func (h *Handler) fetchTopic(version int16, fp *partition) (*replicas.Topic, errcode.Code) {
+	if fp.denied {
 		return nil, errcode.TopicAuthorizationFailed
 	}
 	if version >= 13 {
@@ -358,22 +358,22 @@ func (f *fetch) enough() bool {
 	return f.readers == 0 || f.urgent || f.bytes >= f.minBytes
 }
 
-// readAndAnswer answers unless the fetch has to wait, after which it comes here again: what woke it only counted. A partition that
+// readAndRespond answers unless the fetch has to wait, after which it comes here again: what woke it only counted. A partition that
 // was lost ends the wait for all.
-func (f *fetch) readAndAnswer() {
-	if had := len(f.ctx.parts); f.taken {
+func (f *fetch) readAndRespond() {
+	if had := len(f.ctx.parts); f.registered {
 		f.ctx.gather()
-		f.bar(f.ctx.parts[had:])
+		f.authorize(f.ctx.parts[had:])
 	}
 	f.read()
-	f.taken = true
+	f.registered = true
 	if f.maxWait > 0 && !f.lost && !f.enough() {
 		if left := f.maxWait - time.Since(f.request.Received); left > 0 {
 			f.wait(left)
 			return
 		}
 	}
-	f.answer()
+	f.respond()
 }
 
 // release lets go of files that the last read holds.
@@ -384,9 +384,9 @@ func (f *fetch) release() {
 }
 
 // answer responds with what was read; the session decides which partitions are worth mentioning.
-func (f *fetch) answer() {
+func (f *fetch) respond() {
 	if f.replica < 0 && f.request.Consume(quota.ConsumerByteRate, float64(f.bytes)) > 0 {
-		f.answerLater()
+		f.respondThrottled()
 		return
 	}
 	f.count()
@@ -395,20 +395,20 @@ func (f *fetch) answer() {
 			f.handler.replicas.CountReplicated(fp.p, fp.result.size)
 		}
 	}
-	a := &fetchAnswer{request: f.request, ctx: f.ctx}
-	f.ctx.settle(f.request.Received)
+	a := &response{request: f.request, ctx: f.ctx}
+	f.ctx.finishRead(f.request.Received)
 	if f.replica < 0 && f.request.Version >= 16 && f.urgent {
 		a.hints = f.leaderHints()
 	}
 	f.request.RespondRaw(a)
 }
 
-// answerLater answers a client that has read too much: with nothing, so that it comes again after its silence. The session stays as
+// respondThrottled answers a client that has read too much: with nothing, so that it comes again after its silence. The session stays as
 // it is, and what was not sent does not count.
-func (f *fetch) answerLater() {
+func (f *fetch) respondThrottled() {
 	r := f.request
 	r.Refund(quota.ConsumerByteRate, float64(f.bytes))
-	empty := &fetchAnswer{request: r, ctx: &fetchContext{sessionID: f.ctx.sessionID}}
+	empty := &response{request: r, ctx: &fetchContext{sessionID: f.ctx.sessionID}}
 	f.release()
 	f.ctx.done()
 	r.RespondRaw(empty)
@@ -444,27 +444,27 @@ func (f *fetch) count() {
 	}
 }
 
-// askedTopics remembers answers about topics without using memory for the first one: most fetches are of one topic.
-type askedTopics struct {
-	first  string
-	answer bool
-	others map[string]bool
+// topicPermissions remembers answers about topics without using memory for the first one: most fetches are of one topic.
+type topicPermissions struct {
+	first   string
+	allowed bool
+	others  map[string]bool
 }
 
-func (a *askedTopics) may(r *request.Request, o acl.Operation, name string) bool {
+func (a *topicPermissions) may(r *request.Request, o acl.Operation, name string) bool {
 	if a.first == "" {
-		a.first, a.answer = name, r.May(o, acl.TopicType, name)
+		a.first, a.allowed = name, r.May(o, acl.TopicType, name)
 	}
 	if a.first == name {
-		return a.answer
+		return a.allowed
 	}
-	answer, known := a.others[name]
+	allowed, known := a.others[name]
 	if !known {
 		if a.others == nil {
 			a.others = make(map[string]bool)
 		}
-		answer = r.May(o, acl.TopicType, name)
-		a.others[name] = answer
+		allowed = r.May(o, acl.TopicType, name)
+		a.others[name] = allowed
 	}
-	return answer
+	return allowed
 }

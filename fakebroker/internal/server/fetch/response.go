@@ -10,9 +10,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A fetchAnswer writes a Fetch response by hand, because its records must not be copied: they are spliced in as stored
+// A response writes a Fetch response by hand, because its records must not be copied: they are spliced in as stored
 // bytes or as regions of files. A test holds it against the generated encoder for every version.
-type fetchAnswer struct {
+type response struct {
 	request *request.Request
 	code    errcode.Code
 	ctx     *fetchContext // nil: only an error
@@ -23,7 +23,7 @@ type fetchAnswer struct {
 }
 
 // Release implements network.Releaser: the records are not needed any more.
-func (a *fetchAnswer) Release() {
+func (a *response) Release() {
 	if a.ctx == nil {
 		return
 	}
@@ -34,7 +34,7 @@ func (a *fetchAnswer) Release() {
 }
 
 // AppendTo implements network.Answer.
-func (a *fetchAnswer) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
+func (a *response) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	r := a.request
 	dst = wire.AppendResponseHeader(dst, wire.KeyFetch, r.Version, r.CorrelationID)
 	dst = wire.AppendInt32(dst, a.throttleMs)
@@ -54,7 +54,7 @@ func (a *fetchAnswer) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 }
 
 // appendTopics writes the partitions that are to be mentioned; neighbours of one topic share an entry.
-func (a *fetchAnswer) appendTopics(dst []byte) []byte {
+func (a *response) appendTopics(dst []byte) []byte {
 	version := a.request.Version
 	if a.ctx == nil {
 		return appendCount(dst, version, 0)
@@ -63,22 +63,22 @@ func (a *fetchAnswer) appendTopics(dst []byte) []byte {
 	topics := 0
 	last := -1
 	for i := range parts {
-		if parts[i].mention() && (last < 0 || !sameTopic(version, &parts[last], &parts[i])) {
+		if parts[i].included() && (last < 0 || !sameTopic(version, &parts[last], &parts[i])) {
 			topics++
 		}
-		if parts[i].mention() {
+		if parts[i].included() {
 			last = i
 		}
 	}
 	dst = appendCount(dst, version, topics)
 	for i := 0; i < len(parts); {
-		if !parts[i].mention() {
+		if !parts[i].included() {
 			i++
 			continue
 		}
 		end, n := i, 0
-		for ; end < len(parts) && (!parts[end].mention() || sameTopic(version, &parts[i], &parts[end])); end++ {
-			if parts[end].mention() {
+		for ; end < len(parts) && (!parts[end].included() || sameTopic(version, &parts[i], &parts[end])); end++ {
+			if parts[end].included() {
 				n++
 			}
 		}
@@ -91,7 +91,7 @@ func (a *fetchAnswer) appendTopics(dst []byte) []byte {
 		}
 		dst = appendCount(dst, version, n)
 		for ; i < end; i++ {
-			if parts[i].mention() {
+			if parts[i].included() {
 				dst = a.appendPartition(dst, &parts[i])
 			}
 		}
@@ -102,7 +102,7 @@ func (a *fetchAnswer) appendTopics(dst []byte) []byte {
 	return dst
 }
 
-func (a *fetchAnswer) appendPartition(dst []byte, fp *fetchPartition) []byte {
+func (a *response) appendPartition(dst []byte, fp *partition) []byte {
 	version, res := a.request.Version, &fp.result
 	dst = wire.AppendInt32(dst, fp.index)
 	dst = wire.AppendInt16(dst, int16(res.code))
@@ -113,7 +113,7 @@ func (a *fetchAnswer) appendPartition(dst []byte, fp *fetchPartition) []byte {
 	}
 	dst = appendAborted(dst, version, res)
 	if version >= 11 {
-		dst = wire.AppendInt32(dst, res.nearer) // preferred read replica (KIP-392)
+		dst = wire.AppendInt32(dst, res.preferred) // preferred read replica (KIP-392)
 	}
 	dst = appendCount(dst, version, res.size)
 	if res.size > 0 {
@@ -125,7 +125,7 @@ func (a *fetchAnswer) appendPartition(dst []byte, fp *fetchPartition) []byte {
 	return appendPartitionTags(dst, res)
 }
 
-func appendAborted(dst []byte, version int16, res *fetchResult) []byte {
+func appendAborted(dst []byte, version int16, res *readResult) []byte {
 	if !res.abortedSet {
 		if version >= 12 {
 			return append(dst, 0)
@@ -144,7 +144,7 @@ func appendAborted(dst []byte, version int16, res *fetchResult) []byte {
 }
 
 // appendPartitionTags writes the tagged fields: 0 diverging epoch (13 bytes), 1 current leader (9 bytes).
-func appendPartitionTags(dst []byte, res *fetchResult) []byte {
+func appendPartitionTags(dst []byte, res *readResult) []byte {
 	diverging, leader := res.diverging.Epoch >= 0 || res.diverging.EndOffset >= 0, res.leader >= 0 || res.epoch >= 0
 	count := byte(0)
 	if diverging {
@@ -170,7 +170,7 @@ func appendPartitionTags(dst []byte, res *fetchResult) []byte {
 }
 
 // appendHints writes the response's own tagged field: 0 node endpoints, when there are any.
-func (a *fetchAnswer) appendHints(dst []byte) []byte {
+func (a *response) appendHints(dst []byte) []byte {
 	if len(a.hints) == 0 {
 		return append(dst, 0)
 	}
@@ -196,7 +196,7 @@ func appendCount(dst []byte, version int16, n int) []byte {
 	return wire.AppendInt32(dst, int32(n))
 }
 
-func sameTopic(version int16, a, b *fetchPartition) bool {
+func sameTopic(version int16, a, b *partition) bool {
 	if version >= 13 {
 		return a.id == b.id
 	}
@@ -215,4 +215,4 @@ func spliceOf(at int, r *storage.Records) network.Splice {
 }
 
 // SetThrottle sets ThrottleTimeMs. Package request calls it before AppendTo when the client is over a quota.
-func (a *fetchAnswer) SetThrottle(ms int32) { a.throttleMs = ms }
+func (a *response) SetThrottle(ms int32) { a.throttleMs = ms }

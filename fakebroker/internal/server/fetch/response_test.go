@@ -13,7 +13,7 @@ import (
 )
 
 // joined is what the connection would write.
-func joined(t *testing.T, a *fetchAnswer) []byte {
+func joined(t *testing.T, a *response) []byte {
 	head, splices, err := a.AppendTo(nil)
 	require.NoError(t, err)
 	var out []byte
@@ -28,36 +28,36 @@ func joined(t *testing.T, a *fetchAnswer) []byte {
 	return append(out, head[at:]...)
 }
 
-func TestFetchAnswerIsWhatTheGeneratedEncoderWrites(t *testing.T) {
+func TestResponseIsWhatTheGeneratedEncoderWrites(t *testing.T) {
 	rack := "r1"
 	a, b := wire.UUID{1}, wire.UUID{2}
 	none := storage.EpochEnd{Epoch: -1, EndOffset: -1}
-	parts := []fetchPartition{
-		{fetchParams: fetchParams{name: "a", id: a, index: 0}, result: fetchResult{highWatermark: 7, stable: 6, logStart: 1,
-			diverging: none, leader: -1, epoch: -1, nearer: -1, size: 5, records: storage.Records{Mem: [][]byte{{1, 2}, {3, 4, 5}}, Len: 5}}},
-		{fetchParams: fetchParams{name: "a", id: a, index: 1}, silent: true, result: failedFetch(errcode.None)},
-		{fetchParams: fetchParams{name: "b", id: b, index: 3}, result: failedFetch(errcode.NotLeaderOrFollower)},
-		{fetchParams: fetchParams{name: "a", id: a, index: 2}, result: fetchResult{highWatermark: 1 << 40, stable: 4, logStart: 0,
-			diverging: none, leader: -1, epoch: -1, nearer: -1, abortedSet: true, aborted: []storage.AbortedTxn{{ProducerID: 9, FirstOffset: 3}, {ProducerID: 10, FirstOffset: 4}}}},
-		{fetchParams: fetchParams{name: "a", id: a, index: 4}, result: fetchResult{diverging: none, leader: -1, epoch: -1, nearer: -1, abortedSet: true}},
+	parts := []partition{
+		{params: params{name: "a", id: a, index: 0}, result: readResult{highWatermark: 7, stable: 6, logStart: 1,
+			diverging: none, leader: -1, epoch: -1, preferred: -1, size: 5, records: storage.Records{Mem: [][]byte{{1, 2}, {3, 4, 5}}, Len: 5}}},
+		{params: params{name: "a", id: a, index: 1}, omitted: true, result: failedFetch(errcode.None)},
+		{params: params{name: "b", id: b, index: 3}, result: failedFetch(errcode.NotLeaderOrFollower)},
+		{params: params{name: "a", id: a, index: 2}, result: readResult{highWatermark: 1 << 40, stable: 4, logStart: 0,
+			diverging: none, leader: -1, epoch: -1, preferred: -1, abortedSet: true, aborted: []storage.AbortedTxn{{ProducerID: 9, FirstOffset: 3}, {ProducerID: 10, FirstOffset: 4}}}},
+		{params: params{name: "a", id: a, index: 4}, result: readResult{diverging: none, leader: -1, epoch: -1, preferred: -1, abortedSet: true}},
 	}
 	for version := int16(4); version <= 18; version++ {
 		if version == 11 { // KIP-392
-			parts[4].result.nearer = 3
+			parts[4].result.preferred = 3
 		}
 		if version == 12 { // tagged fields begin here
 			parts[0].result.diverging = storage.EpochEnd{Epoch: 3, EndOffset: 300}
 			parts[2].result.leader, parts[2].result.epoch = 4, 5
 		}
 		req := &request.Request{Key: wire.KeyFetch, Version: version, CorrelationID: 77}
-		answer := &fetchAnswer{request: req, ctx: &fetchContext{parts: parts, sessionID: 11}}
+		resp := &response{request: req, ctx: &fetchContext{parts: parts, sessionID: 11}}
 		want := message.NewFetchResponse()
 		if version >= 7 {
 			want.SessionId = 11
 		}
 		if version >= 16 {
-			answer.hints = []message.FetchResponseNodeEndpoint{{NodeId: 4, Host: "h", Port: 9, Rack: &rack}}
-			want.NodeEndpoints = answer.hints
+			resp.hints = []message.FetchResponseNodeEndpoint{{NodeId: 4, Host: "h", Port: 9, Rack: &rack}}
+			want.NodeEndpoints = resp.hints
 		}
 		want.Responses = []message.FetchableTopicResponse{
 			{Topic: "a", TopicId: a, Partitions: []message.FetchResponsePartitionData{generated(&parts[0], version)}},
@@ -67,9 +67,9 @@ func TestFetchAnswerIsWhatTheGeneratedEncoderWrites(t *testing.T) {
 		head := wire.AppendResponseHeader(nil, wire.KeyFetch, version, 77)
 		bytes, err := want.AppendTo(head, version)
 		require.NoError(t, err, "version %d", version)
-		require.Equal(t, bytes, joined(t, answer), "version %d", version)
+		require.Equal(t, bytes, joined(t, resp), "version %d", version)
 
-		failed := &fetchAnswer{request: req, code: errcode.FetchSessionIdNotFound}
+		failed := &response{request: req, code: errcode.FetchSessionIdNotFound}
 		empty := message.NewFetchResponse()
 		if version >= 7 {
 			empty.ErrorCode = int16(errcode.FetchSessionIdNotFound)
@@ -81,7 +81,7 @@ func TestFetchAnswerIsWhatTheGeneratedEncoderWrites(t *testing.T) {
 }
 
 // generated is a partition's answer as the generated message has it.
-func generated(fp *fetchPartition, version int16) message.FetchResponsePartitionData {
+func generated(fp *partition, version int16) message.FetchResponsePartitionData {
 	res := &fp.result
 	d := message.FetchResponsePartitionData{}
 	d.SetDefaults()
@@ -100,7 +100,7 @@ func generated(fp *fetchPartition, version int16) message.FetchResponsePartition
 		d.Records = append(d.Records, b...)
 	}
 	if version >= 11 {
-		d.PreferredReadReplica = res.nearer
+		d.PreferredReadReplica = res.preferred
 	}
 	if version >= 12 {
 		d.DivergingEpoch = message.FetchResponseEpochEndOffset{Epoch: res.diverging.Epoch, EndOffset: res.diverging.EndOffset}

@@ -32,30 +32,30 @@ const (
 // evictAfter is how long a session must have been unused before any newcomer may take its place.
 const evictAfter = 2 * time.Minute
 
-// fetchSessions is the cache of all sessions of a broker, bounded by max.incremental.fetch.session.cache.slots.
-type fetchSessions struct {
-	mu      sync.Mutex
-	slots   int
-	random  func(n int64) int64
-	byID    map[int32]*fetchSession
-	evicted int64
-	check   func(key *replica.Partition) // has what waits for a key look again; called without the lock
-	era     atomic.Int64                 // grows when a read of any partition may end otherwise: ACLs or brokers have changed
+// sessionCache is the cache of all sessions of a broker, bounded by max.incremental.fetch.session.cache.slots.
+type sessionCache struct {
+	mu         sync.Mutex
+	slots      int
+	random     func(n int64) int64
+	byID       map[int32]*fetchSession
+	evicted    int64
+	check      func(key *replica.Partition) // has what waits for a key look again; called without the lock
+	generation atomic.Int64                 // grows when a read of any partition may end otherwise: ACLs or brokers have changed
 }
 
 // A fetchSession remembers the partitions of one client. Its fields are guarded by the cache's lock; fetches work
 // on copies, because nothing stops two connections from using one session.
 type fetchSession struct {
-	all     *fetchSessions
-	id      int32
-	ids     bool // partitions are named by topic id
-	replica bool // of a broker that follows: evicted last
-	epoch   int32
-	used    time.Time
-	created time.Time
-	parts   map[partKey]*cachedPartition
-	turns   uint64           // the last one that was given out
-	scratch []fetchPartition // memory for the next fetch
+	all       *sessionCache
+	id        int32
+	ids       bool // partitions are named by topic id
+	replica   bool // of a broker that follows: evicted last
+	epoch     int32
+	used      time.Time
+	created   time.Time
+	parts     map[partKey]*cachedPartition
+	lastOrder uint64      // the last one that was given out
+	scratch   []partition // memory for the next fetch
 
 	// See fetch_watch.go.
 	active    []*cachedPartition
@@ -75,47 +75,47 @@ type partKey struct {
 
 // A cachedPartition is one partition of a session: what the client asks for, and what it was last told.
 type cachedPartition struct {
-	fetchParams
+	params
 	highWatermark int64 // last told; -1 makes the next answer mention it
 	logStart      int64
-	turn          uint64 // partitions are read in this order
+	order         uint64 // partitions are read in this order
 
 	// See fetch_watch.go.
-	session  *fetchSession
-	watched  *replicas.Partition // whose replica tells of changes; nil for none
-	readable int64               // as in fetchPartition, when it came to rest
-	serial   uint64              // of the last fetch that has read it
-	active   bool                // in session.active
-	queued   bool                // in session.late
-	changed  bool                // since the last fetch arrived
-	dropped  bool                // the session has forgotten it
-	muted    atomic.Bool         // another change would be no news
+	session    *fetchSession
+	watched    *replicas.Partition // whose replica tells of changes; nil for none
+	readable   int64               // as in partition, when it came to rest
+	serial     uint64              // of the last fetch that has read it
+	active     bool                // in session.active
+	queued     bool                // in session.late
+	changed    bool                // since the last fetch arrived
+	dropped    bool                // the session has forgotten it
+	suppressed atomic.Bool         // another change would be no news
 }
 
 // A fetchContext is the partitions of one fetch, in the order in which they are read and answered.
 type fetchContext struct {
-	parts       []fetchPartition
+	parts       []partition
 	sessionID   int32
-	sessions    *fetchSessions
+	sessions    *sessionCache
 	session     *fetchSession // incremental: where unchanged partitions are left out
 	serial      uint64        // among the fetches of the session
-	resting     int           // partitions of the session that are not among parts
+	idle        int           // partitions of the session that are not among parts
 	make        bool          // full: a session is wanted
 	ids         bool
 	replica     bool
 	incremental bool
 }
 
-func newFetchSessions(slots int, random func(int64) int64, check func(*replica.Partition)) *fetchSessions {
-	return &fetchSessions{slots: slots, random: random, check: check, byID: make(map[int32]*fetchSession)}
+func newFetchSessions(slots int, random func(int64) int64, check func(*replica.Partition)) *sessionCache {
+	return &sessionCache{slots: slots, random: random, check: check, byID: make(map[int32]*fetchSession)}
 }
 
 // context finds or ends the session that a request names, and lists the partitions to read.
-func (s *fetchSessions) context(req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
+func (s *sessionCache) context(req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
 	s.mu.Lock()
 	session := s.byID[req.SessionId]
 	waits := session != nil && session.open
-	who.era = s.era.Load()
+	who.generation = s.generation.Load()
 	ctx, code := s.contextOf(session, req, version, who, now)
 	s.mu.Unlock()
 	if waits {
@@ -124,7 +124,7 @@ func (s *fetchSessions) context(req *message.FetchRequest, version int16, who fe
 	return ctx, code
 }
 
-func (s *fetchSessions) contextOf(session *fetchSession, req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
+func (s *sessionCache) contextOf(session *fetchSession, req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
 	if req.SessionEpoch == initialEpoch || req.SessionEpoch == finalEpoch {
 		if session != nil {
 			s.drop(session)
@@ -157,7 +157,7 @@ func (s *fetchSessions) contextOf(session *fetchSession, req *message.FetchReque
 }
 
 // drop ends a session.
-func (s *fetchSessions) drop(session *fetchSession) {
+func (s *sessionCache) drop(session *fetchSession) {
 	delete(s.byID, session.id)
 	for k := range session.parts {
 		session.forget(k)
@@ -167,7 +167,7 @@ func (s *fetchSessions) drop(session *fetchSession) {
 }
 
 // requested lists the partitions that a request names.
-func requested(req *message.FetchRequest) []fetchPartition {
+func requested(req *message.FetchRequest) []partition {
 	req.Topics = request.MergeTopics(req.Topics,
 		func(t *message.FetchRequestFetchTopic) request.TopicKey { return request.TopicKey{t.Topic, t.TopicId} },
 		func(into, from *message.FetchRequestFetchTopic) {
@@ -179,26 +179,26 @@ func requested(req *message.FetchRequest) []fetchPartition {
 		t.Partitions = request.LastOfEach(t.Partitions, func(p *message.FetchRequestFetchPartition) int32 { return p.Partition })
 		n += len(t.Partitions)
 	}
-	parts := make([]fetchPartition, 0, n)
+	parts := make([]partition, 0, n)
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			parts = append(parts, fetchPartition{fetchParams: paramsOf(&req.Topics[i], j)})
+			parts = append(parts, partition{params: paramsOf(&req.Topics[i], j)})
 		}
 	}
 	return parts
 }
 
-func paramsOf(t *message.FetchRequestFetchTopic, j int) fetchParams {
+func paramsOf(t *message.FetchRequestFetchTopic, j int) params {
 	p := &t.Partitions[j]
-	return fetchParams{name: t.Topic, id: t.TopicId, index: p.Partition, maxBytes: p.PartitionMaxBytes, offset: p.FetchOffset,
+	return params{name: t.Topic, id: t.TopicId, index: p.Partition, maxBytes: p.PartitionMaxBytes, offset: p.FetchOffset,
 		currentEpoch: p.CurrentLeaderEpoch, fetchedEpoch: p.LastFetchedEpoch, logStart: p.LogStartOffset}
 }
 
-func (p *fetchParams) key() partKey { return partKey{name: p.name, id: p.id, index: p.index} }
+func (p *params) key() partKey { return partKey{name: p.name, id: p.id, index: p.index} }
 
 // settle is called with what was read: it decides which partitions the answer mentions, remembers what the client is
 // told, and makes the session that a full fetch asked for.
-func (c *fetchContext) settle(now time.Time) {
+func (c *fetchContext) finishRead(now time.Time) {
 	s := c.sessions
 	var evicted *fetchSession
 	s.mu.Lock()
@@ -211,12 +211,12 @@ func (c *fetchContext) settle(now time.Time) {
 	case c.incremental:
 		for i := range c.parts {
 			fp := &c.parts[i]
-			if fp.silent = !fp.cached.tell(&fp.result); !fp.silent && fp.result.size > 0 {
+			if fp.omitted = !fp.cached.recordSent(&fp.result); !fp.omitted && fp.result.size > 0 {
 				c.session.moveBack(fp.cached) // who got data is read last next time
 			}
 		}
 		if c.current() {
-			c.session.rest(c.parts)
+			c.session.markIdle(c.parts)
 		}
 	case c.make:
 		if len(s.byID) >= s.slots {
@@ -237,13 +237,13 @@ func (c *fetchContext) done() {
 	if c.current() {
 		c.session.open = false
 	}
-	c.session.giveBack(c.parts)
+	c.session.recycle(c.parts)
 	c.sessions.mu.Unlock()
 	c.session = nil
 }
 
 // create makes a session for a full fetch.
-func (s *fetchSessions) create(c *fetchContext, now time.Time) *fetchSession {
+func (s *sessionCache) create(c *fetchContext, now time.Time) *fetchSession {
 	id := int32(s.random(1<<31-1)) + 1
 	for s.byID[id] != nil || id <= 0 {
 		id = int32(s.random(1<<31-1)) + 1
@@ -252,8 +252,8 @@ func (s *fetchSessions) create(c *fetchContext, now time.Time) *fetchSession {
 		parts: make(map[partKey]*cachedPartition, len(c.parts))}
 	for i := range c.parts {
 		fp := &c.parts[i]
-		cached := session.add(fp.fetchParams)
-		cached.tell(&fp.result)
+		cached := session.add(fp.params)
+		cached.recordSent(&fp.result)
 	}
 	s.byID[id] = session
 	return session
@@ -261,7 +261,7 @@ func (s *fetchSessions) create(c *fetchContext, now time.Time) *fetchSession {
 
 // evict makes room for a session of a size: by one that nobody used for two minutes, or by a smaller one that is two
 // minutes old; a follower's session goes before a consumer's only when it is stale. It returns the session that went, or nil.
-func (s *fetchSessions) evict(size int, replica bool, now time.Time) *fetchSession {
+func (s *sessionCache) evict(size int, replica bool, now time.Time) *fetchSession {
 	var victim *fetchSession
 	for _, c := range s.byID {
 		if now.Sub(c.used) > evictAfter && (victim == nil || c.used.Before(victim.used)) {
@@ -302,21 +302,21 @@ func (s *fetchSession) update(req *message.FetchRequest) {
 }
 
 // add adds a partition, or changes what is asked of it.
-func (s *fetchSession) add(p fetchParams) *cachedPartition {
+func (s *fetchSession) add(p params) *cachedPartition {
 	c := s.parts[p.key()]
 	if c == nil {
 		c = &cachedPartition{session: s, highWatermark: -1, logStart: -1}
 		s.parts[p.key()] = c
 		s.moveBack(c)
 	}
-	c.fetchParams = p
+	c.params = p
 	s.activate(c)
 	return c
 }
 
 func (s *fetchSession) moveBack(c *cachedPartition) {
-	s.turns++
-	c.turn = s.turns
+	s.lastOrder++
+	c.order = s.lastOrder
 }
 
 func (s *fetchSession) forget(k partKey) {
@@ -327,8 +327,8 @@ func (s *fetchSession) forget(k partKey) {
 	}
 }
 
-// giveBack keeps the memory of a fetch for the next one, unless it was for far more partitions than are active.
-func (s *fetchSession) giveBack(parts []fetchPartition) {
+// recycle keeps the memory of a fetch for the next one, unless it was for far more partitions than are active.
+func (s *fetchSession) recycle(parts []partition) {
 	const few = 64
 	if clear(parts); cap(parts) <= 4*len(parts)+few {
 		s.scratch = parts[:0]
@@ -337,19 +337,19 @@ func (s *fetchSession) giveBack(parts []fetchPartition) {
 
 // tell notes what the client hears about a partition and reports whether there is anything to hear: records, a moved
 // high watermark or log start, a divergence, a nearer replica, an error. After an error the partition is mentioned once more.
-func (c *cachedPartition) tell(res *fetchResult) bool {
-	news := res.size > 0 || res.diverging.Epoch >= 0 || res.nearer >= 0
+func (c *cachedPartition) recordSent(res *readResult) bool {
+	changed := res.size > 0 || res.diverging.Epoch >= 0 || res.preferred >= 0
 	if c.highWatermark != res.highWatermark {
-		c.highWatermark, news = res.highWatermark, true
+		c.highWatermark, changed = res.highWatermark, true
 	}
 	if c.logStart != res.logStart {
-		c.logStart, news = res.logStart, true
+		c.logStart, changed = res.logStart, true
 	}
 	if res.code != errcode.None {
-		c.highWatermark, news = -1, true
+		c.highWatermark, changed = -1, true
 	}
-	return news
+	return changed
 }
 
 // mention reports whether the answer names the partition.
-func (fp *fetchPartition) mention() bool { return !fp.silent }
+func (fp *partition) included() bool { return !fp.omitted }

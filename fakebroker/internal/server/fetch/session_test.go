@@ -17,7 +17,7 @@ var morning = time.Date(2026, 1, 1, 8, 0, 0, 0, time.UTC)
 // sessionTest drives a cache as a client would.
 type sessionTest struct {
 	t *testing.T
-	s *fetchSessions
+	s *sessionCache
 }
 
 func newSessionTest(t *testing.T, slots int) *sessionTest {
@@ -46,16 +46,16 @@ func (st *sessionTest) fetch(now time.Time, req *message.FetchRequest, high int6
 	for i := range ctx.parts {
 		fp := &ctx.parts[i]
 		read = append(read, fp.index)
-		fp.result = fetchResult{highWatermark: high, diverging: failedFetch(0).diverging, nearer: -1}
+		fp.result = readResult{highWatermark: high, diverging: failedFetch(0).diverging, preferred: -1}
 		for _, d := range data {
 			if d == fp.index {
 				fp.result.size = 10
 			}
 		}
 	}
-	ctx.settle(now)
+	ctx.finishRead(now)
 	for i := range ctx.parts {
-		if ctx.parts[i].mention() {
+		if ctx.parts[i].included() {
 			mentioned = append(mentioned, ctx.parts[i].index)
 		}
 	}
@@ -123,14 +123,14 @@ func TestSessionEpochWraps(t *testing.T) {
 
 func TestErrorIsMentionedAndSoIsItsEnd(t *testing.T) {
 	c := &cachedPartition{highWatermark: -1, logStart: -1}
-	ok := fetchResult{highWatermark: 5, diverging: failedFetch(0).diverging, nearer: -1}
+	ok := readResult{highWatermark: 5, diverging: failedFetch(0).diverging, preferred: -1}
 	failed := failedFetch(errcode.NotLeaderOrFollower)
-	require.True(t, c.tell(&ok))
-	require.False(t, c.tell(&ok))
-	require.True(t, c.tell(&failed))
-	require.True(t, c.tell(&failed))
-	require.True(t, c.tell(&ok))
-	require.False(t, c.tell(&ok))
+	require.True(t, c.recordSent(&ok))
+	require.False(t, c.recordSent(&ok))
+	require.True(t, c.recordSent(&failed))
+	require.True(t, c.recordSent(&failed))
+	require.True(t, c.recordSent(&ok))
+	require.False(t, c.recordSent(&ok))
 }
 
 func TestSessionCacheIsBoundedAndEvicts(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A fetchWait is a fetch in purgatory. It only looks at counters, and after a change only at those of the partition that has
+// A delayedFetch is a fetch in purgatory. It only looks at counters, and after a change only at those of the partition that has
 // changed: a follower may have asked for thousands.
-type fetchWait struct {
+type delayedFetch struct {
 	f     *fetch
 	op    purgatory.Operation
 	parts []awaitedPartition                     // in the order of the keys; those of a follower's call and of the session come behind them
@@ -21,23 +21,23 @@ type fetchWait struct {
 }
 
 type awaitedPartition struct {
-	*fetchPartition
+	*partition
 	bytes int // what a read would have returned at the last look
 }
 
-// Wait has readAndAnswer called again when enough has been appended, something has gone wrong, or the time is over.
+// Wait has readAndRespond called again when enough has been appended, something has gone wrong, or the time is over.
 func (f *fetch) wait(left time.Duration) {
 	f.release() // files are not held open over a wait: it ends with another read
-	w := &fetchWait{f: f}
+	w := &delayedFetch{f: f}
 	w.parts = slices.Grow(w.few[:0], len(f.ctx.parts))
 	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+2)
 	for i := range f.ctx.parts {
 		if fp := &f.ctx.parts[i]; fp.p != nil && fp.result.code == errcode.None && !fp.withheld {
-			w.parts, keys = append(w.parts, awaitedPartition{fetchPartition: fp}), append(keys, fp.p.Replica)
+			w.parts, keys = append(w.parts, awaitedPartition{partition: fp}), append(keys, fp.p.Replica)
 		}
 	}
-	if f.called != nil {
-		keys = append(keys, f.called.Key())
+	if f.signal != nil {
+		keys = append(keys, f.signal.Key())
 	}
 	if s := f.ctx.session; s != nil {
 		keys = append(keys, &s.key)
@@ -47,13 +47,13 @@ func (f *fetch) wait(left time.Duration) {
 		if o != purgatory.Satisfied {
 			f.maxWait = 0
 		}
-		f.request.Resume(f.readAndAnswer)
+		f.request.Resume(f.readAndRespond)
 	}
 	f.handler.replicas.Watch(&w.op, left, keys...)
 }
 
 // arrived reports whether the wait is over.
-func (w *fetchWait) arrived() bool {
+func (w *delayedFetch) arrived() bool {
 	for i := range len(w.parts) + 1 {
 		if w.arrivedAt(i) {
 			return true
@@ -63,9 +63,9 @@ func (w *fetchWait) arrived() bool {
 }
 
 // arrivedAt is arrived when only the i-th key has changed.
-func (w *fetchWait) arrivedAt(i int) bool {
+func (w *delayedFetch) arrivedAt(i int) bool {
 	f := w.f
-	if f.called != nil && f.called.Count() != f.calls {
+	if f.signal != nil && f.signal.Count() != f.signalCount {
 		f.lost = true
 		return true
 	}
@@ -76,20 +76,20 @@ func (w *fetchWait) arrivedAt(i int) bool {
 }
 
 // arrivedLate looks at the resting partitions of the session that have changed.
-func (w *fetchWait) arrivedLate() bool {
-	var few [2]fetchPartition
-	stirred, current := w.f.ctx.stirred(few[:0])
+func (w *delayedFetch) arrivedLate() bool {
+	var few [2]partition
+	changed, current := w.f.ctx.takeChanged(few[:0])
 	if !current {
 		w.f.lost = true
 		return true
 	}
-	for _, fp := range stirred {
+	for _, fp := range changed {
 		a := w.late[fp.cached]
 		if a == nil {
 			if w.late == nil {
 				w.late = make(map[*cachedPartition]*awaitedPartition)
 			}
-			a = &awaitedPartition{fetchPartition: new(fp)}
+			a = &awaitedPartition{partition: new(fp)}
 			w.late[fp.cached] = a
 		}
 		if w.look(a) {
@@ -100,7 +100,7 @@ func (w *fetchWait) arrivedLate() bool {
 }
 
 // look counts what a partition has now, and reports whether the wait is over.
-func (w *fetchWait) look(a *awaitedPartition) bool {
+func (w *delayedFetch) look(a *awaitedPartition) bool {
 	f := w.f
 	if a.p == nil || a.p.MayRead(a.currentEpoch, f.leaderOnly()) != errcode.None {
 		f.lost = true

@@ -27,7 +27,7 @@ type fetchReader struct {
 	leaderOnly      bool
 	rack            string
 	principal, host string // empty without an authorizer
-	era             int64  // see fetchSessions.era
+	generation      int64  // see sessionCache.era
 	faulted         bool   // a fault rule answers for some topics
 }
 
@@ -39,7 +39,7 @@ type lastFetch struct {
 
 // Stirred implements replica.Watcher.
 func (c *cachedPartition) Stirred(last bool) {
-	if !last && c.muted.Load() {
+	if !last && c.suppressed.Load() {
 		return
 	}
 	s := c.session
@@ -49,7 +49,7 @@ func (c *cachedPartition) Stirred(last bool) {
 	}
 	s.activate(c)
 	late := s.open && c.serial != s.serial && !c.dropped
-	c.muted.Store(!late)
+	c.suppressed.Store(!late)
 	if late && !c.queued {
 		c.queued, s.late = true, append(s.late, c)
 	}
@@ -102,20 +102,20 @@ func (s *fetchSession) begin(ctx *fetchContext, who fetchReader, now time.Time) 
 
 // Gather adds the active partitions that a fetch does not have yet, in their turn.
 func (s *fetchSession) gather(ctx *fetchContext) {
-	slices.SortFunc(s.active, func(a, b *cachedPartition) int { return cmp.Compare(a.turn, b.turn) })
+	slices.SortFunc(s.active, func(a, b *cachedPartition) int { return cmp.Compare(a.order, b.order) })
 	for _, c := range s.active {
 		if c.serial != s.serial {
 			c.serial = s.serial
-			c.muted.Store(false)
+			c.suppressed.Store(false)
 			ctx.parts = append(ctx.parts, c.toRead())
 		}
 	}
 	s.takeLate(func(*cachedPartition) {})
-	ctx.resting = len(s.parts) - len(s.active)
+	ctx.idle = len(s.parts) - len(s.active)
 }
 
-func (c *cachedPartition) toRead() fetchPartition {
-	return fetchPartition{cached: c, fetchParams: c.fetchParams, p: c.watched, watched: c.watched, readable: c.readable}
+func (c *cachedPartition) toRead() partition {
+	return partition{cached: c, params: c.params, p: c.watched, watched: c.watched, readable: c.readable}
 }
 
 func (s *fetchSession) takeLate(f func(*cachedPartition)) {
@@ -144,7 +144,7 @@ func (c *fetchContext) gather() {
 
 // stirred appends the partitions that the fetch has not read and that have changed since the last call, as they were when they came
 // to rest. False means that the fetch should not wait any longer.
-func (c *fetchContext) stirred(parts []fetchPartition) ([]fetchPartition, bool) {
+func (c *fetchContext) takeChanged(parts []partition) ([]partition, bool) {
 	c.sessions.mu.Lock()
 	defer c.sessions.mu.Unlock()
 	if !c.current() {
@@ -155,7 +155,7 @@ func (c *fetchContext) stirred(parts []fetchPartition) ([]fetchPartition, bool) 
 }
 
 // watch has the session told of changes of a partition. It comes before the read, so that none is missed.
-func (c *fetchContext) watch(fp *fetchPartition) {
+func (c *fetchContext) watch(fp *partition) {
 	if fp.cached == nil || fp.watched == fp.p {
 		return
 	}
@@ -176,12 +176,12 @@ func (c *cachedPartition) unwatch() {
 }
 
 // rest ends the current fetch of a session: partitions that had nothing to read, and have not changed since, come to rest.
-func (s *fetchSession) rest(parts []fetchPartition) {
+func (s *fetchSession) markIdle(parts []partition) {
 	for i := range parts {
 		switch fp, c := &parts[i], parts[i].cached; {
 		case fp.result.code != errcode.None || fp.result.diverging.Epoch >= 0:
 			c.unwatch() // this fetch does not show that a follower has the log
-		case fp.result.quiet && !c.changed && c.watched == fp.p:
+		case fp.result.unchanged && !c.changed && c.watched == fp.p:
 			c.active, c.readable = false, fp.readable
 		}
 	}

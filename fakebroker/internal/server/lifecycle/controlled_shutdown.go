@@ -11,21 +11,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// departure is how a broker leaves the cluster, once. It is no sync.Once: leaving takes seconds, and nobody waits that long for a mutex.
-type departure struct {
+// shutdown is how a broker leaves the cluster, once. It is no sync.Once: leaving takes seconds, and nobody waits that long for a mutex.
+type shutdown struct {
 	begun   atomic.Bool
 	over    chan struct{}
 	err     error           // set before over is closed
-	asking  context.Context // ends by abandon
+	active  context.Context // ends by abandon
 	abandon context.CancelFunc
 }
 
 // Leave takes the broker out of the cluster: the log then says that it stopped on purpose, which the next start builds on. Close does
 // the same first; more calls wait for the first one. Whoever stops several nodes has all of them leave before the first one is closed.
 func (m *Manager) Leave() error {
-	d := &m.departure
+	d := &m.shutdown
 	if d.begun.CompareAndSwap(false, true) {
-		d.err = m.leave(d.asking)
+		d.err = m.leave(d.active)
 		close(d.over)
 	}
 	<-d.over
@@ -34,30 +34,30 @@ func (m *Manager) Leave() error {
 
 // Abandon is Leave without asking a controller: there is none, or the broker is killed. It ends a Leave that waits for one.
 func (m *Manager) Abandon() {
-	m.departure.abandon()
+	m.shutdown.abandon()
 	_ = m.Leave() // Close returns the error
 }
 
-func (m *Manager) leave(asking context.Context) error {
+func (m *Manager) leave(active context.Context) error {
 	epoch := m.meta.BrokerEpoch()
 	if epoch == 0 { // it has never been a part of it
 		return nil
 	}
-	ctx := asking
+	ctx := active
 	if m.member.Alone {
 		m.leaving.Store(true) // there is nothing to follow any more
 	} else {
-		m.pulse.stop()
-		<-m.pulse.done
+		m.heartbeater.stop()
+		<-m.heartbeater.done
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, 2*m.meta.Millis("broker.session.timeout.ms")) // another one may have to be taken for dead first
 		defer cancel()
 	}
-	for round := 1; asking.Err() == nil; round++ {
-		read, beat := m.driver.Read(), m.heartbeat(epoch)
-		beat.WantShutDown = true
-		resp, err := m.member.Propose(ctx, beat)
-		if asking.Err() != nil || errors.Is(err, channel.ErrClosed) { // or the node knows that no controller is left
+	for round := 1; active.Err() == nil; round++ {
+		read, hb := m.driver.Read(), m.heartbeat(epoch)
+		hb.WantShutDown = true
+		resp, err := m.member.Propose(ctx, hb)
+		if active.Err() != nil || errors.Is(err, channel.ErrClosed) { // or the node knows that no controller is left
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -67,8 +67,8 @@ func (m *Manager) leave(asking context.Context) error {
 		if err != nil {
 			return fmt.Errorf("leave the cluster: %w", err)
 		}
-		answer := resp.(*message.BrokerHeartbeatResponse)
-		if code := errcode.Code(answer.ErrorCode); !m.passes(code) && (answer.ShouldShutDown || code != errcode.None) {
+		result := resp.(*message.BrokerHeartbeatResponse)
+		if code := errcode.Code(result.ErrorCode); !m.isTemporary(code) && (result.ShouldShutDown || code != errcode.None) {
 			return code.Err()
 		}
 		if m.member.Alone {
@@ -77,7 +77,7 @@ func (m *Manager) leave(asking context.Context) error {
 			}
 			return nil // the metadata knows of other brokers, and there are none
 		}
-		_ = m.pauseForNews(ctx, read) // others have to take over first
+		_ = m.backoffUntilChange(ctx, read) // others have to take over first
 	}
 	return nil
 }

@@ -12,14 +12,14 @@ import (
 
 // heartbeat says how far this broker has read the metadata.
 func (m *Manager) heartbeat(epoch int64) *message.BrokerHeartbeatRequest {
-	beat := message.NewBrokerHeartbeatRequest()
-	beat.BrokerId, beat.BrokerEpoch = m.meta.NodeID, epoch
-	beat.CurrentMetadataOffset, _ = m.driver.Image().Offset()
-	return beat
+	hb := message.NewBrokerHeartbeatRequest()
+	hb.BrokerId, hb.BrokerEpoch = m.meta.NodeID, epoch
+	hb.CurrentMetadataOffset, _ = m.driver.Image().Offset()
+	return hb
 }
 
-// pulse keeps the active controller from taking this broker for dead.
-type pulse struct {
+// heartbeater keeps the active controller from taking this broker for dead.
+type heartbeater struct {
 	ctx  context.Context // ends by stop
 	stop context.CancelFunc
 	done chan struct{}
@@ -28,41 +28,41 @@ type pulse struct {
 
 // StartHeartbeats sends heartbeats in the background until Leave. A single node needs none.
 func (m *Manager) StartHeartbeats() error {
-	m.pulse.ctx, m.pulse.stop = context.WithCancel(context.Background())
-	m.pulse.done, m.pulse.soon = make(chan struct{}), make(chan struct{}, 1)
-	if err := m.driver.Follow(m.beatSoon); err != nil {
-		m.pulse.stop()
-		close(m.pulse.done)
+	m.heartbeater.ctx, m.heartbeater.stop = context.WithCancel(context.Background())
+	m.heartbeater.done, m.heartbeater.soon = make(chan struct{}), make(chan struct{}, 1)
+	if err := m.driver.Follow(m.heartbeatOnChange); err != nil {
+		m.heartbeater.stop()
+		close(m.heartbeater.done)
 		return err
 	}
-	go m.keepPulse() // ends by leave
+	go m.sendHeartbeats() // ends by leave
 	return nil
 }
 
-// beatSoon is told of new metadata. A broker that stops waits until all others know who takes over, and they say so by heartbeats.
-func (m *Manager) beatSoon(_ *image.Image, delta *image.Delta) {
+// heartbeatOnChange is told of new metadata. A broker that stops waits until all others know who takes over, and they say so by heartbeats.
+func (m *Manager) heartbeatOnChange(_ *image.Image, delta *image.Delta) {
 	if len(delta.Brokers()) > 0 {
 		select {
-		case m.pulse.soon <- struct{}{}:
+		case m.heartbeater.soon <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// keepPulse sends heartbeats until leave, one after the other.
-func (m *Manager) keepPulse() {
-	defer close(m.pulse.done)
+// sendHeartbeats sends heartbeats until leave, one after the other.
+func (m *Manager) sendHeartbeats() {
+	defer close(m.heartbeater.done)
 	every := time.NewTicker(m.meta.Millis("broker.heartbeat.interval.ms"))
 	defer every.Stop()
 	for {
 		select {
 		case <-every.C:
-		case <-m.pulse.soon:
-		case <-m.pulse.ctx.Done():
+		case <-m.heartbeater.soon:
+		case <-m.heartbeater.ctx.Done():
 			return
 		}
-		resp, err := m.member.Propose(m.pulse.ctx, m.heartbeatWithDirs())
-		if m.pulse.ctx.Err() != nil {
+		resp, err := m.member.Propose(m.heartbeater.ctx, m.heartbeatWithDirs())
+		if m.heartbeater.ctx.Err() != nil {
 			return
 		}
 		if err == nil {
@@ -76,27 +76,27 @@ func (m *Manager) keepPulse() {
 
 // heartbeatWithDirs says which log dirs have failed since the broker registered, and which take no new replicas.
 func (m *Manager) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
-	beat := m.heartbeat(m.meta.BrokerEpoch())
-	beat.CordonedLogDirs = []wire.UUID{}
+	hb := m.heartbeat(m.meta.BrokerEpoch())
+	hb.CordonedLogDirs = []wire.UUID{}
 	for _, d := range m.opts.Storage.Dirs() {
 		switch {
 		case d.ID.IsZero():
 		case d.Err != nil:
-			beat.OfflineLogDirs = append(beat.OfflineLogDirs, d.ID)
+			hb.OfflineLogDirs = append(hb.OfflineLogDirs, d.ID)
 		case d.Cordoned:
-			beat.CordonedLogDirs = append(beat.CordonedLogDirs, d.ID)
+			hb.CordonedLogDirs = append(hb.CordonedLogDirs, d.ID)
 		}
 	}
-	return beat
+	return hb
 }
 
 // ReportLogDirs tells the controller of the log dirs at once. If that fails, the next heartbeat does.
 func (m *Manager) ReportLogDirs() {
-	beat := m.heartbeatWithDirs()
-	if beat.BrokerEpoch == 0 {
+	hb := m.heartbeatWithDirs()
+	if hb.BrokerEpoch == 0 {
 		return
 	}
-	m.member.Controller.Submit(beat, func(_ message.Response, err error) {
+	m.member.Controller.Submit(hb, func(_ message.Response, err error) {
 		if err != nil {
 			m.log.Error("the controller does not know which log dirs can be used", "err", err)
 		}

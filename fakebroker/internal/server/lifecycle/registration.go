@@ -42,16 +42,16 @@ type Manager struct {
 	driver *driver.Driver
 	log    *slog.Logger
 
-	pulse     pulse // unused on a single node
-	departure departure
-	leaving   atomic.Bool
+	heartbeater heartbeater // unused on a single node
+	shutdown    shutdown
+	leaving     atomic.Bool
 }
 
 // New returns a manager that has sent nothing yet.
 func New(o Options) *Manager {
 	m := &Manager{opts: o, meta: o.Metadata, member: o.Membership, driver: o.Membership.Metadata, log: o.Logger}
-	m.departure.over = make(chan struct{})
-	m.departure.asking, m.departure.abandon = context.WithCancel(context.Background())
+	m.shutdown.over = make(chan struct{})
+	m.shutdown.active, m.shutdown.abandon = context.WithCancel(context.Background())
 	return m
 }
 
@@ -76,21 +76,21 @@ func (m *Manager) CatchUp(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		answer := resp.(*message.DescribeQuorumResponse)
-		if code := errcode.Code(answer.ErrorCode); code != errcode.None || len(answer.Topics) == 0 || len(answer.Topics[0].Partitions) == 0 {
+		result := resp.(*message.DescribeQuorumResponse)
+		if code := errcode.Code(result.ErrorCode); code != errcode.None || len(result.Topics) == 0 || len(result.Topics[0].Partitions) == 0 {
 			return fmt.Errorf("the active controller does not describe the quorum: %w", code)
 		}
-		if committed := answer.Topics[0].Partitions[0].HighWatermark; committed >= 0 {
+		if committed := result.Topics[0].Partitions[0].HighWatermark; committed >= 0 {
 			return m.driver.Await(ctx, func() bool { return m.driver.Read() >= committed })
 		}
-		if err := m.pauseForNews(ctx, read); err != nil { // it leads since a moment ago, and does not know yet
+		if err := m.backoffUntilChange(ctx, read); err != nil { // it leads since a moment ago, and does not know yet
 			return err
 		}
 	}
 }
 
-// again is how long a broker waits before it repeats a request that the controller does not grant yet.
-const again = 20 * time.Millisecond
+// retryBackoff is how long a broker waits before it repeats a request that the controller does not grant yet.
+const retryBackoff = 20 * time.Millisecond
 
 // register registers this broker and waits until it may lead. Its first published image then has all that it leads: it takes over
 // each partition once, and coordinators read their logs once.
@@ -101,18 +101,18 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		answer := resp.(*message.BrokerRegistrationResponse)
-		if epoch = answer.BrokerEpoch; answer.ErrorCode == 0 {
+		result := resp.(*message.BrokerRegistrationResponse)
+		if epoch = result.BrokerEpoch; result.ErrorCode == 0 {
 			break
 		}
 		// The controller still waits for the broker that this node was before, until broker.session.timeout.ms have passed.
-		if code := errcode.Code(answer.ErrorCode); code != errcode.DuplicateBrokerRegistration && !m.passes(code) {
+		if code := errcode.Code(result.ErrorCode); code != errcode.DuplicateBrokerRegistration && !m.isTemporary(code) {
 			return 0, fmt.Errorf("registration of broker %d: %w", m.meta.NodeID, code)
 		}
 		if m.opts.Duplicate != nil {
 			m.opts.Duplicate()
 		}
-		if err := pause(ctx); err != nil {
+		if err := backoff(ctx); err != nil {
 			return 0, err
 		}
 	}
@@ -121,23 +121,23 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 		return 0, err
 	}
 	for {
-		beat := m.heartbeat(epoch)
-		beat.CordonedLogDirs = []wire.UUID{}
-		resp, err := m.member.Propose(ctx, beat)
+		hb := m.heartbeat(epoch)
+		hb.CordonedLogDirs = []wire.UUID{}
+		resp, err := m.member.Propose(ctx, hb)
 		if err != nil {
 			return 0, err
 		}
-		answer := resp.(*message.BrokerHeartbeatResponse)
-		code := errcode.Code(answer.ErrorCode)
-		if code != errcode.None && !m.passes(code) {
+		result := resp.(*message.BrokerHeartbeatResponse)
+		code := errcode.Code(result.ErrorCode)
+		if code != errcode.None && !m.isTemporary(code) {
 			return 0, fmt.Errorf("heartbeat of broker %d: %w", m.meta.NodeID, code)
 		}
-		if code == errcode.None && !answer.IsFenced {
+		if code == errcode.None && !result.IsFenced {
 			if err := m.awaitUnfenced(ctx, epoch); !errors.Is(err, errHeartbeatDue) {
 				return epoch, err
 			}
 		}
-		if err := pause(ctx); err != nil { // the metadata has not come as far as the registration
+		if err := backoff(ctx); err != nil { // the metadata has not come as far as the registration
 			return 0, err
 		}
 	}
@@ -157,20 +157,20 @@ func (m *Manager) awaitUnfenced(ctx context.Context, epoch int64) error {
 }
 
 // passes reports whether a start or a stop waits for the end of a refusal: another node is the active controller, and cannot write.
-func (m *Manager) passes(code errcode.Code) bool {
+func (m *Manager) isTemporary(code errcode.Code) bool {
 	return code == errcode.KafkaStorageError && m.driver.Quorum().Leader().LeaderID != m.meta.NodeID
 }
 
-// pauseForNews is pause, but ends when more of the metadata is known than had been read before.
-func (m *Manager) pauseForNews(ctx context.Context, read int64) error {
-	news, cancel := context.WithTimeout(ctx, again)
+// backoffUntilChange is pause, but ends when more of the metadata is known than had been read before.
+func (m *Manager) backoffUntilChange(ctx context.Context, read int64) error {
+	changed, cancel := context.WithTimeout(ctx, retryBackoff)
 	defer cancel()
-	_ = m.driver.Await(news, func() bool { return m.driver.Read() > read })
+	_ = m.driver.Await(changed, func() bool { return m.driver.Read() > read })
 	return context.Cause(ctx)
 }
 
-func pause(ctx context.Context) error {
-	timer := time.NewTimer(again)
+func backoff(ctx context.Context) error {
+	timer := time.NewTimer(retryBackoff)
 	defer timer.Stop()
 	select {
 	case <-timer.C:

@@ -93,12 +93,12 @@ func (m *Manager) AwaitReplicated(waits []Wait, timeout time.Duration, then func
 	open := waits // a wait that is over stays so
 	over := func() bool { open = skipReached(open); return len(open) == 0 }
 	m.waiting.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
-		settle(waits)
+		setCodes(waits)
 		then()
 	}}, timeout, keys...)
 }
 
-func settle(waits []Wait) {
+func setCodes(waits []Wait) {
 	for i := range waits {
 		over, code := waits[i].reached()
 		if !over {

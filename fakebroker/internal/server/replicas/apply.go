@@ -21,7 +21,7 @@ func (m *Manager) Apply(img *image.Image, changes []image.TopicChange, now time.
 			m.deleteTopic(c.Old, now)
 			deleted = true
 		} else {
-			deleted = m.followTopic(img, c.New, c.Partitions(), now) || deleted
+			deleted = m.applyTopic(img, c.New, c.Partitions(), now) || deleted
 		}
 	}
 	if deleted {
@@ -91,9 +91,9 @@ func (m *Manager) configureTopic(t *Topic, cfg *topicConfig) {
 	}
 }
 
-// followTopic creates what is new and takes over what the image says about the partitions that changed. It reports whether logs
+// applyTopic creates what is new and takes over what the image says about the partitions that changed. It reports whether logs
 // were deleted, because other brokers have the replicas now.
-func (m *Manager) followTopic(img *image.Image, now *image.Topic, changed []int32, at time.Time) (deleted bool) {
+func (m *Manager) applyTopic(img *image.Image, now *image.Topic, changed []int32, at time.Time) (deleted bool) {
 	t := m.table.named(now.Name)
 	if t == nil || t.ID != now.ID {
 		t = newTopic(now.Name, now.ID, m.topicConfig(img, now.Name))
@@ -113,7 +113,7 @@ func (m *Manager) followTopic(img *image.Image, now *image.Topic, changed []int3
 			if p := t.partitions[i]; p != nil && p.Log != nil && !want.HasReplica(m.meta.NodeID) {
 				moved = append(moved, p)
 			}
-			m.followPartition(t, i, want, at)
+			m.applyPartition(t, i, want, at)
 		}
 	}
 	m.table.put(t)
@@ -128,7 +128,7 @@ func (m *Manager) followTopic(img *image.Image, now *image.Topic, changed []int3
 	return len(moved) > 0
 }
 
-func (m *Manager) followPartition(t *Topic, index int32, want *image.Partition, at time.Time) {
+func (m *Manager) applyPartition(t *Topic, index int32, want *image.Partition, at time.Time) {
 	p := t.partitions[index]
 	if p.isNew(want, m.meta.NodeID) {
 		p = m.newPartition(t, index, want, at)
@@ -147,7 +147,7 @@ func (m *Manager) newPartition(t *Topic, index int32, want *image.Partition, at 
 	log, err := m.openReplica(t, index, want.Directory(m.meta.NodeID), at)
 	switch {
 	case vfs.IsFull(err), vfs.IsOutOfFiles(err): // storage says so, once
-		m.unmade.add(storage.TopicPartition{Topic: t.Name, Partition: index})
+		m.pendingLogs.add(storage.TopicPartition{Topic: t.Name, Partition: index})
 	case err != nil:
 		m.log.Error("partition is offline: its log cannot be opened", "topic", t.Name, "partition", index, "err", err)
 	default:

@@ -52,19 +52,19 @@ func (m *Manager) AwaitOffset(ctx context.Context, topic string, index int32, of
 
 // AwaitGrowth returns when this broker has more of a topic than seen, which is what Extent has returned.
 func (m *Manager) AwaitGrowth(ctx context.Context, topic string, seen int64) error {
-	return async.Until(ctx, m.waiting, func() bool { return m.Extent(topic) > seen }, m.logged(topic)...)
+	return async.Until(ctx, m.waiting, func() bool { return m.Extent(topic) > seen }, m.localReplicas(topic)...)
 }
 
 // Extent returns the sum of the high watermarks of a topic's partitions here.
 func (m *Manager) Extent(topic string) (sum int64) {
-	for _, p := range m.logged(topic) {
+	for _, p := range m.localReplicas(topic) {
 		sum += p.Log.HighWatermark()
 	}
 	return sum
 }
 
 // logged returns the partitions of a topic that have a log at this broker.
-func (m *Manager) logged(topic string) (all []*replica.Partition) {
+func (m *Manager) localReplicas(topic string) (all []*replica.Partition) {
 	t := m.table.named(topic)
 	if t == nil {
 		return nil

@@ -17,24 +17,24 @@ type Signal struct {
 
 // A follower that was called may not know of the partition yet. So the fetches that follow are short.
 const (
-	callsFor   = 250 * time.Millisecond
-	calledWait = 20 * time.Millisecond
+	shortWaitPeriod = 250 * time.Millisecond
+	shortWait       = 20 * time.Millisecond
 )
 
 // Wait is how long a fetch of the follower may wait that wants to wait for most.
 func (c *Signal) MaxWait(now time.Time, most time.Duration) time.Duration {
-	if now.UnixNano()-c.last.Load() < int64(callsFor) {
-		return min(most, calledWait)
+	if now.UnixNano()-c.last.Load() < int64(shortWaitPeriod) {
+		return min(most, shortWait)
 	}
 	return most
 }
 
 // FollowerSignal returns the signal of a follower, by its broker id.
 func (m *Manager) FollowerSignal(broker int32) *Signal {
-	if c, ok := m.replication.calls.Load(broker); ok {
+	if c, ok := m.replication.signals.Load(broker); ok {
 		return c.(*Signal)
 	}
-	c, _ := m.replication.calls.LoadOrStore(broker, new(Signal))
+	c, _ := m.replication.signals.LoadOrStore(broker, new(Signal))
 	return c.(*Signal)
 }
 

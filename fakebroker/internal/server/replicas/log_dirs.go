@@ -78,7 +78,7 @@ func (m *Manager) dirsInUse() (ids []wire.UUID) {
 			if p == nil || !p.HasReplica(m.meta.NodeID) {
 				continue
 			}
-			if id := p.Directory(m.meta.NodeID); !undecided(id) && !slices.Contains(ids, id) {
+			if id := p.Directory(m.meta.NodeID); !unassigned(id) && !slices.Contains(ids, id) {
 				ids = append(ids, id)
 			}
 		}
@@ -86,8 +86,8 @@ func (m *Manager) dirsInUse() (ids []wire.UUID) {
 	return ids
 }
 
-// undecided reports whether the metadata leaves it to the broker where a replica is.
-func undecided(dir wire.UUID) bool { return dir == image.DirUnassigned || dir == image.DirMigrating }
+// unassigned reports whether the metadata leaves it to the broker where a replica is.
+func unassigned(dir wire.UUID) bool { return dir == image.DirUnassigned || dir == image.DirMigrating }
 
 // openReplica returns the log of a partition, which it makes if need be. Records that are in a log dir that has failed, or may be
 // there, are not begun anew elsewhere.
@@ -96,7 +96,7 @@ func (m *Manager) openReplica(t *Topic, index int32, assigned wire.UUID, at time
 	if online := m.OnlineDirs(); !m.member.Alone && len(online) == len(m.storage.Dirs()) && !slices.Contains(online, assigned) {
 		assigned = image.DirUnassigned // the disk was replaced: the records come from other replicas
 	}
-	if undecided(assigned) {
+	if unassigned(assigned) {
 		assigned = wire.UUID{}
 		_, there := m.storage.Log(tp)
 		if old := m.meta.BrokerEpoch() == 0; old && !there && len(m.OnlineDirs()) < len(m.storage.Dirs()) {
@@ -177,7 +177,7 @@ func (m *Manager) replicaMoved(p storage.TopicPartition) {
 // assignedDir returns the log dir that the metadata names for a partition; zero if it names none.
 func (m *Manager) assignedDir(p storage.TopicPartition) wire.UUID {
 	want := m.member.Metadata.Image().Topic(p.Topic).Partition(p.Partition)
-	if want == nil || undecided(want.Directory(m.meta.NodeID)) {
+	if want == nil || unassigned(want.Directory(m.meta.NodeID)) {
 		return wire.UUID{}
 	}
 	return want.Directory(m.meta.NodeID)

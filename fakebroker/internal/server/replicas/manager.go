@@ -59,13 +59,13 @@ type Manager struct {
 	member  *cluster.Membership
 	storage *storage.Manager
 
-	table       *partitionTable
-	ordinary    atomic.Pointer[ordinaryTopic]
-	replication *replication
-	unmade      unmade
-	waiting     *purgatory.Purgatory[*replica.Partition] // delayed fetch, produce and delete; AwaitOffset
-	awaiting    *purgatory.Purgatory[string]             // AwaitTopic, by topic name
-	upkeep      []chan struct{}                          // for each log dir: wakes its goroutine
+	table         *partitionTable
+	defaultConfig atomic.Pointer[cachedConfig]
+	replication   *replication
+	pendingLogs   pendingLogs
+	waiting       *purgatory.Purgatory[*replica.Partition] // delayed fetch, produce and delete; AwaitOffset
+	awaiting      *purgatory.Purgatory[string]             // AwaitTopic, by topic name
+	upkeep        []chan struct{}                          // for each log dir: wakes its goroutine
 }
 
 // New returns a manager that has not touched the disk yet.

@@ -7,23 +7,23 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 )
 
-// unmade are the partitions whose logs the disk had no room for. They are offline until it has: upkeep tries again.
-type unmade struct {
+// pendingLogs are the partitions whose logs the disk had no room for. They are offline until it has: upkeep tries again.
+type pendingLogs struct {
 	count atomic.Int64
 	// partitions belongs to the controller's goroutine, which applies images.
 	partitions []storage.TopicPartition
 }
 
-func (u *unmade) add(p storage.TopicPartition) {
+func (u *pendingLogs) add(p storage.TopicPartition) {
 	u.partitions = append(u.partitions, p)
 	u.count.Store(int64(len(u.partitions)))
 }
 
-// makeUnmade tries again to make the logs of partitions that are offline. It runs where images are applied.
-func (m *Manager) makeUnmade() {
-	tried := m.unmade.partitions
-	m.unmade.partitions = nil
-	m.unmade.count.Store(0)
+// retryPendingLogs tries again to make the logs of partitions that are offline. It runs where images are applied.
+func (m *Manager) retryPendingLogs() {
+	tried := m.pendingLogs.partitions
+	m.pendingLogs.partitions = nil
+	m.pendingLogs.count.Store(0)
 	defer m.replication.follow(time.Now())
 	for _, tp := range tried {
 		t, want := m.table.named(tp.Topic), m.meta.Image().Topic(tp.Topic).Partition(tp.Partition)
@@ -32,7 +32,7 @@ func (m *Manager) makeUnmade() {
 		}
 		t = t.grown(len(t.partitions))
 		t.partitions[tp.Partition] = nil
-		m.followPartition(t, tp.Partition, want, time.Now())
+		m.applyPartition(t, tp.Partition, want, time.Now())
 		m.table.put(t)
 		if t.partitions[tp.Partition].Log == nil || want.Leader != m.meta.NodeID {
 			continue

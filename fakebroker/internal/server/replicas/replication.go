@@ -31,7 +31,7 @@ type replication struct {
 	sent        *throttle    // to followers
 	fetchers    map[int32]*replica.Fetcher
 	moving      map[int32][]*replica.Partition // to be copied from a broker as soon as all roles are taken
-	calls       sync.Map                       // *call by broker id
+	signals     sync.Map                       // *call by broker id
 }
 
 func newReplication(m *Manager) *replication {

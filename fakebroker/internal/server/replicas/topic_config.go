@@ -27,16 +27,16 @@ func (m *Manager) topicConfig(img *image.Image, name string) *topicConfig {
 		return c
 	}
 	layers := m.meta.Config()
-	if d := m.ordinary.Load(); d != nil && d.layers == layers {
+	if d := m.defaultConfig.Load(); d != nil && d.layers == layers {
 		return d.config
 	}
-	d := &ordinaryTopic{layers: layers, config: makeTopicConfig(layers.Log(nil))}
-	m.ordinary.Store(d)
+	d := &cachedConfig{layers: layers, config: makeTopicConfig(layers.Log(nil))}
+	m.defaultConfig.Store(d)
 	return d.config
 }
 
-// ordinaryTopic caches the config of topics without overrides: a thousand new partitions share it.
-type ordinaryTopic struct {
+// cachedConfig caches the config of topics without overrides: a thousand new partitions share it.
+type cachedConfig struct {
 	layers *config.Layers
 	config *topicConfig
 }

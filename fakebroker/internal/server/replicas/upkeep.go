@@ -5,9 +5,9 @@ import "time"
 // upkeepMax bounds how long upkeep sleeps: a clock that jumps is noticed by then.
 const upkeepMax = time.Minute
 
-// keepUp runs the storage manager's periodic work (retention, flushes, checkpoints, removal of files) for one log dir on a
+// runUpkeep runs the storage manager's periodic work (retention, flushes, checkpoints, removal of files) for one log dir on a
 // goroutine of its own, from Open to Close. It may work on the disk for long; nobody waits for it.
-func (m *Manager) keepUp(dir int, kick <-chan struct{}) {
+func (m *Manager) runUpkeep(dir int, kick <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -17,8 +17,8 @@ func (m *Manager) keepUp(dir int, kick <-chan struct{}) {
 		case <-kick:
 		case <-timer.C:
 			m.storage.TickDir(dir, time.Now())
-			if m.unmade.count.Load() > 0 {
-				_ = m.member.Metadata.Do(m.makeUnmade) // else the next time
+			if m.pendingLogs.count.Load() > 0 {
+				_ = m.member.Metadata.Do(m.retryPendingLogs) // else the next time
 			}
 		}
 		wait := upkeepMax
@@ -44,6 +44,6 @@ func (m *Manager) StartUpkeep() {
 	for i := range m.opts.Dirs {
 		kick := make(chan struct{}, 1)
 		m.upkeep = append(m.upkeep, kick)
-		m.tasks.Go(func() { m.keepUp(i, kick) })
+		m.tasks.Go(func() { m.runUpkeep(i, kick) })
 	}
 }

@@ -63,23 +63,23 @@ func (g *Authorizer) SetRules(rules *authorizer.Authorizer) { g.rules.Store(rule
 
 // may asks whether the client may do what it wants. A no is an error to the client, and has a line in the broker's log.
 func (r *Request) May(o acl.Operation, t acl.ResourceType, name string) bool {
-	return r.guard == nil || r.Authorize(o, t, name, authorizer.Required)
+	return r.authorizer == nil || r.Authorize(o, t, name, authorizer.Required)
 }
 
 // holds asks for a permission that makes others unnecessary, or is only to be told to the client.
 func (r *Request) MayInstead(o acl.Operation, t acl.ResourceType, name string) bool {
-	return r.guard == nil || r.Authorize(o, t, name, authorizer.Instead)
+	return r.authorizer == nil || r.Authorize(o, t, name, authorizer.Instead)
 }
 
 // shows asks whether the answer may mention something.
 func (r *Request) MaySee(o acl.Operation, t acl.ResourceType, name string) bool {
-	return r.guard == nil || r.Authorize(o, t, name, authorizer.Shown)
+	return r.authorizer == nil || r.Authorize(o, t, name, authorizer.Shown)
 }
 
 // ask checks one permission. need says what depends on the result, which decides whether a denial is logged. The
 // request must be Restricted.
 func (r *Request) Authorize(o acl.Operation, t acl.ResourceType, name string, need authorizer.Need) bool {
-	g := r.guard
+	g := r.authorizer
 	rules := g.rules.Load()
 	last := &r.session.allowed[o&1]
 	if last.rules == rules && last.operation == o && last.kind == t && last.name == name {
@@ -90,7 +90,7 @@ func (r *Request) Authorize(o acl.Operation, t acl.ResourceType, name string, ne
 	if d.Allowed {
 		*last = permission{rules, o, t, name}
 	}
-	return g.settle(r.Key, q, d, need)
+	return g.audited(r.Key, q, d, need)
 }
 
 // A permission is what a client may do by one set of rules. A session remembers the last ones, of reading (an odd number) and of
@@ -104,25 +104,25 @@ type permission struct {
 
 // sight returns whether the client may see a topic, for questions that come after the request; nil when it may see all.
 func (r *Request) TopicFilter() func(topic string) bool {
-	if r.guard == nil || r.Key != wire.KeyConsumerGroupHeartbeat {
+	if r.authorizer == nil || r.Key != wire.KeyConsumerGroupHeartbeat {
 		return nil
 	}
-	g, key, q := r.guard, r.Key, authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: acl.Describe, Type: acl.TopicType}
+	g, key, q := r.authorizer, r.Key, authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: acl.Describe, Type: acl.TopicType}
 	return func(topic string) bool {
 		q := q
 		q.Name = topic
-		return g.settle(key, q, g.rules.Load().Decide(&q), authorizer.Shown)
+		return g.audited(key, q, g.rules.Load().Decide(&q), authorizer.Shown)
 	}
 }
 
 // MayOnAny asks whether the client may do something with any topic.
 func (r *Request) MayOnAny(o acl.Operation, t acl.ResourceType) bool {
 	q := authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t}
-	return r.guard.settle(r.Key, q, r.guard.rules.Load().May(q), authorizer.AnyTopic)
+	return r.authorizer.audited(r.Key, q, r.authorizer.rules.Load().May(q), authorizer.AnyTopic)
 }
 
 // settle tells of a decision and returns what follows from it.
-func (g *Authorizer) settle(k wire.Key, q authorizer.Question, d authorizer.Decision, need authorizer.Need) bool {
+func (g *Authorizer) audited(k wire.Key, q authorizer.Question, d authorizer.Decision, need authorizer.Need) bool {
 	if g.audit != nil {
 		g.audit.Asked(k, q, d, need)
 	}
@@ -150,4 +150,4 @@ func (r *Request) MayTransact(o acl.Operation, id string) bool {
 }
 
 // Restricted reports whether an authorizer limits what the client may do.
-func (r *Request) Restricted() bool { return r.guard != nil }
+func (r *Request) Restricted() bool { return r.authorizer != nil }

@@ -15,8 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 )
 
-// arrivals are how fast connections come, for max.connection.creation.rate and the quotas of addresses.
-type arrivals struct {
+// connectionRates are how fast connections come, for max.connection.creation.rate and the quotas of addresses.
+type connectionRates struct {
 	mu     sync.Mutex
 	meters quota.Arrivals
 }
@@ -24,7 +24,7 @@ type arrivals struct {
 // arrive is told of each new connection. The listener accepts the next one after pause. If refuse is not 0, this one is closed after it,
 // unanswered: its address has too many.
 func (srv *Server) AdmitConnection(listener, ip string, now time.Time) (pause, refuse time.Duration) {
-	a, c := &srv.arrivals, srv.meta.Config()
+	a, c := &srv.connectionRates, srv.meta.Config()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	const rate = "max.connection.creation.rate"
@@ -72,9 +72,9 @@ func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
 	return all, nil
 }
 
-// frontConfig maps the broker's network configs; where Apache Kafka has no limit by default, ours holds (network.Config
+// socketConfig maps the broker's network configs; where Apache Kafka has no limit by default, ours holds (network.Config
 // says which).
-func (srv *Server) frontConfig() network.Config {
+func (srv *Server) socketConfig() network.Config {
 	c, f := srv.meta.Config(), network.Defaults()
 	f.Logger, f.Arrive = loggers.Named(srv.log, loggers.Network), srv.AdmitConnection
 	f.IOThreads = int(c.Int("num.io.threads"))

@@ -7,7 +7,7 @@ import "github.com/ottla-kafka/ottla/wire"
 // leave everything else, in practice every request, as it is.
 
 // MergeTopics joins entries of one topic into the first of them; absorb moves what the later one names.
-func MergeTopics[T any, K comparable](topics []T, key func(*T) K, absorb func(into, from *T)) []T {
+func MergeTopics[T any, K comparable](topics []T, key func(*T) K, merge func(into, from *T)) []T {
 	if distinct(len(topics), func(i int) K { return key(&topics[i]) }) {
 		return topics
 	}
@@ -16,7 +16,7 @@ func MergeTopics[T any, K comparable](topics []T, key func(*T) K, absorb func(in
 	for i := range topics {
 		k := key(&topics[i])
 		if j, ok := at[k]; ok {
-			absorb(&merged[j], &topics[i])
+			merge(&merged[j], &topics[i])
 			continue
 		}
 		at[k] = len(merged)

@@ -38,7 +38,7 @@ func (srv *Server) HandleEnvelope(r *Request) {
 		Received:      r.Received,
 		x:             r.x,
 		session:       &session{principal: f.Principal},
-		guard:         srv.opts.Authorizer,
+		authorizer:    srv.opts.Authorizer,
 		quotas:        srv.quotas.Load(),
 		envelope:      &envelope{r, srv.log},
 	})
@@ -57,8 +57,8 @@ func (e *envelope) respond(r *Request, resp message.Response) {
 		e.Respond(&message.EnvelopeResponse{ErrorCode: int16(errcode.NotController)})
 		return
 	}
-	if r.silence > 0 {
-		setThrottle(resp, int32(r.silence.Milliseconds()))
+	if r.throttle > 0 {
+		setThrottle(resp, int32(r.throttle.Milliseconds()))
 	}
 	data, err := resp.AppendTo(wire.AppendResponseHeader(nil, r.Key, r.Version, r.CorrelationID), r.Version)
 	if err != nil {

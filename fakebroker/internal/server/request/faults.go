@@ -22,10 +22,10 @@ func (srv *Server) inject(r *Request) bool {
 		return false
 	}
 	x, arrived := r.x, r.outcome.Arrived
-	next := func() { x.Resume(func() { srv.strike(r) }) }
+	next := func() { x.Resume(func() { srv.applyFault(r) }) }
 	if arrived != nil {
-		strike := next
-		next = func() { go func() { arrived(); strike() }() } // ends with the hook, which may well stop this broker
+		applyFault := next
+		next = func() { go func() { arrived(); applyFault() }() } // ends with the hook, which may well stop this broker
 	}
 	switch {
 	case r.outcome.Delay > 0:
@@ -33,7 +33,7 @@ func (srv *Server) inject(r *Request) bool {
 	case arrived != nil:
 		next()
 	default:
-		srv.strike(r)
+		srv.applyFault(r)
 	}
 	return true
 }
@@ -52,7 +52,7 @@ func (srv *Server) pointOf(r *Request) fault.Point {
 	return p
 }
 
-func (srv *Server) strike(r *Request) {
+func (srv *Server) applyFault(r *Request) {
 	o := &r.outcome
 	switch {
 	case o.Late:
@@ -64,7 +64,7 @@ func (srv *Server) strike(r *Request) {
 		r.Close(fmt.Errorf("fault rule for %s: connection dropped", r.Key))
 	case o.Code == errcode.None:
 		srv.handler(r) // late, or to lose its answer
-	case answersByTopic(r.Body), (r.Key == wire.KeyShareFetch || r.Key == wire.KeyShareAcknowledge) && !aboutShareSession(o.Code):
+	case failsByTopic(r.Body), (r.Key == wire.KeyShareFetch || r.Key == wire.KeyShareAcknowledge) && !aboutShareSession(o.Code):
 		srv.handler(r) // the handler asks the outcome topic by topic
 	default:
 		if resp := errresp.For(r.Body, r.Version, o.Code); resp != nil {
@@ -75,8 +75,8 @@ func (srv *Server) strike(r *Request) {
 	}
 }
 
-// answersByTopic lists the APIs whose handlers ask Outcome.For.
-func answersByTopic(req message.Request) bool {
+// failsByTopic lists the APIs whose handlers ask Outcome.For.
+func failsByTopic(req message.Request) bool {
 	switch req.(type) {
 	case *message.ProduceRequest, *message.FetchRequest, *message.ListOffsetsRequest, *message.DeleteRecordsRequest,
 		*message.OffsetForLeaderEpochRequest:

@@ -19,9 +19,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// openDoors reads how clients log in at each listener.
-func (srv *Server) openDoors(listeners []Listener, now time.Time) error {
-	srv.doors = security.NewAuthenticators(&security.Accounts{
+// openAuthenticators reads how clients log in at each listener.
+func (srv *Server) openAuthenticators(listeners []Listener, now time.Time) error {
+	srv.authenticators = security.NewAuthenticators(&security.Accounts{
 		Users: srv.opts.Users,
 		Scram: func(m scram.Mechanism, user string) *scram.Credential {
 			return srv.meta.Image().Scram(image.ScramKey{User: user, Mechanism: m})
@@ -32,9 +32,9 @@ func (srv *Server) openDoors(listeners []Listener, now time.Time) error {
 	var errs []error
 	for i := range listeners {
 		l := &listeners[i]
-		errs = append(errs, srv.doors.Add(cmp.Or(l.SecuredAs, l.Name), srv.meta.Config(), l.SASL, now))
+		errs = append(errs, srv.authenticators.Add(cmp.Or(l.SecuredAs, l.Name), srv.meta.Config(), l.SASL, now))
 		if l.SecuredAs != "" {
-			srv.doors.Share(l.SecuredAs, l.Name)
+			srv.authenticators.Share(l.SecuredAs, l.Name)
 		}
 		srv.warnOfWeakLogins(l)
 		if l.Keys != nil {
@@ -53,7 +53,7 @@ func (srv *Server) warnOfWeakLogins(l *Listener) {
 	if !tcp || addr.IP.IsLoopback() {
 		return
 	}
-	a := srv.doors.Of(l.Name)
+	a := srv.authenticators.Of(l.Name)
 	if l.TLS == nil && slices.Contains(a.Mechanisms, security.Plain) {
 		srv.log.Warn("PLAIN without TLS sends passwords unencrypted: use SASL_SSL, or remove PLAIN from sasl.enabled.mechanisms", "listener", l.Name, "address", addr)
 	}
@@ -87,60 +87,60 @@ func (srv *Server) CheckKeys(props map[string]string) error {
 //
 // The principal and the mechanism stay the same. A session that ended may begin again, too, if no other request came first.
 type login struct {
-	door      *security.Authenticator
-	current   security.Login // between handshake and principal
-	mechanism string         // of the current login, or the last one
-	before    string         // the mechanism of the login before this one, if the client logs in again
+	authenticator *security.Authenticator
+	current       security.Login // between handshake and principal
+	mechanism     string         // of the current login, or the last one
+	previous      string         // the mechanism of the login before this one, if the client logs in again
 
-	byToken bool          // a delegation token proved who the client is
-	limited bool          // the login counts until ends
-	life    time.Duration // for which it counted, as the client was told
-	ends    time.Time
-	again   time.Time // when the client last began to log in again
+	byToken    bool          // a delegation token proved who the client is
+	limited    bool          // the login counts until ends
+	life       time.Duration // for which it counted, as the client was told
+	ends       time.Time
+	lastReauth time.Time // when the client last began to log in again
 }
 
-// leastSession is the time between two logins on one connection.
-const leastSession = time.Second
+// minReauthInterval is the time between two logins on one connection.
+const minReauthInterval = time.Second
 
-// startOver lets an authenticated client log in again, if it may.
-func (s *session) startOver(now time.Time) bool {
-	if !s.limited || !s.again.IsZero() && now.Sub(s.again) < leastSession {
+// beginReauth lets an authenticated client log in again, if it may.
+func (s *session) beginReauth(now time.Time) bool {
+	if !s.limited || !s.lastReauth.IsZero() && now.Sub(s.lastReauth) < minReauthInterval {
 		return false
 	}
-	s.again, s.before = now, s.mechanism
+	s.lastReauth, s.previous = now, s.mechanism
 	return true
 }
 
 // begin begins a login.
-func (s *session) begin(mechanism string, door *security.Authenticator) {
-	s.door, s.mechanism, s.current = door, mechanism, door.Begin(mechanism)
+func (s *session) begin(mechanism string, authenticator *security.Authenticator) {
+	s.authenticator, s.mechanism, s.current = authenticator, mechanism, authenticator.Begin(mechanism)
 }
 
 // step answers a token of the client. An error that is no security.Refusal is not told to the client.
-func (s *session) step(c *network.Conn, token []byte, now time.Time) (answer []byte, err error) {
-	if s.before != "" && s.before != s.mechanism {
-		return nil, fmt.Errorf("the client logs in again by %s, and was logged in by %s: the mechanism cannot change", s.mechanism, s.before)
+func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge []byte, err error) {
+	if s.previous != "" && s.previous != s.mechanism {
+		return nil, fmt.Errorf("the client logs in again by %s, and was logged in by %s: the mechanism cannot change", s.mechanism, s.previous)
 	}
 	s.life = 0
-	answer, who, err := s.current.Step(token, now)
+	challenge, who, err := s.current.Step(token, now)
 	if err != nil || who == nil {
-		return answer, err
+		return challenge, err
 	}
-	if s.before != "" && s.principal != who.Principal {
+	if s.previous != "" && s.principal != who.Principal {
 		dotted := func(p string) string { return strings.Replace(p, ":", ".", 1) }
 		return nil, security.Refusal{Text: fmt.Sprintf("Cannot change principals during re-authentication from %s: %s", dotted(s.principal), dotted(who.Principal))}
 	}
-	s.auth, s.principal, s.current, s.before, s.byToken = authenticated, who.Principal, nil, "", who.ByToken
-	if s.life, s.limited = s.door.SessionLife(s.mechanism, who, now); s.limited {
+	s.auth, s.principal, s.current, s.previous, s.byToken = authenticated, who.Principal, nil, "", who.ByToken
+	if s.life, s.limited = s.authenticator.SessionLife(s.mechanism, who, now); s.limited {
 		s.ends = now.Add(s.life)
 	}
 	c.Authenticated()
-	return answer, nil
+	return challenge, nil
 }
 
 // expired says why an authenticated client's request comes too late.
 func (s *session) expired(k wire.Key, now time.Time) error {
-	if !s.limited || now.Before(s.ends) || k == wire.KeySaslHandshake && (s.again.IsZero() || now.Sub(s.again) >= leastSession) {
+	if !s.limited || now.Before(s.ends) || k == wire.KeySaslHandshake && (s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval) {
 		return nil
 	}
 	return fmt.Errorf("the login of %s ended at %s, and the client has not logged in again (connections.max.reauth.ms, or the end of its token)", s.principal, s.ends.Format(time.TimeOnly))
@@ -149,15 +149,15 @@ func (s *session) expired(k wire.Key, now time.Time) error {
 var errExpired = errors.New("the login has expired (ExpireLogins)")
 
 // ExpireLogins ends all logins, as when connections.max.reauth.ms is over: the next request of such a connection closes it.
-func (srv *Server) ExpireLogins() { srv.loginEra.Add(1) }
+func (srv *Server) ExpireLogins() { srv.loginEpoch.Add(1) }
 
 // expired reports whether the login of a connection has ended. A login belongs to the era in which it was completed.
 func (srv *Server) expired(s *session, c *network.Conn) bool {
-	era := srv.loginEra.Load()
+	loginEpoch := srv.loginEpoch.Load()
 	if !c.Auth || s.auth != authenticated {
-		s.era = era
+		s.loginEpoch = loginEpoch
 	}
-	return s.era != era
+	return s.loginEpoch != loginEpoch
 }
 
 // token returns a delegation token for logins.

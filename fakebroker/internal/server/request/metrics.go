@@ -29,7 +29,7 @@ type Metrics struct {
 type apiMetrics struct {
 	requests, requestBytes, responseBytes                  atomic.Int64
 	queue, local, remote, throttle, responseQueue, sending atomic.Int64
-	answered                                               atomic.Int64 // requests, and those whose answer is being written
+	responded                                              atomic.Int64 // requests, and those whose answer is being written
 	recent                                                 recentTimes
 	slowest                                                atomic.Int64
 }
@@ -110,7 +110,7 @@ func (m *Metrics) Answered(k wire.Key) int64 {
 	if k < 0 || int(k) >= len(m.apis) {
 		return 0
 	}
-	return m.apis[k].answered.Load()
+	return m.apis[k].responded.Load()
 }
 
 // API returns what one API has cost so far.

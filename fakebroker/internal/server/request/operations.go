@@ -19,8 +19,8 @@ func bitsOf(operations []acl.Operation) (set int32) {
 	return set
 }
 
-func OperationsIf(asked bool, all int32) int32 {
-	if asked {
+func OperationsIf(requested bool, all int32) int32 {
+	if requested {
 		return all
 	}
 	return errresp.OperationsOmitted
@@ -28,8 +28,8 @@ func OperationsIf(asked bool, all int32) int32 {
 
 // AuthorizedOperations returns the operations that the client may do with a resource, unless the handler's answer says that it did not
 // ask.
-func (r *Request) AuthorizedOperations(answer int32, t acl.ResourceType, name string) (set int32) {
-	if answer == errresp.OperationsOmitted {
+func (r *Request) AuthorizedOperations(operations int32, t acl.ResourceType, name string) (set int32) {
+	if operations == errresp.OperationsOmitted {
 		return errresp.OperationsOmitted
 	}
 	for _, o := range t.Operations() {

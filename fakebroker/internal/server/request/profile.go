@@ -14,7 +14,7 @@ import (
 
 // An imitation shows a profile to the clients of one broker. The sessions of clients point to it. Other nodes see the broker as
 // it is, and so do the methods of a Cluster, which send no requests.
-type imitation struct {
+type profileView struct {
 	*profile.Profile
 	apis APIs
 
@@ -23,19 +23,19 @@ type imitation struct {
 	logins int       // since then
 }
 
-// newImitation returns nil for a nil profile.
-func newImitation(p *profile.Profile, served *APIs) *imitation {
+// newProfileView returns nil for a nil profile.
+func newProfileView(p *profile.Profile, served *APIs) *profileView {
 	if p == nil {
 		return nil
 	}
 	if p.Versions == nil {
-		return &imitation{Profile: p, apis: *served}
+		return &profileView{Profile: p, apis: *served}
 	}
 	var keys []wire.Key
 	for _, a := range served.advertised {
 		keys = append(keys, wire.Key(a.ApiKey))
 	}
-	return &imitation{Profile: p, apis: NewAPIs(keys, func(k wire.Key) (low, high int16, ok bool) {
+	return &profileView{Profile: p, apis: NewAPIs(keys, func(k wire.Key) (low, high int16, ok bool) {
 		low, high, _ = wire.BrokerVersions(k)
 		most, known := p.Versions[k]
 		return low, min(high, most), known && most >= low
@@ -49,8 +49,8 @@ func isNode(key wire.Key, version int16, body wire.Reader) bool {
 	return key == wire.KeyApiVersions && req.ReadFrom(&body, version) == nil && req.ClientSoftwareName == channel.SoftwareName
 }
 
-// hangUp returns why the profile closes the connection at a request; nil if it does not.
-func (m *imitation) hangUp(r *Request) error {
+// closeReason returns why the profile closes the connection at a request; nil if it does not.
+func (m *profileView) closeReason(r *Request) error {
 	size, most := len(r.x.Frame), m.MaxRequestBytes
 	switch {
 	case most > 0 && size > most:
@@ -64,7 +64,7 @@ func (m *imitation) hangUp(r *Request) error {
 }
 
 // amend changes a response to what the profile would say.
-func (m *imitation) amend(resp message.Response) {
+func (m *profileView) amend(resp message.Response) {
 	switch resp := resp.(type) {
 	case *message.ApiVersionsResponse:
 		m.amendFeatures(resp)
@@ -97,7 +97,7 @@ func dropCommittedEpochs(resp *message.OffsetFetchResponse) {
 }
 
 // amendFeatures limits the features to those of the profile. Data from another profile may have higher levels.
-func (m *imitation) amendFeatures(resp *message.ApiVersionsResponse) {
+func (m *profileView) amendFeatures(resp *message.ApiVersionsResponse) {
 	if m.Versions == nil {
 		return
 	}
@@ -119,7 +119,7 @@ func (m *imitation) amendFeatures(resp *message.ApiVersionsResponse) {
 }
 
 // admitsLogin counts the first login of a connection, and reports whether it is within the rate.
-func (m *imitation) admitsLogin(now time.Time) bool {
+func (m *profileView) admitsLogin(now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now.Sub(m.second) >= time.Second {
@@ -131,8 +131,8 @@ func (m *imitation) admitsLogin(now time.Time) bool {
 
 // Profile returns the profile that the client sees, or nil.
 func (r *Request) Profile() *profile.Profile {
-	if r.imitation == nil {
+	if r.profileView == nil {
 		return nil
 	}
-	return r.imitation.Profile
+	return r.profileView.Profile
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// consumption measures what clients use. A broker without quotas has none, and measures nothing.
+// quotaMeters measures what clients use. A broker without quotas has none, and measures nothing.
 //
 // A client that has used too much gets its answer at once, with the time for which it has to be silent; the connection does not
 // read for as long, whatever the client does (KIP-219).
-type consumption struct {
+type quotaMeters struct {
 	mu     sync.Mutex
 	meters quota.Meters
 	waits  map[string]time.Duration // asked of clients, by the name of the quota
@@ -39,7 +39,7 @@ func (srv *Server) ApplyQuotas(img *image.Image) {
 	}
 	q := srv.quotas.Load()
 	if q == nil {
-		q = &consumption{meters: quota.Meters{Windows: windows(srv.meta.Config(), "quota"), Mutations: windows(srv.meta.Config(), "controller.quota")}}
+		q = &quotaMeters{meters: quota.Meters{Windows: windows(srv.meta.Config(), "quota"), Mutations: windows(srv.meta.Config(), "controller.quota")}}
 		q.waits = map[string]time.Duration{}
 	}
 	q.mu.Lock()
@@ -67,7 +67,7 @@ func windows(c *config.Layers, prefix string) quota.Windows {
 }
 
 // consumer is whose quotas a request counts for.
-func (r *Request) consumer() (user, clientID string) {
+func (r *Request) quotaOwner() (user, clientID string) {
 	_, user, _ = strings.Cut(r.Principal, ":")
 	return user, OrEmpty(r.ClientID)
 }
@@ -77,14 +77,14 @@ func (r *Request) Consume(key string, amount float64) time.Duration {
 	if r.quotas == nil {
 		return 0
 	}
-	user, id := r.consumer()
+	user, id := r.quotaOwner()
 	r.quotas.mu.Lock()
 	wait := r.quotas.meters.Consume(key, user, id, amount, time.Now())
 	if wait > 0 {
 		r.quotas.waits[key] += wait
 	}
 	r.quotas.mu.Unlock()
-	r.silence = max(r.silence, wait)
+	r.throttle = max(r.throttle, wait)
 	return wait
 }
 
@@ -95,32 +95,32 @@ func (r *Request) consumeTime() {
 	}
 }
 
-// meteredAnswer is an answer that says for how long its client has to be silent. It is decided when the connection writes it:
+// meteredResponse is an answer that says for how long its client has to be silent. It is decided when the connection writes it:
 // only then it is known how long the request took.
-type meteredAnswer struct {
+type meteredResponse struct {
 	network.Answer
 	request *Request
 }
 
 // AppendTo implements network.Answer.
-func (a *meteredAnswer) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
+func (a *meteredResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	r := a.request
 	r.consumeTime()
-	if r.silence > 0 {
-		r.x.Silence = r.silence
-		ms := int32(r.silence.Milliseconds())
-		switch answer := a.Answer.(type) {
-		case throttledAnswer:
-			answer.SetThrottle(ms)
-		case *messageAnswer:
-			setThrottle(answer.body, ms)
+	if r.throttle > 0 {
+		r.x.Silence = r.throttle
+		ms := int32(r.throttle.Milliseconds())
+		switch resp := a.Answer.(type) {
+		case throttledResponse:
+			resp.SetThrottle(ms)
+		case *messageResponse:
+			setThrottle(resp.body, ms)
 		}
 	}
 	return a.Answer.AppendTo(dst)
 }
 
 // Release implements network.Releaser.
-func (a *meteredAnswer) Release() {
+func (a *meteredResponse) Release() {
 	if held, ok := a.Answer.(network.Releaser); ok {
 		held.Release()
 	}
@@ -139,7 +139,7 @@ func (r *Request) MaxFetchBytes(most int) int {
 	if r.quotas == nil {
 		return most
 	}
-	user, id := r.consumer()
+	user, id := r.quotaOwner()
 	r.quotas.mu.Lock()
 	defer r.quotas.mu.Unlock()
 	limit, _, ok := r.quotas.meters.Limits.Of(quota.ConsumerByteRate, user, id)
@@ -151,9 +151,9 @@ func (r *Request) MaxFetchBytes(most int) int {
 
 // Refund takes back an amount that Consume has counted. The throttle time stays.
 func (r *Request) Refund(key string, amount float64) {
-	silence := r.silence
+	throttle := r.throttle
 	r.Consume(key, -amount)
-	r.silence = silence
+	r.throttle = throttle
 }
 
 // Metered reports whether the request counts against quotas.
@@ -162,11 +162,11 @@ func (r *Request) Metered() bool { return r.quotas != nil }
 // MayMutate counts partitions that a Metered request creates or deletes against controller_mutation_rate (KIP-599).
 // Over the quota the client is throttled, and with strict the result is false.
 func (r *Request) MayMutate(partitions int, strict bool) bool {
-	user, id := r.consumer()
+	user, id := r.quotaOwner()
 	r.quotas.mu.Lock()
 	wait, refused := r.quotas.meters.Mutate(user, id, partitions, strict, time.Now())
 	r.quotas.waits[quota.MutationRate] += wait
 	r.quotas.mu.Unlock()
-	r.silence = max(r.silence, wait)
+	r.throttle = max(r.throttle, wait)
 	return !refused
 }

@@ -31,16 +31,16 @@ type Request struct {
 	RemoteAddr net.Addr  // peer
 	Received   time.Time // when the last byte had come: limits of the request (max.wait, timeout) start here
 
-	x         *network.Exchange
-	session   *session
-	imitation *imitation             // nil unless the client sees a profile
-	outcome   fault.Outcome          // what a fault rule wants done with it
-	late      *lateRequests          // to be told of the answer; nil while no request is to come late
-	guard     *Authorizer            // whom to ask what the client may do; nil: it may do everything
-	quotas    *consumption           // where to count what it uses; nil without quotas
-	silence   time.Duration          // for how long the client has used too much
-	amend     func(message.Response) // what the API's gate has to say about the answer
-	answer    messageAnswer
+	x           *network.Exchange
+	session     *session
+	profileView *profileView           // nil unless the client sees a profile
+	outcome     fault.Outcome          // what a fault rule wants done with it
+	late        *lateRequests          // to be told of the answer; nil while no request is to come late
+	authorizer  *Authorizer            // whom to ask what the client may do; nil: it may do everything
+	quotas      *quotaMeters           // where to count what it uses; nil without quotas
+	throttle    time.Duration          // for how long the client has used too much
+	amend       func(message.Response) // what the API's gate has to say about the answer
+	response    messageResponse
 
 	envelope *envelope // what this one came in; nil unless a broker has passed it on
 }
@@ -51,16 +51,16 @@ func (r *Request) Respond(resp message.Response) {
 	if r.amend != nil {
 		r.amend(resp)
 	}
-	if r.imitation != nil {
-		r.imitation.amend(resp)
+	if r.profileView != nil {
+		r.profileView.amend(resp)
 	}
 	controller.Unquoted(resp)
 	if r.envelope != nil {
 		r.envelope.respond(r, resp)
 		return
 	}
-	r.answer = messageAnswer{key: r.Key, version: r.Version, correlationID: r.CorrelationID, body: resp}
-	r.finish(&r.answer)
+	r.response = messageResponse{key: r.Key, version: r.Version, correlationID: r.CorrelationID, body: resp}
+	r.finish(&r.response)
 }
 
 // RespondRaw answers with an Answer that writes header and body itself: fetch, whose records are not copied.
@@ -79,7 +79,7 @@ func (r *Request) NoResponse() {
 	}
 	if r.quotas != nil {
 		r.consumeTime()
-		r.x.Silence = r.silence
+		r.x.Silence = r.throttle
 	}
 	r.x.Skip()
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A messageAnswer is header and body of one response message; it is encoded when the connection writes it.
-type messageAnswer struct {
+// A messageResponse is header and body of one response message; it is encoded when the connection writes it.
+type messageResponse struct {
 	key           wire.Key
 	version       int16
 	correlationID int32
@@ -15,21 +15,21 @@ type messageAnswer struct {
 }
 
 // AppendTo implements network.Answer.
-func (a *messageAnswer) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
+func (a *messageResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	dst = wire.AppendResponseHeader(dst, a.key, a.version, a.correlationID)
 	dst, err := a.body.AppendTo(dst, a.version)
 	return dst, nil, err
 }
 
-// rawAnswer is a frame without header: SASL tokens after a version 0 handshake.
-type rawAnswer []byte
+// rawResponse is a frame without header: SASL tokens after a version 0 handshake.
+type rawResponse []byte
 
 // AppendTo implements network.Answer.
-func (a rawAnswer) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
+func (a rawResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	return append(dst, a...), nil, nil
 }
 
-// throttledAnswer is a response that encodes itself and has a ThrottleTimeMs field, as the response to Fetch does.
-type throttledAnswer interface {
+// throttledResponse is a response that encodes itself and has a ThrottleTimeMs field, as the response to Fetch does.
+type throttledResponse interface {
 	SetThrottle(ms int32)
 }

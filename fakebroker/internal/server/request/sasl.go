@@ -20,20 +20,20 @@ const textLateAuthenticate = "SaslAuthenticate request received after successful
 func (srv *Server) HandleSaslHandshake(r *Request) {
 	req := r.Body.(*message.SaslHandshakeRequest)
 	resp := &message.SaslHandshakeResponse{}
-	door := srv.doors.Of(r.Listener)
-	if r.session.auth == authenticated && !r.session.startOver(r.Received) {
+	authenticator := srv.authenticators.Of(r.Listener)
+	if r.session.auth == authenticated && !r.session.beginReauth(r.Received) {
 		resp.ErrorCode = int16(errcode.IllegalSaslState)
 		r.Respond(resp)
 		return
 	}
-	resp.Mechanisms = door.Mechanisms
-	if !slices.Contains(door.Mechanisms, req.Mechanism) {
+	resp.Mechanisms = authenticator.Mechanisms
+	if !slices.Contains(authenticator.Mechanisms, req.Mechanism) {
 		resp.ErrorCode = int16(errcode.UnsupportedSaslMechanism)
-		srv.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp},
-			fmt.Errorf("SASL mechanism %q is not enabled (sasl.enabled.mechanisms=%s)", req.Mechanism, strings.Join(door.Mechanisms, ",")))
+		srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp},
+			fmt.Errorf("SASL mechanism %q is not enabled (sasl.enabled.mechanisms=%s)", req.Mechanism, strings.Join(authenticator.Mechanisms, ",")))
 		return
 	}
-	r.session.begin(req.Mechanism, door)
+	r.session.begin(req.Mechanism, authenticator)
 	r.session.auth = awaitAuthenticate
 	if r.Version == 0 {
 		r.session.auth = awaitRawToken
@@ -51,46 +51,46 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 		r.Respond(resp)
 		return
 	}
-	if m := r.imitation; m != nil && !r.session.admitted {
+	if m := r.profileView; m != nil && !r.session.admitted {
 		if r.session.admitted = m.admitsLogin(r.Received); !r.session.admitted {
 			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects") // as Amazon MSK
-			srv.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp},
+			srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp},
 				fmt.Errorf("profile %s accepts %d logins a second", m.Name, m.LoginsPerSecond))
 			return
 		}
 	}
-	answer, err := r.session.step(r.x.Conn, req.AuthBytes, r.Received)
+	challenge, err := r.session.step(r.x.Conn, req.AuthBytes, r.Received)
 	var refusal security.Refusal
 	switch {
 	case errors.As(err, &refusal):
 		resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), &refusal.Text
-		srv.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp}, err)
+		srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp}, err)
 		return
 	case err != nil:
-		srv.later(func() { r.x.Fail(err) })
+		srv.afterAuthDelay(func() { r.x.Fail(err) })
 		return
 	}
-	resp.AuthBytes, resp.ErrorMessage, resp.SessionLifetimeMs = answer, new(""), r.session.life.Milliseconds()
+	resp.AuthBytes, resp.ErrorMessage, resp.SessionLifetimeMs = challenge, new(""), r.session.life.Milliseconds()
 	r.Respond(resp)
 }
 
 // rawToken reads a token without Kafka's framing, which is how clients before KIP-152 send it.
 func (srv *Server) rawToken(x *network.Exchange, s *session) {
-	answer, err := s.step(x.Conn, x.Frame, x.Timing.Received)
+	challenge, err := s.step(x.Conn, x.Frame, x.Timing.Received)
 	if err != nil {
-		srv.later(func() { x.Fail(err) })
+		srv.afterAuthDelay(func() { x.Fail(err) })
 		return
 	}
-	x.Complete(rawAnswer(answer))
+	x.Complete(rawResponse(challenge))
 }
 
-// refuseAuth answers after connection.failed.authentication.delay.ms and closes: guessing passwords has a price.
-func (srv *Server) refuseAuth(x *network.Exchange, a network.Answer, reason error) {
-	srv.later(func() { x.CompleteAndClose(a, reason) })
+// failLogin answers after connection.failed.authentication.delay.ms and closes: guessing passwords has a price.
+func (srv *Server) failLogin(x *network.Exchange, a network.Answer, reason error) {
+	srv.afterAuthDelay(func() { x.CompleteAndClose(a, reason) })
 }
 
-// refuseEarly answers a request that came instead of SaslAuthenticate with ILLEGAL_SASL_STATE and closes.
-func (srv *Server) refuseEarly(r *Request, reason error) {
+// rejectBeforeLogin answers a request that came instead of SaslAuthenticate with ILLEGAL_SASL_STATE and closes.
+func (srv *Server) rejectBeforeLogin(r *Request, reason error) {
 	resp := errresp.For(r.Body, r.Version, errcode.IllegalSaslState)
 	if resp == nil {
 		r.Close(reason)
@@ -99,10 +99,10 @@ func (srv *Server) refuseEarly(r *Request, reason error) {
 	if described, ok := resp.(*message.DescribeClusterResponse); ok { // the only one of these with a text
 		described.ErrorMessage = new("Unexpected Kafka request of type DESCRIBE_CLUSTER during SASL authentication.")
 	}
-	srv.refuseAuth(r.x, &messageAnswer{r.Key, r.Version, r.CorrelationID, resp}, reason)
+	srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp}, reason)
 }
 
-func (srv *Server) later(f func()) {
+func (srv *Server) afterAuthDelay(f func()) {
 	if srv.opts.FailedAuthDelay <= 0 {
 		f()
 		return

@@ -28,8 +28,8 @@ func (srv *Server) Handle(x *network.Exchange) {
 		x.Fail(fmt.Errorf("request header: %w", err))
 		return
 	}
-	if s.imitation != nil && isNode(head.Key, head.Version, rd) {
-		s.imitation = nil
+	if s.profileView != nil && isNode(head.Key, head.Version, rd) {
+		s.profileView = nil
 	}
 	r := &s.request
 	*r = Request{
@@ -43,29 +43,29 @@ func (srv *Server) Handle(x *network.Exchange) {
 		Received:      x.Timing.Received,
 		x:             x,
 		session:       s,
-		imitation:     s.imitation,
-		guard:         srv.opts.Authorizer,
+		profileView:   s.profileView,
+		authorizer:    srv.opts.Authorizer,
 		quotas:        srv.quotas.Load(),
 	}
 	if s.peer {
-		r.guard, r.quotas = nil, nil
+		r.authorizer, r.quotas = nil, nil
 	}
 	x.Tag = r
-	if err := srv.unserved(r); err != nil {
+	if err := srv.checkServed(r); err != nil {
 		r.Close(err)
 		return
 	}
 	if !s.peer {
-		x.Answered = &srv.metrics.apis[r.Key].answered
+		x.Answered = &srv.metrics.apis[r.Key].responded
 	}
-	early := s.permits(head.Key, r.Received)
+	early := s.checkAuthState(head.Key, r.Received)
 	if early != nil && s.auth != awaitAuthenticate {
 		r.Close(early)
 		return
 	}
 	if !srv.apisFor(r).Serves(head.Key, head.Version) {
 		if head.Key == wire.KeyApiVersions {
-			srv.answerUnknownApiVersions(r)
+			srv.respondUnsupportedApiVersions(r)
 			return
 		}
 		low, high := srv.apis.versions(head.Key)
@@ -78,7 +78,7 @@ func (srv *Server) Handle(x *network.Exchange) {
 		return
 	}
 	if early != nil { // between handshake and login there is an answer, as far as the API has a form for it
-		srv.refuseEarly(r, early)
+		srv.rejectBeforeLogin(r, early)
 		return
 	}
 	if !s.peer && (srv.opts.Faults.Active() || srv.late.waiting.Load() > 0) && srv.inject(r) {
@@ -88,20 +88,20 @@ func (srv *Server) Handle(x *network.Exchange) {
 }
 
 // unserved returns why a request is not read at all; nil if it is read.
-func (srv *Server) unserved(r *Request) error {
+func (srv *Server) checkServed(r *Request) error {
 	switch {
 	case !srv.apis.Has(r.Key):
 		return notServed(r.Key)
-	case r.imitation != nil:
-		return r.imitation.hangUp(r)
+	case r.profileView != nil:
+		return r.profileView.closeReason(r)
 	}
 	return nil
 }
 
 // apisFor returns what is served to the sender of a request.
 func (srv *Server) apisFor(r *Request) *APIs {
-	if r.imitation != nil {
-		return &r.imitation.apis
+	if r.profileView != nil {
+		return &r.profileView.apis
 	}
 	return srv.apis
 }
@@ -152,7 +152,7 @@ func (r *Request) finish(a network.Answer) {
 		return
 	}
 	if r.quotas != nil {
-		a = &meteredAnswer{a, r}
+		a = &meteredResponse{a, r}
 	}
 	r.x.Complete(a)
 }
@@ -169,9 +169,9 @@ func (s *session) body(k wire.Key) message.Request {
 	return message.NewRequest(k)
 }
 
-// answerUnknownApiVersions tells a client from the future which versions of ApiVersions there are: version 0 of the
+// respondUnsupportedApiVersions tells a client from the future which versions of ApiVersions there are: version 0 of the
 // body, in any case with response header 0, and that one range alone.
-func (srv *Server) answerUnknownApiVersions(r *Request) {
+func (srv *Server) respondUnsupportedApiVersions(r *Request) {
 	low, high := srv.apisFor(r).versions(wire.KeyApiVersions)
 	resp := message.NewApiVersionsResponse()
 	resp.ErrorCode = int16(errcode.UnsupportedVersion)

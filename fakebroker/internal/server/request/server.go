@@ -46,24 +46,24 @@ type Server struct {
 	metrics *Metrics
 
 	// Set by Listen.
-	handler   Handler
-	apis      *APIs
-	imitation *imitation        // nil without a profile
-	peers     []string          // listeners for other nodes
-	anywhere  map[string]string // hosts of the listeners that are Anywhere, by name
+	handler     Handler
+	apis        *APIs
+	profileView *profileView      // nil without a profile
+	peers       []string          // listeners for other nodes
+	anywhere    map[string]string // hosts of the listeners that are Anywhere, by name
 
-	late     lateRequests
-	quotas   atomic.Pointer[consumption] // nil without quotas
-	loginEra atomic.Int64                // see ExpireLogins
-	arrivals arrivals                    // of connections
-	doors    *security.Authenticators    // how clients of each listener say who they are
-	keys     []*security.Keys            // of the listeners that have some
+	late            lateRequests
+	quotas          atomic.Pointer[quotaMeters] // nil without quotas
+	loginEpoch      atomic.Int64                // see ExpireLogins
+	connectionRates connectionRates             // of connections
+	authenticators  *security.Authenticators    // how clients of each listener say who they are
+	keys            []*security.Keys            // of the listeners that have some
 }
 
 // NewServer reads the security configs of the listeners. It accepts no connection before Listen.
 func NewServer(o Options, now time.Time) (*Server, error) {
 	srv := &Server{opts: o, meta: o.Metadata, tasks: o.Tasks, log: o.Logger, metrics: &Metrics{since: now}}
-	if err := srv.openDoors(o.Listeners, now); err != nil {
+	if err := srv.openAuthenticators(o.Listeners, now); err != nil {
 		srv.Close()
 		return nil, err
 	}
@@ -71,21 +71,21 @@ func NewServer(o Options, now time.Time) (*Server, error) {
 }
 
 // Close releases the authenticators. Close the result of Listen first.
-func (srv *Server) Close() { srv.doors.Close() }
+func (srv *Server) Close() { srv.authenticators.Close() }
 
 // Metrics returns what is counted of requests.
 func (srv *Server) Metrics() *Metrics { return srv.metrics }
 
 // listen begins to take requests from listeners.
 func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*network.Front, error) {
-	srv.apis, srv.handler, srv.imitation = served, h, newImitation(srv.opts.Profile, served)
-	c := srv.frontConfig()
+	srv.apis, srv.handler, srv.profileView = served, h, newProfileView(srv.opts.Profile, served)
+	c := srv.socketConfig()
 	var err error
 	if c.PerIP, err = overrides(ctx, srv.meta.Config()); err != nil {
 		return nil, err
 	}
-	srv.arrivals.meters.Windows = windows(srv.meta.Config(), "quota")
-	front := network.NewFront(c, srv)
+	srv.connectionRates.meters.Windows = windows(srv.meta.Config(), "quota")
+	sockets := network.NewFront(c, srv)
 	srv.anywhere = make(map[string]string)
 	for _, l := range srv.opts.Listeners { // before any connection reads them
 		if l.Peers {
@@ -96,7 +96,7 @@ func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*networ
 		}
 	}
 	for _, l := range srv.opts.Listeners {
-		front.Serve(network.Listener{Name: l.Name, Listener: l.Listener, TLS: l.TLS, Auth: l.SASL})
+		sockets.Serve(network.Listener{Name: l.Name, Listener: l.Listener, TLS: l.TLS, Auth: l.SASL})
 	}
-	return front, nil
+	return sockets, nil
 }

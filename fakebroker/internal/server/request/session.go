@@ -30,14 +30,14 @@ const (
 
 // A session is what the server knows about one connection. The connection's goroutine owns it.
 type session struct {
-	auth      authState
-	peer      bool       // it is another node
-	era       int64      // see base.expired
-	imitation *imitation // nil without a profile, and for another node
-	admitted  bool       // its first login is within the profile's rate
-	principal string
-	reached   wayIn // never changes
-	refused   error // why nothing is answered: the client's certificate has no principal
+	auth        authState
+	peer        bool         // it is another node
+	loginEpoch  int64        // see base.expired
+	profileView *profileView // nil without a profile, and for another node
+	admitted    bool         // its first login is within the profile's rate
+	principal   string
+	hosts       hostMapping // never changes
+	refused     error       // why nothing is answered: the client's certificate has no principal
 	login
 	address           string        // of the client, as ACLs name hosts
 	software, version string        // what the client calls itself in ApiVersions (KIP-511)
@@ -63,21 +63,21 @@ func (srv *Server) sessionOf(c *network.Conn) *session {
 	if s, ok := c.State.(*session); ok {
 		return s
 	}
-	s := &session{peer: slices.Contains(srv.peers, c.Listener), reached: srv.reachedBy(c)}
+	s := &session{peer: slices.Contains(srv.peers, c.Listener), hosts: srv.hostMappingOf(c)}
 	if !s.peer {
-		s.imitation = srv.imitation
+		s.profileView = srv.profileView
 	}
 	if c.Auth {
 		s.auth = awaitHandshake
 	} else {
-		s.principal, s.refused = srv.doors.Of(c.Listener).Certified(c.TLS())
+		s.principal, s.refused = srv.authenticators.Of(c.Listener).Certified(c.TLS())
 	}
 	c.State = s
 	return s
 }
 
 // permits says why a request may not come now: before authentication only what leads to it is read.
-func (s *session) permits(k wire.Key, now time.Time) error {
+func (s *session) checkAuthState(k wire.Key, now time.Time) error {
 	switch s.auth {
 	case authenticated:
 		if s.refused == nil {

@@ -4,11 +4,11 @@ import "github.com/ottla-kafka/ottla/wire/message"
 
 // Split sorts items by whether they may pass. Without refusals the items stay where they are.
 func Split[T any](items []T, may func(*T) bool) (allowed, refused []T) {
-	var verdicts []bool
+	var results []bool
 	n := 0
 	for i := range items {
 		v := may(&items[i])
-		verdicts = append(verdicts, v)
+		results = append(results, v)
 		if !v {
 			n++
 		}
@@ -17,7 +17,7 @@ func Split[T any](items []T, may func(*T) bool) (allowed, refused []T) {
 		return items, nil
 	}
 	allowed = make([]T, 0, len(items)-n)
-	for i, v := range verdicts {
+	for i, v := range results {
 		if v {
 			allowed = append(allowed, items[i])
 		} else {

@@ -51,11 +51,11 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 			resp.Responses = append(resp.Responses, t)
 		}
 	}
-	asked := answersOf(req)
+	acks := acknowledgementsOf(req)
 	async.Gather(len(all), func(i int, done func()) {
 		t := &resp.Responses[all[i].topic]
 		p := &t.Partitions[all[i].partition]
-		s.acknowledge(r, who, &sharedPart{sharedKey: sharedKey{t.TopicId, p.PartitionIndex}}, asked[i], req.IsRenewAck, func(code errcode.Code) {
+		s.acknowledge(r, who, &sharedPart{sharedKey: sharedKey{t.TopicId, p.PartitionIndex}}, acks[i], req.IsRenewAck, func(code errcode.Code) {
 			if p.ErrorCode = int16(code); code != errcode.None {
 				p.ErrorMessage = new(code.Text())
 			}
@@ -84,16 +84,16 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 	})
 }
 
-// answersOf lists the answers for each partition that has any.
-func answersOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Answer) {
+// acknowledgementsOf lists the answers for each partition that has any.
+func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Answer) {
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			var of []sharepartition.Answer
+			var batches []sharepartition.Answer
 			for _, a := range req.Topics[i].Partitions[j].AcknowledgementBatches {
-				of = append(of, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
+				batches = append(batches, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
 			}
-			if len(of) > 0 {
-				all = append(all, of)
+			if len(batches) > 0 {
+				all = append(all, batches)
 			}
 		}
 	}
@@ -101,17 +101,17 @@ func answersOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Ans
 }
 
 // acknowledge hands a member's answers to the leader of a partition. done runs once, when they are written down or refused.
-func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedPart, answers []sharepartition.Answer, renew bool, done func(errcode.Code)) {
+func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedPart, acks []sharepartition.Answer, renew bool, done func(errcode.Code)) {
 	l, code := s.find(r, who, part)
 	if code == errcode.None {
-		code = sharepartition.Check(answers, renew)
+		code = sharepartition.Check(acks, renew)
 	}
 	if code != errcode.None {
 		done(code)
 		return
 	}
 	var w *sharepartition.Write
-	if !l.with(func(p *sharepartition.Partition) { w, code = p.Acknowledge(time.Now(), who.member, answers) }) {
+	if !l.withState(func(p *sharepartition.Partition) { w, code = p.Acknowledge(time.Now(), who.member, acks) }) {
 		done(errcode.InvalidRecordState) // this leader has given nobody anything
 		return
 	}

@@ -24,7 +24,7 @@ const (
 
 // aside runs f on a goroutine of its own, which may wait for the disk and for other brokers; it ends with f. It reports false when
 // the leader has ended.
-func (l *shareLeader) aside(f func()) bool {
+func (l *shareLeader) spawn(f func()) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.gone {
@@ -36,19 +36,19 @@ func (l *shareLeader) aside(f func()) bool {
 
 // bury writes the dead letters of records that were given up, and then archives them. A record whose letter cannot be written is
 // archived, too: nobody would get it again, and the group would not go on.
-func (l *shareLeader) bury(dead []sharepartition.DeadLetter) {
+func (l *shareLeader) writeDeadLetters(dead []sharepartition.DeadLetter) {
 	if len(dead) == 0 {
 		return
 	}
-	l.burying.Add(1)
-	l.aside(func() {
+	l.deadLetterWriters.Add(1)
+	l.spawn(func() {
 		for _, d := range dead {
-			if l.post(d); !l.archive(d) {
+			if l.writeWithRetry(d); !l.archive(d) {
 				return
 			}
 		}
-		l.burying.Add(-1)
-		l.all.leave(l.key.Group) // its last member may have gone meanwhile
+		l.deadLetterWriters.Add(-1)
+		l.all.unloadGroup(l.key.Group) // its last member may have gone meanwhile
 	})
 }
 
@@ -56,7 +56,7 @@ func (l *shareLeader) bury(dead []sharepartition.DeadLetter) {
 func (l *shareLeader) archive(d sharepartition.DeadLetter) bool {
 	for _, part := range d.Parts() {
 		var w *sharepartition.Write
-		l.with(func(s *sharepartition.Partition) { w = s.DeadLetterWritten(part) })
+		l.withState(func(s *sharepartition.Partition) { w = s.DeadLetterWritten(part) })
 		written := make(chan struct{})
 		l.write(w, func(errcode.Code) { close(written) })
 		select {
@@ -69,13 +69,13 @@ func (l *shareLeader) archive(d sharepartition.DeadLetter) bool {
 }
 
 const (
-	// letterPatience is how long dead letters are retried while their topic cannot be written to.
-	letterPatience = 2 * time.Minute
-	maxLostLetters = 1000
+	// deadLetterTimeout is how long dead letters are retried while their topic cannot be written to.
+	deadLetterTimeout = 2 * time.Minute
+	maxLostLetters    = 1000
 
-	// The backoff between attempts doubles from firstLetterPause to lastLetterPause.
-	firstLetterPause = 10 * time.Millisecond
-	lastLetterPause  = 2 * time.Second
+	// The backoff between attempts doubles from minLetterBackoff to maxLetterBackoff.
+	minLetterBackoff = 10 * time.Millisecond
+	maxLetterBackoff = 2 * time.Second
 )
 
 // A lostLetter says why dead letters of a group were not written.
@@ -85,10 +85,10 @@ type lostLetter struct {
 }
 
 // post writes dead letters, or reports that they are lost. If the leader ends first, the next one writes them.
-func (l *shareLeader) post(d sharepartition.DeadLetter) {
-	s, end := l.all, time.Now().Add(letterPatience)
+func (l *shareLeader) writeWithRetry(d sharepartition.DeadLetter) {
+	s, end := l.all, time.Now().Add(deadLetterTimeout)
 	err := l.writeLetters(&d, time.Now())
-	for pause := firstLetterPause; err != nil && !errors.Is(err, errLetterTopic) && !errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, lastLetterPause) {
+	for pause := minLetterBackoff; err != nil && !errors.Is(err, errLetterTopic) && !errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, maxLetterBackoff) {
 		select {
 		case <-time.After(pause):
 			err = l.writeLetters(&d, time.Now())

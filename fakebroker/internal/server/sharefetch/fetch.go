@@ -31,11 +31,11 @@ func (s *Manager) HandleFetch(r *request.Request) {
 	}
 	f.acknowledge(func() {
 		if req.ShareSessionEpoch == finalShareEpoch {
-			s.finish(f.x, func() { f.answer() })
+			s.finish(f.x, func() { f.respond() })
 			return
 		}
 		if req.IsRenewAck { // which gets no records: all limits are zero
-			f.answer()
+			f.respond()
 			return
 		}
 		f.load(func() { r.Resume(f.acquire) })
@@ -68,13 +68,13 @@ func (f *shareFetch) begin() errcode.Code {
 	if f.all.meta.Image().Feature(cluster.ShareFeature) < 1 {
 		return errcode.UnsupportedVersion
 	}
-	answers := 0
+	acks := 0
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			answers += len(req.Topics[i].Partitions[j].AcknowledgementBatches)
+			acks += len(req.Topics[i].Partitions[j].AcknowledgementBatches)
 		}
 	}
-	if req.ShareSessionEpoch == firstShareEpoch && answers > 0 || req.IsRenewAck && (req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0) {
+	if req.ShareSessionEpoch == firstShareEpoch && acks > 0 || req.IsRenewAck && (req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0) {
 		return errcode.InvalidRequest
 	}
 	who := shareMember{*req.GroupId, *req.MemberId}
@@ -149,12 +149,12 @@ func (f *shareFetch) acknowledge(then func()) {
 		}
 	}
 	async.Gather(len(all), func(i int, done func()) {
-		answers := make([]sharepartition.Answer, 0, len(all[i].p.AcknowledgementBatches))
+		acks := make([]sharepartition.Answer, 0, len(all[i].p.AcknowledgementBatches))
 		for _, a := range all[i].p.AcknowledgementBatches {
-			answers = append(answers, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
+			acks = append(acks, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
 		}
 		out := f.result(all[i].sharedKey)
-		f.all.acknowledge(f.r, f.x.who, &sharedPart{sharedKey: all[i].sharedKey}, answers, f.req.IsRenewAck, func(code errcode.Code) {
+		f.all.acknowledge(f.r, f.x.who, &sharedPart{sharedKey: all[i].sharedKey}, acks, f.req.IsRenewAck, func(code errcode.Code) {
 			if out.AcknowledgeErrorCode = int16(code); code != errcode.None {
 				out.AcknowledgeErrorMessage = new(code.Text())
 			}
@@ -187,7 +187,7 @@ func (s *Manager) find(r *request.Request, who shareMember, part *sharedPart) (*
 	if code != errcode.None {
 		return nil, code
 	}
-	return s.of(share.Key{Group: who.group, Topic: part.id, Partition: part.index}, p), errcode.None
+	return s.leaderFor(share.Key{Group: who.group, Topic: part.id, Partition: part.index}, p), errcode.None
 }
 
 // load has the state read of partitions that no member of the group has read from here.
@@ -236,7 +236,7 @@ func (f *shareFetch) acquire() {
 		f.wait(left)
 		return
 	}
-	f.answer()
+	f.respond()
 }
 
 // Wait waits until there is something new in a log, or something was given back.
@@ -266,7 +266,7 @@ func (f *shareFetch) wait(left time.Duration) {
 			f.maxWait = 0
 		}
 		if f.x.ended.Load() { // the member is gone: records would stay locked for nobody
-			f.r.Resume(f.answer)
+			f.r.Resume(f.respond)
 			return
 		}
 		f.load(func() { f.r.Resume(f.acquire) }) // a new start may have been set meanwhile
@@ -275,7 +275,7 @@ func (f *shareFetch) wait(left time.Duration) {
 }
 
 // answer mentions partitions that the request named, or that have something to tell.
-func (f *shareFetch) answer() {
+func (f *shareFetch) respond() {
 	resp := message.NewShareFetchResponse()
 	resp.AcquisitionLockTimeoutMs = int32(f.all.shareSettings(f.x.who.group).Lock.Milliseconds())
 	if f.req.ShareSessionEpoch != finalShareEpoch {

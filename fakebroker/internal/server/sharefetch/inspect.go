@@ -12,7 +12,7 @@ func (s *Manager) LookAtShare(key share.Key, look func(*sharepartition.Partition
 	s.mu.Lock()
 	l := s.leaders[key]
 	s.mu.Unlock()
-	return l != nil && l.with(look)
+	return l != nil && l.withState(look)
 }
 
 // ExpireLocks ends the locks that this broker has given to a share group.

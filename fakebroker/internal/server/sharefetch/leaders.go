@@ -71,10 +71,10 @@ type shareLeader struct {
 	p     *replicas.Partition
 	epoch int32 // leader epoch
 
-	life       context.Context // ends with the leader
-	cancel     context.CancelFunc
-	burying    atomic.Int32 // goroutines that write dead letters
-	recordSize atomic.Int64 // bytes of a record in the last read; 0 before it
+	life              context.Context // ends with the leader
+	cancel            context.CancelFunc
+	deadLetterWriters atomic.Int32 // goroutines that write dead letters
+	recordSize        atomic.Int64 // bytes of a record in the last read; 0 before it
 
 	mu         sync.Mutex
 	state      *sharepartition.Partition // nil until it is loaded
@@ -88,7 +88,7 @@ type shareLeader struct {
 }
 
 // of returns the leader of a partition, which may still have to be loaded.
-func (s *Manager) of(key share.Key, p *replicas.Partition) *shareLeader {
+func (s *Manager) leaderFor(key share.Key, p *replicas.Partition) *shareLeader {
 	epoch := p.Replica.Registration().LeaderEpoch
 	s.mu.Lock()
 	l := s.leaders[key]
@@ -182,12 +182,12 @@ func (l *shareLeader) load(then func()) {
 	if !begin {
 		return
 	}
-	l.all.opts.Persister.Submit(l.key, share.Read{Key: l.key, LeaderEpoch: l.epoch}, func(answer any, code errcode.Code) {
-		s, _ := answer.(share.State)
+	l.all.opts.Persister.Submit(l.key, share.Read{Key: l.key, LeaderEpoch: l.epoch}, func(result any, code errcode.Code) {
+		s, _ := result.(share.State)
 		if code == errcode.None {
 			code = s.Code
 		}
-		if code != errcode.None || !l.aside(func() { l.loaded(s, code) }) { // it looks into the log
+		if code != errcode.None || !l.spawn(func() { l.loaded(s, code) }) { // it looks into the log
 			l.loaded(share.State{}, cmp.Or(code, errcode.NotLeaderOrFollower))
 		}
 	})
@@ -209,7 +209,7 @@ func (l *shareLeader) loaded(s share.State, code errcode.Code) {
 	waiting := l.waiting
 	l.waiting = nil
 	l.mu.Unlock()
-	l.bury(dead)
+	l.writeDeadLetters(dead)
 	for _, then := range waiting {
 		then()
 	}
@@ -235,7 +235,7 @@ func shareStart(p *replicas.Partition, s shareSettings, now time.Time) (int64, e
 }
 
 // with calls f with the machine under the lock, by the group's configs of now. It reports whether there is a machine.
-func (l *shareLeader) with(f func(*sharepartition.Partition)) bool {
+func (l *shareLeader) withState(f func(*sharepartition.Partition)) bool {
 	settings := l.all.shareSettings(l.key.Group)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -244,12 +244,12 @@ func (l *shareLeader) with(f func(*sharepartition.Partition)) bool {
 	}
 	l.state.Settings = settings.Settings
 	f(l.state)
-	l.arm()
+	l.resetTimer()
 	return true
 }
 
 // arm sets the timer for the next lock that ends.
-func (l *shareLeader) arm() {
+func (l *shareLeader) resetTimer() {
 	next := l.state.Deadline()
 	switch {
 	case next.IsZero():
@@ -266,18 +266,18 @@ func (l *shareLeader) arm() {
 func (l *shareLeader) expire(now time.Time) {
 	var writes []*sharepartition.Write
 	var dead []sharepartition.DeadLetter
-	l.with(func(s *sharepartition.Partition) { writes, dead = s.Expire(now) })
+	l.withState(func(s *sharepartition.Partition) { writes, dead = s.Expire(now) })
 	for _, w := range writes {
 		l.write(w, func(errcode.Code) {})
 	}
-	l.bury(dead)
+	l.writeDeadLetters(dead)
 	if len(writes) > 0 {
-		l.freed()
+		l.wakeFetches()
 	}
 }
 
 // freed wakes fetches that wait for records.
-func (l *shareLeader) freed() {
+func (l *shareLeader) wakeFetches() {
 	l.mu.Lock()
 	l.changes++
 	l.mu.Unlock()
@@ -294,17 +294,17 @@ func (l *shareLeader) write(w *sharepartition.Write, done func(errcode.Code)) {
 	stateEpoch := l.stateEpoch
 	l.mu.Unlock()
 	body := share.Write{Key: l.key, StateEpoch: stateEpoch, LeaderEpoch: l.epoch, Start: w.Start, Complete: w.Complete, Batches: w.Batches}
-	l.all.opts.Persister.Submit(l.key, body, func(answer any, code errcode.Code) {
-		if o, ok := answer.(share.Outcome); ok {
+	l.all.opts.Persister.Submit(l.key, body, func(result any, code errcode.Code) {
+		if o, ok := result.(share.Outcome); ok {
 			code = o.Code
 		}
 		var dead []sharepartition.DeadLetter
-		l.with(func(s *sharepartition.Partition) { dead = s.Written(w, code == errcode.None) })
-		l.bury(dead)
+		l.withState(func(s *sharepartition.Partition) { dead = s.Written(w, code == errcode.None) })
+		l.writeDeadLetters(dead)
 		if code == errcode.FencedStateEpoch || code == errcode.FencedLeaderEpoch {
 			l.all.forget(l) // somebody has set a new start, or leads now: the next fetch learns it
 		} else {
-			l.freed()
+			l.wakeFetches()
 		}
 		done(shareWriteCode(code))
 	})

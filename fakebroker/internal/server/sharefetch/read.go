@@ -26,7 +26,7 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 	for maxRecords > 0 && len(records) < max(1, maxBytes) {
 		var next int64
 		full := false
-		if !l.with(func(s *sharepartition.Partition) { next, full = s.Next(), s.Full() }) {
+		if !l.withState(func(s *sharepartition.Partition) { next, full = s.Next(), s.Full() }) {
 			if failed != errcode.None {
 				return records, got, shareLoadCode(failed)
 			}
@@ -43,7 +43,7 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 		if storage.CodeOf(err) == errcode.OffsetOutOfRange {
 			start := l.p.Log.LogStartOffset()
 			moved := false
-			l.with(func(s *sharepartition.Partition) {
+			l.withState(func(s *sharepartition.Partition) {
 				before := s.Start()
 				s.MoveStart(start)
 				moved = s.Start() != before
@@ -55,7 +55,7 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 		if err != nil {
 			return records, got, storage.CodeOf(err)
 		}
-		cut := data.Records.Len >= limit
+		truncated := data.Records.Len >= limit
 		batches, err := data.AppendBatches(nil)
 		if err != nil {
 			return records, got, errcode.KafkaStorageError
@@ -67,18 +67,18 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 		l.recordSize.Store(int64(len(batches))/max(data.NextOffset-spans[0].First, 1) + 1)
 		var more []sharepartition.Acquisition
 		onward := false // all was aborted; or all that was read is given, the limit kept the rest away, and nobody had that yet
-		l.with(func(s *sharepartition.Partition) {
+		l.withState(func(s *sharepartition.Partition) {
 			more = s.Acquire(time.Now(), sharepartition.Fetch{Member: f.x.who.member, Offset: next, Log: spans, MaxRecords: maxRecords,
 				Exact: f.req.ShareAcquireMode == 1, BatchSize: int64(f.req.BatchSize)})
 			acquired := len(more) > 0
 			more = s.Discard(more, aborted)
-			onward = acquired && len(more) == 0 || cut && s.Next() == data.NextOffset && s.End() == data.NextOffset
+			onward = acquired && len(more) == 0 || truncated && s.Next() == data.NextOffset && s.End() == data.NextOffset
 		})
 		for _, a := range more {
 			maxRecords -= a.Last - a.First + 1
 		}
 		got = append(got, more...)
-		if batches = covering(batches, spans, more); len(records) == 0 {
+		if batches = trimBatches(batches, spans, more); len(records) == 0 {
 			records = batches
 		} else {
 			records = append(records, batches...)
@@ -130,8 +130,8 @@ func shareSpans(batches []byte, txns []storage.AbortedTxn) (spans, aborted []sha
 	return spans, aborted
 }
 
-// covering cuts off the batches before the first record that was acquired, and those behind the last one.
-func covering(batches []byte, spans []sharepartition.Span, got []sharepartition.Acquisition) []byte {
+// trimBatches cuts off the batches before the first record that was acquired, and those behind the last one.
+func trimBatches(batches []byte, spans []sharepartition.Span, got []sharepartition.Acquisition) []byte {
 	if len(got) == 0 {
 		return nil
 	}

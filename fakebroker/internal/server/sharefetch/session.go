@@ -53,7 +53,7 @@ func (s *Manager) open(who shareMember, r *request.Request) (*shareSession, errc
 	s.sessions[who] = x
 	if !known {
 		conn = new(connSessions)
-		r.SetConnState(conn, func() { s.hangUp(conn) })
+		r.SetConnState(conn, func() { s.closeSessions(conn) })
 	}
 	conn.shares = append(slices.DeleteFunc(conn.shares, func(old *shareSession) bool { return s.sessions[old.who] != old }), x)
 	return x, errcode.None
@@ -102,24 +102,24 @@ func (s *Manager) finish(x *shareSession, done func()) {
 	for who := range s.sessions {
 		last = last && who.group != x.who.group
 	}
-	of := s.ofGroup(x.who.group)
+	leaders := s.ofGroup(x.who.group)
 	s.mu.Unlock()
-	async.Gather(len(of), func(i int, done func()) {
-		l := of[i]
+	async.Gather(len(leaders), func(i int, done func()) {
+		l := leaders[i]
 		var w *sharepartition.Write
-		l.with(func(p *sharepartition.Partition) { w = p.ReleaseAll(x.who.member) })
+		l.withState(func(p *sharepartition.Partition) { w = p.ReleaseAll(x.who.member) })
 		l.write(w, func(errcode.Code) { done() })
 	}, func() {
 		if last {
-			s.leave(x.who.group)
+			s.unloadGroup(x.who.group)
 		}
 		done()
 	})
 }
 
 // leave forgets the partitions of a group that has no session here any more.
-func (s *Manager) leave(group string) {
-	var of []*shareLeader
+func (s *Manager) unloadGroup(group string) {
+	var leaders []*shareLeader
 	s.mu.Lock()
 	for who := range s.sessions {
 		if who.group == group {
@@ -128,19 +128,19 @@ func (s *Manager) leave(group string) {
 		}
 	}
 	for key, l := range s.leaders {
-		if key.Group == group && l.burying.Load() == 0 { // else the next leader would write the letters again
-			of = append(of, l)
+		if key.Group == group && l.deadLetterWriters.Load() == 0 { // else the next leader would write the letters again
+			leaders = append(leaders, l)
 			delete(s.leaders, key)
 		}
 	}
 	s.mu.Unlock()
-	for _, l := range of {
+	for _, l := range leaders {
 		l.end()
 	}
 }
 
-// hangUp ends the sessions that a connection began.
-func (s *Manager) hangUp(conn *connSessions) {
+// closeSessions ends the sessions that a connection began.
+func (s *Manager) closeSessions(conn *connSessions) {
 	for _, x := range conn.shares {
 		s.finish(x, func() {})
 	}

@@ -9,18 +9,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// maxLetters is how many markers go to a broker in one request.
-const maxLetters = 1000
+// maxMarkersPerRequest is how many markers go to a broker in one request.
+const maxMarkersPerRequest = 1000
 
-// A markerLetter is the markers of one transaction for the partitions that one broker leads.
-type markerLetter struct {
-	to       int32 // broker
-	marker   message.WritableTxnMarker
-	results  []message.WritableTxnMarkerResult // nil: it has come back, the partitions have other leaders now
-	answered chan<- *markerLetter              // has room
+// A delivery is the markers of one transaction for the partitions that one broker leads.
+type delivery struct {
+	to      int32 // broker
+	marker  message.WritableTxnMarker
+	results []message.WritableTxnMarkerResult // nil: it has come back, the partitions have other leaders now
+	done    chan<- *delivery                  // has room
 }
 
-func (l *markerLetter) partitions() (all []transaction.TopicPartition) {
+func (l *delivery) partitions() (all []transaction.TopicPartition) {
 	for i := range l.marker.Topics {
 		for _, p := range l.marker.Topics[i].PartitionIndexes {
 			all = append(all, transaction.TopicPartition{Topic: l.marker.Topics[i].Name, Partition: p})
@@ -29,7 +29,7 @@ func (l *markerLetter) partitions() (all []transaction.TopicPartition) {
 	return all
 }
 
-// A markerOutbox holds what waits for one other broker. There is one request under way at a time, with everything that has come
+// A outbox holds what waits for one other broker. There is one request under way at a time, with everything that has come
 // meanwhile; so the markers of a transaction never overtake those of the last one. While the broker cannot be reached the outbox
 // keeps trying, and not each transaction: letters come back when other brokers lead their partitions. It holds one letter of a
 // transaction at most.
@@ -39,22 +39,22 @@ func (l *markerLetter) partitions() (all []transaction.TopicPartition) {
 //	            └────────────┘
 //
 // The lock of its Sender protects it.
-type markerOutbox struct {
+type outbox struct {
 	s       *Sender
 	broker  int32
-	waiting []*markerLetter // oldest first
-	busy    bool            // a request is under way, or a pause
-	pause   time.Duration
+	waiting []*delivery // oldest first
+	busy    bool        // a request is under way, or a pause
+	backoff time.Duration
 	timer   *time.Timer // of the pause
 }
 
 // post puts a letter into the outbox of its broker.
-func (s *Sender) post(l *markerLetter) {
+func (s *Sender) enqueue(l *delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := s.outboxes[l.to]
 	if o == nil {
-		o = &markerOutbox{s: s, broker: l.to, pause: firstMarkerPause}
+		o = &outbox{s: s, broker: l.to, backoff: minBackoff}
 		s.outboxes[l.to] = o
 	}
 	o.waiting = append(o.waiting, l)
@@ -62,43 +62,43 @@ func (s *Sender) post(l *markerLetter) {
 }
 
 // withdraw takes letters back that have not been sent. Those under way may still arrive: the next ones to that broker come later.
-func (s *Sender) withdraw(letters []*markerLetter) {
+func (s *Sender) withdraw(deliveries []*delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, l := range letters {
+	for _, l := range deliveries {
 		if o := s.outboxes[l.to]; o != nil {
-			o.waiting = slices.DeleteFunc(o.waiting, func(w *markerLetter) bool { return w == l })
+			o.waiting = slices.DeleteFunc(o.waiting, func(w *delivery) bool { return w == l })
 		}
 	}
 }
 
 // sort gives back the letters whose partitions the broker does not lead any more.
-func (o *markerOutbox) sort() {
+func (o *outbox) returnMisrouted() {
 	img := o.s.image.Load()
-	o.waiting = slices.DeleteFunc(o.waiting, func(l *markerLetter) bool {
+	o.waiting = slices.DeleteFunc(o.waiting, func(l *delivery) bool {
 		stays := o.s.brokers.Reachable(img, o.broker)
 		for _, p := range l.partitions() {
 			leader, _ := cluster.LeaderOf(img, p)
 			stays = stays && leader == o.broker
 		}
 		if !stays {
-			l.answered <- l
+			l.done <- l
 		}
 		return !stays
 	})
 }
 
 // send sends what waits, if nothing is under way. Markers of one producer travel one after the other: an answer could not tell them apart.
-func (o *markerOutbox) send() {
+func (o *outbox) send() {
 	if o.busy || o.s.closed {
 		return
 	}
-	o.sort()
-	var sent, later []*markerLetter
+	o.returnMisrouted()
+	var sent, later []*delivery
 	req := &message.WriteTxnMarkersRequest{}
 	producers := make(map[int64]bool)
 	for _, l := range o.waiting {
-		if len(sent) == maxLetters || producers[l.marker.ProducerId] {
+		if len(sent) == maxMarkersPerRequest || producers[l.marker.ProducerId] {
 			later = append(later, l)
 			continue
 		}
@@ -109,11 +109,11 @@ func (o *markerOutbox) send() {
 		return
 	}
 	o.waiting, o.busy = later, true
-	o.s.brokers.Send(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) { o.arrived(sent, resp, err) })
+	o.s.brokers.Send(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) { o.handleResponse(sent, resp, err) })
 }
 
 // arrived hands out the answer to some letters. Without one they wait for another attempt.
-func (o *markerOutbox) arrived(sent []*markerLetter, resp message.Response, err error) {
+func (o *outbox) handleResponse(sent []*delivery, resp message.Response, err error) {
 	o.s.mu.Lock()
 	defer o.s.mu.Unlock()
 	if o.s.closed {
@@ -125,20 +125,20 @@ func (o *markerOutbox) arrived(sent []*markerLetter, resp message.Response, err 
 			if i := slices.IndexFunc(results, func(r message.WritableTxnMarkerResult) bool { return r.ProducerId == l.marker.ProducerId }); i >= 0 {
 				l.results = results[i : i+1]
 			}
-			l.answered <- l
+			l.done <- l
 		}
-		o.busy, o.pause = false, firstMarkerPause
+		o.busy, o.backoff = false, minBackoff
 		o.send()
 		return
 	}
 	o.s.log.Debug("end markers come again", "broker", o.broker, "transactions", len(sent), "err", err)
 	o.waiting = append(sent, o.waiting...)
-	o.timer = time.AfterFunc(o.pause, o.again) // until stop
-	o.pause = min(2*o.pause, lastMarkerPause)
-	o.sort()
+	o.timer = time.AfterFunc(o.backoff, o.retry) // until stop
+	o.backoff = min(2*o.backoff, maxBackoff)
+	o.returnMisrouted()
 }
 
-func (o *markerOutbox) again() {
+func (o *outbox) retry() {
 	o.s.mu.Lock()
 	defer o.s.mu.Unlock()
 	o.busy = false
@@ -146,7 +146,7 @@ func (o *markerOutbox) again() {
 }
 
 // stop ends the pause, if there is one. The sender is closed.
-func (o *markerOutbox) stop() {
+func (o *outbox) stop() {
 	if o.timer != nil {
 		o.timer.Stop()
 	}

@@ -18,8 +18,8 @@ import (
 
 // Pauses between attempts to write markers that could not be written: they grow from the first to the last.
 const (
-	firstMarkerPause = 20 * time.Millisecond
-	lastMarkerPause  = time.Second
+	minBackoff = 20 * time.Millisecond
+	maxBackoff = time.Second
 )
 
 // A Sender carries out the orders of the transaction coordinators: it writes the markers of each decided
@@ -41,28 +41,28 @@ type Sender struct {
 	image atomic.Pointer[image.Image]
 
 	mu       sync.Mutex
-	orders   map[string]*markerOrder // in the works, by transactional id
-	outboxes map[int32]*markerOutbox // by broker
+	pending  map[string]*pendingTxn // in the works, by transactional id
+	outboxes map[int32]*outbox      // by broker
 	closed   bool
 	work     sync.WaitGroup
-	again    chan struct{} // closed and replaced by follow
+	changed  chan struct{} // closed and replaced by follow
 	stop     chan struct{}
 }
 
-// A markerOrder is one transaction on its way to complete.
-type markerOrder struct {
+// A pendingTxn is one transaction on its way to complete.
+type pendingTxn struct {
 	transaction.Markers
 	partition int32 // of the coordinator's log
 	cancel    chan struct{}
 	cancelled sync.Once
 	ended     chan struct{} // closed when its goroutine ends
-	// after is the order that this one takes the place of, if there is one: the coordinator has been loaded again. No marker
+	// replaces is the order that this one takes the place of, if there is one: the coordinator has been loaded again. No marker
 	// of that one may be written later than those of this one, for the next transaction follows those; and its report comes
 	// to nothing (Incarnation).
-	after *markerOrder
+	replaces *pendingTxn
 }
 
-func (o *markerOrder) stop() { o.cancelled.Do(func() { close(o.cancel) }) }
+func (o *pendingTxn) stop() { o.cancelled.Do(func() { close(o.cancel) }) }
 
 // Submit passes a request to the transaction coordinator of a partition of __transaction_state. It calls done
 // exactly once, also while the coordinator closes.
@@ -71,26 +71,26 @@ type Submit func(partition int32, r coordinator.Request, done func(any, errcode.
 // NewSender returns a sender that writes local markers with w and sends the others through brokers.
 func NewSender(w *Writer, brokers *cluster.Brokers, submit Submit) *Sender {
 	s := &Sender{meta: w.Metadata, brokers: brokers, writer: w, submit: submit, log: w.Logger,
-		orders: make(map[string]*markerOrder), outboxes: make(map[int32]*markerOutbox),
-		again: make(chan struct{}), stop: make(chan struct{})}
+		pending: make(map[string]*pendingTxn), outboxes: make(map[int32]*outbox),
+		changed: make(chan struct{}), stop: make(chan struct{})}
 	s.image.Store(s.meta.Image())
 	return s
 }
 
 // send takes an order of the coordinator of a partition and returns at once. Its goroutine ends with the order, or with drop or close.
 func (s *Sender) Send(partition int32, m transaction.Markers) {
-	o := &markerOrder{Markers: m, partition: partition, cancel: make(chan struct{}), ended: make(chan struct{})}
+	o := &pendingTxn{Markers: m, partition: partition, cancel: make(chan struct{}), ended: make(chan struct{})}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return
 	}
-	if o.after = s.orders[m.ID]; o.after != nil {
-		o.after.stop()
+	if o.replaces = s.pending[m.ID]; o.replaces != nil {
+		o.replaces.stop()
 	}
-	s.orders[m.ID] = o
+	s.pending[m.ID] = o
 	s.work.Add(1)
-	go s.carryOut(o)
+	go s.run(o)
 }
 
 // know takes a new image, before the coordinators follow it and when the partitions have.
@@ -103,10 +103,10 @@ func (s *Sender) Retry(changes []image.TopicChange) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	close(s.again)
-	s.again = make(chan struct{})
+	close(s.changed)
+	s.changed = make(chan struct{})
 	for _, id := range slices.Sorted(maps.Keys(s.outboxes)) {
-		s.outboxes[id].sort()
+		s.outboxes[id].returnMisrouted()
 	}
 }
 
@@ -114,7 +114,7 @@ func (s *Sender) Retry(changes []image.TopicChange) {
 func (s *Sender) Drop(partition int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, o := range s.orders {
+	for _, o := range s.pending {
 		if o.partition == partition {
 			o.stop()
 		}
@@ -133,19 +133,19 @@ func (s *Sender) Close() {
 	s.work.Wait()
 }
 
-// carryOut works on one order until it is done.
-func (s *Sender) carryOut(o *markerOrder) {
+// run works on one order until it is done.
+func (s *Sender) run(o *pendingTxn) {
 	defer s.work.Done()
 	defer close(o.ended)
 	defer s.forget(o)
-	if o.after != nil {
-		<-o.after.ended
-		o.after = nil
+	if o.replaces != nil {
+		<-o.replaces.ended
+		o.replaces = nil
 	}
 	left := o.Partitions
-	for pause := firstMarkerPause; ; pause = min(2*pause, lastMarkerPause) {
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		s.mu.Lock()
-		again := s.again // before looking at the image, so that no change is missed
+		changed := s.changed // before looking at the image, so that no change is missed
 		s.mu.Unlock()
 		var fenced bool
 		if left, fenced = s.write(o, left); fenced {
@@ -155,10 +155,10 @@ func (s *Sender) carryOut(o *markerOrder) {
 			s.forget(o)
 			return
 		}
-		timer := time.NewTimer(pause)
+		timer := time.NewTimer(backoff)
 		select {
 		case <-timer.C:
-		case <-again:
+		case <-changed:
 		case <-o.cancel:
 			timer.Stop()
 			return
@@ -171,19 +171,19 @@ func (s *Sender) carryOut(o *markerOrder) {
 }
 
 // forget takes an order off the list.
-func (s *Sender) forget(o *markerOrder) {
+func (s *Sender) forget(o *pendingTxn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.orders[o.ID] == o {
-		delete(s.orders, o.ID)
+	if s.pending[o.ID] == o {
+		delete(s.pending, o.ID)
 	}
 }
 
 // write tries to write the markers of some partitions and returns those that still need theirs. fenced says that another
 // coordinator has taken over.
-func (s *Sender) write(o *markerOrder, parts []transaction.TopicPartition) (left []transaction.TopicPartition, fenced bool) {
+func (s *Sender) write(o *pendingTxn, parts []transaction.TopicPartition) (left []transaction.TopicPartition, fenced bool) {
 	img := s.image.Load()
-	var letters []*markerLetter // one for each leader
+	var deliveries []*delivery // one for each leader
 	for _, p := range parts {
 		leader, exists := cluster.LeaderOf(img, p)
 		switch {
@@ -191,34 +191,34 @@ func (s *Sender) write(o *markerOrder, parts []transaction.TopicPartition) (left
 		case leader != s.meta.NodeID && !s.brokers.Reachable(img, leader):
 			left = append(left, p)
 		default:
-			i := slices.IndexFunc(letters, func(l *markerLetter) bool { return l.to == leader })
+			i := slices.IndexFunc(deliveries, func(l *delivery) bool { return l.to == leader })
 			if i < 0 {
-				i = len(letters)
-				letters = append(letters, &markerLetter{to: leader, marker: message.WritableTxnMarker{ProducerId: o.Producer.ID,
+				i = len(deliveries)
+				deliveries = append(deliveries, &delivery{to: leader, marker: message.WritableTxnMarker{ProducerId: o.Producer.ID,
 					ProducerEpoch: o.Producer.Epoch, TransactionResult: o.Commit, CoordinatorEpoch: o.CoordinatorEpoch, TransactionVersion: int8(o.Version)}})
 			}
-			addMarkerPartition(&letters[i].marker, p)
+			addMarkerPartition(&deliveries[i].marker, p)
 		}
 	}
-	answers := make(chan *markerLetter, len(letters))
-	for _, l := range letters {
-		l.answered = answers
+	results := make(chan *delivery, len(deliveries))
+	for _, l := range deliveries {
+		l.done = results
 		if l.to == s.meta.NodeID {
 			s.writer.Write(&message.WriteTxnMarkersRequest{Markers: []message.WritableTxnMarker{l.marker}}, func(resp *message.WriteTxnMarkersResponse) {
 				l.results = resp.Markers
-				answers <- l
+				results <- l
 			})
 		} else {
-			s.post(l)
+			s.enqueue(l)
 		}
 	}
-	for range letters {
+	for range deliveries {
 		select {
-		case l := <-answers:
-			more, newer := s.judge(o, l)
+		case l := <-results:
+			more, newer := s.classify(o, l)
 			left, fenced = append(left, more...), fenced || newer
 		case <-o.cancel:
-			s.withdraw(letters)
+			s.withdraw(deliveries)
 			return parts, false
 		case <-s.stop:
 			return parts, false
@@ -237,7 +237,7 @@ func addMarkerPartition(m *message.WritableTxnMarker, p transaction.TopicPartiti
 }
 
 // judge sorts the partitions of an answer into those that are done and those that come again.
-func (s *Sender) judge(o *markerOrder, l *markerLetter) (left []transaction.TopicPartition, fenced bool) {
+func (s *Sender) classify(o *pendingTxn, l *delivery) (left []transaction.TopicPartition, fenced bool) {
 	if l.results == nil { // it has come back
 		return l.partitions(), false
 	}
@@ -262,7 +262,7 @@ func (s *Sender) judge(o *markerOrder, l *markerLetter) (left []transaction.Topi
 }
 
 // report tells the coordinator that all markers are there, and returns whether it has taken note, or has gone.
-func (s *Sender) report(o *markerOrder) bool {
+func (s *Sender) report(o *pendingTxn) bool {
 	done := make(chan errcode.Code, 1)
 	s.submit(o.partition, coordinator.Request{Body: o.Written()}, func(_ any, code errcode.Code) { done <- code })
 	select {
@@ -271,7 +271,7 @@ func (s *Sender) report(o *markerOrder) bool {
 		case errcode.None, errcode.CoordinatorLoadInProgress:
 			return true
 		case errcode.NotCoordinator: // which is also the answer when its disk is full
-			return !s.awaited(o)
+			return !s.stillAwaited(o)
 		}
 		s.log.Warn("the end of a transaction was not noted; it will be", "id", o.ID, "code", code.Name())
 		return false
@@ -282,7 +282,7 @@ func (s *Sender) report(o *markerOrder) bool {
 }
 
 // awaited reports whether the coordinator still waits for the report about an order.
-func (s *Sender) awaited(o *markerOrder) bool {
+func (s *Sender) stillAwaited(o *pendingTxn) bool {
 	question := o.Written()
 	question.OnlyAsks = true
 	done := make(chan errcode.Code, 1)

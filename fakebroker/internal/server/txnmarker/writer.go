@@ -31,7 +31,7 @@ type Writer struct {
 // A marker is appended also where nothing is open: the coordinator may have missed an earlier answer.
 func (mw *Writer) Write(req *message.WriteTxnMarkersRequest, done func(*message.WriteTxnMarkersResponse)) {
 	w := newMarkerWrite(req)
-	if w.impossible(req) {
+	if w.rejectInvalid(req) {
 		done(w.resp)
 		return
 	}
@@ -163,7 +163,7 @@ func (w *markerWrite) code(producer int64, topic string, partition int32) *int16
 }
 
 // impossible fails the whole request when no batch can be made for one of its markers, as in Apache Kafka.
-func (w *markerWrite) impossible(req *message.WriteTxnMarkersRequest) bool {
+func (w *markerWrite) rejectInvalid(req *message.WriteTxnMarkersRequest) bool {
 	for i := range req.Markers {
 		if m := &req.Markers[i]; m.ProducerId == -1 || m.ProducerEpoch == -1 {
 			for _, code := range w.codes {
