@@ -20,23 +20,24 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Apache Kafka has a step of its own that makes a directory a part of a cluster, kafka-storage format. Here an empty directory may be
-// a first start, a new disk, or a missing mount, and only the other nodes know which:
+// Kafka assigns a directory to a cluster in a separate step, kafka-storage format. Here an empty directory may mean a
+// first start, a new disk or a missing mount, and only the other nodes know which:
 //
-//	a static voter              takes the id of any other voter. The first one draws a new id, when all others say that they have none
-//	the first dynamic voter     knows no other node. It listens for those that know it, and founds a cluster if none calls
-//	all other nodes             ask a controller
+//	a static voter            takes the cluster id of any other voter; the first voter generates one if none has any
+//	the first dynamic voter   knows no other node; it founds a cluster unless one contacts it in time
+//	any other node            gets the cluster id from a controller
 //
-// Each founding draws its own id, so the nodes of an earlier one refuse to follow it. With a cluster id that the operator gives, that is
-// up to the operator. raft/machine/catch_up.go keeps empty voters from electing each other.
+// Each new cluster gets its own id, so the nodes of an earlier one do not follow it. An operator who sets the cluster
+// id is responsible for that. Package raft keeps empty voters from electing each other.
 
-// pollInterval is how often a node looks for controllers that do not run.
+// pollInterval is how often a node probes controllers that may not be running.
 const pollInterval = 100 * time.Millisecond
 
-// A search finds out which cluster a node belongs to. The id is empty for a new cluster that is to draw one.
+// A search finds the cluster that a node belongs to. It returns an empty id if the node is to found a new cluster.
 type search func(context.Context) (clusterID string, err error)
 
-// meet prepares the ways to the other nodes. It returns nil if the node knows its cluster.
+// prepareDiscovery opens the channels to the other nodes, and returns the search for the cluster id. That is nil if no
+// search is needed.
 func (n *Node) prepareDiscovery() (search, error) {
 	o := &n.o
 	if err := Check(o.Config); err != nil {
@@ -49,7 +50,7 @@ func (n *Node) prepareDiscovery() (search, error) {
 	n.watch = channel.NewWatch(loggers.Named(o.Logger, loggers.Channel), n.noticeLevel(), n.millis("broker.session.timeout.ms"))
 	n.replicas, o.Brokers, o.Leaders = channel.New(n.controllerChannelOptions()), channel.New(n.channelOptions(atBrokers)), channel.New(n.channelOptions(atBrokers))
 
-	static, _ := voters(o.Config) // Check has read both
+	static, _ := voters(o.Config) // Check has validated both lists
 	seeds, _ := bootstrap(o.Config)
 	n.warnOfEven(len(static))
 	n.warnOfLoopback(static, seeds)
@@ -84,7 +85,7 @@ func (n *Node) prepareDiscovery() (search, error) {
 	}, nil
 }
 
-// storedClusterID is that of an old data directory; empty if all are new.
+// storedClusterID returns the cluster id in the data directories, or "" if all are new.
 func (n *Node) storedClusterID() string {
 	for _, dir := range append([]string{n.metadataPath()}, n.o.Dirs...) {
 		if p, err := storage.ReadMetaProperties(n.o.FS, dir); err == nil { // opening the directory reports other errors
@@ -103,17 +104,18 @@ func nodesOf(all raft.Voters, but int32) (nodes []channel.Node) {
 	return nodes
 }
 
-// patiently limits the search of a broker.
+// withRegistrationTimeout limits a search to initial.broker.registration.timeout.ms.
 func (n *Node) withRegistrationTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	const key = "initial.broker.registration.timeout.ms"
 	return context.WithTimeoutCause(ctx, n.millis(key), fmt.Errorf("no answer within %s (%s): most of the controllers have to run, and all of them "+
 		"for a new cluster", n.millis(key), key))
 }
 
-// errNoCluster is the response of a node in its lobby.
+// errNoCluster stands for the response of a node that has no cluster id yet.
 var errNoCluster = errors.New("it belongs to no cluster yet")
 
-// fetchClusterID asks controllers until one has an id. l is nil unless this node is a voter. If it may found, it does when none has.
+// fetchClusterID polls the controllers until one has a cluster id. l is nil unless this node is a voter. With mayFound
+// it returns "" once all have responded that they have none.
 func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discoveryServer, mayFound bool) (string, error) {
 	var called <-chan struct{}
 	if l != nil {
@@ -123,7 +125,7 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 		id, errs := n.describeAll(all)
 		var reader *caller
 		if l != nil {
-			if c := cmp.Or(l.leader.Load(), l.voter.Load()); c != nil { // also one that cannot describe the cluster without a leader
+			if c := cmp.Or(l.leader.Load(), l.voter.Load()); c != nil { // without a leader, a voter cannot describe its cluster
 				id = cmp.Or(id, c.cluster)
 			}
 			reader = l.reader.Load()
@@ -147,7 +149,7 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 		case <-called:
 		case <-ctx.Done():
 			last := max(missing, 0)
-			if l != nil { // the voters are too few, whatever the network says of one
+			if l != nil { // hide the network error's type: the real cause is too few voters
 				errs[last] = errors.New(errs[last].Error())
 			}
 			return "", fmt.Errorf("ask the controllers for the cluster id: %w; the last attempt, at %s: %w", context.Cause(ctx), all[last].Addr, errs[last])
@@ -155,7 +157,8 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 	}
 }
 
-// describeAll asks nodes at the same time. It returns the first cluster id that comes, or else what each has said.
+// describeAll sends DescribeCluster to all nodes at once. It returns the first cluster id, or else the error of each
+// node.
 func (n *Node) describeAll(all []channel.Node) (string, []error) {
 	type reply struct {
 		from int
@@ -165,7 +168,7 @@ func (n *Node) describeAll(all []channel.Node) (string, []error) {
 	replies := make(chan reply, len(all))
 	for i, to := range all {
 		req := message.NewDescribeClusterRequest()
-		req.EndpointType = 2 // controllers
+		req.EndpointType = 2 // the endpoint type of controllers
 		n.replicas.Send(to, req, n.millis("controller.quorum.request.timeout.ms"), func(resp message.Response, err error) {
 			a := reply{from: i, err: err}
 			if r, ok := resp.(*message.DescribeClusterResponse); ok && err == nil {
@@ -186,8 +189,9 @@ func (n *Node) describeAll(all []channel.Node) (string, []error) {
 	return "", errs
 }
 
-// listenForCluster lets the first voter of a dynamic quorum found one, unless there is a sign of an earlier one. An active controller
-// calls its voters twice within the fetch timeout. If one does, this node follows it as an observer.
+// listenForCluster lets the first voter of a dynamic quorum found a cluster, unless there is a sign of an existing one.
+// An active controller contacts its voters twice within the fetch timeout. If one does, this node follows it as an
+// observer.
 func (n *Node) listenForCluster(ctx context.Context, l *discoveryServer) (string, error) {
 	quiet := time.After(n.millis("controller.quorum.fetch.timeout.ms"))
 	for over := false; ; {
@@ -225,7 +229,7 @@ func lostMetadata(c *caller) string {
 	return fmt.Sprintf("its data directory is empty, and node %d of the cluster %s expects metadata here: %s", c.id, c.cluster, restoreOrJoin)
 }
 
-// dirWithPartitions returns a log dir that has the log of a topic; empty if none has.
+// dirWithPartitions returns a log dir that has the log of a topic, or "".
 func (n *Node) dirWithPartitions() string {
 	for _, dir := range n.o.Dirs {
 		all, _ := n.o.FS.List(dir) // opening the directory reports errors

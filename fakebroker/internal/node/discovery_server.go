@@ -14,23 +14,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A lobby serves the controller listener of a node that belongs to no cluster yet, and has written nothing. It tells other nodes so,
-// and notes those that take this address for a member of their cluster.
+// A discoveryServer serves the controller listener of a node that belongs to no cluster yet and has written nothing. It
+// tells other nodes so. It also records nodes that treat this address as a member of their cluster.
 type discoveryServer struct {
 	server *server.ControllerServer
-	wanted string // the cluster id that this node was given; callers of other clusters do not count. Empty: all do
+	wanted string // the configured cluster id, if any; nodes of other clusters are ignored
 
-	leader, voter, reader atomic.Pointer[caller] // the last of each kind
-	called                chan struct{}          // one slot
+	leader, voter, reader atomic.Pointer[caller] // the last sender of BeginQuorumEpoch, of Vote and of Fetch
+	called                chan struct{}          // capacity 1: signals the first sender of each kind
 }
 
-// A caller is another node that has asked for this one.
+// A caller is another node that has sent a request to this one.
 type caller struct {
 	id      int32
 	cluster string
 }
 
-// openDiscoveryServer begins to serve. After close the controller listener is there for the real server.
+// openDiscoveryServer starts serving. After close, the real server can use the controller listener.
 func (n *Node) openDiscoveryServer(wanted string) (_ *discoveryServer, err error) {
 	peers, own := *n.o.Peers, *n.o.Peers.Listener
 	lent := own
@@ -58,15 +58,15 @@ func (l *discoveryServer) Handle(req message.Request, done func(message.Response
 			l.note(&l.voter, req.Topics[0].Partitions[0].ReplicaId, req.ClusterId)
 		}
 	case *message.FetchRequest:
-		if len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].FetchOffset > 0 { // it has metadata
+		if len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].FetchOffset > 0 { // the sender has metadata
 			l.note(&l.reader, max(req.ReplicaId, req.ReplicaState.ReplicaId), req.ClusterId)
 		}
 	}
 	resp, code := req.NewResponse(), errcode.BrokerNotAvailable
-	if _, ok := req.(*message.DescribeQuorumRequest); ok { // of a broker that remembers this node as the leader, and is to look on
+	if _, ok := req.(*message.DescribeQuorumRequest); ok { // from a broker that remembers this node as the leader, and must look elsewhere
 		code = errcode.NotLeaderOrFollower
 	}
-	reflect.ValueOf(resp).Elem().FieldByName("ErrorCode").SetInt(int64(code)) // all responses of the quorum have one
+	reflect.ValueOf(resp).Elem().FieldByName("ErrorCode").SetInt(int64(code)) // every Raft response has this field
 	done(resp, nil)
 }
 
@@ -95,7 +95,8 @@ func (*discoveryServer) Submit(_ message.Request, done func(message.Response, er
 	done(nil, errcode.NotController)
 }
 
-// share returns two listeners that get the connections of l, one after the other. Closing the second one closes l.
+// share returns two listeners that accept the connections of l, to be used one after the other. Closing the second one
+// closes l.
 func share(l net.Listener) (first, second net.Listener) {
 	accepted := make(chan acceptance)
 	a := &sharedListener{Listener: l, accepted: accepted, closed: make(chan struct{})}

@@ -51,7 +51,8 @@ func TestTheFirstDynamicVoterFollowsTheClusterThatCallsIt(t *testing.T) {
 	})
 }
 
-// Nobody calls the first dynamic voter while the others are down. It is told to give way only as long as it has nothing to lose.
+// No node contacts the first dynamic voter while the others are down. It is advised to empty its directory only while
+// that has no topics.
 func TestOnlyAStrangerWithoutTopicsIsAdvisedToEmptyItsDirectory(t *testing.T) {
 	for _, topics := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,9 +12,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 )
 
-// What happens in the cluster, as a node's log tells it. The functions of this file run on the goroutine that reads the metadata.
+// The functions in this file log events of the cluster. They run on the goroutine that reads the metadata.
 
-// noticeLevel is for events that are no fault. Nodes in one process start and stop together, and their owner knows.
+// noticeLevel returns the log level for events that are not faults. It is lower for nodes in one process, whose owner
+// starts and stops them together.
 func (n *Node) noticeLevel() slog.Level {
 	if n.o.Peers.Private {
 		return slog.LevelInfo
@@ -29,13 +30,14 @@ func (n *Node) notice(text string, args ...any) {
 // newLeader logs a new active controller.
 func (n *Node) newLeader(now raft.LeaderAndEpoch) {
 	if now.LeaderID >= 0 && now != n.announced {
-		if n.announced = now; n.Metadata() != nil || now.LeaderID == n.o.NodeID { // else it is the one of before the restart
+		if n.announced = now; n.Metadata() != nil || now.LeaderID == n.o.NodeID { // otherwise it is the leader from before the restart
 			n.notice("new active controller", "node", now.LeaderID, "epoch", now.Epoch)
 		}
 	}
 }
 
-// committed takes new metadata, before the broker does. What a start reads of the past is no news.
+// committed logs the changes in a new image, before the broker applies it. It ignores the old records that a start
+// replays.
 func (n *Node) committed(img *image.Image, delta *image.Delta) {
 	if !n.ready.Load() {
 		return
@@ -46,7 +48,8 @@ func (n *Node) committed(img *image.Image, delta *image.Delta) {
 	n.logISRs(img, delta)
 }
 
-// brokerChanged closes the connections that may have died while a broker was away. If it is this one, those are all.
+// brokerChanged logs a broker's new state, and renews the connections that may have died while it was away. If it is
+// this broker, that means all connections.
 func (n *Node) brokerChanged(id int32, before, now *image.Broker) {
 	if now != nil && now.InControlledShutdown && !now.Fenced {
 		return // it still serves
@@ -69,14 +72,13 @@ func (n *Node) brokerChanged(id int32, before, now *image.Broker) {
 	}
 }
 
-// isrChange counts partitions, and names one of them.
+// isrChange counts the partitions whose ISR a broker has left or joined, and names the first.
 type isrChange struct {
 	count int
 	first string
 }
 
-// logISRs logs changes of the in-sync replicas of the partitions that this broker leads: one line for each broker, not for each
-// partition.
+// logISRs logs the ISR changes of the partitions that this broker leads, with one line for each follower.
 func (n *Node) logISRs(img *image.Image, delta *image.Delta) {
 	left, back := map[int32]isrChange{}, map[int32]isrChange{}
 	for _, c := range delta.Topics() {

@@ -11,11 +11,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Two nodes with different cluster ids refuse each other. Neither knows which one is wrong: the majority may be the one that was founded
-// by accident. So a node is told to give up its data directory only if the other side has elected a leader that counts it as a voter,
-// and there is no topic to lose.
+// Two nodes with different cluster ids reject each other, and neither knows which is wrong: the majority may be the
+// cluster that was founded by accident. So the log advises emptying a data directory only if it has no topics, and the
+// other cluster's leader counts this node as a voter.
 
-// inboundQuorum is the quorum as other nodes reach it.
+// inboundQuorum serves the Raft requests of other nodes, and logs those from the leader of another cluster.
 type inboundQuorum struct {
 	*raft.Node
 	n *Node
@@ -44,7 +44,7 @@ func (n *Node) calledByOtherCluster(cluster string) {
 	n.o.Logger.Error("the active controller of another cluster has this node as a voter", "dir", n.metadataPath(), "cluster", n.o.ClusterID, "other", cluster, "hint", hint)
 }
 
-// outboundQuorum takes the requests of this node's replica to the others.
+// outboundQuorum sends this node's Raft requests, and logs responses from another cluster.
 type outboundQuorum struct{ n *Node }
 
 // Send implements raft.Transport.

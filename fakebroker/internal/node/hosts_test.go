@@ -36,7 +36,7 @@ var (
 	oneSeed = flag.Int("seed", -1, "the only seed to run")
 )
 
-// eachSeed runs a trial in virtual time. A seed decides what happens, not the order of goroutines.
+// eachSeed runs a test once for each seed, in virtual time. A seed decides the events, not the order of goroutines.
 func eachSeed(t *testing.T, sample int, run func(*testing.T, *rand.Rand)) {
 	first, end := 0, sample
 	if *oneSeed >= 0 {
@@ -274,7 +274,7 @@ func (c *hosts) found() {
 	c.create("orders", []int32{1, 2, 3}, []int32{2, 3, 1}, []int32{3, 1, 2})
 }
 
-// create asks the first host for a topic with these replicas.
+// create creates a topic with these replicas, through the first host.
 func (c *hosts) create(name string, partitions ...[]int32) {
 	topic := message.CreatableTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}
 	for p, replicas := range partitions {

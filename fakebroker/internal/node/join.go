@@ -20,12 +20,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// retryBackoff is for how long a request waits when nobody seems to be the active controller. Apache Kafka's brokers wait for 100 ms; here
-// the news of another leader ends it sooner as a rule.
+// retryBackoff is how long a request waits while no active controller is known. Kafka's brokers wait 100 ms. Here the
+// election of a leader usually ends the wait early.
 const retryBackoff = 20 * time.Millisecond
 
-// join gives the node its place in the cluster: a copy of the metadata log, and the way to the active controller. After an error
-// nothing of it is left.
+// join opens the node's copy of the metadata log and its channel to the active controller. After an error, both are
+// closed again.
 func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	o := &n.o
 	n.joined = true
@@ -57,7 +57,7 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	toController := channel.ControllerOptions{NodeID: o.NodeID, Local: n.metadata}
 	if o.Peers != nil {
 		q := n.metadata.Quorum()
-		if !d.StaticQuorum { // meet has counted those
+		if !d.StaticQuorum { // prepareDiscovery has checked static voters
 			n.warnOfEven(len(q.Voters()))
 		}
 		toController.Active, toController.Channel, toController.Pause = server.Active(q.Leader, q.Voters), n.controllerChannelOptions(), retryBackoff
@@ -72,25 +72,25 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	return server.Membership{Metadata: n.metadata, Controller: n.controllerChannel.Load(), Alone: o.Peers == nil, Close: n.leave}, nil
 }
 
-// endpoint is where this controller is reached.
+// endpoint returns the address of this node's controller.
 func (n *Node) endpoint() *driver.Endpoint {
 	switch all := n.o.controllerListeners(); {
 	case len(all) > 0:
 		l := &all[0]
 		return &driver.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port), SecurityProtocol: int16(l.Protocol())}
-	case n.o.Peers != nil: // only a broker
+	case n.o.Peers != nil: // a broker without a controller
 		return &driver.Endpoint{}
 	}
 	return nil // the driver's default
 }
 
-// others is how this node speaks to others.
+// channelOptions returns the options for a channel to other nodes.
 func (n *Node) channelOptions(l channel.Login) channel.Options {
 	return channel.Options{Dial: n.o.Peers.Dial, Login: l, ClientID: strconv.Itoa(int(n.o.NodeID)), Watch: n.watch,
 		Logger: loggers.Named(n.o.Logger, loggers.Channel)}
 }
 
-// controllerChannelOptions is how it speaks to controllers.
+// controllerChannelOptions returns the options for a channel to controllers.
 func (n *Node) controllerChannelOptions() channel.Options {
 	o := n.channelOptions(n.atControllers)
 	o.Patient = true
@@ -125,7 +125,7 @@ func (n *Node) joinOthers(d *driver.Options) error {
 	return nil
 }
 
-// control opens the controller's listeners.
+// openControllerServer starts serving the controller's listeners.
 func (n *Node) openControllerServer() (err error) {
 	o := &n.o
 	if o.Peers != nil && o.Peers.Listener == nil {
@@ -141,7 +141,8 @@ func (n *Node) openControllerServer() (err error) {
 	return n.metadata.Follow(n.controller.ApplyImage)
 }
 
-// audit is that of the controller's listeners. The broker that a client asks has told of the question.
+// audit returns the Audit of the controller's listeners. It records nothing, because the forwarding broker has recorded
+// the same checks.
 func (n *Node) audit() *server.Audit {
 	if n.o.Audit == nil {
 		return nil
@@ -149,7 +150,7 @@ func (n *Node) audit() *server.Audit {
 	return &server.Audit{Asked: func(wire.Key, authorizer.Question, authorizer.Decision, authorizer.Need) {}, Lenient: n.o.Audit.Lenient}
 }
 
-// register has this controller registered, however late the quorum gets a leader.
+// register registers this controller in the background. It retries until the quorum has a leader.
 func (n *Node) register() {
 	req := n.metadata.ControllerRegistration()
 	if l := n.o.Tools; l != nil {
@@ -170,7 +171,7 @@ func (n *Node) register() {
 	})
 }
 
-// leave gives up the node's place in the cluster. The quorum goes first, while its connections still work.
+// leave closes what join has opened. The quorum closes first, while its connections still work.
 func (n *Node) leave() (err error) {
 	if toController := n.controllerChannel.Load(); toController != nil {
 		err = toController.Close()
@@ -182,7 +183,7 @@ func (n *Node) leave() (err error) {
 		n.controller.Close()
 	} else {
 		for _, l := range n.o.controllerListeners() {
-			_ = l.Listener.Close() // a server that did not start has closed them already
+			_ = l.Listener.Close() // a server that failed to start has closed them already
 		}
 	}
 	if n.replicas != nil {
@@ -194,7 +195,7 @@ func (n *Node) leave() (err error) {
 	return err
 }
 
-// closeChannels ends the connections to other nodes.
+// closeChannels closes the connections to other nodes.
 func (n *Node) closeChannels() {
 	_, _, _ = n.replicas.Close(), n.o.Brokers.Close(), n.o.Leaders.Close()
 	if toController := n.controllerChannel.Load(); toController != nil {

@@ -46,7 +46,7 @@ func (l *lan) cut(ways func(a, b string) bool) {
 	}
 }
 
-// silence hits the connections that exist now. New ones work.
+// blackhole drops the traffic of existing connections. New ones work.
 func (l *lan) blackhole(ways func(a, b string) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

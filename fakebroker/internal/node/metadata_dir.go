@@ -14,12 +14,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// metadataPath is metadata.log.dir, or the first log dir.
+// metadataPath returns metadata.log.dir, or else the first log dir.
 func (n *Node) metadataPath() string {
 	return cmp.Or(n.o.Config.String("metadata.log.dir"), n.o.Dirs[0])
 }
 
-// hasMetadata reports whether a data directory has a metadata log. One that cannot be read counts, too: opening it reports why.
+// hasMetadata reports whether a data directory has a metadata log. An unreadable one counts too, so that opening it
+// reports the error.
 func (n *Node) hasMetadata() bool {
 	return slices.ContainsFunc(append([]string{n.metadataPath()}, n.o.Dirs...), func(dir string) bool {
 		files, err := n.o.FS.List(vfs.Join(dir, storage.TopicPartition{Topic: storage.MetadataTopic}.String()))
@@ -29,7 +30,8 @@ func (n *Node) hasMetadata() bool {
 	})
 }
 
-// checkNotZooKeeper refuses the data of a broker with ZooKeeper. Without metadata, all its partitions would be set aside.
+// checkNotZooKeeper rejects the data of a ZooKeeper-based broker. It has no metadata log, so a start would set all its
+// partitions aside.
 func (n *Node) checkNotZooKeeper() error {
 	if dir := n.metadataPath(); storage.OfZooKeeper(n.o.FS, dir) {
 		return fmt.Errorf("%s belongs to a broker with ZooKeeper: migrate it to KRaft with Apache Kafka 3.9 first, or use another folder", dir)
@@ -37,7 +39,7 @@ func (n *Node) checkNotZooKeeper() error {
 	return nil
 }
 
-// metadataDir returns the folder of the metadata log. If it is none of the log dirs, it is opened here.
+// metadataDir returns the directory of the metadata log. It opens that directory if it is not one of the log dirs.
 func (n *Node) metadataDir(logs *storage.Manager) (storage.DirState, error) {
 	path := n.metadataPath()
 	for _, other := range n.o.Dirs {
@@ -45,7 +47,7 @@ func (n *Node) metadataDir(logs *storage.Manager) (storage.DirState, error) {
 			continue
 		}
 		log := vfs.Join(other, storage.TopicPartition{Topic: storage.MetadataTopic}.String())
-		if _, err := n.o.FS.Stat(log); err == nil { // a voter would begin again, and forget what it has promised
+		if _, err := n.o.FS.Stat(log); err == nil { // a voter with a new, empty log would forget its votes
 			return storage.DirState{}, fmt.Errorf("the metadata log is %s, and is expected in %s: set metadata.log.dir=%s", log, path, other)
 		}
 	}
@@ -60,7 +62,7 @@ func (n *Node) metadataDir(logs *storage.Manager) (storage.DirState, error) {
 	return n.storage.Dirs()[0], nil
 }
 
-// openMetadataDir locks a folder that has no partitions, and reads or writes its meta.properties. leave closes it.
+// openMetadataDir locks a directory that holds only metadata, and reads or writes its meta.properties. leave closes it.
 func (n *Node) openMetadataDir(path, clusterID string) (err error) {
 	o := &n.o
 	n.storage, err = storage.NewManager(storage.ManagerOptions{FS: o.FS, Dirs: []string{path}, ClusterID: clusterID, NodeID: o.NodeID, NewUUID: o.NewUUID,

@@ -47,7 +47,7 @@ var outages = []outage{
 	}},
 	{name: "silent connections", brief: true, begin: func(c *hosts, h *host, _ *rand.Rand) {
 		c.net.blackhole(around(h))
-		time.Sleep(3 * time.Second) // nobody can know it sooner
+		time.Sleep(3 * time.Second) // the time that detection needs at least
 	}},
 	{name: "cut between two brokers", brief: true, begin: func(c *hosts, h *host, r *rand.Rand) {
 		channelOptions := slices.DeleteFunc(slices.Clone(c.all), func(o *host) bool { return o == h })

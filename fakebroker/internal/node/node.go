@@ -19,40 +19,40 @@ import (
 // A Node is a running node. Its methods may be called from any goroutine.
 type Node struct {
 	o                 Options
-	broker            *server.Broker   // nil for one that is only a controller
-	storage           *storage.Manager // of a folder that has only the metadata; the broker has its own
+	broker            *server.Broker   // nil if the node is only a controller
+	storage           *storage.Manager // of a directory with only the metadata log; the broker has its own
 	metadata          *driver.Driver
 	controllerChannel atomic.Pointer[channel.Controller] // to the active controller
-	replicas          *channel.Channel                   // to the others of the quorum
+	replicas          *channel.Channel                   // to the other replicas of the metadata log
 
-	joined          bool          // join was called, which ends what it has begun
-	atControllers   channel.Login // see secure
+	joined          bool          // join was called; it cleans up after its own errors
+	atControllers   channel.Login // how this node logs in at controllers
 	controller      *server.ControllerServer
-	founder         bool             // of a dynamic quorum, if the data directory is new
+	founder         bool             // it founds a dynamic quorum, if the data directory is new
 	backgroundStart *backgroundStart // nil if Open has finished the start
 
-	// For the log.
+	// The rest serves log messages.
 	watch           *channel.Watch                // nil without other nodes
-	visible         atomic.Pointer[driver.Driver] // metadata, for other goroutines than that of the start
+	visible         atomic.Pointer[driver.Driver] // the metadata field, for goroutines other than the starting one
 	ready, stopping atomic.Bool
 	waitReason      atomic.Pointer[wait]
 	duplicate       atomic.Pointer[rejections]
-	otherCluster    atomic.Pointer[string] // address of a controller
+	otherCluster    atomic.Pointer[string] // address of a controller that has another cluster id
 	announced       raft.LeaderAndEpoch
 	logLimiter      loggers.Seldom
 }
 
-// backgroundStart is a start that goes on after Open has returned.
+// A backgroundStart is a start that continues after Open has returned.
 type backgroundStart struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	err    error // set before done is closed
 }
 
-// Open starts a node. When it returns, a broker answers clients. On an error everything that was started has ended again.
+// Open starts a node, and returns when its broker serves clients. After an error nothing is left running.
 //
-// A static voter without a broker does not wait for the others, so that they can be started one after the other. If its data directory
-// is empty, it has no Metadata until it knows its cluster, and later errors go to Options.Halt.
+// A static voter without a broker does not wait for the other voters, so they can be started one after the other. If
+// its data directory is empty, Metadata is nil until it knows its cluster, and later errors go to Options.Halt.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	o.Logger = loggers.New(o.Logger)
 	n := &Node{o: o}
@@ -78,7 +78,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	n.backgroundStart = &backgroundStart{cancel: cancel, done: make(chan struct{})}
-	go func() { // ends with the start, or by Close
+	go func() { // ends with the start, which Close cancels
 		defer close(n.backgroundStart.done)
 		if n.backgroundStart.err = n.start(ctx, find); n.backgroundStart.err != nil && ctx.Err() == nil {
 			n.halt(n.backgroundStart.err)
@@ -87,7 +87,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// abort ends a start that has opened no server yet.
+// abort cleans up after a start that failed before it opened a server.
 func (n *Node) abort(err error) error {
 	for i := range n.o.Listeners {
 		_ = n.o.Listeners[i].Listener.Close()
@@ -119,7 +119,7 @@ func (n *Node) start(ctx context.Context, find search) (err error) {
 			}
 			return n.withRejection(err)
 		}
-		if o.Peers == nil && o.Tools != nil { // last, for the broker of a node alone does not need it
+		if o.Peers == nil && o.Tools != nil { // last, because a single node's broker does not need it
 			if err := n.openControllerServer(); err != nil {
 				return errors.Join(err, n.broker.Close())
 			}
@@ -136,10 +136,10 @@ func (n *Node) start(ctx context.Context, find search) (err error) {
 	return err
 }
 
-// Broker is the broker of the node, nil if it is only a controller.
+// Broker returns the node's broker, or nil if it is only a controller.
 func (n *Node) Broker() *server.Broker { return n.broker }
 
-// Metadata is the node's copy of the cluster's metadata. See Open for when it is nil.
+// Metadata returns the node's copy of the cluster's metadata. See Open for when it is nil.
 func (n *Node) Metadata() *driver.Driver { return n.visible.Load() }
 
 func (n *Node) halt(err error) {
@@ -148,7 +148,7 @@ func (n *Node) halt(err error) {
 	}
 }
 
-// Cut ends all connections at once, in both directions, and waits for nothing. Close is still to be called.
+// Cut closes all incoming and outgoing connections at once, without waiting. Close must still be called.
 func (n *Node) Cut() {
 	if n.backgroundStart != nil && !n.ready.Load() {
 		n.backgroundStart.cancel()
@@ -161,17 +161,17 @@ func (n *Node) Cut() {
 		n.controller.Cut()
 	}
 	if n.replicas != nil {
-		go n.closeChannels() // ends when those who wait for answers have an error
+		go n.closeChannels() // ends when all pending requests have failed
 	}
 }
 
-// CloseAll stops all nodes of a cluster: first the brokers leave, then everything ends.
+// CloseAll stops all nodes of a cluster. Every broker does its controlled shutdown before any node closes.
 func CloseAll(nodes []*Node) error { return errors.Join(CloseTogether(nodes, true, false)...) }
 
-// CloseTogether stops nodes at the same time, and returns what Close says of each.
+// CloseTogether stops nodes at the same time, and returns the result of Close for each.
 //
-// done says that those which remain, if any, are too few to elect a controller: nobody is waited for who takes over. lost says that it is so
-// already: nobody can be told that the brokers leave.
+// done means that the remaining nodes are too few to elect a controller, so no node waits for a successor. lost means
+// that the quorum is lost already, so the brokers skip their controlled shutdown.
 func CloseTogether(nodes []*Node, done, lost bool) []error {
 	errs := make([]error, len(nodes))
 	each := func(f func(i int, n *Node)) {
@@ -187,8 +187,8 @@ func CloseTogether(nodes []*Node, done, lost bool) []error {
 		case n.broker == nil:
 		case lost:
 			n.broker.Abandon()
-		case len(nodes) > 1: // while there is a controller
-			_ = n.broker.Leave() // Close returns the error
+		case len(nodes) > 1: // while a controller still runs
+			_ = n.broker.Leave() // the later Close returns the error
 		}
 	})
 	if done {
@@ -200,13 +200,13 @@ func CloseTogether(nodes []*Node, done, lost bool) []error {
 	return errs
 }
 
-// Close stops the node as a whole. Nothing acknowledged is lost, and every goroutine has ended.
+// Close stops the node cleanly. No acknowledged record is lost, and every goroutine has ended when it returns.
 func (n *Node) Close() error {
 	n.stopping.Store(true)
 	if l := n.backgroundStart; l != nil {
 		l.cancel()
 		if <-l.done; l.err != nil {
-			return nil // the start has ended what it had begun
+			return nil // the failed start has cleaned up
 		}
 	}
 	if p := n.o.Peers; p != nil && p.Processes {

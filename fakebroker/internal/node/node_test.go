@@ -202,7 +202,7 @@ func TestTopicsCanBeCreatedWithoutTheFirstController(t *testing.T) {
 	})
 }
 
-// BenchmarkThreeControllers is the time until a cluster of three can be asked for topics.
+// BenchmarkThreeControllers measures the time until a cluster of three serves topic requests.
 func BenchmarkThreeControllers(b *testing.B) {
 	for b.Loop() {
 		c := start(b, "controller", "controller", "broker,controller")

@@ -10,44 +10,48 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
-// Options say what a Node is made of. Those of the broker count for a node that is only a controller, too, as far as it has a use for
-// them; Join is filled in.
+// Options configure a Node. A node that is only a controller uses the broker's options too, as far as they apply. Open
+// sets Join.
 type Options struct {
 	server.Options
 	// Levels are the feature levels of a new cluster; nil for Apache Kafka 4.4's defaults.
 	Levels []image.FeatureRange
-	// Peers is the way to the other nodes; nil if there are none.
+	// Peers connects the node to the others. It is nil for a single node.
 	Peers *Peers
-	// Tools is the controller's listener for clients, if it has no Peers or their network is Private. Nil: none.
+	// Tools is the controller's listener for admin clients, for a node without Peers or with Private ones. It may be
+	// nil.
 	Tools *server.Listener
-	// Joined gets the node's copy of the metadata, long before Open returns. Nil: nobody.
+	// Joined gets the node's copy of the metadata, long before Open returns. It may be nil.
 	Joined func(*driver.Driver)
-	// Committed gets each image of the metadata. It must not wait. Nil: nobody.
+	// Committed gets each metadata image. It must not block, and may be nil.
 	Committed func(*image.Image, *image.Delta)
-	// QuorumObserver is told every step in the quorum, for tests. Nil: nobody.
+	// QuorumObserver lets tests check each step of the quorum. It may be nil.
 	QuorumObserver raft.Observer
 }
 
-// Peers is how a node and the others reach each other. Who they are stands in the server properties.
+// Peers say how a node and the others reach each other. The server properties say who the others are.
 type Peers struct {
 	// Listener is for other nodes. A node with the role controller needs it.
 	Listener *server.Listener
 	// Dial connects to the controller listener of another node.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Private says that nobody else can reach this network. The nodes need not show each other who they are, whatever the server
-	// properties say about clients.
+	// Private marks a network that only these nodes can reach. They skip authentication among themselves, whatever the
+	// server properties require of clients.
 	Private bool
-	// Processes says that the other nodes are other processes. This node has to find out by itself whether they still run.
+	// Processes means that the other nodes are separate processes. At its shutdown, this node has to probe whether they
+	// still run.
 	Processes bool
-	// NewCluster is the operator's word that this start founds a cluster. The node waits for no sign of an older one.
+	// NewCluster is the operator's statement that this start founds a cluster. The node does not wait for signs of an
+	// existing one.
 	NewCluster bool
-	// NewAddress says that Listener has a port that was free a moment ago. No other node can know it.
+	// NewAddress means that Listener has a freshly chosen port, which no other node can know.
 	NewAddress bool
-	// NewLeader is called when this node hears of another active controller, or that there is none. It must not wait. Nil: nobody.
+	// NewLeader is called when this node learns of another active controller, or that there is none. It must not block,
+	// and may be nil.
 	NewLeader func()
 }
 
-// controllerListeners returns those for nodes and for tools, as far as there are any.
+// controllerListeners returns the controller's listeners for nodes and for admin clients, where they exist.
 func (o *Options) controllerListeners() (all []server.Listener) {
 	if o.Peers != nil && o.Peers.Listener != nil {
 		all = append(all, *o.Peers.Listener)

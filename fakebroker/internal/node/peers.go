@@ -24,7 +24,7 @@ const (
 // has reports whether a node has a role.
 func has(c *config.Layers, role string) bool { return slices.Contains(c.List("process.roles"), role) }
 
-// voters reads controller.quorum.voters: id@host:port, and so on.
+// voters parses controller.quorum.voters, a list of ID@HOST:PORT.
 func voters(c *config.Layers) (raft.Voters, error) {
 	all := raft.Voters{}
 	for _, text := range c.List("controller.quorum.voters") {
@@ -43,7 +43,7 @@ func voters(c *config.Layers) (raft.Voters, error) {
 	return all, nil
 }
 
-// bootstrap reads controller.quorum.bootstrap.servers: host:port, and so on.
+// bootstrap parses controller.quorum.bootstrap.servers, a list of HOST:PORT.
 func bootstrap(c *config.Layers) (all []raft.Endpoint, err error) {
 	for _, text := range c.List("controller.quorum.bootstrap.servers") {
 		e, err := endpoint(c, text)
@@ -55,18 +55,18 @@ func bootstrap(c *config.Layers) (all []raft.Endpoint, err error) {
 	return all, nil
 }
 
-// endpoint is an address of the listener at which controllers are asked.
+// endpoint parses HOST:PORT as an address of the controller listener.
 func endpoint(c *config.Layers, addr string) (raft.Endpoint, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return raft.Endpoint{}, err
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
-	p, _ := security.ControllerPassage(c) // secure reports the error
+	p, _ := security.ControllerPassage(c) // Node.secure reports this error
 	return raft.Endpoint{Name: p.Listener, Host: host, Port: uint16(n)}, err
 }
 
-// Check reports what is wrong with the place of a node among others, as its server properties describe it.
+// Check validates the roles, voters and bootstrap servers in the server properties of a node that has peers.
 func Check(c *config.Layers) error {
 	all, err := voters(c)
 	seeds, bad := bootstrap(c)
@@ -89,7 +89,7 @@ func Check(c *config.Layers) error {
 
 const autoJoin = "controller.quorum.auto.join.enable"
 
-// firstOfDynamic reports whether this controller may begin a dynamic quorum: it knows of no controller but itself.
+// firstOfDynamic reports whether this controller may found a dynamic quorum: it is its own only bootstrap server.
 func (n *Node) firstOfDynamic() bool {
 	seeds, _ := bootstrap(n.o.Config)
 	return len(n.o.Config.List("controller.quorum.voters")) == 0 && len(seeds) == 1 && n.listensAt(seeds[0])
@@ -101,7 +101,7 @@ func (n *Node) listensAt(e raft.Endpoint) bool {
 	return l != nil && e.Host == l.Host && int32(e.Port) == l.Port
 }
 
-// warnOfLoopback warns of a broker that only its own machine can reach, in a cluster whose controllers are elsewhere.
+// warnOfLoopback warns if this broker advertises only loopback addresses while the controllers are on other machines.
 func (n *Node) warnOfLoopback(static raft.Voters, controllers []raft.Endpoint) {
 	for _, v := range static {
 		controllers = append(controllers, v.Endpoints...)
@@ -115,7 +115,7 @@ func (n *Node) warnOfLoopback(static raft.Voters, controllers []raft.Endpoint) {
 		"advertised", n.o.Listeners[0].Host, "controller", address(controllers[0]), "hint", "name this machine with --host, or in advertised.listeners")
 }
 
-// warnOfEven warns of a number of voters that survives no more failures than one voter less.
+// warnOfEven warns of an even number of voters, which tolerates no more failures than one voter fewer.
 func (n *Node) warnOfEven(voters int) {
 	if voters > 0 && voters%2 == 0 && has(n.o.Config, controllerRole) {
 		n.o.Logger.Warn(fmt.Sprintf("a quorum of %d voters survives the failure of %d, as a quorum of %d does: use an odd number", voters, voters/2-1, voters-1))

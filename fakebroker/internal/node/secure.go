@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
-// secure reads from the server properties how the nodes of this cluster show each other who they are. It secures the controller listener
-// that way, and returns how this node logs in at other brokers.
+// secure reads from the server properties how nodes authenticate each other. It applies that to the controller
+// listener, and returns how this node logs in at other brokers.
 //
 //	controller.listener.names, sasl.mechanism.controller.protocol           at controllers
 //	inter.broker.listener.name, sasl.mechanism.inter.broker.protocol, ...   at brokers
@@ -49,7 +49,8 @@ func (n *Node) secure() (atBrokers channel.Login, err error) {
 	return atBrokers, err
 }
 
-// hasInterBrokerListener reports whether the server properties, or the name of a listener, say where brokers ask each other.
+// hasInterBrokerListener reports whether this node is a broker with an inter-broker listener: a configured one, or one
+// named PLAINTEXT.
 func (n *Node) hasInterBrokerListener() bool {
 	set := n.o.Config.Static()
 	_, named := set["inter.broker.listener.name"]
@@ -57,11 +58,11 @@ func (n *Node) hasInterBrokerListener() bool {
 	return has(n.o.Config, brokerRole) && (named || secured || slices.ContainsFunc(n.o.Listeners, func(l server.Listener) bool { return l.Name == "PLAINTEXT" }))
 }
 
-// checkSuperUser refuses a controller that could not take part in its own quorum. The controllers of a cluster have the same super.users,
-// and know no ACL before they have a leader.
+// checkSuperUser returns an error if this controller's principal is not in super.users. The other controllers would
+// reject it: they have the same super.users, and know no ACLs before they have a leader.
 func (n *Node) checkSuperUser() error {
 	c := n.o.Config
-	if l := n.o.Peers.Listener; l != nil && l.Peers { // nobody else can connect there
+	if l := n.o.Peers.Listener; l != nil && l.Peers { // only nodes can connect there, without authorization
 		return nil
 	}
 	if c.String("authorizer.class.name") == "" || !has(c, controllerRole) || len(c.List("controller.quorum.voters")) == 1 {
@@ -75,7 +76,7 @@ func (n *Node) checkSuperUser() error {
 	return nil
 }
 
-// barred adds to the error of a start what another node has against this one.
+// withRejection adds to a start error the reason why another node has rejected this one, if any.
 func (n *Node) withRejection(err error) error {
 	if n.replicas == nil {
 		return err

@@ -28,7 +28,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// secured are the server properties of a cluster whose nodes ask each other at CONTROLLER and INSIDE.
+// secured returns the server properties of a cluster whose nodes connect to each other at CONTROLLER and INSIDE.
 func secured(protocol string, more map[string]string) map[string]string {
 	all := map[string]string{
 		"listener.security.protocol.map": fmt.Sprintf("PLAINTEXT:PLAINTEXT,CONTROLLER:%s,INSIDE:%[1]s", protocol),
@@ -72,7 +72,7 @@ func certificates(t testing.TB, name string) map[string]string {
 		"ssl.keystore.certificate.chain": text("CERTIFICATE", der), "ssl.truststore.certificates": text("CERTIFICATE", der)}
 }
 
-// TestNodesShowEachOtherWhoTheyAre: with an authorizer that lets nobody else take part in the cluster.
+// The authorizer allows only the nodes' own principal to take part in the cluster.
 func TestNodesShowEachOtherWhoTheyAre(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		short := login("PLAIN", "plain.PlainLoginModule")
@@ -103,8 +103,7 @@ func TestNodesShowEachOtherWhoTheyAre(t *testing.T) {
 	})
 }
 
-// TestAForwardedRequestKeepsItsPrincipal: who asks a broker for a delegation token gets one of his own, also if another node is the active
-// controller.
+// A client that requests a delegation token becomes its owner, even if another node is the active controller.
 func TestAForwardedRequestKeepsItsPrincipal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		properties := secured("SASL_PLAINTEXT", login("PLAIN", "plain.PlainLoginModule"))

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
-// part stops a node among other processes. When all of them are stopped, the last ones find no controller that lets their broker go,
-// and none that takes over. They do not wait for one.
+// shutDownProcess stops a node whose peers are separate processes. When a whole cluster is stopped, the last nodes have
+// no controller for their controlled shutdown, and no successor. They do not wait for either.
 func (n *Node) shutDownProcess() (err error) {
 	if n.broker != nil {
 		n.whileQuorate(true, func() { _ = n.broker.Leave() }, func() { _ = n.controllerChannel.Load().Close() }) // close returns the error
@@ -21,8 +21,8 @@ func (n *Node) shutDownProcess() (err error) {
 	return err
 }
 
-// linger keeps a voter for a moment while other brokers leave, too. If they could not, their next start would wait for their old sessions
-// to end.
+// linger keeps a voter running for up to two seconds while other brokers are in controlled shutdown. If they could not
+// finish it, their next start would wait for their old sessions to expire.
 func (n *Node) linger() {
 	leaving := func(b *image.Broker) bool { return b.InControlledShutdown && !b.Fenced }
 	for i := 0; i < 20 && has(n.o.Config, controllerRole) && n.majorityRuns(true); i++ {
@@ -33,10 +33,11 @@ func (n *Node) linger() {
 	}
 }
 
-// whileQuorate runs work, and calls giveUp when most of the voters have stopped. stays says whether this node still counts.
+// whileQuorate runs work, and calls giveUp if a majority of the voters no longer runs. stays says whether this node
+// counts as running.
 func (n *Node) whileQuorate(stays bool, work, giveUp func()) {
 	done := make(chan struct{})
-	go func() { // ends with work, soon after giveUp at the latest
+	go func() { // ends with work, which giveUp cuts short
 		defer close(done)
 		work()
 	}()
@@ -52,7 +53,8 @@ func (n *Node) whileQuorate(stays bool, work, giveUp func()) {
 	}
 }
 
-// majorityRuns reports whether most of the voters may still run. Only a port that refuses connections counts as stopped.
+// majorityRuns reports whether a majority of the voters may still be running. Only a refused connection counts as
+// stopped.
 func (n *Node) majorityRuns(stays bool) bool {
 	all := n.metadata.Quorum().Voters()
 	running := len(all)

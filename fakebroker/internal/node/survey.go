@@ -9,17 +9,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// MostBrokers is the size of the largest cluster in one folder.
+// MostBrokers is the largest number of brokers that can share one data directory.
 const MostBrokers = 100
 
-// DirOf is where one broker has its data in the folder of a whole cluster.
+// DirOf returns the subdirectory of one broker in the data directory of a whole cluster.
 func DirOf(dir string, id int32) string { return vfs.Join(dir, fmt.Sprintf("broker-%d", id)) }
 
-// Survey checks that a cluster of this size can start in a folder, and returns the cluster id of the data; none if there is no data. The
-// first brokers are controllers, too.
+// Survey checks that a cluster of this size can start in a directory. It returns the cluster id of the data, or "" if
+// there is no data. The first brokers are controllers too.
 //
-// An empty folder of a broker stands for a new disk. Most of the controllers need their data: the rest may lack
-// the newest metadata.
+// An empty subdirectory stands for a new disk. A majority of the controllers must have their data, because a minority
+// may lack the newest metadata.
 func Survey(dir string, brokers, controllers int32) (clusterID string, err error) {
 	var last, missing, informed int32
 	for id := int32(1); id <= MostBrokers; id++ {

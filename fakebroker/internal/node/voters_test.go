@@ -13,7 +13,7 @@ import (
 
 const bothRoles = "broker,controller"
 
-// raise asks for kraft.version 1, and returns the text of a refusal.
+// raise requests kraft.version 1, and returns the error message, if any.
 func (c *cluster) raise(validateOnly bool) string {
 	resp := send[*message.UpdateFeaturesResponse](c, 1, 2, &message.UpdateFeaturesRequest{ValidateOnly: validateOnly,
 		FeatureUpdates: []message.FeatureUpdateKey{{Feature: "kraft.version", MaxVersionLevel: 1, UpgradeType: 1}}})
@@ -34,7 +34,7 @@ func TestKRaftVersionIsRaisedWhenAllVotersRun(t *testing.T) {
 		require.Empty(t, c.raise(true))
 		require.Zero(t, c.nodes[0].Metadata().KRaftVersion())
 		require.Empty(t, c.raise(false))
-		c.kill(0) // the answer has waited for the commit
+		c.kill(0) // the response has waited for the commit
 		c.create(1, "after", 2)
 		for _, n := range c.nodes[1:] {
 			require.EqualValues(t, 1, n.Metadata().KRaftVersion())

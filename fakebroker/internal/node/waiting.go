@@ -17,28 +17,28 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 )
 
-// A wait is why a node that starts is not ready.
+// A wait is the reason why a starting node is not ready.
 type wait struct {
 	text  string
-	fault bool // it does not end by itself, or when the other nodes start
+	fault bool // it will not end by itself, nor when the other nodes start
 }
 
 const (
-	// A start says why it waits after firstReportAfter, when the reason changes, and again after every repeatAfter.
+	// A start logs why it waits after firstReportAfter, whenever the reason changes, and every repeatAfter.
 	firstReportAfter, repeatAfter = 3 * time.Second, 10 * time.Second
 
 	emptyVoter = "its data directory is empty, so it needs an active controller, or all voters at once. " +
 		"If this is not the first start, check the mount and --data. To found a cluster without all voters, start one node with --new-cluster"
 )
 
-// waitFor notes what the present step of the start waits for.
+// waitFor records what the current step of the start is waiting for.
 func (n *Node) waitFor(w wait) { n.waitReason.Store(&w) }
 
 // explainWait logs why the start takes long, until stop is called.
 func (n *Node) explainWait() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	go func() { // ends by stop
+	go func() { // ends when stop is called
 		defer close(done)
 		var last wait
 		var at time.Time
@@ -65,7 +65,7 @@ func (n *Node) explainWait() (stop func()) {
 	}
 }
 
-// reason finds out what holds up the start now.
+// reason returns what is delaying the start now.
 func (n *Node) reason() wait {
 	var step wait
 	if w := n.waitReason.Load(); w != nil {
@@ -111,7 +111,7 @@ func (n *Node) reason() wait {
 	return step
 }
 
-// troubleReason says what a failure to reach a controller means. stored are the voters of the metadata log, if it has any.
+// troubleReason explains a failure to reach a controller. stored are the voters in the metadata log, if it has any.
 func (n *Node) troubleReason(t channel.Trouble, stored raft.Voters) wait {
 	at := func(e raft.Endpoint) bool { return address(e) == t.Node.Addr }
 	named, _ := bootstrap(n.o.Config)
@@ -121,7 +121,8 @@ func (n *Node) troubleReason(t channel.Trouble, stored raft.Voters) wait {
 	}
 	var name *net.DNSError
 	switch {
-	// A node that names all other voters, and not this address, was told of a move that the log does not know.
+	// The configs lack this stored address and name an unknown one instead: the voter has moved, and the log does not
+	// know.
 	case slices.ContainsFunc(stored, func(v raft.Voter) bool { return slices.ContainsFunc(v.Endpoints, at) }) && !slices.ContainsFunc(named, at) &&
 		slices.ContainsFunc(named, func(e raft.Endpoint) bool { return !isVoterAt(stored, e) && !n.listensAt(e) }):
 		return wait{fmt.Sprintf("the metadata log has %s, which is unreachable and not in --voters or --join: voters use the stored addresses, "+
@@ -140,7 +141,7 @@ func isVoterAt(all raft.Voters, e raft.Endpoint) bool {
 	return slices.ContainsFunc(all, func(v raft.Voter) bool { return len(v.Endpoints) > 0 && address(v.Endpoints[0]) == address(e) })
 }
 
-// rejections are the first and the last time at which the controller has refused this broker's id as a duplicate.
+// rejections are the first and the last time that the controller rejected this broker's id as a duplicate.
 type rejections struct{ first, last time.Time }
 
 func (n *Node) refusedAsDuplicate() {
@@ -151,7 +152,8 @@ func (n *Node) refusedAsDuplicate() {
 	n.duplicate.Store(&r)
 }
 
-// duplicateReason tells the last process of this node from another one: only a running process keeps its session alive.
+// duplicateReason explains a duplicate registration. If it outlasts the session timeout, another running broker has
+// this id. Otherwise it is probably this node's previous process.
 func (n *Node) duplicateReason(other *image.Broker, since time.Time) wait {
 	session := n.millis("broker.session.timeout.ms")
 	where, mine := "", true

@@ -94,7 +94,7 @@ func alone(o Options) Options {
 	return o
 }
 
-// send sends a request in a version and returns the answer.
+// send sends a request in a version and returns the response.
 func send[R message.Response](a *admin, version int16, req message.Request) R {
 	a.t.Helper()
 	frame := wire.AppendRequestHeader(make([]byte, 4), req.Key(), version, 7, nil)
@@ -124,7 +124,7 @@ func (a *admin) create(name string, partitions int32, configs ...message.Creatab
 	require.Equal(a.t, errcode.None, errcode.Code(resp.Topics[0].ErrorCode))
 }
 
-// metadata asks for topics by name; the second value of each pair is the code.
+// metadata requests topics by name, and returns the error code of each.
 func (a *admin) metadata(version int16, create bool, names ...string) map[string]errcode.Code {
 	req := &message.MetadataRequest{AllowAutoTopicCreation: create, Topics: []message.MetadataRequestTopic{}}
 	for i := range names {
@@ -259,7 +259,8 @@ func TestOneRequestMayAlterSeveralResources(t *testing.T) {
 	require.Nil(t, a.broker.Image().Configs(config.Resource{Type: config.TopicResource, Name: "orders"}), "what is not named is removed")
 }
 
-// A text that quotes a long value would not fit into the answer, and a list may grow until it does not fit into a record.
+// An error message that quotes a long value would not fit into the response, and a list may grow until it does not fit
+// into a record.
 func TestLongValuesAreRefusedAndTheConnectionStays(t *testing.T) {
 	a := startAdmin(t, nil)
 	a.create("orders", 1)
@@ -368,7 +369,7 @@ func TestFeatureUpdatesThatGoWellAreListedForOldClients(t *testing.T) {
 	}
 }
 
-// The answers are those of Apache Kafka 4.4.0 with one broker.
+// The responses are those of Apache Kafka 4.4.0 with one broker.
 func TestTheOnlyBrokerLeadsAlready(t *testing.T) {
 	a := startAdmin(t, nil)
 	a.create("multi", 3)

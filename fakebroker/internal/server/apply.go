@@ -7,11 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
-// ApplyImage makes the broker follow a new metadata image. The controller's driver calls it on its one goroutine, in
-// order of offsets; proposals are answered after it returned, so a client that was told of a topic finds it.
+// ApplyImage applies a new metadata image. The metadata driver calls it on one goroutine, in offset order. The local
+// controller responds only after it has returned, so a client finds the topic that it has just created.
 //
-// The order matters: configs first, since new partitions are made with them; then partitions; and the image that
-// handlers read last, so that nobody is sent to a leader that does not lead yet.
+// The order matters. Configs come first, because new partitions are created with them. Partitions come next. Handlers
+// see the image last, so no client is sent to a leader that does not lead yet.
 func (b *Broker) ApplyImage(img *image.Image, delta *image.Delta) {
 	if b.lifecycle.Leaving() {
 		return
@@ -40,7 +40,7 @@ func (b *Broker) ApplyImage(img *image.Image, delta *image.Delta) {
 	b.replicas.Published(img, changes)
 }
 
-// applyConfigs brings dynamic broker configs into effect, and topic configs into the logs.
+// applyConfigs applies changed dynamic configs of the broker, of topics and of client metrics.
 func (b *Broker) applyConfigs(img *image.Image, delta *image.Delta) {
 	all := false
 	var topics []string

@@ -31,8 +31,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wirejson"
 )
 
-// recordedCase is one request to Apache Kafka with an authorizer that wrote down what it was asked. At each step it allowed what
-// it had refused before.
+// A recordedCase is one request to Apache Kafka, whose authorizer recorded its checks. Each step allows what the step
+// before denied.
 type recordedCase struct {
 	Listener, API, Case string
 	Key                 wire.Key
@@ -85,8 +85,8 @@ func (s *spied) makeToken(owner string) *message.CreateDelegationTokenResponse {
 	return resp.(*message.CreateDelegationTokenResponse)
 }
 
-// disordered are cases in which the order of questions differs: here all transactions are described first, then their topics
-// are asked about.
+// disordered are the APIs whose checks come in another order than Kafka's. This broker checks all transactional ids
+// first, and then their topics.
 var disordered = []string{"DescribeTransactions"}
 
 func TestHandlersAskForWhatApacheKafkasDo(t *testing.T) {
@@ -122,13 +122,13 @@ func TestHandlersAskForWhatApacheKafkasDo(t *testing.T) {
 	t.Logf("%d cases; not served: %v", checks, slices.Sorted(maps.Keys(unserved)))
 }
 
-// spied is a broker, or a controller beside it, whose authorizer is told what to say.
+// spied is a broker or controller whose ACLs the test sets, and whose authorization checks it records.
 type spied struct {
 	*admin
 	authorizer *request.Authorizer
 	mu         sync.Mutex
 	checks     []authzCheck
-	more       chan struct{}     // a slot: something was asked
+	more       chan struct{}     // capacity 1: signals a new check
 	ids        *strings.Replacer // ids of the recording to those of this broker
 }
 
@@ -169,7 +169,8 @@ func (s *spied) spy() *Audit {
 	}}
 }
 
-// all returns what was asked, when there are as many questions as expected: those about a pattern come after the answer.
+// all waits until there are as many checks as expected, and returns them. Checks for a regular expression come after
+// the response.
 func (s *spied) all(expected []authzCheck) []authzCheck {
 	for {
 		s.mu.Lock()
@@ -263,7 +264,7 @@ func (s *spied) allow(questions []authzCheck) {
 
 func (s *spied) replay(c recordedCase) {
 	for n, step := range c.Steps {
-		if c.Key == wire.KeyStreamsGroupHeartbeat { // nobody is told the configs of the topics that the broker makes
+		if c.Key == wire.KeyStreamsGroupHeartbeat { // this broker does not return the configs of the topics that it creates
 			step.Asked = slices.DeleteFunc(step.Asked, func(q authzCheck) bool { return strings.HasPrefix(q.What, "DESCRIBE_CONFIGS") })
 		}
 		for i := range step.Asked {
@@ -282,10 +283,10 @@ func (s *spied) replay(c recordedCase) {
 		}
 		require.Equal(s.t, questions(step.Asked, false), questions(checks, false), "step %d: everything that is asked", n)
 		if c.Key == wire.KeyStreamsGroupHeartbeat && slices.Contains(step.Asked, authzCheck{"CREATE CLUSTER kafka-cluster", true, false}) {
-			require.NoError(s.t, s.broker.AwaitTopic(s.t.Context(), "st-rep")) // made after the answer
+			require.NoError(s.t, s.broker.AwaitTopic(s.t.Context(), "st-rep")) // created after the response
 		}
 		if step.Answer == nil {
-			continue // never answered
+			continue // Kafka sent no response
 		}
 		text, err := wirejson.Append(nil, resp, c.Version)
 		require.NoError(s.t, err)
@@ -295,8 +296,8 @@ func (s *spied) replay(c recordedCase) {
 	}
 }
 
-// questions lists what is asked once each: those whose no is logged in order, where the order within one operation is
-// that of a map; or all of them, sorted.
+// questions lists the distinct checks, sorted. With loud it lists only those whose denial is logged, in their order.
+// Checks of the same operation are sorted even then, because Kafka iterates over a map.
 func questions(all []authzCheck, loud bool) (list []string) {
 	seen := map[string]bool{}
 	for _, q := range all {
@@ -322,7 +323,7 @@ func questions(all []authzCheck, loud bool) (list []string) {
 	return list
 }
 
-// refusals collects the error codes of missing permissions in an answer, with their places, sorted.
+// refusals returns the authorization error codes in a response, with their paths, sorted.
 func refusals(path string, v any) (found []string) {
 	switch v := v.(type) {
 	case []any:

@@ -37,7 +37,7 @@ type (
 	Quorum     = api.Quorum
 )
 
-// See package api.
+// NoCluster is the error message of a controller without a cluster id. ToolsListener names a listener for admin clients.
 const (
 	NoCluster     = api.NoCluster
 	ToolsListener = api.ToolsListener
@@ -46,7 +46,7 @@ const (
 // ErrClosed is returned by a wait that ends because the broker is closed.
 var ErrClosed = async.ErrClosed
 
-// Options says what a Broker is made of. All fields but Users, Rack and Halt must be set.
+// Options configure a Broker. The fields up to Join are required, except Rack, Users and FailedAuthDelay.
 type Options struct {
 	Config    *config.Layers // server properties
 	FS        vfs.FS
@@ -55,40 +55,40 @@ type Options struct {
 	ClusterID string
 	Rack      *string
 	Listeners []Listener
-	Users     map[string]string // who may log in, besides the SCRAM users of the cluster: user -> password
+	Users     map[string]string // passwords by user name, besides the cluster's SCRAM users
 	Faults    *fault.Set
 	Logger    *slog.Logger
 	NewUUID   func() wire.UUID
-	// Random draws from [0, n): session ids, segment jitter.
+	// Random returns a number in [0, n), for session ids and segment jitter.
 	Random func(n int64) int64
 	// FailedAuthDelay is connection.failed.authentication.delay.ms.
 	FailedAuthDelay time.Duration
-	// Join makes the node a part of its cluster, when its log dirs are open. The Broker closes the Membership.
+	// Join connects the node to its cluster, once the log dirs are open. The Broker closes the Membership.
 	Join func(*storage.Manager) (Membership, error)
-	// Copied says that FS is a copy of another cluster's that goes its own way from here on: clients of that one are not
-	// waited for.
+	// Copied marks FS as a copy of another cluster's disk. The broker does not wait for that cluster's clients.
 	Copied bool
-	// Audit is told what the authorizer is asked; nil for nobody. It needs an authorizer.
+	// Audit observes the checks of the authorizer, if there is one. It may be nil.
 	Audit *Audit
-	// Halt is called when the broker cannot go on: the metadata log, or all log dirs have failed. It must not wait. nil: the
-	// broker stays and answers errors.
+	// Halt is called when the metadata log or all log dirs have failed. It must not block. If it is nil, the broker
+	// keeps running and returns errors.
 	Halt func(error)
-	// Brokers takes requests to other brokers. Nil if there are none.
+	// Brokers carries requests to other brokers. It is nil if there are none.
 	Brokers *channel.Channel
-	// Leaders takes the fetches of followers; nil means Brokers. Requests that wait for replication must not hold them up.
+	// Leaders carries the fetches of followers, so that requests that wait for replication do not delay them. Nil means
+	// Brokers.
 	Leaders *channel.Channel
-	// Profile is what clients see of the broker. Nil: the broker as it is.
+	// Profile limits what clients see of the broker. Nil shows the broker as it is.
 	Profile *profile.Profile
 	// ReplicaObserver lets tests check each step of the replicas. It may be nil.
 	ReplicaObserver replica.Observer
-	// Skew is how far the time of day is ahead on this broker. It counts for timestamps, and not for waiting. Nil: not at all.
+	// Skew returns how far this broker's wall clock is ahead. It affects timestamps, not timeouts. It may be nil.
 	Skew func() time.Duration
-	// Resumes says that FS has all that the broker of the last registration had, and that this one continues in its place: it
-	// keeps its epoch, its leaderships and its place among the replicas in sync.
+	// Resumes says that FS holds everything that the last registered process had. The broker then keeps that one's
+	// epoch, its leaderships and its place in the in-sync replicas.
 	Resumes bool
-	// Duplicate is called when the controller still waits for the last process of this broker. Nil: nobody.
+	// Duplicate is called when the controller still has a session for this broker's previous process. It may be nil.
 	Duplicate func()
-	// Closing is called again and again while Close makes progress with the logs. It must not wait. Nil: nobody.
+	// Closing is called repeatedly while Close makes progress with the logs. It must not block, and may be nil.
 	Closing func()
 }
 
@@ -102,7 +102,7 @@ type Broker struct {
 	member Membership
 	driver *driver.Driver // member.Metadata
 
-	firstRead int64 // how far the metadata was read at the start
+	firstRead int64 // the metadata offset that was reached at the start
 
 	// The parts, in the order of their start. After a failed start the later ones are nil.
 	replicas     *replicas.Manager
@@ -140,7 +140,7 @@ func (b *Broker) Propose(ctx context.Context, req message.Request) (message.Resp
 	return b.member.Propose(ctx, req)
 }
 
-// AwaitMetadata returns when check says so. It is called again when this broker follows newer metadata.
+// AwaitMetadata waits until check returns true. It calls check again after each new metadata image.
 func (b *Broker) AwaitMetadata(ctx context.Context, check func() bool) error {
 	return b.driver.Await(ctx, check)
 }
@@ -148,13 +148,13 @@ func (b *Broker) AwaitMetadata(ctx context.Context, check func() bool) error {
 // ClientMetrics returns what clients have pushed since the broker started.
 func (b *Broker) ClientMetrics() []telemetry.Pushed { return b.telemetry.All() }
 
-// Disconnect closes every client connection; the listeners go on accepting.
+// Disconnect closes every client connection. The listeners keep accepting.
 func (b *Broker) Disconnect() { b.sockets.Disconnect() }
 
 // Connections returns how many client connections are open.
 func (b *Broker) Connections() int { return b.sockets.Connections() }
 
-// Settle makes a broker start quickly on a copy of the disk that is made now.
+// Settle prepares the logs so that a broker starts quickly on a copy of the disk that is made now.
 func (b *Broker) Settle() { b.storage.Settle(time.Now()) }
 
 // Checkpoint writes the checkpoint files now, so that a copy of the disk has the present log start offsets.

@@ -20,8 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// withNeighbour runs a test in virtual time with a broker and broker 2 beside it, whose answers a script gives. It leads the
-// partitions of the topics that it is named for.
+// withNeighbour runs a test in virtual time with a real broker 1 and a scripted broker 2, which leads the given topics.
 func withNeighbour(t *testing.T, topics []string, script wiretest.Script, test func(t *testing.T, a *admin, two *wiretest.Peer), change ...func(*Options)) {
 	synctest.Test(t, func(t *testing.T) {
 		two := wiretest.NewCluster(2, script)
@@ -72,7 +71,7 @@ func withNeighbour(t *testing.T, topics []string, script wiretest.Script, test f
 	})
 }
 
-// takeMarkers answers as a leader that has written all markers.
+// takeMarkers responds like a leader that has written all markers.
 func takeMarkers(r *wiretest.Request) message.Response {
 	req, ok := r.Body.(*message.WriteTxnMarkersRequest)
 	if !ok {

@@ -16,24 +16,24 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 )
 
-// ControllerOptions says what a ControllerServer is made of. Audit may be nil, Users too.
+// ControllerOptions configure a ControllerServer. Audit and Users may be nil.
 type ControllerOptions struct {
 	Common
 	ClusterID string
-	Listeners []Listener // the first one is CONTROLLER as a rule
+	Listeners []Listener // the first one is usually CONTROLLER
 	Audit     *Audit
-	// Controller is this node's controller. It answers errcode.NotController while another node is the active one.
+	// Controller is this node's controller. It returns errcode.NotController while another node is active.
 	Controller channel.Local
 	// Quorum is this node's replica of the metadata log.
 	Quorum Quorum
 }
 
-// A ControllerServer answers on the controller listeners of a node, whether that is the active controller or not: other
-// controllers, brokers, and clients that come directly (KIP-919).
+// A ControllerServer serves the controller listeners of a node, whether or not that is the active controller. Its
+// clients are other controllers, brokers, and admin clients that connect directly (KIP-919).
 //
-//	network.Front ──Handle──> base ──> handler ──> Quorum       Vote, Fetch, ...
-//	                                         └───> Controller   BrokerHeartbeat, CreateTopics, ..., also out of an Envelope
-//	                                         └───> image        DescribeCluster, DescribeConfigs, ...
+//	request ──► authz ──► api.Controller ──┬─► Quorum       Vote, Fetch, ...
+//	                                       ├─► Controller   BrokerHeartbeat, CreateTopics, ..., also in an Envelope
+//	                                       └─► image        DescribeCluster, DescribeConfigs, ...
 type ControllerServer struct {
 	meta       *cluster.Metadata
 	tasks      *async.Tasks
@@ -42,8 +42,8 @@ type ControllerServer struct {
 	sockets    *network.Front
 }
 
-// OpenController begins to serve. Until ApplyImage is called, requests are judged by no metadata: with an authorizer only super users
-// may do something. After an error the listeners are closed.
+// OpenController starts serving. It knows no ACLs until the first ApplyImage, so an authorizer allows only super users
+// until then. After an error the listeners are closed.
 func OpenController(o ControllerOptions) (*ControllerServer, error) {
 	c := &ControllerServer{meta: cluster.NewMetadata(o.NodeID, o.Config), tasks: async.NewTasks()}
 	c.meta.ClusterID = o.ClusterID
@@ -77,10 +77,10 @@ func (c *ControllerServer) open(o *ControllerOptions) (err error) {
 	return err
 }
 
-// ApplyImage makes the server judge by a new metadata image. It is called by one goroutine at a time, in order of offsets.
+// ApplyImage applies a new metadata image. Call it from one goroutine at a time, in offset order.
 func (c *ControllerServer) ApplyImage(img *image.Image, delta *image.Delta) {
 	before, _ := c.meta.Image().Offset()
-	if now, _ := img.Offset(); delta.ACLsChanged() || before < 0 && now >= 0 { // the first metadata may have no ACLs
+	if now, _ := img.Offset(); delta.ACLsChanged() || before < 0 && now >= 0 { // the first image counts even without ACLs
 		c.authorizer.Apply(img)
 	}
 	if len(delta.Configs()) > 0 {
@@ -93,11 +93,10 @@ func (c *ControllerServer) ApplyImage(img *image.Image, delta *image.Delta) {
 	c.meta.Publish(img)
 }
 
-// Cut closes listeners and connections at once and waits for nothing. Close is still to be called.
+// Cut closes listeners and connections at once, without waiting. Close must still be called.
 func (c *ControllerServer) Cut() { c.sockets.Cut() }
 
-// Close stops serving. Every goroutine of the server has ended when it returns; requests that the controller still has are answered
-// into nowhere.
+// Close stops serving and waits for the server's goroutines. Responses that the controller produces later are dropped.
 func (c *ControllerServer) Close() {
 	c.sockets.Close()
 	c.requests.Close()
@@ -105,7 +104,7 @@ func (c *ControllerServer) Close() {
 	c.tasks.Wait()
 }
 
-// Common are the options that brokers and controllers share.
+// Common are the options of a controller that mean the same as in Options.
 type Common struct {
 	NodeID          int32
 	Config          *config.Layers

@@ -23,7 +23,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// standIn is a replica of the metadata log that answers nothing but who leads.
+// standIn is a Quorum that knows the leader and returns empty responses.
 type standIn struct{ leader int32 }
 
 func (s *standIn) Handle(req message.Request, done func(message.Response, error)) {
@@ -83,7 +83,7 @@ func (another) Submit(_ message.Request, done func(message.Response, error)) {
 	done(nil, fmt.Errorf("another node leads: %w", errcode.NotController))
 }
 
-// TestAControllerThatIsNotTheActiveOne holds answers against those of Apache Kafka 4.4.0 in the same place.
+// The expected responses are those of an inactive controller of Apache Kafka 4.4.0.
 func TestAControllerThatIsNotTheActiveOne(t *testing.T) {
 	a := startAdmin(t, oneReplica("1"))
 	_, c := startControllerServer(t, a, &standIn{3}, another{})

@@ -23,9 +23,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Clients of every API at once, over names that come and go, while connections are cut, requests meet with fault
-// rules, coordinators move away and back and the storage tidies up. Every request is answered with what can be read, or its connection is closed; and the broker
-// stops cleanly. It is for the race detector, and for goroutines that stall by chance (.ci/chaos).
+// Clients use every API at once, while connections are closed, fault rules fire, coordinators reload and retention
+// runs. Every request must get a decodable response or a closed connection, and the broker must stop cleanly. The test
+// is meant for the race detector, and for goroutines that stall at random (.ci/chaos).
 func TestACrowdOfClientsOverTopicsThatComeAndGo(t *testing.T) {
 	properties := oneReplica("3")
 	properties["offsets.topic.num.partitions"], properties["offsets.topic.replication.factor"] = "3", "1"
@@ -114,7 +114,7 @@ func anyRequest(t *testing.T, c net.Conn, r *rand.Rand) bool {
 	req := message.NewRequest(k)
 	fill(reflect.ValueOf(req).Elem(), int8(r.IntN(3)))
 	switch req := req.(type) {
-	case *message.ProduceRequest: // without records there would be no answer
+	case *message.ProduceRequest: // null records would get no response
 		if req.Acks = -1; r.IntN(2) == 0 {
 			req.TransactionalId = nil
 		}
@@ -139,7 +139,7 @@ func anyRequest(t *testing.T, c net.Conn, r *rand.Rand) bool {
 	return roundTrip(t, c, k, version, body)
 }
 
-// roundTrip sends one request and reads its answer, if the connection lives that long.
+// roundTrip sends one request and checks its response. It returns false if the connection closes first.
 func roundTrip(t *testing.T, c net.Conn, k wire.Key, version int16, body []byte) bool {
 	require.NoError(t, c.SetDeadline(time.Now().Add(time.Minute)))
 	if _, err := c.Write(requestFrame(k, version, 5, body)); err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A broker finds the active controller by such answers, so every change has one, in every version.
+// A broker finds the active controller by these responses, so every change needs one in every version.
 func TestEveryChangeHasAResponseThatSaysNotController(t *testing.T) {
 	for k := range wire.Keys {
 		low, high, ok := wire.ControllerVersions(k)

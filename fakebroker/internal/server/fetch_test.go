@@ -82,8 +82,8 @@ func TestAPartitionThatIsDeletedEndsTheWaitOfAFetch(t *testing.T) {
 	})
 }
 
-// Between an append and the move of the high watermark, which replicas can make long, a batch is in the log and nobody may
-// read it. A fetch that comes then is woken when the watermark moves, whoever asks and for however many bytes.
+// Between an append and the move of the high watermark, a batch is in the log but not readable. A fetch that arrives
+// then must be woken when the high watermark moves, at any isolation level and min.bytes.
 func TestAFetchWaitsForTheWatermarkNotForTheAppend(t *testing.T) {
 	for _, isolation := range []int8{0, 1} {
 		for _, minBytes := range []int32{1, 100} {

@@ -36,7 +36,7 @@ type sessionClient struct {
 	id, epoch int32
 	offsets   []int64
 	moved     []int32                              // partitions that the next request names
-	known     []message.FetchResponsePartitionData // the last that it was told of each
+	known     []message.FetchResponsePartitionData // the last result for each partition
 }
 
 const fetchWaitInTests = 500 * time.Millisecond
@@ -106,7 +106,7 @@ func withOrders(t *testing.T, partitions int32, test func(t *testing.T, a *admin
 	})
 }
 
-// withFollower has broker 1 lead partitions that broker 2 has, too. Nobody fetches for that one but the test.
+// withFollower creates partitions that broker 1 leads and broker 2 follows. Only the test fetches as broker 2.
 func withFollower(t *testing.T, partitions int32, test func(t *testing.T, a *admin), change ...func(*Options)) {
 	withNeighbour(t, nil, nil, func(t *testing.T, a *admin, _ *wiretest.Peer) {
 		topic := message.CreatableTopic{Name: "orders", NumPartitions: -1, ReplicationFactor: -1}
@@ -114,7 +114,7 @@ func withFollower(t *testing.T, partitions int32, test func(t *testing.T, a *adm
 			topic.Assignments = append(topic.Assignments, message.CreatableReplicaAssignment{PartitionIndex: i, BrokerIds: []int32{1, 2}})
 		}
 		require.Zero(t, send[*message.CreateTopicsResponse](a, 7, &message.CreateTopicsRequest{Topics: []message.CreatableTopic{topic}}).Topics[0].ErrorCode)
-		time.Sleep(250 * time.Millisecond) // from now on fetches wait as long as they ask for
+		time.Sleep(250 * time.Millisecond) // the period of short waits for new partitions
 		test(t, a)
 	}, change...)
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A full disk refuses what has no room, with words, and one line in the log. All else works, and everything does as soon as
-// there is room, without a restart.
+// On a full disk, writes fail with a clear message and one line in the log. Everything else works, and writes resume
+// without a restart once there is space.
 func TestABrokerWhoseDiskIsFullReadsAndWaitsForRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewFault(vfs.NewMem())
@@ -45,7 +45,7 @@ func TestABrokerWhoseDiskIsFullReadsAndWaitsForRoom(t *testing.T) {
 		}
 		said.Reset()
 
-		fs.Set(func(op vfs.Op) error { // room in the files that there are, none for new ones
+		fs.Set(func(op vfs.Op) error { // existing files can grow, but no directory can be created
 			if op.Kind == vfs.OpMkdir {
 				return syscall.ENOSPC
 			}
@@ -92,7 +92,7 @@ func TestABrokerWhoseDiskIsFullReadsAndWaitsForRoom(t *testing.T) {
 	})
 }
 
-// What a start has to write waits for room. Until then the records there are can be read.
+// A start defers its writes until there is space. Existing records can be read meanwhile.
 func TestABrokerStartsOnAFullDisk(t *testing.T) {
 	for _, stop := range []string{"clean stop", "kill"} {
 		t.Run(stop, func(t *testing.T) {

@@ -47,9 +47,9 @@ func seedBodies(f *testing.F, add func(api, version byte, body []byte)) {
 	}
 }
 
-// FuzzHandlers gives any served API any body, over a broker where the name of the seeds is a topic with records, a group
-// with offsets and a transactional id with an open transaction. Time is virtual: what waits is waited for. The broker
-// answers with what a client can read, or closes; then it still serves.
+// FuzzHandlers sends any body to any served API, in virtual time. The name in the seeds is a topic with records, a
+// group with offsets and a transactional id with an open transaction. The broker must send a decodable response or
+// close the connection, and must keep serving.
 func FuzzHandlers(f *testing.F) {
 	seedBodies(f, func(api, version byte, body []byte) { f.Add(api, version, body) })
 	f.Fuzz(func(t *testing.T, api, version byte, body []byte) {
@@ -77,7 +77,7 @@ func FuzzHandlers(f *testing.F) {
 	})
 }
 
-// FuzzLogin gives a listener that wants a login any three frames: without the password nothing behind it answers.
+// FuzzLogin sends any three frames to a SASL listener. Without the password, no metadata may be returned.
 func FuzzLogin(f *testing.F) {
 	frame := func(version int16, req message.Request) []byte {
 		b, err := req.AppendTo(wire.AppendRequestHeader(nil, req.Key(), version, 1, nil), version)
@@ -144,7 +144,8 @@ func requestFrame(k wire.Key, version int16, correlation int32, body []byte) []b
 	return frame
 }
 
-// exchange sends a request and reads what comes; the request behind it has an answer even if it has none.
+// exchange sends a request and checks its response, if it has one. An ApiVersions request follows it, so that some
+// response always arrives.
 func exchange(t *testing.T, c net.Conn, k wire.Key, version int16, body []byte) {
 	const correlation = 77
 	_, err := c.Write(append(requestFrame(k, version, correlation, body), requestFrame(wire.KeyApiVersions, 0, correlation+1, nil)...))
@@ -157,7 +158,7 @@ func exchange(t *testing.T, c net.Conn, k wire.Key, version int16, body []byte) 
 	_ = readResponse(t, c)
 }
 
-// checkResponse reads an answer to its last byte.
+// checkResponse decodes a response to its last byte.
 func checkResponse(t *testing.T, frame []byte, k wire.Key, version int16, correlation int32) {
 	r := wire.NewReader(frame)
 	got, err := wire.ReadResponseHeader(r, k, version)

@@ -57,7 +57,7 @@ func TestAWaitForAGroupOutlivesTheLoadingOfItsCoordinator(t *testing.T) {
 	})
 }
 
-// A wait with a ctx that has ended answers with its cause, also when what it waits for is there.
+// A call with an ended ctx returns its cause, even if what it waits for is already there.
 func TestNothingIsDoneUnderAContextThatHasEnded(t *testing.T) {
 	a := startAdmin(t, nil)
 	a.create("orders", 1)

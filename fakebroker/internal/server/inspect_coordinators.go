@@ -18,8 +18,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Group returns a group as it is, of state Dead when there is none. While its coordinator is loading, or not here, the
-// error is its code.
+// Group returns the current state of a group, which is Dead if it does not exist. If the coordinator is loading or on
+// another broker, the error is an errcode.Code.
 func (b *Broker) Group(ctx context.Context, id string) (*group.View, error) {
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (b *Broker) Group(ctx context.Context, id string) (*group.View, error) {
 	return v.(*group.View), nil
 }
 
-// Groups returns the ids of all groups, sorted.
+// Groups returns the sorted ids of the groups that this broker coordinates.
 func (b *Broker) Groups(ctx context.Context) ([]string, error) {
 	replies, err := b.groups.CallAll(ctx, coordinator.Request{Body: &message.ListGroupsRequest{}, Version: 5})
 	if err != nil {
@@ -52,7 +52,7 @@ func (b *Broker) Groups(ctx context.Context) ([]string, error) {
 	return ids, nil
 }
 
-// CommandGroup has the coordinator of a group do what body says: group.ForceRebalance, FenceMember or ExpireSession.
+// CommandGroup sends a group.ForceRebalance, FenceMember or ExpireSession to the coordinator of a group.
 func (b *Broker) CommandGroup(ctx context.Context, id string, body any) error {
 	result, err := b.groups.Call(ctx, id, body)
 	if err != nil {
@@ -61,7 +61,7 @@ func (b *Broker) CommandGroup(ctx context.Context, id string, body any) error {
 	return result.(errcode.Code).Err()
 }
 
-// AwaitGroup returns when check says so of a group, with what it was then.
+// AwaitGroup waits until check accepts the state of a group, and returns that state.
 func (b *Broker) AwaitGroup(ctx context.Context, id string, check func(*group.View) bool) (*group.View, error) {
 	v, err := coordinators.AwaitKey(ctx, &b.groups.Host, id, func() (*group.View, error) { return b.Group(ctx, id) }, check)
 	if err != nil {
@@ -74,13 +74,13 @@ func (b *Broker) AwaitGroup(ctx context.Context, id string, check func(*group.Vi
 	return v, nil
 }
 
-// ReloadCoordinator has the coordinator of a group resign and load its log again.
+// ReloadCoordinator makes the coordinator of a group resign and load its log again.
 func (b *Broker) ReloadCoordinator(ctx context.Context, id string) error {
 	return b.groups.Reload(ctx, id)
 }
 
-// Transaction returns a transactional id as its coordinator sees it, of state Dead when there is none. While the
-// coordinator is loading, or not here, the error is its code.
+// Transaction returns the state of a transactional id, which is Dead if it does not exist. If the coordinator is
+// loading or on another broker, the error is an errcode.Code.
 func (b *Broker) Transaction(ctx context.Context, id string) (*transaction.View, error) {
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
@@ -95,8 +95,8 @@ func (b *Broker) Transaction(ctx context.Context, id string) (*transaction.View,
 	return v.(*transaction.View), nil
 }
 
-// Transactions returns all transactional ids that this broker coordinates, by id. While a partition is loading its ids
-// would be missing, and the error is COORDINATOR_LOAD_IN_PROGRESS.
+// Transactions returns the transactional ids that this broker coordinates, sorted. It returns
+// COORDINATOR_LOAD_IN_PROGRESS while the list would be incomplete.
 func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) {
 	replies, err := b.transactions.CallAll(ctx, coordinator.Request{Body: transaction.InspectAll{}})
 	if err != nil {
@@ -119,7 +119,7 @@ func (b *Broker) TimeOutTransaction(ctx context.Context, id string) error {
 	return err
 }
 
-// AwaitTransaction returns when check says so of a transactional id, with what it was then.
+// AwaitTransaction waits until check accepts the state of a transactional id, and returns that state.
 func (b *Broker) AwaitTransaction(ctx context.Context, id string, check func(*transaction.View) bool) (*transaction.View, error) {
 	v, err := coordinators.AwaitKey(ctx, &b.transactions.Host, id, func() (*transaction.View, error) { return b.Transaction(ctx, id) }, check)
 	if err != nil {
@@ -132,12 +132,12 @@ func (b *Broker) AwaitTransaction(ctx context.Context, id string, check func(*tr
 	return v, nil
 }
 
-// ReloadTransactions has the coordinator of a transactional id resign and load its log again.
+// ReloadTransactions makes the coordinator of a transactional id resign and load its log again.
 func (b *Broker) ReloadTransactions(ctx context.Context, id string) error {
 	return b.transactions.Reload(ctx, id)
 }
 
-// SharedTopics returns the partitions that a share group has state for. This broker is its coordinator.
+// SharedTopics returns the partitions that a share group has state for. This broker must be its group coordinator.
 func (b *Broker) SharedTopics(ctx context.Context, id string) (map[wire.UUID][]int32, error) {
 	if !b.groups.TopicExists() {
 		return nil, context.Cause(ctx)
@@ -147,7 +147,8 @@ func (b *Broker) SharedTopics(ctx context.Context, id string) (map[wire.UUID][]i
 	return topics, err
 }
 
-// AwaitShare returns when check says so of the stored state of a partition. This broker is its share coordinator.
+// AwaitShare waits until check accepts the stored state of a share partition. This broker must be its share
+// coordinator.
 func (b *Broker) AwaitShare(ctx context.Context, key share.Key, check func(*sharepartition.Partition) bool) error {
 	_, err := coordinators.AwaitKey(ctx, &b.shares.Host, key.Group, func() (*sharepartition.Partition, error) {
 		result, err := b.shares.Call(ctx, key.String(), share.Inspect{Key: key})

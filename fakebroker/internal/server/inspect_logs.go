@@ -11,15 +11,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// A HangingTransaction is open in a partition, and no transaction coordinator knows of it.
+// A HangingTransaction is open in a partition, but unknown to every transaction coordinator.
 type HangingTransaction struct {
 	ProducerID    int64
 	ProducerEpoch int16
-	StartOffset   int64 // of its one record
+	StartOffset   int64 // of its only record
 }
 
-// HangTransaction appends a record of a new producer's transaction without telling any coordinator, as brokers did by
-// mistake before KIP-890: nobody is going to end it. since is the record's time, by which tools judge how long it hangs.
+// HangTransaction appends a transactional record of a new producer without involving a coordinator, so the transaction
+// never ends. Brokers could do that by accident before KIP-890. since is the record's timestamp, from which tools
+// compute its age.
 func (b *Broker) HangTransaction(ctx context.Context, topic string, index int32, since time.Time) (HangingTransaction, error) {
 	fail := func(err error) (HangingTransaction, error) {
 		return HangingTransaction{}, fmt.Errorf("hang a transaction in %s-%d: %w", topic, index, err)

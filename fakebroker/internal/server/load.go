@@ -35,14 +35,15 @@ func (b *Broker) Load() Load {
 	return l
 }
 
-// Voter is a controller as the active one sees it.
+// A Voter is a controller as the active controller sees it.
 type Voter struct {
 	ID        int32
 	Lag       int64     // the number of metadata records that it lacks
 	LastFetch time.Time // zero if it has not fetched from this controller
 }
 
-// Voters returns the controllers if this node is the active one, and says so within a second: its disk may hang.
+// Voters returns the voters if this node is the active controller. It gives up after a second, because the disk may
+// hang.
 func (b *Broker) Voters(ctx context.Context) (all []Voter) {
 	if b.driver.Quorum().Leader().LeaderID != b.opts.NodeID {
 		return nil

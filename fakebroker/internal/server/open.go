@@ -29,10 +29,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Open starts a broker: it locks the log dirs, joins the cluster, reads its metadata, recovers the logs, registers, leads what it is
-// asked to, and serves. When Open returns, clients are answered. On an error everything that was started has ended again.
+// Open starts a broker, and returns when it serves clients. After an error nothing is left running, and the listeners
+// are closed.
 //
-//	log dirs -> Options.Join -> metadata -> partitions' logs -> registration -> publishing -> listeners
+//	lock log dirs -> Options.Join -> read metadata -> recover logs -> register -> apply first image -> listen
 func Open(ctx context.Context, opts Options) (*Broker, error) {
 	b := &Broker{opts: opts, log: requestLogger(opts.Logger), meta: cluster.NewMetadata(opts.NodeID, opts.Config), tasks: async.NewTasks()}
 	peers := cluster.NewBrokers(b.meta, opts.Brokers)
@@ -51,7 +51,8 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 	return b, nil
 }
 
-// freeSpace says how much may still be written to each log dir; nothing if the disk does not say.
+// freeSpace describes the usable space of each log dir, for an error message. It is empty if the file system reports
+// none.
 func (b *Broker) freeSpace() string {
 	var all []string
 	for _, dir := range b.opts.Dirs {
@@ -112,7 +113,7 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 		return err
 	}
 	if o.Copied {
-		b.groups.Runtime.Tell(group.Departed{}) // by now the coordinators are elected, and no client of ours has come
+		b.groups.Runtime.Tell(group.Departed{}) // the coordinators are elected, and no client has connected yet
 	}
 	b.sockets, err = b.requests.Listen(ctx, &api.BrokerAPIs, authorized(b.authorizer, b.meta, false, handlers.Handle))
 	return err
@@ -159,7 +160,7 @@ func (b *Broker) register(ctx context.Context) error {
 		}
 	}
 	if len(b.storage.Dirs()) > 1 {
-		b.lifecycle.ReportLogDirs() // what has failed while it registered
+		b.lifecycle.ReportLogDirs() // a log dir may have failed during the registration
 	}
 	b.replicas.AssignLogDirs(b.Image(), slices.Collect(b.Image().Topics()))
 	return nil
@@ -228,18 +229,17 @@ func (b *Broker) Leave() error { return b.lifecycle.Leave() }
 // Abandon is Leave without contacting a controller. It also ends a Leave that waits for one.
 func (b *Broker) Abandon() { b.lifecycle.Abandon() }
 
-// Close stops serving, ends all waits, and closes controller and logs as a clean stop does. Nothing acknowledged is
-// lost, and every goroutine has ended.
+// Close shuts the broker down cleanly. No acknowledged record is lost, and every goroutine has ended when it returns.
 func (b *Broker) Close() error { return b.shut(time.Now()) }
 
-// Cut closes listeners and connections at once and waits for nothing. Close is still to be called.
+// Cut closes listeners and connections at once, without waiting. Close must still be called.
 func (b *Broker) Cut() { b.sockets.Cut() }
 
-// shut ends what was started, in reverse; parts that were never started are passed over.
+// shut stops the parts in reverse order. It skips those that were never started.
 func (b *Broker) shut(now time.Time) error {
 	var errs []error
 	if b.member.Metadata != nil && !b.member.Alone {
-		errs = append(errs, b.Leave()) // others take over while this broker still answers
+		errs = append(errs, b.Leave()) // other brokers take over while this one still serves
 	}
 	if b.sockets != nil {
 		b.sockets.Drain(300 * time.Millisecond)

@@ -20,8 +20,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// What a producer was told is written is there after a power cut, if the topic's configs say so: with flush.messages=1 at once, with
-// flush.ms after that time, and a finished segment soon.
+// Acknowledged records survive a power cut when the topic's configs say so: at once with flush.messages=1, after
+// flush.ms, and soon after their segment is rolled.
 func TestAcknowledgedRecordsSurviveAPowerCut(t *testing.T) {
 	for configs, wait := range map[string]time.Duration{
 		"flush.messages=1": 0,
@@ -78,8 +78,8 @@ func (a *admin) delete(topic string) {
 	require.Equal(a.t, errcode.None, errcode.Code(resp.Responses[0].ErrorCode))
 }
 
-// After the power was cut, the folder of a deleted topic may have its old name again. It must not stand in the way of a new
-// topic with that name, nor give it its records, whenever the new topic was created.
+// After a power cut, the directory of a deleted topic may have its old name again. It must neither block a new topic of
+// that name nor give it the old records, whenever that topic was created.
 func TestADeletedTopicDoesNotComeBackAfterAPowerCut(t *testing.T) {
 	for seed := range uint64(60) {
 		rnd := rand.New(rand.NewPCG(seed, 1))

@@ -33,7 +33,7 @@ func replicaAlone(t *testing.T, a *admin) *raft.Node {
 	return n
 }
 
-// TestTheQuorumAnswersInEveryVersion: a replica knows no versions, and its answers say more than older ones have room for.
+// The Raft replica ignores versions, so its responses have fields that older versions cannot encode.
 func TestTheQuorumAnswersInEveryVersion(t *testing.T) {
 	a := startAdmin(t, oneReplica("1"))
 	node := replicaAlone(t, a)

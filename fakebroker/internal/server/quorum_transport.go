@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Replicas takes requests of this node's replica of the metadata log to the others, over a Channel. It is a raft.Transport.
+// Replicas is the raft.Transport that sends to the other replicas of the metadata log over a Channel.
 type Replicas struct{ *channel.Channel }
 
 // Send implements raft.Transport.
@@ -19,7 +19,8 @@ func (c Replicas) Send(to machine.Node, req message.Request, timeout time.Durati
 	c.Channel.Send(nodeAt(to.ID, to.Endpoint), req, timeout, done)
 }
 
-// Active returns where the active controller is, for channel.ControllerOptions: who leads the quorum as this replica knows it.
+// Active returns the function for channel.ControllerOptions.Active. It finds the address of the quorum's leader among
+// the voters.
 func Active(leader func() raft.LeaderAndEpoch, voters func() raft.Voters) func() (channel.Node, bool) {
 	return func() (channel.Node, bool) {
 		id := leader().LeaderID

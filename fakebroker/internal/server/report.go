@@ -15,12 +15,12 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/telemetry"
 )
 
-// Report adds all that this broker knows of itself to a page. The names are those that people chart already: of Apache Kafka's own
-// metrics as the JMX exporter writes them, and of kafka_exporter for topics and groups.
+// Report adds this broker's metrics to a Prometheus page. The names are those of Kafka's JMX exporter, and of
+// kafka_exporter for topics and groups.
 //
-// Brokers of one cluster may share a page. What concerns the cluster comes from the active controller alone, what concerns a
-// partition from its leader, and a group from its coordinator. All else has the label broker. The lag of a group needs the leaders
-// of its partitions: all are the brokers of this process.
+// Brokers of one cluster may share a page. Only the active controller reports the cluster, only the leader a partition,
+// and only the coordinator a group. All other metrics have the label broker. all are the brokers of this process, whose
+// logs give the lag of groups.
 func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) {
 	b.requests.ReportRequests(p)
 	first := &b.opts.Listeners[0]
@@ -41,7 +41,7 @@ func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) 
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// reportReplicas has the partitions of this broker.
+// reportReplicas adds the metrics of this broker's partitions.
 func (b *Broker) reportReplicas(p *prometheus.Page) {
 	id := b.opts.NodeID
 	hosted, leads, under := 0, 0, 0
@@ -91,7 +91,8 @@ func count(yes bool) int {
 	return 0
 }
 
-// ReportQuorum has the metadata log of a node, and at the active controller the cluster.
+// ReportQuorum adds the state of a node's metadata log to a page. The active controller also adds the metrics of the
+// cluster.
 func ReportQuorum(p *prometheus.Page, id int32, q *raft.Node, img *image.Image) {
 	own := []string{"broker", strconv.Itoa(int(id))}
 	leader := q.Leader()
@@ -138,7 +139,8 @@ func reportCluster(img *image.Image, p *prometheus.Page) {
 	p.Gauge(name+"offlinepartitionscount", "Partitions without a leader.", float64(offline))
 }
 
-// reportGroups has the groups that this broker coordinates. Their lag is known if one of all has a replica.
+// reportGroups adds the groups that this broker coordinates. It reports the lag of a partition only if a broker in all
+// has a replica.
 func (b *Broker) reportGroups(ctx context.Context, p *prometheus.Page, all []*Broker) {
 	ids, err := b.Groups(ctx)
 	if err != nil {
@@ -171,7 +173,7 @@ func (b *Broker) reportGroups(ctx context.Context, p *prometheus.Page, all []*Br
 	}
 }
 
-// highWatermark is the highest one that the brokers know of a partition, or -1 if none has a replica.
+// highWatermark returns the highest high watermark of a partition among the brokers, or -1 if none has a replica.
 func highWatermark(all []*Broker, topic string, partition int32) int64 {
 	end := int64(-1)
 	for _, b := range all {
@@ -182,8 +184,8 @@ func highWatermark(all []*Broker, topic string, partition int32) int64 {
 	return end
 }
 
-// reportClients has what clients have pushed, until they have been silent for a while. The prefix keeps them apart from the broker's
-// own numbers.
+// reportClients adds the metrics that clients have pushed recently. The prefix kafka_client_ separates them from the
+// broker's own.
 func (b *Broker) reportClients(p *prometheus.Page, now time.Time) {
 	for _, c := range b.ClientMetrics() {
 		if now.Sub(c.At) > max(3*c.Interval, 5*time.Minute) {

@@ -236,7 +236,7 @@ var effects = map[string]struct {
 	"compression.zstd.level": {"compression.type=zstd compression.zstd.level=1", func(s *shop) bool { return s.compressedTo() > 43_000 }},
 }
 
-// compacts writes a key often and tells whether only the newest of what is finished is left soon.
+// compacts writes one key repeatedly, and reports whether the closed segments soon hold only its newest value.
 func compacts(s *shop) bool {
 	s.write("a", "b", "c", "d")
 	time.Sleep(5 * time.Second)

@@ -10,13 +10,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// What a broker without an authorizer says about ACLs: nobody would go by them.
+// The error messages of the ACL APIs on a broker without an authorizer.
 const (
 	noAuthorizer         = "No Authorizer is configured."
 	noAuthorizerOnBroker = "No Authorizer is configured on the broker"
 )
 
-// handleDescribeAcls lists the ACLs that a filter lets pass, by resource.
+// handleDescribeAcls lists the ACLs that match a filter, grouped by resource.
 func handleDescribeAcls(b *Node, r *request.Request) {
 	req := r.Body.(*message.DescribeAclsRequest)
 	resp := message.NewDescribeAclsResponse()

@@ -9,8 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleAddOffsetsToTxn makes the offsets of a group part of a transaction: the partition of __consumer_offsets where they
-// are going to be.
+// handleAddOffsetsToTxn adds a group's partition of __consumer_offsets to a transaction.
 func handleAddOffsetsToTxn(b *Broker, r *request.Request) {
 	req := r.Body.(*message.AddOffsetsToTxnRequest)
 	body := transaction.AddPartitions{

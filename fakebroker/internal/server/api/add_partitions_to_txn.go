@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleAddPartitionsToTxn makes partitions part of a transaction. Up to version 3 producers ask, about one transaction;
-// from version 4 on brokers do, about several, and may ask only whether the partitions are in it (KIP-890).
+// handleAddPartitionsToTxn adds partitions to a transaction. Up to version 3, producers send it for one transaction.
+// From version 4, brokers send it for several, and may only verify that the partitions were added (KIP-890).
 func handleAddPartitionsToTxn(b *Broker, r *request.Request) {
 	req := r.Body.(*message.AddPartitionsToTxnRequest)
 	resp := message.NewAddPartitionsToTxnResponse()
@@ -23,7 +23,7 @@ func handleAddPartitionsToTxn(b *Broker, r *request.Request) {
 		return
 	}
 	if len(req.Transactions) == 0 {
-		b.Requests.NeverRespond(r, errors.New("no transactions in AddPartitionsToTxn")) // as in Apache Kafka, which answers after the last one
+		b.Requests.NeverRespond(r, errors.New("no transactions in AddPartitionsToTxn")) // Kafka responds after the last transaction, so never
 		return
 	}
 	resp.ResultsByTransaction = make([]message.AddPartitionsToTxnResult, len(req.Transactions))

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleAlterConfigs is the old form of IncrementalAlterConfigs: what a resource is not given it loses.
+// handleAlterConfigs replaces all dynamic configs of each resource. Configs that the request does not name are removed.
 func handleAlterConfigs(b *Broker, r *request.Request) {
 	configs := r.Body.(*message.AlterConfigsRequest).Resources
 	b.alterConfigs(r, alterRules{repeated: repeatedAtBroker, check: func(res config.Resource, i int) *apiError { return b.checkReplacement(res, configs[i].Configs) }})

@@ -8,7 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleAlterReplicaLogDirs begins to move logs to other log dirs and answers at once. DescribeLogDirs tells how far they are.
+// handleAlterReplicaLogDirs starts moving logs to other log dirs and responds at once. DescribeLogDirs shows the
+// progress.
 func handleAlterReplicaLogDirs(b *Broker, r *request.Request) {
 	resp := message.NewAlterReplicaLogDirsResponse()
 	for _, d := range r.Body.(*message.AlterReplicaLogDirsRequest).Dirs {

@@ -5,10 +5,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// alterRules is what brokers and controllers decide differently about a request that alters configurations.
+// alterRules are the points in which brokers and controllers treat a request to alter configs differently.
 type alterRules struct {
-	repeated string // what is said of a resource that is mentioned twice
-	// check says what is not for the controller: refusals, and with code None what is done. nil: the controller is to do it.
+	repeated string // the error message for a resource that is named twice
+	// check handles the i-th resource locally. It returns an error, or code None if it has applied the change itself.
+	// Nil forwards the resource to the controller.
 	check func(r config.Resource, i int) *apiError
 }
 
@@ -17,9 +18,8 @@ const (
 	repeatedAtController = "Duplicate resource."
 )
 
-// splitResources sorts the resources of a request that alters configurations: check says what the broker refuses, or has done
-// itself (code None), and nil for what the controller is to do. join puts the controller's rows between the broker's own,
-// in the order of the request.
+// splitResources runs the local checks of a request to alter configs, and returns the resources to forward to the
+// controller. join merges the controller's results with the local ones, in the order of the request.
 func splitResources[Resource, Row any](named []config.Resource, resources []Resource, a alterRules,
 	row func(config.Resource, *apiError) Row) (forward []Resource, join func(controlled []Row) []Row) {
 	results := make([]*apiError, len(named))
@@ -51,7 +51,7 @@ func (f *apiError) message() *string {
 	return &f.text
 }
 
-// rejectRepeated refuses every mention of a resource that is mentioned twice.
+// rejectRepeated sets an error for every occurrence of a resource that is named twice.
 func rejectRepeated(resources []config.Resource, results []*apiError, text string) {
 	first := make(map[config.Resource]int, len(resources))
 	for i, r := range resources {

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// softwareName is what KIP-511 allows a client to call itself.
+// softwareName matches the client software names and versions that KIP-511 allows.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
 func handleApiVersions(b *Node, r *request.Request) {
@@ -25,7 +25,7 @@ func handleApiVersions(b *Node, r *request.Request) {
 	if r.Version >= 3 {
 		r.SetSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
-	if !b.atController && r.Version >= 5 { // controllers do not ask
+	if !b.atController && r.Version >= 5 { // controllers skip this check
 		if code := b.checkIdentity(req); code != errcode.None {
 			resp.ErrorCode = int16(code)
 			r.Respond(resp)
@@ -37,8 +37,8 @@ func handleApiVersions(b *Node, r *request.Request) {
 	r.Respond(resp)
 }
 
-// meant tells whether a client that says whom it expects here has come to the right broker: its address may belong to
-// another cluster or node by now. Cluster and node come together or not at all.
+// checkIdentity checks that the client has reached the cluster and node that it expects: an address may have been
+// reused. The request must name both or neither.
 func (b *Node) checkIdentity(req *message.ApiVersionsRequest) errcode.Code {
 	switch id, node := req.ClusterId, req.NodeId; {
 	case (id == nil) != (node == -1):
@@ -49,8 +49,8 @@ func (b *Node) checkIdentity(req *message.ApiVersionsRequest) errcode.Code {
 	return errcode.None
 }
 
-// fillFeatures adds what the broker supports and what the cluster has finalised (KIP-584). Clients of version 3 cannot
-// stand a feature whose lowest level is 0, so those are left out for them.
+// fillFeatures adds the supported and the finalized features (KIP-584). For version 3 it omits features whose minimum
+// level is 0, because those clients fail on them.
 func (b *Node) fillFeatures(r *request.Request, resp *message.ApiVersionsResponse) {
 	if r.Version < 3 {
 		return
@@ -63,7 +63,7 @@ func (b *Node) fillFeatures(r *request.Request, resp *message.ApiVersionsRespons
 	}
 	levels, epoch := b.Image().Features()
 	resp.FinalizedFeaturesEpoch = epoch
-	if kraft := b.Quorum.KRaftVersion(); kraft > 0 { // the quorum keeps it in its control records, not in the image
+	if kraft := b.Quorum.KRaftVersion(); kraft > 0 { // stored in Raft control records, not in the image
 		resp.FinalizedFeatures = append(resp.FinalizedFeatures,
 			message.FinalizedFeatureKey{Name: image.KRaftFeature, MaxVersionLevel: kraft, MinVersionLevel: kraft})
 	}

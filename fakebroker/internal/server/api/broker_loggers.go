@@ -17,7 +17,8 @@ func describeLoggers(all *loggers.Set, only config.Only) (found []config.Descrip
 	return found
 }
 
-// alterLoggers changes all of the levels or none. It never has anything for the controller to do.
+// alterLoggers changes all the given log levels or none. It never returns nil, so nothing is forwarded to the
+// controller.
 func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *apiError {
 	for _, op := range ops {
 		level := ""

@@ -7,14 +7,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// How a component of a filter matches a part of an entity.
+// The match types of a filter component.
 const (
 	matchExact     int8 = 0
 	matchDefault   int8 = 1
 	matchSpecified int8 = 2 // any name, and the default
 )
 
-// handleDescribeClientQuotas lists the quotas of the entities that have all parts of a filter, and with strict no others.
+// handleDescribeClientQuotas lists the quotas of the entities that match all components of a filter. With Strict, an
+// entity must have no other parts.
 func handleDescribeClientQuotas(b *Node, r *request.Request) {
 	req := r.Body.(*message.DescribeClientQuotasRequest)
 	resp := message.NewDescribeClientQuotasResponse()
@@ -57,7 +58,7 @@ func quotaMatches(e quota.Entity, req *message.DescribeClientQuotasRequest) bool
 	return !req.Strict || len(e.Parts()) == len(req.Components)
 }
 
-// checkQuotaFilter refuses filters that make no sense, in Apache Kafka's words.
+// checkQuotaFilter rejects an invalid filter, with Kafka's error messages.
 func checkQuotaFilter(components []message.ComponentData) *apiError {
 	seen := make(map[string]bool)
 	for i := range components {

@@ -7,10 +7,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// groupFeature switches the consumer protocol on for the cluster; it is by default.
+// groupFeature enables the consumer protocol of KIP-848. It is on by default.
 const groupFeature = "group.version"
 
-// handleConsumerGroupHeartbeat is the one request of the members of consumer groups (KIP-848).
+// handleConsumerGroupHeartbeat passes the heartbeat of a consumer group member (KIP-848) to its coordinator.
 func handleConsumerGroupHeartbeat(b *Broker, r *request.Request) {
 	if b.Image().Feature(groupFeature) < 1 {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))

@@ -14,21 +14,22 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Forwarder is where handlers send what changes metadata: the active controller, on this node or another. A channel.Controller is one.
+// A Forwarder sends requests that change metadata to the active controller, on this node or another. channel.Controller
+// implements it.
 type Forwarder interface {
-	// Submit takes a request of the node itself there (CreateTopics, AllocateProducerIds, ...), at its newest version. done runs
-	// exactly once, on a goroutine that it must not block. When the active controller is this node, that is after the resulting
-	// records are committed, applied to the image and published to this broker: its partitions exist when done runs. When it is
-	// another one, this broker learns of the records a moment later. An error that is, or wraps, an errcode.Code is for the
-	// client. req belongs to the controller until done.
+	// Submit sends a request of the node itself, at its newest version. The caller must not touch req until done runs.
+	// done runs exactly once and must not block. An error that wraps an errcode.Code is meant for the client.
+	//
+	// If this node is the active controller, done runs after this broker has applied the resulting records: new
+	// partitions exist by then. Otherwise this broker applies them a moment later.
 	Submit(req message.Request, done func(resp message.Response, err error))
-	// Forward is Submit for a client's request. Another node judges it as the client's.
+	// Forward is Submit for a client's request. Another node authorizes it as that client.
 	Forward(from channel.Client, req message.Request, done func(resp message.Response, err error))
 }
 
-// propose hands the body of r to the controller and its answer to respond. Nothing of r is touched while it waits. Without an
-// answer the client gets an error; if there is no code for that (the node is closing, or its log failed), the connection ends,
-// and the client asks another broker or later.
+// forward sends the body of r to the active controller and passes the response to respond. An error with a code becomes
+// an error response. Any other error (the node is closing, or its log has failed) closes the connection, and the client
+// retries.
 func (b *Node) forward(r *request.Request, respond func(message.Response)) {
 	req, version := r.Body, r.Version
 	b.Controller.Forward(forwardedClient(r), req, func(resp message.Response, err error) {
@@ -46,7 +47,8 @@ func (b *Node) forward(r *request.Request, respond func(message.Response)) {
 	})
 }
 
-// markClosing marks an error that comes from the end of this node, which is no reason for a warning.
+// markClosing wraps net.ErrClosed around an error that comes from this node's shutdown, so that it is not logged as a
+// warning.
 func markClosing(err error) error {
 	if errors.Is(err, driver.ErrClosed) || errors.Is(err, channel.ErrClosed) || errors.Is(err, raft.ErrClosed) {
 		return fmt.Errorf("%w: %w", net.ErrClosed, err)
@@ -54,12 +56,12 @@ func markClosing(err error) error {
 	return err
 }
 
-// forwardedClient is who has sent the request, for the active controller.
+// forwardedClient describes the sender of a request for an Envelope.
 func forwardedClient(r *request.Request) channel.Client {
 	return channel.Client{Principal: r.Principal, Address: addressBytes(r.RemoteAddr), ClientID: r.ClientID, CorrelationID: r.CorrelationID, Version: r.Version}
 }
 
-// addressBytes is an address as an Envelope has it. Connections within the process come from 127.0.0.1, as for ACLs.
+// addressBytes encodes an address for an Envelope. In-memory connections count as 127.0.0.1, as they do for ACLs.
 func addressBytes(a net.Addr) []byte {
 	if t, ok := a.(*net.TCPAddr); ok {
 		if ip := t.IP.To4(); ip != nil {
@@ -72,7 +74,7 @@ func addressBytes(a net.Addr) []byte {
 	return []byte{127, 0, 0, 1}
 }
 
-// A controllerError is an error that a client reads in Apache Kafka's words.
+// A controllerError is an error code with Kafka's message for the client.
 type controllerError struct {
 	errcode.Code
 	text string
@@ -82,7 +84,7 @@ func (e *controllerError) Error() string { return e.text }
 
 func (e *controllerError) Unwrap() error { return e.Code }
 
-// textOf is what the client reads of an error; nil where Apache Kafka has no text.
+// textOf returns the error message for the client, or nil where Kafka sends none.
 func textOf(err error) *string {
 	var e *controllerError
 	if errors.As(err, &e) {
@@ -94,19 +96,19 @@ func textOf(err error) *string {
 	return nil
 }
 
-// ownController is this node's controller for handlers that brokers have, too. It looks for no other one: whoever asks a controller
-// listener wants to know that this is not the active controller.
+// ownController is the Forwarder of a controller listener. It never forwards to another node: the sender needs
+// NOT_CONTROLLER to find the active controller itself.
 type ownController struct {
 	channel.Local
 	quorum Quorum
 }
 
-// Forward implements Controller.
+// Forward implements Forwarder.
 func (o ownController) Forward(_ channel.Client, req message.Request, done func(message.Response, error)) {
 	o.Submit(req, done)
 }
 
-// Submit implements Controller.
+// Submit implements Forwarder.
 func (o ownController) Submit(req message.Request, done func(message.Response, error)) {
 	o.Local.Submit(req, func(resp message.Response, err error) {
 		if errors.Is(err, errcode.NotController) {

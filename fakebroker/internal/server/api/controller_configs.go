@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Through a controller, the configurations of every broker can be altered, also of one that does not run. It checks none of the
-// values that only the broker can know.
+// A controller can alter the configs of any broker, even a stopped one. It skips the checks that only that broker can
+// make.
 
 func handleAlterConfigsAtController(c *Controller, r *request.Request) {
 	if err := c.checkActive(); err != nil {
@@ -37,7 +37,7 @@ func handleIncrementalAlterConfigsAtController(c *Controller, r *request.Request
 			own++
 		}
 	}
-	if err := c.checkActive(); err != nil && own < len(resources) { // every controller has loggers
+	if err := c.checkActive(); err != nil && own < len(resources) { // inactive controllers have loggers too
 		r.Respond(errresp.ForController(r.Body, r.Version, err.Code, &err.text))
 		return
 	}
@@ -59,7 +59,7 @@ func unknownResource(r config.Resource) *apiError {
 	return apiErrorf(errcode.UnsupportedVersion, "Unknown resource type %d.", int8(r.Type))
 }
 
-// inactive returns nil if this node leads the quorum, and otherwise what is answered to who takes it for the active controller.
+// checkActive returns nil if this node is the active controller, and a NOT_CONTROLLER error otherwise.
 func (c *Controller) checkActive() *controllerError {
 	if c.raft.Leader().LeaderID == c.NodeID {
 		return nil
@@ -67,7 +67,7 @@ func (c *Controller) checkActive() *controllerError {
 	return notController(c.raft)
 }
 
-// notController says who is the active controller, as Apache Kafka does.
+// notController returns a NOT_CONTROLLER error whose message names the active controller, as Kafka's does.
 func notController(q Quorum) *controllerError {
 	text := "No controller appears to be active."
 	if l := q.Leader(); l.LeaderID != raft.NoLeader {

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleCreateTopics applies the profile's policy on replicas. A test cluster may have fewer brokers than the policy demands
-// replicas; the topic then gets the default.
+// handleCreateTopics applies the profile's policy on the replication factor. If the cluster has too few brokers for
+// that factor, topics get the default.
 func handleCreateTopics(b *Node, r *request.Request) {
 	m := r.Profile()
 	if m == nil || m.Replicas == 0 {

@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// mayUseTokens reports whether a client is known well enough: a token does not make tokens, and neither does somebody anonymous. The
-// broker that a client talks to decides it; controllers take its word.
+// mayUseTokens reports whether a client may use the delegation token APIs: it must not be anonymous, nor have logged in
+// with a token. The client's broker checks this, and controllers trust the broker.
 func (b *Node) mayUseTokens(r *request.Request) bool {
 	return b.atController || !r.ByToken() && r.Principal != security.Anonymous
 }
@@ -60,13 +60,13 @@ func handleExpireDelegationToken(b *Node, r *request.Request) {
 	b.forwardToken(r)
 }
 
-// forwardToken hands a request to the controller with who has sent it.
+// forwardToken sends a delegation token request to the controller, together with the client's principal.
 func (b *Node) forwardToken(r *request.Request) {
 	r.Body = &controller.TokenRequest{Request: r.Body, Principal: r.Principal}
 	b.forward(r, r.Respond)
 }
 
-// handleDescribeDelegationToken lists the tokens that the client owns, asked for or may renew, and those that it may describe.
+// handleDescribeDelegationToken lists the tokens that the client owns, requested, may renew or may describe.
 func handleDescribeDelegationToken(b *Node, r *request.Request) {
 	req, resp := r.Body.(*message.DescribeDelegationTokenRequest), message.NewDescribeDelegationTokenResponse()
 	key := b.TokenKey()
@@ -88,7 +88,7 @@ func handleDescribeDelegationToken(b *Node, r *request.Request) {
 	r.Respond(resp)
 }
 
-// tokenInvolves reports whether a principal owns a token, asked for it, or may renew it.
+// tokenInvolves reports whether a principal is the owner, the requester or a renewer of a token.
 func tokenInvolves(t *logrecord.DelegationTokenRecord, principal string) bool {
 	return t.Owner == principal || t.Requester == principal || slices.Contains(t.Renewers, principal)
 }

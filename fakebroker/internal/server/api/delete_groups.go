@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleDeleteGroups asks each coordinator once, for all of its groups.
+// handleDeleteGroups deletes any share group state first, and then sends one request to each group coordinator.
 func handleDeleteGroups(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DeleteGroupsRequest)
 	b.deleteShareState(req.GroupsNames, func() { deleteGroups(b, r, req) })

@@ -14,8 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleDeleteRecords moves log starts forward. The response has the low watermark, the lowest log start of all live
-// replicas. It comes when that has reached the offset, and each of them has it in its checkpoint.
+// handleDeleteRecords advances log start offsets. The response has the low watermark: the lowest log start offset of
+// all live replicas. It is sent when each of them has checkpointed the new offset.
 func handleDeleteRecords(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DeleteRecordsRequest)
 	resp := message.NewDeleteRecordsResponse()
@@ -42,7 +42,7 @@ func handleDeleteRecords(b *Broker, r *request.Request) {
 		}
 	}
 	waits = syncDeletions(waits)
-	b.Replicas.WakeUpkeep() // whole segments below the new log start go
+	b.Replicas.WakeUpkeep() // deletes the segments below the new log start offsets
 	if len(waits) == 0 {
 		r.Respond(resp)
 		return
@@ -60,7 +60,7 @@ func handleDeleteRecords(b *Broker, r *request.Request) {
 	}}, time.Duration(req.TimeoutMs)*time.Millisecond, keys...)
 }
 
-// syncDeletions makes the new log starts durable, and returns the deletions that wait for followers.
+// syncDeletions makes the new log start offsets durable, and returns the deletions that must wait for followers.
 func syncDeletions(all []deletion) []deletion {
 	logs := make([]*storage.Log, len(all))
 	for i, d := range all {
@@ -68,7 +68,7 @@ func syncDeletions(all []deletion) []deletion {
 	}
 	failed := storage.SyncLogStarts(logs...) != nil
 	return slices.DeleteFunc(all, func(d deletion) bool {
-		if failed { // which of them?
+		if failed { // sync each log alone to find the ones that fail
 			if err := storage.SyncLogStarts(d.p.Log); err != nil {
 				d.result.LowWatermark, d.result.ErrorCode = -1, int16(storage.CodeOf(err))
 				return true
@@ -78,7 +78,7 @@ func syncDeletions(all []deletion) []deletion {
 	})
 }
 
-// A deletion is one partition whose log start has moved at its leader.
+// A deletion is a partition whose log start offset the leader has advanced.
 type deletion struct {
 	p      *replicas.Partition
 	offset int64
@@ -99,7 +99,7 @@ func (d deletion) setResult() {
 	d.result.ErrorCode = int16(code)
 }
 
-// deleteRecords returns the partition and its new log start.
+// deleteRecords advances the log start offset of one partition, and returns the partition and the new offset.
 func (b *Broker) deleteRecords(r *request.Request, t *replicas.Topic, rp *message.DeleteRecordsPartition) (*replicas.Partition, int64, errcode.Code) {
 	if t.Partition(rp.PartitionIndex) == nil {
 		return nil, -1, errcode.UnknownTopicOrPartition

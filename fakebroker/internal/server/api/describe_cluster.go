@@ -54,11 +54,12 @@ func (b *Broker) fillCluster(r *request.Request, req *message.DescribeClusterReq
 	}
 }
 
-// NoCluster is the text with which a controller without a cluster id refuses DescribeCluster. Other nodes go by it.
+// NoCluster is the DescribeCluster error message of a controller that has no cluster id yet. Other nodes compare
+// against it.
 const NoCluster = "This controller has an empty data directory, and belongs to no cluster yet."
 
-// handleDescribeControllers lists the controllers, on their own listeners. Unlike the brokers they are told only to who may alter the
-// cluster.
+// handleDescribeControllers serves DescribeCluster on a controller listener. Unlike the list of brokers, the list of
+// controllers needs ALTER on the cluster.
 func handleDescribeControllers(c *Controller, r *request.Request) {
 	req := r.Body.(*message.DescribeClusterRequest)
 	resp := message.NewDescribeClusterResponse()

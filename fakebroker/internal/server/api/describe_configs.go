@@ -12,11 +12,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// invalidRequestText is what Apache Kafka says about a request that it cannot make sense of as a whole.
+// invalidRequestText is Kafka's standard message for INVALID_REQUEST.
 const invalidRequestText = "This most likely occurs because of a request being malformed by the client library or the " +
 	"message was sent to an incompatible broker. See the broker logs for more details."
 
-// apiError is an error of one resource within a request.
+// An apiError is the error code and message for one item of a request.
 type apiError struct {
 	code errcode.Code
 	text string
@@ -26,8 +26,8 @@ func apiErrorf(code errcode.Code, format string, args ...any) *apiError {
 	return &apiError{code, fmt.Sprintf(format, args...)}
 }
 
-// handleDescribeConfigs lists configs of each resource with value, source and synonyms. One resource of a type that does
-// not exist fails the whole request.
+// handleDescribeConfigs lists the configs of each resource with value, source and synonyms. An unknown resource type
+// fails the whole request.
 func handleDescribeConfigs(b *Node, r *request.Request) {
 	req := r.Body.(*message.DescribeConfigsRequest)
 	resp := message.NewDescribeConfigsResponse()
@@ -95,7 +95,7 @@ func (b *Node) describeResource(res *message.DescribeConfigsResource) ([]config.
 	}
 }
 
-// checkOwnID refuses names of other brokers: each knows only its own configs.
+// checkOwnID rejects the id of another broker: each broker knows only its own configs.
 func (b *Node) checkOwnID(name, orElse string) *apiError {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {
@@ -107,8 +107,8 @@ func (b *Node) checkOwnID(name, orElse string) *apiError {
 	return nil
 }
 
-// configResults writes descriptions as the API does. A sensitive value is null, and so is a documentation nobody asked
-// for.
+// configResults converts config descriptions for the response. Sensitive values are null, and so is documentation that
+// was not requested.
 func configResults(all []config.Description, synonyms, documentation bool) []message.DescribeConfigsResourceResult {
 	out := make([]message.DescribeConfigsResourceResult, 0, len(all))
 	for i := range all {
@@ -120,7 +120,7 @@ func configResults(all []config.Description, synonyms, documentation bool) []mes
 				c.Synonyms = append(c.Synonyms, message.DescribeConfigsSynonym{Name: s.Name, Value: s.Value, Source: int8(s.Source)})
 			}
 		}
-		if documentation || d.Source == config.DynamicLoggerSource { // loggers have an empty one in any case
+		if documentation || d.Source == config.DynamicLoggerSource { // Kafka always sends an empty text for loggers
 			text := d.Documentation()
 			c.Documentation = &text
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleDescribeLogDirs lists the log dirs with their disks, and the logs in them: all, or those of the partitions that are named.
-// A log that is being moved is in two of them. Nobody knows what is in a log dir that has failed.
+// handleDescribeLogDirs lists the log dirs with their disk space and their logs: all logs, or the requested ones. A log
+// that is being moved appears in two log dirs. A failed log dir lists no logs.
 func handleDescribeLogDirs(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DescribeLogDirsRequest)
 	requested := func(p storage.TopicPartition) bool {

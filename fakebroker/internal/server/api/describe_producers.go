@@ -7,10 +7,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// notHosted is Apache Kafka's text for a partition that this broker does not lead.
+// notHosted is Kafka's error message for an unknown topic.
 const notHosted = "This server does not host this topic-partition."
 
-// handleDescribeProducers lists the producer ids that partitions remember (KIP-664).
+// handleDescribeProducers lists the active producers of partitions (KIP-664).
 func handleDescribeProducers(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DescribeProducersRequest)
 	resp := message.NewDescribeProducersResponse()
@@ -26,7 +26,7 @@ func handleDescribeProducers(b *Broker, r *request.Request) {
 			op.PartitionIndex = index
 			p, code := b.Replicas.Leader(t, index, -1)
 			if op.ErrorCode = int16(code); code != errcode.None {
-				if t == nil { // an unknown partition of a known topic gets none
+				if t == nil { // an unknown partition of a known topic gets no message
 					text := notHosted
 					op.ErrorMessage = &text
 				}

@@ -5,7 +5,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleDescribeQuorum asks the controller, which knows no versions.
+// handleDescribeQuorum forwards the request to the controller, and adapts the response to the client's version.
 func handleDescribeQuorum(b *Node, r *request.Request) {
 	version := r.Version
 	b.forward(r, func(resp message.Response) {
@@ -15,7 +15,7 @@ func handleDescribeQuorum(b *Node, r *request.Request) {
 	})
 }
 
-// downgradeQuorum takes out of an answer what a version has no field for.
+// downgradeQuorum clears the fields of a response that an older version cannot encode.
 func downgradeQuorum(resp *message.DescribeQuorumResponse, version int16) {
 	if version >= 2 {
 		return
@@ -30,7 +30,7 @@ func downgradeQuorum(resp *message.DescribeQuorumResponse, version int16) {
 	}
 }
 
-// downgradeReplicas leaves of replicas what version 0 (times came with 1) or 1 (folders came with 2) can say.
+// downgradeReplicas clears the timestamps for version 0, and the directory ids for versions 0 and 1.
 func downgradeReplicas(list []message.DescribeQuorumResponseReplicaState, version int16) {
 	for i := range list {
 		s := &list[i]

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleDescribeTopicPartitions describes topics in alphabetical order, at most so many partitions at a time (KIP-966).
-// Where it stops it says at which partition of which topic to go on; the client sends that back as the cursor.
+// handleDescribeTopicPartitions describes topics in alphabetical order, one page of partitions at a time (KIP-966). The
+// response names the next topic and partition, which the client sends back as its cursor.
 func handleDescribeTopicPartitions(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DescribeTopicPartitionsRequest)
 	img := b.Image()
@@ -53,7 +53,7 @@ func handleDescribeTopicPartitions(b *Broker, r *request.Request) {
 	r.Respond(resp)
 }
 
-// pagedTopics returns the names to describe, from the cursor on; ok is false for a cursor that does not fit.
+// pagedTopics returns the topic names to describe, starting at the cursor. ok is false for an invalid cursor.
 func pagedTopics(img *image.Image, req *message.DescribeTopicPartitionsRequest) (names []string, ok bool) {
 	from := ""
 	if req.Cursor != nil {
@@ -95,7 +95,7 @@ func unknownTopic(name string) message.DescribeTopicPartitionsResponseTopic {
 		TopicAuthorizedOperations: request.TopicOperations}
 }
 
-// describe is the topic with partitions [from, to).
+// describe describes the partitions [from, to) of a topic.
 func (v *metadataView) describe(t *image.Topic, from, to int) message.DescribeTopicPartitionsResponseTopic {
 	out := message.DescribeTopicPartitionsResponseTopic{Name: &t.Name, TopicId: t.ID, IsInternal: image.Internal(t.Name),
 		TopicAuthorizedOperations: request.TopicOperations}
@@ -113,7 +113,7 @@ func (v *metadataView) describe(t *image.Topic, from, to int) message.DescribeTo
 	return out
 }
 
-// orEmpty is for fields that may be null and never are.
+// orEmpty replaces nil by an empty list, for nullable fields that Kafka never sends as null.
 func orEmpty(ids []int32) []int32 {
 	if ids == nil {
 		return []int32{}

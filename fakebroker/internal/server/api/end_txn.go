@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleEndTxn commits or aborts a transaction. The answer comes when the outcome is decided; the markers are written
-// after it. From version 5 on the end bumps the epoch, and the answer says to what (KIP-890).
+// handleEndTxn commits or aborts a transaction. It responds once the outcome is stored, before the markers are written.
+// From version 5 it bumps the producer epoch and returns the new one (KIP-890).
 func handleEndTxn(b *Broker, r *request.Request) {
 	req := r.Body.(*message.EndTxnRequest)
 	body := transaction.EndTxn{ID: req.TransactionalId, Producer: transaction.Producer{ID: req.ProducerId, Epoch: req.ProducerEpoch},

@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleFindCoordinator names the broker that leads a key's partition of the internal topic. The topic, of the groups, the
-// transactions or the state of share groups, is made when the first one asks. Apache Kafka answers COORDINATOR_NOT_AVAILABLE meanwhile; here the answer waits for it.
+// handleFindCoordinator returns the leader of a key's partition of the internal topic. The first request creates that
+// topic. Kafka returns COORDINATOR_NOT_AVAILABLE meanwhile; this broker waits for the topic instead.
 func handleFindCoordinator(b *Broker, r *request.Request) {
 	req := r.Body.(*message.FindCoordinatorRequest)
 	kind, keys := req.KeyType, req.CoordinatorKeys
@@ -63,7 +63,7 @@ func (b *Broker) findCoordinator(r *request.Request, kind int8, key string) mess
 	return message.Coordinator{NodeId: p.Leader, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port), ErrorMessage: &none}
 }
 
-// validShareKey checks the form group:topicId:partition; the group may hold colons.
+// validShareKey checks the form group:topicId:partition. The group id may contain colons.
 func validShareKey(key string) bool {
 	parts := strings.Split(key, ":")
 	if len(parts) < 3 || strings.Join(parts[:len(parts)-2], ":") == "" {

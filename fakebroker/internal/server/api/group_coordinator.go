@@ -8,7 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// submitToGroup hands the body of a request to the coordinator of a group, and its answer to respond.
+// submitToGroup sends body to the coordinator of a group, with the version and client of r. respond gets the result and
+// must not block.
 func (b *Broker) submitToGroup(r *request.Request, id string, body any, respond func(response any, code errcode.Code)) {
 	client := ""
 	if r.ClientID != nil {
@@ -20,7 +21,7 @@ func (b *Broker) submitToGroup(r *request.Request, id string, body any, respond 
 	}, respond)
 }
 
-// handleByGroup passes a request about one group on as it is.
+// handleByGroup passes a request about one group to its coordinator unchanged.
 func handleByGroup(b *Broker, r *request.Request, id string) {
 	b.submitToGroup(r, id, r.Body, func(response any, code errcode.Code) {
 		if code != errcode.None {

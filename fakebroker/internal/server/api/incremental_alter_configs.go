@@ -22,8 +22,8 @@ const (
 	alterSubtract int8 = 3
 )
 
-// handleIncrementalAlterConfigs checks what only the broker itself can know (its own configs, loggers), hands the rest to
-// the controller, and puts the answers together in the order of the request.
+// handleIncrementalAlterConfigs checks what only this broker can know, applies logger levels, and forwards the rest to
+// the controller. The response is in the order of the request.
 func handleIncrementalAlterConfigs(b *Broker, r *request.Request) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	b.incrementalAlterConfigs(r, alterRules{repeated: repeatedAtBroker, check: func(res config.Resource, i int) *apiError {
@@ -53,7 +53,7 @@ func (b *Node) incrementalAlterConfigs(r *request.Request, a alterRules) {
 	b.forward(r, func(resp message.Response) { respond(resp.(*message.IncrementalAlterConfigsResponse).Responses) })
 }
 
-// checkIncremental is what happens to a resource before the controller sees it.
+// checkIncremental validates one resource before it is forwarded; see alterRules.check.
 func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *apiError {
 	seen := make(map[string]bool, len(ops))
 	var null []string
@@ -106,7 +106,7 @@ func (b *Node) checkNodeID(name string) *apiError {
 	return nil
 }
 
-// brokerPropsAfter are the dynamic configs that the resource would have after the operations.
+// brokerPropsAfter returns the dynamic configs that a broker resource would have after the operations.
 func (b *Broker) brokerPropsAfter(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig) (map[string]string, *apiError) {
 	props := maps.Clone(b.Image().Configs(r))
 	if props == nil {
@@ -166,7 +166,7 @@ func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *a
 	return nil
 }
 
-// checkCordoned refuses names of log dirs that this broker has not.
+// checkCordoned rejects a value of cordoned.log.dirs that names a log dir that this broker does not have.
 func (b *Broker) checkCordoned(list string) *apiError {
 	unknown := slices.DeleteFunc(config.SplitList(list), func(path string) bool { return path == "*" || slices.Contains(b.LogDirs, path) })
 	if len(unknown) == 0 {

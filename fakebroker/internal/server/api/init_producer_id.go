@@ -8,8 +8,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleInitProducerId gives a producer its id and epoch: an idempotent one a new id out of this broker's block, one with
-// a transactional id what the id's coordinator says, which ends what an older producer of that id has left open.
+// handleInitProducerId returns a producer id and epoch. An idempotent producer gets a new id from this broker's block.
+// A transactional producer gets its id from the coordinator, which also ends any transaction that an older producer
+// left open.
 func handleInitProducerId(b *Broker, r *request.Request) {
 	req := r.Body.(*message.InitProducerIdRequest)
 	respond := func(p transaction.Producer, code errcode.Code) {

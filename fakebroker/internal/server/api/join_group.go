@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleJoinGroup answers when the group's join phase ends. Up to version 6 there is no null protocol.
+// handleJoinGroup responds when the group's join phase ends. Up to version 6 the protocol name cannot be null.
 func handleJoinGroup(b *Broker, r *request.Request) {
 	req := r.Body.(*message.JoinGroupRequest)
 	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
@@ -28,7 +28,8 @@ func handleJoinGroup(b *Broker, r *request.Request) {
 	})
 }
 
-// tooLong reports whether a member id does not fit into an answer. It begins with the client id, which may be as long as a string can be.
+// tooLong reports whether a member id is too long to encode. A member id begins with the client id, which may itself
+// have the maximum length.
 func tooLong(resp *message.JoinGroupResponse) bool {
 	return max(len(resp.MemberId), len(resp.Leader)) > wire.MaxString ||
 		slices.ContainsFunc(resp.Members, func(m message.JoinGroupResponseMember) bool { return len(m.MemberId) > wire.MaxString })

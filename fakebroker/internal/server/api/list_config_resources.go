@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleListConfigResources lists what has, or could have, configs: every topic and broker, and the groups and client
-// metrics subscriptions that were given some. Version 0 knows subscriptions only.
+// handleListConfigResources lists every topic and broker, and the groups and client metrics subscriptions that have
+// configs. Version 0 lists only subscriptions.
 func handleListConfigResources(b *Broker, r *request.Request) {
 	req := r.Body.(*message.ListConfigResourcesRequest)
 	resp := message.NewListConfigResourcesResponse()

@@ -11,15 +11,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleListGroups lists the groups that this broker coordinates. While one of its partitions is loading the list would
-// not be whole, and the client has to come back.
+// handleListGroups lists the groups that this broker coordinates. It fails while a coordinator is loading, because the
+// list would be incomplete.
 func handleListGroups(b *Broker, r *request.Request) {
 	req := r.Body.(*message.ListGroupsRequest)
 	b.Groups.Runtime.SubmitAll(coordinator.Request{Body: req, Version: r.Version}, func(results map[int32]coordinator.Reply) {
 		resp := message.NewListGroupsResponse()
 		for _, partition := range slices.Sorted(maps.Keys(results)) {
 			a := results[partition]
-			if a.Code == errcode.NotCoordinator { // it has just gone elsewhere, and another broker lists it
+			if a.Code == errcode.NotCoordinator { // the partition has just moved, and its new leader lists it
 				continue
 			}
 			if a.Code != errcode.None {

@@ -38,7 +38,7 @@ func handleListOffsets(b *Broker, r *request.Request) {
 			case 1:
 				found, code = b.listOffset(r, req, t, rp)
 			case 0:
-				continue // answered already
+				continue // a duplicate that already has its result
 			default:
 				requested[k] = 0
 			}
@@ -54,7 +54,8 @@ func handleListOffsets(b *Broker, r *request.Request) {
 	r.Respond(resp)
 }
 
-// countRequested counts how often each partition is asked for: what comes twice gets one answer, INVALID_REQUEST.
+// countRequested counts how often a request names each partition. A repeated partition gets one result,
+// INVALID_REQUEST.
 func countRequested(req *message.ListOffsetsRequest) map[topicPartition]int {
 	requested := make(map[topicPartition]int)
 	for i := range req.Topics {

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleListTransactions lists the transactional ids that this broker coordinates (KIP-664, KIP-994, KIP-1152). While one
-// of its partitions is loading the list would not be whole, and the client has to come back.
+// handleListTransactions lists the transactional ids that this broker coordinates (KIP-664, KIP-994, KIP-1152). It
+// fails while a coordinator is loading, because the list would be incomplete.
 func handleListTransactions(b *Broker, r *request.Request) {
 	filter, unknown, code := transaction.NewFilter(r.Body.(*message.ListTransactionsRequest))
 	if code != errcode.None {
@@ -24,7 +24,7 @@ func handleListTransactions(b *Broker, r *request.Request) {
 		resp.UnknownStateFilters = unknown
 		for _, partition := range slices.Sorted(maps.Keys(results)) {
 			a := results[partition]
-			if a.Code == errcode.NotCoordinator { // it has just gone elsewhere, and another broker lists it
+			if a.Code == errcode.NotCoordinator { // the partition has just moved, and its new leader lists it
 				continue
 			}
 			if a.Code != errcode.None {

@@ -12,15 +12,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleMetadata answers where topics and brokers are, as seen through the listener that the client came by.
+// handleMetadata describes brokers and topics, with the addresses of the listener that the client uses.
 //
 //	topics         version 0      from version 1
 //	null           all topics     all topics
 //	empty          all topics     none
 //
-// By id (from version 12) nothing is created; unknown ids come first in the answer. By name unknown topics are created if
-// the broker and the client want it (auto.create.topics.enable, AllowAutoTopicCreation): the answer then still is
-// UNKNOWN_TOPIC_OR_PARTITION, and the client finds the topic when it asks again.
+// A lookup by id (from version 12) creates nothing, and unknown ids come first in the response. A lookup by name
+// creates unknown topics if auto.create.topics.enable and AllowAutoTopicCreation are both set. That response still has
+// UNKNOWN_TOPIC_OR_PARTITION, and the client finds the topic when it retries.
 func handleMetadata(b *Broker, r *request.Request) {
 	req := r.Body.(*message.MetadataRequest)
 	if code := request.CheckMetadata(req, r.Version); code != errcode.None {
@@ -65,7 +65,7 @@ func failedMetadata(req *message.MetadataRequest, version int16, code errcode.Co
 	for i := range req.Topics {
 		t := message.MetadataResponseTopic{ErrorCode: int16(code), Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
 		if t.Name == nil && version < 12 {
-			t.Name = new(string) // null does not exist in the answer of these versions
+			t.Name = new(string) // these versions cannot encode a null name
 		}
 		resp.Topics = append(resp.Topics, t)
 	}
@@ -75,15 +75,15 @@ func failedMetadata(req *message.MetadataRequest, version int16, code errcode.Co
 	return resp
 }
 
-// metadataView answers out of one image for one listener.
+// metadataView builds Metadata responses from one image for one listener.
 type metadataView struct {
 	image    *image.Image
 	listener string
 	version  int16
 }
 
-// brokers lists the brokers that are alive and have the listener, and names one of them as controller: clients send
-// admin requests there, and any broker passes them on.
+// brokers lists the live brokers that have the listener. It names the first as the controller: clients send admin
+// requests there, and any broker can forward them.
 func (v *metadataView) brokers() (all []message.MetadataResponseBroker, controllerID int32) {
 	controllerID = -1
 	all = []message.MetadataResponseBroker{}
@@ -121,7 +121,7 @@ func (v *metadataView) byID(out []message.MetadataResponseTopic, requested []mes
 	return out
 }
 
-// byName answers each name once; missing are valid names of topics that are not there.
+// byName appends one result for each distinct name. missing are the valid names of topics that do not exist.
 func (v *metadataView) byName(out []message.MetadataResponseTopic, requested []message.MetadataRequestTopic) (_ []message.MetadataResponseTopic, missing []string) {
 	seen := make(map[string]bool, len(requested))
 	var unknown []message.MetadataResponseTopic
@@ -160,7 +160,7 @@ func (v *metadataView) topic(t *image.Topic) message.MetadataResponseTopic {
 	return out
 }
 
-// Partition leaves the replicas that are down out of the lists in version 0, which has no list of offline ones.
+// partition describes one partition. Version 0 has no list of offline replicas, so it omits them from the other lists.
 func (v *metadataView) partition(p *image.Partition) message.MetadataResponsePartition {
 	out := message.MetadataResponsePartition{PartitionIndex: p.ID, LeaderEpoch: p.LeaderEpoch,
 		ReplicaNodes: p.Replicas, IsrNodes: p.ISR, OfflineReplicas: v.offline(p)}
@@ -183,8 +183,8 @@ func (v *metadataView) partition(p *image.Partition) message.MetadataResponsePar
 	return out
 }
 
-// leader reports why the leader cannot be named: there is none, or it has no such listener (up to version 5 both were
-// one error).
+// leader returns the error code for a partition that has no live leader, or whose leader lacks the listener. Up to
+// version 5 both are LEADER_NOT_AVAILABLE.
 func (v *metadataView) leader(p *image.Partition) errcode.Code {
 	b := v.image.Broker(p.Leader)
 	if b == nil || b.Fenced {

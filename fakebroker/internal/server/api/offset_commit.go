@@ -5,7 +5,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleOffsetCommit answers when the offsets are committed to __consumer_offsets.
+// handleOffsetCommit responds when the offsets are committed to __consumer_offsets.
 func handleOffsetCommit(b *Broker, r *request.Request) {
 	handleByGroup(b, r, r.Body.(*message.OffsetCommitRequest).GroupId)
 }

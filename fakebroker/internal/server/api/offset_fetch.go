@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleOffsetFetch asks the coordinator of each group of the request, one group up to version 7.
+// handleOffsetFetch sends each group of the request to its coordinator. Up to version 7 there is one group.
 func handleOffsetFetch(b *Broker, r *request.Request) {
 	req := r.Body.(*message.OffsetFetchRequest)
 	groups := req.Groups
@@ -32,7 +32,7 @@ func handleOffsetFetch(b *Broker, r *request.Request) {
 	}, func() { r.Respond(offsetFetchResponse(r, results)) })
 }
 
-// offsetFetchGroup is a request of the older form as one group of the newer.
+// offsetFetchGroup converts a request of version 7 or lower to one group of the newer form.
 func offsetFetchGroup(req *message.OffsetFetchRequest) message.OffsetFetchRequestGroup {
 	g := message.OffsetFetchRequestGroup{GroupId: req.GroupId, MemberEpoch: -1}
 	if req.Topics != nil {
@@ -44,8 +44,7 @@ func offsetFetchGroup(req *message.OffsetFetchRequest) message.OffsetFetchReques
 	return g
 }
 
-// offsetFetchResponse puts the groups' answers into the form of the request's version. Version 1 has errors on partitions
-// only.
+// offsetFetchResponse builds the response in the request's version. Version 1 has error codes only for partitions.
 func offsetFetchResponse(r *request.Request, results []message.OffsetFetchResponseGroup) *message.OffsetFetchResponse {
 	resp := message.NewOffsetFetchResponse()
 	if r.Version >= 8 {

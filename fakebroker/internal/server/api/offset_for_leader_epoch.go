@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleOffsetForLeaderEpoch says where a leader epoch ended, for readers that check whether the log was cut under them
+// handleOffsetForLeaderEpoch returns the end offset of a leader epoch. Readers use it to detect log truncation
 // (KIP-320).
 func handleOffsetForLeaderEpoch(b *Broker, r *request.Request) {
 	req := r.Body.(*message.OffsetForLeaderEpochRequest)

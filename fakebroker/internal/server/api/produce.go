@@ -21,12 +21,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// handleProduce appends one batch to each partition of the request.
+// handleProduce appends one batch to each partition of the request. With acks=all it responds when the high watermark
+// has passed the batches.
 //
-// The checks come in Apache Kafka's order: a transactional id for transactional batches (for the whole request), then for
-// each partition topic, partition, the batch's outer form, whether it is in the transaction (transactional.go), acks,
-// leadership, in-sync replicas, and last what the log itself checks. With acks=all the answer waits until the high
-// watermark has passed what was appended.
+// The checks are in Kafka's order. Transactional batches first need an authorized transactional id. Then for each
+// partition: topic, partition, batch format, transaction verification, acks, leadership, in-sync replicas, and the
+// log's own checks.
 func handleProduce(b *Broker, r *request.Request) {
 	req := r.Body.(*message.ProduceRequest)
 	mergeProduce(req)
@@ -37,7 +37,8 @@ func handleProduce(b *Broker, r *request.Request) {
 	b.produce(r, req, b.deniedTopics(r, req), nil)
 }
 
-// produce appends what a request brings; v is nil unless there are transactional batches.
+// produce appends the batches and responds. denied is the result of deniedTopics. v is nil unless there are
+// transactional batches.
 func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied []int, v *verification) {
 	resp := r.ProduceResponse()
 	resp.ThrottleTimeMs, resp.NodeEndpoints = 0, nil
@@ -56,7 +57,7 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 			pr.SetDefaults()
 			pr.Index, pr.BaseOffset = pd.Index, -1
 			if pd.Records == nil {
-				// Apache Kafka's handler fails on null records and the client never hears of it; so it is here.
+				// Kafka's handler fails on null records without responding, so this one does too.
 				b.Requests.NeverRespond(r, errors.New("null records in Produce"))
 				return
 			}
@@ -111,7 +112,7 @@ func mergeProduce(req *message.ProduceRequest) {
 	}
 }
 
-// deniedTopics asks which topics of a request its producer may write to.
+// deniedTopics returns the indexes of the request's topics that the producer may not write to.
 func (b *Broker) deniedTopics(r *request.Request, req *message.ProduceRequest) (denied []int) {
 	if !r.Restricted() {
 		return nil
@@ -142,7 +143,7 @@ func (b *Broker) produceTopic(r *request.Request, denied []int, i int, td *messa
 	return nil, errcode.UnknownTopicId
 }
 
-// producePartition appends to one partition and fills in its answer but for the error code.
+// producePartition appends to one partition. It fills in pr, except for the error code.
 func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time, t *replicas.Topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse, v *verification, is verified) (*replicas.Partition, replica.Appended, errcode.Code) {
 	if t.Partition(pd.Index) == nil {
 		return nil, replica.Appended{}, errcode.UnknownTopicOrPartition
@@ -151,7 +152,7 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 		if code := storage.CodeOf(err); code != errcode.CorruptMessage {
 			return nil, replica.Appended{}, code
 		}
-		pr.ErrorMessage = corruptBatchText(pd.Records) // only then Apache Kafka says why
+		pr.ErrorMessage = corruptBatchText(pd.Records) // Kafka sends a message only for this code
 		return nil, replica.Appended{}, errcode.CorruptMessage
 	}
 	if p := r.Profile(); p != nil && refusesCodec(p, pd.Records) {
@@ -179,7 +180,7 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 		}
 		return p.Log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, b.Replicas.TimeOfDay(now))
 	})
-	if a.Epoch < 0 { // it is not for this broker to write
+	if a.Epoch < 0 { // rejected before it reached the log
 		return nil, a, storage.CodeOf(err)
 	}
 	pr.LogStartOffset = a.LogStartOffset
@@ -191,8 +192,8 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 	return p, a, errcode.None
 }
 
-// corruptBatchText says in Apache Kafka's words why bytes cannot even be cut into batches: the size or the magic of the first. A batch
-// that can be cut and is still too small for its header has no text.
+// corruptBatchText returns Kafka's message for a first batch whose size or magic byte is invalid. It returns nil for
+// other corrupt batches, such as one that is too short for its header.
 func corruptBatchText(records []byte) *string {
 	const sizeAt, minimum, magicAt = 8, 14, 16
 	if size := int32(binary.BigEndian.Uint32(records[sizeAt:])); size < minimum {
@@ -204,7 +205,7 @@ func corruptBatchText(records []byte) *string {
 	return nil
 }
 
-// rejectBatch turns a log's refusal into an answer. Only refusals that name records have a text for the client.
+// rejectBatch turns an append error into an error code, and adds a message to pr for invalid records or a full disk.
 func (b *Broker) rejectBatch(t *replicas.Topic, pr *message.PartitionProduceResponse, err error) errcode.Code {
 	var apiError *storage.Error
 	if errors.As(err, &apiError) && len(apiError.Records) > 0 {
@@ -215,11 +216,11 @@ func (b *Broker) rejectBatch(t *replicas.Topic, pr *message.PartitionProduceResp
 		pr.ErrorMessage = &apiError.Message
 	}
 	code := storage.CodeOf(err)
-	if lack := vfs.Lack(err); lack != "" { // storage says so in the log, once
+	if lack := vfs.Lack(err); lack != "" { // storage logs this once
 		pr.ErrorMessage = new("The broker cannot store the records: " + lack)
 		return code
 	}
-	if vfs.IsFull(err) { // likewise
+	if vfs.IsFull(err) { // storage logs this once
 		pr.ErrorMessage = new("The disk of the broker is full, nothing was written. Writes go on as soon as there is room.")
 		return code
 	}
@@ -231,7 +232,7 @@ func (b *Broker) rejectBatch(t *replicas.Topic, pr *message.PartitionProduceResp
 	return code
 }
 
-// addLeaderHint adds the current leader and where to find it (KIP-951) to an answer that says this is not it.
+// addLeaderHint adds the current leader and its endpoint to a NOT_LEADER_OR_FOLLOWER result (KIP-951).
 func (b *Broker) addLeaderHint(r *request.Request, resp *message.ProduceResponse, t *replicas.Topic, index int32, pr *message.PartitionProduceResponse) {
 	if r.Version < 10 || errcode.Code(pr.ErrorCode) != errcode.NotLeaderOrFollower {
 		return
@@ -251,7 +252,7 @@ func (b *Broker) addLeaderHint(r *request.Request, resp *message.ProduceResponse
 	})
 }
 
-// resized returns s with n elements, reusing its memory; elements keep what they had.
+// resized returns s with n elements, reusing its memory if it can. Reused elements keep their old values.
 func resized[T any](s []T, n int) []T {
 	if n <= cap(s) {
 		return s[:n]
@@ -259,7 +260,7 @@ func resized[T any](s []T, n int) []T {
 	return make([]T, n)
 }
 
-// refusesCodec reports whether the profile refuses the codec of a valid batch.
+// refusesCodec reports whether the profile rejects the compression codec of a valid batch.
 func refusesCodec(m *profile.Profile, batch []byte) bool {
 	h, err := record.ParseHeader(batch)
 	return err == nil && m.Codecs != nil && !slices.Contains(m.Codecs, h.Codec())

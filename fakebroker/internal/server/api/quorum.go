@@ -8,15 +8,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Quorum is what a controller listener needs of a replica of the metadata log; a raft.Node is one.
+// Quorum is this node's replica of the metadata log, as a controller listener uses it. raft.Node implements it.
 type Quorum interface {
-	// Handle answers a request between replicas, or about them. done runs once, now or later, and must not block.
+	// Handle serves a Raft request. done runs once, now or later, and must not block.
 	Handle(req message.Request, done func(message.Response, error))
 	Leader() raft.LeaderAndEpoch
 	KRaftVersion() int16
 }
 
-// handleByQuorum has this node's replica answer, which knows no versions.
+// handleByQuorum passes a request to the Raft replica, and adapts the response to the request's version.
 func handleByQuorum(c *Controller, r *request.Request) {
 	version := r.Version
 	c.raft.Handle(r.Body, func(resp message.Response, err error) {
@@ -32,7 +32,7 @@ func handleByQuorum(c *Controller, r *request.Request) {
 	})
 }
 
-// withoutEndpoints takes out of an answer where the leader is reached, if the version has no field for that (KIP-853).
+// withoutEndpoints removes the leader's endpoints from a response whose version has no field for them (KIP-853).
 func withoutEndpoints(resp message.Response, version int16) {
 	switch resp := resp.(type) {
 	case *message.DescribeQuorumResponse:
@@ -60,7 +60,7 @@ func withoutEndpoints(resp message.Response, version int16) {
 	}
 }
 
-// handleQuorumFetch asks for permission itself: on the brokers' listeners Fetch has no gate.
+// handleQuorumFetch checks CLUSTER_ACTION itself, because package authz leaves Fetch to its handler.
 func handleQuorumFetch(c *Controller, r *request.Request) {
 	if !r.MayCluster(acl.ClusterAction) {
 		r.Reject(errcode.ClusterAuthorizationFailed)

@@ -8,7 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleDescribeUserScramCredentials lists who has which SCRAM credential in the cluster: all users, or those named.
+// handleDescribeUserScramCredentials lists the SCRAM mechanisms and iteration counts of the named users, or of all
+// users.
 func handleDescribeUserScramCredentials(b *Node, r *request.Request) {
 	req := r.Body.(*message.DescribeUserScramCredentialsRequest)
 	resp := message.NewDescribeUserScramCredentialsResponse()
@@ -29,7 +30,7 @@ func handleDescribeUserScramCredentials(b *Node, r *request.Request) {
 		row := scramOf(img, name)
 		switch {
 		case named[name] == 0:
-			continue // answered already
+			continue // a duplicate that already has its result
 		case named[name] > 1:
 			row = message.DescribeUserScramCredentialsResult{User: name, ErrorCode: int16(errcode.DuplicateResource),
 				ErrorMessage: new("Cannot describe SCRAM credentials for the same user twice in a single request: " + name)}

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleShareGroupHeartbeat is the request of the members of share groups (KIP-932). Partitions that are new to the group get
-// their state before the answer leaves, so that the next heartbeat can assign them.
+// handleShareGroupHeartbeat serves the heartbeat of a share group member (KIP-932). It initializes the state of the
+// group's new partitions before it responds, so that the next heartbeat can assign them.
 func handleShareGroupHeartbeat(b *Broker, r *request.Request) {
 	if b.Image().Feature(cluster.ShareFeature) < 1 {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))
@@ -28,8 +28,8 @@ func handleShareGroupHeartbeat(b *Broker, r *request.Request) {
 	})
 }
 
-// applyShareOrder does what a group coordinator wants of the share coordinators, and tells it. then gets a code for each partition, of
-// Make and then of Delete. A nil order is done at once.
+// applyShareOrder initializes and deletes share state as a group coordinator has ordered, and reports the result to it.
+// then gets one code for each partition, first of Make and then of Delete. A nil order calls then at once.
 func (b *Broker) applyShareOrder(order *group.ShareOrder, then func([]errcode.Code)) {
 	if order == nil {
 		then(nil)

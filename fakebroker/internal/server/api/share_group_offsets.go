@@ -17,8 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleDescribeShareGroupOffsets tells how far share groups have come, and how many records are left for them. What nobody
-// knows is -1: Apache Kafka has no errors here, and takes half a minute for partitions that do not exist.
+// handleDescribeShareGroupOffsets returns the start offset and the lag of share partitions. Unknown values are -1
+// without an error, as in Kafka. Kafka takes half a minute for partitions that do not exist; this broker does not wait.
 func handleDescribeShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DescribeShareGroupOffsetsRequest)
 	resp := message.NewDescribeShareGroupOffsetsResponse()
@@ -50,7 +50,7 @@ func handleDescribeShareGroupOffsets(b *Broker, r *request.Request) {
 	}, func() { r.Respond(resp) })
 }
 
-// unknownShareOffsets is an answer that knows nothing yet.
+// unknownShareOffsets returns a topic's result with offset and lag -1 for each partition.
 func (b *Broker) unknownShareOffsets(name string, partitions []int32) message.DescribeShareGroupOffsetsResponseTopic {
 	t := message.DescribeShareGroupOffsetsResponseTopic{TopicName: name}
 	if known := b.Image().Topic(name); known != nil {
@@ -62,7 +62,7 @@ func (b *Broker) unknownShareOffsets(name string, partitions []int32) message.De
 	return t
 }
 
-// describeShareOffsets asks for each partition of a group.
+// describeShareOffsets fills in the offset and lag of each partition of a group, and then calls then.
 func (b *Broker) describeShareOffsets(g *message.DescribeShareGroupOffsetsResponseGroup, then func()) {
 	type place struct{ topic, partition int }
 	var all []place
@@ -74,7 +74,7 @@ func (b *Broker) describeShareOffsets(g *message.DescribeShareGroupOffsetsRespon
 		}
 	}
 	if !b.Shares.TopicExists() {
-		all = nil // no group has read anything
+		all = nil // no share group has any state yet
 	}
 	bound := b.ShareFetch.ReadBound(g.GroupId)
 	async.Gather(len(all), func(i int, done func()) {
@@ -105,7 +105,7 @@ func (b *Broker) describeShareOffsets(g *message.DescribeShareGroupOffsetsRespon
 	}, then)
 }
 
-// endOffset finds out where a partition ends for readers, from its leader; -1 when that does not answer.
+// endOffset gets the latest offset of a partition from its leader. done gets -1 if that fails.
 func (b *Broker) endOffset(name string, index int32, bound storage.Bound, done func(int64)) {
 	if p, code := b.Replicas.Leader(b.Replicas.Topic(name), index, -1); code == errcode.None {
 		found, err := p.OffsetFor(replicas.LatestTimestamp, bound)
@@ -137,7 +137,7 @@ func (b *Broker) endOffset(name string, index int32, bound storage.Bound, done f
 	})
 }
 
-// handleAlterShareGroupOffsets gives a group without members another start.
+// handleAlterShareGroupOffsets sets the start offsets of a share group that has no members.
 func handleAlterShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
 	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
@@ -169,7 +169,7 @@ func failedAlteration(resp *message.AlterShareGroupOffsetsResponse, at group.Sha
 	}
 }
 
-// handleDeleteShareGroupOffsets forgets what a group without members has read of topics.
+// handleDeleteShareGroupOffsets deletes the state of some topics from a share group that has no members.
 func handleDeleteShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
 	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
@@ -193,7 +193,8 @@ func handleDeleteShareGroupOffsets(b *Broker, r *request.Request) {
 	})
 }
 
-// deleteShareState deletes the state of share groups, which comes before the groups.
+// deleteShareState deletes the state of those groups that are share groups. That must happen before the groups are
+// deleted.
 func (b *Broker) deleteShareState(ids []string, then func()) {
 	async.Gather(len(ids), func(i int, done func()) {
 		b.Groups.Submit(ids[i], group.ForgetShare{Group: ids[i]}, func(response any, code errcode.Code) {

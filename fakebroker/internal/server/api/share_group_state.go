@@ -12,11 +12,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// The five requests to share coordinators come from brokers: InitializeShareGroupState, ReadShareGroupState,
-// WriteShareGroupState, DeleteShareGroupState and ReadShareGroupStateSummary. Each names partitions by topic id, and each
-// partition has a coordinator of its own.
+// Brokers send five requests to share coordinators: InitializeShareGroupState, ReadShareGroupState,
+// WriteShareGroupState, DeleteShareGroupState and ReadShareGroupStateSummary. Each names partitions by topic id, and
+// each partition may have a different coordinator.
 
-// shareStates asks the coordinator of each partition and calls then when all answers are in place.
+// shareStates sends a request to the coordinator of each partition, passes each result to fill, and then calls then. It
+// requires CLUSTER_ACTION.
 func shareStates[T any](b *Broker, r *request.Request, group string, topics []T, id func(*T) wire.UUID, n func(*T) int, requestOf func(t *T, i int) (partition int32, body func(share.Key) any),
 	fill func(topic, i int, response any, code errcode.Code), then func()) {
 	denied := !r.MayCluster(acl.ClusterAction)
@@ -46,7 +47,8 @@ func shareStates[T any](b *Broker, r *request.Request, group string, topics []T,
 	}, then)
 }
 
-// shareOutcome is how an outcome appears in an answer. The coordinator may not have answered at all.
+// shareOutcome returns the error code and message of a share coordinator's result. response is nil if the coordinator
+// is not available.
 func shareOutcome(response any, code errcode.Code) (int16, *string) {
 	o := share.Outcome{Code: code, Message: code.Text()}
 	switch r := response.(type) {

@@ -44,9 +44,10 @@ func handleStreamsGroupDescribe(b *Broker, r *request.Request) {
 	}, func() { r.Respond(resp) })
 }
 
-// memoryTopologyPlugin is the one topology description plug-in that this broker has. The group coordinators are it.
+// memoryTopologyPlugin is the only supported topology description plugin. The group coordinators implement it.
 const memoryTopologyPlugin = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
 
+// CheckTopologyPlugin returns an error if the configs name a topology description plugin that this broker lacks.
 func CheckTopologyPlugin(c *config.Layers) error {
 	const name = "group.streams.topology.description.plugin.class"
 	if class := c.String(name); class != "" && class != memoryTopologyPlugin {
@@ -55,7 +56,7 @@ func CheckTopologyPlugin(c *config.Layers) error {
 	return nil
 }
 
-// handleStreamsTopologyDescription takes the description of a topology that a member was asked for (KIP-1331).
+// handleStreamsTopologyDescription stores the topology description that a member was asked to send (KIP-1331).
 func handleStreamsTopologyDescription(b *Broker, r *request.Request) {
 	if !b.hasStreams() {
 		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))

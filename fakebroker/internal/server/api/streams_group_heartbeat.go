@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// streamsFeature switches the streams protocol on for the cluster; it is by default.
+// streamsFeature enables the streams protocol of KIP-1071. It is on by default.
 const streamsFeature = "streams.version"
 
 // hasStreams reports whether this broker coordinates streams groups.
@@ -21,8 +21,8 @@ func (b *Broker) hasStreams() bool {
 	return b.Image().Feature(streamsFeature) >= 1 && slices.Contains(b.Config().List("group.coordinator.rebalance.protocols"), "streams")
 }
 
-// handleStreamsGroupHeartbeat is the one request of the members of streams groups (KIP-1071). The group coordinator says which
-// internal topics the application is missing; they are made here, with what the client may do.
+// handleStreamsGroupHeartbeat serves the heartbeat of a streams group member (KIP-1071). It also creates the internal
+// topics that the coordinator reports as missing, with the client's permissions.
 func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
 	req := r.Body.(*message.StreamsGroupHeartbeatRequest)
 	if !b.hasStreams() {
@@ -48,8 +48,8 @@ func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
 	})
 }
 
-// makeStreamsTopics has the controller make missing internal topics. The member asks again and sees; why one cannot be made
-// stands in the status of the next answers.
+// makeStreamsTopics asks the controller to create missing internal topics, without waiting. A failure appears in the
+// status of later heartbeat responses.
 func (b *Broker) makeStreamsTopics(r *request.Request, result group.StreamsBeat) {
 	if !r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
 		var refused []string
@@ -102,7 +102,7 @@ func failureOf(t *message.CreatableTopicResult) string {
 	}
 }
 
-// missingInternalTopics is the status of an answer whose group waits for internal topics.
+// missingInternalTopics is the status code of a streams group that waits for internal topics.
 const missingInternalTopics int8 = 3
 
 func addToMissing(resp *message.StreamsGroupHeartbeatResponse, text string) {

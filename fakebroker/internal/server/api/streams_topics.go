@@ -10,12 +10,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// streamsTopicMaker knows which internal topics of streams applications are being made, and why some could not be. Every member of
-// a group may ask for them at the same time.
+// streamsTopicMaker tracks which internal topics of streams applications are being created, and which have failed. All
+// members of a group may request the same topics at once.
 type streamsTopicMaker struct {
 	mu     sync.Mutex
 	making map[string]bool
-	failed map[string]streamsTopicFailure // until they are tried again
+	failed map[string]streamsTopicFailure // kept until the next attempt is allowed
 }
 
 type streamsTopicFailure struct {
@@ -23,7 +23,7 @@ type streamsTopicFailure struct {
 	until time.Time
 }
 
-// begin returns those of some topics that nobody is making, and that have not failed a moment ago.
+// begin returns the topics to create now, and marks them as in progress. It skips those in progress or recently failed.
 func (m *streamsTopicMaker) begin(topics []message.CreatableTopic, now time.Time) []message.CreatableTopic {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -42,7 +42,7 @@ func (m *streamsTopicMaker) begin(topics []message.CreatableTopic, now time.Time
 	return all
 }
 
-// end notes how it went; text is "" when the topic is there.
+// end records the result of a creation. text is "" if the topic exists now.
 func (m *streamsTopicMaker) end(name, text string, until time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -51,10 +51,10 @@ func (m *streamsTopicMaker) end(name, text string, until time.Time) {
 	}
 }
 
-// maxFailuresReported bounds how many failures one answer names.
+// maxFailuresReported limits how many failures one response lists.
 const maxFailuresReported = 5
 
-// failures says which of some topics could not be made, and why.
+// failures lists which of the topics have recently failed, and why.
 func (m *streamsTopicMaker) failures(topics []message.CreatableTopic, now time.Time) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

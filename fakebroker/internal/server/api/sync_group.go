@@ -5,7 +5,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleSyncGroup answers when the leader's assignment is in the log.
+// handleSyncGroup responds when the leader's assignment is stored.
 func handleSyncGroup(b *Broker, r *request.Request) {
 	handleByGroup(b, r, r.Body.(*message.SyncGroupRequest).GroupId)
 }

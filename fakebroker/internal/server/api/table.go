@@ -11,7 +11,7 @@ import (
 // A handler serves one API, under the rules of request.Handler.
 type handler func(b *Broker, r *request.Request)
 
-// handlers is every API this broker implements; ApiVersions lists exactly these.
+// handlers are all APIs of a broker. ApiVersions lists exactly these.
 var handlers = func() map[wire.Key]handler {
 	all := make(map[wire.Key]handler)
 	for _, part := range []map[wire.Key]handler{dataHandlers, metadataHandlers, groupHandlers, shareHandlers, transactionHandlers, securityHandlers} {
@@ -20,15 +20,15 @@ var handlers = func() map[wire.Key]handler {
 	return all
 }()
 
-// onBroker is a handler that controllers have, too.
+// onBroker adapts a handler that brokers and controllers share.
 func onBroker(h func(*Node, *request.Request)) handler {
 	return func(b *Broker, r *request.Request) { h(&b.Node, r) }
 }
 
-// handle is the request.Handler of a broker. The API of r must be one of BrokerAPIs.
+// Handle is the request.Handler of a broker. The API of r must be one of BrokerAPIs.
 func (b *Broker) Handle(r *request.Request) { brokerHandlers[r.Key](b, r) }
 
-// brokerHandlers are the handlers by key, and BrokerAPIs their versions. They are filled by init because handlers lead back here.
+// brokerHandlers indexes the handlers by API key, and BrokerAPIs has their versions.
 var (
 	brokerHandlers [wire.Keys]handler
 	BrokerAPIs     request.APIs

@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// controllerHandler answers one API on controller listeners, under the rules of a handler.
+// A controllerHandler serves one API on controller listeners, under the rules of request.Handler.
 type controllerHandler func(c *Controller, r *request.Request)
 
 // atController are the APIs of controller listeners.
@@ -19,7 +19,7 @@ var atController = map[wire.Key]controllerHandler{
 	wire.KeyDescribeCluster:  handleDescribeControllers,
 	wire.KeyEnvelope:         handleEnvelope,
 
-	// Between replicas of the metadata log, and about them.
+	// Raft, and changes of the voters.
 	wire.KeyFetch:            handleQuorumFetch,
 	wire.KeyFetchSnapshot:    handleByQuorum,
 	wire.KeyVote:             handleByQuorum,
@@ -61,13 +61,12 @@ var atController = map[wire.Key]controllerHandler{
 	wire.KeyExpireDelegationToken:       onController(handleExpireDelegationToken),
 }
 
-// onController is a handler that brokers have, too.
+// onController adapts a handler that brokers and controllers share.
 func onController(h func(*Node, *request.Request)) controllerHandler {
 	return func(c *Controller, r *request.Request) { h(&c.Node, r) }
 }
 
-// controllerHandlers are the handlers by key, and ControllerAPIs their versions. They are filled by init because handlers lead back
-// here.
+// controllerHandlers indexes the handlers by API key, and ControllerAPIs has their versions.
 var (
 	controllerHandlers [wire.Keys]controllerHandler
 	ControllerAPIs     request.APIs
@@ -80,7 +79,7 @@ func init() {
 	ControllerAPIs = request.NewAPIs(slices.Sorted(maps.Keys(atController)), wire.ControllerVersions)
 }
 
-// handle is the request.Handler of a controller. The API of r must be one of ControllerAPIs.
+// Handle is the request.Handler of a controller. The API of r must be one of ControllerAPIs.
 func (c *Controller) Handle(r *request.Request) {
 	if r.Listener == c.tools {
 		c.handleTool(r)

@@ -5,7 +5,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// dataHandlers are the APIs about records, offsets and connections, and the metrics of clients.
+// dataHandlers are the APIs for records, offsets, log dirs, connections and client metrics.
 var dataHandlers = map[wire.Key]handler{
 	wire.KeyProduce:              handleProduce,
 	wire.KeyFetch:                handleFetch,

@@ -2,8 +2,8 @@ package api
 
 import "github.com/ottla-kafka/ottla/wire"
 
-// groupHandlers are the APIs about groups and committed offsets. Each goes to the coordinator of its group, on this broker
-// or not: then the answer is NOT_COORDINATOR, and the client looks for it with FindCoordinator.
+// groupHandlers are the APIs for groups and committed offsets. If another broker coordinates the group, the response is
+// NOT_COORDINATOR, and the client sends FindCoordinator.
 var groupHandlers = map[wire.Key]handler{
 	wire.KeyFindCoordinator:        handleFindCoordinator,
 	wire.KeyJoinGroup:              handleJoinGroup,

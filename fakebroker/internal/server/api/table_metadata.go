@@ -5,8 +5,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// metadataHandlers are the APIs about topics, configs and the cluster. Those that change something are proposals to the
-// controller; the others are answered from the image.
+// metadataHandlers are the APIs for topics, configs and the cluster. Changes go to the active controller, and reads use
+// the metadata image.
 var metadataHandlers = map[wire.Key]handler{
 	wire.KeyMetadata:                   handleMetadata,
 	wire.KeyDescribeTopicPartitions:    handleDescribeTopicPartitions,
@@ -30,9 +30,7 @@ var metadataHandlers = map[wire.Key]handler{
 	wire.KeyDescribeQuorum:              onBroker(handleDescribeQuorum),
 }
 
-// handleByController passes a request on as it is: the controller knows best, and its answer comes when this broker has
-// followed the change. Without a controller (it is closing, or its log failed) the connection ends, and the client asks
-// another broker or later.
+// handleByController forwards a request to the active controller unchanged, and sends its response.
 func handleByController(b *Node, r *request.Request) {
 	b.forward(r, r.Respond)
 }

@@ -2,7 +2,7 @@ package api
 
 import "github.com/ottla-kafka/ottla/wire"
 
-// securityHandlers are the APIs about who may come and do what, and how much of it.
+// securityHandlers are the APIs for ACLs, SCRAM credentials, quotas and delegation tokens.
 var securityHandlers = map[wire.Key]handler{
 	wire.KeyDescribeAcls:                 onBroker(handleDescribeAcls),
 	wire.KeyCreateAcls:                   onBroker(handleCreateAcls),

@@ -5,7 +5,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// shareHandlers are the APIs of share groups (KIP-932), and those of their state, which brokers ask each other.
+// shareHandlers are the APIs of share groups (KIP-932), and those that brokers send to share coordinators.
 var shareHandlers = map[wire.Key]handler{
 	wire.KeyShareGroupHeartbeat:        handleShareGroupHeartbeat,
 	wire.KeyShareGroupDescribe:         handleShareGroupDescribe,

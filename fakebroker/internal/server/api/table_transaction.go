@@ -2,8 +2,8 @@ package api
 
 import "github.com/ottla-kafka/ottla/wire"
 
-// transactionHandlers are the APIs about transactions. Those about one go to the coordinator of its transactional id, on
-// this broker or not: then the answer is NOT_COORDINATOR.
+// transactionHandlers are the APIs for transactions. If another broker coordinates the transactional id, the response
+// is NOT_COORDINATOR.
 var transactionHandlers = map[wire.Key]handler{
 	wire.KeyAddPartitionsToTxn:   handleAddPartitionsToTxn,
 	wire.KeyAddOffsetsToTxn:      handleAddOffsetsToTxn,

@@ -17,7 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Telemetry takes the metrics of clients. The lock is held for looking up and adding, never while metrics are unpacked.
+// Telemetry receives the metrics that clients push (KIP-714). Its lock is never held while metrics are decompressed or
+// decoded.
 type Telemetry struct {
 	log      *slog.Logger
 	maxBytes int
@@ -39,17 +40,17 @@ func NewTelemetry(c *config.Layers, img *image.Image, newUUID func() wire.UUID, 
 	return t
 }
 
-// configure sets the configs of a client metrics subscription.
+// Configure sets the configs of a client metrics subscription.
 func (t *Telemetry) Configure(name string, configs map[string]string) {
 	t.mu.Lock()
 	err := t.clients.Configure(name, configs)
 	t.mu.Unlock()
-	if err != nil { // written by an Apache Kafka, which takes more expressions
+	if err != nil { // Apache Kafka wrote it, and accepts more regular expressions
 		t.log.Warn("subscription of client metrics is not in effect", "name", name, "err", err)
 	}
 }
 
-// telemetryClient is what the connection and the request say of the client.
+// telemetryClient describes the client of a request, for matching subscriptions.
 func telemetryClient(r *request.Request) telemetry.Who {
 	w := telemetry.Who{Software: "unknown", Version: "unknown", Address: r.Host()}
 	if r.ClientID != nil {
@@ -64,7 +65,7 @@ func telemetryClient(r *request.Request) telemetry.Who {
 	return w
 }
 
-// handleGetTelemetrySubscriptions tells a client which metrics to push, and how often.
+// handleGetTelemetrySubscriptions returns which metrics a client is to push, and how often.
 func handleGetTelemetrySubscriptions(b *Broker, r *request.Request) {
 	t, req := b.Telemetry, r.Body.(*message.GetTelemetrySubscriptionsRequest)
 	t.mu.Lock()
@@ -73,8 +74,8 @@ func handleGetTelemetrySubscriptions(b *Broker, r *request.Request) {
 	r.Respond(resp)
 }
 
-// handlePushTelemetry takes metrics. Apache Kafka hands them to a plug-in without a look, so bytes that are no metrics are no error
-// for the client; this broker's log has it.
+// handlePushTelemetry stores a client's metrics. Kafka passes them to a plugin unchecked, so undecodable metrics are
+// only logged, and the client gets no error.
 func handlePushTelemetry(b *Broker, r *request.Request) {
 	t, req := b.Telemetry, r.Body.(*message.PushTelemetryRequest)
 	resp := message.NewPushTelemetryResponse()

@@ -7,11 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// ToolsListener is the name of a Listener for Tools, if the controller has another one for nodes.
+// ToolsListener is the name of a controller's listener for admin clients, if it also has one for nodes.
 const ToolsListener = "CONTROLLER_TOOLS"
 
-// handleTool answers at a Listener for Tools. There a client can do no more than at a broker: it cannot vote, join, read the metadata log, or
-// speak for somebody else.
+// handleTool serves a request on a Tools listener. A client can do no more there than at a broker: it cannot vote,
+// join, read the metadata log or send an Envelope.
 func (c *Controller) handleTool(r *request.Request) {
 	switch r.Key {
 	case wire.KeyFetch, wire.KeyFetchSnapshot, wire.KeyVote, wire.KeyBeginQuorumEpoch, wire.KeyEndQuorumEpoch, wire.KeyUpdateRaftVoter, wire.KeyEnvelope,
@@ -22,14 +22,14 @@ func (c *Controller) handleTool(r *request.Request) {
 				"peer", r.RemoteAddr, "api", r.Key)
 		})
 		r.Reject(errcode.ClusterAuthorizationFailed)
-	case wire.KeyAddRaftVoter: // the controller of a node alone says why it takes none
+	case wire.KeyAddRaftVoter: // a single node's controller explains why it adds no voters
 		handleByController(&c.Node, r)
 	default:
 		controllerHandlers[r.Key](c, r)
 	}
 }
 
-// useToolsListener names the ToolsListener of each controller that has one, instead of its address in memory.
+// useToolsListener replaces the in-memory address of each controller in a response by its ToolsListener, if it has one.
 func (b *Node) useToolsListener(resp *message.DescribeQuorumResponse) {
 	for i := range resp.Nodes {
 		c := b.Image().Controller(resp.Nodes[i].NodeId)

@@ -9,10 +9,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// From these versions on a change that is over the quota is refused (KIP-599); older clients only have to be silent after it.
+// strictSince are the first versions in which a change over the quota is rejected (KIP-599). Older clients are only
+// throttled afterwards.
 var strictSince = map[wire.Key]int16{wire.KeyCreateTopics: 6, wire.KeyDeleteTopics: 5, wire.KeyCreatePartitions: 3}
 
-// handleMutation passes a change of topics on, as far as the client's quota of partitions lets it.
+// handleMutation forwards CreateTopics, DeleteTopics or CreatePartitions, without the topics that exceed
+// controller_mutation_rate.
 func handleMutation(b *Node, r *request.Request) {
 	if !r.Metered() {
 		handleByController(b, r)
@@ -74,7 +76,7 @@ func handleMutation(b *Node, r *request.Request) {
 	r.Continue(left, over, func() { handleByController(b, r) })
 }
 
-// partitionsOf is how many partitions a new topic gets.
+// partitionsOf returns how many partitions a new topic gets.
 func (b *Node) partitionsOf(t *message.CreatableTopic) int {
 	switch {
 	case len(t.Assignments) > 0:

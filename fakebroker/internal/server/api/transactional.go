@@ -14,37 +14,37 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// From these versions on a request says that its client knows more of transactions (KIP-890):
+// The first versions with the features of KIP-890:
 //
-//	            TRANSACTION_ABORTABLE   adds the partition itself, with a new epoch for each transaction
-//	Produce               11                       12
-//	TxnOffsetCommit        4                        5
+//	                  knows TRANSACTION_ABORTABLE   adds the partition implicitly; new epoch for each transaction
+//	Produce                     11                            12
+//	TxnOffsetCommit              4                             5
 const (
 	produceAbortable, produceAdds = 11, 12
 	offsetsAbortable, offsetsAdd  = 4, 5
 )
 
-// verification is a produce request with transactional batches on its way to the logs:
+// A verification holds the results of verifying the transactional batches of a Produce request:
 //
-//	logs: StartVerification ──► coordinator: Verify ──► logs: AppendTransactional, with the guards
-//	  │ already open: no guard, no question                  │ what was refused is not appended
+//	log: StartVerification ──► coordinator: Verify ──► log: AppendTransactional, with the verification guard
+//	  │ transaction already open: no guard, no request    │ a rejected batch is not appended
 type verification struct {
 	required bool
-	refused  errcode.Code // the whole request; NONE when partitions have results of their own
+	refused  errcode.Code // fails the whole request, unless it is NONE
 	results  map[partitionAt]verified
 }
 
-// partitionAt is a partition by its place in the request.
+// partitionAt identifies a partition by its position in the request.
 type partitionAt struct{ topic, partition int }
 
-// verified is what came of one partition: a guard (0 for none), or why not.
+// verified is the result for one partition: a verification guard (0 if none is needed), or an error.
 type verified struct {
 	guard   uint64
 	code    errcode.Code
 	message string
 }
 
-// at returns the result of a partition. A request without transactional batches is a nil verifying.
+// at returns the result for a partition. v is nil for a request without transactional batches.
 func (v *verification) at(topic, partition int) verified {
 	if v == nil {
 		return verified{}
@@ -66,8 +66,8 @@ func hasTransactional(req *message.ProduceRequest) bool {
 	return false
 }
 
-// produceTransactional handles a request with transactional batches. If the coordinator has to be asked, a goroutine of its
-// own waits for the answer and appends; it ends when the request does, and before the logs are closed.
+// produceTransactional serves a Produce request with transactional batches. If it needs the coordinator, a new
+// goroutine waits for that and then appends. The broker waits for this goroutine before it closes the logs.
 func (b *Broker) produceTransactional(r *request.Request, req *message.ProduceRequest) {
 	if req.TransactionalId == nil || !r.MayTransact(acl.Write, *req.TransactionalId) {
 		b.produce(r, req, nil, &verification{refused: errcode.TransactionalIdAuthorizationFailed})
@@ -92,7 +92,7 @@ func (b *Broker) produceTransactional(r *request.Request, req *message.ProduceRe
 	}()
 }
 
-// A question is what a request's transactional batches have to have verified.
+// A verifier checks the transactional batches of one Produce request with their coordinator.
 type verifier struct {
 	b             *Broker
 	transactionID string
@@ -109,8 +109,8 @@ type transactionalBatch struct {
 	sequence int32
 }
 
-// newVerifier collects the transactional batches of a request, of those partitions that it may write to at all. They must be
-// of one producer.
+// newVerifier collects the valid transactional batches of a request, for the partitions that it may write to. All must
+// have the same producer id and epoch.
 func (b *Broker) newVerifier(r *request.Request, req *message.ProduceRequest, denied []int) (*verifier, errcode.Code) {
 	q := &verifier{b: b, transactionID: *req.TransactionalId, version: r.Version}
 	for i := range req.TopicData {
@@ -139,7 +139,7 @@ func (b *Broker) newVerifier(r *request.Request, req *message.ProduceRequest, de
 
 func (q *verifier) adds() bool { return q.version >= produceAdds }
 
-// start asks the logs for guards and reports whether there is something to ask the coordinator.
+// start gets a verification guard from each log, and reports whether any partition needs the coordinator.
 func (q *verifier) start(v *verification) (needed bool) {
 	now := time.Now()
 	for i := range q.batches {
@@ -160,8 +160,8 @@ func (q *verifier) start(v *verification) (needed bool) {
 	return needed
 }
 
-// verify asks the coordinator. While it says that the last transaction is still being ended it is asked again for a
-// moment, sooner than the producer would: the next transaction follows at once as a rule.
+// verify verifies the partitions with the coordinator. It briefly retries CONCURRENT_TRANSACTIONS, sooner than the
+// producer would, because a transaction usually begins right after the previous one.
 func (q *verifier) verify(v *verification) {
 	c := q.b.Config()
 	backoff := time.Duration(c.Int("add.partitions.to.txn.retry.backoff.ms")) * time.Millisecond
@@ -189,7 +189,7 @@ func (q *verifier) verify(v *verification) {
 	}
 }
 
-// ask asks once; concurrent means that the last transaction has not been ended yet.
+// sendOnce makes one attempt. concurrent is true if the previous transaction has not ended yet.
 func (q *verifier) sendOnce(v *verification) (concurrent bool) {
 	var topics []message.AddPartitionsToTxnTopic
 	for i := range q.batches {
@@ -210,7 +210,7 @@ func (q *verifier) sendOnce(v *verification) (concurrent bool) {
 	aborted := errcode.None
 	select {
 	case codes = <-result:
-	case <-q.b.Tasks.Stopping(): // the coordinator is another broker, which may take its time
+	case <-q.b.Tasks.Stopping(): // a coordinator on another broker may take long
 		aborted = errcode.CoordinatorNotAvailable
 	}
 	for i := range q.batches {
@@ -227,8 +227,8 @@ func (q *verifier) sendOnce(v *verification) (concurrent bool) {
 	return concurrent
 }
 
-// told puts a coordinator's refusal into words that the producer of this version knows, as Apache Kafka's ReplicaManager
-// does: NOT_ENOUGH_REPLICAS makes every producer try again, and not look for another leader.
+// forProducer translates a coordinator's error for the producer's version, as Kafka's ReplicaManager does.
+// NOT_ENOUGH_REPLICAS makes every producer retry without looking for another leader.
 func (q *verifier) forProducer(v verified) verified {
 	switch code := v.code; code {
 	case errcode.TransactionAbortable:

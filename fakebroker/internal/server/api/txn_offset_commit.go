@@ -13,18 +13,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handleTxnOffsetCommit commits offsets in a transaction: the partition of __consumer_offsets is verified, or added from
-// version 5 on, like one that a producer writes to; then the group coordinator decides.
+// handleTxnOffsetCommit commits offsets in a transaction. It first verifies the group's partition of __consumer_offsets
+// with the transaction coordinator, or adds it from version 5. Then the group coordinator writes the offsets.
 func handleTxnOffsetCommit(b *Broker, r *request.Request) {
 	req := r.Body.(*message.TxnOffsetCommitRequest)
 	refuse := func(code errcode.Code) {
 		if code == errcode.CoordinatorLoadInProgress && r.Version < 2 {
-			code = errcode.CoordinatorNotAvailable // the clients of that time knew no other
+			code = errcode.CoordinatorNotAvailable // older clients do not know the other code
 		}
 		r.Respond(errresp.For(r.Body, r.Version, code))
 	}
 	if !b.knowsPartition(r, req) {
-		b.commitInTransaction(r, req, 0, refuse) // nothing of it will be written
+		b.commitInTransaction(r, req, 0, refuse) // nothing will be written, so no verification is needed
 		return
 	}
 	if req.GroupId == "" {
@@ -40,7 +40,7 @@ func handleTxnOffsetCommit(b *Broker, r *request.Request) {
 	})
 }
 
-// knowsPartition reports whether a partition that the request names exists.
+// knowsPartition reports whether at least one partition of the request exists.
 func (b *Broker) knowsPartition(r *request.Request, req *message.TxnOffsetCommitRequest) bool {
 	img := b.Image()
 	for i := range req.Topics {
@@ -67,7 +67,8 @@ func (b *Broker) commitInTransaction(r *request.Request, req *message.TxnOffsetC
 	})
 }
 
-// verifyOffsets asks the transaction coordinator about the partition of a group's offsets.
+// verifyOffsets verifies a group's partition of __consumer_offsets with the transaction coordinator. done gets the
+// verification guard.
 func (b *Broker) verifyOffsets(r *request.Request, req *message.TxnOffsetCommitRequest, done func(guard uint64, code errcode.Code)) {
 	adds := r.Version >= offsetsAdd
 	if !adds && !b.VerifiesTransactions() {

@@ -2,8 +2,8 @@ package async
 
 import "sync"
 
-// Gather asks n questions and calls then once when all are answered. ask must have done called exactly once, from
-// whatever goroutine.
+// Gather calls start for each i below n, and calls then once when all have finished. Each start must cause exactly one
+// call of done, from any goroutine.
 func Gather(n int, start func(i int, done func()), then func()) {
 	var mu sync.Mutex
 	left := n

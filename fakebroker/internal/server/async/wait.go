@@ -8,13 +8,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/purgatory"
 )
 
-// forever is the wait of operations that ctx ends.
+// forever is the timeout of an operation that only its context ends.
 const forever = 1 << 62 * time.Nanosecond
 
-// ErrClosed is returned by waits that the broker's end cut short.
+// ErrClosed is returned by a wait that ends because the broker is closed.
 var ErrClosed = errors.New("broker is closed")
 
-// Until waits in a purgatory until try says so, or ctx ends; a ctx that has ended already waits for nothing.
+// Until waits in a purgatory until try returns true. It returns ErrClosed if the purgatory closes, and the cause of ctx
+// if that ends or has ended.
 func Until[K comparable](ctx context.Context, in *purgatory.Purgatory[K], try func() bool, keys ...K) error {
 	op := &purgatory.Operation{Try: try}
 	o, err := Wait(ctx, func(done func(purgatory.Outcome)) {
@@ -31,8 +32,8 @@ func Until[K comparable](ctx context.Context, in *purgatory.Purgatory[K], try fu
 	return nil
 }
 
-// Wait asks and returns the answer, or at ctx's end its cause; what was asked for may still happen then. With a ctx that has
-// ended already nothing is asked.
+// Wait calls start and waits for the value that start passes to done. If ctx ends first, it returns the cause, and the
+// operation may still take effect. If ctx has already ended, start is not called.
 func Wait[T any](ctx context.Context, start func(done func(T))) (result T, err error) {
 	if err := context.Cause(ctx); err != nil {
 		return result, err

@@ -10,17 +10,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A gate asks for the permissions that a request needs. It answers what is refused, and hands the rest to next, which is the
-// API's handler, or answers itself when nothing is left.
+// An authorizeFunc checks the permissions of a request. It calls next, the API's handler, with the allowed part. If
+// nothing is allowed, it responds itself.
 type authorizeFunc func(c *checker, r *request.Request, next func())
 
-// checks is what each API needs. With an authorizer, an API without a gate is closed to everybody: a test keeps the list whole.
+// checks has the authorization of each API. An API without an entry is denied to every client. A test keeps the table
+// complete.
 var checks = map[wire.Key]authorizeFunc{
 	wire.KeyApiVersions:      unchecked,
 	wire.KeySaslHandshake:    unchecked,
 	wire.KeySaslAuthenticate: unchecked,
 
-	// These handlers ask themselves: the hot path, and fetch sessions, whose requests do not name their topics.
+	// These handlers check permissions themselves. They are the hot path, and incremental fetches do not name their
+	// topics.
 	wire.KeyProduce: unchecked,
 	wire.KeyFetch:   unchecked,
 
@@ -88,13 +90,13 @@ var checks = map[wire.Key]authorizeFunc{
 	wire.KeyDescribeClientQuotas:         onCluster(acl.DescribeConfigs),
 	wire.KeyAlterClientQuotas:            onCluster(acl.AlterConfigs),
 
-	// Everybody may have tokens of his own; these handlers ask about those of others.
+	// Every client may use its own tokens. These handlers check access to the tokens of others.
 	wire.KeyCreateDelegationToken:   unchecked,
 	wire.KeyRenewDelegationToken:    unchecked,
 	wire.KeyExpireDelegationToken:   unchecked,
 	wire.KeyDescribeDelegationToken: unchecked,
 
-	// Apache Kafka asks nobody about the metrics of clients.
+	// Kafka requires no permission for client metrics.
 	wire.KeyGetTelemetrySubscriptions: unchecked,
 	wire.KeyPushTelemetry:             unchecked,
 
@@ -111,7 +113,7 @@ var checks = map[wire.Key]authorizeFunc{
 	wire.KeyRemoveRaftVoter:             onCluster(acl.Alter),
 	wire.KeyAlterReplicaLogDirs:         onCluster(acl.Alter),
 
-	// What nodes ask each other.
+	// Requests between nodes.
 	wire.KeyEnvelope:               onCluster(acl.ClusterAction),
 	wire.KeyVote:                   onCluster(acl.ClusterAction),
 	wire.KeyBeginQuorumEpoch:       onCluster(acl.ClusterAction),
@@ -137,7 +139,7 @@ type checker struct {
 func Wrap(meta *cluster.Metadata, atController bool, next request.Handler) request.Handler {
 	c := &checker{meta, atController}
 	return func(r *request.Request) {
-		if !r.Restricted() || r.Key == wire.KeyProduce || r.Key == wire.KeyFetch { // these ask themselves
+		if !r.Restricted() || r.Key == wire.KeyProduce || r.Key == wire.KeyFetch { // their handlers check
 			next(r)
 			return
 		}
@@ -155,7 +157,7 @@ func Covers(k wire.Key) bool { return checks[k] != nil }
 
 func unchecked(_ *checker, _ *request.Request, next func()) { next() }
 
-// onCluster is the gate of an API that is about the cluster as a whole.
+// onCluster returns the check for an API that requires one operation on the cluster.
 func onCluster(o acl.Operation) authorizeFunc {
 	return func(_ *checker, r *request.Request, next func()) {
 		if r.MayCluster(o) {
@@ -166,12 +168,13 @@ func onCluster(o acl.Operation) authorizeFunc {
 	}
 }
 
-// mayTopics returns a function that asks for an operation on topics, once for each name.
+// mayTopics returns a function that checks an operation on topics, once for each name.
 func mayTopics(r *request.Request, o acl.Operation) func(name string) bool {
 	return cached(func(name string) bool { return r.May(o, acl.TopicType, name) })
 }
 
-// cached returns a function that asks about each name once: requests may name a topic for each of its partitions.
+// cached returns a function that calls check once for each name. A request may repeat a topic for each of its
+// partitions.
 func cached(check func(name string) bool) func(name string) bool {
 	results := make(map[string]bool)
 	return func(name string) bool {

@@ -10,7 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// authorizeDescribeCluster: the brokers are no secret to those who can connect.
+// authorizeDescribeCluster lets every client list the brokers, and limits only the authorized operations in the
+// response.
 func authorizeDescribeCluster(_ *checker, r *request.Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		c := resp.(*message.DescribeClusterResponse)
@@ -25,8 +26,8 @@ func authorizeDescribeCluster(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// mayConfigure asks for an operation on the configs of a resource; the code is that of a no. Types that do not exist pass: the
-// handler refuses them.
+// mayConfigure checks an operation on the configs of a resource, and returns the error code for a denial. Unknown
+// resource types pass, and the handler rejects them.
 func mayConfigure(r *request.Request, o acl.Operation, t int8, name string) errcode.Code {
 	switch config.ResourceType(t) {
 	case config.TopicResource:

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// authorizeGroup is the gate of the members of classic groups: they read with their group.
+// authorizeGroup requires READ on the group for the requests of classic group members.
 func authorizeGroup(_ *checker, r *request.Request, next func()) {
 	var id string
 	switch req := r.Body.(type) {
@@ -31,7 +31,7 @@ func authorizeGroup(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// authorizeConsumerGroupHeartbeat also asks about the topics that the member names.
+// authorizeConsumerGroupHeartbeat requires READ on the group, and DESCRIBE on the subscribed topics.
 func authorizeConsumerGroupHeartbeat(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupHeartbeatRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
@@ -45,14 +45,14 @@ func authorizeConsumerGroupHeartbeat(_ *checker, r *request.Request, next func()
 	next()
 }
 
-// authorizeFindCoordinator: who looks for a coordinator has to be allowed to see the group or the transactional id.
+// authorizeFindCoordinator requires DESCRIBE on the group or the transactional id.
 func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.FindCoordinatorRequest)
 	may, code := func(key *string) bool { return r.MayGroup(acl.Describe, *key) }, errcode.GroupAuthorizationFailed
 	switch req.KeyType {
 	case cluster.TransactionKey:
 		may, code = func(key *string) bool { return r.MayTransact(acl.Describe, *key) }, errcode.TransactionalIdAuthorizationFailed
-	case cluster.ShareKey: // asked by brokers
+	case cluster.ShareKey: // only brokers look for share coordinators
 		if !r.MayCluster(acl.ClusterAction) {
 			r.Respond(errresp.FindCoordinator(r.Version, req.CoordinatorKeys, func(string) message.Coordinator {
 				return errresp.NoCoordinator(errcode.ClusterAuthorizationFailed, *errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
@@ -83,7 +83,7 @@ func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// authorizeOffsetCommit asks for the group, then for each topic.
+// authorizeOffsetCommit requires READ on the group and on each topic.
 func authorizeOffsetCommit(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetCommitRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
@@ -104,7 +104,8 @@ func authorizeOffsetCommit(c *checker, r *request.Request, next func()) {
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// authorizeOffsetFetch asks for each group, and for each topic. Of all topics those are left out that the client may not see.
+// authorizeOffsetFetch requires DESCRIBE on each group and each topic. A request for all topics gets only those that
+// the client may describe.
 func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetFetchRequest)
 	if r.Version < 8 {
@@ -141,7 +142,7 @@ func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 	r.Continue(len(groups), len(denied), next)
 }
 
-// fetchableOffsets sorts out the topics whose offsets the client may not see.
+// fetchableOffsets splits topics into those that the client may describe, and error results for the others.
 func (c *checker) fetchableOffsets(r *request.Request, topics []message.OffsetFetchRequestTopics) (allowed []message.OffsetFetchRequestTopics, errors []message.OffsetFetchResponseTopics) {
 	may := mayTopics(r, acl.Describe)
 	allowed, denied := request.Split(topics, func(t *message.OffsetFetchRequestTopics) bool {
@@ -159,7 +160,7 @@ func (c *checker) fetchableOffsets(r *request.Request, topics []message.OffsetFe
 	return allowed, errors
 }
 
-// authorizeOldOffsetFetch is for versions with one group.
+// authorizeOldOffsetFetch handles OffsetFetch up to version 7, which names one group.
 func authorizeOldOffsetFetch(_ *checker, r *request.Request, req *message.OffsetFetchRequest, next func()) {
 	if !r.MayGroup(acl.Describe, req.GroupId) {
 		r.Respond(errresp.ForGroup(req, r.Version, errcode.GroupAuthorizationFailed))
@@ -190,7 +191,7 @@ func authorizeOldOffsetFetch(_ *checker, r *request.Request, req *message.Offset
 	next()
 }
 
-// authorizeOffsetDelete asks for the group, then for each topic.
+// authorizeOffsetDelete requires DELETE on the group, and READ on each topic.
 func authorizeOffsetDelete(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetDeleteRequest)
 	if !r.MayGroup(acl.Delete, req.GroupId) {
@@ -217,7 +218,8 @@ func authorizeOffsetDelete(_ *checker, r *request.Request, next func()) {
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// authorizeListGroups lists all groups to those who may describe the cluster, and else those that the client may see.
+// authorizeListGroups lists all groups for a client that may describe the cluster, and otherwise only the groups that
+// it may describe.
 func authorizeListGroups(_ *checker, r *request.Request, next func()) {
 	if !r.MaySee(acl.Describe, acl.ClusterType, acl.ClusterName) {
 		r.Amend(func(resp message.Response) {
@@ -246,7 +248,8 @@ func authorizeDescribeGroups(_ *checker, r *request.Request, next func()) {
 
 const hiddenTopics = "The group has described topic(s) that the client is not authorized to describe."
 
-// authorizeConsumerGroupDescribe hides a group whose members read topics that the client may not see.
+// authorizeConsumerGroupDescribe requires DESCRIBE on each group. It hides a group that is assigned a topic that the
+// client may not describe.
 func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupDescribeRequest)
 	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
@@ -271,7 +274,7 @@ func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func())
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// assignedTopics are the topics that members of a group have or are to have.
+// assignedTopics returns the topics in the current and target assignments of a group's members.
 func assignedTopics(g *message.ConsumerGroupDescribeResponseDescribedGroup) []string {
 	var names []string
 	for i := range g.Members {

@@ -50,7 +50,7 @@ func authorizeDeleteRecords(_ *checker, r *request.Request, next func()) {
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// authorizeOffsetForLeaderEpoch: followers ask it with the permission of a broker.
+// authorizeOffsetForLeaderEpoch requires CLUSTER_ACTION, as followers have it, or else DESCRIBE on each topic.
 func authorizeOffsetForLeaderEpoch(_ *checker, r *request.Request, next func()) {
 	if r.MayInstead(acl.ClusterAction, acl.ClusterType, acl.ClusterName) {
 		next()

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// authorizeShareGroupHeartbeat asks for the group, and about the topics that the member names.
+// authorizeShareGroupHeartbeat requires READ on the group, and DESCRIBE on the subscribed topics.
 func authorizeShareGroupHeartbeat(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ShareGroupHeartbeatRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
@@ -24,7 +24,8 @@ func authorizeShareGroupHeartbeat(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// authorizeShareGroupDescribe hides a group whose members read topics that the client may not see.
+// authorizeShareGroupDescribe requires DESCRIBE on each group. It hides a group that is assigned a topic that the
+// client may not describe.
 func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ShareGroupDescribeRequest)
 	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
@@ -51,7 +52,8 @@ func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// authorizeShareFetch asks for the group. The handler asks for the topics, which a session remembers.
+// authorizeShareFetch requires READ on the group. The handler checks the topics, because only the share session knows
+// all of them.
 func authorizeShareFetch(_ *checker, r *request.Request, next func()) {
 	if id := r.Body.(*message.ShareFetchRequest).GroupId; id != nil && !r.MayGroup(acl.Read, *id) {
 		resp := message.NewShareFetchResponse()
@@ -62,7 +64,7 @@ func authorizeShareFetch(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// authorizeShareAcknowledge is like authorizeShareFetch.
+// authorizeShareAcknowledge requires READ on the group. The handler checks the topics.
 func authorizeShareAcknowledge(_ *checker, r *request.Request, next func()) {
 	if id := r.Body.(*message.ShareAcknowledgeRequest).GroupId; id != nil && !r.MayGroup(acl.Read, *id) {
 		resp := message.NewShareAcknowledgeResponse()

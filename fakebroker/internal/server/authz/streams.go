@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// authorizeStreamsGroupHeartbeat also asks about all topics of the application.
+// authorizeStreamsGroupHeartbeat requires READ on the group, and DESCRIBE on all topics of the topology.
 func authorizeStreamsGroupHeartbeat(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.StreamsGroupHeartbeatRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
@@ -17,7 +17,7 @@ func authorizeStreamsGroupHeartbeat(_ *checker, r *request.Request, next func())
 	}
 	names := request.StreamsTopics(req)
 	if request.CheckStreamsTopics(names) != "" {
-		next() // says so
+		next() // the handler rejects the topology
 		return
 	}
 	if _, denied := request.Split(names, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(denied) > 0 {
@@ -35,7 +35,8 @@ func authorizeStreamsTopologyDescription(_ *checker, r *request.Request, next fu
 	next()
 }
 
-// authorizeStreamsGroupDescribe hides a group whose application has topics that the client may not see.
+// authorizeStreamsGroupDescribe requires DESCRIBE on each group. It hides a group whose topology has a topic that the
+// client may not describe.
 func authorizeStreamsGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.StreamsGroupDescribeRequest)
 	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
@@ -60,7 +61,7 @@ func authorizeStreamsGroupDescribe(_ *checker, r *request.Request, next func()) 
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// describedTopics are all topics of a topology.
+// describedTopics returns all topics of a topology.
 func describedTopics(t *message.StreamsGroupDescribeResponseTopology) (names []string) {
 	if t == nil {
 		return nil

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// authorizeMetadata leaves out of all topics those that the client may not see. Of those that it names it hears
-// TOPIC_AUTHORIZATION_FAILED, whether they exist or not. Topics are created on demand for those who may create them.
+// authorizeMetadata omits the topics that the client may not describe from a request for all topics. A topic that is
+// named gets TOPIC_AUTHORIZATION_FAILED, whether it exists or not. Automatic creation requires CREATE.
 func authorizeMetadata(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.MetadataRequest)
 	if request.CheckMetadata(req, r.Version) != errcode.None {
@@ -40,7 +40,7 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 	}
 	if !all {
 		req.Topics = allowed
-		if len(allowed) == 0 && len(denied) > 0 && r.Version == 0 { // no topics would be all topics
+		if len(allowed) == 0 && len(denied) > 0 && r.Version == 0 { // an empty list would mean all topics
 			req.Topics, req.AllowAutoTopicCreation = denied[:1], false
 		}
 	}
@@ -75,7 +75,7 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 	next()
 }
 
-// creatable sorts out the topics that would be created on demand, and that the client may not create.
+// creatable splits off the topics that would be created automatically, and that the client may not create.
 func (c *checker) creatable(r *request.Request, topics []message.MetadataRequestTopic) (allowed, denied []message.MetadataRequestTopic) {
 	missing := func(t *message.MetadataRequestTopic) bool {
 		return c.Image().Topic(request.OrEmpty(t.Name)) == nil && controller.ValidateTopicName(request.OrEmpty(t.Name)) == ""
@@ -88,7 +88,7 @@ func (c *checker) creatable(r *request.Request, topics []message.MetadataRequest
 	return request.Split(topics, func(t *message.MetadataRequestTopic) bool { return !missing(t) || create(*t.Name) })
 }
 
-// authorizeDescribeTopicPartitions pages through the topics that the client may see.
+// authorizeDescribeTopicPartitions limits the pages to the topics that the client may describe.
 func authorizeDescribeTopicPartitions(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeTopicPartitionsRequest)
 	all := len(req.Topics) == 0
@@ -108,7 +108,7 @@ func authorizeDescribeTopicPartitions(c *checker, r *request.Request, next func(
 	if all {
 		denied = nil
 		if req.Cursor != nil && !slices.ContainsFunc(allowed, func(t message.DescribeTopicPartitionsRequestTopicRequest) bool { return t.Name == req.Cursor.TopicName }) {
-			req.Cursor = nil // the page begins after a topic that is gone, or hidden
+			req.Cursor = nil // the cursor's topic was deleted or is hidden
 		}
 	}
 	r.Amend(func(resp message.Response) {
@@ -122,15 +122,15 @@ func authorizeDescribeTopicPartitions(c *checker, r *request.Request, next func(
 				Name: &denied[i].Name, TopicAuthorizedOperations: errresp.OperationsOmitted})
 		}
 	})
-	if len(allowed) == 0 { // no topics would be all topics
+	if len(allowed) == 0 { // an empty list would mean all topics
 		r.Respond(message.NewDescribeTopicPartitionsResponse())
 		return
 	}
 	next()
 }
 
-// authorizeCreateTopics: who may create on the cluster may create every topic. Configs of a new topic are for those who may describe
-// them.
+// authorizeCreateTopics requires CREATE on the cluster or on each topic. The response has a topic's configs only with
+// DESCRIBE_CONFIGS.
 func authorizeCreateTopics(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.CreateTopicsRequest)
 	allowed, denied := req.Topics, []message.CreatableTopic(nil)
@@ -161,7 +161,8 @@ func authorizeCreateTopics(_ *checker, r *request.Request, next func()) {
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// authorizeDeleteTopics: who may not see a topic does not learn whether it exists.
+// authorizeDeleteTopics requires DELETE on the cluster, or DESCRIBE and DELETE on each topic. Without DESCRIBE, a
+// client does not learn whether a topic exists.
 func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 	if r.MayInstead(acl.Delete, acl.ClusterType, acl.ClusterName) {
 		next()
@@ -169,7 +170,7 @@ func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 	}
 	req := r.Body.(*message.DeleteTopicsRequest)
 	describe, remove := mayTopics(r, acl.Describe), mayTopics(r, acl.Delete)
-	var requested []string // everything is asked first, as Apache Kafka does
+	var requested []string // all checks come first, in Kafka's order
 	for i := range req.Topics {
 		if name, known := c.TopicName(req.Topics[i].Name == nil, request.OrEmpty(req.Topics[i].Name), req.Topics[i].TopicId); known {
 			requested = append(requested, name)

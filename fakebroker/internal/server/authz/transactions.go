@@ -13,7 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// authorizeInitProducerID: an idempotent producer has to be allowed to write to any topic, or to write idempotently at all.
+// authorizeInitProducerID requires WRITE on the transactional id. A producer without one needs IDEMPOTENT_WRITE on the
+// cluster, or WRITE on any topic.
 func authorizeInitProducerID(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.InitProducerIdRequest)
 	code := errcode.None
@@ -32,8 +33,8 @@ func authorizeInitProducerID(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// authorizeAddPartitionsToTxn: one topic that the producer may not write to spoils all. Requests about several transactions come from
-// brokers.
+// authorizeAddPartitionsToTxn fails the whole request if the producer may not write to one of the topics. From version
+// 4 only brokers send it, and it requires CLUSTER_ACTION.
 func authorizeAddPartitionsToTxn(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.AddPartitionsToTxnRequest)
 	if r.Version >= 4 {
@@ -78,7 +79,7 @@ func authorizeEndTxn(_ *checker, r *request.Request, next func()) {
 	authorizeTransaction(r, r.Body.(*message.EndTxnRequest).TransactionalId, nil, next)
 }
 
-// authorizeTransaction asks for a transactional id, and for the group whose offsets are to be part of the transaction.
+// authorizeTransaction requires WRITE on a transactional id, and READ on the group if there is one.
 func authorizeTransaction(r *request.Request, id string, group *string, next func()) {
 	switch {
 	case !r.MayTransact(acl.Write, id):
@@ -108,7 +109,7 @@ func authorizeTxnOffsetCommit(c *checker, r *request.Request, next func()) {
 	})
 }
 
-// authorizeWriteTxnMarkers: markers come from brokers, and from operators who end what hangs.
+// authorizeWriteTxnMarkers allows brokers (CLUSTER_ACTION), and operators who abort a hanging transaction (ALTER).
 func authorizeWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
 	if r.MayInstead(acl.Alter, acl.ClusterType, acl.ClusterName) || r.MayCluster(acl.ClusterAction) {
 		next()
@@ -117,7 +118,8 @@ func authorizeWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
 	r.Respond(txnmarker.ErrorResponse(r.Body.(*message.WriteTxnMarkersRequest), errcode.ClusterAuthorizationFailed))
 }
 
-// authorizeDescribeTransactions leaves out the topics that the client may not see.
+// authorizeDescribeTransactions requires DESCRIBE on each transactional id, and omits the topics that the client may
+// not describe.
 func authorizeDescribeTransactions(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeTransactionsRequest)
 	allowed, denied := request.Split(req.TransactionalIds, func(id *string) bool { return r.MayTransact(acl.Describe, *id) })
@@ -136,7 +138,7 @@ func authorizeDescribeTransactions(_ *checker, r *request.Request, next func()) 
 	r.Continue(len(allowed), len(denied), next)
 }
 
-// authorizeListTransactions lists the transactional ids that the client may see.
+// authorizeListTransactions omits the transactional ids that the client may not describe.
 func authorizeListTransactions(_ *checker, r *request.Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		listed := resp.(*message.ListTransactionsResponse)

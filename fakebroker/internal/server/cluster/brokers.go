@@ -23,8 +23,8 @@ func NewBrokers(meta *Metadata, c *channel.Channel) *Brokers {
 	return &Brokers{meta: meta, channel: c}
 }
 
-// Address returns where another broker takes requests of brokers: at inter.broker.listener.name, or the listener that is called
-// like security.inter.broker.protocol, or else its first one.
+// Address returns the inter-broker address of a live broker. The listener is inter.broker.listener.name, or the one
+// named like security.inter.broker.protocol, or else the broker's first one.
 func (b *Brokers) Address(img *image.Image, id int32) (channel.Node, bool) {
 	other := img.Broker(id)
 	if b.channel == nil || other == nil || other.Fenced || len(other.Endpoints) == 0 {
@@ -41,17 +41,17 @@ func (b *Brokers) Address(img *image.Image, id int32) (channel.Node, bool) {
 	return channel.Node{ID: id, Addr: net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))}, true
 }
 
-// reaches reports whether requests can be sent to another broker: it is alive, and its address is known.
+// Reachable reports whether another broker is alive and has a known address.
 func (b *Brokers) Reachable(img *image.Image, id int32) bool {
 	_, ok := b.Address(img, id)
 	return ok
 }
 
-// Send sends a request to another broker, which is where an image says. done runs once, on another goroutine.
+// Send sends a request to another broker, at its address in img. done runs once, on another goroutine.
 func (b *Brokers) Send(img *image.Image, id int32, req message.Request, done func(message.Response, error)) {
 	to, ok := b.Address(img, id)
 	if !ok {
-		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, id)) // ends with done
+		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, id)) // ends when done returns
 		return
 	}
 	b.channel.Send(to, req, time.Duration(b.meta.Config().Int("request.timeout.ms"))*time.Millisecond, done)

@@ -15,25 +15,25 @@ const OffsetsTopic = "__consumer_offsets"
 const (
 	// ShareStateTopic is where the share coordinators keep their state.
 	ShareStateTopic = "__share_group_state"
-	// ShareFeature is the feature that allows share groups: level 1, and dead letters with level 2.
+	// ShareFeature enables share groups at level 1, and their dead letters at level 2.
 	ShareFeature = "share.version"
 )
 
 const (
 	// TransactionsTopic is where the transaction coordinators keep their state.
 	TransactionsTopic = "__transaction_state"
-	// TransactionFeature is the feature whose level says which protocol of transactions holds.
+	// TransactionFeature is the feature whose level selects the transaction protocol.
 	TransactionFeature = "transaction.version"
 )
 
-// The kinds of coordinator keys.
+// The key types of FindCoordinator.
 const (
 	GroupKey       int8 = 0
 	TransactionKey int8 = 1
 	ShareKey       int8 = 2 // group:topicId:partition, from version 6 on
 )
 
-// CoordinatorTopic is the topic whose partitions' leaders coordinate keys of a kind; empty when there is no such coordinator.
+// CoordinatorTopic returns the internal topic for a key type of FindCoordinator, or "" for an unknown type.
 func CoordinatorTopic(kind int8) string {
 	switch kind {
 	case GroupKey:
@@ -53,8 +53,8 @@ type TopicCreator struct {
 	Logger     *slog.Logger
 }
 
-// Create asks the controller for topics with the broker's defaults and goes on when it has answered, whatever it
-// was: the client asks again and sees.
+// Create asks the controller to create topics with the broker's defaults. It calls then after success or failure, and
+// only logs errors: the client retries anyway.
 func (tc *TopicCreator) Create(names []string, then func()) {
 	req := message.NewCreateTopicsRequest()
 	for _, name := range names {
@@ -80,8 +80,8 @@ func (tc *TopicCreator) Create(names []string, then func()) {
 	})
 }
 
-// configureInternal gives a topic that the broker itself needs the partitions, replicas and configs that its own settings
-// say; other topics get the defaults.
+// configureInternal sets the partitions, replication factor and configs of an internal topic from the broker's configs.
+// It leaves other topics alone.
 func (tc *TopicCreator) configureInternal(t *message.CreatableTopic) {
 	c := tc.Metadata.Config()
 	shape := func(prefix string, configs ...message.CreatableTopicConfig) {

@@ -9,20 +9,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A Membership is a broker's place in its cluster.
+// A Membership connects a node to its cluster.
 type Membership struct {
-	// Metadata is this node's copy.
+	// Metadata is this node's copy of the metadata log.
 	Metadata *driver.Driver
-	// Controller is the way to the active controller.
+	// Controller sends requests to the active controller.
 	Controller *channel.Controller
-	// Alone says that there is no other node. So nobody misses heartbeats of this one, or takes over from it.
+	// Alone is true in a cluster of one node. That needs no heartbeats, and no other broker takes over at a shutdown.
 	Alone bool
-	// Close ends all of it. The Broker has left the cluster by then, if it could.
+	// Close closes Metadata and Controller. The broker calls it after its controlled shutdown.
 	Close func() error
 }
 
-// Propose hands a request to the controller, as a client's would be, and returns its answer when this broker follows
-// what came of it. A request that ctx ends waiting for may still take effect.
+// Propose sends a request to the active controller and waits for the response. If ctx ends first, the request may still
+// take effect.
 func (m *Membership) Propose(ctx context.Context, req message.Request) (message.Response, error) {
 	type result struct {
 		resp message.Response

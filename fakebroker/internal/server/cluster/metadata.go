@@ -47,22 +47,22 @@ func (m *Metadata) BrokerEpoch() int64 { return m.brokerEpoch.Load() }
 // SetBrokerEpoch stores the epoch that BrokerEpoch returns.
 func (m *Metadata) SetBrokerEpoch(epoch int64) { m.brokerEpoch.Store(epoch) }
 
-// Image returns the newest metadata image that was applied here. It is immutable.
+// Image returns the last published metadata image. It is immutable.
 func (m *Metadata) Image() *image.Image { return m.image.Load() }
 
-// Config returns the configs in effect: server properties under the dynamic ones of the image. It is immutable.
+// Config returns the configs in effect: the server properties, overridden by dynamic configs. The result is immutable.
 func (m *Metadata) Config() *config.Layers { return m.config.Load() }
 
 // NodeName returns the node id as text: the name of its config resource, and its label in metrics.
 func (m *Metadata) NodeName() string { return strconv.Itoa(int(m.NodeID)) }
 
-// millis returns a config that is given in milliseconds.
+// Millis returns a config that is given in milliseconds.
 func (m *Metadata) Millis(name string) time.Duration {
 	return time.Duration(m.Config().Int(name)) * time.Millisecond
 }
 
-// TopicName is the name of a topic that a request names, or has the id of. For an id that does not exist nobody is asked: the
-// client hears that it is unknown, and learns nothing.
+// TopicName returns the name of a topic that a request gives by name or by id. It returns false for an unknown id. That
+// needs no authorization: the client learns only that the id is unknown.
 func (m *Metadata) TopicName(byID bool, name string, id wire.UUID) (string, bool) {
 	if !byID {
 		return name, true
@@ -73,11 +73,11 @@ func (m *Metadata) TopicName(byID bool, name string, id wire.UUID) (string, bool
 	return "", false
 }
 
-// TokenKey is the key of delegation tokens; without it there are none.
+// TokenKey returns delegation.token.secret.key. If it is empty, delegation tokens are disabled.
 func (m *Metadata) TokenKey() string { return m.Config().String("delegation.token.secret.key") }
 
-// VerifiesTransactions says whether leaders ask before they append the first batch of a transaction. It may change at any
-// time. Where they have to add the partition they ask anyway.
+// VerifiesTransactions reports whether a leader checks with the coordinator before it appends a transaction's first
+// batch. The config is dynamic. Requests that add the partition implicitly go to the coordinator in any case.
 func (m *Metadata) VerifiesTransactions() bool {
 	return m.Config().Bool("transaction.partition.verification.enable")
 }

@@ -15,7 +15,7 @@ import (
 // Groups are the group coordinators of this broker.
 type Groups struct {
 	Host
-	environment atomic.Pointer[group.Environment] // of machines that are made from now on
+	environment atomic.Pointer[group.Environment] // for coordinators that load from now on
 }
 
 // NewGroups starts the group coordinators. They load nothing until Apply elects them.
@@ -28,7 +28,7 @@ func NewGroups(o *Options) *Groups {
 	return g
 }
 
-// follow tells the coordinators what a new image brings: what they go by first, then which partitions they have.
+// Apply passes a new image to the coordinators: first the metadata and configs, then the changes of leadership.
 func (g *Groups) Apply(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
 	configs := false
 	for _, r := range delta.Configs() {
@@ -42,7 +42,7 @@ func (g *Groups) Apply(img *image.Image, delta *image.Delta, changes []image.Top
 	g.applyLeadership(changes, func(int32) {})
 }
 
-// Submit asks the coordinator of a group for what no client has asked for.
+// Submit sends a request of the broker itself to the coordinator of a group. done must not block.
 func (g *Groups) Submit(id string, body any, done func(response any, code errcode.Code)) {
 	g.Runtime.Submit(g.PartitionOf(id), coordinator.Request{Body: body}, done)
 }

@@ -32,22 +32,22 @@ type Options struct {
 	Leaving func() bool
 }
 
-// Host are this broker's coordinators of one kind: they coordinate the keys (group ids, transactional ids) of
-// those partitions of their topic that this broker leads. What is particular to a kind is in groups.go and transactions.go.
+// A Host runs this broker's coordinators of one kind, one for each partition of their internal topic that it leads. A
+// key is a group id, a transactional id or a share partition. Groups, Transactions and Shares embed a Host.
 //
-//	ApplyImage ──follow──► news for all shards, then who leads what ──► Runtime ◄──Submit── handlers
-//	                                                                      │
-//	                          AwaitGroup, AwaitTransaction ◄──changed─────┘
+//	Apply ──► new metadata for all shards, then elections ──► Runtime ◄── Submit ── handlers
+//	                                                             │
+//	                                   AwaitKey ◄── changed ─────┘
 type Host struct {
 	opts       *Options
-	topic      string // where they keep their state
-	partitions string // the config of how many partitions the topic gets when it is made
+	topic      string // the internal topic that holds their state
+	partitions string // name of the config that sets the partition count of a new topic
 	Runtime    *coordinator.Runtime
 	awaiting   *purgatory.Purgatory[string] // by key
-	changes    atomic.Int64                 // counts what may have changed the state of a key
+	changes    atomic.Int64                 // incremented whenever the state of a key may have changed
 }
 
-// start makes the runtime. newShard is called on its goroutine.
+// start creates the runtime. newShard is called on the runtime's goroutine.
 func (c *Host) start(o *Options, log logrecord.Log, bufferSize, timeout string, newShard func(partition, epoch int32) coordinator.Shard) {
 	c.opts, c.awaiting = o, purgatory.New[string]()
 	name := loggers.Groups
@@ -64,15 +64,14 @@ func (c *Host) start(o *Options, log logrecord.Log, bufferSize, timeout string, 
 	})
 }
 
-// changed tells those who wait for a key that it may have changed.
+// changed wakes the AwaitKey calls of a key.
 func (c *Host) changed(key string) {
 	c.changes.Add(1)
 	c.awaiting.Check(key)
 }
 
-// lead follows the partitions of the topic: they are loaded where this broker has come to lead, and dropped elsewhere;
-// resigned hears of those. It is called when the partitions follow the image already, and before clients are answered
-// from it.
+// applyLeadership loads the coordinators of the partitions that this broker now leads, and unloads the others. It calls
+// resigned for each of those. The partitions must have applied the image, and handlers must not see it yet.
 func (c *Host) applyLeadership(changes []image.TopicChange, resigned func(partition int32)) {
 	resign := func(partition int32) {
 		c.Runtime.Resign(partition)
@@ -98,17 +97,17 @@ func (c *Host) applyLeadership(changes []image.TopicChange, resigned func(partit
 	}
 }
 
-// close stops the coordinators and ends all waits.
+// Close stops the coordinators and ends all waits.
 func (c *Host) Close() {
 	c.Runtime.Close()
 	c.awaiting.Close()
 }
 
-// exist reports whether the topic has been made. Until then no key has any state.
+// TopicExists reports whether the internal topic exists. Until it does, no key has any state.
 func (c *Host) TopicExists() bool { return c.opts.Metadata.Image().Topic(c.topic) != nil }
 
-// PartitionOf is the partition whose leader coordinates a key. It goes by the image that handlers see: a coordinator knows
-// its own partition better, for it may have loaded before that.
+// PartitionOf returns the partition of the internal topic that a key belongs to. It uses the published image. A
+// coordinator must use its own partition instead, because it may load before that image is published.
 func (c *Host) PartitionOf(key string) int32 {
 	n := int32(c.opts.Metadata.Config().Int(c.partitions))
 	if topic := c.opts.Metadata.Image().Topic(c.topic); topic != nil {
@@ -117,7 +116,7 @@ func (c *Host) PartitionOf(key string) int32 {
 	return hash.CoordinatorPartition(key, n)
 }
 
-// command has the coordinator of a key do what body says and waits for its answer.
+// Call sends body to the coordinator of a key and waits for the result. An error code is returned as the error.
 func (c *Host) Call(ctx context.Context, key string, body any) (any, error) {
 	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) {
 		c.Runtime.Submit(c.PartitionOf(key), coordinator.Request{Body: body}, done)
@@ -134,12 +133,12 @@ func waitForCoordinator(ctx context.Context, submit func(done func(any, errcode.
 	return a.Response, a.Code.Err()
 }
 
-// CallAll asks all coordinators of the kind and waits for their answers, by partition.
+// CallAll sends a request to all local coordinators of this kind, and waits for their replies by partition.
 func (c *Host) CallAll(ctx context.Context, req coordinator.Request) (map[int32]coordinator.Reply, error) {
 	return async.Wait(ctx, func(done func(map[int32]coordinator.Reply)) { c.Runtime.SubmitAll(req, done) })
 }
 
-// reload has the coordinator of a key resign and load its log again.
+// Reload makes the coordinator of a key resign and load its log again.
 func (c *Host) Reload(ctx context.Context, key string) error {
 	_, err := async.Wait(ctx, func(done func(struct{})) {
 		c.Runtime.Reload(c.PartitionOf(key), func() { done(struct{}{}) })
@@ -147,14 +146,14 @@ func (c *Host) Reload(ctx context.Context, key string) error {
 	return err
 }
 
-// loaded tells those who wait for any key that a partition's coordinator can be asked.
+// loaded wakes all AwaitKey calls when a coordinator has finished loading.
 func (c *Host) loaded(int32) { c.changed(anyKey) }
 
-// anyKey is what waits for all keys look at, too.
+// anyKey is the purgatory key that every AwaitKey call watches besides its own.
 const anyKey = ""
 
-// AwaitKey returns when check says so of what a key is, with what it was then. While nobody can say, it waits on; at ctx's
-// end it returns what was last known.
+// AwaitKey waits until check accepts the state that look returns for a key, and returns that state. It keeps waiting
+// through retriable errors, such as a loading coordinator. If ctx ends, it returns the last state that it saw.
 func AwaitKey[V any](ctx context.Context, c *Host, key string, look func() (V, error), check func(V) bool) (last V, err error) {
 	for {
 		seen := c.changes.Load()

@@ -10,11 +10,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// coordinatorLog is a coordinator's topic as the runtime sees it.
+// coordinatorLog is the coordinator.Writer over the partitions of an internal topic.
 type coordinatorLog struct {
 	opts       *Options
 	topic      string
-	bufferSize string // the config of how much is read at a time when it is loaded
+	bufferSize string // name of the config that sets the read size for loading
 }
 
 // Append implements coordinator.Writer.

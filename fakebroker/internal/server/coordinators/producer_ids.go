@@ -13,9 +13,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// ProducerIDs hands out the ids of the current block and asks the controller for the next one when it is used up.
-// Requests that come meanwhile wait in line without holding a handler slot. No id is ever given twice, whatever restarts:
-// what is left of a block when the broker stops is lost.
+// ProducerIDs hands out producer ids from a block, and requests the next block from the controller when one is used up.
+// Callers queue meanwhile, without holding a handler slot. No id is ever reused: the rest of a block is dropped when
+// the broker stops.
 type ProducerIDs struct {
 	Metadata   *cluster.Metadata
 	Controller *channel.Controller
@@ -27,8 +27,8 @@ type ProducerIDs struct {
 	waiting    []func(int64, errcode.Code)
 }
 
-// next calls respond once with a new producer id, or with the code that Apache Kafka has while there is no block. It may
-// call it at once.
+// Next calls respond once, possibly before it returns. respond gets a new producer id, or COORDINATOR_LOAD_IN_PROGRESS
+// if no block could be obtained.
 func (p *ProducerIDs) Next(respond func(int64, errcode.Code)) {
 	p.mu.Lock()
 	if len(p.waiting) == 0 && p.id < p.end {
@@ -61,7 +61,7 @@ func (p *ProducerIDs) requestBlock() {
 	})
 }
 
-// refill serves who waited from a new block; if it was too small, another is asked for.
+// refill serves the waiting callers from a new block. If the block is too small, it requests another.
 func (p *ProducerIDs) refill(start, n int64) {
 	p.mu.Lock()
 	p.id, p.end = start, start+n
@@ -80,7 +80,7 @@ func (p *ProducerIDs) refill(start, n int64) {
 	}
 }
 
-// refuse tells who waited to try again, as Apache Kafka does while it has no block.
+// failWaiters gives the waiting callers the retriable error that Kafka returns while it has no block.
 func (p *ProducerIDs) failWaiters() {
 	p.mu.Lock()
 	waiting := p.waiting

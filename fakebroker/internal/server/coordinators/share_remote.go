@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// submitRemote sends a request to the share coordinator of another broker, in the protocol's form.
+// submitRemote sends a request to a share coordinator on another broker.
 func (s *Shares) submitRemote(img *image.Image, broker int32, body any, done func(any, errcode.Code)) {
 	req, read := shareMessage(body)
 	s.opts.Brokers.Send(img, broker, req, func(resp message.Response, err error) {
@@ -36,7 +36,7 @@ func outcomeOf(code int16, text *string) share.Outcome {
 	return o
 }
 
-// onlyOf returns the one partition of an answer; zero if there is none, which is an answer without a code that anybody knows.
+// onlyOf returns the only partition of a response. ok is false unless there is exactly one.
 func onlyOf[T, P any](results []T, partitions func(*T) []P) (p P, ok bool) {
 	if len(results) != 1 || len(partitions(&results[0])) != 1 {
 		return p, false
@@ -44,7 +44,8 @@ func onlyOf[T, P any](results []T, partitions func(*T) []P) (p P, ok bool) {
 	return partitions(&results[0])[0], true
 }
 
-// shareMessage puts a request of package share into a message, and returns how to read the answer.
+// shareMessage converts a request of package share to a protocol message, and returns a function that converts the
+// response back.
 func shareMessage(body any) (message.Request, func(message.Response) (result any, code errcode.Code)) {
 	lost := errcode.UnknownServerError
 	switch r := body.(type) {

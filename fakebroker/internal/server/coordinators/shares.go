@@ -13,12 +13,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Shares are the share coordinators of this broker.
-//
-//	leaders of partitions, group coordinators ──Submit──► here, or the broker that leads the key's partition
+// Shares are the share coordinators of this broker. Submit also reaches those on other brokers.
 type Shares struct {
 	Host
-	environment atomic.Pointer[share.Environment] // of machines that are made from now on
+	environment atomic.Pointer[share.Environment] // for coordinators that load from now on
 }
 
 // NewShares starts the share coordinators. They load nothing until Apply elects them.
@@ -31,7 +29,7 @@ func NewShares(o *Options) *Shares {
 	return s
 }
 
-// follow tells the coordinators what a new image brings: what they go by first, then which partitions they have.
+// Apply passes a new image to the coordinators: first the metadata and configs, then the changes of leadership.
 func (s *Shares) Apply(img *image.Image, delta *image.Delta, changes []image.TopicChange) {
 	e := share.Environment{Image: img, Config: s.opts.Metadata.Config()}
 	configs := false
@@ -50,13 +48,13 @@ func (s *Shares) Apply(img *image.Image, delta *image.Delta, changes []image.Top
 	s.applyLeadership(changes, func(int32) {})
 }
 
-// prune deletes what the coordinator of a partition does not need any more.
+// prune deletes the records below an offset, which the coordinator of a partition no longer needs.
 func (s *Shares) prune(partition int32, before int64) {
 	p, code := s.opts.Replicas.Leader(s.opts.Replicas.Topic(s.topic), partition, -1)
 	if code != errcode.None {
 		return
 	}
-	s.opts.Tasks.Go(func() { // ends when the log start is written
+	s.opts.Tasks.Go(func() { // ends when the log start offset is written
 		if _, err := p.Log.DeleteRecordsTo(before); err != nil {
 			s.opts.Logger.Warn("old state of share groups was not deleted", "partition", partition, "before", before, "err", err)
 			return
@@ -65,8 +63,8 @@ func (s *Shares) prune(partition int32, before int64) {
 	})
 }
 
-// Submit asks the share coordinator of a key, wherever it is, for one of package share's requests. done runs once, on any
-// goroutine, with what that request is answered with, or a code. A coordinator that is not there yet is asked again for a while.
+// Submit sends a request of package share to the coordinator of a key, on whichever broker it runs. It retries for a
+// few seconds while the coordinator is unavailable. done runs once, on any goroutine, with the result or an error code.
 func (s *Shares) Submit(key share.Key, body any, done func(result any, code errcode.Code)) {
 	img := s.opts.Metadata.Image()
 	if img.Topic(cluster.ShareStateTopic) == nil {
@@ -76,7 +74,7 @@ func (s *Shares) Submit(key share.Key, body any, done func(result any, code errc
 	s.submitWithRetry(key, body, minShareBackoff, done)
 }
 
-// The pause before a coordinator is asked again doubles from one to the other.
+// The backoff between attempts doubles from the first value to the second.
 const (
 	minShareBackoff = 10 * time.Millisecond
 	maxShareBackoff = 2 * time.Second

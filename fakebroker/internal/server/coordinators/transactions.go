@@ -14,23 +14,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// concurrentTxnWait is how long a request waits for the transaction before it to be ended: what clients would wait before they
-// ask again.
+// concurrentTxnWait is how long a request waits for the previous transaction to end. It equals the time that clients
+// wait before they retry.
 const concurrentTxnWait = 20 * time.Millisecond
 
 // Transactions are the transaction coordinators of this broker.
 //
 //	handler ──Submit──► Runtime ──► transaction.Machine
-//	   ▲                            ▲  │            │ SendMarkers (decided, committed)
-//	   │ NeedsProducerID: with a    │  ▼            ▼
-//	   └── new id of the block ──── │ the log    Sender ──► partitions' leaders, until all have them
-//	                                └──────────────── MarkersWritten ──┘
+//	   ▲                  ▲              │ SendMarkers, once the decision is committed
+//	   │ NeedsProducerID: │              ▼
+//	   └── resubmit with  │        txnmarker.Sender ──► partition leaders
+//	       a new id       └──── MarkersWritten ──┘
 type Transactions struct {
 	Host
 	Markers      *txnmarker.Sender
 	producers    *ProducerIDs
-	environment  atomic.Pointer[transaction.Environment] // of machines that are made from now on
-	incarnations atomic.Int64                            // counts machines
+	environment  atomic.Pointer[transaction.Environment] // for coordinators that load from now on
+	incarnations atomic.Int64                            // counts the coordinators that were loaded
 }
 
 // NewTransactions starts the transaction coordinators. They load nothing until Apply elects them.
@@ -55,8 +55,8 @@ func NewTransactions(o *Options, w *txnmarker.Writer, ids *ProducerIDs) *Transac
 	return t
 }
 
-// follow tells the coordinators what a new image brings: configs and the feature level first, then which partitions they
-// have.
+// Apply passes a new image to the coordinators: first the configs and the feature level, then the changes of
+// leadership.
 func (t *Transactions) Apply(img *image.Image, changes []image.TopicChange) {
 	e := transaction.Environment{Level: img.Feature(cluster.TransactionFeature), Config: t.opts.Metadata.Config()}
 	if old := t.environment.Load(); e != *old {
@@ -66,19 +66,20 @@ func (t *Transactions) Apply(img *image.Image, changes []image.TopicChange) {
 	t.applyLeadership(changes, t.Markers.Drop)
 }
 
-// close stops the coordinators and their markers, and ends all waits.
+// Close stops the coordinators and their markers, and ends all waits.
 func (t *Transactions) Close() {
 	t.Runtime.Close()
 	t.Markers.Close()
 	t.awaiting.Close()
 }
 
-// Submit hands a request to the coordinator of a transactional id and its answer to done, which must not block.
+// Submit sends a request to the coordinator of a transactional id. done gets the result and must not block.
 func (t *Transactions) Submit(id string, body any, done func(result any, code errcode.Code)) {
 	t.submit(t.PartitionOf(id), body, done)
 }
 
-// ask asks the coordinator of a partition. When it needs a new producer id it gets one, and the request comes again.
+// submit sends a request to the coordinator of a partition. If that needs a new producer id, it allocates one and sends
+// the request again.
 func (t *Transactions) submit(partition int32, body any, done func(result any, code errcode.Code)) {
 	t.Runtime.Submit(partition, coordinator.Request{Body: body}, func(result any, code errcode.Code) {
 		need, ok := result.(transaction.NeedsProducerID)
@@ -96,7 +97,8 @@ func (t *Transactions) submit(partition int32, body any, done func(result any, c
 	})
 }
 
-// giveProducerID carries on what a machine does of its own accord. If it fails, the machine's next check repeats it.
+// giveProducerID supplies a producer id for a step that the coordinator started itself. After a failure, the
+// coordinator's next periodic check repeats the step.
 func (t *Transactions) giveProducerID(partition int32, need transaction.NeedsProducerID) {
 	t.producers.Next(func(producerID int64, code errcode.Code) {
 		if code == errcode.None {

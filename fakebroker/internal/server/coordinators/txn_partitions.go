@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// AddPartitions serves one transaction of a request. One bad partition spoils all: it gets its error, the others
-// OPERATION_NOT_ATTEMPTED, and the coordinator is not asked.
+// AddPartitions serves one transaction of an AddPartitionsToTxn request. If a partition is invalid, it gets its error,
+// the others get OPERATION_NOT_ATTEMPTED, and nothing goes to the coordinator.
 func (c *Transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, version int16, done func([]message.AddPartitionsToTxnTopicResult)) {
 	parts, codes, bad := PartitionsToAdd(c.opts.Metadata.Image(), t.Topics, version)
 	if bad {
@@ -45,8 +45,8 @@ func (c *Transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, v
 	c.Submit(body.ID, body, func(_ any, code errcode.Code) { all(code) })
 }
 
-// PartitionsToAdd lists the partitions of a request with the codes that they get if it is not done; bad says so. Clients
-// may not write to internal topics.
+// PartitionsToAdd lists the partitions of a request. bad is true if one is unknown, or is internal and named by a
+// client. codes are then the error codes to return.
 func PartitionsToAdd(img *image.Image, topics []message.AddPartitionsToTxnTopic, version int16) (parts []transaction.TopicPartition, codes []errcode.Code, bad bool) {
 	for i := range topics {
 		t := &topics[i]
@@ -64,9 +64,11 @@ func PartitionsToAdd(img *image.Image, topics []message.AddPartitionsToTxnTopic,
 	return parts, codes, bad
 }
 
-// Verify asks the coordinator of a transaction whether partitions are in it, or has them added unless verifyOnly, for a
-// leader that is to append to them. done, which must not block, gets the code of each: NONE, or a refusal in a leader's
-// terms, which the leader then puts in those of the producer's version. It is what Apache Kafka's AddPartitionsToTxnManager is.
+// Verify checks with a transaction's coordinator that partitions are in the transaction, or adds them unless
+// verifyOnly. A partition leader calls it before it appends. It is Kafka's AddPartitionsToTxnManager.
+//
+// done gets the code of each partition and must not block. The caller still has to adapt the codes to the producer's
+// version.
 func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics []message.AddPartitionsToTxnTopic, verifyOnly bool, done func(map[string]map[int32]errcode.Code)) {
 	t := &message.AddPartitionsToTxnTransaction{TransactionalId: id, ProducerId: producerID, ProducerEpoch: epoch, VerifyOnly: verifyOnly, Topics: topics}
 	all := func(code errcode.Code) { done(codesByPartition(errresp.TxnPartitionErrors(topics, int16(code)))) }
@@ -102,7 +104,7 @@ func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics [
 	}
 }
 
-// codesByPartition takes a coordinator's answer into the hands of a leader.
+// codesByPartition indexes a coordinator's results by topic and partition, and translates each code with leaderCode.
 func codesByPartition(results []message.AddPartitionsToTxnTopicResult) map[string]map[int32]errcode.Code {
 	codes := make(map[string]map[int32]errcode.Code, len(results))
 	for i := range results {
@@ -118,9 +120,8 @@ func codesByPartition(results []message.AddPartitionsToTxnTopicResult) map[strin
 	return codes
 }
 
-// leaderCode is what a leader says where a coordinator says code. A producer that was fenced hears PRODUCER_FENCED from
-// the coordinator alone; leaders have one word for every epoch that is too old, whether they know it from their log or
-// from the coordinator.
+// leaderCode translates a coordinator's error code for a partition leader. Only coordinators return PRODUCER_FENCED.
+// Leaders return INVALID_PRODUCER_EPOCH for every stale epoch.
 func leaderCode(code errcode.Code) errcode.Code {
 	if code == errcode.ProducerFenced {
 		return errcode.InvalidProducerEpoch

@@ -123,7 +123,7 @@ func describeConfigs(req *message.DescribeConfigsRequest, f failure) message.Res
 	return resp
 }
 
-// AuthorizationText is Apache Kafka's text for a permission that is missing.
+// AuthorizationText returns Kafka's message for an authorization error, or the name of any other code.
 func AuthorizationText(code errcode.Code) *string {
 	switch code {
 	case errcode.TopicAuthorizationFailed:
@@ -138,6 +138,5 @@ func AuthorizationText(code errcode.Code) *string {
 	return new(code.Name())
 }
 
-// Authorized operations are bit sets of AclOperation codes. Handlers answer with everything that a resource supports; with an
-// authorizer, the API's gate leaves what the client may do.
-const OperationsOmitted int32 = -1 << 31 // the client did not ask
+// OperationsOmitted is the value of an AuthorizedOperations field that the client did not request.
+const OperationsOmitted int32 = -1 << 31

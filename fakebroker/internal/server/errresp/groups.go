@@ -137,7 +137,7 @@ func offsetFetch(req *message.OffsetFetchRequest, f failure) message.Response {
 	return resp
 }
 
-// FindCoordinator puts what find says about each key into the form of the request's version.
+// FindCoordinator builds a FindCoordinator response of a version from the result of find for each key.
 func FindCoordinator(version int16, keys []string, find func(key string) message.Coordinator) *message.FindCoordinatorResponse {
 	resp := message.NewFindCoordinatorResponse()
 	if version >= 4 {
@@ -151,13 +151,14 @@ func FindCoordinator(version int16, keys []string, find func(key string) message
 	}
 	c := find(keys[0])
 	text := *c.ErrorMessage
-	if text == "" { // as Apache Kafka has it for NONE, too
+	if text == "" { // Kafka sends the code's name, even for NONE
 		text = errcode.Code(c.ErrorCode).Name()
 	}
 	resp.ErrorCode, resp.ErrorMessage, resp.NodeId, resp.Host, resp.Port = c.ErrorCode, &text, c.NodeId, c.Host, c.Port
 	return resp
 }
 
+// NoCoordinator returns the FindCoordinator result for a key that has an error.
 func NoCoordinator(code errcode.Code, text string) message.Coordinator {
 	return message.Coordinator{NodeId: -1, Port: -1, ErrorCode: int16(code), ErrorMessage: &text}
 }

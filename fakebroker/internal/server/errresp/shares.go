@@ -35,7 +35,7 @@ func shareState(req message.Request, f failure) message.Response {
 	return resp
 }
 
-// rowForEach gives a list of an answer one row for each row of the request, with the same key.
+// rowForEach gives the response list out one element for each element of the request list in, and copies the field key.
 func rowForEach(in, out reflect.Value, key string, fill func(in, out reflect.Value)) {
 	out.Set(reflect.MakeSlice(out.Type(), in.Len(), in.Len()))
 	for i := range in.Len() {

@@ -40,6 +40,7 @@ func describeTransactions(req *message.DescribeTransactionsRequest, f failure) m
 	return resp
 }
 
+// TxnPartitionErrors builds the results of AddPartitionsToTxn with the same code for every partition.
 func TxnPartitionErrors(topics []message.AddPartitionsToTxnTopic, c int16) []message.AddPartitionsToTxnTopicResult {
 	var results []message.AddPartitionsToTxnTopicResult
 	for i := range topics {
@@ -52,7 +53,8 @@ func TxnPartitionErrors(topics []message.AddPartitionsToTxnTopic, c int16) []mes
 	return results
 }
 
-// FencedForOldClient is what clients are told that do not know PRODUCER_FENCED (KIP-360 brought it).
+// FencedForOldClient replaces PRODUCER_FENCED by INVALID_PRODUCER_EPOCH, for request versions that do not know the
+// former.
 func FencedForOldClient(code errcode.Code) errcode.Code {
 	if code == errcode.ProducerFenced {
 		return errcode.InvalidProducerEpoch
@@ -60,7 +62,8 @@ func FencedForOldClient(code errcode.Code) errcode.Code {
 	return code
 }
 
-// TxnPartitionResults puts codes, in the order of the request, into the answer's form.
+// TxnPartitionResults builds the results of AddPartitionsToTxn from one code for each partition, in the order of the
+// request.
 func TxnPartitionResults(topics []message.AddPartitionsToTxnTopic, codes []errcode.Code) []message.AddPartitionsToTxnTopicResult {
 	results := make([]message.AddPartitionsToTxnTopicResult, len(topics))
 	for i := range topics {

@@ -38,15 +38,15 @@ func (h *Handler) Invalidate() { h.sessions.generation.Add(1) }
 // Reads returns how many partition reads all fetches have done. Tests check the cost of idle sessions with it.
 func (h *Handler) Reads() int64 { return h.reads.Load() }
 
-// Handle reads, and answers at once if there is enough; otherwise it waits in purgatory until appends have brought
-// min.bytes over all partitions, a partition has an error, or max.wait has passed since arrival, and reads again: what is
-// answered is always a read of that moment.
+// Handle serves a Fetch request. It reads, and responds at once if there is enough. Otherwise it waits in the purgatory
+// until min.bytes are available, a partition has an error, or max.wait has passed since the request arrived. Then it
+// reads again, so a response always comes from a fresh read.
 //
-//	session context -> resolve partitions -> read ──enough──> answer
-//	                                           └──not yet──> purgatory ──event, deadline──> read -> answer
+//	session -> partitions -> read ──enough──> response
+//	                           └──not yet──> purgatory ──change, deadline──> read -> response
 //
-// An incremental fetch reads only the partitions that have changed: see fetch_watch.go.
-// Waiting and waking cost nothing per record; the second read runs on the connection that asked (Exchange.Resume).
+// An incremental fetch reads only the partitions that have changed; see watch.go. Waiting and waking cost nothing per
+// record. The second read runs on the connection's goroutine.
 func (h *Handler) Handle(r *request.Request) {
 	req := r.Body.(*message.FetchRequest)
 	if req.IsolationLevel < 0 || req.IsolationLevel > 1 {
@@ -103,7 +103,7 @@ func (f *fetch) reader() fetchReader {
 	return who
 }
 
-// bar asks which topics the client may read. A broker that follows needs the permission of brokers instead.
+// authorize marks the partitions that the client may not read. A follower needs CLUSTER_ACTION instead of READ.
 func (f *fetch) authorize(parts []partition) {
 	r := f.request
 	if !r.Restricted() || len(parts) == 0 {
@@ -129,7 +129,8 @@ func (f *fetch) authorize(parts []partition) {
 	}
 }
 
-// reject answers with one error for all: what Apache Kafka does with an isolation level that does not exist.
+// reject responds with one error code for the request and for each partition, as Kafka does for an unknown isolation
+// level.
 func reject(r *request.Request, req *message.FetchRequest, code errcode.Code) {
 	ctx := &fetchContext{parts: requested(req)}
 	for i := range ctx.parts {
@@ -139,75 +140,75 @@ func reject(r *request.Request, req *message.FetchRequest, code errcode.Code) {
 	r.RespondRaw(&response{request: r, code: code, ctx: ctx})
 }
 
-// A fetch is one Fetch request at work.
+// A fetch is the state of one Fetch request.
 type fetch struct {
 	handler     *Handler
 	request     *request.Request
 	ctx         *fetchContext
-	replica     int32            // id of the broker that follows; negative for consumers
-	brokerEpoch int64            // of that broker's registration
-	registered  bool             // the leader knows what the follower has
-	signal      *replicas.Signal // of a follower: it is to come again at once
-	signalCount int64            // so often it had been called when this fetch came
+	replica     int32            // broker id of the follower; negative for a consumer
+	brokerEpoch int64            // of the follower
+	registered  bool             // the first read is done, and has recorded a follower's offsets
+	signal      *replicas.Signal // ends a follower's wait early; nil for a consumer
+	signalCount int64            // signal.Count() when the request arrived
 	maxWait     time.Duration    // since arrival
 	minBytes    int
 	maxBytes    int
-	rack        string // of a consumer that may be sent to a nearer replica; else empty
+	rack        string // of a consumer that may get a preferred read replica; else empty
 	bound       storage.Bound
-	committed   bool // read_committed: the aborted list is wanted
+	committed   bool // read_committed: the response lists aborted transactions
 
 	bytes   int  // read, over all partitions
-	urgent  bool // an error or a divergence that must not wait
-	lost    bool // a partition has gone, or moved, during the wait; or the follower has to come again
-	readers int  // partitions that were read, or could have been but for an error
+	urgent  bool // an error, a divergence or more data: respond without waiting
+	lost    bool // stop waiting: a partition was deleted or moved, or the follower was signalled
+	readers int  // partitions that exist and that the client may read, idle ones included
 }
 
-// A partition is one partition of a fetch: what was asked, and what was read.
+// A partition is one partition of a fetch: the request's parameters and the result of the read.
 type partition struct {
-	cached *cachedPartition // its place in the session; nil without one
+	cached *cachedPartition // its entry in the session; nil without a session
 	params
 
 	p        *replicas.Partition // nil when it is unknown
-	watched  *replicas.Partition // as in cachedPartition
-	readable int64               // what the log had for this reader; see storage.Log.Readable
+	watched  *replicas.Partition // copy of cachedPartition.watched
+	readable int64               // storage.Log.Readable at the time of the read
 	denied   bool                // the client may not read it
 	withheld bool                // a throttled follower gets no records now
-	omitted  bool                // nothing new: the answer leaves it out
+	omitted  bool                // unchanged, so an incremental response leaves it out
 	result   readResult
 }
 
-// params is what a Fetch request says about one partition; a session keeps it between requests.
+// params are the fields of a Fetch request for one partition. A session keeps them between requests.
 type params struct {
 	name         string // topic, up to version 12
 	id           wire.UUID
 	index        int32
 	maxBytes     int32
 	offset       int64
-	currentEpoch int32 // leader epoch the client knows, -1 none
-	fetchedEpoch int32 // epoch of the last record it has, -1 none
-	logStart     int64 // follower's log start
+	currentEpoch int32 // the current leader epoch that the client knows, or -1
+	fetchedEpoch int32 // the epoch of the last record that the client has, or -1
+	logStart     int64 // a follower's log start offset
 }
 
-// readResult is the answer for one partition.
+// readResult is the part of a response for one partition.
 type readResult struct {
 	code          errcode.Code
 	highWatermark int64
 	stable        int64
 	logStart      int64
-	diverging     storage.EpochEnd // Epoch -1: none
-	leader, epoch int32            // current leader where the error calls for it; -1 none
-	preferred     int32            // replica that the consumer had better read from, and nothing was read; -1 none
+	diverging     storage.EpochEnd // Epoch is -1 if the logs do not diverge
+	leader, epoch int32            // the current leader, for errors that name it; else -1
+	preferred     int32            // the preferred read replica, in which case nothing was read; else -1
 	aborted       []storage.AbortedTxn
-	abortedSet    bool // read_committed: the list is there, if empty
+	abortedSet    bool // encode aborted as a list, even if it is empty, and not as null
 	records       storage.Records
 	size          int
-	unchanged     bool // until the partition changes, a read gives the same, and a follower's fetch decides nothing
+	unchanged     bool // another read gives the same, and changes no ISR state, until the partition changes
 }
 
 func (h *Handler) fetchMaxBytes() int32 { return int32(h.meta.Config().Int("fetch.max.bytes")) }
 
-// read reads every partition in the order of the context, within the limits of the request. The first batch found is
-// returned whole however large it is, so that a consumer cannot get stuck; only the first.
+// read reads every partition in order, within the size limits of the request. The first batch found is returned whole
+// even if it exceeds them, so that a consumer cannot get stuck.
 func (f *fetch) read() {
 	left, oversize := f.maxBytes, true
 	f.bytes, f.urgent, f.readers = 0, false, f.ctx.idle
@@ -240,7 +241,7 @@ func (f *fetch) readPartition(fp *partition, left int, oversize bool) {
 	}
 	if code != errcode.None {
 		fp.result = failedFetch(code)
-		fp.result.abortedSet = true // empty here and null for other errors, as in Apache Kafka's answers
+		fp.result.abortedSet = true // as in Kafka: an empty list for these errors, null for others
 		return
 	}
 	f.readers++
@@ -257,8 +258,8 @@ func (f *fetch) readPartition(fp *partition, left int, oversize bool) {
 	}
 }
 
-// readReplica reads one partition. The divergence check comes first: a reader whose last record is not ours must be told before it is
-// given more. What a follower has is taken once, when its request comes.
+// readReplica reads one partition. It checks for divergence first: a reader whose log differs from ours must truncate
+// before it gets more. A follower's offsets are recorded only in the first read of a request.
 func (f *fetch) readReplica(fp *partition, left int, oversize bool) (code errcode.Code) {
 	diverging := noDivergence
 	if f.replica >= 0 && !f.registered {
@@ -284,7 +285,7 @@ func (f *fetch) readReplica(fp *partition, left int, oversize bool) (code errcod
 	return f.readLog(fp, res, left, oversize)
 }
 
-// leaderOnly tells whether only the leader may answer: followers do since KIP-392.
+// leaderOnly reports whether only the leader may serve this fetch. Since KIP-392, followers may serve consumers.
 func (f *fetch) leaderOnly() bool { return f.replica >= 0 || f.request.Version < 11 }
 
 func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) errcode.Code {
@@ -312,7 +313,7 @@ func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) 
 	case storage.BoundLogEnd:
 		end = data.LogEndOffset
 	}
-	// There is more to read than one read gives (a segment ends, a limit was met): nothing would be gained by waiting.
+	// The read stopped at a segment end or a size limit, and more is available. Waiting would gain nothing.
 	f.urgent = f.urgent || res.size > 0 && data.NextOffset < end
 	res.unchanged = fp.cached != nil && fp.offset >= end && (f.replica < 0 || data.HighWatermark == end && fp.p.Replica.InSync(f.replica))
 	fp.result = res
@@ -321,8 +322,8 @@ func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) 
 
 var noDivergence = storage.EpochEnd{Epoch: -1, EndOffset: -1}
 
-// divergence compares the epoch of a reader's last record with the log (KIP-320, KIP-595). Epoch -1 means that they agree.
-// A follower that has no record of the epoch yet responds OFFSET_OUT_OF_RANGE, as Apache Kafka's does.
+// divergence compares the epoch of a reader's last record with the log (KIP-320, KIP-595). A result with epoch -1 means
+// that they agree. A follower that has no record of that epoch yet returns OFFSET_OUT_OF_RANGE, as in Kafka.
 func divergence(log *storage.Log, fp *partition) (storage.EpochEnd, errcode.Code) {
 	if fp.offset < log.LogStartOffset() {
 		return noDivergence, errcode.OffsetOutOfRange
@@ -353,13 +354,13 @@ func (h *Handler) fetchTopic(version int16, fp *partition) (*replicas.Topic, err
 	return nil, errcode.UnknownTopicOrPartition
 }
 
-// enough reports whether the answer need not wait.
+// enough reports whether the fetch can respond without waiting.
 func (f *fetch) enough() bool {
 	return f.readers == 0 || f.urgent || f.bytes >= f.minBytes
 }
 
-// readAndRespond answers unless the fetch has to wait, after which it comes here again: what woke it only counted. A partition that
-// was lost ends the wait for all.
+// readAndRespond reads, and then responds or waits. It runs again after each wait, because the purgatory only counts
+// bytes. A partition that was deleted or moved ends the wait for the whole request.
 func (f *fetch) readAndRespond() {
 	if had := len(f.ctx.parts); f.registered {
 		f.ctx.gather()
@@ -376,14 +377,14 @@ func (f *fetch) readAndRespond() {
 	f.respond()
 }
 
-// release lets go of files that the last read holds.
+// release releases the files that the last read holds open.
 func (f *fetch) release() {
 	for i := range f.ctx.parts {
 		f.ctx.parts[i].result.records.Release()
 	}
 }
 
-// answer responds with what was read; the session decides which partitions are worth mentioning.
+// respond sends the result of the last read. The session decides which partitions the response includes.
 func (f *fetch) respond() {
 	if f.replica < 0 && f.request.Consume(quota.ConsumerByteRate, float64(f.bytes)) > 0 {
 		f.respondThrottled()
@@ -403,8 +404,8 @@ func (f *fetch) respond() {
 	f.request.RespondRaw(a)
 }
 
-// respondThrottled answers a client that has read too much: with nothing, so that it comes again after its silence. The session stays as
-// it is, and what was not sent does not count.
+// respondThrottled sends an empty response to a consumer that is over its quota. The session does not change, and the
+// bytes that were read do not count against the quota.
 func (f *fetch) respondThrottled() {
 	r := f.request
 	r.Refund(quota.ConsumerByteRate, float64(f.bytes))
@@ -414,7 +415,7 @@ func (f *fetch) respondThrottled() {
 	r.RespondRaw(empty)
 }
 
-// leaderHints says where the leaders live that the answer names (KIP-951).
+// leaderHints returns the endpoints of the leaders that the response names (KIP-951).
 func (f *fetch) leaderHints() []message.FetchResponseNodeEndpoint {
 	var hints []message.FetchResponseNodeEndpoint
 	seen := make(map[int32]bool)
@@ -432,7 +433,7 @@ func (f *fetch) leaderHints() []message.FetchResponseNodeEndpoint {
 	return hints
 }
 
-// count adds the answer to the traffic of its topics, unless it is for a follower.
+// count adds the bytes of a consumer's response to the metrics of its topics.
 func (f *fetch) count() {
 	if f.replica >= 0 || f.bytes == 0 {
 		return
@@ -444,7 +445,8 @@ func (f *fetch) count() {
 	}
 }
 
-// topicPermissions remembers answers about topics without using memory for the first one: most fetches are of one topic.
+// topicPermissions caches authorization results by topic. The first topic needs no allocation, and most fetches have
+// only one.
 type topicPermissions struct {
 	first   string
 	allowed bool

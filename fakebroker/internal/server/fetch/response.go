@@ -10,19 +10,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A response writes a Fetch response by hand, because its records must not be copied: they are spliced in as stored
-// bytes or as regions of files. A test holds it against the generated encoder for every version.
+// A response encodes a Fetch response by hand, so that records are not copied: it splices in stored bytes or regions of
+// files. A test compares it with the generated encoder for every version.
 type response struct {
 	request *request.Request
 	code    errcode.Code
-	ctx     *fetchContext // nil: only an error
+	ctx     *fetchContext // nil for a response that has only an error code
 	hints   []message.FetchResponseNodeEndpoint
 
-	throttleMs int32 // for how long the client has to be silent
+	throttleMs int32 // ThrottleTimeMs
 	splices    []network.Splice
 }
 
-// Release implements network.Releaser: the records are not needed any more.
+// Release implements network.Releaser. It releases the records and ends the fetch in its session.
 func (a *response) Release() {
 	if a.ctx == nil {
 		return
@@ -53,7 +53,7 @@ func (a *response) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	return dst, a.splices, nil
 }
 
-// appendTopics writes the partitions that are to be mentioned; neighbours of one topic share an entry.
+// appendTopics writes the included partitions. Consecutive partitions of one topic share an entry.
 func (a *response) appendTopics(dst []byte) []byte {
 	version := a.request.Version
 	if a.ctx == nil {

@@ -80,7 +80,7 @@ func TestResponseIsWhatTheGeneratedEncoderWrites(t *testing.T) {
 	}
 }
 
-// generated is a partition's answer as the generated message has it.
+// generated converts a partition's result to the generated message type.
 func generated(fp *partition, version int16) message.FetchResponsePartitionData {
 	res := &fp.result
 	d := message.FetchResponsePartitionData{}

@@ -13,57 +13,57 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Fetch sessions (KIP-227) let a client name only what changed between fetches, and the broker answer only what changed.
+// With a fetch session (KIP-227), requests and responses name only the partitions that have changed.
 //
 //	request (id, epoch)   meaning
-//	(0, 0)                full fetch, make a session; answered with its id, or 0 when there is no room
+//	(0, 0)                full fetch, create a session; the response has its id, or 0 if the cache is full
 //	(0, -1)               full fetch without a session
-//	(id, 0)               full fetch, close session id, make another
+//	(id, 0)               full fetch, close session id, create another
 //	(id, -1)              full fetch, close session id
-//	(id, n)               next fetch of the session: n must be the expected epoch, which then becomes n+1 (1 after 2^31-1)
+//	(id, n)               incremental fetch: n must be the expected epoch, which then becomes n+1 (1 after 2^31-1)
 //
-// A full fetch is never answered incrementally. A session is for topic ids or for topic names, never both.
+// A full fetch always gets a full response. A session uses either topic ids or topic names, never both.
 const (
 	noSession    = 0
 	initialEpoch = 0
 	finalEpoch   = -1
 )
 
-// evictAfter is how long a session must have been unused before any newcomer may take its place.
+// evictAfter is how long a session must be unused before any new session may evict it.
 const evictAfter = 2 * time.Minute
 
-// sessionCache is the cache of all sessions of a broker, bounded by max.incremental.fetch.session.cache.slots.
+// sessionCache holds the fetch sessions of a broker, at most max.incremental.fetch.session.cache.slots.
 type sessionCache struct {
 	mu         sync.Mutex
 	slots      int
 	random     func(n int64) int64
 	byID       map[int32]*fetchSession
 	evicted    int64
-	check      func(key *replica.Partition) // has what waits for a key look again; called without the lock
-	generation atomic.Int64                 // grows when a read of any partition may end otherwise: ACLs or brokers have changed
+	check      func(key *replica.Partition) // wakes the delayed fetches of a key; called without the lock
+	generation atomic.Int64                 // incremented by Handler.Invalidate
 }
 
-// A fetchSession remembers the partitions of one client. Its fields are guarded by the cache's lock; fetches work
-// on copies, because nothing stops two connections from using one session.
+// A fetchSession remembers the partitions of one client. The cache's lock protects its fields. Fetches work on copies,
+// because two connections may use the same session.
 type fetchSession struct {
 	all       *sessionCache
 	id        int32
 	ids       bool // partitions are named by topic id
-	replica   bool // of a broker that follows: evicted last
+	replica   bool // a follower's session, which is evicted last
 	epoch     int32
 	used      time.Time
 	created   time.Time
 	parts     map[partKey]*cachedPartition
-	lastOrder uint64      // the last one that was given out
+	lastOrder uint64      // the highest cachedPartition.order so far
 	scratch   []partition // memory for the next fetch
 
-	// See fetch_watch.go.
+	// See watch.go.
 	active    []*cachedPartition
-	late      []*cachedPartition        // stirred since the open fetch has looked, and not among its partitions
+	late      []*cachedPartition        // changed since the open fetch last looked, and not among its partitions
 	reader    fetchReader               // of the last fetch
 	serial    uint64                    // of the last fetch
-	open      bool                      // it has not been answered
-	key       replica.Partition         // what it waits for in Broker.waiting; it is no partition
+	open      bool                      // the last fetch has no response yet
+	key       replica.Partition         // only its address is used, as the session's purgatory key
 	lastFetch atomic.Pointer[lastFetch] // nil for a consumer
 }
 
@@ -73,34 +73,34 @@ type partKey struct {
 	index int32
 }
 
-// A cachedPartition is one partition of a session: what the client asks for, and what it was last told.
+// A cachedPartition is one partition of a session: the client's parameters, and the offsets that were last sent to it.
 type cachedPartition struct {
 	params
-	highWatermark int64 // last told; -1 makes the next answer mention it
+	highWatermark int64 // last sent; -1 makes the next response include the partition
 	logStart      int64
-	order         uint64 // partitions are read in this order
+	order         uint64 // partitions are read in ascending order
 
-	// See fetch_watch.go.
+	// See watch.go.
 	session    *fetchSession
-	watched    *replicas.Partition // whose replica tells of changes; nil for none
-	readable   int64               // as in partition, when it came to rest
-	serial     uint64              // of the last fetch that has read it
+	watched    *replicas.Partition // the partition whose replica reports changes; may be nil
+	readable   int64               // storage.Log.Readable when it became idle
+	serial     uint64              // of the last fetch that read it
 	active     bool                // in session.active
 	queued     bool                // in session.late
 	changed    bool                // since the last fetch arrived
-	dropped    bool                // the session has forgotten it
-	suppressed atomic.Bool         // another change would be no news
+	dropped    bool                // removed from the session
+	suppressed atomic.Bool         // further changes need not be reported
 }
 
-// A fetchContext is the partitions of one fetch, in the order in which they are read and answered.
+// A fetchContext holds the partitions of one fetch, in the order of reading and of the response.
 type fetchContext struct {
 	parts       []partition
 	sessionID   int32
 	sessions    *sessionCache
-	session     *fetchSession // incremental: where unchanged partitions are left out
-	serial      uint64        // among the fetches of the session
-	idle        int           // partitions of the session that are not among parts
-	make        bool          // full: a session is wanted
+	session     *fetchSession // set for an incremental fetch
+	serial      uint64        // number of this fetch in its session
+	idle        int           // number of the session's partitions that are not in parts
+	make        bool          // a full fetch that asks for a new session
 	ids         bool
 	replica     bool
 	incremental bool
@@ -110,7 +110,7 @@ func newFetchSessions(slots int, random func(int64) int64, check func(*replica.P
 	return &sessionCache{slots: slots, random: random, check: check, byID: make(map[int32]*fetchSession)}
 }
 
-// context finds or ends the session that a request names, and lists the partitions to read.
+// context finds or closes the session that a request names, and lists the partitions to read.
 func (s *sessionCache) context(req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
 	s.mu.Lock()
 	session := s.byID[req.SessionId]
@@ -119,7 +119,7 @@ func (s *sessionCache) context(req *message.FetchRequest, version int16, who fet
 	ctx, code := s.contextOf(session, req, version, who, now)
 	s.mu.Unlock()
 	if waits {
-		s.check(&session.key) // the older fetch ends
+		s.check(&session.key) // ends the older fetch of this session
 	}
 	return ctx, code
 }
@@ -156,7 +156,7 @@ func (s *sessionCache) contextOf(session *fetchSession, req *message.FetchReques
 	return ctx, errcode.None
 }
 
-// drop ends a session.
+// drop removes a session from the cache.
 func (s *sessionCache) drop(session *fetchSession) {
 	delete(s.byID, session.id)
 	for k := range session.parts {
@@ -196,15 +196,15 @@ func paramsOf(t *message.FetchRequestFetchTopic, j int) params {
 
 func (p *params) key() partKey { return partKey{name: p.name, id: p.id, index: p.index} }
 
-// settle is called with what was read: it decides which partitions the answer mentions, remembers what the client is
-// told, and makes the session that a full fetch asked for.
+// finishRead updates the session after the last read. It decides which partitions the response includes, and records
+// the offsets that are sent. For a full fetch it creates the session, if one was requested.
 func (c *fetchContext) finishRead(now time.Time) {
 	s := c.sessions
 	var evicted *fetchSession
 	s.mu.Lock()
 	defer func() {
 		if s.mu.Unlock(); evicted != nil {
-			s.check(&evicted.key) // its fetch would not hear of changes
+			s.check(&evicted.key) // its delayed fetch would no longer be woken
 		}
 	}()
 	switch {
@@ -212,7 +212,7 @@ func (c *fetchContext) finishRead(now time.Time) {
 		for i := range c.parts {
 			fp := &c.parts[i]
 			if fp.omitted = !fp.cached.recordSent(&fp.result); !fp.omitted && fp.result.size > 0 {
-				c.session.moveBack(fp.cached) // who got data is read last next time
+				c.session.moveBack(fp.cached) // for fairness, it is read last next time
 			}
 		}
 		if c.current() {
@@ -221,14 +221,14 @@ func (c *fetchContext) finishRead(now time.Time) {
 	case c.make:
 		if len(s.byID) >= s.slots {
 			if evicted = s.evict(len(c.parts), c.replica, now); evicted == nil {
-				return // the cache is full of sessions with more right to stay
+				return // the cache is full, and no session may be evicted
 			}
 		}
 		c.sessionID = s.create(c, now).id
 	}
 }
 
-// done takes back what the context borrowed.
+// done ends the fetch in its session, and returns its memory to the session.
 func (c *fetchContext) done() {
 	if c.session == nil {
 		return
@@ -242,7 +242,7 @@ func (c *fetchContext) done() {
 	c.session = nil
 }
 
-// create makes a session for a full fetch.
+// create creates the session that a full fetch has requested.
 func (s *sessionCache) create(c *fetchContext, now time.Time) *fetchSession {
 	id := int32(s.random(1<<31-1)) + 1
 	for s.byID[id] != nil || id <= 0 {
@@ -259,8 +259,9 @@ func (s *sessionCache) create(c *fetchContext, now time.Time) *fetchSession {
 	return session
 }
 
-// evict makes room for a session of a size: by one that nobody used for two minutes, or by a smaller one that is two
-// minutes old; a follower's session goes before a consumer's only when it is stale. It returns the session that went, or nil.
+// evict removes a session for a new one with size partitions, and returns it, or nil. It prefers one that has been
+// unused for evictAfter. Otherwise the victim must be older than evictAfter, and either smaller and of the same kind,
+// or a consumer's session that gives way to a follower's.
 func (s *sessionCache) evict(size int, replica bool, now time.Time) *fetchSession {
 	var victim *fetchSession
 	for _, c := range s.byID {
@@ -283,7 +284,7 @@ func (s *sessionCache) evict(size int, replica bool, now time.Time) *fetchSessio
 	return victim
 }
 
-// update takes over what an incremental request adds, changes and forgets.
+// update applies the added, changed and forgotten partitions of an incremental request.
 func (s *fetchSession) update(req *message.FetchRequest) {
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
@@ -301,7 +302,7 @@ func (s *fetchSession) update(req *message.FetchRequest) {
 	}
 }
 
-// add adds a partition, or changes what is asked of it.
+// add adds a partition to the session, or updates its parameters.
 func (s *fetchSession) add(p params) *cachedPartition {
 	c := s.parts[p.key()]
 	if c == nil {
@@ -327,7 +328,7 @@ func (s *fetchSession) forget(k partKey) {
 	}
 }
 
-// recycle keeps the memory of a fetch for the next one, unless it was for far more partitions than are active.
+// recycle keeps the memory of a fetch for the next one, unless it is far larger than this fetch needed.
 func (s *fetchSession) recycle(parts []partition) {
 	const few = 64
 	if clear(parts); cap(parts) <= 4*len(parts)+few {
@@ -335,8 +336,9 @@ func (s *fetchSession) recycle(parts []partition) {
 	}
 }
 
-// tell notes what the client hears about a partition and reports whether there is anything to hear: records, a moved
-// high watermark or log start, a divergence, a nearer replica, an error. After an error the partition is mentioned once more.
+// recordSent stores the offsets of a result, and reports whether the response must include the partition. It must if
+// there are records, new offsets, a divergence, a preferred replica or an error. After an error it is included once
+// more.
 func (c *cachedPartition) recordSent(res *readResult) bool {
 	changed := res.size > 0 || res.diverging.Epoch >= 0 || res.preferred >= 0
 	if c.highWatermark != res.highWatermark {
@@ -351,5 +353,5 @@ func (c *cachedPartition) recordSent(res *readResult) bool {
 	return changed
 }
 
-// mention reports whether the answer names the partition.
+// included reports whether the response includes the partition.
 func (fp *partition) included() bool { return !fp.omitted }

@@ -38,7 +38,7 @@ func fetchOf(id, epoch int32, indexes ...int32) *message.FetchRequest {
 	return req
 }
 
-// fetch answers a request: partitions in data have records, all have the given high watermark.
+// fetch serves a request. The partitions in data have records, and all have the given high watermark.
 func (st *sessionTest) fetch(now time.Time, req *message.FetchRequest, high int64, data ...int32) (id int32, mentioned, read []int32) {
 	st.t.Helper()
 	ctx, code := st.s.context(req, 12, fetchReader{replica: -1}, now)

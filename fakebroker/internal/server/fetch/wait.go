@@ -9,25 +9,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A delayedFetch is a fetch in purgatory. It only looks at counters, and after a change only at those of the partition that has
-// changed: a follower may have asked for thousands.
+// A delayedFetch is a fetch in the purgatory. It compares only byte counters, and after a change only that of the
+// changed partition: a follower may fetch thousands.
 type delayedFetch struct {
 	f     *fetch
 	op    purgatory.Operation
-	parts []awaitedPartition                     // in the order of the keys; those of a follower's call and of the session come behind them
-	late  map[*cachedPartition]*awaitedPartition // resting partitions of the session that were stirred
+	parts []awaitedPartition                     // in the order of the keys; the keys of the signal and the session follow
+	late  map[*cachedPartition]*awaitedPartition // idle partitions of the session that have changed
 	bytes int                                    // the sum over parts and late
 	few   [4]awaitedPartition
 }
 
 type awaitedPartition struct {
 	*partition
-	bytes int // what a read would have returned at the last look
+	bytes int // the size that a read would have returned at the last check
 }
 
-// Wait has readAndRespond called again when enough has been appended, something has gone wrong, or the time is over.
+// wait calls readAndRespond again when enough has been appended, an error has occurred, or the time is up.
 func (f *fetch) wait(left time.Duration) {
-	f.release() // files are not held open over a wait: it ends with another read
+	f.release() // keep no files open while waiting; the fetch reads again afterwards
 	w := &delayedFetch{f: f}
 	w.parts = slices.Grow(w.few[:0], len(f.ctx.parts))
 	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+2)
@@ -75,7 +75,7 @@ func (w *delayedFetch) arrivedAt(i int) bool {
 	return w.look(&w.parts[i])
 }
 
-// arrivedLate looks at the resting partitions of the session that have changed.
+// arrivedLate checks the idle partitions of the session that have changed.
 func (w *delayedFetch) arrivedLate() bool {
 	var few [2]partition
 	changed, current := w.f.ctx.takeChanged(few[:0])
@@ -99,7 +99,7 @@ func (w *delayedFetch) arrivedLate() bool {
 	return false
 }
 
-// look counts what a partition has now, and reports whether the wait is over.
+// look counts the bytes that a partition has now, and reports whether the wait is over.
 func (w *delayedFetch) look(a *awaitedPartition) bool {
 	f := w.f
 	if a.p == nil || a.p.MayRead(a.currentEpoch, f.leaderOnly()) != errcode.None {

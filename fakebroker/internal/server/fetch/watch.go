@@ -9,17 +9,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// An incremental fetch reads only the active partitions of its session. The others rest, and their replicas say when they change:
+// An incremental fetch reads only the active partitions of its session. The others are idle, and their replicas report
+// changes:
 //
-//	         a whole fetch found nothing to read, and nothing changed meanwhile
-//	active ────────────────────────────────────────────────────────────────────► resting
-//	       ◄────────────────────────────────────────────────────────────────────
-//	         a request names it; its replica is stirred; the reader is another one
+//	         a fetch found nothing to read, and nothing changed meanwhile
+//	active ───────────────────────────────────────────────────────────────► idle
+//	       ◄───────────────────────────────────────────────────────────────
+//	         a request names it, its replica changes, or fetchReader changes
 //
-// A partition with an error stays active, and so does one that a follower lags in. A fetch that waits has the active partitions as
-// keys in purgatory, and the key of its session for those that are stirred meanwhile.
+// A partition stays active while it has an error or its follower lags. A delayed fetch has a purgatory key for each
+// active partition, and its session's key for the idle ones.
 
-// A fetchReader is all that decides the result of a read, besides the partition and what the request says about it.
+// A fetchReader is everything that affects the result of a read, except the partition and its parameters.
 type fetchReader struct {
 	replica         int32
 	brokerEpoch     int64
@@ -27,8 +28,8 @@ type fetchReader struct {
 	leaderOnly      bool
 	rack            string
 	principal, host string // empty without an authorizer
-	generation      int64  // see sessionCache.era
-	faulted         bool   // a fault rule answers for some topics
+	generation      int64  // see Handler.Invalidate
+	faulted         bool   // a fault rule injects errors for some topics
 }
 
 // lastFetch is when a follower's last request of a session arrived.
@@ -45,7 +46,7 @@ func (c *cachedPartition) Stirred(last bool) {
 	s := c.session
 	s.all.mu.Lock()
 	if last {
-		c.watched = nil // a session that nobody uses must not keep a deleted log in memory
+		c.watched = nil // an unused session must not keep a deleted log in memory
 	}
 	s.activate(c)
 	late := s.open && c.serial != s.serial && !c.dropped
@@ -67,7 +68,7 @@ func (c *cachedPartition) LastFetch() (int32, time.Time) {
 	return machine.NoBroker, time.Time{}
 }
 
-// activate has the next fetch read a partition. The lock of the cache is held, as for all methods of a session.
+// activate makes the next fetch read a partition. The cache's lock is held, as for all methods of a session.
 func (s *fetchSession) activate(c *cachedPartition) {
 	c.changed = true
 	if !c.active && !c.dropped {
@@ -75,12 +76,12 @@ func (s *fetchSession) activate(c *cachedPartition) {
 	}
 }
 
-// prune takes the partitions off the list that are not active any more.
+// prune removes the partitions that are no longer active from s.active.
 func (s *fetchSession) prune() {
 	s.active = slices.DeleteFunc(s.active, func(c *cachedPartition) bool { return !c.active })
 }
 
-// begin starts the next fetch of the session. An older one that still waits is of no interest to the client any more.
+// begin starts the next fetch of the session. It supersedes an older fetch that is still waiting.
 func (s *fetchSession) begin(ctx *fetchContext, who fetchReader, now time.Time) {
 	if who != s.reader || who.faulted {
 		s.reader = who
@@ -100,7 +101,7 @@ func (s *fetchSession) begin(ctx *fetchContext, who fetchReader, now time.Time) 
 	}
 }
 
-// Gather adds the active partitions that a fetch does not have yet, in their turn.
+// gather adds the active partitions that a fetch does not have yet, in reading order.
 func (s *fetchSession) gather(ctx *fetchContext) {
 	slices.SortFunc(s.active, func(a, b *cachedPartition) int { return cmp.Compare(a.order, b.order) })
 	for _, c := range s.active {
@@ -127,10 +128,10 @@ func (s *fetchSession) takeLate(f func(*cachedPartition)) {
 	s.late = s.late[:0]
 }
 
-// current reports whether no newer fetch has taken the session over, and the session is still there. The lock is held.
+// current reports whether the session still exists and this is its newest fetch. The cache's lock is held.
 func (c *fetchContext) current() bool { return c.session != nil && c.serial == c.session.serial }
 
-// Gather adds the partitions that were stirred while the fetch waited.
+// gather adds the partitions that changed while the fetch waited.
 func (c *fetchContext) gather() {
 	if c.session == nil {
 		return
@@ -142,8 +143,8 @@ func (c *fetchContext) gather() {
 	}
 }
 
-// stirred appends the partitions that the fetch has not read and that have changed since the last call, as they were when they came
-// to rest. False means that the fetch should not wait any longer.
+// takeChanged appends the idle partitions that have changed since the last call, with their state from when they became
+// idle. False means that the fetch should stop waiting.
 func (c *fetchContext) takeChanged(parts []partition) ([]partition, bool) {
 	c.sessions.mu.Lock()
 	defer c.sessions.mu.Unlock()
@@ -154,7 +155,7 @@ func (c *fetchContext) takeChanged(parts []partition) ([]partition, bool) {
 	return parts, true
 }
 
-// watch has the session told of changes of a partition. It comes before the read, so that none is missed.
+// watch subscribes the session to changes of a partition. Call it before the read, so that no change is missed.
 func (c *fetchContext) watch(fp *partition) {
 	if fp.cached == nil || fp.watched == fp.p {
 		return
@@ -175,12 +176,13 @@ func (c *cachedPartition) unwatch() {
 	}
 }
 
-// rest ends the current fetch of a session: partitions that had nothing to read, and have not changed since, come to rest.
+// markIdle ends the current fetch of a session. Partitions that had nothing to read, and have not changed since, become
+// idle.
 func (s *fetchSession) markIdle(parts []partition) {
 	for i := range parts {
 		switch fp, c := &parts[i], parts[i].cached; {
 		case fp.result.code != errcode.None || fp.result.diverging.Epoch >= 0:
-			c.unwatch() // this fetch does not show that a follower has the log
+			c.unwatch() // a failed fetch must not keep the follower in sync
 		case fp.result.unchanged && !c.changed && c.watched == fp.p:
 			c.active, c.readable = false, fp.readable
 		}

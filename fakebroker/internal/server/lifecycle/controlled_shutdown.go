@@ -11,17 +11,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// shutdown is how a broker leaves the cluster, once. It is no sync.Once: leaving takes seconds, and nobody waits that long for a mutex.
+// shutdown makes the controlled shutdown run once. It is not a sync.Once, because it can take seconds, and no goroutine
+// may wait that long for a mutex.
 type shutdown struct {
 	begun   atomic.Bool
 	over    chan struct{}
 	err     error           // set before over is closed
-	active  context.Context // ends by abandon
+	active  context.Context // ends when abandon is called
 	abandon context.CancelFunc
 }
 
-// Leave takes the broker out of the cluster: the log then says that it stopped on purpose, which the next start builds on. Close does
-// the same first; more calls wait for the first one. Whoever stops several nodes has all of them leave before the first one is closed.
+// Leave runs the controlled shutdown. The metadata log then records a clean stop, which the next start relies on.
+// Further calls wait for the first one. To stop several nodes, call Leave on all of them before closing any.
 func (m *Manager) Leave() error {
 	d := &m.shutdown
 	if d.begun.CompareAndSwap(false, true) {
@@ -32,32 +33,33 @@ func (m *Manager) Leave() error {
 	return d.err
 }
 
-// Abandon is Leave without asking a controller: there is none, or the broker is killed. It ends a Leave that waits for one.
+// Abandon is Leave without contacting a controller, for when none is left or the broker is killed. It also ends a Leave
+// that is waiting for one.
 func (m *Manager) Abandon() {
 	m.shutdown.abandon()
-	_ = m.Leave() // Close returns the error
+	_ = m.Leave() // the later Close returns the error
 }
 
 func (m *Manager) leave(active context.Context) error {
 	epoch := m.meta.BrokerEpoch()
-	if epoch == 0 { // it has never been a part of it
+	if epoch == 0 { // never registered
 		return nil
 	}
 	ctx := active
 	if m.member.Alone {
-		m.leaving.Store(true) // there is nothing to follow any more
+		m.leaving.Store(true) // later images need not be applied
 	} else {
 		m.heartbeater.stop()
 		<-m.heartbeater.done
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, 2*m.meta.Millis("broker.session.timeout.ms")) // another one may have to be taken for dead first
+		ctx, cancel = context.WithTimeout(ctx, 2*m.meta.Millis("broker.session.timeout.ms")) // another broker may have to be fenced first
 		defer cancel()
 	}
 	for round := 1; active.Err() == nil; round++ {
 		read, hb := m.driver.Read(), m.heartbeat(epoch)
 		hb.WantShutDown = true
 		resp, err := m.member.Propose(ctx, hb)
-		if active.Err() != nil || errors.Is(err, channel.ErrClosed) { // or the node knows that no controller is left
+		if active.Err() != nil || errors.Is(err, channel.ErrClosed) { // or no controller is left
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -73,11 +75,11 @@ func (m *Manager) leave(active context.Context) error {
 		}
 		if m.member.Alone {
 			if round == 1 {
-				continue // it has led something until now
+				continue // the first heartbeat only gives up its leaderships
 			}
-			return nil // the metadata knows of other brokers, and there are none
+			return nil // the metadata lists other brokers, but none runs
 		}
-		_ = m.backoffUntilChange(ctx, read) // others have to take over first
+		_ = m.backoffUntilChange(ctx, read) // other brokers must take over first
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// heartbeat says how far this broker has read the metadata.
+// heartbeat returns a heartbeat with this broker's metadata offset.
 func (m *Manager) heartbeat(epoch int64) *message.BrokerHeartbeatRequest {
 	hb := message.NewBrokerHeartbeatRequest()
 	hb.BrokerId, hb.BrokerEpoch = m.meta.NodeID, epoch
@@ -18,12 +18,12 @@ func (m *Manager) heartbeat(epoch int64) *message.BrokerHeartbeatRequest {
 	return hb
 }
 
-// heartbeater keeps the active controller from taking this broker for dead.
+// heartbeater controls the goroutine that sends heartbeats.
 type heartbeater struct {
-	ctx  context.Context // ends by stop
+	ctx  context.Context // ends when stop is called
 	stop context.CancelFunc
 	done chan struct{}
-	soon chan struct{} // one slot: the next heartbeat is due
+	soon chan struct{} // capacity 1: send the next heartbeat now
 }
 
 // StartHeartbeats sends heartbeats in the background until Leave. A single node needs none.
@@ -35,11 +35,12 @@ func (m *Manager) StartHeartbeats() error {
 		close(m.heartbeater.done)
 		return err
 	}
-	go m.sendHeartbeats() // ends by leave
+	go m.sendHeartbeats() // Leave ends it
 	return nil
 }
 
-// heartbeatOnChange is told of new metadata. A broker that stops waits until all others know who takes over, and they say so by heartbeats.
+// heartbeatOnChange sends a heartbeat early when a broker's state changes. A broker in controlled shutdown waits until
+// the heartbeats of all others show that they know the new leaders.
 func (m *Manager) heartbeatOnChange(_ *image.Image, delta *image.Delta) {
 	if len(delta.Brokers()) > 0 {
 		select {
@@ -49,7 +50,7 @@ func (m *Manager) heartbeatOnChange(_ *image.Image, delta *image.Delta) {
 	}
 }
 
-// sendHeartbeats sends heartbeats until leave, one after the other.
+// sendHeartbeats sends heartbeats, one at a time, until Leave.
 func (m *Manager) sendHeartbeats() {
 	defer close(m.heartbeater.done)
 	every := time.NewTicker(m.meta.Millis("broker.heartbeat.interval.ms"))
@@ -74,7 +75,7 @@ func (m *Manager) sendHeartbeats() {
 	}
 }
 
-// heartbeatWithDirs says which log dirs have failed since the broker registered, and which take no new replicas.
+// heartbeatWithDirs returns a heartbeat that lists the failed and the cordoned log dirs.
 func (m *Manager) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
 	hb := m.heartbeat(m.meta.BrokerEpoch())
 	hb.CordonedLogDirs = []wire.UUID{}
@@ -90,7 +91,8 @@ func (m *Manager) heartbeatWithDirs() *message.BrokerHeartbeatRequest {
 	return hb
 }
 
-// ReportLogDirs tells the controller of the log dirs at once. If that fails, the next heartbeat does.
+// ReportLogDirs sends the state of the log dirs to the controller at once, without waiting. If that fails, the next
+// heartbeat carries it.
 func (m *Manager) ReportLogDirs() {
 	hb := m.heartbeatWithDirs()
 	if hb.BrokerEpoch == 0 {

@@ -55,8 +55,8 @@ func New(o Options) *Manager {
 	return m
 }
 
-// CatchUp waits until this node has read all metadata that is committed now. Which logs there are and how they are kept follows from
-// it.
+// CatchUp waits until this node has read all metadata that is committed now. The broker needs it to know which logs to
+// load, and with which configs.
 func (m *Manager) CatchUp(ctx context.Context) error {
 	if m.member.Alone {
 		return nil
@@ -83,17 +83,17 @@ func (m *Manager) CatchUp(ctx context.Context) error {
 		if committed := result.Topics[0].Partitions[0].HighWatermark; committed >= 0 {
 			return m.driver.Await(ctx, func() bool { return m.driver.Read() >= committed })
 		}
-		if err := m.backoffUntilChange(ctx, read); err != nil { // it leads since a moment ago, and does not know yet
+		if err := m.backoffUntilChange(ctx, read); err != nil { // a new leader does not know its high watermark yet
 			return err
 		}
 	}
 }
 
-// retryBackoff is how long a broker waits before it repeats a request that the controller does not grant yet.
+// retryBackoff is the wait before a request that the controller has not granted is repeated.
 const retryBackoff = 20 * time.Millisecond
 
-// register registers this broker and waits until it may lead. Its first published image then has all that it leads: it takes over
-// each partition once, and coordinators read their logs once.
+// Register registers this broker, waits until it is unfenced, and returns its broker epoch. The first image that it
+// applies then has all its leaderships, so each partition changes its role once and each coordinator loads once.
 func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 	req := m.registration()
 	for {
@@ -105,7 +105,8 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 		if epoch = result.BrokerEpoch; result.ErrorCode == 0 {
 			break
 		}
-		// The controller still waits for the broker that this node was before, until broker.session.timeout.ms have passed.
+		// The controller keeps the session of this broker's previous process until broker.session.timeout.ms has
+		// passed.
 		if code := errcode.Code(result.ErrorCode); code != errcode.DuplicateBrokerRegistration && !m.isTemporary(code) {
 			return 0, fmt.Errorf("registration of broker %d: %w", m.meta.NodeID, code)
 		}
@@ -116,7 +117,7 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 			return 0, err
 		}
 	}
-	// The epoch is the offset of the registration. The controller asks for metadata up to there before it lets a broker lead.
+	// The epoch is the offset of the registration. The controller unfences a broker only when it has read that far.
 	if err := m.driver.Await(ctx, func() bool { known, _ := m.driver.Image().Offset(); return known >= epoch }); err != nil {
 		return 0, err
 	}
@@ -137,7 +138,7 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 				return epoch, err
 			}
 		}
-		if err := backoff(ctx); err != nil { // the metadata has not come as far as the registration
+		if err := backoff(ctx); err != nil { // still fenced
 			return 0, err
 		}
 	}
@@ -145,8 +146,8 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 
 var errHeartbeatDue = errors.New("the next heartbeat is due")
 
-// awaitUnfenced waits until this broker's own metadata says that it may lead, but not beyond the next heartbeat: the controller may
-// have fenced it again meanwhile.
+// awaitUnfenced waits until the local metadata shows this broker as unfenced. It gives up when the next heartbeat is
+// due, because the controller may have fenced the broker again.
 func (m *Manager) awaitUnfenced(ctx context.Context, epoch int64) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.Millis("broker.heartbeat.interval.ms"), errHeartbeatDue)
 	defer cancel()
@@ -156,12 +157,13 @@ func (m *Manager) awaitUnfenced(ctx context.Context, epoch int64) error {
 	})
 }
 
-// passes reports whether a start or a stop waits for the end of a refusal: another node is the active controller, and cannot write.
+// isTemporary reports whether to retry after an error code: the active controller is another node, and cannot write at
+// the moment.
 func (m *Manager) isTemporary(code errcode.Code) bool {
 	return code == errcode.KafkaStorageError && m.driver.Quorum().Leader().LeaderID != m.meta.NodeID
 }
 
-// backoffUntilChange is pause, but ends when more of the metadata is known than had been read before.
+// backoffUntilChange is backoff, but ends early when the metadata has advanced beyond offset read.
 func (m *Manager) backoffUntilChange(ctx context.Context, read int64) error {
 	changed, cancel := context.WithTimeout(ctx, retryBackoff)
 	defer cancel()

@@ -33,7 +33,7 @@ func fencedError(topic string, index, epoch, current int32) error {
 	return fmt.Errorf("coordinator of %s-%d has epoch %d, the leader %d: %w", topic, index, epoch, current, errcode.NotLeaderOrFollower)
 }
 
-// led returns the partition if this broker leads it in an epoch.
+// LeaderInEpoch returns a partition if this broker leads it in exactly this leader epoch.
 func (m *Manager) LeaderInEpoch(topic string, index, epoch int32) (*Partition, error) {
 	p, code := m.Leader(m.table.named(topic), index, -1)
 	if code != errcode.None {
@@ -45,21 +45,21 @@ func (m *Manager) LeaderInEpoch(topic string, index, epoch int32) (*Partition, e
 	return p, nil
 }
 
-// IsTransactional looks at the attributes of a batch, which may be damaged.
+// IsTransactional reports whether a batch has the transactional attribute. The batch may be corrupt.
 func IsTransactional(batch []byte) bool {
 	const magicAt, attributesAt, transactional = 16, 22, 1 << 4
 	return len(batch) > attributesAt && batch[magicAt] == 2 && batch[attributesAt]&transactional != 0
 }
 
-// A Wait is one partition whose batch, or marker, has to be replicated before whoever sent it hears of it.
+// A Wait is an appended batch or marker that must be replicated before it is acknowledged.
 type Wait struct {
 	Partition *Partition
-	Offset    int64  // the high watermark that is waited for
+	Offset    int64  // the high watermark to wait for
 	Epoch     int32  // leader epoch of the append
-	Code      *int16 // where an error goes
+	Code      *int16 // receives the error code if the wait fails
 }
 
-// reached reports whether the wait is over, with which code.
+// reached reports whether the wait is over, and with which error code.
 func (w *Wait) reached() (bool, errcode.Code) {
 	switch {
 	case w.Partition.gone.Load():
@@ -70,7 +70,7 @@ func (w *Wait) reached() (bool, errcode.Code) {
 	return w.Partition.Replica.Acknowledged(w.Epoch, w.Offset)
 }
 
-// skipReached returns the waits from the first one on that is not over.
+// skipReached drops the finished waits from the front of the list.
 func skipReached(waits []Wait) []Wait {
 	for i := range waits {
 		if over, _ := waits[i].reached(); !over {
@@ -80,7 +80,8 @@ func skipReached(waits []Wait) []Wait {
 	return nil
 }
 
-// AwaitReplicated calls then, once, when every wait is over or the timeout has passed.
+// AwaitReplicated calls then once, when all waits are over or the timeout has passed. It sets the Code of each wait
+// that failed.
 func (m *Manager) AwaitReplicated(waits []Wait, timeout time.Duration, then func()) {
 	if len(waits) == 0 {
 		then()
@@ -90,7 +91,7 @@ func (m *Manager) AwaitReplicated(waits []Wait, timeout time.Duration, then func
 	for i := range waits {
 		keys[i] = waits[i].Partition.Replica
 	}
-	open := waits // a wait that is over stays so
+	open := waits // a finished wait stays finished, so it is not checked again
 	over := func() bool { open = skipReached(open); return len(open) == 0 }
 	m.waiting.Watch(&purgatory.Operation{Try: over, Done: func(purgatory.Outcome) {
 		setCodes(waits)

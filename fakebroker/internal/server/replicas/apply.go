@@ -51,8 +51,8 @@ func (m *Manager) ApplyConfigs(img *image.Image, topics []string) {
 	}
 }
 
-// setAsideLeftovers retires logs that the first image does not give to this broker, and reports whether there were any. Their replicas
-// have moved while it was away, or their topics were deleted while it started.
+// setAsideLeftovers sets aside the logs that the first image does not assign to this broker, and reports whether there
+// were any. Their replicas moved while the broker was down, or their topics were deleted while it started.
 func (m *Manager) setAsideLeftovers(img *image.Image) (found bool) {
 	for log := range m.storage.Logs() {
 		tp, id := log.Partition(), log.TopicID()
@@ -68,7 +68,7 @@ func (m *Manager) setAsideLeftovers(img *image.Image) (found bool) {
 	return found
 }
 
-// existing returns the topics that are there after the changes.
+// existing returns the changed topics that were not deleted.
 func existing(changes []image.TopicChange) (topics []*image.Topic) {
 	for _, c := range changes {
 		if c.New != nil {
@@ -91,8 +91,8 @@ func (m *Manager) configureTopic(t *Topic, cfg *topicConfig) {
 	}
 }
 
-// applyTopic creates what is new and takes over what the image says about the partitions that changed. It reports whether logs
-// were deleted, because other brokers have the replicas now.
+// applyTopic creates the new partitions of a topic and updates the changed ones. It reports whether it deleted logs
+// whose replicas have moved to other brokers.
 func (m *Manager) applyTopic(img *image.Image, now *image.Topic, changed []int32, at time.Time) (deleted bool) {
 	t := m.table.named(now.Name)
 	if t == nil || t.ID != now.ID {
@@ -146,7 +146,7 @@ func (m *Manager) newPartition(t *Topic, index int32, want *image.Partition, at 
 	}
 	log, err := m.openReplica(t, index, want.Directory(m.meta.NodeID), at)
 	switch {
-	case vfs.IsFull(err), vfs.IsOutOfFiles(err): // storage says so, once
+	case vfs.IsFull(err), vfs.IsOutOfFiles(err): // storage logs this once
 		m.pendingLogs.add(storage.TopicPartition{Topic: t.Name, Partition: index})
 	case err != nil:
 		m.log.Error("partition is offline: its log cannot be opened", "topic", t.Name, "partition", index, "err", err)
@@ -174,7 +174,7 @@ func (m *Manager) deleteTopic(gone *image.Topic, now time.Time) {
 	}
 }
 
-// deleteReplica ends a replica, and all that waits for it.
+// deleteReplica takes a replica offline, which ends the operations that wait for it, and deletes its log.
 func (m *Manager) deleteReplica(p *Partition, now time.Time) {
 	p.Replica.Offline()
 	if err := m.storage.Delete(p.Log.Partition(), now); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 )
 
-// AwaitTopic returns when a topic exists and every partition of it has a leader.
+// AwaitTopic waits until a topic exists and each of its partitions has a leader.
 func (m *Manager) AwaitTopic(ctx context.Context, name string) error {
 	err := async.Until(ctx, m.awaiting, func() bool {
 		t := m.meta.Image().Topic(name)
@@ -31,7 +31,7 @@ func (m *Manager) AwaitTopic(ctx context.Context, name string) error {
 	return nil
 }
 
-// AwaitOffset returns when consumers can read up to an offset of a partition: its high watermark is there.
+// AwaitOffset waits until the high watermark of a partition has reached an offset.
 func (m *Manager) AwaitOffset(ctx context.Context, topic string, index int32, offset int64) error {
 	if err := m.AwaitTopic(ctx, topic); err != nil {
 		return err
@@ -50,12 +50,12 @@ func (m *Manager) AwaitOffset(ctx context.Context, topic string, index int32, of
 	return nil
 }
 
-// AwaitGrowth returns when this broker has more of a topic than seen, which is what Extent has returned.
+// AwaitGrowth waits until Extent is greater than seen.
 func (m *Manager) AwaitGrowth(ctx context.Context, topic string, seen int64) error {
 	return async.Until(ctx, m.waiting, func() bool { return m.Extent(topic) > seen }, m.localReplicas(topic)...)
 }
 
-// Extent returns the sum of the high watermarks of a topic's partitions here.
+// Extent returns the sum of the high watermarks of a topic's replicas on this broker.
 func (m *Manager) Extent(topic string) (sum int64) {
 	for _, p := range m.localReplicas(topic) {
 		sum += p.Log.HighWatermark()
@@ -63,7 +63,7 @@ func (m *Manager) Extent(topic string) (sum int64) {
 	return sum
 }
 
-// logged returns the partitions of a topic that have a log at this broker.
+// localReplicas returns the replicas of a topic that have a log on this broker.
 func (m *Manager) localReplicas(topic string) (all []*replica.Partition) {
 	t := m.table.named(topic)
 	if t == nil {
@@ -77,7 +77,7 @@ func (m *Manager) localReplicas(topic string) (all []*replica.Partition) {
 	return all
 }
 
-// Log returns the log of a partition that this broker has.
+// Log returns the log of a partition, if this broker has a replica.
 func (m *Manager) Log(topic string, index int32) (*storage.Log, bool) {
 	p := m.table.named(topic).Partition(index)
 	if p == nil || p.Log == nil {

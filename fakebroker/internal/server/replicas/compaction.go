@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// makeCleanerConfig maps the log.cleaner configs. Most of them may change while the broker runs, so storage asks again.
+// makeCleanerConfig maps the log.cleaner configs. Most of them are dynamic, so storage calls it repeatedly.
 func makeCleanerConfig(c *config.Layers) storage.CleanerConfig {
 	cleaner := storage.CleanerConfig{
 		Threads:           int(c.Int("log.cleaner.threads")),
@@ -27,7 +27,7 @@ func makeCleanerConfig(c *config.Layers) storage.CleanerConfig {
 	return cleaner
 }
 
-// Roll begins new segments in all partitions of a topic.
+// Roll starts a new segment in each partition of a topic.
 func (m *Manager) Roll(ctx context.Context, topic string) error {
 	return m.eachLog(ctx, topic, func(l *storage.Log) error { return l.Roll(time.Now()) })
 }
@@ -42,7 +42,7 @@ func (m *Manager) Compact(ctx context.Context, topic string) error {
 	})
 }
 
-// ApplyRetention deletes the segments of a topic that retention.ms, retention.bytes and the log start offsets let go.
+// ApplyRetention deletes the segments of a topic that are past retention.ms, retention.bytes or the log start offset.
 func (m *Manager) ApplyRetention(ctx context.Context, topic string) error {
 	return m.eachLog(ctx, topic, func(l *storage.Log) error {
 		_, err := l.DeleteOldSegments(m.TimeOfDay(time.Now()))
@@ -60,10 +60,10 @@ func (m *Manager) eachLog(ctx context.Context, topic string, f func(*storage.Log
 			return err
 		}
 		if p == nil || p.Log == nil {
-			continue // it is offline
+			continue // no online replica here
 		}
 		if err := f(p.Log); err != nil {
-			return cmp.Or(context.Cause(ctx), err) // the broker was stopped meanwhile
+			return cmp.Or(context.Cause(ctx), err) // the error may come from a shutdown
 		}
 		m.Changed(p.Replica)
 	}

@@ -7,21 +7,21 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
 )
 
-// A call ends the waiting fetch of a follower, so that it comes again at once with partitions that are new to it. Otherwise the first
-// record of a new partition would be committed only when that fetch has waited for replica.fetch.wait.max.ms.
+// A Signal ends a follower's delayed fetch, so that it fetches again at once with its new partitions. Otherwise the
+// first record of a new partition would wait up to replica.fetch.wait.max.ms to be committed.
 type Signal struct {
-	key   replica.Partition // what the fetch waits for in Broker.waiting; it is no partition
+	key   replica.Partition // only its address is used, as a purgatory key
 	count atomic.Int64
-	last  atomic.Int64 // when; in ns
+	last  atomic.Int64 // when it was last raised, in Unix nanoseconds
 }
 
-// A follower that was called may not know of the partition yet. So the fetches that follow are short.
+// A signalled follower may not know the new partition yet. So for shortWaitPeriod its fetches wait at most shortWait.
 const (
 	shortWaitPeriod = 250 * time.Millisecond
 	shortWait       = 20 * time.Millisecond
 )
 
-// Wait is how long a fetch of the follower may wait that wants to wait for most.
+// MaxWait returns how long a fetch of the follower may wait, if it asks for most.
 func (c *Signal) MaxWait(now time.Time, most time.Duration) time.Duration {
 	if now.UnixNano()-c.last.Load() < int64(shortWaitPeriod) {
 		return min(most, shortWait)

@@ -2,15 +2,15 @@ package replicas
 
 import "github.com/ottla-kafka/ottla/fakebroker/internal/image"
 
-// Endpoint is where clients of one listener find a broker.
+// An Endpoint is the address of a broker on one listener.
 type Endpoint struct {
 	Host string
 	Port int32
 	Rack *string
 }
 
-// CurrentLeader looks in the image who leads a partition; node is nil when that broker cannot be reached through the
-// listener of the request.
+// CurrentLeader returns the leader of a partition according to the metadata. node is nil if the leader is not alive or
+// lacks the listener. t may be nil.
 func (m *Manager) CurrentLeader(listener string, t *Topic, index int32) (leader, epoch int32, node *Endpoint) {
 	if t == nil {
 		return image.NoLeader, -1, nil

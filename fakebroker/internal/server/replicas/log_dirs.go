@@ -13,18 +13,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A log dir that fails takes only its own partitions. The broker answers KAFKA_STORAGE_ERROR for them, tells the controller, which
-// leaves them without a leader, and goes on with the others:
+// A failed log dir affects only its own partitions. The broker returns KAFKA_STORAGE_ERROR for them and reports the log
+// dir to the controller, which takes those replicas offline:
 //
-//	storage ── logDirFailed ──► partition.offline
-//	                └── heartbeat(offline log dirs) ──► controller ──► image: no leader, offline replica
+//	storage ── logDirFailed ──► Partition.offline
+//	                └── heartbeat with offline log dirs ──► controller ──► image: offline replica, new or no leader
 //
-// They come back when the broker starts again and the disk is well. Without the metadata log, which is in the first log dir as a rule, a node
-// cannot go on: it halts, as Apache Kafka does.
+// The partitions come back when the broker restarts with a working disk. A node cannot run without its metadata log,
+// which is usually in the first log dir. If that fails, the node halts, as in Kafka.
 
-// logDirFailed is called once for each log dir that fails, by whoever met the error. It must not wait.
+// logDirFailed is called once for each log dir that fails, on the goroutine that got the error. It must not block.
 func (m *Manager) logDirFailed(dir string, err error) {
-	if m.storage == nil { // during the start: what has failed by then does not register
+	if m.storage == nil { // during OpenLogDirs; such a log dir is left out of the registration
 		return
 	}
 	dirs := m.storage.Dirs()
@@ -44,11 +44,11 @@ func (m *Manager) logDirFailed(dir string, err error) {
 			}
 		}
 	}
-	_ = m.member.Metadata.Do(m.replication.releaseFailed) // else the broker ends
+	_ = m.member.Metadata.Do(m.replication.releaseFailed) // fails only while the broker stops
 	m.opts.OnDirFailure()
 }
 
-// halt ends the broker as a whole, if somebody is there to do so.
+// halt calls Options.Halt, if it is set.
 func (m *Manager) halt(err error) {
 	if m.opts.Halt != nil {
 		m.opts.Halt(err)
@@ -86,11 +86,11 @@ func (m *Manager) dirsInUse() (ids []wire.UUID) {
 	return ids
 }
 
-// unassigned reports whether the metadata leaves it to the broker where a replica is.
+// unassigned reports whether the metadata leaves the choice of a replica's log dir to the broker.
 func unassigned(dir wire.UUID) bool { return dir == image.DirUnassigned || dir == image.DirMigrating }
 
-// openReplica returns the log of a partition, which it makes if need be. Records that are in a log dir that has failed, or may be
-// there, are not begun anew elsewhere.
+// openReplica returns the log of a partition, and creates it if necessary. It never creates an empty log if the real
+// one is, or may be, in a failed log dir.
 func (m *Manager) openReplica(t *Topic, index int32, assigned wire.UUID, at time.Time) (*storage.Log, error) {
 	tp := storage.TopicPartition{Topic: t.Name, Partition: index}
 	if online := m.OnlineDirs(); !m.member.Alone && len(online) == len(m.storage.Dirs()) && !slices.Contains(online, assigned) {
@@ -106,7 +106,7 @@ func (m *Manager) openReplica(t *Topic, index int32, assigned wire.UUID, at time
 	return m.storage.CreateIn(assigned, tp, t.ID, t.config.Load().log, at)
 }
 
-// AssignLogDirs tells the controller in which log dirs the replicas of topics are, where it does not know.
+// AssignLogDirs reports to the controller the log dirs of replicas for which the metadata has none, or a wrong one.
 func (m *Manager) AssignLogDirs(img *image.Image, topics []*image.Topic) {
 	epoch := m.meta.BrokerEpoch()
 	if epoch == 0 || !img.MetadataVersion().AssignedDirs() {
@@ -140,7 +140,7 @@ func (m *Manager) AssignLogDirs(img *image.Image, topics []*image.Topic) {
 	})
 }
 
-// misplaced returns the partitions of a topic that are in a log dir although the metadata says otherwise.
+// misplaced returns the partitions of a topic that are in log dir d, although the metadata names another.
 func (m *Manager) misplaced(t *image.Topic, d storage.DirState) (moved []message.AssignReplicasToDirsRequestPartitionData) {
 	mine := m.table.identified(t.ID)
 	for _, want := range t.Partitions {
@@ -154,6 +154,7 @@ func (m *Manager) misplaced(t *image.Topic, d storage.DirState) (moved []message
 	return moved
 }
 
+// MoveReplica starts moving a replica to another log dir, and returns the error code for AlterReplicaLogDirs.
 func (m *Manager) MoveReplica(topic string, index int32, dir string) errcode.Code {
 	err := m.storage.Move(storage.TopicPartition{Topic: topic, Partition: index}, dir, time.Now())
 	if err != nil {
@@ -166,7 +167,7 @@ func (m *Manager) MoveReplica(topic string, index int32, dir string) errcode.Cod
 	return code
 }
 
-// replicaMoved tells the controller where a log is now.
+// replicaMoved reports the new log dir of a replica to the controller.
 func (m *Manager) replicaMoved(p storage.TopicPartition) {
 	img := m.meta.Image()
 	if t := img.Topic(p.Topic); t != nil {
@@ -174,7 +175,7 @@ func (m *Manager) replicaMoved(p storage.TopicPartition) {
 	}
 }
 
-// assignedDir returns the log dir that the metadata names for a partition; zero if it names none.
+// assignedDir returns the id of the log dir that the metadata assigns to a partition, or zero.
 func (m *Manager) assignedDir(p storage.TopicPartition) wire.UUID {
 	want := m.member.Metadata.Image().Topic(p.Topic).Partition(p.Partition)
 	if want == nil || unassigned(want.Directory(m.meta.NodeID)) {
@@ -183,8 +184,9 @@ func (m *Manager) assignedDir(p storage.TopicPartition) wire.UUID {
 	return want.Directory(m.meta.NodeID)
 }
 
-// moveRateConfig is set by kafka-reassign-partitions --replica-alter-log-dirs-throttle. It is dynamic only, and so in no table.
+// moveRateConfig is set by kafka-reassign-partitions --replica-alter-log-dirs-throttle. It is dynamic only, so package
+// config has no entry for it.
 const moveRateConfig = "replica.alter.log.dirs.io.max.bytes.per.second"
 
-// moveRate returns how many bytes a second moves between log dirs may copy.
+// moveRate returns the limit for moves between log dirs, in bytes per second.
 func (m *Manager) moveRate() float64 { return m.rate(moveRateConfig) }

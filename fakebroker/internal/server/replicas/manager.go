@@ -131,7 +131,7 @@ func (m *Manager) Watch(op *purgatory.Operation, timeout time.Duration, keys ...
 // Wake tries the operations that wait for a key.
 func (m *Manager) Wake(key *replica.Partition) { m.waiting.Check(key) }
 
-// TimeOfDay returns what the clock of this broker shows at a time.
+// TimeOfDay returns this broker's wall clock at a time, with Options.Skew applied.
 func (m *Manager) TimeOfDay(now time.Time) time.Time {
 	if m.opts.Skew == nil {
 		return now
@@ -142,7 +142,8 @@ func (m *Manager) TimeOfDay(now time.Time) time.Time {
 // Storage returns the broker's logs.
 func (m *Manager) Storage() *storage.Manager { return m.storage }
 
-// hosted returns the partition that a request names if this broker has a replica, and otherwise the error to answer with.
+// Hosted returns a partition if this broker has an online replica of it, or else the error code for the response. t may
+// be nil.
 func (m *Manager) Hosted(t *Topic, index int32) (*Partition, errcode.Code) {
 	p := t.Partition(index)
 	switch {
@@ -156,8 +157,8 @@ func (m *Manager) Hosted(t *Topic, index int32) (*Partition, errcode.Code) {
 	return p, errcode.None
 }
 
-// leads returns the partition that a request names if this broker leads it in the epoch that the request names (-1 for none), and
-// otherwise the error to answer with. Who writes is judged once more where the bytes are written.
+// Leader returns a partition if this broker leads it in the given leader epoch (-1 for any), or else the error code for
+// the response. An append checks the leadership again.
 func (m *Manager) Leader(t *Topic, index, epoch int32) (*Partition, errcode.Code) {
 	p, code := m.Hosted(t, index)
 	if code == errcode.None {
@@ -166,12 +167,12 @@ func (m *Manager) Leader(t *Topic, index, epoch int32) (*Partition, errcode.Code
 	return p, code
 }
 
-// changed wakes everything that waits for a partition: fetches, producers with acks=all, coordinators, and those who await records.
-// It is the one event that they all hang on.
+// Changed wakes everything that waits for a partition: delayed fetches, produces with acks=all, coordinators and
+// AwaitOffset.
 func (m *Manager) Changed(p *replica.Partition) {
 	p.Stir()
 	m.waiting.Check(p)
-	if !p.Shared() { // what is written is committed already, and the coordinators know
+	if !p.Shared() { // with one replica an append commits at once, and the coordinators know
 		return
 	}
 	for _, id := range p.Awaited() {

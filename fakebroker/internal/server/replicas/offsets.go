@@ -2,23 +2,24 @@ package replicas
 
 import "github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 
-// Timestamps of ListOffsets that are questions, with the version that brought them.
+// The special timestamps of ListOffsets.
 const (
 	LatestTimestamp        = -1 // high watermark, or last stable offset with read_committed
-	EarliestTimestamp      = -2 // log start
+	EarliestTimestamp      = -2 // log start offset
 	MaxTimestamp           = -3 // first record with the largest timestamp
-	EarliestLocalTimestamp = -4 // log start of what is on local disk: the same without tiered storage
-	LatestTieredTimestamp  = -5 // nothing is tiered: -1
-	EarliestPendingUpload  = -6 // nothing waits to be tiered: -1
+	EarliestLocalTimestamp = -4 // the same as the log start offset, without tiered storage
+	LatestTieredTimestamp  = -5 // always -1: there is no tiered storage
+	EarliestPendingUpload  = -6 // always -1, too
 )
 
-// early reports whether a new leader cannot give an answer yet: what is committed may reach further than it knows.
+// OffsetNotAvailable reports whether a new leader cannot return this result yet, because its high watermark may be
+// behind the previous leader's.
 func (p *Partition) OffsetNotAvailable(timestamp int64, found storage.TimestampOffset) bool {
 	return (timestamp == LatestTimestamp || timestamp >= 0 && found.Offset < 0) && !p.Replica.Settled()
 }
 
-// OffsetFor answers one question about offsets. The epoch it returns is that of the record, not the current one, except
-// for the latest offset, where there is no record yet.
+// OffsetFor looks up an offset by timestamp, or by one of the special timestamps. The result has the leader epoch of
+// that record. The latest offset has no record, so it gets the current epoch.
 func (p *Partition) OffsetFor(timestamp int64, bound storage.Bound) (storage.TimestampOffset, error) {
 	none := storage.TimestampOffset{Timestamp: -1, Offset: -1, LeaderEpoch: -1}
 	start, stable, high, end := p.Log.Offsets()

@@ -13,24 +13,26 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A partition is a partition of a topic that this broker knows. If it has a replica, package replica decides who may read and
-// write, and what is committed. Requests that wait for it are woken by Broker.changed.
+// A Partition is a partition that this broker knows of, with or without a local replica. Manager.Changed wakes the
+// requests that wait for it.
 type Partition struct {
 	Topic *Topic
 	Index int32
-	// Log is nil when only other brokers have replicas (elsewhere), and when it could not be opened. There is no replica then.
+	// Log and Replica are nil if only other brokers have replicas (elsewhere), or if the log could not be opened. They
+	// are never nil in a Partition that Hosted or Leader returns without an error.
 	Log       *storage.Log
 	Replica   *replica.Partition
 	elsewhere bool
-	// source is the broker from which a fetcher copies it, image.NoLeader for none. It belongs to the goroutine that applies images.
+	// source is the broker that a fetcher copies it from, or image.NoLeader. Only the goroutine that applies images
+	// uses it.
 	source int32
-	// gone is set when the partition was deleted; waiting requests then end with an error.
+	// gone is set when the partition is deleted. Waiting requests then end with an error.
 	gone atomic.Bool
-	// offline is set when the log dir has failed. The partition comes back with the next start of the broker.
+	// offline is set when its log dir has failed. The partition stays offline until the broker restarts.
 	offline atomic.Bool
 }
 
-// A topic is one topic that this broker has partitions of.
+// A Topic is a topic of the cluster, with this broker's state for its partitions.
 type Topic struct {
 	Name       string
 	ID         wire.UUID
@@ -45,20 +47,21 @@ func newTopic(name string, id wire.UUID, cfg *topicConfig) *Topic {
 	return t
 }
 
-// grown returns a copy with room for n partitions: readers of the old one are not disturbed. Partitions keep pointing
-// at the topic they were made with, whose name, id and config are the same.
+// grown returns a copy with n partitions, so that readers of t are not disturbed. Existing partitions keep pointing to
+// the older Topic, which has the same name, id and config.
 func (t *Topic) grown(n int) *Topic {
 	g := &Topic{Name: t.Name, ID: t.ID, config: t.config, traffic: t.traffic, partitions: make([]*Partition, n)}
 	copy(g.partitions, t.partitions)
 	return g
 }
 
-// isNew reports whether a partition has to be made anew here: there is none, or this broker gets a replica, or has none any more.
+// isNew reports whether p must be replaced: it is nil, or this broker has gained or lost its replica.
 func (p *Partition) isNew(want *image.Partition, node int32) bool {
 	return p == nil || p.elsewhere == want.HasReplica(node)
 }
 
-// MayRead judges a request that names a leader epoch, -1 for none; see replica.Partition.
+// MayRead returns the error code for a read in a leader epoch (-1 for any), or errcode.None. See
+// replica.Partition.MayRead.
 func (p *Partition) MayRead(epoch int32, leaderOnly bool) errcode.Code {
 	switch {
 	case p.gone.Load():
@@ -69,7 +72,7 @@ func (p *Partition) MayRead(epoch int32, leaderOnly bool) errcode.Code {
 	return p.Replica.MayRead(epoch, leaderOnly)
 }
 
-// partitionTable finds partitions by topic name or id.
+// partitionTable finds topics by name or id.
 type partitionTable struct {
 	mu     sync.RWMutex
 	byName map[string]*Topic
@@ -119,7 +122,7 @@ func (t *Topic) all() []*Partition {
 	return t.partitions
 }
 
-// Partition returns one partition of a topic, nil when this broker does not have it. A nil topic has none.
+// Partition returns a partition by index, or nil if there is none. t may be nil.
 func (t *Topic) Partition(index int32) *Partition {
 	if t == nil || index < 0 || int(index) >= len(t.partitions) {
 		return nil

@@ -7,10 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 )
 
-// pendingLogs are the partitions whose logs the disk had no room for. They are offline until it has: upkeep tries again.
+// pendingLogs are the partitions whose logs could not be created, for lack of disk space or file descriptors. They are
+// offline, and runUpkeep retries them.
 type pendingLogs struct {
 	count atomic.Int64
-	// partitions belongs to the controller's goroutine, which applies images.
+	// Only the goroutine that applies images uses partitions.
 	partitions []storage.TopicPartition
 }
 
@@ -19,7 +20,7 @@ func (u *pendingLogs) add(p storage.TopicPartition) {
 	u.count.Store(int64(len(u.partitions)))
 }
 
-// retryPendingLogs tries again to make the logs of partitions that are offline. It runs where images are applied.
+// retryPendingLogs tries again to create the pending logs. It runs on the goroutine that applies images.
 func (m *Manager) retryPendingLogs() {
 	tried := m.pendingLogs.partitions
 	m.pendingLogs.partitions = nil

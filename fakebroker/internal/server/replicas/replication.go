@@ -15,23 +15,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// replication joins this broker's replicas with those of other brokers. Package replica decides and copies.
+// replication connects this broker's replicas with those on other brokers. Package replica decides and copies.
 //
-//	ApplyImage ──release──► fetchers let go ──Become──► roles ──follow──► fetchers of the new leaders
-//	leader ◄── Fetch ── a fetcher for each broker ──► logs ──► Broker.changed
-//	in-sync replicas ──► Alterations ──► active controller ──► ApplyImage
+//	Apply ──► release old fetchers ──► Become leader or follower ──► follow the new leaders
+//	leader ◄── Fetch ── one fetcher for each broker ──► logs ──► Manager.Changed
+//	ISR changes ──► Alterations ──► active controller ──► Apply
 //
-// Only the goroutine that applies images touches fetchers and moving.
+// Only the goroutine that applies images uses fetchers and moving.
 type replication struct {
 	m           *Manager
 	options     replica.Options
 	alterations *replica.Alterations
-	epoch       atomic.Int64 // of this broker's registration, machine.AnyEpoch before
+	epoch       atomic.Int64 // the broker epoch; machine.AnyEpoch until it is registered
 	rackAware   bool         // consumers are sent to replicas in their rack (KIP-392)
-	sent        *throttle    // to followers
+	sent        *throttle    // limits what is sent to followers
 	fetchers    map[int32]*replica.Fetcher
-	moving      map[int32][]*replica.Partition // to be copied from a broker as soon as all roles are taken
-	signals     sync.Map                       // *call by broker id
+	moving      map[int32][]*replica.Partition // by leader: replicas that start fetching once all roles are set
+	signals     sync.Map                       // *Signal by broker id
 }
 
 func newReplication(m *Manager) *replication {
@@ -61,7 +61,7 @@ func newReplication(m *Manager) *replication {
 	return r
 }
 
-// broker is what the newest metadata says about a broker.
+// broker returns the state of a broker in the newest metadata.
 func (r *replication) broker(id int32) (out machine.Broker) {
 	known := r.m.member.Metadata.Image().Broker(id)
 	if known == nil {
@@ -74,17 +74,17 @@ func (r *replication) broker(id int32) (out machine.Broker) {
 	return out
 }
 
-// send takes a fetcher's request to a leader.
+// send sends a fetcher's request to a leader.
 func (r *replication) send(to int32, req message.Request, timeout time.Duration, done func(message.Response, error)) {
 	node, ok := r.m.opts.Brokers.Address(r.m.member.Metadata.Image(), to)
 	if !ok {
-		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, to)) // ends with done
+		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, to)) // ends when done returns
 		return
 	}
 	r.m.opts.Leaders.Send(node, req, timeout, done)
 }
 
-// release has fetchers let go of partitions that they must not copy any more, before any of them gets another role.
+// release removes partitions from fetchers that must no longer copy them. It runs before any replica changes its role.
 func (r *replication) release(changes []image.TopicChange, now time.Time) {
 	if len(r.fetchers) == 0 {
 		return
@@ -110,7 +110,7 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 	}
 }
 
-// releaseFailed has fetchers let go of partitions whose log dir has failed.
+// releaseFailed removes the partitions of failed log dirs from their fetchers.
 func (r *replication) releaseFailed() {
 	now := time.Now()
 	for _, name := range r.m.table.names() {
@@ -123,7 +123,7 @@ func (r *replication) releaseFailed() {
 	}
 }
 
-// become gives a replica the role that the metadata wants.
+// become makes a replica leader or follower, as the metadata says.
 func (r *replication) become(p *Partition, want *image.Partition, now time.Time) {
 	err := p.Replica.Become(now, machine.Registration{Leader: want.Leader, LeaderEpoch: want.LeaderEpoch, PartitionEpoch: want.PartitionEpoch,
 		Replicas: want.Replicas, ISR: want.ISR})
@@ -137,7 +137,7 @@ func (r *replication) become(p *Partition, want *image.Partition, now time.Time)
 	}
 }
 
-// follow has partitions copied from their new leaders, or in new leader epochs.
+// follow starts fetching the partitions that have a new leader or leader epoch.
 func (r *replication) follow(now time.Time) {
 	for _, leader := range slices.Sorted(maps.Keys(r.moving)) {
 		f := r.fetchers[leader]
@@ -150,7 +150,8 @@ func (r *replication) follow(now time.Time) {
 	clear(r.moving)
 }
 
-// watch has replicas leave the ISR that lag behind this broker. It runs from Open to Close.
+// watch periodically removes lagging followers from the ISR of the partitions that this broker leads, until the tasks
+// stop.
 func (r *replication) watch() {
 	every := time.NewTicker(max(r.options.Machine.LagTimeMax/2, time.Millisecond))
 	defer every.Stop()
@@ -170,7 +171,7 @@ func (r *replication) watch() {
 	}
 }
 
-// close ends copying. When it returns, nothing is written to a log as a follower any more. Images are not applied any more.
+// close stops the fetchers. When it returns, no follower writes to a log any more. No image may be applied after it.
 func (r *replication) close() {
 	r.alterations.Close()
 	for _, leader := range slices.Sorted(maps.Keys(r.fetchers)) {

@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 )
 
-// A side is the end of replication that is throttled. Its name begins the names of the configs.
+// A side is the end of replication that is throttled. Its name is the prefix of the configs.
 type side int
 
 const (
@@ -22,9 +22,9 @@ const (
 
 var sides = [...]string{leading: "leader", following: "follower"}
 
-// A throttle limits how fast replicas catch up, so that a reassignment leaves room for clients (KIP-73). The topic config
-// SIDE.replication.throttled.replicas names the replicas, and the broker config SIDE.replication.throttled.rate limits their sum.
-// Replicas in sync count, but package replica never holds them back.
+// A throttle limits how fast replicas catch up, so that a reassignment leaves bandwidth for clients (KIP-73). The topic
+// config SIDE.replication.throttled.replicas names the replicas, and the broker config SIDE.replication.throttled.rate
+// limits their sum. In-sync replicas count against the rate, but are never delayed.
 type throttle struct {
 	m    *Manager
 	side side
@@ -42,7 +42,7 @@ func newThrottle(m *Manager, s side) *throttle {
 // everyPartition stands for "*" among throttled partitions.
 const everyPartition = -1
 
-// throttledHere returns, for each side, the partitions that a topic's configs throttle at this broker.
+// throttledHere returns, for each side, the partitions that a topic's configs throttle on this broker.
 func (m *Manager) throttledHere(overrides map[string]string) (partitions [len(sides)][]int32) {
 	for s, name := range sides {
 		for _, replica := range config.SplitList(overrides[name+".replication.throttled.replicas"]) {
@@ -65,7 +65,7 @@ func (h *throttle) covers(t *Topic, partition int32) bool {
 	return slices.Contains(named, partition) || slices.Contains(named, everyPartition)
 }
 
-// holds reports whether a partition has to wait at present.
+// holds reports whether a partition is throttled and the rate is exceeded now.
 func (h *throttle) holds(t *Topic, partition int32) bool {
 	if !h.covers(t, partition) {
 		return false
@@ -76,7 +76,7 @@ func (h *throttle) holds(t *Topic, partition int32) bool {
 	return h.meter.Exceeded(time.Now(), limit)
 }
 
-// count notes bytes of a partition that were replicated.
+// count counts replicated bytes against the rate, if the partition is throttled.
 func (h *throttle) count(t *Topic, partition int32, bytes int) {
 	if h.covers(t, partition) {
 		h.mu.Lock()
@@ -85,7 +85,8 @@ func (h *throttle) count(t *Topic, partition int32, bytes int) {
 	}
 }
 
-// rate returns a limit in bytes a second. Such configs are only dynamic, so no table has them.
+// rate returns a dynamic rate config in bytes per second, or +Inf if it is not set. Package config has no entry for
+// these configs.
 func (m *Manager) rate(name string) float64 {
 	if text, _ := m.meta.Config().Text(name); text != nil {
 		if n, err := strconv.ParseInt(strings.TrimSpace(*text), 10, 64); err == nil && n >= 0 {

@@ -7,15 +7,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// topicConfig is the effective config of a topic in the forms that the broker uses. It is immutable.
+// topicConfig is the effective config of a topic, parsed. It is immutable.
 type topicConfig struct {
 	log               storage.LogConfig
 	minInSyncReplicas int
 	compactOnly       bool
-	throttled         [len(sides)][]int32 // partitions; see throttle
+	throttled         [len(sides)][]int32 // the throttled partitions of each side
 }
 
-// topicConfig resolves a topic's configs: its overrides over the broker's.
+// topicConfig returns the effective config of a topic: its overrides, over the broker's defaults.
 func (m *Manager) topicConfig(img *image.Image, name string) *topicConfig {
 	var overrides map[string]string
 	if img != nil {
@@ -35,7 +35,7 @@ func (m *Manager) topicConfig(img *image.Image, name string) *topicConfig {
 	return d.config
 }
 
-// cachedConfig caches the config of topics without overrides: a thousand new partitions share it.
+// cachedConfig caches the config of topics without overrides, so that they all share one.
 type cachedConfig struct {
 	layers *config.Layers
 	config *topicConfig
@@ -71,7 +71,7 @@ func makeTopicConfig(c *config.Log) *topicConfig {
 	switch c.CompressionType {
 	case "producer":
 		log.CompressionType = storage.CompressionProducer
-	default: // config has checked the names; "uncompressed" is no codec's name and leaves None
+	default: // package config has validated the name; "uncompressed" does not parse, which gives None
 		log.CompressionType = storage.CompressionFixed
 		log.Compression, _ = compress.Parse(c.CompressionType)
 	}

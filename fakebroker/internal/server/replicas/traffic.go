@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 )
 
-// traffic counts what clients have written to a topic at this broker, and fetched from it.
+// traffic counts what clients have written to a topic and fetched from it on this broker.
 type traffic struct{ recordsIn, bytesIn, bytesOut, refused atomic.Int64 }
 
 // CountAppended counts a batch that a producer has written.

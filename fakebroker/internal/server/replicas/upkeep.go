@@ -2,11 +2,11 @@ package replicas
 
 import "time"
 
-// upkeepMax bounds how long upkeep sleeps: a clock that jumps is noticed by then.
+// upkeepMax is the longest sleep of runUpkeep, so that it notices a jump of the clock.
 const upkeepMax = time.Minute
 
-// runUpkeep runs the storage manager's periodic work (retention, flushes, checkpoints, removal of files) for one log dir on a
-// goroutine of its own, from Open to Close. It may work on the disk for long; nobody waits for it.
+// runUpkeep runs the periodic work of one log dir until the tasks stop: retention, flushes, checkpoints and file
+// deletion. It may block on the disk for long, and no request waits for it.
 func (m *Manager) runUpkeep(dir int, kick <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -18,7 +18,7 @@ func (m *Manager) runUpkeep(dir int, kick <-chan struct{}) {
 		case <-timer.C:
 			m.storage.TickDir(dir, time.Now())
 			if m.pendingLogs.count.Load() > 0 {
-				_ = m.member.Metadata.Do(m.retryPendingLogs) // else the next time
+				_ = m.member.Metadata.Do(m.retryPendingLogs) // after an error, the next round tries again
 			}
 		}
 		wait := upkeepMax
@@ -29,7 +29,7 @@ func (m *Manager) runUpkeep(dir int, kick <-chan struct{}) {
 	}
 }
 
-// WakeUpkeep has the deadlines looked at again; it never blocks.
+// WakeUpkeep makes the goroutine of each log dir check its deadline again. It never blocks.
 func (m *Manager) WakeUpkeep() {
 	for _, kick := range m.upkeep {
 		select {

@@ -8,13 +8,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 )
 
-// hostMapping is how one client has found this machine, at a listener that is Anywhere. The zero value changes no host.
+// A hostMapping replaces this machine's registered host for one client of an Anywhere listener. The zero value replaces
+// nothing.
 type hostMapping struct {
 	registered string // the host of this machine in the metadata
 	host       string // the host that the client connected to
 }
 
-// hostMappingOf looks at a new connection. With TLS the client has named the host, and will want that name in certificates.
+// hostMappingOf returns the mapping for a new connection. With TLS it uses the server name, because the client checks
+// certificates against that.
 func (srv *Server) hostMappingOf(c *network.Conn) hostMapping {
 	registered, anywhere := srv.anywhere[c.Listener]
 	local, tcp := c.Local().(*net.TCPAddr)
@@ -27,7 +29,8 @@ func (srv *Server) hostMappingOf(c *network.Conn) hostMapping {
 	return hostMapping{registered, local.IP.String()}
 }
 
-// told returns the host that the client is told for a broker. Brokers on other machines keep the host that they have registered.
+// AdvertisedHost returns the host to send to this client for a broker's registered host. It differs only for brokers on
+// this machine, on an Anywhere listener.
 func (r *Request) AdvertisedHost(host string) string {
 	if r.session != nil && host == r.session.hosts.registered {
 		return r.session.hosts.host
@@ -35,7 +38,8 @@ func (r *Request) AdvertisedHost(host string) string {
 	return host
 }
 
-// clientAddress is the address alone. Java writes IPv6 addresses out: 0:0:0:0:0:0:0:1.
+// clientAddress returns the IP address of a client as Java prints it, with IPv6 in full: 0:0:0:0:0:0:0:1. In-memory
+// connections count as 127.0.0.1.
 func clientAddress(a net.Addr) string {
 	t, ok := a.(*net.TCPAddr)
 	if !ok {

@@ -5,13 +5,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// APIs are what one kind of listener serves.
+// APIs are the APIs and versions that one kind of listener serves.
 type APIs struct {
-	low, high  [wire.Keys]int16 // versions that are answered; high is -1 for an API that is not served
+	low, high  [wire.Keys]int16 // high is -1 for an API that is not served
 	advertised []message.ApiVersion
 }
 
-// NewAPIs takes the versions that Apache Kafka 4.4 advertises. Produce is advertised from 0 and answered from 3.
+// NewAPIs serves keys in the range of versions that the function returns for each. A version that Kafka advertises but
+// Has removed is not served: Produce is advertised from 0 and served from 3.
 func NewAPIs(keys []wire.Key, versions func(wire.Key) (low, high int16, ok bool)) (a APIs) {
 	for k := range a.high {
 		a.high[k] = -1
@@ -26,10 +27,10 @@ func NewAPIs(keys []wire.Key, versions func(wire.Key) (low, high int16, ok bool)
 	return a
 }
 
-// has reports whether an API is served.
+// Has reports whether an API is served.
 func (a *APIs) Has(k wire.Key) bool { return k >= 0 && k < wire.Keys && a.high[k] >= 0 }
 
-// serve reports whether a version of an API is served. k must be a valid key.
+// Serves reports whether a version of an API is served. k must be a valid key.
 func (a *APIs) Serves(k wire.Key, version int16) bool {
 	return version >= a.low[k] && version <= a.high[k]
 }

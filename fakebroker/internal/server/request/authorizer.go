@@ -12,27 +12,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// StandardAuthorizer is the one authorizer.class.name that this broker has.
+// StandardAuthorizer is the only supported value of authorizer.class.name.
 const StandardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
-// A guard asks the authorizer for the handlers. A broker without an authorizer has none, and nobody asks.
-//
-//	serve ──► gates[key] ──► may, holds, shows ──► authorizer.Decide
-//	             │  refused: the answer's rows with an error, at once
-//	             └─ the rest of the request ──► handler ──► amend: what the client may not see is taken out
+// An Authorizer holds the current ACLs of a node. Requests check permissions with it through May, MayInstead and
+// MaySee. A node without authorizer.class.name has a nil Authorizer, which allows everything.
 type Authorizer struct {
 	config authorizer.Config
 	rules  atomic.Pointer[authorizer.Authorizer]
 	log    *slog.Logger
-	audit  *Audit // nil unless somebody wants to know what is asked
+	audit  *Audit // may be nil
 }
 
-// An Audit is told of everything that the authorizer is asked. Its functions must not block; connections call them at the same
-// time.
+// An Audit observes every authorization check. Connections call it concurrently, and it must not block.
 type Audit struct {
-	// Asked is called with each question, its decision, and what depends on it.
+	// Asked is called with each check, its decision, and what depends on it.
 	Asked func(k wire.Key, q authorizer.Question, d authorizer.Decision, need authorizer.Need)
-	// Lenient lets everything pass: questions are asked, and refusals are told of, but not carried out.
+	// Lenient reports denials without enforcing them.
 	Lenient bool
 }
 
@@ -51,7 +47,7 @@ func NewAuthorizer(c *config.Layers, audit *Audit, log *slog.Logger) (*Authorize
 	return g, nil
 }
 
-// follow takes over the ACLs of an image.
+// Apply switches to the ACLs of an image. It does nothing on a nil Authorizer.
 func (g *Authorizer) Apply(img *image.Image) {
 	if g != nil {
 		g.SetRules(authorizer.New(g.config, img.ACLs()))
@@ -61,22 +57,22 @@ func (g *Authorizer) Apply(img *image.Image) {
 // SetRules replaces all ACLs, the super users included.
 func (g *Authorizer) SetRules(rules *authorizer.Authorizer) { g.rules.Store(rules) }
 
-// may asks whether the client may do what it wants. A no is an error to the client, and has a line in the broker's log.
+// May checks a permission that the request requires. A denial is logged.
 func (r *Request) May(o acl.Operation, t acl.ResourceType, name string) bool {
 	return r.authorizer == nil || r.Authorize(o, t, name, authorizer.Required)
 }
 
-// holds asks for a permission that makes others unnecessary, or is only to be told to the client.
+// MayInstead checks a permission that would make other checks unnecessary. A denial is not logged.
 func (r *Request) MayInstead(o acl.Operation, t acl.ResourceType, name string) bool {
 	return r.authorizer == nil || r.Authorize(o, t, name, authorizer.Instead)
 }
 
-// shows asks whether the answer may mention something.
+// MaySee checks whether the response may include a resource. A denial is not logged.
 func (r *Request) MaySee(o acl.Operation, t acl.ResourceType, name string) bool {
 	return r.authorizer == nil || r.Authorize(o, t, name, authorizer.Shown)
 }
 
-// ask checks one permission. need says what depends on the result, which decides whether a denial is logged. The
+// Authorize checks one permission. need says what depends on the result, which decides whether a denial is logged. The
 // request must be Restricted.
 func (r *Request) Authorize(o acl.Operation, t acl.ResourceType, name string, need authorizer.Need) bool {
 	g := r.authorizer
@@ -93,8 +89,8 @@ func (r *Request) Authorize(o acl.Operation, t acl.ResourceType, name string, ne
 	return g.audited(r.Key, q, d, need)
 }
 
-// A permission is what a client may do by one set of rules. A session remembers the last ones, of reading (an odd number) and of
-// writing (an even one): producers and consumers ask the same over and over.
+// A permission is an operation that one set of rules has allowed. Producers and consumers repeat the same check, so a
+// session caches two: one for odd operation codes (READ) and one for even ones (WRITE).
 type permission struct {
 	rules     *authorizer.Authorizer
 	operation acl.Operation
@@ -102,7 +98,9 @@ type permission struct {
 	name      string
 }
 
-// sight returns whether the client may see a topic, for questions that come after the request; nil when it may see all.
+// TopicFilter returns a function that reports whether the client may describe a topic. It stays valid after the
+// response, for regular expression subscriptions. It is nil without an authorizer, and for all APIs but
+// ConsumerGroupHeartbeat.
 func (r *Request) TopicFilter() func(topic string) bool {
 	if r.authorizer == nil || r.Key != wire.KeyConsumerGroupHeartbeat {
 		return nil
@@ -115,13 +113,13 @@ func (r *Request) TopicFilter() func(topic string) bool {
 	}
 }
 
-// MayOnAny asks whether the client may do something with any topic.
+// MayOnAny checks whether the client may do an operation on at least one resource of a type.
 func (r *Request) MayOnAny(o acl.Operation, t acl.ResourceType) bool {
 	q := authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t}
 	return r.authorizer.audited(r.Key, q, r.authorizer.rules.Load().May(q), authorizer.AnyTopic)
 }
 
-// settle tells of a decision and returns what follows from it.
+// audited reports a decision to the Audit and the log, and returns whether the operation goes ahead.
 func (g *Authorizer) audited(k wire.Key, q authorizer.Question, d authorizer.Decision, need authorizer.Need) bool {
 	if g.audit != nil {
 		g.audit.Asked(k, q, d, need)

@@ -15,14 +15,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 )
 
-// connectionRates are how fast connections come, for max.connection.creation.rate and the quotas of addresses.
+// connectionRates measure how fast connections arrive, for max.connection.creation.rate and the quotas of IP addresses.
 type connectionRates struct {
 	mu     sync.Mutex
 	meters quota.Arrivals
 }
 
-// arrive is told of each new connection. The listener accepts the next one after pause. If refuse is not 0, this one is closed after it,
-// unanswered: its address has too many.
+// AdmitConnection counts a new connection. The listener waits for pause before it accepts the next one. If refuse is
+// not 0, the address is over its quota, and the connection is closed after that time without being read.
 func (srv *Server) AdmitConnection(listener, ip string, now time.Time) (pause, refuse time.Duration) {
 	a, c := &srv.connectionRates, srv.meta.Config()
 	a.mu.Lock()
@@ -33,7 +33,7 @@ func (srv *Server) AdmitConnection(listener, ip string, now time.Time) (pause, r
 		pause = max(pause, a.meters.Admit("listener "+listener, float64(own.Int(rate)), false, now))
 	}
 	if ip == "" {
-		return pause, 0 // in memory
+		return pause, 0 // an in-memory connection
 	}
 	img := srv.meta.Image()
 	limit, ok := img.Quotas(quota.Entity{IP: quota.Named(ip)})[quota.ConnectionRate]
@@ -46,7 +46,7 @@ func (srv *Server) AdmitConnection(listener, ip string, now time.Time) (pause, r
 	return pause, refuse
 }
 
-// overrides reads max.connections.per.ip.overrides: HOST:NUMBER,... A name stands for all its addresses.
+// overrides parses max.connections.per.ip.overrides, a list of HOST:NUMBER. A host name stands for all its addresses.
 func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
 	const key = "max.connections.per.ip.overrides"
 	all := make(map[string]int)
@@ -72,8 +72,8 @@ func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
 	return all, nil
 }
 
-// socketConfig maps the broker's network configs; where Apache Kafka has no limit by default, ours holds (network.Config
-// says which).
+// socketConfig maps the broker's network configs. Where Kafka's default is unlimited, the default of network.Config
+// applies.
 func (srv *Server) socketConfig() network.Config {
 	c, f := srv.meta.Config(), network.Defaults()
 	f.Logger, f.Arrive = loggers.Named(srv.log, loggers.Network), srv.AdmitConnection

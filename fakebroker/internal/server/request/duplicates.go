@@ -2,11 +2,11 @@ package request
 
 import "github.com/ottla-kafka/ottla/wire"
 
-// Requests may name a topic or a partition twice. Apache Kafka collects them in maps, by topic and partition: a topic
-// named twice is answered once, and of a partition named twice the last mention counts. The functions here do that, and
-// leave everything else, in practice every request, as it is.
+// A request may name a topic or a partition twice. Kafka collects them in maps, so a repeated topic gets one result,
+// and the last entry of a repeated partition wins. The functions here do the same. They return input without duplicates
+// unchanged.
 
-// MergeTopics joins entries of one topic into the first of them; absorb moves what the later one names.
+// MergeTopics merges the entries of each topic into the first one. merge moves the partitions of a later entry.
 func MergeTopics[T any, K comparable](topics []T, key func(*T) K, merge func(into, from *T)) []T {
 	if distinct(len(topics), func(i int) K { return key(&topics[i]) }) {
 		return topics
@@ -25,7 +25,7 @@ func MergeTopics[T any, K comparable](topics []T, key func(*T) K, merge func(int
 	return merged
 }
 
-// LastOfEach keeps the last mention of each partition, in the place of the first.
+// LastOfEach keeps the last entry of each partition, at the position of the first.
 func LastOfEach[P any](parts []P, index func(*P) int32) []P {
 	if distinct(len(parts), func(i int) int32 { return index(&parts[i]) }) {
 		return parts
@@ -44,7 +44,7 @@ func LastOfEach[P any](parts []P, index func(*P) int32) []P {
 	return kept
 }
 
-// distinct reports whether n keys all differ. Few keys are compared with each other, which costs no memory.
+// distinct reports whether n keys all differ. It allocates nothing for up to 16 keys.
 func distinct[K comparable](n int, key func(i int) K) bool {
 	if n <= 16 {
 		for i := 1; i < n; i++ {
@@ -63,7 +63,7 @@ func distinct[K comparable](n int, key func(i int) K) bool {
 	return len(seen) == n
 }
 
-// TopicKey names a topic as requests do: by name in older versions, by id in newer ones.
+// TopicKey identifies a topic in a request: by name in older versions, by id in newer ones.
 type TopicKey struct {
 	Name string
 	ID   wire.UUID

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// HandleEnvelope answers a client's request that a broker passes on, as if the client had come itself: gates and quotas go by the
-// principal, the address and the client id in the Envelope.
+// HandleEnvelope serves a client's request that a broker has forwarded. Authorization and quotas use the principal,
+// address and client id inside the Envelope.
 func (srv *Server) HandleEnvelope(r *Request) {
 	f, err := channel.Unwrap(r.Body.(*message.EnvelopeRequest))
 	if err == nil && (!srv.apis.Has(f.Key) || !srv.apis.Serves(f.Key, f.Version)) {
@@ -44,14 +44,14 @@ func (srv *Server) HandleEnvelope(r *Request) {
 	})
 }
 
-// An envelope is the request of a broker that holds a client's.
+// An envelope is a broker's Envelope request, which wraps a client's request.
 type envelope struct {
 	*Request
 	log *slog.Logger
 }
 
-// respond puts the answer to r into that to the Envelope. A broker looks for the active controller when the Envelope itself says that
-// this is not it.
+// respond wraps the response to r in the Envelope response. NOT_CONTROLLER becomes the error of the Envelope itself,
+// which makes the broker look for the active controller.
 func (e *envelope) respond(r *Request, resp message.Response) {
 	if channel.Refused(resp) {
 		e.Respond(&message.EnvelopeResponse{ErrorCode: int16(errcode.NotController)})
@@ -68,7 +68,8 @@ func (e *envelope) respond(r *Request, resp message.Response) {
 	e.Respond(&message.EnvelopeResponse{ResponseData: data})
 }
 
-// fail answers where a client's own connection would be closed. The broker's is needed for others.
+// fail returns an error where a client's own connection would be closed. The broker's connection also serves other
+// clients.
 func (e *envelope) fail(r *Request, reason error) {
 	e.log.Warn("a forwarded request failed", "api", r.Key, "version", r.Version, "err", reason)
 	e.Respond(&message.EnvelopeResponse{ErrorCode: int16(errcode.UnknownServerError)})

@@ -12,7 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// inject lets a fault rule have its way with a request; false means that no rule wants it.
+// inject applies the fault rules to a request. It returns false if none matches, and the caller then handles the
+// request.
 func (srv *Server) inject(r *Request) bool {
 	r.outcome = srv.opts.Faults.Match(srv.pointOf(r))
 	if srv.late.waiting.Load() > 0 {
@@ -25,7 +26,7 @@ func (srv *Server) inject(r *Request) bool {
 	next := func() { x.Resume(func() { srv.applyFault(r) }) }
 	if arrived != nil {
 		applyFault := next
-		next = func() { go func() { arrived(); applyFault() }() } // ends with the hook, which may well stop this broker
+		next = func() { go func() { arrived(); applyFault() }() } // ends with the hook, which may stop this broker
 	}
 	switch {
 	case r.outcome.Delay > 0:
@@ -38,8 +39,8 @@ func (srv *Server) inject(r *Request) bool {
 	return true
 }
 
-// pointOf is a request as fault rules see it. Its names belong to it alone, so that a hook may ask for them while the
-// connection, or the broker, ends.
+// pointOf describes a request for fault rules. The names are computed on demand, and a hook may read them while the
+// connection or the broker closes.
 func (srv *Server) pointOf(r *Request) fault.Point {
 	p := fault.Point{Key: r.Key, Broker: srv.meta.NodeID}
 	if r.ClientID != nil {
@@ -63,9 +64,9 @@ func (srv *Server) applyFault(r *Request) {
 	case o.Drop:
 		r.Close(fmt.Errorf("fault rule for %s: connection dropped", r.Key))
 	case o.Code == errcode.None:
-		srv.handler(r) // late, or to lose its answer
+		srv.handler(r) // the rule only delays the request or affects its response
 	case failsByTopic(r.Body), (r.Key == wire.KeyShareFetch || r.Key == wire.KeyShareAcknowledge) && !aboutShareSession(o.Code):
-		srv.handler(r) // the handler asks the outcome topic by topic
+		srv.handler(r) // the handler calls InjectedError for each topic
 	default:
 		if resp := errresp.For(r.Body, r.Version, o.Code); resp != nil {
 			r.Respond(resp)
@@ -75,7 +76,7 @@ func (srv *Server) applyFault(r *Request) {
 	}
 }
 
-// failsByTopic lists the APIs whose handlers ask Outcome.For.
+// failsByTopic reports whether an API's handler applies injected errors itself, with InjectedError.
 func failsByTopic(req message.Request) bool {
 	switch req.(type) {
 	case *message.ProduceRequest, *message.FetchRequest, *message.ListOffsetsRequest, *message.DeleteRecordsRequest,
@@ -85,7 +86,8 @@ func failsByTopic(req message.Request) bool {
 	return false
 }
 
-// aboutShareSession reports whether brokers give a code for a whole ShareFetch or ShareAcknowledge. Other codes are about partitions.
+// aboutShareSession reports whether a code applies to a whole ShareFetch or ShareAcknowledge request. Other codes apply
+// to partitions.
 func aboutShareSession(code errcode.Code) bool {
 	return code == errcode.ShareSessionNotFound || code == errcode.InvalidShareSessionEpoch || code == errcode.ShareSessionLimitReached ||
 		code == errcode.GroupAuthorizationFailed

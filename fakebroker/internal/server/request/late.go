@@ -10,9 +10,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// lateRequests are requests that fault rules hold back while their connections are gone already.
+// lateRequests are requests that a fault rule holds back until after their connection has closed.
 type lateRequests struct {
-	waiting atomic.Int64 // those of them that wait for answers to their client
+	waiting atomic.Int64 // len(list), readable without the lock
 
 	mu   sync.Mutex
 	list []*lateRequest
@@ -20,16 +20,16 @@ type lateRequests struct {
 
 type lateRequest struct {
 	client string
-	more   int           // further requests of the client to be answered first
-	due    chan struct{} // closed then
+	more   int           // number of the client's requests that must get a response first
+	due    chan struct{} // closed when more reaches 0
 }
 
-// detach makes r independent of its connection, which the caller closes then, and has it handled when its rule says. The
-// goroutine that waits for that ends when the broker does.
+// detach copies r, so that the caller can close its connection, and handles the copy when the fault rule says. The
+// goroutine that waits for this ends at the latest when the node stops.
 func (l *lateRequests) detach(srv *Server, r *Request) {
 	late, ok := srv.copyOf(r)
 	if !ok {
-		return // it was readable once; nothing is lost but a fault
+		return // unreachable, since the frame was decoded before
 	}
 	var due <-chan struct{}
 	var timer *time.Timer
@@ -58,7 +58,7 @@ func (l *lateRequests) detach(srv *Server, r *Request) {
 	}()
 }
 
-// copyOf returns a request of its own with what r has, whose answer goes nowhere.
+// copyOf returns an independent copy of r whose response is discarded.
 func (srv *Server) copyOf(r *Request) (*Request, bool) {
 	frame := slices.Clone(r.x.Frame)
 	rd := wire.NewReader(frame)
@@ -76,7 +76,7 @@ func (srv *Server) copyOf(r *Request) (*Request, bool) {
 	return &c, true
 }
 
-// Until returns a channel that closes once n further requests of a client have been answered.
+// await returns a channel that closes when n more requests of a client have got their responses.
 func (l *lateRequests) await(client string, n int) <-chan struct{} {
 	w := &lateRequest{client: client, more: n, due: make(chan struct{})}
 	l.mu.Lock()
@@ -86,11 +86,11 @@ func (l *lateRequests) await(client string, n int) <-chan struct{} {
 	return w.due
 }
 
-// served counts an answered request.
+// served counts a response for the late requests of the same client.
 func (l *lateRequests) served(r *Request) {
 	switch r.Key {
 	case wire.KeyApiVersions, wire.KeySaslHandshake, wire.KeySaslAuthenticate:
-		return // a new connection is not yet going on
+		return // setting up a connection does not count
 	}
 	client := clientOf(r)
 	l.mu.Lock()

@@ -8,27 +8,28 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 )
 
-// A Listener is one of the broker's listeners, already bound.
+// A Listener is a bound socket of a node, with its name and security settings.
 type Listener struct {
 	Name     string // such as PLAINTEXT
-	Host     string // where clients are told to find it
+	Host     string // the advertised host
 	Port     int32
 	Listener net.Listener
-	TLS      *tls.Config    // nil = plain
-	Keys     *security.Keys // of TLS, if it follows configs that are altered; nil otherwise
-	SASL     bool           // authentication comes first
-	// Anywhere says that it listens on all addresses of the machine. Each client is told the host that it connected to, not Host.
+	TLS      *tls.Config    // nil for plaintext
+	Keys     *security.Keys // the source of TLS if dynamic configs can change it; else nil
+	SASL     bool           // clients must authenticate first
+	// Anywhere marks a listener on all addresses of the machine. It advertises to each client the host that the client
+	// connected to, not Host.
 	Anywhere bool
-	// Peers says that only other nodes of this cluster can connect. They may do everything, and what tests do to clients, or count of
-	// them, is not about them.
+	// Peers marks a listener that only other nodes of this cluster can reach. Their requests bypass authorization,
+	// quotas, fault rules and request metrics.
 	Peers bool
-	// Tools says that a controller's listener is for clients only: no node can join there.
+	// Tools marks a controller listener for admin clients only. No node can join through it.
 	Tools bool
-	// SecuredAs is the listener whose configs say how clients log in here. Empty: Name.
+	// SecuredAs names the listener whose authentication configs apply here. Empty means Name.
 	SecuredAs string
 }
 
-// Protocol is the listener's security protocol as registrations name it.
+// Protocol returns the listener's security protocol, as it appears in a registration.
 func (l *Listener) Protocol() image.SecurityProtocol {
 	switch {
 	case l.TLS != nil && l.SASL:

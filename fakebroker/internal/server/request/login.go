@@ -19,7 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// openAuthenticators reads how clients log in at each listener.
+// openAuthenticators reads the authentication configs of each listener.
 func (srv *Server) openAuthenticators(listeners []Listener, now time.Time) error {
 	srv.authenticators = security.NewAuthenticators(&security.Accounts{
 		Users: srv.opts.Users,
@@ -44,7 +44,8 @@ func (srv *Server) openAuthenticators(listeners []Listener, now time.Time) error
 	return errors.Join(errs...)
 }
 
-// warnOfWeakLogins warns of logins that are only safe on this machine, at a listener that other machines can reach.
+// warnOfWeakLogins logs a warning if a listener that other machines can reach accepts passwords in clear text, or
+// unsigned tokens.
 func (srv *Server) warnOfWeakLogins(l *Listener) {
 	if !l.SASL || l.Listener == nil {
 		return
@@ -62,14 +63,14 @@ func (srv *Server) warnOfWeakLogins(l *Listener) {
 	}
 }
 
-// ReloadKeys has the listeners follow the configs of their certificates.
+// ReloadKeys applies the current TLS configs to the listeners.
 func (srv *Server) ReloadKeys() {
 	for _, k := range srv.keys {
 		k.Follow(srv.meta.Config())
 	}
 }
 
-// CheckKeys reports whether the listeners could go on with other dynamic configs of this broker. The text is Apache Kafka's, with the cause.
+// CheckKeys returns an error if the listeners could not load their TLS keys under these dynamic broker configs.
 func (srv *Server) CheckKeys(props map[string]string) error {
 	all := srv.meta.Config().With(props, srv.meta.Image().Configs(config.Resource{Type: config.BrokerResource}))
 	for _, k := range srv.keys {
@@ -80,29 +81,30 @@ func (srv *Server) CheckKeys(props map[string]string) error {
 	return nil
 }
 
-// login is the part of a session about its login and, when that counts for a limited time, the next ones (KIP-368):
+// login is the SASL state of a session. A login with a limited lifetime can be repeated (KIP-368):
 //
-//	authenticated ──SaslHandshake──> awaitAuthenticate ──SaslAuthenticate──> authenticated, for another session
-//	      └──any other request after the end: closed without a word
+//	authenticated ──SaslHandshake──> awaitAuthenticate ──SaslAuthenticate──> authenticated, with a new lifetime
+//	      └──any other request after expiry: the connection closes without a response
 //
-// The principal and the mechanism stay the same. A session that ended may begin again, too, if no other request came first.
+// The principal and the mechanism must stay the same. An expired session may re-authenticate too, if no other request
+// came first.
 type login struct {
 	authenticator *security.Authenticator
-	current       security.Login // between handshake and principal
+	current       security.Login // the exchange in progress; nil once it has succeeded
 	mechanism     string         // of the current login, or the last one
-	previous      string         // the mechanism of the login before this one, if the client logs in again
+	previous      string         // during a re-authentication: the mechanism of the earlier login
 
-	byToken    bool          // a delegation token proved who the client is
-	limited    bool          // the login counts until ends
-	life       time.Duration // for which it counted, as the client was told
+	byToken    bool          // the client logged in with a delegation token
+	limited    bool          // the login expires at ends
+	life       time.Duration // the session lifetime that was sent to the client
 	ends       time.Time
-	lastReauth time.Time // when the client last began to log in again
+	lastReauth time.Time // when the last re-authentication began
 }
 
-// minReauthInterval is the time between two logins on one connection.
+// minReauthInterval is the minimum time between two re-authentications on one connection.
 const minReauthInterval = time.Second
 
-// beginReauth lets an authenticated client log in again, if it may.
+// beginReauth starts a re-authentication. It returns false if the login never expires, or the last one was too recent.
 func (s *session) beginReauth(now time.Time) bool {
 	if !s.limited || !s.lastReauth.IsZero() && now.Sub(s.lastReauth) < minReauthInterval {
 		return false
@@ -111,12 +113,13 @@ func (s *session) beginReauth(now time.Time) bool {
 	return true
 }
 
-// begin begins a login.
+// begin starts the SASL exchange of a mechanism.
 func (s *session) begin(mechanism string, authenticator *security.Authenticator) {
 	s.authenticator, s.mechanism, s.current = authenticator, mechanism, authenticator.Begin(mechanism)
 }
 
-// step answers a token of the client. An error that is no security.Refusal is not told to the client.
+// step processes a SASL token of the client and returns the server's token. Only the text of a security.Refusal is sent
+// to the client.
 func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge []byte, err error) {
 	if s.previous != "" && s.previous != s.mechanism {
 		return nil, fmt.Errorf("the client logs in again by %s, and was logged in by %s: the mechanism cannot change", s.mechanism, s.previous)
@@ -138,7 +141,7 @@ func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge 
 	return challenge, nil
 }
 
-// expired says why an authenticated client's request comes too late.
+// expired returns an error if the login has expired, unless the request starts a re-authentication.
 func (s *session) expired(k wire.Key, now time.Time) error {
 	if !s.limited || now.Before(s.ends) || k == wire.KeySaslHandshake && (s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval) {
 		return nil
@@ -148,10 +151,11 @@ func (s *session) expired(k wire.Key, now time.Time) error {
 
 var errExpired = errors.New("the login has expired (ExpireLogins)")
 
-// ExpireLogins ends all logins, as when connections.max.reauth.ms is over: the next request of such a connection closes it.
+// ExpireLogins ends all SASL sessions, as if connections.max.reauth.ms had passed. The next request on such a
+// connection closes it.
 func (srv *Server) ExpireLogins() { srv.loginEpoch.Add(1) }
 
-// expired reports whether the login of a connection has ended. A login belongs to the era in which it was completed.
+// expired reports whether ExpireLogins was called after a connection completed its login.
 func (srv *Server) expired(s *session, c *network.Conn) bool {
 	loginEpoch := srv.loginEpoch.Load()
 	if !c.Auth || s.auth != authenticated {
@@ -160,7 +164,7 @@ func (srv *Server) expired(s *session, c *network.Conn) bool {
 	return s.loginEpoch != loginEpoch
 }
 
-// token returns a delegation token for logins.
+// token looks up a delegation token for a login. It returns nil if there is none.
 func (srv *Server) token(id string) *security.Token {
 	t, key := srv.meta.Image().Token(id), srv.meta.TokenKey()
 	if t == nil || key == "" {

@@ -13,29 +13,29 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Metrics counts what the broker does, per API. It may be read at any time.
+// Metrics counts requests and their times for each API. Any goroutine may read it.
 type Metrics struct {
 	apis [wire.Keys]apiMetrics
 
 	since             time.Time
-	handling, sending atomic.Int64 // in ns; with the requests of other brokers
+	handling, sending atomic.Int64 // in ns, including the requests of other nodes
 
 	waiters atomic.Int64
 	mu      sync.Mutex
-	changed chan struct{} // closed when a request was counted while somebody waits; nil before anybody did
+	changed chan struct{} // closed at the next request while Await is waiting; else nil
 }
 
 // apiMetrics are the sums of one API's requests; times in nanoseconds.
 type apiMetrics struct {
 	requests, requestBytes, responseBytes                  atomic.Int64
 	queue, local, remote, throttle, responseQueue, sending atomic.Int64
-	responded                                              atomic.Int64 // requests, and those whose answer is being written
+	responded                                              atomic.Int64 // requests, plus those whose response is being written
 	recent                                                 recentTimes
 	slowest                                                atomic.Int64
 }
 
-// APIMetrics is what one API has cost: the time of all its requests by where it was spent, as in Apache Kafka's request
-// metrics (RequestQueueTimeMs, LocalTimeMs, RemoteTimeMs, ThrottleTimeMs, ResponseQueueTimeMs, ResponseSendTimeMs).
+// APIMetrics sums the requests of one API. The times are those of Kafka's request metrics: RequestQueueTimeMs,
+// LocalTimeMs, RemoteTimeMs, ThrottleTimeMs, ResponseQueueTimeMs and ResponseSendTimeMs.
 type APIMetrics struct {
 	Key                         wire.Key
 	Requests                    int64
@@ -44,9 +44,9 @@ type APIMetrics struct {
 	Local                       time.Duration // in the handler
 	Remote                      time.Duration // waiting for other requests, replicas, the controller
 	Throttle                    time.Duration // held back by quotas
-	ResponseQueue               time.Duration // answered, not yet picked up by the connection
+	ResponseQueue               time.Duration // response ready, but not yet picked up by the connection
 	Send                        time.Duration // encoding and writing
-	Slowest                     time.Duration // the longest request, from its last byte to its answer's last byte
+	Slowest                     time.Duration // the longest time from a request's last byte to its response's last byte
 }
 
 func (m *Metrics) record(k wire.Key, t *network.Timing) {
@@ -79,7 +79,7 @@ func (m *Metrics) record(k wire.Key, t *network.Timing) {
 	}
 }
 
-// Await returns when n requests of an API have been answered.
+// Await waits until n requests of an API have been completed.
 func (m *Metrics) Await(ctx context.Context, k wire.Key, n int64) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
@@ -105,7 +105,8 @@ func (m *Metrics) Await(ctx context.Context, k wire.Key, n int64) error {
 	}
 }
 
-// Answered is the number of requests of an API that have an answer. Unlike API, it includes each answer that a client has got.
+// Answered returns the number of responses of an API. Unlike API, it always includes a response that a client has
+// already received.
 func (m *Metrics) Answered(k wire.Key) int64 {
 	if k < 0 || int(k) >= len(m.apis) {
 		return 0
@@ -113,7 +114,7 @@ func (m *Metrics) Answered(k wire.Key) int64 {
 	return m.apis[k].responded.Load()
 }
 
-// API returns what one API has cost so far.
+// API returns the sums of one API.
 func (m *Metrics) API(k wire.Key) APIMetrics {
 	if k < 0 || int(k) >= len(m.apis) {
 		return APIMetrics{Key: k}
@@ -145,14 +146,14 @@ func (m *Metrics) All() []APIMetrics {
 	return all
 }
 
-// recentTimes keeps the times of the last requests of an API, for quantiles. An API without requests takes no memory.
+// recentTimes keeps the durations of an API's last requests, for quantiles. It allocates at the first request.
 type recentTimes struct {
 	ring atomic.Pointer[[recent]atomic.Int64]
 }
 
 const recent = 256
 
-// add notes the time of request number n, counted from 0.
+// add stores the duration of request number n, counted from 0.
 func (r *recentTimes) add(n, nanos int64) {
 	if r.ring.Load() == nil {
 		r.ring.CompareAndSwap(nil, new([recent]atomic.Int64))
@@ -160,7 +161,7 @@ func (r *recentTimes) add(n, nanos int64) {
 	r.ring.Load()[n%recent].Store(nanos)
 }
 
-// sorted returns the times in milliseconds, after so many requests.
+// sorted returns the stored durations in milliseconds, sorted. requests is the total number of requests.
 func (r *recentTimes) sorted(requests int64) (all []float64) {
 	if ring := r.ring.Load(); ring != nil {
 		for i := range min(requests, recent) {

@@ -11,14 +11,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// requestNames are the names in a request that fault rules choose by.
+// requestNames are the names in a request that fault rules can match.
 type requestNames struct {
 	topics, groups, transactionalIDs []string
 }
 
-// namesOf finds the names in any request. It goes by the names of the fields, which are Apache Kafka's, so that an API that
-// is added is seen without further ado; a test holds it against every API that is served. Only rules that ask for names
-// pay for this.
+// namesOf finds the topics, groups and transactional ids in any request. It looks at Kafka's field names by reflection,
+// so a new API needs no code here. A test checks it for every API. It runs only for rules that match on names.
 func namesOf(img *image.Image, req message.Request) requestNames {
 	var n requestNames
 	switch req := req.(type) {
@@ -51,7 +50,7 @@ func namesOf(img *image.Image, req message.Request) requestNames {
 	return n
 }
 
-// resource takes the name of a config resource.
+// resource adds the name of a config resource.
 func (n *requestNames) resource(kind int8, name string) {
 	switch config.ResourceType(kind) {
 	case config.TopicResource:
@@ -61,7 +60,7 @@ func (n *requestNames) resource(kind int8, name string) {
 	}
 }
 
-// find looks through the fields of v, which is an element of a list of topics if topic is set.
+// find adds the names in the fields of struct v. topic is true if v is an element of a list of topics.
 func (n *requestNames) find(img *image.Image, v reflect.Value, topic bool) {
 	for i := range v.NumField() {
 		field, name := v.Field(i), v.Type().Field(i).Name
@@ -79,7 +78,7 @@ func (n *requestNames) find(img *image.Image, v reflect.Value, topic bool) {
 				n.topics = append(n.topics, t.Name)
 			}
 		default:
-			if name == "ForgottenTopicsData" || name == "UnknownTags" { // a fetch is not about those
+			if name == "ForgottenTopicsData" || name == "UnknownTags" { // not what the request is about
 				continue
 			}
 			n.descend(img, field, strings.Contains(name, "Topic"))

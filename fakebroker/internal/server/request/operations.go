@@ -6,6 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
+// All operations of each resource type, as bit sets of ACL operation codes. Handlers respond with these, and package
+// authz reduces them to what the client may do.
 var (
 	TopicOperations   = bitsOf(acl.TopicType.Operations())
 	ClusterOperations = bitsOf(acl.ClusterType.Operations())
@@ -19,6 +21,7 @@ func bitsOf(operations []acl.Operation) (set int32) {
 	return set
 }
 
+// OperationsIf returns all if the client has requested authorized operations, and errresp.OperationsOmitted otherwise.
 func OperationsIf(requested bool, all int32) int32 {
 	if requested {
 		return all
@@ -26,8 +29,8 @@ func OperationsIf(requested bool, all int32) int32 {
 	return errresp.OperationsOmitted
 }
 
-// AuthorizedOperations returns the operations that the client may do with a resource, unless the handler's answer says that it did not
-// ask.
+// AuthorizedOperations returns the operations that the client may do with a resource, as a bit set. If the handler has
+// set the field to errresp.OperationsOmitted, that value is returned.
 func (r *Request) AuthorizedOperations(operations int32, t acl.ResourceType, name string) (set int32) {
 	if operations == errresp.OperationsOmitted {
 		return errresp.OperationsOmitted

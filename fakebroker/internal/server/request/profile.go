@@ -12,15 +12,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// An imitation shows a profile to the clients of one broker. The sessions of clients point to it. Other nodes see the broker as
-// it is, and so do the methods of a Cluster, which send no requests.
+// A profileView applies a profile to the clients of one broker. It does not apply to other nodes, nor to the methods of
+// fakebroker.Cluster, which send no requests.
 type profileView struct {
 	*profile.Profile
 	apis APIs
 
 	mu     sync.Mutex
-	second time.Time // when the present second of logins began
-	logins int       // since then
+	second time.Time // start of the second in which logins are counted
+	logins int       // in that second
 }
 
 // newProfileView returns nil for a nil profile.
@@ -42,14 +42,15 @@ func newProfileView(p *profile.Profile, served *APIs) *profileView {
 	})}
 }
 
-// isNode reports whether a request is the first one of another node. Nodes in processes of their own use a listener for clients, so
-// only their name tells them apart. The name gives no permission. body is a copy of the request's reader.
+// isNode reports whether a request is the ApiVersions request of another node. Nodes in separate processes use a client
+// listener, so only their software name identifies them. The name grants no permission. body is a copy of the request's
+// reader.
 func isNode(key wire.Key, version int16, body wire.Reader) bool {
 	var req message.ApiVersionsRequest
 	return key == wire.KeyApiVersions && req.ReadFrom(&body, version) == nil && req.ClientSoftwareName == channel.SoftwareName
 }
 
-// closeReason returns why the profile closes the connection at a request; nil if it does not.
+// closeReason returns why the profile closes the connection at this request, or nil.
 func (m *profileView) closeReason(r *Request) error {
 	size, most := len(r.x.Frame), m.MaxRequestBytes
 	switch {
@@ -63,7 +64,7 @@ func (m *profileView) closeReason(r *Request) error {
 	return nil
 }
 
-// amend changes a response to what the profile would say.
+// amend changes a response to what the profile's broker would send.
 func (m *profileView) amend(resp message.Response) {
 	switch resp := resp.(type) {
 	case *message.ApiVersionsResponse:
@@ -96,7 +97,8 @@ func dropCommittedEpochs(resp *message.OffsetFetchResponse) {
 	}
 }
 
-// amendFeatures limits the features to those of the profile. Data from another profile may have higher levels.
+// amendFeatures limits the features to those of the profile. Data that was written under another profile may have
+// higher levels.
 func (m *profileView) amendFeatures(resp *message.ApiVersionsResponse) {
 	if m.Versions == nil {
 		return
@@ -118,7 +120,7 @@ func (m *profileView) amendFeatures(resp *message.ApiVersionsResponse) {
 	}
 }
 
-// admitsLogin counts the first login of a connection, and reports whether it is within the rate.
+// admitsLogin counts the first login of a connection, and reports whether it is within the profile's rate limit.
 func (m *profileView) admitsLogin(now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -15,17 +15,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// quotaMeters measures what clients use. A broker without quotas has none, and measures nothing.
+// quotaMeters measure what clients use. A node without quotas has none.
 //
-// A client that has used too much gets its answer at once, with the time for which it has to be silent; the connection does not
-// read for as long, whatever the client does (KIP-219).
+// A client that is over its quota gets its response at once, with a throttle time. The broker does not read from that
+// connection for so long (KIP-219).
 type quotaMeters struct {
 	mu     sync.Mutex
 	meters quota.Meters
-	waits  map[string]time.Duration // asked of clients, by the name of the quota
+	waits  map[string]time.Duration // total throttle time, by quota name
 }
 
-// ApplyQuotas takes over the quotas of an image. What clients have used up stays.
+// ApplyQuotas switches to the quotas of an image. The measured usage is kept.
 func (srv *Server) ApplyQuotas(img *image.Image) {
 	limits := make(quota.Limits)
 	for _, e := range img.QuotaEntities() {
@@ -48,7 +48,7 @@ func (srv *Server) ApplyQuotas(img *image.Image) {
 	srv.quotas.Store(q)
 }
 
-// ReportQuotas says which quotas have slowed clients down.
+// ReportQuotas adds the total throttle time of each kind of quota to a page.
 func (srv *Server) ReportQuotas(p *prometheus.Page) {
 	q := srv.quotas.Load()
 	if q == nil {
@@ -66,13 +66,14 @@ func windows(c *config.Layers, prefix string) quota.Windows {
 	return quota.Windows{Samples: int(c.Int(prefix + ".window.num")), Size: time.Duration(c.Int(prefix+".window.size.seconds")) * time.Second}
 }
 
-// consumer is whose quotas a request counts for.
+// quotaOwner returns the user and client id whose quotas a request counts against.
 func (r *Request) quotaOwner() (user, clientID string) {
 	_, user, _ = strings.Cut(r.Principal, ":")
 	return user, OrEmpty(r.ClientID)
 }
 
-// consume counts what a request has used, and makes the client silent if it was too much.
+// Consume counts an amount against a quota, and returns the throttle time that this causes. The response carries the
+// longest throttle time.
 func (r *Request) Consume(key string, amount float64) time.Duration {
 	if r.quotas == nil {
 		return 0
@@ -88,15 +89,15 @@ func (r *Request) Consume(key string, amount float64) time.Duration {
 	return wait
 }
 
-// consumeTime counts the time that the request has taken, without waits, as percent of a second.
+// consumeTime counts the handler's time against request_percentage, in percent of a second. SASL requests are exempt.
 func (r *Request) consumeTime() {
 	if r.Key != wire.KeySaslHandshake && r.Key != wire.KeySaslAuthenticate {
 		r.Consume(quota.RequestTime, r.x.Timing.Local.Seconds()*100)
 	}
 }
 
-// meteredResponse is an answer that says for how long its client has to be silent. It is decided when the connection writes it:
-// only then it is known how long the request took.
+// A meteredResponse adds the throttle time to a response. That is computed when the connection writes it, because only
+// then is the handler's time known.
 type meteredResponse struct {
 	network.Answer
 	request *Request
@@ -126,15 +127,15 @@ func (a *meteredResponse) Release() {
 	}
 }
 
-// setThrottle sets the field that nearly all responses have. Versions without it leave it out, and the client notices nothing but
-// the silence.
+// setThrottle sets ThrottleTimeMs, if the response has that field. Without it, the client only notices the pause.
 func setThrottle(resp message.Response, ms int32) {
 	if f := reflect.ValueOf(resp).Elem().FieldByName("ThrottleTimeMs"); f.IsValid() {
 		f.SetInt(int64(ms))
 	}
 }
 
-// MaxFetchBytes is the most that one fetch may return: what a client may read in all windows. More would never come through.
+// MaxFetchBytes limits most to what the client's quota allows over all its windows. A larger response would always be
+// throttled.
 func (r *Request) MaxFetchBytes(most int) int {
 	if r.quotas == nil {
 		return most

@@ -15,10 +15,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A Request is one decoded request on its way through a handler.
+// A Request is one decoded request.
 //
-// Request and Body are reused by the connection, and Body's bytes alias its read buffer: a handler may keep them only
-// until it has responded.
+// The connection reuses the Request and its Body, and byte slices in Body point into its read buffer. A handler must
+// not use them after it has responded.
 type Request struct {
 	Key           wire.Key
 	Version       int16
@@ -28,25 +28,25 @@ type Request struct {
 
 	Listener   string    // listener name, such as PLAINTEXT
 	Principal  string    // such as User:ANONYMOUS
-	RemoteAddr net.Addr  // peer
-	Received   time.Time // when the last byte had come: limits of the request (max.wait, timeout) start here
+	RemoteAddr net.Addr  // the client's address
+	Received   time.Time // when its last byte arrived; max.wait and timeouts count from here
 
 	x           *network.Exchange
 	session     *session
 	profileView *profileView           // nil unless the client sees a profile
-	outcome     fault.Outcome          // what a fault rule wants done with it
-	late        *lateRequests          // to be told of the answer; nil while no request is to come late
-	authorizer  *Authorizer            // whom to ask what the client may do; nil: it may do everything
-	quotas      *quotaMeters           // where to count what it uses; nil without quotas
-	throttle    time.Duration          // for how long the client has used too much
-	amend       func(message.Response) // what the API's gate has to say about the answer
+	outcome     fault.Outcome          // what a fault rule does to it
+	late        *lateRequests          // counts its response; nil unless late requests are waiting
+	authorizer  *Authorizer            // nil if the client may do everything
+	quotas      *quotaMeters           // nil without quotas
+	throttle    time.Duration          // how long the connection stays muted after the response (KIP-219)
+	amend       func(message.Response) // see Amend
 	response    messageResponse
 
-	envelope *envelope // what this one came in; nil unless a broker has passed it on
+	envelope *envelope // nil unless a broker has forwarded it
 }
 
-// Respond answers the request. Exactly one Respond, RespondRaw, NoResponse or Close per request, from any goroutine, now
-// or later; it never blocks.
+// Respond sends the response. Each request needs exactly one call of Respond, RespondRaw, NoResponse or Close. Any
+// goroutine may make it, now or later. It never blocks.
 func (r *Request) Respond(resp message.Response) {
 	if r.amend != nil {
 		r.amend(resp)
@@ -63,10 +63,10 @@ func (r *Request) Respond(resp message.Response) {
 	r.finish(&r.response)
 }
 
-// RespondRaw answers with an Answer that writes header and body itself: fetch, whose records are not copied.
+// RespondRaw sends a response that encodes its own header and body. Fetch uses it to avoid copying records.
 func (r *Request) RespondRaw(a network.Answer) { r.finish(a) }
 
-// NoResponse ends a request that gets no answer: Produce with acks=0.
+// NoResponse ends a request that has no response: Produce with acks=0.
 func (r *Request) NoResponse() {
 	if hook := r.outcome.Answered; hook != nil {
 		r.outcome.Answered = nil
@@ -84,17 +84,17 @@ func (r *Request) NoResponse() {
 	r.x.Skip()
 }
 
-// Close ends the request by closing its connection, which is how Apache Kafka answers what it cannot read.
+// Close ends the request by closing its connection, as Kafka does with a request that it cannot read.
 func (r *Request) Close(reason error) {
-	if r.envelope != nil { // the connection is a broker's
+	if r.envelope != nil { // the connection belongs to the forwarding broker
 		r.envelope.fail(r, reason)
 		return
 	}
 	r.x.Fail(reason)
 }
 
-// NeverRespond leaves a request without answer, as Apache Kafka does where its handler fails without one; the connection
-// is closed when it has been idle for too long.
+// NeverRespond leaves a request without a response, as Kafka does when a handler fails in certain ways. The connection
+// is closed after connections.max.idle.ms.
 func (srv *Server) NeverRespond(r *Request, reason error) {
 	srv.log.Warn("request is never answered", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
 	idle := time.Duration(srv.meta.Config().Int("connections.max.idle.ms")) * time.Millisecond
@@ -102,7 +102,8 @@ func (srv *Server) NeverRespond(r *Request, reason error) {
 	time.AfterFunc(idle, func() { x.Fail(errors.New("idle: its last request was never answered")) })
 }
 
-// Reject answers a request that failed as a whole.
+// Reject responds with one error code for the whole request. It panics for an API that errresp.ForController cannot
+// serve.
 func (r *Request) Reject(code errcode.Code) {
 	resp := errresp.ForController(r.Body, r.Version, code, errresp.AuthorizationText(code))
 	if resp == nil {

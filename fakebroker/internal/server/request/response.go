@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A messageResponse is header and body of one response message; it is encoded when the connection writes it.
+// A messageResponse is the header and body of a response. It is encoded when the connection writes it.
 type messageResponse struct {
 	key           wire.Key
 	version       int16
@@ -21,7 +21,7 @@ func (a *messageResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error)
 	return dst, nil, err
 }
 
-// rawResponse is a frame without header: SASL tokens after a version 0 handshake.
+// A rawResponse is a frame without a header: a SASL token after SaslHandshake version 0.
 type rawResponse []byte
 
 // AppendTo implements network.Answer.

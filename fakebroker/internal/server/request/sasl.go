@@ -53,7 +53,7 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 	}
 	if m := r.profileView; m != nil && !r.session.admitted {
 		if r.session.admitted = m.admitsLogin(r.Received); !r.session.admitted {
-			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects") // as Amazon MSK
+			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects") // Amazon MSK's message
 			srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp},
 				fmt.Errorf("profile %s accepts %d logins a second", m.Name, m.LoginsPerSecond))
 			return
@@ -74,7 +74,7 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 	r.Respond(resp)
 }
 
-// rawToken reads a token without Kafka's framing, which is how clients before KIP-152 send it.
+// rawToken processes a SASL token without a request header, as clients before KIP-152 send it.
 func (srv *Server) rawToken(x *network.Exchange, s *session) {
 	challenge, err := s.step(x.Conn, x.Frame, x.Timing.Received)
 	if err != nil {
@@ -84,19 +84,21 @@ func (srv *Server) rawToken(x *network.Exchange, s *session) {
 	x.Complete(rawResponse(challenge))
 }
 
-// failLogin answers after connection.failed.authentication.delay.ms and closes: guessing passwords has a price.
+// failLogin sends a response and closes the connection after connection.failed.authentication.delay.ms, which slows
+// down password guessing.
 func (srv *Server) failLogin(x *network.Exchange, a network.Answer, reason error) {
 	srv.afterAuthDelay(func() { x.CompleteAndClose(a, reason) })
 }
 
-// rejectBeforeLogin answers a request that came instead of SaslAuthenticate with ILLEGAL_SASL_STATE and closes.
+// rejectBeforeLogin responds with ILLEGAL_SASL_STATE to a request that came instead of SaslAuthenticate, and closes the
+// connection.
 func (srv *Server) rejectBeforeLogin(r *Request, reason error) {
 	resp := errresp.For(r.Body, r.Version, errcode.IllegalSaslState)
 	if resp == nil {
 		r.Close(reason)
 		return
 	}
-	if described, ok := resp.(*message.DescribeClusterResponse); ok { // the only one of these with a text
+	if described, ok := resp.(*message.DescribeClusterResponse); ok { // the only such response with a message
 		described.ErrorMessage = new("Unexpected Kafka request of type DESCRIBE_CLUSTER during SASL authentication.")
 	}
 	srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp}, reason)

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Handle implements network.Handler: one frame becomes one request in its handler's hands. What cannot be read, or is
-// not served, closes the connection, as with Apache Kafka; only ApiVersions has an answer for every version.
+// Handle implements network.Handler. It decodes a frame and passes the request to the Handler. As in Kafka, an
+// unreadable or unsupported request closes the connection. Only ApiVersions gets a response in every version.
 func (srv *Server) Handle(x *network.Exchange) {
 	s := srv.sessionOf(x.Conn)
 	if srv.expired(s, x.Conn) {
@@ -77,7 +77,7 @@ func (srv *Server) Handle(x *network.Exchange) {
 		r.Close(fmt.Errorf("request body: %w", err))
 		return
 	}
-	if early != nil { // between handshake and login there is an answer, as far as the API has a form for it
+	if early != nil { // between handshake and login, Kafka responds if the API has an error response
 		srv.rejectBeforeLogin(r, early)
 		return
 	}
@@ -87,7 +87,7 @@ func (srv *Server) Handle(x *network.Exchange) {
 	srv.handler(r)
 }
 
-// unserved returns why a request is not read at all; nil if it is read.
+// checkServed returns an error if the node or its profile does not accept a request at all.
 func (srv *Server) checkServed(r *Request) error {
 	switch {
 	case !srv.apis.Has(r.Key):
@@ -98,7 +98,7 @@ func (srv *Server) checkServed(r *Request) error {
 	return nil
 }
 
-// apisFor returns what is served to the sender of a request.
+// apisFor returns the APIs that are served to the sender of a request.
 func (srv *Server) apisFor(r *Request) *APIs {
 	if r.profileView != nil {
 		return &r.profileView.apis
@@ -113,7 +113,7 @@ func notServed(k wire.Key) error {
 	return fmt.Errorf("unknown API key %d", int16(k))
 }
 
-// Sent implements network.Handler: it files the timing of an answered request, and lets go of its frame.
+// Sent implements network.Handler. It records the timing of a completed request, and drops the references to its frame.
 func (srv *Server) Sent(x *network.Exchange) {
 	r, ok := x.Tag.(*Request)
 	if !ok {
@@ -134,11 +134,11 @@ func (srv *Server) Sent(x *network.Exchange) {
 	}
 }
 
-// finish hands the answer to the connection, unless a fault rule wants it lost.
+// finish passes the response to the connection, unless a fault rule drops it.
 func (r *Request) finish(a network.Answer) {
 	if hook := r.outcome.Answered; hook != nil {
 		r.outcome.Answered = nil
-		go func() { hook(); r.finish(a) }() // ends with the hook, which may well stop this broker
+		go func() { hook(); r.finish(a) }() // ends with the hook, which may stop this broker
 		return
 	}
 	if r.late != nil {
@@ -157,8 +157,8 @@ func (r *Request) finish(a network.Answer) {
 	r.x.Complete(a)
 }
 
-// body returns a request message to read into. Produce and Fetch requests, the hot ones, are reused: a connection has
-// one request at a time, and handlers let go of Body when they have responded.
+// body returns a message to decode a request into. Produce and Fetch messages are reused: a connection has one request
+// at a time, and handlers do not use Body after responding.
 func (s *session) body(k wire.Key) message.Request {
 	switch k {
 	case wire.KeyProduce:
@@ -169,13 +169,13 @@ func (s *session) body(k wire.Key) message.Request {
 	return message.NewRequest(k)
 }
 
-// respondUnsupportedApiVersions tells a client from the future which versions of ApiVersions there are: version 0 of the
-// body, in any case with response header 0, and that one range alone.
+// respondUnsupportedApiVersions handles an ApiVersions request that is too new. The response has version 0, and lists
+// only the supported versions of ApiVersions itself.
 func (srv *Server) respondUnsupportedApiVersions(r *Request) {
 	low, high := srv.apisFor(r).versions(wire.KeyApiVersions)
 	resp := message.NewApiVersionsResponse()
 	resp.ErrorCode = int16(errcode.UnsupportedVersion)
-	if high >= 3 { // a profile before 2.4 names none (KIP-511)
+	if high >= 3 { // Kafka before 2.4 lists nothing (KIP-511)
 		resp.ApiKeys = []message.ApiVersion{{ApiKey: int16(wire.KeyApiVersions), MinVersion: low, MaxVersion: high}}
 	}
 	r.Version = 0

@@ -55,9 +55,9 @@ type Server struct {
 	late            lateRequests
 	quotas          atomic.Pointer[quotaMeters] // nil without quotas
 	loginEpoch      atomic.Int64                // see ExpireLogins
-	connectionRates connectionRates             // of connections
-	authenticators  *security.Authenticators    // how clients of each listener say who they are
-	keys            []*security.Keys            // of the listeners that have some
+	connectionRates connectionRates             // of new connections
+	authenticators  *security.Authenticators    // for each listener
+	keys            []*security.Keys            // TLS keys that follow dynamic configs
 }
 
 // NewServer reads the security configs of the listeners. It accepts no connection before Listen.
@@ -73,10 +73,10 @@ func NewServer(o Options, now time.Time) (*Server, error) {
 // Close releases the authenticators. Close the result of Listen first.
 func (srv *Server) Close() { srv.authenticators.Close() }
 
-// Metrics returns what is counted of requests.
+// Metrics returns the counters of requests.
 func (srv *Server) Metrics() *Metrics { return srv.metrics }
 
-// listen begins to take requests from listeners.
+// Listen starts accepting connections, and passes requests of the served APIs to h. Call it once.
 func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*network.Front, error) {
 	srv.apis, srv.handler, srv.profileView = served, h, newProfileView(srv.opts.Profile, served)
 	c := srv.socketConfig()
@@ -87,7 +87,7 @@ func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*networ
 	srv.connectionRates.meters.Windows = windows(srv.meta.Config(), "quota")
 	sockets := network.NewFront(c, srv)
 	srv.anywhere = make(map[string]string)
-	for _, l := range srv.opts.Listeners { // before any connection reads them
+	for _, l := range srv.opts.Listeners { // complete both before the first connection reads them
 		if l.Peers {
 			srv.peers = append(srv.peers, l.Name)
 		}

@@ -11,14 +11,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// authState is how far a connection has come with SASL:
+// authState is the SASL state of a connection:
 //
 //	awaitHandshake ──SaslHandshake v0──> awaitRawToken ──token──> authenticated
 //	      │  ^ ApiVersions stays
 //	      └──SaslHandshake v1──> awaitAuthenticate ──SaslAuthenticate──> authenticated
 //
-// Every failure closes the connection. Listeners without SASL start authenticated, as their certificate says or as User:ANONYMOUS.
-// A login that counts for a limited time can be repeated: a SaslHandshake leads from authenticated to awaitAuthenticate (login.go).
+// Every failure closes the connection. On a listener without SASL a connection starts as authenticated, with the
+// principal of its certificate or as User:ANONYMOUS. See login for re-authentication.
 type authState uint8
 
 const (
@@ -28,23 +28,23 @@ const (
 	awaitAuthenticate
 )
 
-// A session is what the server knows about one connection. The connection's goroutine owns it.
+// A session is the state of one connection. The connection's goroutine owns it.
 type session struct {
 	auth        authState
-	peer        bool         // it is another node
-	loginEpoch  int64        // see base.expired
+	peer        bool         // the listener is for other nodes only
+	loginEpoch  int64        // Server.loginEpoch at the time of the login
 	profileView *profileView // nil without a profile, and for another node
-	admitted    bool         // its first login is within the profile's rate
+	admitted    bool         // its first login has passed the profile's rate limit
 	principal   string
 	hosts       hostMapping // never changes
-	refused     error       // why nothing is answered: the client's certificate has no principal
+	refused     error       // set if the client's certificate yields no principal; every request then fails
 	login
 	address           string        // of the client, as ACLs name hosts
-	software, version string        // what the client calls itself in ApiVersions (KIP-511)
-	allowed           [2]permission // see guard.go
+	software, version string        // from the client's ApiVersions request (KIP-511)
+	allowed           [2]permission // cache of authorization results
 	state             any           // see Request.ConnState
 
-	// What a connection needs again for every request; see Request.
+	// Reused for every request of the connection.
 	request  Request
 	produce  message.ProduceRequest
 	produced message.ProduceResponse
@@ -76,7 +76,7 @@ func (srv *Server) sessionOf(c *network.Conn) *session {
 	return s
 }
 
-// permits says why a request may not come now: before authentication only what leads to it is read.
+// checkAuthState returns an error if the connection's SASL state does not allow a request of this API.
 func (s *session) checkAuthState(k wire.Key, now time.Time) error {
 	switch s.auth {
 	case authenticated:

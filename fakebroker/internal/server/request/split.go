@@ -2,7 +2,7 @@ package request
 
 import "github.com/ottla-kafka/ottla/wire/message"
 
-// Split sorts items by whether they may pass. Without refusals the items stay where they are.
+// Split divides items into those that may accepts and the rest. If it accepts all, items itself is returned.
 func Split[T any](items []T, may func(*T) bool) (allowed, refused []T) {
 	var results []bool
 	n := 0
@@ -27,7 +27,8 @@ func Split[T any](items []T, may func(*T) bool) (allowed, refused []T) {
 	return allowed, refused
 }
 
-// rest hands on what is left of a request; with nothing left the answer is as empty as can be, but for what was refused.
+// Continue calls next unless all items of the request were rejected. In that case it sends an empty response, to which
+// the Amend functions add the errors.
 func (r *Request) Continue(left, refused int, next func()) {
 	if left == 0 && refused > 0 {
 		r.Respond(message.NewResponse(r.Key))

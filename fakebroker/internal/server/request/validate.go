@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
+// OrEmpty returns the value of a nullable string, or "" for null.
 func OrEmpty(s *string) string {
 	if s == nil {
 		return ""
@@ -18,7 +19,7 @@ func OrEmpty(s *string) string {
 	return *s
 }
 
-// CheckMetadata checks what a version cannot say.
+// CheckMetadata rejects topic ids and null names in a Metadata request before version 12.
 func CheckMetadata(req *message.MetadataRequest, version int16) errcode.Code {
 	if version >= 12 {
 		return errcode.None
@@ -31,7 +32,7 @@ func CheckMetadata(req *message.MetadataRequest, version int16) errcode.Code {
 	return errcode.None
 }
 
-// StreamsTopics are the names of all topics of a topology, each once.
+// StreamsTopics returns the sorted, distinct topic names of a heartbeat's topology.
 func StreamsTopics(req *message.StreamsGroupHeartbeatRequest) (names []string) {
 	if req.Topology == nil {
 		return nil
@@ -50,7 +51,7 @@ func StreamsTopics(req *message.StreamsGroupHeartbeatRequest) (names []string) {
 	return slices.Compact(names)
 }
 
-// CheckStreamsTopics says which topics a topology may not have, "" for none.
+// CheckStreamsTopics returns Kafka's error message if a topology has internal or invalid topic names, and "" otherwise.
 func CheckStreamsTopics(names []string) string {
 	prohibited := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !image.Internal(name) })
 	if len(prohibited) > 0 {

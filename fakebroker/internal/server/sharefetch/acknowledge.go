@@ -11,7 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// HandleAcknowledge takes what a member has to say about records that it has acquired.
+// HandleAcknowledge serves ShareAcknowledge: a member accepts, releases, rejects or renews records that it has
+// acquired.
 func (s *Manager) HandleAcknowledge(r *request.Request) {
 	req := r.Body.(*message.ShareAcknowledgeRequest)
 	resp := message.NewShareAcknowledgeResponse()
@@ -28,7 +29,7 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 		return
 	}
 	if req.ShareSessionEpoch == firstShareEpoch {
-		refuse(errcode.InvalidShareSessionEpoch) // sessions begin with a fetch
+		refuse(errcode.InvalidShareSessionEpoch) // only ShareFetch opens a session
 		return
 	}
 	who := shareMember{*req.GroupId, *req.MemberId}
@@ -84,7 +85,7 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 	})
 }
 
-// acknowledgementsOf lists the answers for each partition that has any.
+// acknowledgementsOf lists the acknowledgements of each partition that has any.
 func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Answer) {
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
@@ -100,7 +101,8 @@ func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepart
 	return all
 }
 
-// acknowledge hands a member's answers to the leader of a partition. done runs once, when they are written down or refused.
+// acknowledge applies a member's acknowledgements to a share partition. done runs once, when they are stored or
+// rejected.
 func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedPart, acks []sharepartition.Answer, renew bool, done func(errcode.Code)) {
 	l, code := s.find(r, who, part)
 	if code == errcode.None {
@@ -112,7 +114,7 @@ func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedP
 	}
 	var w *sharepartition.Write
 	if !l.withState(func(p *sharepartition.Partition) { w, code = p.Acknowledge(time.Now(), who.member, acks) }) {
-		done(errcode.InvalidRecordState) // this leader has given nobody anything
+		done(errcode.InvalidRecordState) // not loaded, so the member has acquired nothing here
 		return
 	}
 	if code != errcode.None {

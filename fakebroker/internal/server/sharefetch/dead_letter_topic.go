@@ -15,10 +15,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// errLetterTopic marks failures that only a change of configs can mend.
+// errLetterTopic marks dead letter failures that only a config change can fix. They are not retried.
 var errLetterTopic = errors.New("dead letter topic")
 
-// checkLetterTopic says why dead letters cannot go to a topic. A topic that can be made on demand passes.
+// checkLetterTopic returns why dead letters cannot be written to a topic, or nil. A topic that can be created
+// automatically passes.
 func (s *Manager) checkLetterTopic(img *image.Image, name string) error {
 	c := s.meta.Config()
 	switch prefix := c.String("errors.deadletterqueue.topic.name.prefix"); {
@@ -34,7 +35,8 @@ func (s *Manager) checkLetterTopic(img *image.Image, name string) error {
 	return nil
 }
 
-// WarnOfDeadLetterTopics warns when a group gets a dead letter topic that cannot be used. Apache Kafka takes such a config, so this broker does.
+// WarnOfDeadLetterTopics logs a warning when a group is given a dead letter topic that cannot be used. The config is
+// still accepted, as in Kafka.
 func (s *Manager) WarnOfDeadLetterTopics(img *image.Image, delta *image.Delta) {
 	for _, r := range delta.Configs() {
 		if name := img.Configs(r)["errors.deadletterqueue.topic.name"]; r.Type == config.GroupResource && name != "" {
@@ -45,7 +47,7 @@ func (s *Manager) WarnOfDeadLetterTopics(img *image.Image, delta *image.Delta) {
 	}
 }
 
-// letterTopic returns the topic for dead letters, and makes it if the configs say so.
+// letterTopic returns the dead letter topic, and creates it if the configs allow that.
 func (s *Manager) letterTopic(name string) (*image.Topic, error) {
 	if err := s.checkLetterTopic(s.meta.Image(), name); err != nil {
 		return nil, err
@@ -84,7 +86,7 @@ func (s *Manager) makeLetterTopic(name string) error {
 	}
 }
 
-// deliver appends a batch to a topic, wherever its leader is, and waits until the replicas have it.
+// deliver appends a batch to a partition, locally or through its leader, and waits until it is replicated.
 func (s *Manager) deliver(ctx context.Context, t *image.Topic, index int32, batch []byte, now time.Time) error {
 	img := s.meta.Image()
 	p := img.TopicByID(t.ID).Partition(index)
@@ -103,7 +105,7 @@ func (s *Manager) deliver(ctx context.Context, t *image.Topic, index int32, batc
 		if err := s.replicas.AwaitOffset(ctx, t.Name, index, next); err != nil {
 			return err
 		}
-		_, err = s.replicas.LeaderInEpoch(t.Name, index, p.LeaderEpoch) // another leader may have put other records there
+		_, err = s.replicas.LeaderInEpoch(t.Name, index, p.LeaderEpoch) // under another leader, those offsets may hold other records
 		return err
 	}
 	req := message.NewProduceRequest()

@@ -13,17 +13,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// What a dead letter says of itself, as with Apache Kafka.
+// The header prefix and the messages of a dead letter, as in Kafka.
 const (
 	letterHeader    = "__dlq.errors."
 	letterRejected  = "Offset rejected by client."
 	letterExhausted = "Offset delivery count exceeded the threshold."
-	// letterPermission is the config of a topic that lets share groups write dead letters into it.
+	// letterPermission is the topic config that allows share groups to write dead letters to it.
 	letterPermission = "errors.deadletterqueue.group.enable"
 )
 
-// aside runs f on a goroutine of its own, which may wait for the disk and for other brokers; it ends with f. It reports false when
-// the leader has ended.
+// spawn runs f on a new goroutine, which may wait for the disk and for other brokers. It returns false without running
+// f if the share partition is unloaded.
 func (l *shareLeader) spawn(f func()) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -34,8 +34,8 @@ func (l *shareLeader) spawn(f func()) bool {
 	return true
 }
 
-// bury writes the dead letters of records that were given up, and then archives them. A record whose letter cannot be written is
-// archived, too: nobody would get it again, and the group would not go on.
+// writeDeadLetters writes the dead letters of records in the background, and then archives the records. It also
+// archives a record whose dead letter cannot be written: it would never be delivered again, and would block the group.
 func (l *shareLeader) writeDeadLetters(dead []sharepartition.DeadLetter) {
 	if len(dead) == 0 {
 		return
@@ -48,11 +48,12 @@ func (l *shareLeader) writeDeadLetters(dead []sharepartition.DeadLetter) {
 			}
 		}
 		l.deadLetterWriters.Add(-1)
-		l.all.unloadGroup(l.key.Group) // its last member may have gone meanwhile
+		l.all.unloadGroup(l.key.Group) // the group's last session may have ended meanwhile
 	})
 }
 
-// archive ends records whose dead letters were written. It reports false when the leader has ended.
+// archive marks records as archived after their dead letters were written. It returns false if the share partition is
+// unloaded.
 func (l *shareLeader) archive(d sharepartition.DeadLetter) bool {
 	for _, part := range d.Parts() {
 		var w *sharepartition.Write
@@ -84,7 +85,8 @@ type lostLetter struct {
 	err   error
 }
 
-// post writes dead letters, or reports that they are lost. If the leader ends first, the next one writes them.
+// writeWithRetry writes dead letters, or records them as lost after a permanent error or deadLetterTimeout. If the
+// share partition is unloaded first, its next leader writes them.
 func (l *shareLeader) writeWithRetry(d sharepartition.DeadLetter) {
 	s, end := l.all, time.Now().Add(deadLetterTimeout)
 	err := l.writeLetters(&d, time.Now())
@@ -107,7 +109,7 @@ func (l *shareLeader) writeWithRetry(d sharepartition.DeadLetter) {
 	s.lost = append(s.lost[max(0, len(s.lost)+1-maxLostLetters):], lostLetter{l.key.Group, err})
 }
 
-// writeLetters moves d.First over each letter that it has written.
+// writeLetters makes one attempt. It advances d.First past each dead letter that it has written.
 func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) error {
 	s := l.all
 	settings := s.shareSettings(l.key.Group)
@@ -150,7 +152,7 @@ func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) 
 	return nil
 }
 
-// originals reads the records that were given up, by offset.
+// originals reads the records of a dead letter range from the log, by offset.
 func (l *shareLeader) originals(d sharepartition.DeadLetter) (map[int64]record.Record, error) {
 	all := make(map[int64]record.Record)
 	var c compress.Decompressor

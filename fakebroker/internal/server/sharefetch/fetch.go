@@ -17,11 +17,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// HandleFetch takes a member's answers, if it sends any, and gives it records, which it has until their lock ends.
+// HandleFetch serves ShareFetch. It applies the member's acknowledgements, and then acquires records for it.
 //
-//	session ──► answers ──► load what nobody has read yet ──► acquire ──something──► answer
-//	                                                            ▲ └──nothing──► purgatory ──new, freed, deadline──┐
-//	                                                            └────────────────────────────────────────────────┘
+//	session ──► acknowledge ──► load share partitions ──► acquire ──records──► response
+//	                                                        ▲ └──none──► purgatory ──append, release, deadline──┐
+//	                                                        └───────────────────────────────────────────────────┘
 func (s *Manager) HandleFetch(r *request.Request) {
 	req := r.Body.(*message.ShareFetchRequest)
 	f := &shareFetch{all: s, r: r, req: req, maxWait: time.Duration(req.MaxWaitMs) * time.Millisecond, results: make(map[sharedKey]*message.ShareFetchResponsePartitionData)}
@@ -34,7 +34,7 @@ func (s *Manager) HandleFetch(r *request.Request) {
 			s.finish(f.x, func() { f.respond() })
 			return
 		}
-		if req.IsRenewAck { // which gets no records: all limits are zero
+		if req.IsRenewAck { // a renewal gets no records: all its limits are zero
 			f.respond()
 			return
 		}
@@ -42,24 +42,24 @@ func (s *Manager) HandleFetch(r *request.Request) {
 	})
 }
 
-// A shareFetch is one ShareFetch request at work.
+// A shareFetch is the state of one ShareFetch request.
 type shareFetch struct {
 	all     *Manager
 	r       *request.Request
 	req     *message.ShareFetchRequest
 	x       *shareSession
-	parts   []*sharedPart // of the session, as the request found it
+	parts   []*sharedPart // the session's partitions when the request arrived
 	named   map[sharedKey]bool
 	maxWait time.Duration
 	results map[sharedKey]*message.ShareFetchResponsePartitionData
 	order   []sharedKey
-	seen    map[*replicas.Partition]int64 // what was readable, and had changed, at the last look
+	seen    map[*replicas.Partition]int64 // storage.Log.Readable at the last read; leaders has shareLeader.changes likewise
 	leaders map[*shareLeader]int64
 	found   bool
 	lost    bool // a partition has moved
 }
 
-// begin finds the session, and which partitions it has now.
+// begin validates the request, finds or opens its session, and updates the session's partitions.
 func (f *shareFetch) begin() errcode.Code {
 	req, s := f.req, f.all
 	if req.GroupId == nil || *req.GroupId == "" || req.MemberId == nil || *req.MemberId == "" {
@@ -107,7 +107,7 @@ func (f *shareFetch) begin() errcode.Code {
 			f.x.parts = slices.DeleteFunc(slices.Clone(f.x.parts), func(p *sharedPart) bool { return p.sharedKey == sharedKey{t.TopicId, index} })
 		}
 	}
-	// Another partition comes first each time, so that none starves.
+	// Start with a different partition each time, so that none starves.
 	if n := len(f.x.parts); n > 0 {
 		first := int(f.x.epoch) % n
 		f.parts = append(append(f.parts, f.x.parts[first:]...), f.x.parts[:first]...)
@@ -121,7 +121,7 @@ func (f *shareFetch) refuse(code errcode.Code) {
 	f.r.Respond(resp)
 }
 
-// result is the place of a partition in the answer.
+// result returns the response entry of a partition, and creates it if necessary.
 func (f *shareFetch) result(key sharedKey) *message.ShareFetchResponsePartitionData {
 	p := f.results[key]
 	if p == nil {
@@ -132,7 +132,7 @@ func (f *shareFetch) result(key sharedKey) *message.ShareFetchResponsePartitionD
 	return p
 }
 
-// acknowledge takes the answers that came with the request.
+// acknowledge applies the acknowledgements in the request, and calls then when all are stored or rejected.
 func (f *shareFetch) acknowledge(then func()) {
 	type place struct {
 		sharedKey
@@ -163,12 +163,12 @@ func (f *shareFetch) acknowledge(then func()) {
 	}, then)
 }
 
-// leader returns the partition that is read, or why it cannot be.
+// leader is Manager.find for this request.
 func (f *shareFetch) leader(part *sharedPart) (*shareLeader, errcode.Code) {
 	return f.all.find(f.r, f.x.who, part)
 }
 
-// find returns the leader of a session's partition, or why there is none.
+// find returns the share partition for a session's partition, or the error code for the response.
 func (s *Manager) find(r *request.Request, who shareMember, part *sharedPart) (*shareLeader, errcode.Code) {
 	t := s.replicas.TopicByID(part.id)
 	switch {
@@ -190,7 +190,7 @@ func (s *Manager) find(r *request.Request, who shareMember, part *sharedPart) (*
 	return s.leaderFor(share.Key{Group: who.group, Topic: part.id, Partition: part.index}, p), errcode.None
 }
 
-// load has the state read of partitions that no member of the group has read from here.
+// load loads the session's share partitions that are not loaded yet, and then calls then.
 func (f *shareFetch) load(then func()) {
 	var leaders []*shareLeader
 	for _, part := range f.parts {
@@ -201,7 +201,7 @@ func (f *shareFetch) load(then func()) {
 	async.Gather(len(leaders), func(i int, done func()) { leaders[i].load(done) }, then)
 }
 
-// acquire looks for records in all partitions, and answers unless there is a reason to wait.
+// acquire acquires records in all partitions. It responds unless there were none and the request may still wait.
 func (f *shareFetch) acquire() {
 	f.seen, f.leaders = make(map[*replicas.Partition]int64), make(map[*shareLeader]int64)
 	maxBytes, maxRecords := int(min(f.req.MaxBytes, int32(f.all.meta.Config().Int("fetch.max.bytes")))), int64(f.req.MaxRecords)
@@ -239,7 +239,7 @@ func (f *shareFetch) acquire() {
 	f.respond()
 }
 
-// Wait waits until there is something new in a log, or something was given back.
+// wait acquires again when a log has grown, records were released, or the time is up.
 func (f *shareFetch) wait(left time.Duration) {
 	keys := make([]*replica.Partition, 0, len(f.seen))
 	for p := range f.seen {
@@ -265,16 +265,16 @@ func (f *shareFetch) wait(left time.Duration) {
 		if o != purgatory.Satisfied {
 			f.maxWait = 0
 		}
-		if f.x.ended.Load() { // the member is gone: records would stay locked for nobody
+		if f.x.ended.Load() { // the session is closed, so acquired records would stay locked in vain
 			f.r.Resume(f.respond)
 			return
 		}
-		f.load(func() { f.r.Resume(f.acquire) }) // a new start may have been set meanwhile
+		f.load(func() { f.r.Resume(f.acquire) }) // the start offset may have been reset meanwhile
 	}}
 	f.all.replicas.Watch(op, left, keys...)
 }
 
-// answer mentions partitions that the request named, or that have something to tell.
+// respond sends the partitions that the request named, and those with records, errors or acknowledgement results.
 func (f *shareFetch) respond() {
 	resp := message.NewShareFetchResponse()
 	resp.AcquisitionLockTimeoutMs = int32(f.all.shareSettings(f.x.who.group).Lock.Milliseconds())

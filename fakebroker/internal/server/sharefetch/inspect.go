@@ -7,7 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
 )
 
-// LookAtShare calls look with a partition that this broker leads. It reports false if no member reads it here.
+// LookAtShare calls look with a share partition, under its lock. It reports false if the share partition is not loaded
+// here.
 func (s *Manager) LookAtShare(key share.Key, look func(*sharepartition.Partition)) bool {
 	s.mu.Lock()
 	l := s.leaders[key]
@@ -15,7 +16,7 @@ func (s *Manager) LookAtShare(key share.Key, look func(*sharepartition.Partition
 	return l != nil && l.withState(look)
 }
 
-// ExpireLocks ends the locks that this broker has given to a share group.
+// ExpireLocks ends the acquisition locks that this broker has granted to a share group.
 func (s *Manager) ExpireLocks(id string) {
 	const forEver = 100 * 365 * 24 * time.Hour
 	s.mu.Lock()

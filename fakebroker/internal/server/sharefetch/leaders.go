@@ -19,14 +19,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Manager are the partitions that this broker leads, as the share groups see them that read here. A partition is loaded
-// by the first fetch of a group, and forgotten when the group's last session here has ended: so a new start, which only a group
-// without members can get, counts from its next fetch on.
+// A Manager holds the share sessions, and the share partitions that this broker leads. A group's first fetch loads a
+// share partition, and the end of its last session here unloads it. So a reset of the start offset, which needs an
+// empty group, takes effect at the next fetch.
 //
 //	ShareFetch, ShareAcknowledge ──► shareSession ──► shareLeader ──Write──► share coordinator
 //	                                                     │   ▲                     │
 //	                                                     │   └──────Written────────┘
-//	                                                     └──freed──► fetches that wait
+//	                                                     └──wakeFetches──► delayed fetches
 type Manager struct {
 	opts     Options
 	meta     *cluster.Metadata
@@ -36,7 +36,7 @@ type Manager struct {
 	mu       sync.Mutex
 	leaders  map[share.Key]*shareLeader
 	sessions map[shareMember]*shareSession
-	lost     []lostLetter // the last ones
+	lost     []lostLetter // the last maxLostLetters
 
 	lettersWritten, lettersLost atomic.Int64
 }
@@ -64,30 +64,31 @@ func New(o Options) *Manager {
 		leaders: make(map[share.Key]*shareLeader), sessions: make(map[shareMember]*shareSession)}
 }
 
-// A shareLeader is one partition for one group. Its lock guards the machine, and nothing waits under it.
+// A shareLeader is one share partition at its leader: one topic partition for one share group. Nothing waits while mu
+// is held.
 type shareLeader struct {
 	all   *Manager
 	key   share.Key
 	p     *replicas.Partition
 	epoch int32 // leader epoch
 
-	life              context.Context // ends with the leader
+	life              context.Context // ends when it is unloaded
 	cancel            context.CancelFunc
 	deadLetterWriters atomic.Int32 // goroutines that write dead letters
-	recordSize        atomic.Int64 // bytes of a record in the last read; 0 before it
+	recordSize        atomic.Int64 // average bytes per record in the last read; 0 before the first
 
 	mu         sync.Mutex
 	state      *sharepartition.Partition // nil until it is loaded
 	stateEpoch int32
-	failed     errcode.Code // why it was not loaded
+	failed     errcode.Code // why loading failed
 	loading    bool
-	waiting    []func() // for the end of loading
-	changes    int64    // counts what may have made records available
+	waiting    []func() // called when loading ends
+	changes    int64    // incremented whenever records may have become available
 	timer      *time.Timer
 	gone       bool
 }
 
-// of returns the leader of a partition, which may still have to be loaded.
+// leaderFor returns the share partition for the current leader epoch of p. It may still have to be loaded.
 func (s *Manager) leaderFor(key share.Key, p *replicas.Partition) *shareLeader {
 	epoch := p.Replica.Registration().LeaderEpoch
 	s.mu.Lock()
@@ -106,7 +107,7 @@ func (s *Manager) leaderFor(key share.Key, p *replicas.Partition) *shareLeader {
 	return next
 }
 
-// ofGroup returns the leaders of a group, in order. s.mu is held.
+// ofGroup returns the share partitions of a group, sorted. s.mu is held.
 func (s *Manager) ofGroup(group string) (all []*shareLeader) {
 	for key, l := range s.leaders {
 		if key.Group == group {
@@ -119,7 +120,7 @@ func (s *Manager) ofGroup(group string) (all []*shareLeader) {
 	return all
 }
 
-// forget ends a leader that the share coordinator does not know any more, or that nobody reads from.
+// forget unloads a share partition that was fenced, or whose leadership has moved.
 func (s *Manager) forget(l *shareLeader) {
 	s.mu.Lock()
 	if s.leaders[l.key] == l {
@@ -129,7 +130,8 @@ func (s *Manager) forget(l *shareLeader) {
 	l.end()
 }
 
-// follow forgets what this broker does not lead any more.
+// DropLostPartitions unloads the share partitions that this broker no longer leads. Call it after the replicas have
+// applied an image.
 func (s *Manager) DropLostPartitions() {
 	var lost []*shareLeader
 	s.mu.Lock()
@@ -144,7 +146,7 @@ func (s *Manager) DropLostPartitions() {
 	}
 }
 
-// close ends all timers.
+// Close unloads all share partitions and stops their timers.
 func (s *Manager) Close() {
 	s.mu.Lock()
 	all := s.leaders
@@ -167,7 +169,8 @@ func (l *shareLeader) end() {
 	l.all.replicas.Wake(l.p.Replica)
 }
 
-// load calls then when the state is there, or could not be read; at once if it is. then runs on any goroutine.
+// load reads the state from the share coordinator, unless it is loaded already. It calls then afterwards, on any
+// goroutine, even if loading fails.
 func (l *shareLeader) load(then func()) {
 	l.mu.Lock()
 	if l.state != nil || l.gone {
@@ -187,7 +190,7 @@ func (l *shareLeader) load(then func()) {
 		if code == errcode.None {
 			code = s.Code
 		}
-		if code != errcode.None || !l.spawn(func() { l.loaded(s, code) }) { // it looks into the log
+		if code != errcode.None || !l.spawn(func() { l.loaded(s, code) }) { // loaded may read the log
 			l.loaded(share.State{}, cmp.Or(code, errcode.NotLeaderOrFollower))
 		}
 	})
@@ -215,7 +218,7 @@ func (l *shareLeader) loaded(s share.State, code errcode.Code) {
 	}
 }
 
-// shareStart is where a group begins that has not read the partition before (share.auto.offset.reset).
+// shareStart returns the start offset of a group that has not read the partition before, by share.auto.offset.reset.
 func shareStart(p *replicas.Partition, s shareSettings, now time.Time) (int64, errcode.Code) {
 	timestamp := int64(replicas.LatestTimestamp)
 	if s.reset == "earliest" {
@@ -226,7 +229,7 @@ func shareStart(p *replicas.Partition, s shareSettings, now time.Time) (int64, e
 	}
 	found, err := p.OffsetFor(timestamp, s.bound)
 	if err == nil && found.Offset < 0 {
-		found, err = p.OffsetFor(replicas.LatestTimestamp, s.bound) // nothing is as young as that
+		found, err = p.OffsetFor(replicas.LatestTimestamp, s.bound) // no record is that recent
 	}
 	if err != nil {
 		return 0, errcode.KafkaStorageError
@@ -234,7 +237,8 @@ func shareStart(p *replicas.Partition, s shareSettings, now time.Time) (int64, e
 	return found.Offset, errcode.None
 }
 
-// with calls f with the machine under the lock, by the group's configs of now. It reports whether there is a machine.
+// withState calls f with the state under the lock, after applying the group's current configs. It returns false without
+// calling f if the state is not loaded.
 func (l *shareLeader) withState(f func(*sharepartition.Partition)) bool {
 	settings := l.all.shareSettings(l.key.Group)
 	l.mu.Lock()
@@ -248,7 +252,7 @@ func (l *shareLeader) withState(f func(*sharepartition.Partition)) bool {
 	return true
 }
 
-// arm sets the timer for the next lock that ends.
+// resetTimer sets the timer to the next expiry of an acquisition lock.
 func (l *shareLeader) resetTimer() {
 	next := l.state.Deadline()
 	switch {
@@ -257,7 +261,7 @@ func (l *shareLeader) resetTimer() {
 			l.timer.Stop()
 		}
 	case l.timer == nil:
-		l.timer = time.AfterFunc(time.Until(next), func() { l.expire(time.Now()) }) // until end
+		l.timer = time.AfterFunc(time.Until(next), func() { l.expire(time.Now()) }) // end stops it
 	default:
 		l.timer.Reset(time.Until(next))
 	}
@@ -276,7 +280,7 @@ func (l *shareLeader) expire(now time.Time) {
 	}
 }
 
-// freed wakes fetches that wait for records.
+// wakeFetches wakes the delayed fetches of this share partition, because records may have become available.
 func (l *shareLeader) wakeFetches() {
 	l.mu.Lock()
 	l.changes++
@@ -284,7 +288,8 @@ func (l *shareLeader) wakeFetches() {
 	l.all.replicas.Wake(l.p.Replica)
 }
 
-// write tells the share coordinator, and then the machine what became of it. A nil Write is done at once.
+// write stores a change with the share coordinator, applies the outcome to the state, and calls done. For a nil w it
+// only calls done.
 func (l *shareLeader) write(w *sharepartition.Write, done func(errcode.Code)) {
 	if w == nil {
 		done(errcode.None)
@@ -302,7 +307,7 @@ func (l *shareLeader) write(w *sharepartition.Write, done func(errcode.Code)) {
 		l.withState(func(s *sharepartition.Partition) { dead = s.Written(w, code == errcode.None) })
 		l.writeDeadLetters(dead)
 		if code == errcode.FencedStateEpoch || code == errcode.FencedLeaderEpoch {
-			l.all.forget(l) // somebody has set a new start, or leads now: the next fetch learns it
+			l.all.forget(l) // the start offset was reset, or the leader has changed; the next fetch reloads
 		} else {
 			l.wakeFetches()
 		}
@@ -310,7 +315,7 @@ func (l *shareLeader) write(w *sharepartition.Write, done func(errcode.Code)) {
 	})
 }
 
-// shareWriteCode is what a client learns when the share coordinator refuses.
+// shareWriteCode translates a share coordinator's error code for the client.
 func shareWriteCode(code errcode.Code) errcode.Code {
 	switch code {
 	case errcode.None, errcode.GroupIdNotFound, errcode.UnknownTopicOrPartition:

@@ -9,10 +9,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// firstShareRead is how much of a log is read at a time: a member wants a number of records, and nobody knows their size.
+// firstShareRead limits one read of the log. A member asks for a number of records, whose size is unknown at first.
 const firstShareRead = 256 << 10
 
-// shareReadSlack is added once their size is known: the last batch goes beyond the last record that is wanted.
+// shareReadSlack is added to the estimated size of a read, because the last batch extends beyond the last wanted
+// record.
 const shareReadSlack = 16 << 10
 
 // read acquires records of one partition, and returns the log's batches that hold them.
@@ -30,7 +31,7 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 			if failed != errcode.None {
 				return records, got, shareLoadCode(failed)
 			}
-			break // it has moved: the next request learns it
+			break // unloaded; the next request gets the error
 		}
 		if full {
 			break
@@ -66,7 +67,7 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 		}
 		l.recordSize.Store(int64(len(batches))/max(data.NextOffset-spans[0].First, 1) + 1)
 		var more []sharepartition.Acquisition
-		onward := false // all was aborted; or all that was read is given, the limit kept the rest away, and nobody had that yet
+		onward := false // read on: all was aborted, or the size limit cut off records that no member has had yet
 		l.withState(func(s *sharepartition.Partition) {
 			more = s.Acquire(time.Now(), sharepartition.Fetch{Member: f.x.who.member, Offset: next, Log: spans, MaxRecords: maxRecords,
 				Exact: f.req.ShareAcquireMode == 1, BatchSize: int64(f.req.BatchSize)})
@@ -90,15 +91,15 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 	return records, got, errcode.None
 }
 
-// shareLoadCode is what a client learns when the share coordinator has no state for it.
+// shareLoadCode translates the error code of a failed load for the client.
 func shareLoadCode(code errcode.Code) errcode.Code {
-	if code == errcode.InvalidRequest { // nobody has made it: the group has no members that read it
+	if code == errcode.InvalidRequest { // the state is not initialized: no member subscribes to the topic
 		return errcode.UnknownServerError
 	}
 	return shareWriteCode(code)
 }
 
-// shareSpans lists the batches, and those of aborted transactions.
+// shareSpans returns the offset ranges of all batches, and of those in aborted transactions.
 func shareSpans(batches []byte, txns []storage.AbortedTxn) (spans, aborted []sharepartition.Span) {
 	open := make(map[int64]bool)
 	for len(batches) > 0 {
@@ -130,7 +131,7 @@ func shareSpans(batches []byte, txns []storage.AbortedTxn) (spans, aborted []sha
 	return spans, aborted
 }
 
-// trimBatches cuts off the batches before the first record that was acquired, and those behind the last one.
+// trimBatches drops the batches before the first acquired record and after the last one.
 func trimBatches(batches []byte, spans []sharepartition.Span, got []sharepartition.Acquisition) []byte {
 	if len(got) == 0 {
 		return nil

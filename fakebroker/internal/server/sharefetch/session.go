@@ -11,20 +11,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Epochs of a share session that are no epochs.
+// The special epochs that open and close a share session.
 const (
 	firstShareEpoch int32 = 0
 	finalShareEpoch int32 = -1
 )
 
-// A shareMember names a member of a share group. Nobody asks whether it is one: any text will do.
+// A shareMember identifies a member of a share group. Membership is not verified, so any member id works.
 type shareMember struct{ group, member string }
 
-// A shareSession remembers which partitions a member reads (KIP-932). It ends with the final epoch, or with the connection
-// that began it, and gives back what the member has acquired.
+// A shareSession remembers which partitions a member reads (KIP-932). It ends with the final epoch, or with the
+// connection that opened it. The member's acquired records are then released.
 type shareSession struct {
 	who   shareMember
-	epoch int32 // that the next request has
+	epoch int32 // expected in the next request
 	parts []*sharedPart
 	ended atomic.Bool
 }
@@ -38,10 +38,10 @@ type sharedKey struct {
 // A sharedPart is a partition of a session.
 type sharedPart struct {
 	sharedKey
-	known atomic.Bool // the topic was there once: when it goes, the partition is unknown, and not the id
+	known atomic.Bool // the topic once existed, so its deletion gives UNKNOWN_TOPIC_OR_PARTITION
 }
 
-// open begins a session, in place of the one that the member had; what that one acquired stays with the member.
+// open opens a session, which replaces any older one of the member. The member keeps the records that it has acquired.
 func (s *Manager) open(who shareMember, r *request.Request) (*shareSession, errcode.Code) {
 	conn, known := r.ConnState().(*connSessions)
 	s.mu.Lock()
@@ -59,8 +59,8 @@ func (s *Manager) open(who shareMember, r *request.Request) (*shareSession, errc
 	return x, errcode.None
 }
 
-// next returns the session of a member for a request of an epoch, and takes the epoch as used. The final epoch does not end
-// it: that is up to the caller, when it has done what the request asks for.
+// next returns a member's session if the epoch is the expected one, and increments that. For the final epoch the caller
+// must call finish when it has served the request.
 func (s *Manager) next(who shareMember, epoch int32) (*shareSession, errcode.Code) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,7 +88,8 @@ func (x *shareSession) part(key sharedKey) *sharedPart {
 	return x.parts[i]
 }
 
-// finish ends a session and releases what its member has. The last one of a group has the leaders forget the group.
+// finish closes a session and releases its member's records. After the group's last session it unloads the group's
+// share partitions.
 func (s *Manager) finish(x *shareSession, done func()) {
 	s.mu.Lock()
 	if s.sessions[x.who] != x {
@@ -117,18 +118,18 @@ func (s *Manager) finish(x *shareSession, done func()) {
 	})
 }
 
-// leave forgets the partitions of a group that has no session here any more.
+// unloadGroup unloads the share partitions of a group, if it has no session on this broker.
 func (s *Manager) unloadGroup(group string) {
 	var leaders []*shareLeader
 	s.mu.Lock()
 	for who := range s.sessions {
 		if who.group == group {
 			s.mu.Unlock()
-			return // somebody has come meanwhile
+			return // a new session was opened meanwhile
 		}
 	}
 	for key, l := range s.leaders {
-		if key.Group == group && l.deadLetterWriters.Load() == 0 { // else the next leader would write the letters again
+		if key.Group == group && l.deadLetterWriters.Load() == 0 { // after a reload, the dead letters would be written twice
 			leaders = append(leaders, l)
 			delete(s.leaders, key)
 		}
@@ -139,7 +140,7 @@ func (s *Manager) unloadGroup(group string) {
 	}
 }
 
-// closeSessions ends the sessions that a connection began.
+// closeSessions closes the sessions that a connection has opened.
 func (s *Manager) closeSessions(conn *connSessions) {
 	for _, x := range conn.shares {
 		s.finish(x, func() {})

@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 )
 
-// shareSettings are the configs of a share group that leaders of partitions go by.
+// shareSettings are the configs of a share group that partition leaders use.
 type shareSettings struct {
 	sharepartition.Settings
 	bound       storage.Bound // share.isolation.level
@@ -50,7 +50,7 @@ func (s *Manager) shareSettings(group string) (out shareSettings) {
 	return out
 }
 
-// isoDuration reads PnDTnHnMn.nS, whose form the configs have checked.
+// isoDuration parses an ISO 8601 duration, PnDTnHnMn.nS. Package config has validated it.
 func isoDuration(text string) (d time.Duration) {
 	text = strings.TrimPrefix(strings.ToUpper(text), "P")
 	days, rest, timed := strings.Cut(text, "T")

@@ -9,15 +9,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// maxMarkersPerRequest is how many markers go to a broker in one request.
+// maxMarkersPerRequest limits the size of a WriteTxnMarkers request.
 const maxMarkersPerRequest = 1000
 
-// A delivery is the markers of one transaction for the partitions that one broker leads.
+// A delivery is the marker of one transaction for the partitions that one broker leads.
 type delivery struct {
-	to      int32 // broker
+	to      int32 // broker id
 	marker  message.WritableTxnMarker
-	results []message.WritableTxnMarkerResult // nil: it has come back, the partitions have other leaders now
-	done    chan<- *delivery                  // has room
+	results []message.WritableTxnMarkerResult // nil if it was returned unsent, because the leaders have changed
+	done    chan<- *delivery                  // buffered, so a send never blocks
 }
 
 func (l *delivery) partitions() (all []transaction.TopicPartition) {
@@ -29,26 +29,26 @@ func (l *delivery) partitions() (all []transaction.TopicPartition) {
 	return all
 }
 
-// A outbox holds what waits for one other broker. There is one request under way at a time, with everything that has come
-// meanwhile; so the markers of a transaction never overtake those of the last one. While the broker cannot be reached the outbox
-// keeps trying, and not each transaction: letters come back when other brokers lead their partitions. It holds one letter of a
-// transaction at most.
+// An outbox queues the deliveries for one other broker. It has one request in flight at a time, so the markers of a
+// transaction never overtake those of the previous one. While the broker is unreachable, the outbox retries for all
+// transactions together. It returns a delivery unsent when its partitions get other leaders. It holds at most one
+// delivery for each transaction.
 //
-//	post ──► waiting ──► under way ──► answered
-//	            ▲            │ no answer: pause
-//	            └────────────┘
+//	enqueue ──► waiting ──► in flight ──► done
+//	               ▲            │ no response: backoff
+//	               └────────────┘
 //
-// The lock of its Sender protects it.
+// The Sender's lock protects it.
 type outbox struct {
 	s       *Sender
 	broker  int32
 	waiting []*delivery // oldest first
-	busy    bool        // a request is under way, or a pause
+	busy    bool        // a request is in flight, or the backoff is running
 	backoff time.Duration
-	timer   *time.Timer // of the pause
+	timer   *time.Timer // of the backoff
 }
 
-// post puts a letter into the outbox of its broker.
+// enqueue adds a delivery to the outbox of its broker.
 func (s *Sender) enqueue(l *delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,7 +61,7 @@ func (s *Sender) enqueue(l *delivery) {
 	o.send()
 }
 
-// withdraw takes letters back that have not been sent. Those under way may still arrive: the next ones to that broker come later.
+// withdraw removes deliveries that have not been sent. Those in flight may still arrive, but before any later ones.
 func (s *Sender) withdraw(deliveries []*delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,7 +72,7 @@ func (s *Sender) withdraw(deliveries []*delivery) {
 	}
 }
 
-// sort gives back the letters whose partitions the broker does not lead any more.
+// returnMisrouted hands back the deliveries whose broker is down, or no longer leads all their partitions.
 func (o *outbox) returnMisrouted() {
 	img := o.s.image.Load()
 	o.waiting = slices.DeleteFunc(o.waiting, func(l *delivery) bool {
@@ -88,7 +88,8 @@ func (o *outbox) returnMisrouted() {
 	})
 }
 
-// send sends what waits, if nothing is under way. Markers of one producer travel one after the other: an answer could not tell them apart.
+// send sends the waiting deliveries, unless a request is in flight. A request has one marker for each producer at most,
+// because results are matched by producer id.
 func (o *outbox) send() {
 	if o.busy || o.s.closed {
 		return
@@ -112,7 +113,7 @@ func (o *outbox) send() {
 	o.s.brokers.Send(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) { o.handleResponse(sent, resp, err) })
 }
 
-// arrived hands out the answer to some letters. Without one they wait for another attempt.
+// handleResponse passes the results of a request to its deliveries. After an error it queues them again and backs off.
 func (o *outbox) handleResponse(sent []*delivery, resp message.Response, err error) {
 	o.s.mu.Lock()
 	defer o.s.mu.Unlock()
@@ -133,7 +134,7 @@ func (o *outbox) handleResponse(sent []*delivery, resp message.Response, err err
 	}
 	o.s.log.Debug("end markers come again", "broker", o.broker, "transactions", len(sent), "err", err)
 	o.waiting = append(sent, o.waiting...)
-	o.timer = time.AfterFunc(o.backoff, o.retry) // until stop
+	o.timer = time.AfterFunc(o.backoff, o.retry) // stop cancels it
 	o.backoff = min(2*o.backoff, maxBackoff)
 	o.returnMisrouted()
 }
@@ -145,7 +146,7 @@ func (o *outbox) retry() {
 	o.send()
 }
 
-// stop ends the pause, if there is one. The sender is closed.
+// stop cancels the backoff timer. The Sender is closed by then.
 func (o *outbox) stop() {
 	if o.timer != nil {
 		o.timer.Stop()

@@ -16,49 +16,47 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Pauses between attempts to write markers that could not be written: they grow from the first to the last.
+// The backoff between attempts to write markers doubles from the first value to the second.
 const (
 	minBackoff = 20 * time.Millisecond
 	maxBackoff = time.Second
 )
 
-// A Sender carries out the orders of the transaction coordinators: it writes the markers of each decided
-// transaction to all its partitions, as often as it takes, and reports when all are there. The decision is in the log, so
-// there is no other way out: a partition is given up only when it does not exist any more, and an order only when the
-// coordinator has resigned or a newer one has been there. What passes for a newer one may be a marker that an operator has
-// written with too high an epoch: then the transaction stays prepared until the coordinator is elected anew, as in Apache
-// Kafka.
+// A Sender writes the markers of each decided transaction to all its partitions, and then notifies the coordinator. The
+// decision is final, so it retries without limit, after a backoff or when the metadata changes. It skips a partition
+// only if that was deleted.
 //
-// Partitions that wait for a leader are tried again when the metadata change, and after a pause.
+// It gives up a transaction only if the coordinator resigns, or a partition has seen a newer epoch. An operator's
+// marker with too high an epoch has that effect too. The transaction then stays prepared until the next election, as in
+// Kafka.
 type Sender struct {
 	meta    *cluster.Metadata
 	brokers *cluster.Brokers
 	writer  *Writer
 	submit  Submit
 	log     *slog.Logger
-	// image is the metadata of which a partition that is missing was deleted. It is newer than Broker.Image while a new image
-	// is taken over: a coordinator that is elected by it may have loaded, and give its orders, before handlers see it.
+	// image decides which partitions still exist. It is newer than the published image while an image is being applied:
+	// a coordinator that this image elects may send markers before handlers see it.
 	image atomic.Pointer[image.Image]
 
 	mu       sync.Mutex
-	pending  map[string]*pendingTxn // in the works, by transactional id
+	pending  map[string]*pendingTxn // by transactional id
 	outboxes map[int32]*outbox      // by broker
 	closed   bool
 	work     sync.WaitGroup
-	changed  chan struct{} // closed and replaced by follow
+	changed  chan struct{} // closed and replaced by Retry
 	stop     chan struct{}
 }
 
-// A pendingTxn is one transaction on its way to complete.
+// A pendingTxn is a decided transaction whose markers are being written.
 type pendingTxn struct {
 	transaction.Markers
-	partition int32 // of the coordinator's log
+	partition int32 // the coordinator's partition of __transaction_state
 	cancel    chan struct{}
 	cancelled sync.Once
 	ended     chan struct{} // closed when its goroutine ends
-	// replaces is the order that this one takes the place of, if there is one: the coordinator has been loaded again. No marker
-	// of that one may be written later than those of this one, for the next transaction follows those; and its report comes
-	// to nothing (Incarnation).
+	// replaces is the earlier pendingTxn of the same id, if the coordinator was reloaded. It must end first, or its
+	// markers could land in the producer's next transaction. The coordinator ignores its report, by Incarnation.
 	replaces *pendingTxn
 }
 
@@ -77,7 +75,7 @@ func NewSender(w *Writer, brokers *cluster.Brokers, submit Submit) *Sender {
 	return s
 }
 
-// send takes an order of the coordinator of a partition and returns at once. Its goroutine ends with the order, or with drop or close.
+// Send starts writing the markers of a transaction for the coordinator of a partition, and returns at once.
 func (s *Sender) Send(partition int32, m transaction.Markers) {
 	o := &pendingTxn{Markers: m, partition: partition, cancel: make(chan struct{}), ended: make(chan struct{})}
 	s.mu.Lock()
@@ -93,10 +91,11 @@ func (s *Sender) Send(partition int32, m transaction.Markers) {
 	go s.run(o)
 }
 
-// know takes a new image, before the coordinators follow it and when the partitions have.
+// SetImage stores a new image. Call it after the partitions have applied the image, and before the coordinators do.
 func (s *Sender) SetImage(img *image.Image) { s.image.Store(img) }
 
-// follow has waiting orders try again: leaders may have moved, topics gone.
+// Retry retries the pending transactions at once if topics have changed: leaders may have moved, or topics been
+// deleted.
 func (s *Sender) Retry(changes []image.TopicChange) {
 	if len(changes) == 0 {
 		return
@@ -110,7 +109,7 @@ func (s *Sender) Retry(changes []image.TopicChange) {
 	}
 }
 
-// drop ends the orders of a coordinator that has resigned; the next one gives them anew.
+// Drop cancels the transactions of a coordinator that has resigned. The next coordinator sends them again.
 func (s *Sender) Drop(partition int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,7 +120,7 @@ func (s *Sender) Drop(partition int32) {
 	}
 }
 
-// close ends all orders and returns when their goroutines have ended.
+// Close cancels all pending transactions and waits for their goroutines.
 func (s *Sender) Close() {
 	s.mu.Lock()
 	s.closed = true
@@ -133,7 +132,7 @@ func (s *Sender) Close() {
 	s.work.Wait()
 }
 
-// run works on one order until it is done.
+// run writes the markers of one transaction, until they are complete or it is cancelled.
 func (s *Sender) run(o *pendingTxn) {
 	defer s.work.Done()
 	defer close(o.ended)
@@ -145,7 +144,7 @@ func (s *Sender) run(o *pendingTxn) {
 	left := o.Partitions
 	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		s.mu.Lock()
-		changed := s.changed // before looking at the image, so that no change is missed
+		changed := s.changed // read before the image, so that no change is missed
 		s.mu.Unlock()
 		var fenced bool
 		if left, fenced = s.write(o, left); fenced {
@@ -170,7 +169,7 @@ func (s *Sender) run(o *pendingTxn) {
 	}
 }
 
-// forget takes an order off the list.
+// forget removes a transaction from s.pending, unless a newer one has replaced it.
 func (s *Sender) forget(o *pendingTxn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -179,8 +178,8 @@ func (s *Sender) forget(o *pendingTxn) {
 	}
 }
 
-// write tries to write the markers of some partitions and returns those that still need theirs. fenced says that another
-// coordinator has taken over.
+// write makes one attempt to write markers, and returns the partitions that still lack theirs. fenced is true if a
+// partition has seen a newer epoch.
 func (s *Sender) write(o *pendingTxn, parts []transaction.TopicPartition) (left []transaction.TopicPartition, fenced bool) {
 	img := s.image.Load()
 	var deliveries []*delivery // one for each leader
@@ -227,7 +226,7 @@ func (s *Sender) write(o *pendingTxn, parts []transaction.TopicPartition) (left 
 	return left, fenced
 }
 
-// addMarkerPartition adds a partition; those of one topic come together.
+// addMarkerPartition adds a partition to a marker. The partitions of a topic must be added consecutively.
 func addMarkerPartition(m *message.WritableTxnMarker, p transaction.TopicPartition) {
 	if n := len(m.Topics); n == 0 || m.Topics[n-1].Name != p.Topic {
 		m.Topics = append(m.Topics, message.WritableTxnMarkerTopic{Name: p.Topic})
@@ -236,9 +235,10 @@ func addMarkerPartition(m *message.WritableTxnMarker, p transaction.TopicPartiti
 	last.PartitionIndexes = append(last.PartitionIndexes, p.Partition)
 }
 
-// judge sorts the partitions of an answer into those that are done and those that come again.
+// classify returns the partitions of a delivery that must be retried, and whether a newer epoch has fenced the
+// transaction.
 func (s *Sender) classify(o *pendingTxn, l *delivery) (left []transaction.TopicPartition, fenced bool) {
-	if l.results == nil { // it has come back
+	if l.results == nil { // returned unsent
 		return l.partitions(), false
 	}
 	for i := range l.results {
@@ -261,7 +261,7 @@ func (s *Sender) classify(o *pendingTxn, l *delivery) (left []transaction.TopicP
 	return left, fenced
 }
 
-// report tells the coordinator that all markers are there, and returns whether it has taken note, or has gone.
+// report tells the coordinator that all markers are written. It returns false if the report must be repeated.
 func (s *Sender) report(o *pendingTxn) bool {
 	done := make(chan errcode.Code, 1)
 	s.submit(o.partition, coordinator.Request{Body: o.Written()}, func(_ any, code errcode.Code) { done <- code })
@@ -270,7 +270,7 @@ func (s *Sender) report(o *pendingTxn) bool {
 		switch code {
 		case errcode.None, errcode.CoordinatorLoadInProgress:
 			return true
-		case errcode.NotCoordinator: // which is also the answer when its disk is full
+		case errcode.NotCoordinator: // also returned when the coordinator's disk is full
 			return !s.stillAwaited(o)
 		}
 		s.log.Warn("the end of a transaction was not noted; it will be", "id", o.ID, "code", code.Name())
@@ -281,11 +281,11 @@ func (s *Sender) report(o *pendingTxn) bool {
 	return true
 }
 
-// awaited reports whether the coordinator still waits for the report about an order.
+// stillAwaited reports whether the coordinator still waits for the report about a transaction.
 func (s *Sender) stillAwaited(o *pendingTxn) bool {
 	question := o.Written()
 	question.OnlyAsks = true
 	done := make(chan errcode.Code, 1)
 	s.submit(o.partition, coordinator.Request{Body: question}, func(_ any, code errcode.Code) { done <- code })
-	return <-done != errcode.NotCoordinator // the runtime answers also when it closes
+	return <-done != errcode.NotCoordinator // the runtime replies even while it closes
 }

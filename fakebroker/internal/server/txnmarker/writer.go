@@ -24,11 +24,11 @@ type Writer struct {
 	}
 }
 
-// Write ends transactions in partitions that this broker leads and calls done once, from any goroutine, when
-// every marker is below the high watermark of its partition, or refused, or request.timeout.ms is over. Those for
-// __consumer_offsets go through the group coordinator, which then commits the offsets or drops them.
+// Write appends markers to partitions that this broker leads. It calls done once, on any goroutine, when each marker is
+// replicated or rejected, or request.timeout.ms has passed. Markers for __consumer_offsets go through the group
+// coordinator, which then commits or drops the offsets.
 //
-// A marker is appended also where nothing is open: the coordinator may have missed an earlier answer.
+// A marker is appended even if no transaction is open: the coordinator may have missed an earlier response.
 func (mw *Writer) Write(req *message.WriteTxnMarkersRequest, done func(*message.WriteTxnMarkersResponse)) {
 	w := newMarkerWrite(req)
 	if w.rejectInvalid(req) {
@@ -83,8 +83,8 @@ func (mw *Writer) writeMarker(topic string, index int32, m *message.WritableTxnM
 	return replicas.Wait{Partition: p, Offset: a.LastOffset + 1, Epoch: a.Epoch}, errcode.None
 }
 
-// endGroupTransaction has the group coordinator of a partition write a marker. A coordinator that is not ready is to the
-// sender of the marker like a leader that is not.
+// endGroupTransaction lets a group coordinator write a marker. If the coordinator is not ready, the sender gets
+// NOT_LEADER_OR_FOLLOWER and retries.
 func (mw *Writer) endGroupTransaction(index int32, m *message.WritableTxnMarker, result *int16, done func()) {
 	mw.Groups.WriteMarker(index, coordinator.Marker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
 		Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion},
@@ -98,7 +98,7 @@ func (mw *Writer) endGroupTransaction(index int32, m *message.WritableTxnMarker,
 		})
 }
 
-// markerWrite is the answer in the making. Markers of one producer come together in it, and what a request names twice
+// markerWrite builds a WriteTxnMarkers response. It groups the results by producer, and a partition that is named twice
 // has one result.
 type markerWrite struct {
 	resp  *message.WriteTxnMarkersResponse
@@ -121,7 +121,7 @@ func newMarkerWrite(req *message.WriteTxnMarkersRequest) *markerWrite {
 			}
 		}
 	}
-	for i := range w.resp.Markers { // when no slice grows any more
+	for i := range w.resp.Markers { // take the pointers only now, when the slices no longer grow
 		m := &w.resp.Markers[i]
 		for j := range m.Topics {
 			for k := range m.Topics[j].Partitions {
@@ -162,7 +162,8 @@ func (w *markerWrite) code(producer int64, topic string, partition int32) *int16
 	return w.codes[markedPartition{producer, topic, partition}]
 }
 
-// impossible fails the whole request when no batch can be made for one of its markers, as in Apache Kafka.
+// rejectInvalid fails the whole request if a marker lacks a producer id or epoch, as Kafka does. It reports whether it
+// did.
 func (w *markerWrite) rejectInvalid(req *message.WriteTxnMarkersRequest) bool {
 	for i := range req.Markers {
 		if m := &req.Markers[i]; m.ProducerId == -1 || m.ProducerEpoch == -1 {
