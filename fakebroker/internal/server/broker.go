@@ -37,7 +37,8 @@ type (
 	Quorum     = api.Quorum
 )
 
-// NoCluster is the error message of a controller without a cluster id. ToolsListener names a listener for admin clients.
+// NoCluster is the error message of a controller without a cluster id. ToolsListener names a listener for admin
+// clients.
 const (
 	NoCluster     = api.NoCluster
 	ToolsListener = api.ToolsListener

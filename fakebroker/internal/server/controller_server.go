@@ -80,7 +80,8 @@ func (c *ControllerServer) open(o *ControllerOptions) (err error) {
 // ApplyImage applies a new metadata image. Call it from one goroutine at a time, in offset order.
 func (c *ControllerServer) ApplyImage(img *image.Image, delta *image.Delta) {
 	before, _ := c.meta.Image().Offset()
-	if now, _ := img.Offset(); delta.ACLsChanged() || before < 0 && now >= 0 { // the first image counts even without ACLs
+	if now, _ := img.Offset(); delta.ACLsChanged() || before < 0 && now >= 0 {
+		// The first image counts even without ACLs.
 		c.authorizer.Apply(img)
 	}
 	if len(delta.Configs()) > 0 {

@@ -1,5 +1,5 @@
-// Package server assembles a Broker, or the ControllerServer of a controller, from the packages below this directory. It
-// starts and stops them, and passes each metadata image to them. Package node joins both to a cluster.
+// Package server assembles a Broker, or the ControllerServer of a controller, from the packages below this directory.
+// It starts and stops them, and passes each metadata image to them. Package node joins both to a cluster.
 //
 // # Parts
 //
@@ -29,8 +29,8 @@
 //
 // # Invariants
 //
-// The order of the steps in Open, ApplyImage and Close is a rule of correctness. For example, handlers see an image only
-// after the partitions have applied it. No goroutine holds a mutex across a disk call or a wait.
+// The order of the steps in Open, ApplyImage and Close is a rule of correctness. For example, handlers see an image
+// only after the partitions have applied it. No goroutine holds a mutex across a disk call or a wait.
 //
 // # Goroutines
 //

@@ -63,7 +63,9 @@ func (b *Broker) CommandGroup(ctx context.Context, id string, body any) error {
 
 // AwaitGroup waits until check accepts the state of a group, and returns that state.
 func (b *Broker) AwaitGroup(ctx context.Context, id string, check func(*group.View) bool) (*group.View, error) {
-	v, err := coordinators.AwaitKey(ctx, &b.groups.Host, id, func() (*group.View, error) { return b.Group(ctx, id) }, check)
+	v, err := coordinators.AwaitKey(ctx, &b.groups.Host, id, func() (*group.View, error) {
+		return b.Group(ctx, id)
+	}, check)
 	if err != nil {
 		state := group.Dead
 		if v != nil {
@@ -115,13 +117,17 @@ func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) 
 
 // TimeOutTransaction aborts the open transaction of an id as if its timeout had passed.
 func (b *Broker) TimeOutTransaction(ctx context.Context, id string) error {
-	_, err := b.transactions.Call(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer, NewProducerID: -1})
+	_, err := b.transactions.Call(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer,
+		NewProducerID: -1})
 	return err
 }
 
 // AwaitTransaction waits until check accepts the state of a transactional id, and returns that state.
-func (b *Broker) AwaitTransaction(ctx context.Context, id string, check func(*transaction.View) bool) (*transaction.View, error) {
-	v, err := coordinators.AwaitKey(ctx, &b.transactions.Host, id, func() (*transaction.View, error) { return b.Transaction(ctx, id) }, check)
+func (b *Broker) AwaitTransaction(ctx context.Context, id string,
+	check func(*transaction.View) bool) (*transaction.View, error) {
+	v, err := coordinators.AwaitKey(ctx, &b.transactions.Host, id, func() (*transaction.View, error) {
+		return b.Transaction(ctx, id)
+	}, check)
 	if err != nil {
 		state := transaction.Dead
 		if v != nil {

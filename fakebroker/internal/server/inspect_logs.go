@@ -21,7 +21,8 @@ type HangingTransaction struct {
 // HangTransaction appends a transactional record of a new producer without involving a coordinator, so the transaction
 // never ends. Brokers could do that by accident before KIP-890. since is the record's timestamp, from which tools
 // compute its age.
-func (b *Broker) HangTransaction(ctx context.Context, topic string, index int32, since time.Time) (HangingTransaction, error) {
+func (b *Broker) HangTransaction(ctx context.Context, topic string, index int32, since time.Time) (HangingTransaction,
+	error) {
 	fail := func(err error) (HangingTransaction, error) {
 		return HangingTransaction{}, fmt.Errorf("hang a transaction in %s-%d: %w", topic, index, err)
 	}

@@ -26,7 +26,8 @@ type Load struct {
 // Load returns how busy the broker is.
 func (b *Broker) Load() Load {
 	uptime, handling, sending := b.Metrics().Busy()
-	l := Load{ID: b.opts.NodeID, Uptime: uptime, RequestQueue: b.sockets.Queued(), MetadataRecords: b.driver.Read() - b.firstRead}
+	l := Load{ID: b.opts.NodeID, Uptime: uptime, RequestQueue: b.sockets.Queued(),
+		MetadataRecords: b.driver.Read() - b.firstRead}
 	idle := func(busy time.Duration, threads string) float64 {
 		return max(0, 1-float64(busy)/float64(max(1, l.Uptime))/float64(b.Config().Int(threads)))
 	}
@@ -51,7 +52,8 @@ func (b *Broker) Voters(ctx context.Context) (all []Voter) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	req := message.NewDescribeQuorumRequest()
-	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic, Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
+	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic,
+		Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
 	resp, _ := async.Wait(ctx, func(done func(message.Response)) {
 		b.driver.Submit(req, func(resp message.Response, _ error) { done(resp) })
 	})
@@ -76,17 +78,23 @@ func (b *Broker) Voters(ctx context.Context) (all []Voter) {
 func (b *Broker) reportLoad(ctx context.Context, p *prometheus.Page) {
 	const raft = "kafka_server_raft_metrics_"
 	l, own := b.Load(), []string{"broker", b.meta.NodeName()}
-	p.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent", "Share of the time since the start that handlers were idle.", l.HandlerIdle, own...)
-	p.Gauge("kafka_network_socketserver_networkprocessoravgidlepercent", "Share of the time since the start that no answers were written.", l.NetworkIdle, own...)
-	p.Gauge("kafka_network_requestchannel_requestqueuesize", "Requests that wait for a handler.", float64(l.RequestQueue), own...)
-	p.Gauge("kafka_controller_controllereventmanager_eventqueuesize", "Requests that wait for the controller.", float64(l.ControllerQueue), own...)
+	p.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent",
+		"Share of the time since the start that handlers were idle.", l.HandlerIdle, own...)
+	p.Gauge("kafka_network_socketserver_networkprocessoravgidlepercent",
+		"Share of the time since the start that no answers were written.", l.NetworkIdle, own...)
+	p.Gauge("kafka_network_requestchannel_requestqueuesize", "Requests that wait for a handler.",
+		float64(l.RequestQueue), own...)
+	p.Gauge("kafka_controller_controllereventmanager_eventqueuesize", "Requests that wait for the controller.",
+		float64(l.ControllerQueue), own...)
 	p.Counter(raft+"records_total", "Metadata records that this node has read.", float64(l.MetadataRecords), own...)
-	p.Summary(raft+"commit_latency", "Time from the append of metadata to its commit, in ms.", l.Commits, milliseconds(l.CommitTime), own...)
+	p.Summary(raft+"commit_latency", "Time from the append of metadata to its commit, in ms.", l.Commits,
+		milliseconds(l.CommitTime), own...)
 	for _, v := range b.Voters(ctx) {
 		labels := append([]string{"voter", strconv.Itoa(int(v.ID))}, own...)
 		p.Gauge(raft+"voter_lag", "Metadata records that a controller lacks.", float64(v.Lag), labels...)
 		if !v.LastFetch.IsZero() {
-			p.Gauge(raft+"voter_last_fetch_seconds_ago", "Time since a controller has fetched.", time.Since(v.LastFetch).Seconds(), labels...)
+			p.Gauge(raft+"voter_last_fetch_seconds_ago", "Time since a controller has fetched.",
+				time.Since(v.LastFetch).Seconds(), labels...)
 		}
 	}
 }

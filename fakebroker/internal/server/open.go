@@ -34,7 +34,8 @@ import (
 //
 //	lock log dirs -> Options.Join -> read metadata -> recover logs -> register -> apply first image -> listen
 func Open(ctx context.Context, opts Options) (*Broker, error) {
-	b := &Broker{opts: opts, log: requestLogger(opts.Logger), meta: cluster.NewMetadata(opts.NodeID, opts.Config), tasks: async.NewTasks()}
+	b := &Broker{opts: opts, log: requestLogger(opts.Logger), meta: cluster.NewMetadata(opts.NodeID, opts.Config),
+		tasks: async.NewTasks()}
 	peers := cluster.NewBrokers(b.meta, opts.Brokers)
 	b.replicas = replicas.New(b.replicaOptions(peers))
 	if err := b.open(ctx, peers); err != nil {
@@ -73,7 +74,8 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 	}
 	o, now := &b.opts, time.Now()
 	var err error
-	if b.authorizer, err = request.NewAuthorizer(o.Config, o.Audit, loggers.Named(b.log, loggers.Authorizer)); err != nil {
+	if b.authorizer, err = request.NewAuthorizer(o.Config, o.Audit,
+		loggers.Named(b.log, loggers.Authorizer)); err != nil {
 		return err
 	}
 	if err = api.CheckTopologyPlugin(o.Config); err != nil {
@@ -201,7 +203,8 @@ func (b *Broker) coordinatorsOf(topic string) *coordinator.Runtime {
 
 func (b *Broker) lifecycleOptions() lifecycle.Options {
 	o := lifecycle.Options{Metadata: b.meta, Membership: &b.member, Storage: b.storage, Logger: b.log, Rack: b.opts.Rack,
-		NewUUID: b.opts.NewUUID, OnlineDirs: b.replicas.OnlineDirs, Resumes: b.opts.Resumes, Duplicate: b.opts.Duplicate}
+		NewUUID: b.opts.NewUUID, OnlineDirs: b.replicas.OnlineDirs, Resumes: b.opts.Resumes,
+		Duplicate: b.opts.Duplicate}
 	for i := range b.opts.Listeners {
 		l := &b.opts.Listeners[i]
 		o.Listeners = append(o.Listeners, message.BrokerRegistrationRequestListener{Name: l.Name, Host: l.Host,
@@ -273,7 +276,8 @@ func (b *Broker) shut(now time.Time) error {
 	}
 	all := errors.Join(errs...)
 	if vfs.IsFull(all) {
-		b.log.Warn("the stop could not write all files: no record is lost, and the next start recovers the logs", "reason", cmp.Or(vfs.Lack(all), "the disk is full"))
+		b.log.Warn("the stop could not write all files: no record is lost, and the next start recovers the logs",
+			"reason", cmp.Or(vfs.Lack(all), "the disk is full"))
 	}
 	return vfs.BesidesFull(all)
 }

@@ -15,7 +15,8 @@ import (
 type Replicas struct{ *channel.Channel }
 
 // Send implements raft.Transport.
-func (c Replicas) Send(to machine.Node, req message.Request, timeout time.Duration, done func(message.Response, error)) {
+func (c Replicas) Send(to machine.Node, req message.Request, timeout time.Duration,
+	done func(message.Response, error)) {
 	c.Channel.Send(nodeAt(to.ID, to.Endpoint), req, timeout, done)
 }
 

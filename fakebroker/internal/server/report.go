@@ -24,8 +24,10 @@ import (
 func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) {
 	b.requests.ReportRequests(p)
 	first := &b.opts.Listeners[0]
-	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.meta.NodeName(), "address", net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
-	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()), "broker", b.meta.NodeName())
+	p.Gauge("kafka_broker_info", "Address of a broker.", 1, "id", b.meta.NodeName(), "address",
+		net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
+	p.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections.", float64(b.Connections()),
+		"broker", b.meta.NodeName())
 	b.requests.ReportQuotas(p)
 	b.replicas.ReportTraffic(p)
 	b.reportReplicas(p)
@@ -36,7 +38,8 @@ func (b *Broker) Report(ctx context.Context, p *prometheus.Page, all []*Broker) 
 	written, lost := b.shareFetch.DeadLetters()
 	const letters = "kafka_server_sharegroupmetrics_deadletters_"
 	p.Counter(letters+"written_total", "Dead letters of share groups.", float64(written), "broker", b.meta.NodeName())
-	p.Counter(letters+"lost_total", "Dead letters that could not be written.", float64(lost), "broker", b.meta.NodeName())
+	p.Counter(letters+"lost_total", "Dead letters that could not be written.", float64(lost), "broker",
+		b.meta.NodeName())
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
@@ -61,8 +64,10 @@ func (b *Broker) reportReplicas(p *prometheus.Page) {
 				p.Gauge("kafka_log_log_logstartoffset", "First offset of a replica.", float64(start), own...)
 				p.Gauge("kafka_log_log_logendoffset", "Offset of the next record of a replica.", float64(end), own...)
 				if part.Leader == id {
-					p.Gauge("kafka_topic_partition_current_offset", "Consumers can read the records below it.", float64(high), labels...)
-					p.Gauge("kafka_topic_partition_oldest_offset", "Offset of the oldest record.", float64(start), labels...)
+					p.Gauge("kafka_topic_partition_current_offset", "Consumers can read the records below it.",
+						float64(high), labels...)
+					p.Gauge("kafka_topic_partition_oldest_offset", "Offset of the oldest record.", float64(start),
+						labels...)
 				}
 			}
 			if part.Leader != id {
@@ -73,15 +78,19 @@ func (b *Broker) reportReplicas(p *prometheus.Page) {
 			under += count(lacks)
 			p.Gauge("kafka_topic_partition_leader", "Broker that leads the partition.", float64(id), labels...)
 			p.Gauge("kafka_topic_partition_replicas", "Number of replicas.", float64(len(part.Replicas)), labels...)
-			p.Gauge("kafka_topic_partition_in_sync_replica", "Number of replicas that have all records.", float64(len(part.ISR)), labels...)
-			p.Gauge("kafka_topic_partition_leader_is_preferred", "1 if the leader is the first replica.", float64(count(part.Replicas[0] == id)), labels...)
-			p.Gauge("kafka_topic_partition_under_replicated_partition", "1 if replicas are not in sync.", float64(count(lacks)), labels...)
+			p.Gauge("kafka_topic_partition_in_sync_replica", "Number of replicas that have all records.",
+				float64(len(part.ISR)), labels...)
+			p.Gauge("kafka_topic_partition_leader_is_preferred", "1 if the leader is the first replica.",
+				float64(count(part.Replicas[0] == id)), labels...)
+			p.Gauge("kafka_topic_partition_under_replicated_partition", "1 if replicas are not in sync.",
+				float64(count(lacks)), labels...)
 		}
 	}
 	const name = "kafka_server_replicamanager_"
 	p.Gauge(name+"partitioncount", "Replicas on this broker.", float64(hosted), "broker", b.meta.NodeName())
 	p.Gauge(name+"leadercount", "Partitions that this broker leads.", float64(leads), "broker", b.meta.NodeName())
-	p.Gauge(name+"underreplicatedpartitions", "Of them, those with replicas that are not in sync.", float64(under), "broker", b.meta.NodeName())
+	p.Gauge(name+"underreplicatedpartitions", "Of them, those with replicas that are not in sync.", float64(under),
+		"broker", b.meta.NodeName())
 }
 
 func count(yes bool) int {
@@ -107,12 +116,14 @@ func ReportQuorum(p *prometheus.Page, id int32, q *raft.Node, img *image.Image) 
 		state = "follower"
 	}
 	const name = "kafka_server_raft_metrics_"
-	p.Gauge(name+"current_state_info", "Part of this node in the metadata quorum.", 1, append([]string{"state", state}, own...)...)
+	p.Gauge(name+"current_state_info", "Part of this node in the metadata quorum.", 1,
+		append([]string{"state", state}, own...)...)
 	p.Gauge(name+"current_leader", "Active controller, -1 if there is none.", float64(leader.LeaderID), own...)
 	p.Gauge(name+"current_epoch", "Epoch of the quorum.", float64(leader.Epoch), own...)
 	p.Gauge(name+"high_watermark", "Offset below which the metadata is committed.", float64(q.HighWatermark()), own...)
 	p.Gauge(name+"log_end_offset", "Offset of the next metadata record on this node.", float64(q.EndOffset()), own...)
-	p.Gauge("kafka_controller_kafkacontroller_activecontrollercount", "1 at the active controller.", float64(count(active)), own...)
+	p.Gauge("kafka_controller_kafkacontroller_activecontrollercount", "1 at the active controller.",
+		float64(count(active)), own...)
 	if active {
 		reportCluster(img, p)
 	}
@@ -124,7 +135,8 @@ func reportCluster(img *image.Image, p *prometheus.Page) {
 		alive, fenced = alive+count(!broker.Fenced), fenced+count(broker.Fenced)
 	}
 	for t := range img.Topics() {
-		p.Gauge("kafka_topic_partitions", "Number of partitions of a topic.", float64(len(t.Partitions)), "topic", t.Name)
+		p.Gauge("kafka_topic_partitions", "Number of partitions of a topic.", float64(len(t.Partitions)), "topic",
+			t.Name)
 		partitions += len(t.Partitions)
 		for i := range t.Partitions {
 			offline += count(t.Partitions[i].Leader < 0)
@@ -168,7 +180,8 @@ func (b *Broker) reportGroups(ctx context.Context, p *prometheus.Page, all []*Br
 		}
 		slices.Sort(topics)
 		for _, t := range topics {
-			p.Gauge("kafka_consumergroup_lag_sum", "Records of a topic that the group has not committed.", float64(sums[t]), "consumergroup", id, "topic", t)
+			p.Gauge("kafka_consumergroup_lag_sum", "Records of a topic that the group has not committed.",
+				float64(sums[t]), "consumergroup", id, "topic", t)
 		}
 	}
 }
@@ -198,7 +211,8 @@ func (b *Broker) reportClients(p *prometheus.Page, now time.Time) {
 					labels = append(labels, key, n.Labels[key])
 				}
 			}
-			name, value := prometheus.InSeconds("kafka_client_"+prometheus.Name(strings.TrimPrefix(n.Name, "org.apache.kafka.")), n.Value)
+			name, value := prometheus.InSeconds("kafka_client_"+prometheus.Name(strings.TrimPrefix(n.Name,
+				"org.apache.kafka.")), n.Value)
 			if n.Kind == telemetry.Gauge {
 				p.Gauge(name, "Pushed by clients.", value, labels...)
 			} else {

@@ -26,7 +26,8 @@ func handleDescribeAcls(b *Node, r *request.Request) {
 		return
 	}
 	matches := controller.FilterOf(&message.DeleteAclsFilter{ResourceTypeFilter: req.ResourceTypeFilter, ResourceNameFilter: req.ResourceNameFilter,
-		PatternTypeFilter: req.PatternTypeFilter, PrincipalFilter: req.PrincipalFilter, HostFilter: req.HostFilter, Operation: req.Operation, PermissionType: req.PermissionType})
+		PatternTypeFilter: req.PatternTypeFilter, PrincipalFilter: req.PrincipalFilter, HostFilter: req.HostFilter,
+		Operation: req.Operation, PermissionType: req.PermissionType})
 	at := make(map[acl.Resource]int)
 	for _, a := range b.Image().StoredACLs() {
 		if !matches(a.ACL) {
@@ -36,7 +37,8 @@ func handleDescribeAcls(b *Node, r *request.Request) {
 		if !ok {
 			i = len(resp.Resources)
 			at[a.Resource] = i
-			resp.Resources = append(resp.Resources, message.DescribeAclsResource{ResourceType: int8(a.Type), ResourceName: a.Name, PatternType: int8(a.Pattern)})
+			resp.Resources = append(resp.Resources, message.DescribeAclsResource{ResourceType: int8(a.Type),
+				ResourceName: a.Name, PatternType: int8(a.Pattern)})
 		}
 		resp.Resources[i].Acls = append(resp.Resources[i].Acls, describedACL(a))
 	}
@@ -44,7 +46,8 @@ func handleDescribeAcls(b *Node, r *request.Request) {
 }
 
 func describedACL(a image.StoredACL) message.AclDescription {
-	return message.AclDescription{Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), PermissionType: int8(a.Permission)}
+	return message.AclDescription{Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation),
+		PermissionType: int8(a.Permission)}
 }
 
 func handleCreateAcls(b *Node, r *request.Request) {

@@ -23,7 +23,8 @@ func handleAddPartitionsToTxn(b *Broker, r *request.Request) {
 		return
 	}
 	if len(req.Transactions) == 0 {
-		b.Requests.NeverRespond(r, errors.New("no transactions in AddPartitionsToTxn")) // Kafka responds after the last transaction, so never
+		// Kafka responds after the last transaction, so never.
+		b.Requests.NeverRespond(r, errors.New("no transactions in AddPartitionsToTxn"))
 		return
 	}
 	resp.ResultsByTransaction = make([]message.AddPartitionsToTxnResult, len(req.Transactions))

@@ -19,7 +19,8 @@ func (b *Node) alterConfigs(r *request.Request, a alterRules) {
 	req := r.Body.(*message.AlterConfigsRequest)
 	named := make([]config.Resource, len(req.Resources))
 	for i := range req.Resources {
-		named[i] = config.Resource{Type: config.ResourceType(req.Resources[i].ResourceType), Name: req.Resources[i].ResourceName}
+		named[i] = config.Resource{Type: config.ResourceType(req.Resources[i].ResourceType),
+			Name: req.Resources[i].ResourceName}
 	}
 	forward, join := splitResources(named, req.Resources, a,
 		func(r config.Resource, f *apiError) message.AlterConfigsResponseAlterConfigsResourceResponse {

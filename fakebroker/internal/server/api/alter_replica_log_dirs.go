@@ -23,10 +23,13 @@ func handleAlterReplicaLogDirs(b *Broker, r *request.Request) {
 }
 
 func addMoveResult(resp *message.AlterReplicaLogDirsResponse, topic string, index int32, code errcode.Code) {
-	i := slices.IndexFunc(resp.Results, func(t message.AlterReplicaLogDirTopicResult) bool { return t.TopicName == topic })
+	i := slices.IndexFunc(resp.Results, func(t message.AlterReplicaLogDirTopicResult) bool {
+		return t.TopicName == topic
+	})
 	if i < 0 {
 		i = len(resp.Results)
 		resp.Results = append(resp.Results, message.AlterReplicaLogDirTopicResult{TopicName: topic})
 	}
-	resp.Results[i].Partitions = append(resp.Results[i].Partitions, message.AlterReplicaLogDirPartitionResult{PartitionIndex: index, ErrorCode: int16(code)})
+	resp.Results[i].Partitions = append(resp.Results[i].Partitions,
+		message.AlterReplicaLogDirPartitionResult{PartitionIndex: index, ErrorCode: int16(code)})
 }

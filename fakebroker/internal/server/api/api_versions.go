@@ -17,7 +17,8 @@ var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9]
 func handleApiVersions(b *Node, r *request.Request) {
 	req := r.Body.(*message.ApiVersionsRequest)
 	resp := message.NewApiVersionsResponse()
-	if r.Version >= 3 && (!softwareName.MatchString(req.ClientSoftwareName) || !softwareName.MatchString(req.ClientSoftwareVersion)) {
+	if r.Version >= 3 && (!softwareName.MatchString(req.ClientSoftwareName) ||
+		!softwareName.MatchString(req.ClientSoftwareVersion)) {
 		resp.ErrorCode = int16(errcode.InvalidRequest)
 		r.Respond(resp)
 		return

@@ -19,7 +19,8 @@ func describeLoggers(all *loggers.Set, only config.Only) (found []config.Descrip
 
 // alterLoggers changes all the given log levels or none. It never returns nil, so nothing is forwarded to the
 // controller.
-func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *apiError {
+func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequestAlterableConfig,
+	validateOnly bool) *apiError {
 	for _, op := range ops {
 		level := ""
 		if op.Value != nil {
@@ -30,7 +31,8 @@ func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequest
 			name := map[int8]string{alterAppend: "APPEND", alterSubtract: "SUBTRACT"}[op.ConfigOperation]
 			return apiErrorf(errcode.InvalidRequest, "%s operation is not allowed for the BROKER_LOGGER resource", name)
 		case op.ConfigOperation != alterSet && op.ConfigOperation != alterDelete:
-			return apiErrorf(errcode.InvalidRequest, "Unknown operation type %d is not allowed for the BROKER_LOGGER resource", op.ConfigOperation)
+			return apiErrorf(errcode.InvalidRequest,
+				"Unknown operation type %d is not allowed for the BROKER_LOGGER resource", op.ConfigOperation)
 		case !all.Exists(op.Name):
 			return apiErrorf(errcode.InvalidConfig, "Logger %s does not exist!", op.Name)
 		case op.ConfigOperation == alterDelete && op.Name == loggers.Root:

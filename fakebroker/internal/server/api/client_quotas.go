@@ -51,7 +51,8 @@ func quotaMatches(e quota.Entity, req *message.DescribeClientQuotasRequest) bool
 	for i := range req.Components {
 		c := &req.Components[i]
 		p := e.Part(c.EntityType)
-		if !p.Set || c.MatchType == matchDefault && !p.Default || c.MatchType == matchExact && (p.Default || p.Value != *c.Match) {
+		if !p.Set || c.MatchType == matchDefault && !p.Default ||
+			c.MatchType == matchExact && (p.Default || p.Value != *c.Match) {
 			return false
 		}
 	}
@@ -67,15 +68,19 @@ func checkQuotaFilter(components []message.ComponentData) *apiError {
 		case c.EntityType == "":
 			return apiErrorf(errcode.InvalidRequest, "Invalid empty entity type.")
 		case seen[c.EntityType]:
-			return apiErrorf(errcode.InvalidRequest, "Entity type %s cannot appear more than once in the filter.", c.EntityType)
+			return apiErrorf(errcode.InvalidRequest, "Entity type %s cannot appear more than once in the filter.",
+				c.EntityType)
 		case new(quota.Entity).Part(c.EntityType) == nil:
 			return apiErrorf(errcode.UnsupportedVersion, "Unsupported entity type %s", c.EntityType)
 		case c.MatchType == matchExact && c.Match == nil:
-			return apiErrorf(errcode.InvalidRequest, "Request specified MATCH_TYPE_EXACT, but set match string to null.")
+			return apiErrorf(errcode.InvalidRequest,
+				"Request specified MATCH_TYPE_EXACT, but set match string to null.")
 		case c.MatchType == matchDefault && c.Match != nil:
-			return apiErrorf(errcode.InvalidRequest, "Request specified MATCH_TYPE_DEFAULT, but also specified a match string.")
+			return apiErrorf(errcode.InvalidRequest,
+				"Request specified MATCH_TYPE_DEFAULT, but also specified a match string.")
 		case c.MatchType == matchSpecified && c.Match != nil:
-			return apiErrorf(errcode.InvalidRequest, "Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.")
+			return apiErrorf(errcode.InvalidRequest,
+				"Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.")
 		case c.MatchType < matchExact || c.MatchType > matchSpecified:
 			return apiErrorf(errcode.InvalidRequest, "Unknown match type %d", c.MatchType)
 		}

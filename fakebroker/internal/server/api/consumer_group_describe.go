@@ -28,7 +28,8 @@ func handleConsumerGroupDescribe(b *Broker, r *request.Request) {
 			} else {
 				*d = response.(message.ConsumerGroupDescribeResponseDescribedGroup)
 				if d.ErrorCode == 0 {
-					d.AuthorizedOperations = request.OperationsIf(req.IncludeAuthorizedOperations, request.GroupOperations)
+					d.AuthorizedOperations = request.OperationsIf(req.IncludeAuthorizedOperations,
+						request.GroupOperations)
 				}
 			}
 			done()

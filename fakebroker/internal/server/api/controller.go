@@ -58,7 +58,8 @@ func markClosing(err error) error {
 
 // forwardedClient describes the sender of a request for an Envelope.
 func forwardedClient(r *request.Request) channel.Client {
-	return channel.Client{Principal: r.Principal, Address: addressBytes(r.RemoteAddr), ClientID: r.ClientID, CorrelationID: r.CorrelationID, Version: r.Version}
+	return channel.Client{Principal: r.Principal, Address: addressBytes(r.RemoteAddr), ClientID: r.ClientID,
+		CorrelationID: r.CorrelationID, Version: r.Version}
 }
 
 // addressBytes encodes an address for an Envelope. In-memory connections count as 127.0.0.1, as they do for ACLs.

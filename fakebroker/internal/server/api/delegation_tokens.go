@@ -46,7 +46,8 @@ func handleCreateDelegationToken(b *Node, r *request.Request) {
 
 func handleRenewDelegationToken(b *Node, r *request.Request) {
 	if !b.mayUseTokens(r) {
-		r.Respond(&message.RenewDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed), ExpiryTimestampMs: -1})
+		r.Respond(&message.RenewDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed),
+			ExpiryTimestampMs: -1})
 		return
 	}
 	b.forwardToken(r)
@@ -54,7 +55,8 @@ func handleRenewDelegationToken(b *Node, r *request.Request) {
 
 func handleExpireDelegationToken(b *Node, r *request.Request) {
 	if !b.mayUseTokens(r) {
-		r.Respond(&message.ExpireDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed), ExpiryTimestampMs: -1})
+		r.Respond(&message.ExpireDelegationTokenResponse{ErrorCode: int16(errcode.DelegationTokenRequestNotAllowed),
+			ExpiryTimestampMs: -1})
 		return
 	}
 	b.forwardToken(r)
@@ -80,7 +82,8 @@ func handleDescribeDelegationToken(b *Node, r *request.Request) {
 			requested := req.Owners == nil || slices.ContainsFunc(req.Owners, func(o message.DescribeDelegationTokenOwner) bool {
 				return tokenInvolves(t, o.PrincipalType+":"+o.PrincipalName)
 			})
-			if requested && (tokenInvolves(t, r.Principal) || r.May(acl.Describe, acl.DelegationTokenType, t.TokenId) || r.May(acl.DescribeTokens, acl.UserType, t.Owner)) {
+			if requested && (tokenInvolves(t, r.Principal) || r.May(acl.Describe, acl.DelegationTokenType, t.TokenId) ||
+				r.May(acl.DescribeTokens, acl.UserType, t.Owner)) {
 				resp.Tokens = append(resp.Tokens, describedToken(t, key))
 			}
 		}
@@ -100,7 +103,8 @@ func describedToken(t *logrecord.DelegationTokenRecord, key string) message.Desc
 	d.TokenRequesterPrincipalType, d.TokenRequesterPrincipalName, _ = strings.Cut(t.Requester, ":")
 	for _, p := range t.Renewers {
 		kind, name, _ := strings.Cut(p, ":")
-		d.Renewers = append(d.Renewers, message.DescribedDelegationTokenRenewer{PrincipalType: kind, PrincipalName: name})
+		d.Renewers = append(d.Renewers, message.DescribedDelegationTokenRenewer{PrincipalType: kind,
+			PrincipalName: name})
 	}
 	return d
 }

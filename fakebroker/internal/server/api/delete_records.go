@@ -28,7 +28,9 @@ func handleDeleteRecords(b *Broker, r *request.Request) {
 	for i := range req.Topics {
 		rt, out := &req.Topics[i], &resp.Topics[i]
 		out.Name = rt.Name
-		rt.Partitions = request.LastOfEach(rt.Partitions, func(p *message.DeleteRecordsPartition) int32 { return p.PartitionIndex })
+		rt.Partitions = request.LastOfEach(rt.Partitions, func(p *message.DeleteRecordsPartition) int32 {
+			return p.PartitionIndex
+		})
 		out.Partitions = make([]message.DeleteRecordsPartitionResult, len(rt.Partitions))
 		t := b.Replicas.Topic(rt.Name)
 		for j := range rt.Partitions {
@@ -100,7 +102,8 @@ func (d deletion) setResult() {
 }
 
 // deleteRecords advances the log start offset of one partition, and returns the partition and the new offset.
-func (b *Broker) deleteRecords(r *request.Request, t *replicas.Topic, rp *message.DeleteRecordsPartition) (*replicas.Partition, int64, errcode.Code) {
+func (b *Broker) deleteRecords(r *request.Request, t *replicas.Topic,
+	rp *message.DeleteRecordsPartition) (*replicas.Partition, int64, errcode.Code) {
 	if t.Partition(rp.PartitionIndex) == nil {
 		return nil, -1, errcode.UnknownTopicOrPartition
 	}

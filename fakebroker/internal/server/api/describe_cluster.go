@@ -28,7 +28,8 @@ func handleDescribeCluster(b *Broker, r *request.Request) {
 		setClusterError(resp, errcode.MismatchedEndpointType,
 			"The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
 	default:
-		setClusterError(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
+		setClusterError(resp, errcode.UnsupportedEndpointType,
+			fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
 	}
 	r.Respond(resp)
 }
@@ -37,9 +38,11 @@ func setClusterError(resp *message.DescribeClusterResponse, code errcode.Code, t
 	resp.ErrorCode, resp.ErrorMessage = int16(code), &text
 }
 
-func (b *Broker) fillCluster(r *request.Request, req *message.DescribeClusterRequest, resp *message.DescribeClusterResponse) {
+func (b *Broker) fillCluster(r *request.Request, req *message.DescribeClusterRequest,
+	resp *message.DescribeClusterResponse) {
 	resp.ClusterId = b.ClusterID
-	resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations, request.ClusterOperations)
+	resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations,
+		request.ClusterOperations)
 	resp.EndpointType = endpointBroker
 	for _, broker := range b.Image().Brokers() {
 		e, ok := broker.Endpoint(r.Listener)
@@ -68,21 +71,26 @@ func handleDescribeControllers(c *Controller, r *request.Request) {
 	case c.ClusterID == "":
 		setClusterError(resp, errcode.BrokerNotAvailable, NoCluster)
 	case !c.Image().MetadataVersion().Controllers():
-		setClusterError(resp, errcode.UnsupportedVersion, "Direct-to-controller communication is not supported with the current MetadataVersion.")
+		setClusterError(resp, errcode.UnsupportedVersion,
+			"Direct-to-controller communication is not supported with the current MetadataVersion.")
 	case !r.MayCluster(acl.Alter):
-		setClusterError(resp, errcode.ClusterAuthorizationFailed, *errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
+		setClusterError(resp, errcode.ClusterAuthorizationFailed,
+			*errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
 	case req.EndpointType == endpointBroker:
 		setClusterError(resp, errcode.MismatchedEndpointType,
 			"The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER")
 	case req.EndpointType != endpointController:
-		setClusterError(resp, errcode.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
+		setClusterError(resp, errcode.UnsupportedEndpointType,
+			fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
 	default:
 		resp.ClusterId, resp.EndpointType, resp.ControllerId = c.ClusterID, endpointController, c.raft.Leader().LeaderID
-		resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations, request.ClusterOperations)
+		resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations,
+			request.ClusterOperations)
 		for _, one := range c.Image().Controllers() {
 			for _, e := range one.Endpoints {
 				if e.Listener == r.Listener {
-					resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: one.ID, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port)})
+					resp.Brokers = append(resp.Brokers, message.DescribeClusterBroker{BrokerId: one.ID,
+						Host: r.AdvertisedHost(e.Host), Port: int32(e.Port)})
 				}
 			}
 		}

@@ -102,7 +102,8 @@ func (b *Node) checkOwnID(name, orElse string) *apiError {
 	case err != nil:
 		return apiErrorf(errcode.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
 	case int32(id) != b.NodeID:
-		return apiErrorf(errcode.InvalidRequest, "Unexpected broker id, expected %d%s but received %s", b.NodeID, orElse, name)
+		return apiErrorf(errcode.InvalidRequest, "Unexpected broker id, expected %d%s but received %s", b.NodeID,
+			orElse, name)
 	}
 	return nil
 }
@@ -117,7 +118,8 @@ func configResults(all []config.Description, synonyms, documentation bool) []mes
 			ConfigSource: int8(d.Source), IsSensitive: d.Sensitive, ConfigType: int8(d.Type())}
 		if synonyms {
 			for _, s := range d.Synonyms {
-				c.Synonyms = append(c.Synonyms, message.DescribeConfigsSynonym{Name: s.Name, Value: s.Value, Source: int8(s.Source)})
+				c.Synonyms = append(c.Synonyms,
+					message.DescribeConfigsSynonym{Name: s.Name, Value: s.Value, Source: int8(s.Source)})
 			}
 		}
 		if documentation || d.Source == config.DynamicLoggerSource { // Kafka always sends an empty text for loggers

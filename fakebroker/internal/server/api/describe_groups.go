@@ -23,7 +23,8 @@ func handleDescribeGroups(b *Broker, r *request.Request) {
 			} else {
 				*d = response.(message.DescribeGroupsResponseDescribedGroup)
 				if d.ErrorCode == 0 {
-					d.AuthorizedOperations = request.OperationsIf(req.IncludeAuthorizedOperations, request.GroupOperations)
+					d.AuthorizedOperations = request.OperationsIf(req.IncludeAuthorizedOperations,
+						request.GroupOperations)
 				}
 			}
 			done()

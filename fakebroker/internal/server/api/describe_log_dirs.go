@@ -20,7 +20,8 @@ func handleDescribeLogDirs(b *Broker, r *request.Request) {
 	}
 	resp := message.NewDescribeLogDirsResponse()
 	for _, d := range b.Replicas.Storage().Describe() {
-		result := message.DescribeLogDirsResult{LogDir: d.Path, TotalBytes: d.Total, UsableBytes: d.Usable, IsCordoned: d.Cordoned, Topics: []message.DescribeLogDirsTopic{}}
+		result := message.DescribeLogDirsResult{LogDir: d.Path, TotalBytes: d.Total, UsableBytes: d.Usable,
+			IsCordoned: d.Cordoned, Topics: []message.DescribeLogDirsTopic{}}
 		if d.Err != nil {
 			result.ErrorCode = int16(errcode.KafkaStorageError)
 		}

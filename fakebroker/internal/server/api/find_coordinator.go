@@ -29,7 +29,9 @@ func handleFindCoordinator(b *Broker, r *request.Request) {
 		return
 	}
 	respond := func() {
-		r.Respond(errresp.FindCoordinator(r.Version, keys, func(key string) message.Coordinator { return b.findCoordinator(r, kind, key) }))
+		r.Respond(errresp.FindCoordinator(r.Version, keys, func(key string) message.Coordinator {
+			return b.findCoordinator(r, kind, key)
+		}))
 	}
 	if topic := cluster.CoordinatorTopic(kind); topic != "" && len(keys) > 0 && b.Image().Topic(topic) == nil {
 		b.Topics.Create([]string{topic}, respond)
@@ -60,7 +62,8 @@ func (b *Broker) findCoordinator(r *request.Request, kind int8, key string) mess
 		return errresp.NoCoordinator(errcode.CoordinatorNotAvailable, "")
 	}
 	none := ""
-	return message.Coordinator{NodeId: p.Leader, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port), ErrorMessage: &none}
+	return message.Coordinator{NodeId: p.Leader, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port),
+		ErrorMessage: &none}
 }
 
 // validShareKey checks the form group:topicId:partition. The group id may contain colons.

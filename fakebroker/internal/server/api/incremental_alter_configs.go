@@ -35,7 +35,8 @@ func (b *Node) incrementalAlterConfigs(r *request.Request, a alterRules) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	named := make([]config.Resource, len(req.Resources))
 	for i := range req.Resources {
-		named[i] = config.Resource{Type: config.ResourceType(req.Resources[i].ResourceType), Name: req.Resources[i].ResourceName}
+		named[i] = config.Resource{Type: config.ResourceType(req.Resources[i].ResourceType),
+			Name: req.Resources[i].ResourceName}
 	}
 	forward, join := splitResources(named, req.Resources, a,
 		func(r config.Resource, f *apiError) message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse {
@@ -54,7 +55,8 @@ func (b *Node) incrementalAlterConfigs(r *request.Request, a alterRules) {
 }
 
 // checkIncremental validates one resource before it is forwarded; see alterRules.check.
-func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig, validateOnly bool) *apiError {
+func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig,
+	validateOnly bool) *apiError {
 	seen := make(map[string]bool, len(ops))
 	var null []string
 	for _, op := range ops {
@@ -107,7 +109,8 @@ func (b *Node) checkNodeID(name string) *apiError {
 }
 
 // brokerPropsAfter returns the dynamic configs that a broker resource would have after the operations.
-func (b *Broker) brokerPropsAfter(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig) (map[string]string, *apiError) {
+func (b *Broker) brokerPropsAfter(r config.Resource,
+	ops []message.IncrementalAlterConfigsRequestAlterableConfig) (map[string]string, *apiError) {
 	props := maps.Clone(b.Image().Configs(r))
 	if props == nil {
 		props = make(map[string]string)
@@ -122,7 +125,8 @@ func (b *Broker) brokerPropsAfter(r config.Resource, ops []message.IncrementalAl
 			k, ok := config.BrokerKeys().Lookup(config.BaseName(op.Name))
 			if !ok || k.Type != config.List {
 				what := map[int8]string{alterAppend: "append", alterSubtract: "subtract"}[op.ConfigOperation]
-				return nil, apiErrorf(errcode.InvalidConfig, "Config value %s is not allowed for config key: %s", what, op.Name)
+				return nil, apiErrorf(errcode.InvalidConfig, "Config value %s is not allowed for config key: %s", what,
+					op.Name)
 			}
 			props[op.Name] = editedList(props[op.Name], *op.Value, op.ConfigOperation == alterAppend)
 		default:
@@ -168,7 +172,9 @@ func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *a
 
 // checkCordoned rejects a value of cordoned.log.dirs that names a log dir that this broker does not have.
 func (b *Broker) checkCordoned(list string) *apiError {
-	unknown := slices.DeleteFunc(config.SplitList(list), func(path string) bool { return path == "*" || slices.Contains(b.LogDirs, path) })
+	unknown := slices.DeleteFunc(config.SplitList(list), func(path string) bool {
+		return path == "*" || slices.Contains(b.LogDirs, path)
+	})
 	if len(unknown) == 0 {
 		return nil
 	}

@@ -32,5 +32,7 @@ func handleJoinGroup(b *Broker, r *request.Request) {
 // have the maximum length.
 func tooLong(resp *message.JoinGroupResponse) bool {
 	return max(len(resp.MemberId), len(resp.Leader)) > wire.MaxString ||
-		slices.ContainsFunc(resp.Members, func(m message.JoinGroupResponseMember) bool { return len(m.MemberId) > wire.MaxString })
+		slices.ContainsFunc(resp.Members, func(m message.JoinGroupResponseMember) bool {
+			return len(m.MemberId) > wire.MaxString
+		})
 }

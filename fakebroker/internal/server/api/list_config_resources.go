@@ -36,7 +36,8 @@ func handleListConfigResources(b *Broker, r *request.Request) {
 	for _, t := range known {
 		if slices.Contains(types, t) {
 			for _, name := range configurable(img, config.ResourceType(t)) {
-				resp.ConfigResources = append(resp.ConfigResources, message.ConfigResource{ResourceName: name, ResourceType: t})
+				resp.ConfigResources = append(resp.ConfigResources,
+					message.ConfigResource{ResourceName: name, ResourceType: t})
 			}
 		}
 	}

@@ -66,7 +66,8 @@ func countRequested(req *message.ListOffsetsRequest) map[topicPartition]int {
 	return requested
 }
 
-func (b *Broker) listOffset(r *request.Request, req *message.ListOffsetsRequest, t *replicas.Topic, rp *message.ListOffsetsPartition) (storage.TimestampOffset, errcode.Code) {
+func (b *Broker) listOffset(r *request.Request, req *message.ListOffsetsRequest, t *replicas.Topic,
+	rp *message.ListOffsetsPartition) (storage.TimestampOffset, errcode.Code) {
 	if t.Partition(rp.PartitionIndex) == nil {
 		return storage.TimestampOffset{}, errcode.UnknownTopicOrPartition
 	}
@@ -88,7 +89,8 @@ func (b *Broker) listOffset(r *request.Request, req *message.ListOffsetsRequest,
 		bound = storage.BoundStable
 	}
 	found, err := p.OffsetFor(rp.Timestamp, bound)
-	if code = storage.CodeOf(err); code == errcode.None && bound != storage.BoundLogEnd && p.OffsetNotAvailable(rp.Timestamp, found) {
+	if code = storage.CodeOf(err); code == errcode.None && bound != storage.BoundLogEnd &&
+		p.OffsetNotAvailable(rp.Timestamp, found) {
 		if code = errcode.OffsetNotAvailable; r.Version < 5 {
 			code = errcode.LeaderNotAvailable
 		}

@@ -31,7 +31,8 @@ func handleListTransactions(b *Broker, r *request.Request) {
 				r.Respond(&message.ListTransactionsResponse{ErrorCode: int16(a.Code)})
 				return
 			}
-			resp.TransactionStates = append(resp.TransactionStates, a.Response.([]message.ListTransactionsResponseTransactionState)...)
+			resp.TransactionStates = append(resp.TransactionStates,
+				a.Response.([]message.ListTransactionsResponseTransactionState)...)
 		}
 		r.Respond(resp)
 	})

@@ -35,7 +35,8 @@ func handleMetadata(b *Broker, r *request.Request) {
 		resp.Brokers[i].Host = r.AdvertisedHost(resp.Brokers[i].Host)
 	}
 	resp.ClusterId = new(b.ClusterID)
-	resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations && r.Version >= 8 && r.Version <= 10, request.ClusterOperations)
+	resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations && r.Version >= 8 &&
+		r.Version <= 10, request.ClusterOperations)
 	resp.Topics = make([]message.MetadataResponseTopic, 0, len(req.Topics))
 
 	var missing []string
@@ -54,7 +55,8 @@ func handleMetadata(b *Broker, r *request.Request) {
 		missing = nil
 	}
 	for i := range resp.Topics {
-		resp.Topics[i].TopicAuthorizedOperations = request.OperationsIf(req.IncludeTopicAuthorizedOperations, request.TopicOperations)
+		resp.Topics[i].TopicAuthorizedOperations = request.OperationsIf(req.IncludeTopicAuthorizedOperations,
+			request.TopicOperations)
 	}
 	b.Topics.Create(missing, func() { r.Respond(resp) })
 }
@@ -63,7 +65,8 @@ func failedMetadata(req *message.MetadataRequest, version int16, code errcode.Co
 	resp := message.NewMetadataResponse()
 	resp.ControllerId = -1
 	for i := range req.Topics {
-		t := message.MetadataResponseTopic{ErrorCode: int16(code), Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
+		t := message.MetadataResponseTopic{ErrorCode: int16(code), Name: req.Topics[i].Name,
+			TopicId: req.Topics[i].TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
 		if t.Name == nil && version < 12 {
 			t.Name = new(string) // these versions cannot encode a null name
 		}
@@ -100,7 +103,8 @@ func (v *metadataView) brokers() (all []message.MetadataResponseBroker, controll
 	return all, controllerID
 }
 
-func (v *metadataView) byID(out []message.MetadataResponseTopic, requested []message.MetadataRequestTopic) []message.MetadataResponseTopic {
+func (v *metadataView) byID(out []message.MetadataResponseTopic,
+	requested []message.MetadataRequestTopic) []message.MetadataResponseTopic {
 	var known []*image.Topic
 	seen := make(map[wire.UUID]bool, len(requested))
 	for i := range requested {
@@ -122,7 +126,8 @@ func (v *metadataView) byID(out []message.MetadataResponseTopic, requested []mes
 }
 
 // byName appends one result for each distinct name. missing are the valid names of topics that do not exist.
-func (v *metadataView) byName(out []message.MetadataResponseTopic, requested []message.MetadataRequestTopic) (_ []message.MetadataResponseTopic, missing []string) {
+func (v *metadataView) byName(out []message.MetadataResponseTopic,
+	requested []message.MetadataRequestTopic) (_ []message.MetadataResponseTopic, missing []string) {
 	seen := make(map[string]bool, len(requested))
 	var unknown []message.MetadataResponseTopic
 	for i := range requested {
@@ -144,7 +149,8 @@ func (v *metadataView) byName(out []message.MetadataResponseTopic, requested []m
 		} else {
 			missing = append(missing, name)
 		}
-		unknown = append(unknown, message.MetadataResponseTopic{ErrorCode: int16(code), Name: &name, IsInternal: image.Internal(name)})
+		unknown = append(unknown, message.MetadataResponseTopic{ErrorCode: int16(code), Name: &name,
+			IsInternal: image.Internal(name)})
 	}
 	return append(out, unknown...), missing
 }

@@ -38,7 +38,8 @@ func offsetFetchGroup(req *message.OffsetFetchRequest) message.OffsetFetchReques
 	if req.Topics != nil {
 		g.Topics = make([]message.OffsetFetchRequestTopics, len(req.Topics))
 		for i := range req.Topics {
-			g.Topics[i] = message.OffsetFetchRequestTopics{Name: req.Topics[i].Name, PartitionIndexes: req.Topics[i].PartitionIndexes}
+			g.Topics[i] = message.OffsetFetchRequestTopics{Name: req.Topics[i].Name,
+				PartitionIndexes: req.Topics[i].PartitionIndexes}
 		}
 	}
 	return g

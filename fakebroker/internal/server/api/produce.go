@@ -73,7 +73,8 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 				var p *replicas.Partition
 				p, a, code = b.producePartition(r, req.Acks, now, t, pd, pr, v, v.at(i, j))
 				if code == errcode.None && req.Acks == -1 && !a.Committed {
-					waits = append(waits, replicas.Wait{Partition: p, Offset: a.LastOffset + 1, Epoch: a.Epoch, Code: &pr.ErrorCode})
+					waits = append(waits, replicas.Wait{Partition: p, Offset: a.LastOffset + 1, Epoch: a.Epoch,
+						Code: &pr.ErrorCode})
 				}
 			}
 			if pr.ErrorCode = int16(code); code != errcode.None {
@@ -108,7 +109,9 @@ func mergeProduce(req *message.ProduceRequest) {
 		})
 	for i := range req.TopicData {
 		t := &req.TopicData[i]
-		t.PartitionData = request.LastOfEach(t.PartitionData, func(p *message.PartitionProduceData) int32 { return p.Index })
+		t.PartitionData = request.LastOfEach(t.PartitionData, func(p *message.PartitionProduceData) int32 {
+			return p.Index
+		})
 	}
 }
 
@@ -119,7 +122,8 @@ func (b *Broker) deniedTopics(r *request.Request, req *message.ProduceRequest) (
 	}
 	for i := range req.TopicData {
 		td := &req.TopicData[i]
-		if name, known := b.TopicName(r.Version >= 13, td.Name, td.TopicId); known && !r.May(acl.Write, acl.TopicType, name) {
+		if name, known := b.TopicName(r.Version >= 13, td.Name, td.TopicId); known &&
+			!r.May(acl.Write, acl.TopicType, name) {
 			denied = append(denied, i)
 		}
 	}
@@ -127,7 +131,8 @@ func (b *Broker) deniedTopics(r *request.Request, req *message.ProduceRequest) (
 }
 
 // produceTopic finds the topic at index i of a request.
-func (b *Broker) produceTopic(r *request.Request, denied []int, i int, td *message.TopicProduceData) (*replicas.Topic, errcode.Code) {
+func (b *Broker) produceTopic(r *request.Request, denied []int, i int, td *message.TopicProduceData) (*replicas.Topic,
+	errcode.Code) {
 	if slices.Contains(denied, i) {
 		return nil, errcode.TopicAuthorizationFailed
 	}
@@ -178,7 +183,8 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 		if v == nil {
 			return p.Log.AppendAsLeader(pd.Records, epoch, storage.FromClient, b.Replicas.TimeOfDay(now))
 		}
-		return p.Log.AppendTransactional(pd.Records, epoch, storage.FromClient, storage.Verification{Required: v.required, Guard: is.guard}, b.Replicas.TimeOfDay(now))
+		return p.Log.AppendTransactional(pd.Records, epoch, storage.FromClient,
+			storage.Verification{Required: v.required, Guard: is.guard}, b.Replicas.TimeOfDay(now))
 	})
 	if a.Epoch < 0 { // rejected before it reached the log
 		return nil, a, storage.CodeOf(err)
@@ -211,7 +217,8 @@ func (b *Broker) rejectBatch(t *replicas.Topic, pr *message.PartitionProduceResp
 	if errors.As(err, &apiError) && len(apiError.Records) > 0 {
 		pr.RecordErrors = make([]message.BatchIndexAndErrorMessage, len(apiError.Records))
 		for i, re := range apiError.Records {
-			pr.RecordErrors[i] = message.BatchIndexAndErrorMessage{BatchIndex: re.BatchIndex, BatchIndexErrorMessage: &re.Message}
+			pr.RecordErrors[i] = message.BatchIndexAndErrorMessage{BatchIndex: re.BatchIndex,
+				BatchIndexErrorMessage: &re.Message}
 		}
 		pr.ErrorMessage = &apiError.Message
 	}
@@ -233,7 +240,8 @@ func (b *Broker) rejectBatch(t *replicas.Topic, pr *message.PartitionProduceResp
 }
 
 // addLeaderHint adds the current leader and its endpoint to a NOT_LEADER_OR_FOLLOWER result (KIP-951).
-func (b *Broker) addLeaderHint(r *request.Request, resp *message.ProduceResponse, t *replicas.Topic, index int32, pr *message.PartitionProduceResponse) {
+func (b *Broker) addLeaderHint(r *request.Request, resp *message.ProduceResponse, t *replicas.Topic, index int32,
+	pr *message.PartitionProduceResponse) {
 	if r.Version < 10 || errcode.Code(pr.ErrorCode) != errcode.NotLeaderOrFollower {
 		return
 	}

@@ -35,7 +35,8 @@ func handleDescribeUserScramCredentials(b *Node, r *request.Request) {
 			row = message.DescribeUserScramCredentialsResult{User: name, ErrorCode: int16(errcode.DuplicateResource),
 				ErrorMessage: new("Cannot describe SCRAM credentials for the same user twice in a single request: " + name)}
 		case len(row.CredentialInfos) == 0:
-			row.ErrorCode, row.ErrorMessage = int16(errcode.ResourceNotFound), new("Attempt to describe a user credential that does not exist: "+name)
+			row.ErrorCode, row.ErrorMessage = int16(errcode.ResourceNotFound),
+				new("Attempt to describe a user credential that does not exist: "+name)
 		}
 		named[name] = 0
 		resp.Results = append(resp.Results, row)
@@ -49,7 +50,8 @@ func scramOf(img *image.Image, user string) message.DescribeUserScramCredentials
 	row.User = user
 	for _, m := range scram.Mechanisms {
 		if c := img.Scram(image.ScramKey{User: user, Mechanism: m}); c != nil {
-			row.CredentialInfos = append(row.CredentialInfos, message.CredentialInfo{Mechanism: int8(m), Iterations: c.Iterations})
+			row.CredentialInfos = append(row.CredentialInfos,
+				message.CredentialInfo{Mechanism: int8(m), Iterations: c.Iterations})
 		}
 	}
 	return row

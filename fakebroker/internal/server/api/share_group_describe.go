@@ -28,7 +28,8 @@ func handleShareGroupDescribe(b *Broker, r *request.Request) {
 			} else {
 				*d = response.(message.ShareGroupDescribeResponseDescribedGroup)
 				if d.ErrorCode == 0 {
-					d.AuthorizedOperations = request.OperationsIf(req.IncludeAuthorizedOperations, request.GroupOperations)
+					d.AuthorizedOperations = request.OperationsIf(req.IncludeAuthorizedOperations,
+						request.GroupOperations)
 				}
 			}
 			done()

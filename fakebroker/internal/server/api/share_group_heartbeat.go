@@ -61,7 +61,8 @@ func (b *Broker) applyShareOrder(order *group.ShareOrder, then func([]errcode.Co
 			switch {
 			case code != errcode.None:
 				report.Failed = true
-				b.Logger.Warn("state of a share group was not made or deleted; the next heartbeat tries again", "group", order.Group, "code", code.Name())
+				b.Logger.Warn("state of a share group was not made or deleted; the next heartbeat tries again", "group",
+					order.Group, "code", code.Name())
 			case i < len(order.Make):
 				report.Made = append(report.Made, order.Make[i])
 			default:

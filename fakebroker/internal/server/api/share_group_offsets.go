@@ -57,7 +57,8 @@ func (b *Broker) unknownShareOffsets(name string, partitions []int32) message.De
 		t.TopicId = known.ID
 	}
 	for _, p := range partitions {
-		t.Partitions = append(t.Partitions, message.DescribeShareGroupOffsetsResponsePartition{PartitionIndex: p, StartOffset: -1, Lag: -1})
+		t.Partitions = append(t.Partitions, message.DescribeShareGroupOffsetsResponsePartition{PartitionIndex: p,
+			StartOffset: -1, Lag: -1})
 	}
 	return t
 }
@@ -122,14 +123,16 @@ func (b *Broker) endOffset(name string, index int32, bound storage.Bound, done f
 		return
 	}
 	req := &message.ListOffsetsRequest{ReplicaId: -1, Topics: []message.ListOffsetsTopic{{Name: name,
-		Partitions: []message.ListOffsetsPartition{{PartitionIndex: index, CurrentLeaderEpoch: -1, Timestamp: replicas.LatestTimestamp}}}}}
+		Partitions: []message.ListOffsetsPartition{{PartitionIndex: index, CurrentLeaderEpoch: -1,
+			Timestamp: replicas.LatestTimestamp}}}}}
 	if bound == storage.BoundStable {
 		req.IsolationLevel = 1
 	}
 	b.Brokers.Send(img, p.Leader, req, func(resp message.Response, err error) {
 		end := int64(-1)
 		if err == nil {
-			if t := resp.(*message.ListOffsetsResponse).Topics; len(t) == 1 && len(t[0].Partitions) == 1 && t[0].Partitions[0].ErrorCode == 0 {
+			if t := resp.(*message.ListOffsetsResponse).Topics; len(t) == 1 && len(t[0].Partitions) == 1 &&
+				t[0].Partitions[0].ErrorCode == 0 {
 				end = t[0].Partitions[0].Offset
 			}
 		}
@@ -162,7 +165,8 @@ func handleAlterShareGroupOffsets(b *Broker, r *request.Request) {
 func failedAlteration(resp *message.AlterShareGroupOffsetsResponse, at group.SharePartition, code errcode.Code) {
 	for i := range resp.Responses {
 		for j := range resp.Responses[i].Partitions {
-			if p := &resp.Responses[i].Partitions[j]; resp.Responses[i].TopicId == at.Topic && p.PartitionIndex == at.Partition {
+			if p := &resp.Responses[i].Partitions[j]; resp.Responses[i].TopicId == at.Topic &&
+				p.PartitionIndex == at.Partition {
 				p.ErrorCode, p.ErrorMessage = int16(code), new(code.Text())
 			}
 		}

@@ -129,9 +129,11 @@ func handleWriteShareGroupState(b *Broker, r *request.Request) {
 		func(t *message.WriteStateData, i int) (int32, func(share.Key) any) {
 			p := t.Partitions[i]
 			return p.Partition, func(k share.Key) any {
-				w := share.Write{Key: k, StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount}
+				w := share.Write{Key: k, StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset,
+					Complete: p.DeliveryCompleteCount}
 				for _, x := range p.StateBatches {
-					w.Batches = append(w.Batches, share.Batch{First: x.FirstOffset, Last: x.LastOffset, State: share.DeliveryState(x.DeliveryState), Count: x.DeliveryCount})
+					w.Batches = append(w.Batches, share.Batch{First: x.FirstOffset, Last: x.LastOffset,
+						State: share.DeliveryState(x.DeliveryState), Count: x.DeliveryCount})
 				}
 				return w
 			}
@@ -181,6 +183,7 @@ func handleReadShareGroupStateSummary(b *Broker, r *request.Request) {
 			p.Partition = req.Topics[t].Partitions[i].Partition
 			p.ErrorCode, p.ErrorMessage = shareOutcome(response, code)
 			s, _ := response.(share.Summary)
-			p.StateEpoch, p.LeaderEpoch, p.StartOffset, p.DeliveryCompleteCount = s.StateEpoch, s.LeaderEpoch, s.Start, s.Complete
+			p.StateEpoch, p.LeaderEpoch, p.StartOffset, p.DeliveryCompleteCount = s.StateEpoch, s.LeaderEpoch, s.Start,
+				s.Complete
 		}, func() { r.Respond(resp) })
 }

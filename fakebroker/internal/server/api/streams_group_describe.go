@@ -36,7 +36,8 @@ func handleStreamsGroupDescribe(b *Broker, r *request.Request) {
 			} else {
 				*d = response.(message.StreamsGroupDescribeResponseDescribedGroup)
 				if d.ErrorCode == 0 {
-					d.AuthorizedOperations = request.OperationsIf(req.IncludeAuthorizedOperations, request.GroupOperations)
+					d.AuthorizedOperations = request.OperationsIf(req.IncludeAuthorizedOperations,
+						request.GroupOperations)
 				}
 			}
 			done()

@@ -18,7 +18,8 @@ const streamsFeature = "streams.version"
 
 // hasStreams reports whether this broker coordinates streams groups.
 func (b *Broker) hasStreams() bool {
-	return b.Image().Feature(streamsFeature) >= 1 && slices.Contains(b.Config().List("group.coordinator.rebalance.protocols"), "streams")
+	return b.Image().Feature(streamsFeature) >= 1 &&
+		slices.Contains(b.Config().List("group.coordinator.rebalance.protocols"), "streams")
 }
 
 // handleStreamsGroupHeartbeat serves the heartbeat of a streams group member (KIP-1071). It also creates the internal
@@ -30,7 +31,8 @@ func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
 		return
 	}
 	if text := request.CheckStreamsTopics(request.StreamsTopics(req)); text != "" {
-		resp := errresp.ForGroup(r.Body, r.Version, errcode.StreamsInvalidTopology).(*message.StreamsGroupHeartbeatResponse)
+		resp := errresp.ForGroup(r.Body, r.Version,
+			errcode.StreamsInvalidTopology).(*message.StreamsGroupHeartbeatResponse)
 		resp.ErrorMessage = &text
 		r.Respond(resp)
 		return
@@ -84,7 +86,8 @@ func (b *Broker) makeStreamsTopics(r *request.Request, result group.StreamsBeat)
 				text = failureOf(&made.Topics[i])
 			}
 			if text != "" {
-				b.Logger.Warn("an internal topic of a streams application was not created", "group", id, "topic", req.Topics[i].Name, "err", text)
+				b.Logger.Warn("an internal topic of a streams application was not created", "group", id, "topic",
+					req.Topics[i].Name, "err", text)
 			}
 			b.streams.end(req.Topics[i].Name, text, until)
 		}

@@ -35,7 +35,9 @@ func (m *streamsTopicMaker) begin(topics []message.CreatableTopic, now time.Time
 	if m.making == nil {
 		m.making, m.failed = make(map[string]bool), make(map[string]streamsTopicFailure)
 	}
-	all := slices.DeleteFunc(slices.Clone(topics), func(t message.CreatableTopic) bool { return m.making[t.Name] || m.failed[t.Name].text != "" })
+	all := slices.DeleteFunc(slices.Clone(topics), func(t message.CreatableTopic) bool {
+		return m.making[t.Name] || m.failed[t.Name].text != ""
+	})
 	for _, t := range all {
 		m.making[t.Name] = true
 	}

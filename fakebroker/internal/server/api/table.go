@@ -14,7 +14,8 @@ type handler func(b *Broker, r *request.Request)
 // handlers are all APIs of a broker. ApiVersions lists exactly these.
 var handlers = func() map[wire.Key]handler {
 	all := make(map[wire.Key]handler)
-	for _, part := range []map[wire.Key]handler{dataHandlers, metadataHandlers, groupHandlers, shareHandlers, transactionHandlers, securityHandlers} {
+	for _, part := range []map[wire.Key]handler{dataHandlers, metadataHandlers, groupHandlers, shareHandlers,
+		transactionHandlers, securityHandlers} {
 		maps.Copy(all, part)
 	}
 	return all

@@ -38,7 +38,8 @@ func (b *Node) useToolsListener(resp *message.DescribeQuorumResponse) {
 		}
 		for _, e := range c.Endpoints {
 			if e.Listener == ToolsListener {
-				resp.Nodes[i].Listeners = []message.DescribeQuorumResponseListener{{Name: e.Listener, Host: e.Host, Port: e.Port}}
+				resp.Nodes[i].Listeners = []message.DescribeQuorumResponseListener{{Name: e.Listener, Host: e.Host,
+					Port: e.Port}}
 			}
 		}
 	}

@@ -27,7 +27,8 @@ func handleMutation(b *Node, r *request.Request) {
 	switch req := r.Body.(type) {
 	case *message.CreateTopicsRequest:
 		allowed, refused := request.Split(req.Topics, func(t *message.CreatableTopic) bool {
-			return req.ValidateOnly || img.Topic(t.Name) != nil || controller.ValidateTopicName(t.Name) != "" || may(b.partitionsOf(t))
+			return req.ValidateOnly || img.Topic(t.Name) != nil || controller.ValidateTopicName(t.Name) != "" ||
+				may(b.partitionsOf(t))
 		})
 		req.Topics, left, over = allowed, len(allowed), len(refused)
 		rows = func(resp message.Response) {
@@ -46,8 +47,12 @@ func handleMutation(b *Node, r *request.Request) {
 			return img.TopicByID(id)
 		}
 		mayDelete := func(t *image.Topic) bool { return t == nil || may(len(t.Partitions)) }
-		topics, refused := request.Split(req.Topics, func(t *message.DeleteTopicState) bool { return mayDelete(topicOf(t.Name, t.TopicId)) })
-		names, refusedNames := request.Split(req.TopicNames, func(name *string) bool { return mayDelete(img.Topic(*name)) })
+		topics, refused := request.Split(req.Topics, func(t *message.DeleteTopicState) bool {
+			return mayDelete(topicOf(t.Name, t.TopicId))
+		})
+		names, refusedNames := request.Split(req.TopicNames, func(name *string) bool {
+			return mayDelete(img.Topic(*name))
+		})
 		for i := range refusedNames {
 			refused = append(refused, message.DeleteTopicState{Name: &refusedNames[i]})
 		}
@@ -62,7 +67,8 @@ func handleMutation(b *Node, r *request.Request) {
 	case *message.CreatePartitionsRequest:
 		allowed, refused := request.Split(req.Topics, func(t *message.CreatePartitionsTopic) bool {
 			there := img.Topic(t.Name)
-			return req.ValidateOnly || there == nil || int(t.Count) <= len(there.Partitions) || may(int(t.Count)-len(there.Partitions))
+			return req.ValidateOnly || there == nil || int(t.Count) <= len(there.Partitions) ||
+				may(int(t.Count)-len(there.Partitions))
 		})
 		req.Topics, left, over = allowed, len(allowed), len(refused)
 		rows = func(resp message.Response) {

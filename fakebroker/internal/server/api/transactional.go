@@ -120,7 +120,8 @@ func (b *Broker) newVerifier(r *request.Request, req *message.ProduceRequest, de
 		}
 		for j := range req.TopicData[i].PartitionData {
 			pd := &req.TopicData[i].PartitionData[j]
-			if t.Partition(pd.Index) == nil || !replicas.IsTransactional(pd.Records) || storage.ValidateProduce(pd.Records, r.Version) != nil {
+			if t.Partition(pd.Index) == nil || !replicas.IsTransactional(pd.Records) ||
+				storage.ValidateProduce(pd.Records, r.Version) != nil {
 				continue
 			}
 			h, err := record.ParseHeader(pd.Records)
@@ -131,7 +132,8 @@ func (b *Broker) newVerifier(r *request.Request, req *message.ProduceRequest, de
 				return nil, errcode.InvalidProducerIdMapping
 			}
 			q.producerID, q.epoch = h.ProducerID, h.ProducerEpoch
-			q.batches = append(q.batches, transactionalBatch{at: partitionAt{i, j}, topic: t, index: pd.Index, sequence: h.BaseSequence})
+			q.batches = append(q.batches, transactionalBatch{at: partitionAt{i, j}, topic: t, index: pd.Index,
+				sequence: h.BaseSequence})
 		}
 	}
 	return q, errcode.None
@@ -165,7 +167,8 @@ func (q *verifier) start(v *verification) (needed bool) {
 func (q *verifier) verify(v *verification) {
 	c := q.b.Config()
 	backoff := time.Duration(c.Int("add.partitions.to.txn.retry.backoff.ms")) * time.Millisecond
-	deadline := time.Now().Add(time.Duration(min(c.Int("add.partitions.to.txn.retry.backoff.max.ms"), c.Int("request.timeout.ms"))) * time.Millisecond)
+	deadline := time.Now().Add(time.Duration(min(c.Int("add.partitions.to.txn.retry.backoff.max.ms"),
+		c.Int("request.timeout.ms"))) * time.Millisecond)
 	for {
 		concurrent := q.sendOnce(v)
 		if !concurrent || !q.adds() || !time.Now().Before(deadline) {
@@ -241,7 +244,8 @@ func (q *verifier) forProducer(v verified) verified {
 		if !q.adds() {
 			return unableToVerify(code)
 		}
-	case errcode.NetworkException, errcode.CoordinatorLoadInProgress, errcode.CoordinatorNotAvailable, errcode.NotCoordinator:
+	case errcode.NetworkException, errcode.CoordinatorLoadInProgress, errcode.CoordinatorNotAvailable,
+		errcode.NotCoordinator:
 		return unableToVerify(code)
 	}
 	return v

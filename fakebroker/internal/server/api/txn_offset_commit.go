@@ -57,7 +57,8 @@ func (b *Broker) knowsPartition(r *request.Request, req *message.TxnOffsetCommit
 	return false
 }
 
-func (b *Broker) commitInTransaction(r *request.Request, req *message.TxnOffsetCommitRequest, guard uint64, refuse func(errcode.Code)) {
+func (b *Broker) commitInTransaction(r *request.Request, req *message.TxnOffsetCommitRequest, guard uint64,
+	refuse func(errcode.Code)) {
 	b.submitToGroup(r, req.GroupId, group.CommitInTransaction{Request: req, Guard: guard}, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			refuse(code)
@@ -69,7 +70,8 @@ func (b *Broker) commitInTransaction(r *request.Request, req *message.TxnOffsetC
 
 // verifyOffsets verifies a group's partition of __consumer_offsets with the transaction coordinator. done gets the
 // verification guard.
-func (b *Broker) verifyOffsets(r *request.Request, req *message.TxnOffsetCommitRequest, done func(guard uint64, code errcode.Code)) {
+func (b *Broker) verifyOffsets(r *request.Request, req *message.TxnOffsetCommitRequest,
+	done func(guard uint64, code errcode.Code)) {
 	adds := r.Version >= offsetsAdd
 	if !adds && !b.VerifiesTransactions() {
 		done(0, errcode.None)

@@ -152,7 +152,8 @@ func Wrap(meta *cluster.Metadata, atController bool, next request.Handler) reque
 	}
 }
 
-// Covers reports whether the permissions of an API are defined. With an authorizer, no client can use one that has none.
+// Covers reports whether the permissions of an API are defined. With an authorizer, no client can use one that has
+// none.
 func Covers(k wire.Key) bool { return checks[k] != nil }
 
 func unchecked(_ *checker, _ *request.Request, next func()) { next() }

@@ -20,7 +20,8 @@ func authorizeDescribeCluster(_ *checker, r *request.Request, next func()) {
 		}
 		c.ClusterAuthorizedOperations = 0
 		if r.Authorize(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
-			c.ClusterAuthorizedOperations = r.AuthorizedOperations(request.ClusterOperations, acl.ClusterType, acl.ClusterName)
+			c.ClusterAuthorizedOperations = r.AuthorizedOperations(request.ClusterOperations, acl.ClusterType,
+				acl.ClusterName)
 		}
 	})
 	next()

@@ -51,11 +51,14 @@ func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 	may, code := func(key *string) bool { return r.MayGroup(acl.Describe, *key) }, errcode.GroupAuthorizationFailed
 	switch req.KeyType {
 	case cluster.TransactionKey:
-		may, code = func(key *string) bool { return r.MayTransact(acl.Describe, *key) }, errcode.TransactionalIdAuthorizationFailed
+		may, code = func(key *string) bool {
+			return r.MayTransact(acl.Describe, *key)
+		}, errcode.TransactionalIdAuthorizationFailed
 	case cluster.ShareKey: // only brokers look for share coordinators
 		if !r.MayCluster(acl.ClusterAction) {
 			r.Respond(errresp.FindCoordinator(r.Version, req.CoordinatorKeys, func(string) message.Coordinator {
-				return errresp.NoCoordinator(errcode.ClusterAuthorizationFailed, *errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
+				return errresp.NoCoordinator(errcode.ClusterAuthorizationFailed,
+					*errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
 			}))
 			return
 		}
@@ -96,7 +99,8 @@ func authorizeOffsetCommit(c *checker, r *request.Request, next func()) {
 		return !known || may(name)
 	})
 	req.Topics = allowed
-	errors := errresp.ForGroup(&message.OffsetCommitRequest{Topics: denied}, r.Version, errcode.TopicAuthorizationFailed).(*message.OffsetCommitResponse)
+	errors := errresp.ForGroup(&message.OffsetCommitRequest{Topics: denied}, r.Version,
+		errcode.TopicAuthorizationFailed).(*message.OffsetCommitResponse)
 	r.Amend(func(resp message.Response) {
 		committed := resp.(*message.OffsetCommitResponse)
 		committed.Topics = append(errors.Topics, committed.Topics...)
@@ -112,7 +116,9 @@ func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 		authorizeOldOffsetFetch(c, r, req, next)
 		return
 	}
-	groups, denied := request.Split(req.Groups, func(g *message.OffsetFetchRequestGroup) bool { return r.MayGroup(acl.Describe, g.GroupId) })
+	groups, denied := request.Split(req.Groups, func(g *message.OffsetFetchRequestGroup) bool {
+		return r.MayGroup(acl.Describe, g.GroupId)
+	})
 	req.Groups = groups
 	errors := make([][]message.OffsetFetchResponseTopics, len(groups))
 	all := make([]bool, len(groups))
@@ -136,7 +142,8 @@ func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 			}
 		}
 		for i := range denied {
-			fetched.Groups = append(fetched.Groups, message.OffsetFetchResponseGroup{GroupId: denied[i].GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
+			fetched.Groups = append(fetched.Groups, message.OffsetFetchResponseGroup{GroupId: denied[i].GroupId,
+				ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
 	r.Continue(len(groups), len(denied), next)
@@ -170,7 +177,9 @@ func authorizeOldOffsetFetch(_ *checker, r *request.Request, req *message.Offset
 	if req.Topics == nil {
 		r.Amend(func(resp message.Response) {
 			fetched := resp.(*message.OffsetFetchResponse)
-			fetched.Topics = slices.DeleteFunc(fetched.Topics, func(t message.OffsetFetchResponseTopic) bool { return !may(t.Name) })
+			fetched.Topics = slices.DeleteFunc(fetched.Topics, func(t message.OffsetFetchResponseTopic) bool {
+				return !may(t.Name)
+			})
 		})
 		next()
 		return
@@ -224,7 +233,9 @@ func authorizeListGroups(_ *checker, r *request.Request, next func()) {
 	if !r.MaySee(acl.Describe, acl.ClusterType, acl.ClusterName) {
 		r.Amend(func(resp message.Response) {
 			listed := resp.(*message.ListGroupsResponse)
-			listed.Groups = slices.DeleteFunc(listed.Groups, func(g message.ListedGroup) bool { return !r.MaySee(acl.Describe, acl.GroupType, g.GroupId) })
+			listed.Groups = slices.DeleteFunc(listed.Groups, func(g message.ListedGroup) bool {
+				return !r.MaySee(acl.Describe, acl.GroupType, g.GroupId)
+			})
 		})
 	}
 	next()
@@ -234,7 +245,8 @@ func authorizeDescribeGroups(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeGroupsRequest)
 	allowed, denied := request.Split(req.Groups, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.Groups = allowed
-	errors := errresp.ForGroup(&message.DescribeGroupsRequest{Groups: denied}, 0, errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
+	errors := errresp.ForGroup(&message.DescribeGroupsRequest{Groups: denied}, 0,
+		errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeGroupsResponse)
 		for i := range described.Groups {
@@ -254,7 +266,8 @@ func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func())
 	req := r.Body.(*message.ConsumerGroupDescribeRequest)
 	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := errresp.ForGroup(&message.ConsumerGroupDescribeRequest{GroupIds: denied}, 0, errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
+	errors := errresp.ForGroup(&message.ConsumerGroupDescribeRequest{GroupIds: denied}, 0,
+		errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.ConsumerGroupDescribeResponse)
 		may := mayTopics(r, acl.Describe)
@@ -263,7 +276,8 @@ func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func())
 			if slices.ContainsFunc(assignedTopics(g), func(name string) bool { return !may(name) }) {
 				hidden := message.ConsumerGroupDescribeResponseDescribedGroup{}
 				hidden.SetDefaults()
-				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId, int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
+				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId,
+					int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
 				*g = hidden
 				continue
 			}
@@ -278,7 +292,8 @@ func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func())
 func assignedTopics(g *message.ConsumerGroupDescribeResponseDescribedGroup) []string {
 	var names []string
 	for i := range g.Members {
-		for _, a := range []*message.ConsumerGroupDescribeResponseAssignment{&g.Members[i].Assignment, &g.Members[i].TargetAssignment} {
+		for _, a := range []*message.ConsumerGroupDescribeResponseAssignment{&g.Members[i].Assignment,
+			&g.Members[i].TargetAssignment} {
 			for j := range a.TopicPartitions {
 				names = append(names, a.TopicPartitions[j].TopicName)
 			}
@@ -294,7 +309,8 @@ func authorizeDeleteGroups(_ *checker, r *request.Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteGroupsResponse)
 		for _, id := range denied {
-			deleted.Results = append(deleted.Results, message.DeletableGroupResult{GroupId: id, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
+			deleted.Results = append(deleted.Results,
+				message.DeletableGroupResult{GroupId: id, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
 	r.Continue(len(allowed), len(denied), next)

@@ -79,7 +79,9 @@ func authorizeOffsetForLeaderEpoch(_ *checker, r *request.Request, next func()) 
 func authorizeDescribeProducers(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeProducersRequest)
 	may := mayTopics(r, acl.Read)
-	allowed, denied := request.Split(req.Topics, func(t *message.DescribeProducersRequestTopicRequest) bool { return may(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.DescribeProducersRequestTopicRequest) bool {
+		return may(t.Name)
+	})
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeProducersResponse)

@@ -13,10 +13,13 @@ func authorizeDescribeScram(_ *checker, r *request.Request, next func()) {
 		next()
 		return
 	}
-	req, resp := r.Body.(*message.DescribeUserScramCredentialsRequest), message.NewDescribeUserScramCredentialsResponse()
-	resp.ErrorCode, resp.ErrorMessage = int16(errcode.ClusterAuthorizationFailed), errresp.AuthorizationText(errcode.ClusterAuthorizationFailed)
+	req, resp := r.Body.(*message.DescribeUserScramCredentialsRequest),
+		message.NewDescribeUserScramCredentialsResponse()
+	resp.ErrorCode, resp.ErrorMessage = int16(errcode.ClusterAuthorizationFailed),
+		errresp.AuthorizationText(errcode.ClusterAuthorizationFailed)
 	for i := range req.Users {
-		resp.Results = append(resp.Results, message.DescribeUserScramCredentialsResult{User: req.Users[i].Name, ErrorCode: int16(errcode.ClusterAuthorizationFailed)})
+		resp.Results = append(resp.Results, message.DescribeUserScramCredentialsResult{User: req.Users[i].Name,
+			ErrorCode: int16(errcode.ClusterAuthorizationFailed)})
 	}
 	r.Respond(resp)
 }

@@ -30,7 +30,8 @@ func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ShareGroupDescribeRequest)
 	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := errresp.ForGroup(&message.ShareGroupDescribeRequest{GroupIds: denied}, 0, errcode.GroupAuthorizationFailed).(*message.ShareGroupDescribeResponse)
+	errors := errresp.ForGroup(&message.ShareGroupDescribeRequest{GroupIds: denied}, 0,
+		errcode.GroupAuthorizationFailed).(*message.ShareGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.ShareGroupDescribeResponse)
 		may := mayTopics(r, acl.Describe)
@@ -41,7 +42,8 @@ func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 			}) {
 				hidden := message.ShareGroupDescribeResponseDescribedGroup{}
 				hidden.SetDefaults()
-				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId, int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
+				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId,
+					int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
 				*g = hidden
 				continue
 			}
@@ -94,13 +96,16 @@ func authorizeDescribeShareGroupOffsets(_ *checker, r *request.Request, next fun
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			if all[i] {
-				g.Topics = slices.DeleteFunc(g.Topics, func(t message.DescribeShareGroupOffsetsResponseTopic) bool { return !may(t.TopicName) })
+				g.Topics = slices.DeleteFunc(g.Topics, func(t message.DescribeShareGroupOffsetsResponseTopic) bool {
+					return !may(t.TopicName)
+				})
 			}
 			for _, t := range hidden[i] {
 				row := message.DescribeShareGroupOffsetsResponseTopic{TopicName: t.TopicName}
 				for _, p := range t.Partitions {
 					row.Partitions = append(row.Partitions, message.DescribeShareGroupOffsetsResponsePartition{PartitionIndex: p, StartOffset: -1, Lag: -1,
-						ErrorCode: int16(errcode.TopicAuthorizationFailed), ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
+						ErrorCode:    int16(errcode.TopicAuthorizationFailed),
+						ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 				}
 				g.Topics = append(g.Topics, row)
 			}
@@ -116,12 +121,15 @@ func authorizeAlterShareGroupOffsets(c *checker, r *request.Request, next func()
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
 		resp := message.NewAlterShareGroupOffsetsResponse()
-		resp.ErrorCode, resp.ErrorMessage = int16(errcode.GroupAuthorizationFailed), errresp.AuthorizationText(errcode.GroupAuthorizationFailed)
+		resp.ErrorCode, resp.ErrorMessage = int16(errcode.GroupAuthorizationFailed),
+			errresp.AuthorizationText(errcode.GroupAuthorizationFailed)
 		r.Respond(resp)
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	allowed, denied := request.Split(req.Topics, func(t *message.AlterShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
+	allowed, denied := request.Split(req.Topics, func(t *message.AlterShareGroupOffsetsRequestTopic) bool {
+		return may(t.TopicName)
+	})
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		altered := resp.(*message.AlterShareGroupOffsetsResponse)
@@ -129,7 +137,8 @@ func authorizeAlterShareGroupOffsets(c *checker, r *request.Request, next func()
 			t := message.AlterShareGroupOffsetsResponseTopic{TopicName: denied[i].TopicName}
 			for _, p := range denied[i].Partitions {
 				t.Partitions = append(t.Partitions, message.AlterShareGroupOffsetsResponsePartition{PartitionIndex: p.PartitionIndex,
-					ErrorCode: int16(errcode.TopicAuthorizationFailed), ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
+					ErrorCode:    int16(errcode.TopicAuthorizationFailed),
+					ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 			}
 			altered.Responses = append(altered.Responses, t)
 		}
@@ -141,18 +150,22 @@ func authorizeDeleteShareGroupOffsets(_ *checker, r *request.Request, next func(
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
 	if !r.MayGroup(acl.Delete, req.GroupId) {
 		resp := message.NewDeleteShareGroupOffsetsResponse()
-		resp.ErrorCode, resp.ErrorMessage = int16(errcode.GroupAuthorizationFailed), errresp.AuthorizationText(errcode.GroupAuthorizationFailed)
+		resp.ErrorCode, resp.ErrorMessage = int16(errcode.GroupAuthorizationFailed),
+			errresp.AuthorizationText(errcode.GroupAuthorizationFailed)
 		r.Respond(resp)
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	allowed, denied := request.Split(req.Topics, func(t *message.DeleteShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
+	allowed, denied := request.Split(req.Topics, func(t *message.DeleteShareGroupOffsetsRequestTopic) bool {
+		return may(t.TopicName)
+	})
 	req.Topics = allowed
 	r.Amend(func(resp message.Response) {
 		deleted := resp.(*message.DeleteShareGroupOffsetsResponse)
 		for i := range denied {
 			deleted.Responses = append(deleted.Responses, message.DeleteShareGroupOffsetsResponseTopic{TopicName: denied[i].TopicName,
-				ErrorCode: int16(errcode.TopicAuthorizationFailed), ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
+				ErrorCode:    int16(errcode.TopicAuthorizationFailed),
+				ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 		}
 	})
 	r.Continue(len(allowed), len(denied), next)

@@ -41,7 +41,8 @@ func authorizeStreamsGroupDescribe(_ *checker, r *request.Request, next func()) 
 	req := r.Body.(*message.StreamsGroupDescribeRequest)
 	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	req.GroupIds = allowed
-	errors := errresp.ForGroup(&message.StreamsGroupDescribeRequest{GroupIds: denied}, 0, errcode.GroupAuthorizationFailed).(*message.StreamsGroupDescribeResponse)
+	errors := errresp.ForGroup(&message.StreamsGroupDescribeRequest{GroupIds: denied}, 0,
+		errcode.GroupAuthorizationFailed).(*message.StreamsGroupDescribeResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.StreamsGroupDescribeResponse)
 		may := mayTopics(r, acl.Describe)
@@ -50,7 +51,8 @@ func authorizeStreamsGroupDescribe(_ *checker, r *request.Request, next func()) 
 			if _, denied := request.Split(describedTopics(g.Topology), func(name *string) bool { return may(*name) }); len(denied) > 0 {
 				hidden := message.StreamsGroupDescribeResponseDescribedGroup{}
 				hidden.SetDefaults()
-				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId, int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
+				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId,
+					int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
 				*g = hidden
 				continue
 			}
@@ -69,7 +71,8 @@ func describedTopics(t *message.StreamsGroupDescribeResponseTopology) (names []s
 	for i := range t.Subtopologies {
 		s := &t.Subtopologies[i]
 		names = append(append(names, s.SourceTopics...), s.RepartitionSinkTopics...)
-		for _, list := range [][]message.StreamsGroupDescribeResponseTopicInfo{s.RepartitionSourceTopics, s.StateChangelogTopics} {
+		for _, list := range [][]message.StreamsGroupDescribeResponseTopicInfo{s.RepartitionSourceTopics,
+			s.StateChangelogTopics} {
 			for j := range list {
 				names = append(names, list[j].Name)
 			}

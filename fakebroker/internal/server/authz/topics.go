@@ -47,7 +47,9 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		m := resp.(*message.MetadataResponse)
 		if all {
-			m.Topics = slices.DeleteFunc(m.Topics, func(t message.MetadataResponseTopic) bool { return !r.MaySee(acl.Describe, acl.TopicType, *t.Name) })
+			m.Topics = slices.DeleteFunc(m.Topics, func(t message.MetadataResponseTopic) bool {
+				return !r.MaySee(acl.Describe, acl.TopicType, *t.Name)
+			})
 		}
 		if r.Version == 0 && len(allowed) == 0 && !all {
 			m.Topics = nil
@@ -55,12 +57,14 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 		if m.ClusterAuthorizedOperations != errresp.OperationsOmitted {
 			m.ClusterAuthorizedOperations = 0
 			if r.Authorize(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
-				m.ClusterAuthorizedOperations = r.AuthorizedOperations(request.ClusterOperations, acl.ClusterType, acl.ClusterName)
+				m.ClusterAuthorizedOperations = r.AuthorizedOperations(request.ClusterOperations, acl.ClusterType,
+					acl.ClusterName)
 			}
 		}
 		for i := range m.Topics {
 			if t := &m.Topics[i]; t.Name != nil && t.ErrorCode == 0 {
-				t.TopicAuthorizedOperations = r.AuthorizedOperations(t.TopicAuthorizedOperations, acl.TopicType, *t.Name)
+				t.TopicAuthorizedOperations = r.AuthorizedOperations(t.TopicAuthorizedOperations, acl.TopicType,
+					*t.Name)
 			}
 		}
 		seen := make(map[string]bool, len(denied))
@@ -76,9 +80,11 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 }
 
 // creatable splits off the topics that would be created automatically, and that the client may not create.
-func (c *checker) creatable(r *request.Request, topics []message.MetadataRequestTopic) (allowed, denied []message.MetadataRequestTopic) {
+func (c *checker) creatable(r *request.Request, topics []message.MetadataRequestTopic) (allowed,
+	denied []message.MetadataRequestTopic) {
 	missing := func(t *message.MetadataRequestTopic) bool {
-		return c.Image().Topic(request.OrEmpty(t.Name)) == nil && controller.ValidateTopicName(request.OrEmpty(t.Name)) == ""
+		return c.Image().Topic(request.OrEmpty(t.Name)) == nil &&
+			controller.ValidateTopicName(request.OrEmpty(t.Name)) == ""
 	}
 	if !slices.ContainsFunc(topics, func(t message.MetadataRequestTopic) bool { return missing(&t) }) ||
 		r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
@@ -101,9 +107,13 @@ func authorizeDescribeTopicPartitions(c *checker, r *request.Request, next func(
 	}
 	describe := mayTopics(r, acl.Describe)
 	if all {
-		describe = cached(func(name string) bool { return r.Authorize(acl.Describe, acl.TopicType, name, authorizer.Noted) })
+		describe = cached(func(name string) bool {
+			return r.Authorize(acl.Describe, acl.TopicType, name, authorizer.Noted)
+		})
 	}
-	allowed, denied := request.Split(req.Topics, func(t *message.DescribeTopicPartitionsRequestTopicRequest) bool { return describe(t.Name) })
+	allowed, denied := request.Split(req.Topics, func(t *message.DescribeTopicPartitionsRequestTopicRequest) bool {
+		return describe(t.Name)
+	})
 	req.Topics = allowed
 	if all {
 		denied = nil
@@ -154,7 +164,8 @@ func authorizeCreateTopics(_ *checker, r *request.Request, next func()) {
 		for i := range denied {
 			t := message.CreatableTopicResult{}
 			t.SetDefaults()
-			t.Name, t.ErrorCode, t.ErrorMessage = denied[i].Name, int16(errcode.TopicAuthorizationFailed), new("Authorization failed.")
+			t.Name, t.ErrorCode, t.ErrorMessage = denied[i].Name, int16(errcode.TopicAuthorizationFailed),
+				new("Authorization failed.")
 			created.Topics = append(created.Topics, t)
 		}
 	})
@@ -172,7 +183,8 @@ func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 	describe, remove := mayTopics(r, acl.Describe), mayTopics(r, acl.Delete)
 	var requested []string // all checks come first, in Kafka's order
 	for i := range req.Topics {
-		if name, known := c.TopicName(req.Topics[i].Name == nil, request.OrEmpty(req.Topics[i].Name), req.Topics[i].TopicId); known {
+		if name, known := c.TopicName(req.Topics[i].Name == nil, request.OrEmpty(req.Topics[i].Name),
+			req.Topics[i].TopicId); known {
 			requested = append(requested, name)
 		}
 	}
@@ -182,7 +194,9 @@ func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 			check(name)
 		}
 	}
-	names, deniedNames := request.Split(req.TopicNames, func(name *string) bool { return describe(*name) && remove(*name) })
+	names, deniedNames := request.Split(req.TopicNames, func(name *string) bool {
+		return describe(*name) && remove(*name)
+	})
 	topics, denied := request.Split(req.Topics, func(t *message.DeleteTopicState) bool {
 		name, known := c.TopicName(t.Name == nil, request.OrEmpty(t.Name), t.TopicId)
 		return !known || describe(name) && remove(name)
@@ -213,7 +227,8 @@ func authorizeCreatePartitions(_ *checker, r *request.Request, next func()) {
 	r.Amend(func(resp message.Response) {
 		created := resp.(*message.CreatePartitionsResponse)
 		for i := range denied {
-			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: denied[i].Name, ErrorCode: int16(errcode.TopicAuthorizationFailed)})
+			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: denied[i].Name,
+				ErrorCode: int16(errcode.TopicAuthorizationFailed)})
 		}
 	})
 	r.Continue(len(allowed), len(denied), next)

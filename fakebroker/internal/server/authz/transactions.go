@@ -20,10 +20,12 @@ func authorizeInitProducerID(_ *checker, r *request.Request, next func()) {
 	code := errcode.None
 	switch {
 	case req.TransactionalId == nil:
-		if !r.MayInstead(acl.IdempotentWrite, acl.ClusterType, acl.ClusterName) && !r.MayOnAny(acl.Write, acl.TopicType) {
+		if !r.MayInstead(acl.IdempotentWrite, acl.ClusterType, acl.ClusterName) &&
+			!r.MayOnAny(acl.Write, acl.TopicType) {
 			code = errcode.ClusterAuthorizationFailed
 		}
-	case !r.MayTransact(acl.Write, *req.TransactionalId), req.Enable2Pc && !r.MayTransact(acl.TwoPhaseCommit, *req.TransactionalId):
+	case !r.MayTransact(acl.Write, *req.TransactionalId), req.Enable2Pc &&
+		!r.MayTransact(acl.TwoPhaseCommit, *req.TransactionalId):
 		code = errcode.TransactionalIdAuthorizationFailed
 	}
 	if code != errcode.None {
@@ -100,7 +102,8 @@ func authorizeTxnOffsetCommit(c *checker, r *request.Request, next func()) {
 			return !known || may(name)
 		})
 		req.Topics = allowed
-		errors := errresp.For(&message.TxnOffsetCommitRequest{Topics: denied}, 0, errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
+		errors := errresp.For(&message.TxnOffsetCommitRequest{Topics: denied}, 0,
+			errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
 		r.Amend(func(resp message.Response) {
 			committed := resp.(*message.TxnOffsetCommitResponse)
 			committed.Topics = append(errors.Topics, committed.Topics...)
@@ -122,9 +125,12 @@ func authorizeWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
 // not describe.
 func authorizeDescribeTransactions(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeTransactionsRequest)
-	allowed, denied := request.Split(req.TransactionalIds, func(id *string) bool { return r.MayTransact(acl.Describe, *id) })
+	allowed, denied := request.Split(req.TransactionalIds, func(id *string) bool {
+		return r.MayTransact(acl.Describe, *id)
+	})
 	req.TransactionalIds = allowed
-	errors := errresp.For(&message.DescribeTransactionsRequest{TransactionalIds: denied}, 0, errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
+	errors := errresp.For(&message.DescribeTransactionsRequest{TransactionalIds: denied}, 0,
+		errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
 	r.Amend(func(resp message.Response) {
 		described := resp.(*message.DescribeTransactionsResponse)
 		for i := range described.TransactionStates {

@@ -72,7 +72,8 @@ func (tc *TopicCreator) Create(names []string, then func()) {
 		} else {
 			for _, t := range resp.(*message.CreateTopicsResponse).Topics {
 				if t.ErrorCode != 0 && errcode.Code(t.ErrorCode) != errcode.TopicAlreadyExists {
-					tc.Logger.Warn("topic was not created on demand", "topic", t.Name, "code", errcode.Code(t.ErrorCode).Name())
+					tc.Logger.Warn("topic was not created on demand", "topic", t.Name, "code",
+						errcode.Code(t.ErrorCode).Name())
 				}
 			}
 		}
@@ -95,7 +96,8 @@ func (tc *TopicCreator) configureInternal(t *message.CreatableTopic) {
 		shape("offsets.topic.", setting("cleanup.policy", "compact"), setting("compression.type", "producer"))
 	case "__transaction_state":
 		shape("transaction.state.log.", setting("cleanup.policy", "compact"), setting("compression.type", "uncompressed"),
-			setting("min.insync.replicas", *c.Value("transaction.state.log.min.isr").Format(config.Int)), setting("unclean.leader.election.enable", "false"))
+			setting("min.insync.replicas", *c.Value("transaction.state.log.min.isr").Format(config.Int)),
+			setting("unclean.leader.election.enable", "false"))
 	case "__share_group_state":
 		shape("share.coordinator.state.topic.", setting("cleanup.policy", "delete"), setting("retention.ms", "-1"), setting("compression.type", "producer"),
 			setting("min.insync.replicas", *c.Value("share.coordinator.state.topic.min.isr").Format(config.Short)))

@@ -48,7 +48,8 @@ type Host struct {
 }
 
 // start creates the runtime. newShard is called on the runtime's goroutine.
-func (c *Host) start(o *Options, log logrecord.Log, bufferSize, timeout string, newShard func(partition, epoch int32) coordinator.Shard) {
+func (c *Host) start(o *Options, log logrecord.Log, bufferSize, timeout string,
+	newShard func(partition, epoch int32) coordinator.Shard) {
 	c.opts, c.awaiting = o, purgatory.New[string]()
 	name := loggers.Groups
 	if c.topic == cluster.TransactionsTopic {
@@ -154,7 +155,8 @@ const anyKey = ""
 
 // AwaitKey waits until check accepts the state that look returns for a key, and returns that state. It keeps waiting
 // through retriable errors, such as a loading coordinator. If ctx ends, it returns the last state that it saw.
-func AwaitKey[V any](ctx context.Context, c *Host, key string, look func() (V, error), check func(V) bool) (last V, err error) {
+func AwaitKey[V any](ctx context.Context, c *Host, key string, look func() (V, error), check func(V) bool) (last V,
+	err error) {
 	for {
 		seen := c.changes.Load()
 		v, err := look()

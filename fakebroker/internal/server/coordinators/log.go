@@ -18,20 +18,24 @@ type coordinatorLog struct {
 }
 
 // Append implements coordinator.Writer.
-func (l *coordinatorLog) Append(index, epoch int32, batch []byte, guard uint64, now time.Time) (next, highWatermark int64, err error) {
+func (l *coordinatorLog) Append(index, epoch int32, batch []byte, guard uint64, now time.Time) (next,
+	highWatermark int64, err error) {
 	return l.opts.Replicas.AppendInEpoch(l.topic, index, epoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
 		if !replicas.IsTransactional(batch) {
 			return log.AppendAsLeader(batch, epoch, storage.FromCoordinator, now)
 		}
-		return log.AppendTransactional(batch, epoch, storage.FromCoordinator, storage.Verification{Required: l.opts.Metadata.VerifiesTransactions(), Guard: guard}, now)
+		return log.AppendTransactional(batch, epoch, storage.FromCoordinator,
+			storage.Verification{Required: l.opts.Metadata.VerifiesTransactions(), Guard: guard}, now)
 	})
 }
 
 // AppendMarker implements coordinator.Writer.
-func (l *coordinatorLog) AppendMarker(index, epoch int32, m coordinator.Marker, now time.Time) (next, highWatermark int64, err error) {
+func (l *coordinatorLog) AppendMarker(index, epoch int32, m coordinator.Marker, now time.Time) (next,
+	highWatermark int64, err error) {
 	return l.opts.Replicas.AppendInEpoch(l.topic, index, epoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
 		return log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch,
-			Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, now)
+			Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch,
+			now)
 	})
 }
 

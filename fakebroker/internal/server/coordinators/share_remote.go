@@ -52,7 +52,8 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 	case share.Initialize:
 		k := r.Key
 		req := &message.InitializeShareGroupStateRequest{GroupId: k.Group, Topics: []message.InitializeStateData{{TopicId: k.Topic,
-			Partitions: []message.InitializeShareGroupStateRequestPartitionData{{Partition: k.Partition, StateEpoch: r.StateEpoch, StartOffset: r.Start}}}}}
+			Partitions: []message.InitializeShareGroupStateRequestPartitionData{{Partition: k.Partition,
+				StateEpoch: r.StateEpoch, StartOffset: r.Start}}}}}
 		return req, func(resp message.Response) (any, errcode.Code) {
 			p, ok := onlyOf(resp.(*message.InitializeShareGroupStateResponse).Results,
 				func(t *message.InitializeStateResult) []message.InitializeShareGroupStateResponsePartitionResult {
@@ -66,7 +67,8 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 	case share.Read:
 		k := r.Key
 		req := &message.ReadShareGroupStateRequest{GroupId: k.Group, Topics: []message.ReadStateData{{TopicId: k.Topic,
-			Partitions: []message.ReadShareGroupStateRequestPartitionData{{Partition: k.Partition, LeaderEpoch: r.LeaderEpoch}}}}}
+			Partitions: []message.ReadShareGroupStateRequestPartitionData{{Partition: k.Partition,
+				LeaderEpoch: r.LeaderEpoch}}}}}
 		return req, func(resp message.Response) (any, errcode.Code) {
 			p, ok := onlyOf(resp.(*message.ReadShareGroupStateResponse).Results,
 				func(t *message.ReadStateResult) []message.ReadShareGroupStateResponsePartitionResult {
@@ -75,9 +77,11 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 			if !ok {
 				return share.State{Outcome: share.Outcome{Code: lost}}, lost
 			}
-			s := share.State{Outcome: outcomeOf(p.ErrorCode, p.ErrorMessage), StateEpoch: p.StateEpoch, Start: p.StartOffset}
+			s := share.State{Outcome: outcomeOf(p.ErrorCode, p.ErrorMessage), StateEpoch: p.StateEpoch,
+				Start: p.StartOffset}
 			for _, x := range p.StateBatches {
-				s.Batches = append(s.Batches, share.Batch{First: x.FirstOffset, Last: x.LastOffset, State: share.DeliveryState(x.DeliveryState), Count: x.DeliveryCount})
+				s.Batches = append(s.Batches, share.Batch{First: x.FirstOffset, Last: x.LastOffset,
+					State: share.DeliveryState(x.DeliveryState), Count: x.DeliveryCount})
 			}
 			return s, s.Code
 		}

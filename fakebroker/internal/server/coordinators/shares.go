@@ -56,7 +56,8 @@ func (s *Shares) prune(partition int32, before int64) {
 	}
 	s.opts.Tasks.Go(func() { // ends when the log start offset is written
 		if _, err := p.Log.DeleteRecordsTo(before); err != nil {
-			s.opts.Logger.Warn("old state of share groups was not deleted", "partition", partition, "before", before, "err", err)
+			s.opts.Logger.Warn("old state of share groups was not deleted", "partition", partition, "before", before,
+				"err", err)
 			return
 		}
 		s.opts.Replicas.WakeUpkeep()
@@ -68,7 +69,9 @@ func (s *Shares) prune(partition int32, before int64) {
 func (s *Shares) Submit(key share.Key, body any, done func(result any, code errcode.Code)) {
 	img := s.opts.Metadata.Image()
 	if img.Topic(cluster.ShareStateTopic) == nil {
-		s.opts.Topics.Create([]string{cluster.ShareStateTopic}, func() { s.submitWithRetry(key, body, minShareBackoff, done) })
+		s.opts.Topics.Create([]string{cluster.ShareStateTopic}, func() {
+			s.submitWithRetry(key, body, minShareBackoff, done)
+		})
 		return
 	}
 	s.submitWithRetry(key, body, minShareBackoff, done)
@@ -83,7 +86,8 @@ const (
 func (s *Shares) submitWithRetry(key share.Key, body any, pause time.Duration, done func(any, errcode.Code)) {
 	s.submitOnce(key, body, func(result any, code errcode.Code) {
 		switch code {
-		case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress, errcode.BrokerNotAvailable:
+		case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress,
+			errcode.BrokerNotAvailable:
 			if pause <= maxShareBackoff && !s.opts.Leaving() {
 				time.AfterFunc(pause, func() { s.submitWithRetry(key, body, 2*pause, done) }) // at most eight times
 				return

@@ -35,11 +35,13 @@ type Transactions struct {
 
 // NewTransactions starts the transaction coordinators. They load nothing until Apply elects them.
 func NewTransactions(o *Options, w *txnmarker.Writer, ids *ProducerIDs) *Transactions {
-	t := &Transactions{producers: ids, Host: Host{topic: cluster.TransactionsTopic, partitions: "transaction.state.log.num.partitions"}}
+	t := &Transactions{producers: ids, Host: Host{topic: cluster.TransactionsTopic,
+		partitions: "transaction.state.log.num.partitions"}}
 	t.Markers = txnmarker.NewSender(w, o.Brokers, func(partition int32, r coordinator.Request, done func(any, errcode.Code)) {
 		t.Runtime.Submit(partition, r, done)
 	})
-	t.environment.Store(&transaction.Environment{Level: o.Metadata.Image().Feature(cluster.TransactionFeature), Config: o.Metadata.Config()})
+	t.environment.Store(&transaction.Environment{Level: o.Metadata.Image().Feature(cluster.TransactionFeature),
+		Config: o.Metadata.Config()})
 	t.start(o, logrecord.TransactionLog, "transaction.state.log.load.buffer.size", "request.timeout.ms", func(partition, epoch int32) coordinator.Shard {
 		return transaction.New(transaction.Options{
 			Environment:      *t.environment.Load(),

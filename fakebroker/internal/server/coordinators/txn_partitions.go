@@ -11,7 +11,8 @@ import (
 
 // AddPartitions serves one transaction of an AddPartitionsToTxn request. If a partition is invalid, it gets its error,
 // the others get OPERATION_NOT_ATTEMPTED, and nothing goes to the coordinator.
-func (c *Transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, version int16, done func([]message.AddPartitionsToTxnTopicResult)) {
+func (c *Transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, version int16,
+	done func([]message.AddPartitionsToTxnTopicResult)) {
 	parts, codes, bad := PartitionsToAdd(c.opts.Metadata.Image(), t.Topics, version)
 	if bad {
 		done(errresp.TxnPartitionResults(t.Topics, codes))
@@ -47,7 +48,8 @@ func (c *Transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, v
 
 // PartitionsToAdd lists the partitions of a request. bad is true if one is unknown, or is internal and named by a
 // client. codes are then the error codes to return.
-func PartitionsToAdd(img *image.Image, topics []message.AddPartitionsToTxnTopic, version int16) (parts []transaction.TopicPartition, codes []errcode.Code, bad bool) {
+func PartitionsToAdd(img *image.Image, topics []message.AddPartitionsToTxnTopic,
+	version int16) (parts []transaction.TopicPartition, codes []errcode.Code, bad bool) {
 	for i := range topics {
 		t := &topics[i]
 		for _, index := range t.Partitions {
@@ -69,11 +71,14 @@ func PartitionsToAdd(img *image.Image, topics []message.AddPartitionsToTxnTopic,
 //
 // done gets the code of each partition and must not block. The caller still has to adapt the codes to the producer's
 // version.
-func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics []message.AddPartitionsToTxnTopic, verifyOnly bool, done func(map[string]map[int32]errcode.Code)) {
-	t := &message.AddPartitionsToTxnTransaction{TransactionalId: id, ProducerId: producerID, ProducerEpoch: epoch, VerifyOnly: verifyOnly, Topics: topics}
+func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics []message.AddPartitionsToTxnTopic,
+	verifyOnly bool, done func(map[string]map[int32]errcode.Code)) {
+	t := &message.AddPartitionsToTxnTransaction{TransactionalId: id, ProducerId: producerID, ProducerEpoch: epoch,
+		VerifyOnly: verifyOnly, Topics: topics}
 	all := func(code errcode.Code) { done(codesByPartition(errresp.TxnPartitionErrors(topics, int16(code)))) }
 	img := c.opts.Metadata.Image()
-	leader, exists := cluster.LeaderOf(img, transaction.TopicPartition{Topic: cluster.TransactionsTopic, Partition: c.PartitionOf(id)})
+	leader, exists := cluster.LeaderOf(img, transaction.TopicPartition{Topic: cluster.TransactionsTopic,
+		Partition: c.PartitionOf(id)})
 	switch {
 	case !exists:
 		all(errcode.CoordinatorNotAvailable)
@@ -84,7 +89,8 @@ func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics [
 		req.Transactions = []message.AddPartitionsToTxnTransaction{*t}
 		c.opts.Brokers.Send(img, leader, req, func(resp message.Response, err error) {
 			if err != nil {
-				c.opts.Logger.Debug("the coordinator of a transaction does not answer", "id", id, "broker", leader, "err", err)
+				c.opts.Logger.Debug("the coordinator of a transaction does not answer", "id", id, "broker", leader,
+					"err", err)
 				all(errcode.NetworkException)
 				return
 			}

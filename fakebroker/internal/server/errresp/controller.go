@@ -55,7 +55,8 @@ func deleteTopics(req *message.DeleteTopicsRequest, f failure) message.Response 
 		resp.Responses = append(resp.Responses, message.DeletableTopicResult{Name: &name, ErrorCode: f.code})
 	}
 	for i := range req.Topics {
-		resp.Responses = append(resp.Responses, message.DeletableTopicResult{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId, ErrorCode: f.code})
+		resp.Responses = append(resp.Responses,
+			message.DeletableTopicResult{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId, ErrorCode: f.code})
 	}
 	return resp
 }
@@ -63,7 +64,8 @@ func deleteTopics(req *message.DeleteTopicsRequest, f failure) message.Response 
 func createPartitions(req *message.CreatePartitionsRequest, f failure) message.Response {
 	resp := message.NewCreatePartitionsResponse()
 	for i := range req.Topics {
-		resp.Results = append(resp.Results, message.CreatePartitionsTopicResult{Name: req.Topics[i].Name, ErrorCode: f.code, ErrorMessage: f.text})
+		resp.Results = append(resp.Results, message.CreatePartitionsTopicResult{Name: req.Topics[i].Name,
+			ErrorCode: f.code, ErrorMessage: f.text})
 	}
 	return resp
 }
@@ -72,7 +74,8 @@ func incrementalAlterConfigs(req *message.IncrementalAlterConfigsRequest, f fail
 	resp := message.NewIncrementalAlterConfigsResponse()
 	for i := range req.Resources {
 		resp.Responses = append(resp.Responses, message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{
-			ErrorCode: f.code, ErrorMessage: f.text, ResourceType: req.Resources[i].ResourceType, ResourceName: req.Resources[i].ResourceName})
+			ErrorCode: f.code, ErrorMessage: f.text, ResourceType: req.Resources[i].ResourceType,
+			ResourceName: req.Resources[i].ResourceName})
 	}
 	return resp
 }
@@ -81,7 +84,8 @@ func alterConfigs(req *message.AlterConfigsRequest, f failure) message.Response 
 	resp := message.NewAlterConfigsResponse()
 	for i := range req.Resources {
 		resp.Responses = append(resp.Responses, message.AlterConfigsResponseAlterConfigsResourceResponse{
-			ErrorCode: f.code, ErrorMessage: f.text, ResourceType: req.Resources[i].ResourceType, ResourceName: req.Resources[i].ResourceName})
+			ErrorCode: f.code, ErrorMessage: f.text, ResourceType: req.Resources[i].ResourceType,
+			ResourceName: req.Resources[i].ResourceName})
 	}
 	return resp
 }
@@ -107,7 +111,8 @@ func electLeaders(req *message.ElectLeadersRequest, f failure) message.Response 
 	for i := range req.TopicPartitions {
 		t := message.ReplicaElectionResult{Topic: req.TopicPartitions[i].Topic}
 		for _, p := range req.TopicPartitions[i].Partitions {
-			t.PartitionResult = append(t.PartitionResult, message.ElectLeadersResponsePartitionResult{PartitionId: p, ErrorCode: f.code, ErrorMessage: f.text})
+			t.PartitionResult = append(t.PartitionResult,
+				message.ElectLeadersResponsePartitionResult{PartitionId: p, ErrorCode: f.code, ErrorMessage: f.text})
 		}
 		resp.ReplicaElectionResults = append(resp.ReplicaElectionResults, t)
 	}
@@ -148,9 +153,11 @@ func alterPartitionReassignments(req *message.AlterPartitionReassignmentsRequest
 func alterClientQuotas(req *message.AlterClientQuotasRequest, f failure) message.Response {
 	resp := message.NewAlterClientQuotasResponse()
 	for i := range req.Entries {
-		row := message.AlterClientQuotasResponseEntryData{ErrorCode: f.code, ErrorMessage: new(errcode.Code(f.code).Text())}
+		row := message.AlterClientQuotasResponseEntryData{ErrorCode: f.code,
+			ErrorMessage: new(errcode.Code(f.code).Text())}
 		for _, part := range req.Entries[i].Entity {
-			row.Entity = append(row.Entity, message.AlterClientQuotasResponseEntityData{EntityType: part.EntityType, EntityName: part.EntityName})
+			row.Entity = append(row.Entity, message.AlterClientQuotasResponseEntityData{EntityType: part.EntityType,
+				EntityName: part.EntityName})
 		}
 		resp.Entries = append(resp.Entries, row)
 	}
@@ -167,7 +174,8 @@ func alterUserScramCredentials(req *message.AlterUserScramCredentialsRequest, f 
 	}
 	resp := message.NewAlterUserScramCredentialsResponse()
 	for _, user := range slices.Sorted(maps.Keys(users)) {
-		resp.Results = append(resp.Results, message.AlterUserScramCredentialsResult{User: user, ErrorCode: f.code, ErrorMessage: f.text})
+		resp.Results = append(resp.Results, message.AlterUserScramCredentialsResult{User: user, ErrorCode: f.code,
+			ErrorMessage: f.text})
 	}
 	return resp
 }
@@ -178,7 +186,8 @@ func alterReplicaLogDirs(req *message.AlterReplicaLogDirsRequest, f failure) mes
 		for j := range req.Dirs[i].Topics {
 			t := message.AlterReplicaLogDirTopicResult{TopicName: req.Dirs[i].Topics[j].Name}
 			for _, p := range req.Dirs[i].Topics[j].Partitions {
-				t.Partitions = append(t.Partitions, message.AlterReplicaLogDirPartitionResult{PartitionIndex: p, ErrorCode: f.code})
+				t.Partitions = append(t.Partitions,
+					message.AlterReplicaLogDirPartitionResult{PartitionIndex: p, ErrorCode: f.code})
 			}
 			resp.Results = append(resp.Results, t)
 		}

@@ -118,7 +118,8 @@ func metadata(req *message.MetadataRequest, f failure) message.Response {
 func describeConfigs(req *message.DescribeConfigsRequest, f failure) message.Response {
 	resp := message.NewDescribeConfigsResponse()
 	for i := range req.Resources {
-		resp.Results = append(resp.Results, message.DescribeConfigsResult{ErrorCode: f.code, ResourceType: req.Resources[i].ResourceType, ResourceName: req.Resources[i].ResourceName})
+		resp.Results = append(resp.Results, message.DescribeConfigsResult{ErrorCode: f.code,
+			ResourceType: req.Resources[i].ResourceType, ResourceName: req.Resources[i].ResourceName})
 	}
 	return resp
 }

@@ -39,7 +39,9 @@ func findCoordinator(req *message.FindCoordinatorRequest, f failure) message.Res
 	if f.version < 4 {
 		keys = []string{req.CoordinatorKey}
 	}
-	return FindCoordinator(f.version, keys, func(string) message.Coordinator { return NoCoordinator(errcode.Code(f.code), "") })
+	return FindCoordinator(f.version, keys, func(string) message.Coordinator {
+		return NoCoordinator(errcode.Code(f.code), "")
+	})
 }
 
 func joinGroup(req *message.JoinGroupRequest, f failure) message.Response {
@@ -58,7 +60,8 @@ func syncGroup(_ *message.SyncGroupRequest, f failure) message.Response {
 func describeGroups(req *message.DescribeGroupsRequest, f failure) message.Response {
 	resp := message.NewDescribeGroupsResponse()
 	for _, id := range req.Groups {
-		resp.Groups = append(resp.Groups, message.DescribeGroupsResponseDescribedGroup{ErrorCode: f.code, GroupId: id, AuthorizedOperations: OperationsOmitted})
+		resp.Groups = append(resp.Groups, message.DescribeGroupsResponseDescribedGroup{ErrorCode: f.code, GroupId: id,
+			AuthorizedOperations: OperationsOmitted})
 	}
 	return resp
 }
@@ -74,7 +77,8 @@ func deleteGroups(req *message.DeleteGroupsRequest, f failure) message.Response 
 func consumerGroupDescribe(req *message.ConsumerGroupDescribeRequest, f failure) message.Response {
 	resp := message.NewConsumerGroupDescribeResponse()
 	for _, id := range req.GroupIds {
-		resp.Groups = append(resp.Groups, message.ConsumerGroupDescribeResponseDescribedGroup{ErrorCode: f.code, GroupId: id, AuthorizedOperations: OperationsOmitted})
+		resp.Groups = append(resp.Groups, message.ConsumerGroupDescribeResponseDescribedGroup{ErrorCode: f.code,
+			GroupId: id, AuthorizedOperations: OperationsOmitted})
 	}
 	return resp
 }
@@ -82,7 +86,8 @@ func consumerGroupDescribe(req *message.ConsumerGroupDescribeRequest, f failure)
 func shareGroupDescribe(req *message.ShareGroupDescribeRequest, f failure) message.Response {
 	resp := message.NewShareGroupDescribeResponse()
 	for _, id := range req.GroupIds {
-		resp.Groups = append(resp.Groups, message.ShareGroupDescribeResponseDescribedGroup{ErrorCode: f.code, GroupId: id, AuthorizedOperations: OperationsOmitted})
+		resp.Groups = append(resp.Groups, message.ShareGroupDescribeResponseDescribedGroup{ErrorCode: f.code,
+			GroupId: id, AuthorizedOperations: OperationsOmitted})
 	}
 	return resp
 }
@@ -121,7 +126,8 @@ func offsetFetch(req *message.OffsetFetchRequest, f failure) message.Response {
 	switch {
 	case f.version >= 8:
 		for i := range req.Groups {
-			resp.Groups = append(resp.Groups, message.OffsetFetchResponseGroup{GroupId: req.Groups[i].GroupId, ErrorCode: f.code})
+			resp.Groups = append(resp.Groups,
+				message.OffsetFetchResponseGroup{GroupId: req.Groups[i].GroupId, ErrorCode: f.code})
 		}
 	case f.version >= 2:
 		resp.ErrorCode = f.code
@@ -129,7 +135,8 @@ func offsetFetch(req *message.OffsetFetchRequest, f failure) message.Response {
 		for i := range req.Topics {
 			t := message.OffsetFetchResponseTopic{Name: req.Topics[i].Name}
 			for _, p := range req.Topics[i].PartitionIndexes {
-				t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartition{PartitionIndex: p, CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: new(string), ErrorCode: f.code})
+				t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartition{PartitionIndex: p,
+					CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: new(string), ErrorCode: f.code})
 			}
 			resp.Topics = append(resp.Topics, t)
 		}
@@ -138,7 +145,8 @@ func offsetFetch(req *message.OffsetFetchRequest, f failure) message.Response {
 }
 
 // FindCoordinator builds a FindCoordinator response of a version from the result of find for each key.
-func FindCoordinator(version int16, keys []string, find func(key string) message.Coordinator) *message.FindCoordinatorResponse {
+func FindCoordinator(version int16, keys []string,
+	find func(key string) message.Coordinator) *message.FindCoordinatorResponse {
 	resp := message.NewFindCoordinatorResponse()
 	if version >= 4 {
 		resp.Coordinators = make([]message.Coordinator, 0, len(keys))

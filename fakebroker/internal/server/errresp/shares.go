@@ -9,7 +9,8 @@ import (
 func describeShareGroupOffsets(req *message.DescribeShareGroupOffsetsRequest, f failure) message.Response {
 	resp := message.NewDescribeShareGroupOffsetsResponse()
 	for _, g := range req.Groups {
-		resp.Groups = append(resp.Groups, message.DescribeShareGroupOffsetsResponseGroup{GroupId: g.GroupId, ErrorCode: f.code})
+		resp.Groups = append(resp.Groups, message.DescribeShareGroupOffsetsResponseGroup{GroupId: g.GroupId,
+			ErrorCode: f.code})
 	}
 	return resp
 }
@@ -18,7 +19,8 @@ func describeShareGroupOffsets(req *message.DescribeShareGroupOffsetsRequest, f 
 func streamsGroupDescribeBare(req *message.StreamsGroupDescribeRequest, f failure) message.Response {
 	resp := message.NewStreamsGroupDescribeResponse()
 	for _, id := range req.GroupIds {
-		resp.Groups = append(resp.Groups, message.StreamsGroupDescribeResponseDescribedGroup{GroupId: id, ErrorCode: f.code})
+		resp.Groups = append(resp.Groups, message.StreamsGroupDescribeResponseDescribedGroup{GroupId: id,
+			ErrorCode: f.code})
 	}
 	return resp
 }

@@ -6,7 +6,8 @@ import (
 )
 
 func initProducerId(_ *message.InitProducerIdRequest, f failure) message.Response {
-	return &message.InitProducerIdResponse{ErrorCode: f.code, ProducerId: -1, ProducerEpoch: -1, OngoingTxnProducerId: -1, OngoingTxnProducerEpoch: -1}
+	return &message.InitProducerIdResponse{ErrorCode: f.code, ProducerId: -1, ProducerEpoch: -1,
+		OngoingTxnProducerId: -1, OngoingTxnProducerEpoch: -1}
 }
 
 func addPartitionsToTxn(req *message.AddPartitionsToTxnRequest, f failure) message.Response {
@@ -24,7 +25,8 @@ func txnOffsetCommit(req *message.TxnOffsetCommitRequest, f failure) message.Res
 	for i := range req.Topics {
 		t := message.TxnOffsetCommitResponseTopic{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
 		for j := range req.Topics[i].Partitions {
-			p := message.TxnOffsetCommitResponsePartition{PartitionIndex: req.Topics[i].Partitions[j].PartitionIndex, ErrorCode: f.code}
+			p := message.TxnOffsetCommitResponsePartition{PartitionIndex: req.Topics[i].Partitions[j].PartitionIndex,
+				ErrorCode: f.code}
 			t.Partitions = append(t.Partitions, p)
 		}
 		resp.Topics = append(resp.Topics, t)
@@ -35,7 +37,8 @@ func txnOffsetCommit(req *message.TxnOffsetCommitRequest, f failure) message.Res
 func describeTransactions(req *message.DescribeTransactionsRequest, f failure) message.Response {
 	resp := message.NewDescribeTransactionsResponse()
 	for _, id := range req.TransactionalIds {
-		resp.TransactionStates = append(resp.TransactionStates, message.DescribeTransactionsResponseTransactionState{TransactionalId: id, ErrorCode: f.code})
+		resp.TransactionStates = append(resp.TransactionStates,
+			message.DescribeTransactionsResponseTransactionState{TransactionalId: id, ErrorCode: f.code})
 	}
 	return resp
 }
@@ -46,7 +49,8 @@ func TxnPartitionErrors(topics []message.AddPartitionsToTxnTopic, c int16) []mes
 	for i := range topics {
 		t := message.AddPartitionsToTxnTopicResult{Name: topics[i].Name}
 		for _, p := range topics[i].Partitions {
-			t.ResultsByPartition = append(t.ResultsByPartition, message.AddPartitionsToTxnPartitionResult{PartitionIndex: p, PartitionErrorCode: c})
+			t.ResultsByPartition = append(t.ResultsByPartition,
+				message.AddPartitionsToTxnPartitionResult{PartitionIndex: p, PartitionErrorCode: c})
 		}
 		results = append(results, t)
 	}
@@ -64,7 +68,8 @@ func FencedForOldClient(code errcode.Code) errcode.Code {
 
 // TxnPartitionResults builds the results of AddPartitionsToTxn from one code for each partition, in the order of the
 // request.
-func TxnPartitionResults(topics []message.AddPartitionsToTxnTopic, codes []errcode.Code) []message.AddPartitionsToTxnTopicResult {
+func TxnPartitionResults(topics []message.AddPartitionsToTxnTopic,
+	codes []errcode.Code) []message.AddPartitionsToTxnTopicResult {
 	results := make([]message.AddPartitionsToTxnTopicResult, len(topics))
 	for i := range topics {
 		results[i].Name = topics[i].Name

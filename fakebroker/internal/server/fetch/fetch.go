@@ -264,9 +264,11 @@ func (f *fetch) readReplica(fp *partition, left int, oversize bool) (code errcod
 	diverging := noDivergence
 	if f.replica >= 0 && !f.registered {
 		a := fp.p.Replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
-			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart, Throttled: f.handler.replicas.LeaderThrottled(fp.p)})
+			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart,
+			Throttled: f.handler.replicas.LeaderThrottled(fp.p)})
 		code, diverging, fp.withheld = a.Code, a.Diverging, a.Withheld
-	} else if code = fp.p.MayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 && fp.fetchedEpoch >= 0 {
+	} else if code = fp.p.MayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 &&
+		fp.fetchedEpoch >= 0 {
 		diverging, code = divergence(fp.p.Log, fp)
 	}
 	if code != errcode.None {
@@ -315,7 +317,8 @@ func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) 
 	}
 	// The read stopped at a segment end or a size limit, and more is available. Waiting would gain nothing.
 	f.urgent = f.urgent || res.size > 0 && data.NextOffset < end
-	res.unchanged = fp.cached != nil && fp.offset >= end && (f.replica < 0 || data.HighWatermark == end && fp.p.Replica.InSync(f.replica))
+	res.unchanged = fp.cached != nil && fp.offset >= end &&
+		(f.replica < 0 || data.HighWatermark == end && fp.p.Replica.InSync(f.replica))
 	fp.result = res
 	return errcode.None
 }
@@ -427,7 +430,8 @@ func (f *fetch) leaderHints() []message.FetchResponseNodeEndpoint {
 		seen[fp.result.leader] = true
 		t, _ := f.handler.fetchTopic(f.request.Version, fp)
 		if id, _, node := f.handler.replicas.CurrentLeader(f.request.Listener, t, fp.index); node != nil {
-			hints = append(hints, message.FetchResponseNodeEndpoint{NodeId: id, Host: f.request.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
+			hints = append(hints, message.FetchResponseNodeEndpoint{NodeId: id,
+				Host: f.request.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
 		}
 	}
 	return hints

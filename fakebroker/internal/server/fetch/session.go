@@ -111,7 +111,8 @@ func newFetchSessions(slots int, random func(int64) int64, check func(*replica.P
 }
 
 // context finds or closes the session that a request names, and lists the partitions to read.
-func (s *sessionCache) context(req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
+func (s *sessionCache) context(req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext,
+	errcode.Code) {
 	s.mu.Lock()
 	session := s.byID[req.SessionId]
 	waits := session != nil && session.open
@@ -124,7 +125,8 @@ func (s *sessionCache) context(req *message.FetchRequest, version int16, who fet
 	return ctx, code
 }
 
-func (s *sessionCache) contextOf(session *fetchSession, req *message.FetchRequest, version int16, who fetchReader, now time.Time) (*fetchContext, errcode.Code) {
+func (s *sessionCache) contextOf(session *fetchSession, req *message.FetchRequest, version int16, who fetchReader,
+	now time.Time) (*fetchContext, errcode.Code) {
 	if req.SessionEpoch == initialEpoch || req.SessionEpoch == finalEpoch {
 		if session != nil {
 			s.drop(session)
@@ -176,7 +178,9 @@ func requested(req *message.FetchRequest) []partition {
 	n := 0
 	for i := range req.Topics {
 		t := &req.Topics[i]
-		t.Partitions = request.LastOfEach(t.Partitions, func(p *message.FetchRequestFetchPartition) int32 { return p.Partition })
+		t.Partitions = request.LastOfEach(t.Partitions, func(p *message.FetchRequestFetchPartition) int32 {
+			return p.Partition
+		})
 		n += len(t.Partitions)
 	}
 	parts := make([]partition, 0, n)

@@ -12,9 +12,10 @@ import (
 // A delayedFetch is a fetch in the purgatory. It compares only byte counters, and after a change only that of the
 // changed partition: a follower may fetch thousands.
 type delayedFetch struct {
-	f     *fetch
-	op    purgatory.Operation
-	parts []awaitedPartition                     // in the order of the keys; the keys of the signal and the session follow
+	f  *fetch
+	op purgatory.Operation
+	// In the order of the keys; the keys of the signal and the session follow.
+	parts []awaitedPartition
 	late  map[*cachedPartition]*awaitedPartition // idle partitions of the session that have changed
 	bytes int                                    // the sum over parts and late
 	few   [4]awaitedPartition

@@ -52,7 +52,8 @@ func (m *Manager) leave(active context.Context) error {
 		m.heartbeater.stop()
 		<-m.heartbeater.done
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, 2*m.meta.Millis("broker.session.timeout.ms")) // another broker may have to be fenced first
+		// Another broker may have to be fenced first.
+		ctx, cancel = context.WithTimeout(ctx, 2*m.meta.Millis("broker.session.timeout.ms"))
 		defer cancel()
 	}
 	for round := 1; active.Err() == nil; round++ {
@@ -70,7 +71,8 @@ func (m *Manager) leave(active context.Context) error {
 			return fmt.Errorf("leave the cluster: %w", err)
 		}
 		result := resp.(*message.BrokerHeartbeatResponse)
-		if code := errcode.Code(result.ErrorCode); !m.isTemporary(code) && (result.ShouldShutDown || code != errcode.None) {
+		if code := errcode.Code(result.ErrorCode); !m.isTemporary(code) &&
+			(result.ShouldShutDown || code != errcode.None) {
 			return code.Err()
 		}
 		if m.member.Alone {

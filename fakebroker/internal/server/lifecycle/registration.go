@@ -62,10 +62,12 @@ func (m *Manager) CatchUp(ctx context.Context) error {
 		return nil
 	}
 	req := message.NewDescribeQuorumRequest()
-	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic, Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
+	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: storage.MetadataTopic,
+		Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
 	const key = "initial.broker.registration.timeout.ms"
 	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.Millis(key),
-		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run", errcode.RequestTimedOut, m.meta.Millis(key), key))
+		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run",
+			errcode.RequestTimedOut, m.meta.Millis(key), key))
 	defer cancel()
 	for {
 		read := m.driver.Read()
@@ -77,7 +79,8 @@ func (m *Manager) CatchUp(ctx context.Context) error {
 			return err
 		}
 		result := resp.(*message.DescribeQuorumResponse)
-		if code := errcode.Code(result.ErrorCode); code != errcode.None || len(result.Topics) == 0 || len(result.Topics[0].Partitions) == 0 {
+		if code := errcode.Code(result.ErrorCode); code != errcode.None || len(result.Topics) == 0 ||
+			len(result.Topics[0].Partitions) == 0 {
 			return fmt.Errorf("the active controller does not describe the quorum: %w", code)
 		}
 		if committed := result.Topics[0].Partitions[0].HighWatermark; committed >= 0 {
@@ -188,10 +191,12 @@ func (m *Manager) registration() *message.BrokerRegistrationRequest {
 	if last := m.driver.Image().Broker(m.meta.NodeID); last != nil && m.opts.Resumes {
 		req.IncarnationId = last.IncarnationID
 	}
-	req.Rack, req.LogDirs, req.PreviousBrokerEpoch = m.opts.Rack, m.opts.OnlineDirs(), m.opts.Storage.PreviousBrokerEpoch()
+	req.Rack, req.LogDirs, req.PreviousBrokerEpoch = m.opts.Rack, m.opts.OnlineDirs(),
+		m.opts.Storage.PreviousBrokerEpoch()
 	req.Listeners = m.opts.Listeners
 	for _, f := range image.SupportedFeatures() {
-		req.Features = append(req.Features, message.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
+		req.Features = append(req.Features, message.BrokerRegistrationRequestFeature{Name: f.Name,
+			MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
 	return req
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// AppendInEpoch calls write if this broker leads the partition in the given leader epoch and has enough in-sync replicas.
-// It returns the offset after the batch, and the high watermark.
-func (m *Manager) AppendInEpoch(topic string, index, epoch int32, now time.Time, write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
+// AppendInEpoch calls write if this broker leads the partition in the given leader epoch and has enough in-sync
+// replicas. It returns the offset after the batch, and the high watermark.
+func (m *Manager) AppendInEpoch(topic string, index, epoch int32, now time.Time,
+	write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
 	p, code := m.Hosted(m.table.named(topic), index)
 	if code != errcode.None {
 		return 0, 0, fmt.Errorf("coordinator of %s-%d: %w", topic, index, code)
@@ -30,7 +31,8 @@ func (m *Manager) AppendInEpoch(topic string, index, epoch int32, now time.Time,
 }
 
 func fencedError(topic string, index, epoch, current int32) error {
-	return fmt.Errorf("coordinator of %s-%d has epoch %d, the leader %d: %w", topic, index, epoch, current, errcode.NotLeaderOrFollower)
+	return fmt.Errorf("coordinator of %s-%d has epoch %d, the leader %d: %w", topic, index, epoch, current,
+		errcode.NotLeaderOrFollower)
 }
 
 // LeaderInEpoch returns a partition if this broker leads it in exactly this leader epoch.

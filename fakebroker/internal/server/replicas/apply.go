@@ -61,7 +61,8 @@ func (m *Manager) setAsideLeftovers(img *image.Image) (found bool) {
 			continue
 		}
 		if err := m.storage.SetAside(tp); err != nil {
-			m.log.Error("a log that belongs to no replica of this broker was not set aside", "topic", tp.Topic, "partition", tp.Partition, "err", err)
+			m.log.Error("a log that belongs to no replica of this broker was not set aside", "topic", tp.Topic,
+				"partition", tp.Partition, "err", err)
 		}
 		found = true
 	}
@@ -152,7 +153,8 @@ func (m *Manager) newPartition(t *Topic, index int32, want *image.Partition, at 
 		m.log.Error("partition is offline: its log cannot be opened", "topic", t.Name, "partition", index, "err", err)
 	default:
 		p.Log = log
-		p.Replica = replica.NewPartition(&m.replication.options, machine.Key{Topic: t.ID, Index: index}, t.Name, log, t.config.Load().minInSyncReplicas)
+		p.Replica = replica.NewPartition(&m.replication.options, machine.Key{Topic: t.ID, Index: index}, t.Name, log,
+			t.config.Load().minInSyncReplicas)
 	}
 	return p
 }

@@ -40,12 +40,15 @@ func (m *Manager) AwaitOffset(ctx context.Context, topic string, index int32, of
 	if p == nil || p.Log == nil {
 		return fmt.Errorf("await records: this broker has no partition %s-%d", topic, index)
 	}
-	err := async.Until(ctx, m.waiting, func() bool { return p.gone.Load() || p.Log.HighWatermark() >= offset }, p.Replica)
+	err := async.Until(ctx, m.waiting, func() bool {
+		return p.gone.Load() || p.Log.HighWatermark() >= offset
+	}, p.Replica)
 	if err == nil && p.gone.Load() {
 		err = errors.New("the topic was deleted")
 	}
 	if err != nil {
-		return fmt.Errorf("await records: %s-%d is at offset %d of %d: %w", topic, index, p.Log.HighWatermark(), offset, err)
+		return fmt.Errorf("await records: %s-%d is at offset %d of %d: %w", topic, index, p.Log.HighWatermark(), offset,
+			err)
 	}
 	return nil
 }

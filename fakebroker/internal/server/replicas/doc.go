@@ -1,5 +1,5 @@
-// Package replicas owns the partitions of a broker, like Kafka's ReplicaManager. It creates and deletes their logs as the
-// metadata says, starts replication, handles failed log dirs, and holds the operations that wait for a partition.
+// Package replicas owns the partitions of a broker, like Kafka's ReplicaManager. It creates and deletes their logs as
+// the metadata says, starts replication, handles failed log dirs, and holds the operations that wait for a partition.
 // Package replica decides who may read and write, and what is committed. This package does not know the coordinators.
 //
 // # Invariants

@@ -93,7 +93,8 @@ func unassigned(dir wire.UUID) bool { return dir == image.DirUnassigned || dir =
 // one is, or may be, in a failed log dir.
 func (m *Manager) openReplica(t *Topic, index int32, assigned wire.UUID, at time.Time) (*storage.Log, error) {
 	tp := storage.TopicPartition{Topic: t.Name, Partition: index}
-	if online := m.OnlineDirs(); !m.member.Alone && len(online) == len(m.storage.Dirs()) && !slices.Contains(online, assigned) {
+	if online := m.OnlineDirs(); !m.member.Alone && len(online) == len(m.storage.Dirs()) &&
+		!slices.Contains(online, assigned) {
 		assigned = image.DirUnassigned // the disk was replaced: the records come from other replicas
 	}
 	if unassigned(assigned) {
@@ -120,7 +121,8 @@ func (m *Manager) AssignLogDirs(img *image.Image, topics []*image.Topic) {
 		in := message.AssignReplicasToDirsRequestDirectoryData{Id: d.ID}
 		for _, t := range topics {
 			if moved := m.misplaced(t, d); len(moved) > 0 {
-				in.Topics = append(in.Topics, message.AssignReplicasToDirsRequestTopicData{TopicId: t.ID, Partitions: moved})
+				in.Topics = append(in.Topics,
+					message.AssignReplicasToDirsRequestTopicData{TopicId: t.ID, Partitions: moved})
 			}
 		}
 		if len(in.Topics) > 0 {
@@ -147,7 +149,8 @@ func (m *Manager) misplaced(t *image.Topic, d storage.DirState) (moved []message
 		if want == nil {
 			continue
 		}
-		if p := mine.Partition(want.ID); p != nil && p.Log != nil && want.Directory(m.meta.NodeID) != d.ID && p.Log.LogDir() == d.Path {
+		if p := mine.Partition(want.ID); p != nil && p.Log != nil && want.Directory(m.meta.NodeID) != d.ID &&
+			p.Log.LogDir() == d.Path {
 			moved = append(moved, message.AssignReplicasToDirsRequestPartitionData{PartitionIndex: want.ID})
 		}
 	}

@@ -38,23 +38,27 @@ func newReplication(m *Manager) *replication {
 	r := &replication{m: m, fetchers: make(map[int32]*replica.Fetcher), moving: make(map[int32][]*replica.Partition)}
 	r.epoch.Store(machine.AnyEpoch)
 	c := m.meta.Config()
-	r.options = replica.Options{Logger: m.log, Changed: m.Changed, Observer: m.opts.ReplicaObserver, Machine: machine.Options{
-		ID: m.meta.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker,
-		LagTimeMax:   m.meta.Millis("replica.lag.time.max.ms"),
-		FetchWaitMax: m.meta.Millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
-		FetchMaxBytes: int32(c.Int("replica.fetch.max.bytes")), FetchResponseMaxBytes: int32(c.Int("replica.fetch.response.max.bytes")),
-		FetchBackoff: m.meta.Millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff, FetchTimeout: m.meta.Millis("replica.socket.timeout.ms"),
-	}}
+	r.options = replica.Options{Logger: m.log, Changed: m.Changed, Observer: m.opts.ReplicaObserver,
+		Machine: machine.Options{
+			ID: m.meta.NodeID, BrokerEpoch: r.epoch.Load, Broker: r.broker,
+			LagTimeMax:   m.meta.Millis("replica.lag.time.max.ms"),
+			FetchWaitMax: m.meta.Millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
+			FetchMaxBytes: int32(c.Int("replica.fetch.max.bytes")), FetchResponseMaxBytes: int32(c.Int("replica.fetch.response.max.bytes")),
+			FetchBackoff: m.meta.Millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff, FetchTimeout: m.meta.Millis("replica.socket.timeout.ms"),
+		}}
 	r.sent = newThrottle(m, leading)
 	fetched := newThrottle(m, following)
-	r.options.Machine.Throttled = func(k machine.Key) bool { return fetched.holds(m.table.identified(k.Topic), k.Index) }
+	r.options.Machine.Throttled = func(k machine.Key) bool {
+		return fetched.holds(m.table.identified(k.Topic), k.Index)
+	}
 	r.options.Copied = func(k machine.Key, bytes int) { fetched.count(m.table.identified(k.Topic), k.Index, bytes) }
 	switch selector := c.String("replica.selector.class"); selector {
 	case "":
 	case "org.apache.kafka.common.replica.RackAwareReplicaSelector":
 		r.rackAware = true
 	default:
-		m.log.Warn("replica.selector.class is ignored: only Apache Kafka's RackAwareReplicaSelector exists here", "class", selector)
+		m.log.Warn("replica.selector.class is ignored: only Apache Kafka's RackAwareReplicaSelector exists here",
+			"class", selector)
 	}
 	r.alterations = replica.NewAlterations(&r.options.Machine, func(req message.Request, done func(message.Response, error)) { m.member.Controller.Submit(req, done) })
 	r.options.Alter = r.alterations.Propose
@@ -99,7 +103,8 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 			if p == nil || p.source == image.NoLeader {
 				continue
 			}
-			if want := c.New.Partition(int32(i)); want == nil || t.ID != c.New.ID || want.Leader != p.source || !want.HasReplica(r.m.meta.NodeID) {
+			if want := c.New.Partition(int32(i)); want == nil || t.ID != c.New.ID || want.Leader != p.source ||
+				!want.HasReplica(r.m.meta.NodeID) {
 				gone[p.source] = append(gone[p.source], p.Replica)
 				p.source = image.NoLeader
 			}
@@ -128,7 +133,8 @@ func (r *replication) become(p *Partition, want *image.Partition, now time.Time)
 	err := p.Replica.Become(now, machine.Registration{Leader: want.Leader, LeaderEpoch: want.LeaderEpoch, PartitionEpoch: want.PartitionEpoch,
 		Replicas: want.Replicas, ISR: want.ISR})
 	if err != nil {
-		r.m.log.Error("partition is offline: its leader epoch was not noted", "topic", p.Topic.Name, "partition", p.Index, "epoch", want.LeaderEpoch, "err", err)
+		r.m.log.Error("partition is offline: its leader epoch was not noted", "topic", p.Topic.Name, "partition",
+			p.Index, "epoch", want.LeaderEpoch, "err", err)
 		return
 	}
 	if want.Leader != r.m.meta.NodeID && want.Leader != image.NoLeader && !p.offline.Load() {

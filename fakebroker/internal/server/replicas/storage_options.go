@@ -25,8 +25,9 @@ func (m *Manager) storageOptions() storage.ManagerOptions {
 		StartCheckpointMs:      c.Int("log.flush.start.offset.checkpoint.interval.ms"),
 		HighWatermarkCheckMs:   c.Int("replica.high.watermark.checkpoint.interval.ms"),
 		ProducerCheckMs:        c.Int("producer.id.expiration.check.interval.ms"),
-		FlushCheckMs:           min(c.Int("log.flush.scheduler.interval.ms"), 1000), // without this interval, Kafka never checks flush.ms
-		Cleaner:                func() storage.CleanerConfig { return makeCleanerConfig(m.meta.Config()) },
+		// Without this interval, Kafka never checks flush.ms.
+		FlushCheckMs: min(c.Int("log.flush.scheduler.interval.ms"), 1000),
+		Cleaner:      func() storage.CleanerConfig { return makeCleanerConfig(m.meta.Config()) },
 		TopicID: func(p storage.TopicPartition) (wire.UUID, bool) { // called only after the metadata is loaded
 			t := m.member.Metadata.Image().Topic(p.Topic)
 			if t == nil || t.Partition(p.Partition) == nil {

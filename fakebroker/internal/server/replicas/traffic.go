@@ -27,10 +27,14 @@ func (m *Manager) ReportTraffic(p *prometheus.Page) {
 	for known := range m.meta.Image().Topics() {
 		if t := m.table.named(known.Name); t != nil {
 			labels := []string{"topic", t.Name, "broker", m.meta.NodeName()}
-			p.Counter(name+"messagesin_total", "Records that producers have written.", float64(t.traffic.recordsIn.Load()), labels...)
-			p.Counter(name+"bytesin_total", "Bytes that producers have written.", float64(t.traffic.bytesIn.Load()), labels...)
-			p.Counter(name+"bytesout_total", "Bytes that consumers have fetched, without share groups.", float64(t.traffic.bytesOut.Load()), labels...)
-			p.Counter(name+"failedproducerequests_total", "Batches that were refused.", float64(t.traffic.refused.Load()), labels...)
+			p.Counter(name+"messagesin_total", "Records that producers have written.",
+				float64(t.traffic.recordsIn.Load()), labels...)
+			p.Counter(name+"bytesin_total", "Bytes that producers have written.", float64(t.traffic.bytesIn.Load()),
+				labels...)
+			p.Counter(name+"bytesout_total", "Bytes that consumers have fetched, without share groups.",
+				float64(t.traffic.bytesOut.Load()), labels...)
+			p.Counter(name+"failedproducerequests_total", "Batches that were refused.",
+				float64(t.traffic.refused.Load()), labels...)
 		}
 	}
 }

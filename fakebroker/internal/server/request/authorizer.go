@@ -81,7 +81,8 @@ func (r *Request) Authorize(o acl.Operation, t acl.ResourceType, name string, ne
 	if last.rules == rules && last.operation == o && last.kind == t && last.name == name {
 		return true
 	}
-	q := authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t, Name: name}
+	q := authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t,
+		Name: name}
 	d := rules.Decide(&q)
 	if d.Allowed {
 		*last = permission{rules, o, t, name}
@@ -105,7 +106,8 @@ func (r *Request) TopicFilter() func(topic string) bool {
 	if r.authorizer == nil || r.Key != wire.KeyConsumerGroupHeartbeat {
 		return nil
 	}
-	g, key, q := r.authorizer, r.Key, authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: acl.Describe, Type: acl.TopicType}
+	g, key, q := r.authorizer, r.Key, authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr),
+		Operation: acl.Describe, Type: acl.TopicType}
 	return func(topic string) bool {
 		q := q
 		q.Name = topic

@@ -1,5 +1,5 @@
-// Package request turns the frames of a connection into Requests, and their responses into frames. It does what is common
-// to all APIs, for brokers and controllers alike:
+// Package request turns the frames of a connection into Requests, and their responses into frames. It does what is
+// common to all APIs, for brokers and controllers alike:
 //
 //	frame ──► header ──► SASL state ──► API and version ──► body ──► fault rules ──► Handler
 //	frame ◄── throttle time ◄── fault rules ◄── profile ◄── Amend functions ◄── Request.Respond

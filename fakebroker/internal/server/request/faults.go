@@ -65,7 +65,8 @@ func (srv *Server) applyFault(r *Request) {
 		r.Close(fmt.Errorf("fault rule for %s: connection dropped", r.Key))
 	case o.Code == errcode.None:
 		srv.handler(r) // the rule only delays the request or affects its response
-	case failsByTopic(r.Body), (r.Key == wire.KeyShareFetch || r.Key == wire.KeyShareAcknowledge) && !aboutShareSession(o.Code):
+	case failsByTopic(r.Body), (r.Key == wire.KeyShareFetch || r.Key == wire.KeyShareAcknowledge) &&
+		!aboutShareSession(o.Code):
 		srv.handler(r) // the handler calls InjectedError for each topic
 	default:
 		if resp := errresp.For(r.Body, r.Version, o.Code); resp != nil {
@@ -89,7 +90,8 @@ func failsByTopic(req message.Request) bool {
 // aboutShareSession reports whether a code applies to a whole ShareFetch or ShareAcknowledge request. Other codes apply
 // to partitions.
 func aboutShareSession(code errcode.Code) bool {
-	return code == errcode.ShareSessionNotFound || code == errcode.InvalidShareSessionEpoch || code == errcode.ShareSessionLimitReached ||
+	return code == errcode.ShareSessionNotFound || code == errcode.InvalidShareSessionEpoch ||
+		code == errcode.ShareSessionLimitReached ||
 		code == errcode.GroupAuthorizationFailed
 }
 

@@ -122,7 +122,8 @@ func (s *session) begin(mechanism string, authenticator *security.Authenticator)
 // to the client.
 func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge []byte, err error) {
 	if s.previous != "" && s.previous != s.mechanism {
-		return nil, fmt.Errorf("the client logs in again by %s, and was logged in by %s: the mechanism cannot change", s.mechanism, s.previous)
+		return nil, fmt.Errorf("the client logs in again by %s, and was logged in by %s: the mechanism cannot change",
+			s.mechanism, s.previous)
 	}
 	s.life = 0
 	challenge, who, err := s.current.Step(token, now)
@@ -131,7 +132,8 @@ func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge 
 	}
 	if s.previous != "" && s.principal != who.Principal {
 		dotted := func(p string) string { return strings.Replace(p, ":", ".", 1) }
-		return nil, security.Refusal{Text: fmt.Sprintf("Cannot change principals during re-authentication from %s: %s", dotted(s.principal), dotted(who.Principal))}
+		return nil, security.Refusal{Text: fmt.Sprintf("Cannot change principals during re-authentication from %s: %s",
+			dotted(s.principal), dotted(who.Principal))}
 	}
 	s.auth, s.principal, s.current, s.previous, s.byToken = authenticated, who.Principal, nil, "", who.ByToken
 	if s.life, s.limited = s.authenticator.SessionLife(s.mechanism, who, now); s.limited {
@@ -143,7 +145,8 @@ func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge 
 
 // expired returns an error if the login has expired, unless the request starts a re-authentication.
 func (s *session) expired(k wire.Key, now time.Time) error {
-	if !s.limited || now.Before(s.ends) || k == wire.KeySaslHandshake && (s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval) {
+	if !s.limited || now.Before(s.ends) || k == wire.KeySaslHandshake &&
+		(s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval) {
 		return nil
 	}
 	return fmt.Errorf("the login of %s ended at %s, and the client has not logged in again (connections.max.reauth.ms, or the end of its token)", s.principal, s.ends.Format(time.TimeOnly))
@@ -170,5 +173,6 @@ func (srv *Server) token(id string) *security.Token {
 	if t == nil || key == "" {
 		return nil
 	}
-	return &security.Token{Owner: t.Owner, Password: base64.StdEncoding.EncodeToString(controller.TokenSecret(key, id)), Ends: time.UnixMilli(min(t.ExpirationTimestamp, t.MaxTimestamp))}
+	return &security.Token{Owner: t.Owner, Password: base64.StdEncoding.EncodeToString(controller.TokenSecret(key, id)),
+		Ends: time.UnixMilli(min(t.ExpirationTimestamp, t.MaxTimestamp))}
 }

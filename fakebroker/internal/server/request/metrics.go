@@ -29,9 +29,10 @@ type Metrics struct {
 type apiMetrics struct {
 	requests, requestBytes, responseBytes                  atomic.Int64
 	queue, local, remote, throttle, responseQueue, sending atomic.Int64
-	responded                                              atomic.Int64 // requests, plus those whose response is being written
-	recent                                                 recentTimes
-	slowest                                                atomic.Int64
+	// responded counts requests, plus those whose response is being written.
+	responded atomic.Int64
+	recent    recentTimes
+	slowest   atomic.Int64
 }
 
 // APIMetrics sums the requests of one API. The times are those of Kafka's request metrics: RequestQueueTimeMs,
@@ -60,7 +61,8 @@ func (m *Metrics) record(k wire.Key, t *network.Timing) {
 	for _, part := range [...]struct {
 		sum *atomic.Int64
 		d   time.Duration
-	}{{&a.queue, t.Queue}, {&a.local, t.Local}, {&a.remote, t.Remote}, {&a.throttle, t.Throttle}, {&a.responseQueue, t.Response}, {&a.sending, t.Send}} {
+	}{{&a.queue, t.Queue}, {&a.local, t.Local}, {&a.remote, t.Remote}, {&a.throttle, t.Throttle},
+		{&a.responseQueue, t.Response}, {&a.sending, t.Send}} {
 		if part.d > 0 {
 			part.sum.Add(int64(part.d))
 		}
@@ -194,7 +196,8 @@ func (srv *Server) ReportRequests(p *prometheus.Page) {
 		}
 		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer. Quantiles are of the last 256.", m.Requests, inMilliseconds(total), labels...)
 		p.Quantiles(name+"totaltimems", srv.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
-		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.", inMilliseconds(m.Slowest), labels...)
+		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.",
+			inMilliseconds(m.Slowest), labels...)
 		p.Summary(name+"requestbytes", "Size of requests.", m.Requests, float64(m.RequestBytes), labels...)
 		p.Summary(name+"responsebytes", "Size of answers.", m.Requests, float64(m.ResponseBytes), labels...)
 	}

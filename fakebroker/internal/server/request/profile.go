@@ -47,7 +47,8 @@ func newProfileView(p *profile.Profile, served *APIs) *profileView {
 // reader.
 func isNode(key wire.Key, version int16, body wire.Reader) bool {
 	var req message.ApiVersionsRequest
-	return key == wire.KeyApiVersions && req.ReadFrom(&body, version) == nil && req.ClientSoftwareName == channel.SoftwareName
+	return key == wire.KeyApiVersions && req.ReadFrom(&body, version) == nil &&
+		req.ClientSoftwareName == channel.SoftwareName
 }
 
 // closeReason returns why the profile closes the connection at this request, or nil.
@@ -107,12 +108,16 @@ func (m *profileView) amendFeatures(resp *message.ApiVersionsResponse) {
 		resp.FinalizedFeaturesEpoch = -1
 	}
 	unknown := func(name string) bool { return m.Features[name].Max == 0 }
-	resp.SupportedFeatures = slices.DeleteFunc(resp.SupportedFeatures, func(f message.SupportedFeatureKey) bool { return unknown(f.Name) })
+	resp.SupportedFeatures = slices.DeleteFunc(resp.SupportedFeatures, func(f message.SupportedFeatureKey) bool {
+		return unknown(f.Name)
+	})
 	for i := range resp.SupportedFeatures {
 		f := &resp.SupportedFeatures[i]
 		f.MinVersion, f.MaxVersion = m.Features[f.Name].Min, m.Features[f.Name].Max
 	}
-	resp.FinalizedFeatures = slices.DeleteFunc(resp.FinalizedFeatures, func(f message.FinalizedFeatureKey) bool { return unknown(f.Name) })
+	resp.FinalizedFeatures = slices.DeleteFunc(resp.FinalizedFeatures, func(f message.FinalizedFeatureKey) bool {
+		return unknown(f.Name)
+	})
 	for i := range resp.FinalizedFeatures {
 		f := &resp.FinalizedFeatures[i]
 		level := min(f.MaxVersionLevel, m.Features[f.Name].Max)

@@ -39,7 +39,8 @@ func (srv *Server) ApplyQuotas(img *image.Image) {
 	}
 	q := srv.quotas.Load()
 	if q == nil {
-		q = &quotaMeters{meters: quota.Meters{Windows: windows(srv.meta.Config(), "quota"), Mutations: windows(srv.meta.Config(), "controller.quota")}}
+		q = &quotaMeters{meters: quota.Meters{Windows: windows(srv.meta.Config(), "quota"),
+			Mutations: windows(srv.meta.Config(), "controller.quota")}}
 		q.waits = map[string]time.Duration{}
 	}
 	q.mu.Lock()
@@ -56,14 +57,16 @@ func (srv *Server) ReportQuotas(p *prometheus.Page) {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, name := range []string{quota.ProducerByteRate, quota.ConsumerByteRate, quota.RequestTime, quota.MutationRate} {
+	for _, name := range []string{quota.ProducerByteRate, quota.ConsumerByteRate, quota.RequestTime,
+		quota.MutationRate} {
 		p.Counter("kafka_server_quota_throttle_seconds_total", "Time for which clients over a quota were asked to wait.", q.waits[name].Seconds(),
 			"quota", name, "broker", srv.meta.NodeName())
 	}
 }
 
 func windows(c *config.Layers, prefix string) quota.Windows {
-	return quota.Windows{Samples: int(c.Int(prefix + ".window.num")), Size: time.Duration(c.Int(prefix+".window.size.seconds")) * time.Second}
+	return quota.Windows{Samples: int(c.Int(prefix + ".window.num")),
+		Size: time.Duration(c.Int(prefix+".window.size.seconds")) * time.Second}
 }
 
 // quotaOwner returns the user and client id whose quotas a request counts against.

@@ -30,7 +30,8 @@ func (srv *Server) HandleSaslHandshake(r *Request) {
 	if !slices.Contains(authenticator.Mechanisms, req.Mechanism) {
 		resp.ErrorCode = int16(errcode.UnsupportedSaslMechanism)
 		srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp},
-			fmt.Errorf("SASL mechanism %q is not enabled (sasl.enabled.mechanisms=%s)", req.Mechanism, strings.Join(authenticator.Mechanisms, ",")))
+			fmt.Errorf("SASL mechanism %q is not enabled (sasl.enabled.mechanisms=%s)", req.Mechanism,
+				strings.Join(authenticator.Mechanisms, ",")))
 		return
 	}
 	r.session.begin(req.Mechanism, authenticator)
@@ -53,7 +54,8 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 	}
 	if m := r.profileView; m != nil && !r.session.admitted {
 		if r.session.admitted = m.admitsLogin(r.Received); !r.session.admitted {
-			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects") // Amazon MSK's message
+			// Amazon MSK's message.
+			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects")
 			srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp},
 				fmt.Errorf("profile %s accepts %d logins a second", m.Name, m.LoginsPerSecond))
 			return

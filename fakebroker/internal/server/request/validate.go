@@ -55,9 +55,12 @@ func StreamsTopics(req *message.StreamsGroupHeartbeatRequest) (names []string) {
 func CheckStreamsTopics(names []string) string {
 	prohibited := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !image.Internal(name) })
 	if len(prohibited) > 0 {
-		return fmt.Sprintf("Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", strings.Join(prohibited, ","))
+		return fmt.Sprintf("Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.",
+			strings.Join(prohibited, ","))
 	}
-	invalid := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return controller.ValidateTopicName(name) == "" })
+	invalid := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return controller.ValidateTopicName(name) == ""
+	})
 	if len(invalid) > 0 {
 		return fmt.Sprintf("Topic names %s are not valid topic names.", strings.Join(invalid, ","))
 	}

@@ -45,7 +45,8 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 		for j := range req.Topics[i].Partitions {
 			if p := &req.Topics[i].Partitions[j]; len(p.AcknowledgementBatches) > 0 {
 				all = append(all, place{len(resp.Responses), len(t.Partitions)})
-				t.Partitions = append(t.Partitions, message.ShareAcknowledgeResponsePartitionData{PartitionIndex: p.PartitionIndex})
+				t.Partitions = append(t.Partitions,
+					message.ShareAcknowledgeResponsePartitionData{PartitionIndex: p.PartitionIndex})
 			}
 		}
 		if len(t.Partitions) > 0 {
@@ -61,7 +62,8 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 				p.ErrorMessage = new(code.Text())
 			}
 			if code == errcode.NotLeaderOrFollower {
-				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = s.replicas.CurrentLeader(r.Listener, s.replicas.TopicByID(t.TopicId), p.PartitionIndex)
+				p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, _ = s.replicas.CurrentLeader(r.Listener,
+					s.replicas.TopicByID(t.TopicId), p.PartitionIndex)
 			}
 			done()
 		})
@@ -72,7 +74,8 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 				if p.ErrorCode != int16(errcode.NotLeaderOrFollower) {
 					continue
 				}
-				if id, _, node := s.replicas.CurrentLeader(r.Listener, s.replicas.TopicByID(resp.Responses[i].TopicId), p.PartitionIndex); node != nil {
+				if id, _, node := s.replicas.CurrentLeader(r.Listener, s.replicas.TopicByID(resp.Responses[i].TopicId),
+					p.PartitionIndex); node != nil {
 					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id, Host: r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
 				}
 			}
@@ -91,7 +94,8 @@ func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepart
 		for j := range req.Topics[i].Partitions {
 			var batches []sharepartition.Answer
 			for _, a := range req.Topics[i].Partitions[j].AcknowledgementBatches {
-				batches = append(batches, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
+				batches = append(batches, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset,
+					Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
 			}
 			if len(batches) > 0 {
 				all = append(all, batches)
@@ -103,7 +107,8 @@ func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepart
 
 // acknowledge applies a member's acknowledgements to a share partition. done runs once, when they are stored or
 // rejected.
-func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedPart, acks []sharepartition.Answer, renew bool, done func(errcode.Code)) {
+func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedPart, acks []sharepartition.Answer,
+	renew bool, done func(errcode.Code)) {
 	l, code := s.find(r, who, part)
 	if code == errcode.None {
 		code = sharepartition.Check(acks, renew)

@@ -24,13 +24,16 @@ func (s *Manager) checkLetterTopic(img *image.Image, name string) error {
 	c := s.meta.Config()
 	switch prefix := c.String("errors.deadletterqueue.topic.name.prefix"); {
 	case img.Feature(cluster.ShareFeature) < 2:
-		return fmt.Errorf("%w %s needs share.version 2, and the cluster has %d", errLetterTopic, name, img.Feature(cluster.ShareFeature))
+		return fmt.Errorf("%w %s needs share.version 2, and the cluster has %d", errLetterTopic, name,
+			img.Feature(cluster.ShareFeature))
 	case !strings.HasPrefix(name, prefix):
 		return fmt.Errorf("%w %s does not begin with %q (errors.deadletterqueue.topic.name.prefix): give the group another errors.deadletterqueue.topic.name", errLetterTopic, name, prefix)
 	case img.Topic(name) == nil && !c.Bool("errors.deadletterqueue.auto.create.topics.enable"):
 		return fmt.Errorf("%w %s does not exist: make it with %s=true, or set errors.deadletterqueue.auto.create.topics.enable", errLetterTopic, name, letterPermission)
-	case img.Topic(name) != nil && !strings.EqualFold(img.Configs(config.Resource{Type: config.TopicResource, Name: name})[letterPermission], "true"):
-		return fmt.Errorf("%w %s does not permit dead letters: set its config %s=true", errLetterTopic, name, letterPermission)
+	case img.Topic(name) != nil && !strings.EqualFold(img.Configs(config.Resource{Type: config.TopicResource,
+		Name: name})[letterPermission], "true"):
+		return fmt.Errorf("%w %s does not permit dead letters: set its config %s=true", errLetterTopic, name,
+			letterPermission)
 	}
 	return nil
 }
@@ -100,17 +103,20 @@ func (s *Manager) deliver(ctx context.Context, t *image.Topic, index int32, batc
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, time.Duration(s.meta.Config().Int("request.timeout.ms"))*time.Millisecond)
+		ctx, cancel := context.WithTimeout(ctx,
+			time.Duration(s.meta.Config().Int("request.timeout.ms"))*time.Millisecond)
 		defer cancel()
 		if err := s.replicas.AwaitOffset(ctx, t.Name, index, next); err != nil {
 			return err
 		}
-		_, err = s.replicas.LeaderInEpoch(t.Name, index, p.LeaderEpoch) // under another leader, those offsets may hold other records
+		// Under another leader, those offsets may hold other records.
+		_, err = s.replicas.LeaderInEpoch(t.Name, index, p.LeaderEpoch)
 		return err
 	}
 	req := message.NewProduceRequest()
 	req.Acks, req.TimeoutMs = -1, int32(s.meta.Config().Int("request.timeout.ms"))
-	req.TopicData = []message.TopicProduceData{{Name: t.Name, TopicId: t.ID, PartitionData: []message.PartitionProduceData{{Index: index, Records: batch}}}}
+	req.TopicData = []message.TopicProduceData{{Name: t.Name, TopicId: t.ID,
+		PartitionData: []message.PartitionProduceData{{Index: index, Records: batch}}}}
 	result := make(chan error, 1)
 	s.opts.Brokers.Send(img, p.Leader, req, func(resp message.Response, err error) {
 		if err == nil {

@@ -90,7 +90,8 @@ type lostLetter struct {
 func (l *shareLeader) writeWithRetry(d sharepartition.DeadLetter) {
 	s, end := l.all, time.Now().Add(deadLetterTimeout)
 	err := l.writeLetters(&d, time.Now())
-	for pause := minLetterBackoff; err != nil && !errors.Is(err, errLetterTopic) && !errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, maxLetterBackoff) {
+	for pause := minLetterBackoff; err != nil && !errors.Is(err, errLetterTopic) &&
+		!errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, maxLetterBackoff) {
 		select {
 		case <-time.After(pause):
 			err = l.writeLetters(&d, time.Now())
@@ -101,7 +102,8 @@ func (l *shareLeader) writeWithRetry(d sharepartition.DeadLetter) {
 	if err == nil {
 		return
 	}
-	err = fmt.Errorf("offsets %d to %d of %s-%d have no dead letters: %w", d.First, d.Last, l.p.Topic.Name, l.key.Partition, err)
+	err = fmt.Errorf("offsets %d to %d of %s-%d have no dead letters: %w", d.First, d.Last, l.p.Topic.Name,
+		l.key.Partition, err)
 	s.log.Warn("a share group has lost records that it gave up", "group", l.key.Group, "err", err)
 	s.lettersLost.Add(d.Last - d.First + 1)
 	s.mu.Lock()
@@ -143,7 +145,8 @@ func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) 
 		}
 		batch := record.NewBuilder(nil)
 		batch.Append(now.UnixMilli(), r.Key, r.Value, headers)
-		if err := s.deliver(l.life, t, l.key.Partition%int32(len(t.Partitions)), batch.Seal(record.NoProducer()), now); err != nil {
+		if err := s.deliver(l.life, t, l.key.Partition%int32(len(t.Partitions)), batch.Seal(record.NoProducer()),
+			now); err != nil {
 			return fmt.Errorf("dead letter of offset %d: %w", offset, err)
 		}
 		d.First++

@@ -24,7 +24,8 @@ import (
 //	                                                        └───────────────────────────────────────────────────┘
 func (s *Manager) HandleFetch(r *request.Request) {
 	req := r.Body.(*message.ShareFetchRequest)
-	f := &shareFetch{all: s, r: r, req: req, maxWait: time.Duration(req.MaxWaitMs) * time.Millisecond, results: make(map[sharedKey]*message.ShareFetchResponsePartitionData)}
+	f := &shareFetch{all: s, r: r, req: req, maxWait: time.Duration(req.MaxWaitMs) * time.Millisecond,
+		results: make(map[sharedKey]*message.ShareFetchResponsePartitionData)}
 	if code := f.begin(); code != errcode.None {
 		f.refuse(code)
 		return
@@ -53,7 +54,8 @@ type shareFetch struct {
 	maxWait time.Duration
 	results map[sharedKey]*message.ShareFetchResponsePartitionData
 	order   []sharedKey
-	seen    map[*replicas.Partition]int64 // storage.Log.Readable at the last read; leaders has shareLeader.changes likewise
+	// storage.Log.Readable at the last read; leaders has shareLeader.changes likewise.
+	seen    map[*replicas.Partition]int64
 	leaders map[*shareLeader]int64
 	found   bool
 	lost    bool // a partition has moved
@@ -74,7 +76,8 @@ func (f *shareFetch) begin() errcode.Code {
 			acks += len(req.Topics[i].Partitions[j].AcknowledgementBatches)
 		}
 	}
-	if req.ShareSessionEpoch == firstShareEpoch && acks > 0 || req.IsRenewAck && (req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0) {
+	if req.ShareSessionEpoch == firstShareEpoch && acks > 0 ||
+		req.IsRenewAck && (req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0) {
 		return errcode.InvalidRequest
 	}
 	who := shareMember{*req.GroupId, *req.MemberId}
@@ -104,7 +107,9 @@ func (f *shareFetch) begin() errcode.Code {
 	}
 	for _, t := range req.ForgottenTopicsData {
 		for _, index := range t.Partitions {
-			f.x.parts = slices.DeleteFunc(slices.Clone(f.x.parts), func(p *sharedPart) bool { return p.sharedKey == sharedKey{t.TopicId, index} })
+			f.x.parts = slices.DeleteFunc(slices.Clone(f.x.parts), func(p *sharedPart) bool {
+				return p.sharedKey == sharedKey{t.TopicId, index}
+			})
 		}
 	}
 	// Start with a different partition each time, so that none starves.
@@ -151,7 +156,8 @@ func (f *shareFetch) acknowledge(then func()) {
 	async.Gather(len(all), func(i int, done func()) {
 		acks := make([]sharepartition.Answer, 0, len(all[i].p.AcknowledgementBatches))
 		for _, a := range all[i].p.AcknowledgementBatches {
-			acks = append(acks, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
+			acks = append(acks, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset,
+				Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
 		}
 		out := f.result(all[i].sharedKey)
 		f.all.acknowledge(f.r, f.x.who, &sharedPart{sharedKey: all[i].sharedKey}, acks, f.req.IsRenewAck, func(code errcode.Code) {
@@ -204,7 +210,8 @@ func (f *shareFetch) load(then func()) {
 // acquire acquires records in all partitions. It responds unless there were none and the request may still wait.
 func (f *shareFetch) acquire() {
 	f.seen, f.leaders = make(map[*replicas.Partition]int64), make(map[*shareLeader]int64)
-	maxBytes, maxRecords := int(min(f.req.MaxBytes, int32(f.all.meta.Config().Int("fetch.max.bytes")))), int64(f.req.MaxRecords)
+	maxBytes, maxRecords := int(min(f.req.MaxBytes, int32(f.all.meta.Config().Int("fetch.max.bytes")))),
+		int64(f.req.MaxRecords)
 	maxBytes = f.r.MaxFetchBytes(maxBytes)
 	for _, part := range f.parts {
 		l, code := f.leader(part)
@@ -217,7 +224,8 @@ func (f *shareFetch) acquire() {
 				out := f.result(part.sharedKey)
 				out.Records = records
 				for _, a := range got {
-					out.AcquiredRecords = append(out.AcquiredRecords, message.AcquiredRecords{FirstOffset: a.First, LastOffset: a.Last, DeliveryCount: a.Count})
+					out.AcquiredRecords = append(out.AcquiredRecords,
+						message.AcquiredRecords{FirstOffset: a.First, LastOffset: a.Last, DeliveryCount: a.Count})
 					maxRecords -= a.Last - a.First + 1
 				}
 				maxBytes = max(0, maxBytes-len(records))
@@ -299,8 +307,10 @@ func (f *shareFetch) respond() {
 		p := f.results[key]
 		resp.Responses[at].Partitions = append(resp.Responses[at].Partitions, *p)
 		if p.CurrentLeader.LeaderId > 0 || p.ErrorCode == int16(errcode.NotLeaderOrFollower) {
-			if id, _, node := f.all.replicas.CurrentLeader(f.r.Listener, f.all.replicas.TopicByID(key.id), key.index); node != nil {
-				resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareFetchResponseNodeEndpoint{NodeId: id, Host: f.r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
+			if id, _, node := f.all.replicas.CurrentLeader(f.r.Listener, f.all.replicas.TopicByID(key.id),
+				key.index); node != nil {
+				resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareFetchResponseNodeEndpoint{NodeId: id,
+					Host: f.r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
 			}
 		}
 	}

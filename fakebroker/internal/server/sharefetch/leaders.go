@@ -298,7 +298,8 @@ func (l *shareLeader) write(w *sharepartition.Write, done func(errcode.Code)) {
 	l.mu.Lock()
 	stateEpoch := l.stateEpoch
 	l.mu.Unlock()
-	body := share.Write{Key: l.key, StateEpoch: stateEpoch, LeaderEpoch: l.epoch, Start: w.Start, Complete: w.Complete, Batches: w.Batches}
+	body := share.Write{Key: l.key, StateEpoch: stateEpoch, LeaderEpoch: l.epoch, Start: w.Start, Complete: w.Complete,
+		Batches: w.Batches}
 	l.all.opts.Persister.Submit(l.key, body, func(result any, code errcode.Code) {
 		if o, ok := result.(share.Outcome); ok {
 			code = o.Code

@@ -17,7 +17,8 @@ const firstShareRead = 256 << 10
 const shareReadSlack = 16 << 10
 
 // read acquires records of one partition, and returns the log's batches that hold them.
-func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (records []byte, got []sharepartition.Acquisition, code errcode.Code) {
+func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (records []byte,
+	got []sharepartition.Acquisition, code errcode.Code) {
 	bound := f.all.shareSettings(l.key.Group).bound
 	l.mu.Lock()
 	f.leaders[l] = l.changes
@@ -73,7 +74,8 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 				Exact: f.req.ShareAcquireMode == 1, BatchSize: int64(f.req.BatchSize)})
 			acquired := len(more) > 0
 			more = s.Discard(more, aborted)
-			onward = acquired && len(more) == 0 || truncated && s.Next() == data.NextOffset && s.End() == data.NextOffset
+			onward = acquired && len(more) == 0 ||
+				truncated && s.Next() == data.NextOffset && s.End() == data.NextOffset
 		})
 		for _, a := range more {
 			maxRecords -= a.Last - a.First + 1

@@ -55,7 +55,9 @@ func (s *Manager) open(who shareMember, r *request.Request) (*shareSession, errc
 		conn = new(connSessions)
 		r.SetConnState(conn, func() { s.closeSessions(conn) })
 	}
-	conn.shares = append(slices.DeleteFunc(conn.shares, func(old *shareSession) bool { return s.sessions[old.who] != old }), x)
+	conn.shares = append(slices.DeleteFunc(conn.shares, func(old *shareSession) bool {
+		return s.sessions[old.who] != old
+	}), x)
 	return x, errcode.None
 }
 
@@ -129,7 +131,8 @@ func (s *Manager) unloadGroup(group string) {
 		}
 	}
 	for key, l := range s.leaders {
-		if key.Group == group && l.deadLetterWriters.Load() == 0 { // after a reload, the dead letters would be written twice
+		if key.Group == group && l.deadLetterWriters.Load() == 0 {
+			// After a reload, the dead letters would be written twice.
 			leaders = append(leaders, l)
 			delete(s.leaders, key)
 		}

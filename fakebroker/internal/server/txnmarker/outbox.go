@@ -110,7 +110,9 @@ func (o *outbox) send() {
 		return
 	}
 	o.waiting, o.busy = later, true
-	o.s.brokers.Send(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) { o.handleResponse(sent, resp, err) })
+	o.s.brokers.Send(o.s.image.Load(), o.broker, req, func(resp message.Response, err error) {
+		o.handleResponse(sent, resp, err)
+	})
 }
 
 // handleResponse passes the results of a request to its deliveries. After an error it queues them again and backs off.

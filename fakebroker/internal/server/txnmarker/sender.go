@@ -180,7 +180,8 @@ func (s *Sender) forget(o *pendingTxn) {
 
 // write makes one attempt to write markers, and returns the partitions that still lack theirs. fenced is true if a
 // partition has seen a newer epoch.
-func (s *Sender) write(o *pendingTxn, parts []transaction.TopicPartition) (left []transaction.TopicPartition, fenced bool) {
+func (s *Sender) write(o *pendingTxn, parts []transaction.TopicPartition) (left []transaction.TopicPartition,
+	fenced bool) {
 	img := s.image.Load()
 	var deliveries []*delivery // one for each leader
 	for _, p := range parts {
@@ -194,7 +195,8 @@ func (s *Sender) write(o *pendingTxn, parts []transaction.TopicPartition) (left 
 			if i < 0 {
 				i = len(deliveries)
 				deliveries = append(deliveries, &delivery{to: leader, marker: message.WritableTxnMarker{ProducerId: o.Producer.ID,
-					ProducerEpoch: o.Producer.Epoch, TransactionResult: o.Commit, CoordinatorEpoch: o.CoordinatorEpoch, TransactionVersion: int8(o.Version)}})
+					ProducerEpoch: o.Producer.Epoch, TransactionResult: o.Commit, CoordinatorEpoch: o.CoordinatorEpoch,
+					TransactionVersion: int8(o.Version)}})
 			}
 			addMarkerPartition(&deliveries[i].marker, p)
 		}
@@ -249,10 +251,12 @@ func (s *Sender) classify(o *pendingTxn, l *delivery) (left []transaction.TopicP
 				case errcode.None, errcode.UnsupportedVersion, errcode.UnsupportedForMessageFormat:
 				case errcode.InvalidProducerEpoch, errcode.TransactionCoordinatorFenced:
 					s.log.Warn("transaction is not ended by this coordinator: a newer epoch was there", "id", o.ID,
-						"producer", o.Producer.ID, "epoch", o.Producer.Epoch, "topic", t.Name, "partition", p.PartitionIndex, "code", code.Name())
+						"producer", o.Producer.ID, "epoch", o.Producer.Epoch, "topic", t.Name, "partition",
+						p.PartitionIndex, "code", code.Name())
 					fenced = true
 				default:
-					s.log.Debug("end marker comes again", "id", o.ID, "topic", t.Name, "partition", p.PartitionIndex, "code", code.Name())
+					s.log.Debug("end marker comes again", "id", o.ID, "topic", t.Name, "partition", p.PartitionIndex,
+						"code", code.Name())
 					left = append(left, transaction.TopicPartition{Topic: t.Name, Partition: p.PartitionIndex})
 				}
 			}

@@ -67,14 +67,16 @@ func (mw *Writer) Write(req *message.WriteTxnMarkersRequest, done func(*message.
 }
 
 // writeMarker appends one marker.
-func (mw *Writer) writeMarker(topic string, index int32, m *message.WritableTxnMarker, now time.Time) (replicas.Wait, errcode.Code) {
+func (mw *Writer) writeMarker(topic string, index int32, m *message.WritableTxnMarker, now time.Time) (replicas.Wait,
+	errcode.Code) {
 	p, code := mw.Replicas.Hosted(mw.Replicas.Topic(topic), index)
 	if code != errcode.None {
 		return replicas.Wait{}, code
 	}
 	a, err := p.Replica.Append(now, true, func(epoch int32) (storage.AppendInfo, error) {
 		return p.Log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
-			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch, mw.Replicas.TimeOfDay(now))
+			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch,
+			TransactionVersion: m.TransactionVersion}, epoch, mw.Replicas.TimeOfDay(now))
 	})
 	if err != nil {
 		mw.Logger.Debug("marker refused", "topic", topic, "partition", index, "producer", m.ProducerId, "err", err)
@@ -155,7 +157,8 @@ func (w *markerWrite) add(at markedPartition) {
 			return
 		}
 	}
-	of.Topics = append(of.Topics, message.WritableTxnMarkerTopicResult{Name: at.topic, Partitions: []message.WritableTxnMarkerPartitionResult{result}})
+	of.Topics = append(of.Topics, message.WritableTxnMarkerTopicResult{Name: at.topic,
+		Partitions: []message.WritableTxnMarkerPartitionResult{result}})
 }
 
 func (w *markerWrite) code(producer int64, topic string, partition int32) *int16 {
