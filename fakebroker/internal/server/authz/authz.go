@@ -145,7 +145,7 @@ func Wrap(meta *cluster.Metadata, atController bool, next request.Handler) reque
 		}
 		g, ok := checks[r.Key]
 		if !ok {
-			r.Close(fmt.Errorf("%s has no gate: nobody may use it while there is an authorizer", r.Key))
+			r.Close(fmt.Errorf("%s is denied to every client: package authz has no check for it", r.Key))
 			return
 		}
 		g(c, r, func() { next(r) })

@@ -135,5 +135,5 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 				Start: p.StartOffset, Complete: p.DeliveryCompleteCount}, errcode.Code(p.ErrorCode)
 		}
 	}
-	panic(fmt.Sprintf("server: %T is no request for a share coordinator", body))
+	panic(fmt.Sprintf("coordinators: %T is not a request for a share coordinator", body))
 }

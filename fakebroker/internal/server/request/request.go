@@ -107,7 +107,7 @@ func (srv *Server) NeverRespond(r *Request, reason error) {
 func (r *Request) Reject(code errcode.Code) {
 	resp := errresp.ForController(r.Body, r.Version, code, errresp.AuthorizationText(code))
 	if resp == nil {
-		panic("server: " + r.Key.String() + " has no error code at the top; its gate has to answer itself")
+		panic("request: " + r.Key.String() + " has no top-level error code: add it to the table of errresp")
 	}
 	r.Respond(resp)
 }
