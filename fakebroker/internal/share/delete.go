@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Delete forgets a state; there may be none. The answer is an Outcome.
+// Delete removes the state of a share partition, if there is one. The response is an Outcome.
 type Delete struct{ Key Key }
 
 func (m *Machine) delete(t coordinator.Ticket, r Delete, out *coordinator.Result) {
@@ -32,7 +32,7 @@ func forget(k Key, out *coordinator.Result) {
 	out.Tombstone(&logrecord.ShareSnapshotKey{GroupId: k.Group, TopicId: k.Topic, Partition: k.Partition})
 }
 
-// follow takes a new environment. The state of deleted topics goes.
+// setEnvironment installs a new Environment and writes tombstones for deleted topics.
 func (m *Machine) follow(e Environment, out *coordinator.Result) {
 	m.env = e
 	m.env.Deleted = nil

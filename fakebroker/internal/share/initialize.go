@@ -8,14 +8,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// An Outcome is the answer to Initialize, Write and Delete.
+// An Outcome is the response to Initialize, Write and Delete.
 type Outcome struct {
 	Code    errcode.Code
 	Message string
 }
 
-// Initialize gives a partition a new state: the group coordinator does so when a group comes to read it, and when somebody
-// sets its start. The answer is an Outcome.
+// Initialize resets the state of a share partition. The group coordinator sends it when a group first subscribes, and
+// when an administrator alters the start offset. The response is an Outcome.
 type Initialize struct {
 	Key        Key
 	StateEpoch int32
@@ -50,7 +50,7 @@ func (m *Machine) initialize(now time.Time, t coordinator.Ticket, r Initialize, 
 	out.Reply(t, Outcome{})
 }
 
-// snapshot writes all of a state.
+// snapshot writes a ShareSnapshot record for s.
 func snapshot(k Key, s *state, out *coordinator.Result) {
 	v := &logrecord.ShareSnapshotValue{SnapshotEpoch: s.snapshotEpoch, StateEpoch: s.stateEpoch, LeaderEpoch: s.leaderEpoch, StartOffset: s.start,
 		DeliveryCompleteCount: s.complete, CreateTimestamp: s.created, WriteTimestamp: s.written}

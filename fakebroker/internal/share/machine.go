@@ -12,20 +12,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// An Environment is what a machine goes by that does not come from its log. A new one comes as a request.
+// An Environment holds the inputs of a Machine that do not come from its log. Updates arrive as requests.
 type Environment struct {
 	Image  *image.Image
 	Config *config.Layers
-	// Deleted are topics that have gone since the environment before: their state goes with them.
+	// Deleted lists the topics deleted since the previous Environment. Their state is deleted too.
 	Deleted []wire.UUID
 }
 
-// Options are what a Machine is made of.
+// Options configure a Machine.
 type Options struct {
 	Environment Environment
 	// Prune is called with an offset below which no record of the log is needed any more. It must not block.
 	Prune func(before int64)
-	// Changed, when it is set, is called with the group of each state that has changed, after its record was replayed.
+	// Changed is optional. It is called with the group id after a request has changed that group's state.
 	Changed func(group string)
 }
 
@@ -34,22 +34,22 @@ type Machine struct {
 	o      Options
 	env    Environment
 	states map[Key]*state
-	next   int64 // offset behind the last record
+	next   int64 // offset after the last record
 	pruned int64
 
 	nextPrune, nextCold time.Time // set once loaded
 }
 
-// state is what is known of one key.
+// state is the stored state of one share partition.
 type state struct {
 	snapshotEpoch, stateEpoch, leaderEpoch int32
-	highestLeader, highestState            int32 // that were ever seen: the fences
+	highestLeader, highestState            int32 // highest epochs seen; lower ones are fenced
 	start                                  int64 // -1 until the first leader has chosen one
-	complete                               int32 // records from start on that are done; -1 unknown
+	complete                               int32 // finished records at or after start; -1 if unknown
 	created, written                       int64 // milliseconds
 	batches                                []Batch
 	updates                                int   // since the last snapshot
-	snapshot                               int64 // its offset
+	snapshot                               int64 // offset of the last snapshot
 }
 
 // New returns an empty machine.
@@ -125,7 +125,7 @@ func (m *Machine) replaySnapshot(offset int64, k Key, v *logrecord.ShareSnapshot
 	}
 	if old := m.states[k]; old != nil {
 		s.highestLeader, s.highestState = max(old.highestLeader, s.highestLeader), max(old.highestState, s.highestState)
-		if s.updates = old.updates; s.updates >= m.updatesPerSnapshot() { // others do not end the count, as in Apache Kafka
+		if s.updates = old.updates; s.updates >= m.updatesPerSnapshot() { // an earlier snapshot keeps the count, as in Apache Kafka
 			s.updates = 0
 		}
 	}
@@ -155,7 +155,7 @@ func (m *Machine) replayUpdate(offset int64, k Key, v *logrecord.ShareUpdateValu
 	s.updates++
 }
 
-// refuse checks what all requests have in common: a partition that can be, and that is.
+// checkPartition returns UNKNOWN_TOPIC_OR_PARTITION if the partition is not in the metadata.
 func (m *Machine) refuse(k Key) (errcode.Code, string) {
 	if t := m.env.Image.TopicByID(k.Topic); t == nil || t.Partition(k.Partition) == nil {
 		return errcode.UnknownTopicOrPartition, errcode.UnknownTopicOrPartition.Text()

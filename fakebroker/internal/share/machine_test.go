@@ -66,7 +66,7 @@ func (b *bench) ask(body any) any {
 	return b.run(func(out *coordinator.Result) { b.m.Handle(b.now, coordinator.Request{Ticket: 1, Body: body}, out) })
 }
 
-// recorded is a request that Apache Kafka's share coordinator answered, or a record that it wrote.
+// recorded is a request to Apache Kafka's share coordinator with its response, or a record that it wrote.
 type recorded struct {
 	Case, API        string
 	Topic            string
@@ -103,8 +103,8 @@ func (p *recordedPartition) complete() int32 {
 	return *p.DeliveryCompleteCount
 }
 
-// TestStateOfApacheKafka asks the same as Apache Kafka 4.4's share coordinator was asked: the answers are the same, and the
-// records, but for their times.
+// TestStateOfApacheKafka replays requests recorded from Apache Kafka 4.4's share coordinator. The responses and records
+// must be the same, except for timestamps.
 func TestStateOfApacheKafka(t *testing.T) {
 	f, err := os.Open("testdata/state.jsonl")
 	require.NoError(t, err)

@@ -8,14 +8,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Read is how the leader of a partition learns what a group has done. A higher leader epoch than before is written down
-// first: from then on the leader before is fenced. The answer is a State.
+// Read loads the state for a partition leader. A higher leader epoch is first written to the log, which fences the
+// previous leader. The response is a State.
 type Read struct {
 	Key         Key
 	LeaderEpoch int32
 }
 
-// A State is what is known of a partition.
+// A State is the stored state of a share partition.
 type State struct {
 	Outcome
 	StateEpoch int32
@@ -50,15 +50,15 @@ func (m *Machine) read(now time.Time, t coordinator.Ticket, r Read, out *coordin
 	out.Reply(t, State{StateEpoch: s.stateEpoch, Start: s.start, Batches: s.batches})
 }
 
-// Summarize asks how far a group has come with a partition, and fences nobody. The answer is a Summary.
+// Summarize requests a group's progress on a partition, without fencing. The response is a Summary.
 type Summarize struct{ Key Key }
 
-// A Summary is how far a group has come with a partition; Start is -1 when nobody knows.
+// A Summary is a group's progress on a partition. Start is -1 if it is unknown.
 type Summary struct {
 	Outcome
 	StateEpoch, LeaderEpoch int32
 	Start                   int64
-	Complete                int32 // records from Start on that are done; -1 unknown
+	Complete                int32 // finished records at or after Start; -1 if unknown
 }
 
 func (m *Machine) summarize(t coordinator.Ticket, r Summarize, out *coordinator.Result) {
@@ -78,7 +78,7 @@ func (m *Machine) summarize(t coordinator.Ticket, r Summarize, out *coordinator.
 	out.Reply(t, Summary{StateEpoch: s.stateEpoch, LeaderEpoch: s.leaderEpoch, Start: s.start, Complete: s.complete})
 }
 
-// Inspect is Read for tests: it fences nobody. The answer is a State, whose Start is -1 when nobody knows.
+// Inspect is Read without fencing, for tests. The response is a State, whose Start is -1 if it is unknown.
 type Inspect struct{ Key Key }
 
 func (m *Machine) inspect(t coordinator.Ticket, r Inspect, out *coordinator.Result) {

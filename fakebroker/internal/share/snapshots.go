@@ -20,7 +20,7 @@ const (
 	coldInterval  = "share.coordinator.cold.partition.snapshot.interval.ms"
 )
 
-// Loaded implements coordinator.Shard. State of topics that were deleted meanwhile goes now.
+// Loaded implements coordinator.Shard. It deletes the state of topics that no longer exist.
 func (m *Machine) Loaded(now time.Time, out *coordinator.Result) {
 	m.nextPrune, m.nextCold = now.Add(m.interval(pruneInterval)), now.Add(m.interval(coldInterval))
 	for _, k := range m.sorted() {
@@ -31,7 +31,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Result) {
 	out.Divisible = true
 }
 
-// Deadline implements coordinator.Shard. A machine with nothing in its log sleeps.
+// Deadline implements coordinator.Shard. There is no deadline while the log is empty.
 func (m *Machine) Deadline() time.Time {
 	switch {
 	case m.nextPrune.IsZero() || m.next == m.pruned:
@@ -56,8 +56,8 @@ func (m *Machine) Tick(now time.Time, out *coordinator.Result) {
 	}
 }
 
-// refresh writes new snapshots of partitions that have had none for long. When all are such, nothing new comes into the log,
-// and nobody needs them.
+// snapshotCold writes new snapshots of share partitions whose last one is old, so that the log can be pruned. It does
+// nothing if every last snapshot came from here, because the log is then not growing.
 func (m *Machine) refresh(now time.Time, out *coordinator.Result) {
 	cold := 0
 	for _, s := range m.states {
@@ -78,7 +78,7 @@ func (m *Machine) refresh(now time.Time, out *coordinator.Result) {
 	out.Divisible = true
 }
 
-// needed is the offset of the oldest snapshot in use.
+// oldestSnapshot returns the offset of the oldest snapshot in use.
 func (m *Machine) needed() int64 {
 	oldest := m.next
 	for _, s := range m.states {

@@ -6,17 +6,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// A Key names a partition as one group sees it.
+// A Key identifies a share partition: one topic partition in one share group.
 type Key struct {
 	Group     string
 	Topic     wire.UUID
 	Partition int32
 }
 
-// String is the key that FindCoordinator takes, and whose hash says which partition of __share_group_state has the state.
+// String returns the key for FindCoordinator. Its hash selects the partition of __share_group_state.
 func (k Key) String() string { return fmt.Sprintf("%s:%s:%d", k.Group, k.Topic, k.Partition) }
 
-// DeliveryState is the state of a record as it is stored. Acquired (1) is never stored: a lock ends with its leader.
+// DeliveryState is the stored state of a record. Acquired (1) is never stored, because acquisition locks end with the
+// leader.
 type DeliveryState int8
 
 // The states that are stored.
@@ -34,18 +35,19 @@ type Batch struct {
 	Count       int16 // deliveries so far
 }
 
-// beats says which of two states of the same offset is the newer one: deliveries only become more, and states go up.
+// supersedes reports whether b is at least as new as o for the same offset. The higher delivery count wins, then the
+// higher state.
 func (b Batch) beats(o Batch) bool {
 	return b.Count > o.Count || b.Count == o.Count && b.State >= o.State
 }
 
-// combine lays newer batches over older ones, without what is below start. Old ones are in order and do not overlap; new
-// ones may come as they like. The result is in order, and neighbours in the same state are one batch.
+// combine overlays older with newer and drops offsets below start. older must be sorted and disjoint; newer need not
+// be. The result is sorted, and adjacent batches with the same state and count are merged.
 func combine(older, newer []Batch, start int64) []Batch {
 	return merge(from(older, start), sorted(from(newer, start)))
 }
 
-// from cuts off what is below start.
+// trimBelow returns the batches without the offsets below start.
 func from(batches []Batch, start int64) []Batch {
 	cut := make([]Batch, 0, len(batches))
 	for _, b := range batches {
@@ -56,7 +58,7 @@ func from(batches []Batch, start int64) []Batch {
 	return cut
 }
 
-// sorted brings batches into the form that merge needs.
+// sorted returns the batches sorted and disjoint, as merge requires.
 func sorted(batches []Batch) []Batch {
 	if len(batches) < 2 {
 		return batches

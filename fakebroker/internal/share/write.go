@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Write brings what a leader has learned since its last one. The answer is an Outcome.
+// Write stores the state changes that a leader has made since its last Write. The response is an Outcome.
 type Write struct {
 	Key                     Key
 	StateEpoch, LeaderEpoch int32
@@ -61,7 +61,7 @@ func (m *Machine) write(now time.Time, t coordinator.Ticket, r Write, out *coord
 	out.Reply(t, Outcome{})
 }
 
-// update is what a record of the log changes.
+// update is the content of one ShareUpdate record.
 type update struct {
 	leaderEpoch int32
 	start       int64
@@ -69,7 +69,7 @@ type update struct {
 	batches     []Batch
 }
 
-// update writes what has changed, or all when it is time for a snapshot.
+// update writes a ShareUpdate record, or a ShareSnapshot when one is due.
 func (m *Machine) update(now time.Time, k Key, s *state, u update, out *coordinator.Result) {
 	if s.updates >= m.updatesPerSnapshot() {
 		snapshot(k, &state{snapshotEpoch: s.snapshotEpoch + 1, stateEpoch: s.stateEpoch, leaderEpoch: u.leaderEpoch, start: u.start, complete: u.complete,
