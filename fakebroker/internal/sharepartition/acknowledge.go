@@ -6,22 +6,22 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Kinds of answers.
+// The acknowledge types of the protocol.
 const (
 	Gap     int8 = 0 // there is no record at this offset
 	Accept  int8 = 1
 	Release int8 = 2
 	Reject  int8 = 3
-	Renew   int8 = 4 // the lock begins anew
+	Renew   int8 = 4 // restarts the acquisition lock
 )
 
-// An Answer is what a member says about records: one kind for all, or one for each.
+// An Acknowledgement covers a range of records. Kinds has one type for the whole range, or one for each record.
 type Answer struct {
 	Span
 	Kinds []int8
 }
 
-// Check says whether a client may send such answers at all. renew says that it announced renewals.
+// Check validates the ranges and types of acknowledgements. renew is whether the request declared that it has renewals.
 func Check(answers []Answer, renew bool) errcode.Code {
 	before := int64(-1)
 	for _, a := range answers {
@@ -38,8 +38,8 @@ func Check(answers []Answer, renew bool) errcode.Code {
 	return errcode.None
 }
 
-// Acknowledge takes the answers of a member, all or none of them. The Write is nil when there is nothing to write down: all
-// is below the start offset, or was only renewed.
+// Acknowledge applies all of a member's acknowledgements, or none. The Write is nil if there is nothing to store,
+// because all records are below the start offset or were only renewed.
 func (p *Partition) Acknowledge(now time.Time, member string, answers []Answer) (*Write, errcode.Code) {
 	w := p.propose()
 	for _, a := range answers {
@@ -61,7 +61,7 @@ func (p *Partition) answer(now time.Time, w *Write, member string, a Answer) err
 	case len(p.batches) == 0 || len(batches) == 0 && first < p.batches[0].first:
 		return errcode.InvalidRecordState
 	case len(batches) == 0 || batches[len(batches)-1].last < a.Last:
-		return errcode.InvalidRequest // nobody has that yet
+		return errcode.InvalidRequest // not acquired yet
 	}
 	for i := 0; i < len(a.Kinds); {
 		kind, from, to := a.Kinds[i], a.First, a.Last
@@ -83,7 +83,7 @@ func (p *Partition) answer(now time.Time, w *Write, member string, a Answer) err
 	return errcode.None
 }
 
-// decide proposes what becomes of records that a member has.
+// decide marks records that member has acquired with their proposed next state.
 func (p *Partition) decide(now time.Time, w *Write, member string, first, last int64, kind int8) errcode.Code {
 	code := errcode.None
 	if kind == Renew && !p.Renewal {
@@ -103,7 +103,7 @@ func (p *Partition) decide(now time.Time, w *Write, member string, first, last i
 	return code
 }
 
-// fate is what an answer leads to.
+// nextState returns the state that an acknowledge type leads to after count deliveries.
 func (p *Partition) fate(kind int8, count int16) State {
 	switch {
 	case kind == Accept:
@@ -116,7 +116,7 @@ func (p *Partition) fate(kind int8, count int16) State {
 	return Archived
 }
 
-// ReleaseAll gives back what a member has; it is gone.
+// ReleaseAll releases all records of a member that has left.
 func (p *Partition) ReleaseAll(member string) *Write {
 	w := p.propose()
 	for _, b := range p.batches {

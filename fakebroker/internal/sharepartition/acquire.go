@@ -5,30 +5,30 @@ import "time"
 // A Span is a range of offsets.
 type Span struct{ First, Last int64 }
 
-// A Fetch is a member that wants records, and what was read for it.
+// A Fetch describes a member's request for records and the batches that were read for it.
 type Fetch struct {
 	Member string
-	Offset int64  // that was read from: Next
+	Offset int64  // where the read started, from Next
 	Log    []Span // the batches of the log that were read; at least one
 
 	MaxRecords int64
-	// Exact gives no more than MaxRecords. Else whole batches come, the last of which may go beyond.
+	// Exact makes MaxRecords a strict limit. Otherwise whole batches are acquired, and the last may exceed it.
 	Exact bool
-	// BatchSize is how many records a new batch has, if the log's batches allow.
+	// BatchSize is the preferred size of a newly acquired batch. Batches end only where the log's batches do.
 	BatchSize int64
 }
 
-// An Acquisition is a range of records that a member has now.
+// An Acquisition is a range of records that a member has acquired.
 type Acquisition struct {
 	Span
-	Count int16 // deliveries, with this one
+	Count int16 // delivery count, including this delivery
 }
 
-// Acquire gives records to a member until their lock ends.
+// Acquire locks available records for a member and returns them.
 func (p *Partition) Acquire(now time.Time, f Fetch) []Acquisition {
 	a := acquiring{Partition: p, Fetch: f, until: now.Add(p.Lock), first: f.Log[0].First, last: f.Log[len(f.Log)-1].Last}
 	a.wanted = min(f.MaxRecords, p.MaxLocks-(p.end-p.start))
-	if a.wanted <= 0 && f.Offset < p.end { // no more locks, but in between there are records that have one
+	if a.wanted <= 0 && f.Offset < p.end { // at the lock limit, only redeliveries are possible
 		a.wanted, a.last = min(f.MaxRecords, p.end-f.Offset), min(a.last, p.end-1)
 	}
 	if a.wanted <= 0 || a.last < p.start {
@@ -39,13 +39,13 @@ func (p *Partition) Acquire(now time.Time, f Fetch) []Acquisition {
 	return a.got
 }
 
-// acquiring is one Acquire at work.
+// acquiring holds the state of one call of Acquire.
 type acquiring struct {
 	*Partition
 	Fetch
 	until       time.Time
-	first, last int64 // that may be given
-	wanted      int64 // records; with Exact no more than that
+	first, last int64 // the offsets that may be acquired
+	wanted      int64 // records; a strict limit with Exact
 	taken       int64
 	got         []Acquisition
 }
@@ -72,7 +72,7 @@ func (a *acquiring) run() {
 	}
 }
 
-// deliveries is how often the worst of the records that can be had was delivered.
+// deliveries returns the highest delivery count among the available records from first to last.
 func (b *batch) deliveries(first, last int64) (most int16) {
 	for i := range b.runs {
 		if r := &b.runs[i]; r.free() && r.last >= first && r.first <= last {
@@ -82,8 +82,8 @@ func (b *batch) deliveries(first, last int64) (most int16) {
 	return most
 }
 
-// take acquires what is available of a batch. Near the delivery limit that is only a part: half of the batch, then a
-// quarter, and in the last delivery one record.
+// take acquires the available records of b. Near the delivery limit it takes only half of the batch, then a quarter,
+// and for the last delivery one record.
 func (a *acquiring) take(b *batch) {
 	most := b.size()
 	if a.Exact {
@@ -128,7 +128,7 @@ func (a *acquiring) take(b *batch) {
 	}
 }
 
-// begin acquires records that nobody had before.
+// acquireNew acquires records that have never been delivered.
 func (a *acquiring) begin(first int64) {
 	p, last := a.Partition, a.last
 	if first = max(first, p.end); first > last {
@@ -167,14 +167,14 @@ func (a *acquiring) add(first, last int64) {
 	a.batches = append(a.batches, newBatch(r))
 }
 
-// lock gives a run that is delivered for the first time.
+// lock acquires a run for its first delivery.
 func (a *acquiring) lock(r *run) {
 	r.state, r.count, r.owner, r.until = Acquired, 1, a.Member, a.until
 	a.taken += r.size()
 	a.got = append(a.got, Acquisition{Span{r.first, r.last}, 1})
 }
 
-// endOfLogBatch is the last offset of the log's batch that has an offset; the offset itself where there is none.
+// endOfLogBatch returns the last offset of the log batch that contains offset, or offset itself if none does.
 func (a *acquiring) endOfLogBatch(offset int64) int64 {
 	for _, s := range a.Log {
 		if s.First <= offset && offset <= s.Last {

@@ -1,36 +1,28 @@
-// Package sharepartition decides who gets which records of a partition in a share group (KIP-932). It stands beside the
-// log of the partition's leader; what has to outlast the leader is kept by the share coordinator (package share).
+// Package sharepartition decides which member of a share group gets which records of a partition (KIP-932). It runs on
+// the partition's leader. The share coordinator (package share) stores the state that must survive a leader change. The
+// package is pure: time is an argument, and the caller does the locking.
 //
 // # States of a record
 //
 //	                Acquire                       Accept
 //	Available ──────────────────► Acquired ──────────────────► Acknowledged
 //	    ▲                            │  │
-//	    │ Release, lock ran out,     │  │ Reject, gap, or released too often
-//	    │ member gone                │  ▼
+//	    │ Release, lock expired,     │  │ Reject, gap, or delivery limit reached
+//	    │ member left                │  ▼
 //	    └────────────────────────────┘ Archiving ──dead letter written──► Archived
 //	                                   (without a dead letter topic: Archived at once)
 //
-// Acknowledged and Archived are final. The start offset is the first one that is not.
+// Acknowledged and Archived are final, and such a record is called finished. The start offset is the first unfinished
+// one.
 //
-// # What counts when
+// # When a change takes effect
 //
-// An answer of a member is proposed: the records are marked, a [Write] goes to the share coordinator, and when it is
-// written the marks become the state. If it is refused they are taken off, and the locks are as they were. A lock that runs
-// out needs nobody's consent: the records are available at once, and the coordinator is only told.
+// An acknowledgement first marks its records with their next state and returns a [Write] for the share coordinator. The
+// change takes effect when that write succeeds. If it fails, the marks are removed and the locks remain. An expired
+// lock takes effect at once, and its Write only informs the coordinator.
 //
-// # Bad records are cornered
+// # Poison pills
 //
-// A record that fails again and again would take its neighbours with it. So from half of the delivery limit on records come
-// in ever smaller pieces, and in the last delivery one by one.
-//
-// # Map
-//
-//   - partition.go   Partition: its state as ranges, what it is made from, the start offset
-//   - run.go         batch and run: ranges in one state, and how they are split
-//   - acquire.go     which records a fetch gets
-//   - acknowledge.go what members answer, and their going
-//   - write.go       what goes to the share coordinator, and what becomes of it
-//   - expire.go      locks that run out
-//   - gone.go        records that are not in the log any more, or were never committed
+// A record that always fails would use up the deliveries of its whole batch. So from half of the delivery limit on,
+// records are delivered in ever smaller groups, and in the last delivery one at a time.
 package sharepartition

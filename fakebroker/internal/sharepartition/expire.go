@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
 )
 
-// Deadline is when the next lock ends; zero for never. Locks of records that somebody has answered for wait for the
-// coordinator's word.
+// Deadline returns when the next acquisition lock expires, or zero if there is none. Locks do not expire while their
+// acknowledgement is being written.
 func (p *Partition) Deadline() (next time.Time) {
 	for _, b := range p.batches {
 		for i := range b.runs {
@@ -20,11 +20,12 @@ func (p *Partition) Deadline() (next time.Time) {
 	return next
 }
 
-// maxUpdates is how many locks may end at once with an update each; Apache Kafka has no limit. More share one update, so that the end
-// of a member with thousands of records does not fill the queue to the coordinator.
+// maxUpdates is how many locks that expire together get one Write each; Apache Kafka has no limit. More share one
+// Write, so that a dead member with thousands of records does not fill the coordinator's queue.
 const maxUpdates = 32
 
-// Expire takes records back whose lock has ended. That counts at once; the Writes only tell of it.
+// Expire releases the records whose lock has expired. That takes effect at once; the Writes only inform the
+// coordinator.
 func (p *Partition) Expire(now time.Time) ([]*Write, []DeadLetter) {
 	var ended []share.Batch
 	var dead []DeadLetter

@@ -2,7 +2,7 @@ package sharepartition
 
 import "slices"
 
-// MoveStart follows the log: what is below its start is gone. Members may still answer for it, which means nothing.
+// MoveStart advances the start offset to the log start offset. Later acknowledgements of deleted records are ignored.
 func (p *Partition) MoveStart(logStart int64) {
 	if logStart <= p.start {
 		return
@@ -11,7 +11,7 @@ func (p *Partition) MoveStart(logStart int64) {
 	p.advance()
 }
 
-// missing archives records that should have been read, but the log has nothing between the two offsets: it was compacted.
+// archiveMissing archives the available records in [from, to), which compaction has removed from the log.
 func (p *Partition) missing(from, to int64) {
 	if from >= to {
 		return
@@ -23,7 +23,7 @@ func (p *Partition) missing(from, to int64) {
 	})
 }
 
-// Discard takes records out of an acquisition that nobody may see: their transaction was aborted. They are finished.
+// Discard archives the acquired records of aborted transactions, and returns got without them.
 func (p *Partition) Discard(got []Acquisition, aborted []Span) []Acquisition {
 	for _, s := range aborted {
 		var kept []Acquisition

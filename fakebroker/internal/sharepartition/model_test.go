@@ -39,14 +39,14 @@ type model struct {
 	told    map[int64]record // what the coordinator knows
 }
 
-// TestPartitionIsLikeOffsetByOffset lets members fetch, answer, vanish and come late, the coordinator refuse, and the log lose
-// its beginning. After each step the partition is what the model is:
+// TestPartitionIsLikeOffsetByOffset compares a Partition with a per-offset model after each random step. Members fetch,
+// acknowledge, leave and time out; coordinator writes fail; the log start advances. The invariants:
 //
-//	S1  an offset is with one member at a time
-//	S2  it is delivered at most as often as the limit says, and each delivery counts
-//	S3  what is finished stays finished
-//	S4  the start offset never goes back
-//	S6  nothing is forgotten: each record is finished, with a member, or available
+//	S1  at most one member holds an offset at a time
+//	S2  each delivery is counted, and the count never exceeds the limit
+//	S3  a finished record stays finished
+//	S4  the start offset never decreases
+//	S6  each record is finished, acquired or available
 func TestPartitionIsLikeOffsetByOffset(t *testing.T) {
 	const each = 300
 	for seed := range uint64(*steps / each) {
@@ -153,7 +153,7 @@ func (m *model) answer(member string) {
 		answers = append(answers, a)
 		at += n + m.r.Int64N(3)
 	}
-	// What may be answered is what the member has; everything else refuses all.
+	// A member may acknowledge only its own records. One other record fails the whole request.
 	allowed, unclear := true, false
 	type change struct {
 		r    *record
@@ -175,7 +175,7 @@ func (m *model) answer(member string) {
 			}
 			r := &m.records[o]
 			if !r.exists && r.count == 0 {
-				unclear = true // nobody ever had it: it is refused, or passed over if it was in no batch
+				unclear = true // never acquired: rejected, or ignored if it is in no batch
 				continue
 			}
 			allowed = allowed && r.state == Acquired && r.write == 0 && r.owner == member && (kind != Renew || m.p.Renewal)
@@ -230,7 +230,7 @@ func (m *model) sent(w *Write) {
 	m.writes = append(m.writes, w)
 }
 
-// written lets the coordinator answer, in any order.
+// written completes the coordinator's writes, in any order.
 func (m *model) written() {
 	if len(m.writes) == 0 {
 		return

@@ -13,26 +13,26 @@ type Settings struct {
 	Limit       int16         // share.delivery.count.limit
 	MaxLocks    int64         // share.partition.max.record.locks: from the start offset on
 	Renewal     bool          // share.renew.acknowledge.enable
-	DeadLetters bool          // records that are given up go to a dead letter topic
+	DeadLetters bool          // rejected and undeliverable records go to a dead letter topic
 }
 
-// worn is the number of deliveries from which on records come in smaller pieces.
+// splitThreshold returns the delivery count from which a batch is delivered in smaller parts.
 func (s *Settings) worn() int16 { return max(2, (s.Limit+1)/2) }
 
-// A Partition is what the leader of a partition knows of a share group. One goroutine at a time may use it.
+// A Partition is the leader's state of one share partition. It is not safe for concurrent use.
 type Partition struct {
 	Settings
-	start   int64    // below it all is finished
-	end     int64    // behind what was ever acquired
+	start   int64    // all records below it are finished
+	end     int64    // the offset after the last record ever acquired
 	batches []*batch // in order; there may be gaps between them
 	writes  uint64   // last id of a Write
-	freed   bool     // something may have become available since Next found nothing
+	freed   bool     // records may have become available since Next last found none
 }
 
-// New returns the partition as the share coordinator remembers it. Records that it does not know of, because nobody has
-// answered for them yet, are available. start is what the state says, or if that is -1, what the group's configs say.
+// New returns a Partition with the state that the share coordinator has stored. Records without a stored state are
+// available. start is the stored start offset or, if that is -1, the one that the group's configs select.
 //
-// The dead letters are those that nobody has finished.
+// New also returns the dead letters that still have to be written.
 func New(s Settings, start int64, state []share.Batch) (*Partition, []DeadLetter) {
 	p := &Partition{Settings: s, start: start, end: start, freed: true}
 	var dead []DeadLetter
@@ -57,7 +57,7 @@ func New(s Settings, start int64, state []share.Batch) (*Partition, []DeadLetter
 // Start is the first offset that is not finished.
 func (p *Partition) Start() int64 { return p.start }
 
-// Next is the offset to read from: of the first record that is available, or of the first one that nobody had yet.
+// Next returns the offset to read from: the first available record, or else End.
 func (p *Partition) Next() int64 {
 	if p.freed {
 		for _, b := range p.batches {
@@ -72,13 +72,13 @@ func (p *Partition) Next() int64 {
 	return p.end
 }
 
-// End is the first offset that nobody had yet.
+// End returns the first offset that has never been acquired.
 func (p *Partition) End() int64 { return p.end }
 
-// Full reports that nothing can be acquired before somebody answers.
+// Full reports whether the lock limit is reached and no record is available for redelivery.
 func (p *Partition) Full() bool { return p.Next() == p.end && p.end-p.start >= p.MaxLocks }
 
-// advance moves the start offset over what is finished.
+// advance moves the start offset past finished records.
 func (p *Partition) advance() {
 	for len(p.batches) > 0 {
 		b := p.batches[0]
@@ -95,7 +95,7 @@ func (p *Partition) advance() {
 	p.start = p.end
 }
 
-// each calls f for the runs between two offsets, which may cut them.
+// each calls f for the runs from first to last. It splits runs at those offsets.
 func (p *Partition) each(first, last int64, f func(*run)) {
 	for _, b := range p.between(first, last) {
 		b.change(first, last, f)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// State is the state of a record. The numbers are those of the protocol; see the package for what leads where.
+// State is the delivery state of a record, with the protocol's numbers. The package comment shows the transitions.
 type State int8
 
 // The states of a record.
@@ -31,10 +31,10 @@ type run struct {
 	owner       string    // member that has acquired it
 	until       time.Time // end of its lock
 
-	// While a Write is under way that decides about the records:
+	// These fields are set while a Write for the records is pending.
 	write uint64 // its id; 0 for none
-	to    State  // what becomes of them then
-	// rejected says that a member asked for the dead letter.
+	to    State  // their state once it succeeds
+	// rejected is set if a member rejected the records.
 	rejected bool
 }
 
@@ -46,24 +46,24 @@ func (r *run) done() bool { return r.write == 0 && r.state.final() || r.write !=
 
 func (r *run) size() int64 { return r.last - r.first + 1 }
 
-// like reports whether two runs can be one.
+// mergeable reports whether two runs differ only in their offsets.
 func (r *run) like(o *run) bool {
 	return r.state == o.state && r.count == o.count && r.owner == o.owner && r.until.Equal(o.until) && r.write == o.write && r.to == o.to && r.rejected == o.rejected
 }
 
-// A batch is what was acquired together for the first time. Near the delivery limit its size says how small the pieces
-// are that it comes in.
+// A batch is a range of records that were first acquired together. Near the delivery limit it is redelivered in
+// fractions of its size.
 type batch struct {
 	first, last int64
 	runs        []run // without gaps, up to last; what lies below the start offset may be missing
-	apart       bool  // it was cut once; from then on each record has a lock of its own
+	apart       bool  // it has been split; each record now has its own lock
 }
 
 func newBatch(r run) *batch { return &batch{first: r.first, last: r.last, runs: []run{r}} }
 
 func (b *batch) size() int64 { return b.last - b.first + 1 }
 
-// locks returns the parts of a span that have a lock each.
+// locks splits s into the parts that have one acquisition lock each.
 func (s Span) locks(apart bool) (all []Span) {
 	if !apart || s.Last-s.First >= maxUpdates {
 		return []Span{s}
@@ -74,7 +74,8 @@ func (s Span) locks(apart bool) (all []Span) {
 	return all
 }
 
-// change calls f for the runs between two offsets, after cutting them out of their neighbours, and joins what is alike then.
+// change calls f for the runs from first to last. It splits runs at those offsets first, and merges equal neighbours
+// afterwards.
 func (b *batch) change(first, last int64, f func(*run)) {
 	b.cut(first)
 	b.cut(last + 1)
@@ -86,7 +87,7 @@ func (b *batch) change(first, last int64, f func(*run)) {
 	b.join()
 }
 
-// cut makes an offset the first one of a run, if it lies inside one.
+// split divides the run that contains at, so that a run starts there.
 func (b *batch) cut(at int64) {
 	i, _ := slices.BinarySearchFunc(b.runs, at, func(r run, at int64) int {
 		if r.last < at {

@@ -2,24 +2,24 @@ package sharepartition
 
 import "github.com/ottla-kafka/ottla/fakebroker/internal/share"
 
-// A Write is what the share coordinator has to be told. Written says what became of it.
+// A Write is a state change for the share coordinator to store. The caller reports the result to Written.
 type Write struct {
-	// ID names those records whose state hangs on it; 0 when it is only news.
+	// ID marks the records that wait for this Write. It is 0 if the change has already taken effect.
 	ID       uint64
 	Start    int64
-	Complete int32 // records from Start on that are finished
+	Complete int32 // finished records at or after Start
 	Batches  []share.Batch
 }
 
-// A DeadLetter is records that were given up and have to go to the dead letter topic. DeadLetterWritten ends it.
+// A DeadLetter is a range of records to write to the dead letter topic. The caller then calls DeadLetterWritten.
 type DeadLetter struct {
 	First, Last int64
 	Count       int16 // deliveries
-	Rejected    bool  // by a member; else it was delivered too often
+	Rejected    bool  // by a member; otherwise the delivery limit was reached
 	apart       bool
 }
 
-// Parts returns the records lock by lock, which is how Apache Kafka archives them.
+// Parts splits d by acquisition lock, which is how Apache Kafka archives records.
 func (d DeadLetter) Parts() (all []DeadLetter) {
 	for _, s := range (Span{d.First, d.Last}).locks(d.apart) {
 		all = append(all, DeadLetter{First: s.First, Last: s.Last, Count: d.Count, Rejected: d.Rejected})
@@ -32,7 +32,7 @@ func (p *Partition) propose() *Write {
 	return &Write{ID: p.writes}
 }
 
-// finish collects what is proposed; nil when it is nothing.
+// finish collects the records marked with w's id. It returns nil if there are none.
 func (w *Write) finish(p *Partition) *Write {
 	for _, b := range p.batches {
 		for i := range b.runs {
@@ -44,7 +44,7 @@ func (w *Write) finish(p *Partition) *Write {
 	return w.news(p)
 }
 
-// news completes a Write that has its batches.
+// withProgress sets Start and Complete. It returns nil if w has no batches.
 func (w *Write) news(p *Partition) *Write {
 	if len(w.Batches) == 0 {
 		return nil
@@ -60,8 +60,8 @@ func (w *Write) news(p *Partition) *Write {
 	return w
 }
 
-// Written makes a proposal the state, or takes it back when the coordinator did not take it; mere news stay true. The dead
-// letters are to be written now.
+// Written applies the result of a Write. Success moves its records to their next state, and failure removes their
+// marks. A Write with id 0 is never undone. The caller must write the returned dead letters.
 func (p *Partition) Written(w *Write, ok bool) []DeadLetter {
 	if !ok && w.ID != 0 {
 		p.takeBack(w.ID)
@@ -97,7 +97,7 @@ func (p *Partition) takeBack(id uint64) {
 	}
 }
 
-// DeadLetterWritten archives what has its dead letter, or cannot have one.
+// DeadLetterWritten archives the records of d, after their dead letter was written or has failed permanently.
 func (p *Partition) DeadLetterWritten(d DeadLetter) *Write {
 	w := &Write{}
 	p.each(d.First, d.Last, func(r *run) {
