@@ -5,18 +5,17 @@ import (
 	"sync"
 )
 
-// Large buffers have 64 KiB, 128 KiB, 256 KiB ... and headRoom: a request has a few bytes more than its largest batch, whose limit is
-// often a power of two.
+// A pooled buffer holds a power of two, from 64 KiB up, plus requestOverhead. A request is slightly larger than its
+// largest batch, and batch limits are often powers of two.
 const (
 	smallestPooled = 64 << 10
 	headRoom       = 4 << 10
 )
 
-// pooled has large frame buffers that no connection holds, by size. Without it each would be garbage for a while, and zeroed when it
-// is made.
+// pooled holds unused large frame buffers, indexed by size class. Reusing them saves garbage collection and zeroing.
 var pooled [32]sync.Pool // of *[]byte
 
-// bufferSize returns the size of the buffer for so many bytes.
+// bufferSize rounds need up to a size class. Very small and very large sizes are not rounded.
 func bufferSize(need int) int {
 	if need <= smallestPooled/2 || need > 1<<30 {
 		return need
@@ -24,7 +23,7 @@ func bufferSize(need int) int {
 	return max(smallestPooled, 1<<bits.Len(uint(need-headRoom-1))) + headRoom
 }
 
-// takeBuffer returns a buffer of a size that bufferSize has returned. What is in it means nothing.
+// takeBuffer returns a buffer of the given size, which must come from bufferSize. Its contents are undefined.
 func takeBuffer(size int) []byte {
 	if isPooled(size) {
 		if b, ok := pooled[bits.Len(uint(size-headRoom))-1].Get().(*[]byte); ok {
@@ -34,7 +33,7 @@ func takeBuffer(size int) []byte {
 	return make([]byte, size)
 }
 
-// putBuffer takes back a buffer that nobody looks into any more.
+// putBuffer returns b to the pool. The caller must not use b afterwards.
 func putBuffer(b []byte) {
 	if size := cap(b); isPooled(size) {
 		b = b[:size]

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Config bounds a Front. Every field must be set; Defaults gives Apache Kafka's values.
+// Config holds the limits of a SocketServer. Every field must be set; Defaults gives Apache Kafka's values.
 type Config struct {
 	IOThreads           int            // num.io.threads: handlers that run at the same time
 	QueuedMaxRequests   int            // queued.max.requests: frames that wait for a handler
@@ -19,13 +19,14 @@ type Config struct {
 	MaxIdle             time.Duration  // connections.max.idle.ms
 	MaxConnections      int            // max.connections (ours: 10,000)
 	MaxConnectionsPerIP int            // max.connections.per.ip (ours: 1,000)
-	CountLoopback       bool           // MaxConnectionsPerIP holds for loopback peers, too
+	CountLoopback       bool           // apply MaxConnectionsPerIP to loopback peers too
 	PerIP               map[string]int // max.connections.per.ip.overrides, by address
-	HandshakeTimeout    time.Duration  // TLS handshake; Kafka has none but the idle limit (ours: 10 s)
-	WriteTimeout        time.Duration  // how long a peer may read nothing of an answer; Kafka has none (ours: 60 s)
+	HandshakeTimeout    time.Duration  // for TLS; Kafka has only the idle limit (ours: 10 s)
+	WriteTimeout        time.Duration  // for a peer that stops reading; Kafka has none (ours: 60 s)
 	Logger              *slog.Logger
-	// Arrive is told of each new connection, with its address; that is empty in memory. The listener accepts the next one after pause. If
-	// refuse is not 0, this one is closed after it. nil: connections may come as fast as they like.
+	// Arrive enforces connection rate quotas. It is called for each new connection; ip is empty for in-memory ones. The
+	// listener waits for pause before it accepts the next connection. If refuse is not 0, this connection is closed
+	// after that time. With a nil Arrive the rate is unlimited.
 	Arrive func(listener, ip string, now time.Time) (pause, refuse time.Duration)
 }
 
@@ -48,10 +49,10 @@ func Defaults() Config {
 	}
 }
 
-// A Listener is where connections come from. The Front closes it.
+// A Listener is a named source of connections. The SocketServer closes it.
 type Listener struct {
-	Name     string // such as PLAINTEXT; tells requests of one listener from another's
+	Name     string // the listener name, such as PLAINTEXT
 	Listener net.Listener
 	TLS      *tls.Config // nil = plain
-	Auth     bool        // SASL comes first; only told to the Handler
+	Auth     bool        // the listener requires SASL, which the Handler enforces
 }

@@ -20,10 +20,10 @@ import (
 // A Conn is one accepted connection. Its goroutine (serve) is the only one that reads, runs handlers and writes.
 type Conn struct {
 	Listener string // name of the listener it came through
-	Auth     bool   // the listener wants SASL first
+	Auth     bool   // the listener requires SASL
 	Remote   net.Addr
 	Opened   time.Time
-	// State belongs to the Handler; only its calls from Handle may touch it.
+	// State is the Handler's data for this connection. Only Handle may access it.
 	State any
 	// Ended, if the Handler has set it, is called once, when the connection has ended. It must not block.
 	Ended func()
@@ -37,9 +37,9 @@ type Conn struct {
 	out     sender
 	stopped chan struct{}
 	stop    sync.Once
-	reason  atomic.Pointer[error] // why it closes; first one counts
-	served  atomic.Bool           // it has had two responses
-	readBy  time.Time             // read deadline as set
+	reason  atomic.Pointer[error] // why the connection closes; the first reason wins
+	served  atomic.Bool           // two responses have been sent; see Drain
+	readBy  time.Time             // the current read deadline
 }
 
 func newConn(f *Front, l Listener, nc net.Conn, ip string) *Conn {
@@ -63,12 +63,12 @@ func newConn(f *Front, l Listener, nc net.Conn, ip string) *Conn {
 	return c
 }
 
-// Authenticated lifts the limit that frames have before a login. The Handler calls it from Handle.
+// Authenticated lifts the frame size limit of unauthenticated connections. The Handler calls it from Handle.
 func (c *Conn) Authenticated() {
 	c.frames.max, c.frames.limit = c.front.cfg.RequestMaxBytes, "socket.request.max.bytes"
 }
 
-// TLS returns what the handshake agreed on, with the client's certificates; nil without TLS. Only Handle may call it.
+// TLS returns the TLS state, including the client's certificates, or nil without TLS. Only Handle may call it.
 func (c *Conn) TLS() *tls.ConnectionState {
 	secure, ok := c.rw.(*tls.Conn)
 	if !ok {
@@ -81,7 +81,7 @@ func (c *Conn) TLS() *tls.ConnectionState {
 // Local returns the address that the peer has connected to.
 func (c *Conn) Local() net.Addr { return c.nc.LocalAddr() }
 
-// serve is the connection's goroutine; it ends when the peer or the Front closes, or the peer misbehaves.
+// serve is the connection's goroutine. It ends when either side closes or the peer breaks the protocol.
 func (c *Conn) serve() {
 	defer c.front.forget(c)
 	defer c.frames.close()
@@ -103,8 +103,8 @@ func (c *Conn) serve() {
 	}
 }
 
-// exchanges is the loop of doc.go's picture. The clock is read as seldom as the timing allows: reading it is a good part
-// of what a small request costs.
+// exchanges reads, handles and responds to one request after another. It reads the clock as rarely as it can, because
+// that is a large part of the cost of a small request.
 func (c *Conn) exchanges() error {
 	x := Exchange{Conn: c, done: make(chan struct{}, 1)}
 	now := c.Opened
@@ -134,7 +134,7 @@ func (c *Conn) exchanges() error {
 	}
 }
 
-// deaf lets time pass in which the connection reads nothing, and returns the time then.
+// mute reads nothing from the connection for d (KIP-219), and returns the time afterwards.
 func (c *Conn) deaf(d time.Duration) (time.Time, error) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -146,8 +146,8 @@ func (c *Conn) deaf(d time.Duration) (time.Time, error) {
 	}
 }
 
-// exchange carries one request from the request channel to its written answer and returns the time then. After an error
-// x may still be completed by somebody, so the caller must not reuse it.
+// exchange handles one request, writes its response, and returns the time afterwards. After an error another goroutine
+// may still complete x, so the caller must not reuse it.
 func (c *Conn) exchange(x *Exchange) (time.Time, error) {
 	work := func() { c.front.handler.Handle(x) }
 	now := x.Timing.Received
@@ -164,7 +164,7 @@ func (c *Conn) exchange(x *Exchange) (time.Time, error) {
 	}
 	switch x.fate {
 	case fateClose:
-		return now, io.EOF // serve takes the reason
+		return now, io.EOF // serve replaces this with the stored reason
 	case fateSkip:
 		x.count(1)
 		return now, nil
@@ -189,7 +189,7 @@ func (x *Exchange) count(n int64) {
 	}
 }
 
-// run takes a slot, does the work and waits until somebody has finished x; the slot is free during that wait.
+// run executes work in a handler slot, then waits until x is finished. It frees the slot before it waits.
 func (c *Conn) run(x *Exchange, now time.Time, work func()) (time.Time, error) {
 	slot, queued, ok := c.front.slots.acquire(c.stopped, now)
 	if !ok {
@@ -224,8 +224,8 @@ func (c *Conn) run(x *Exchange, now time.Time, work func()) (time.Time, error) {
 	}
 }
 
-// deadline lets a frame take MaxIdle to come; so an idle connection ends, and so does one that never completes a frame.
-// The deadline is only moved when it has aged by an eighth, which keeps the call off the hot path.
+// extendReadDeadline allows MaxIdle for the next frame to arrive. That closes idle connections and those that never
+// finish a frame. The deadline moves only after an eighth of MaxIdle, which keeps the call off the hot path.
 func (c *Conn) deadline(now time.Time) {
 	idle := c.front.cfg.MaxIdle
 	if c.readBy.Sub(now) < idle {
@@ -248,10 +248,10 @@ func (c *Conn) tune() {
 	}
 }
 
-// unexpectedMessage is the TLS 1.2 record of a fatal alert, which is what Java answers to bytes that are no TLS.
+// unexpectedMessage is a fatal TLS 1.2 alert. Java sends it when it receives bytes that are not TLS.
 var unexpectedMessage = []byte{21, 3, 3, 0, 2, 2, 10}
 
-// handshake makes the connection a TLS one if the listener says so.
+// handshake performs the TLS handshake if the listener uses TLS.
 func (c *Conn) handshake() error {
 	if c.tls == nil {
 		return nil
@@ -261,7 +261,7 @@ func (c *Conn) handshake() error {
 	defer cancel()
 	if err := secure.HandshakeContext(ctx); err != nil {
 		if errors.As(err, new(tls.RecordHeaderError)) {
-			// Go's TLS just hangs up on what is no TLS. A Kafka client that came without knows from the alert what is wrong.
+			// Go's TLS server closes without an alert. The alert lets a plaintext Kafka client diagnose its error.
 			_ = c.nc.SetWriteDeadline(time.Now().Add(time.Second))
 			_, _ = c.nc.Write(unexpectedMessage)
 		}
@@ -271,7 +271,7 @@ func (c *Conn) handshake() error {
 	return nil
 }
 
-// abort unblocks the connection's goroutine for good; any goroutine may call it.
+// abort closes the socket and unblocks the connection's goroutine. Any goroutine may call it.
 func (c *Conn) abort(reason error) {
 	if reason != nil {
 		c.reason.CompareAndSwap(nil, &reason)
@@ -282,13 +282,13 @@ func (c *Conn) abort(reason error) {
 	})
 }
 
-// report logs why a connection ended: quietly when that is normal, with the peer's address always.
+// report logs why a connection ended, with the peer's address. Normal endings are logged at debug level.
 func (c *Conn) report(err error) {
 	level, text := slog.LevelWarn, "connection closed"
 	switch {
 	case err == nil, errors.Is(err, io.EOF), errors.Is(err, errClosing), errors.Is(err, net.ErrClosed):
 		level, text = slog.LevelDebug, "connection ended"
-	case errno.Is(err, syscall.EPIPE), errno.Is(err, syscall.ECONNRESET): // killed, or it left while an answer was on its way
+	case errno.Is(err, syscall.EPIPE), errno.Is(err, syscall.ECONNRESET): // killed, or closed during a response
 		level, text = slog.LevelDebug, "connection ended by its peer"
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		level, text = slog.LevelDebug, "connection closed: idle, or its peer does not read (connections.max.idle.ms)"

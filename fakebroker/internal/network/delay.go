@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// delay holds back what a pipe carries from a byte on. The time never goes back from one to the next, so bytes keep their order.
+// A delay hides a pipe's bytes, from one position on, until a given time. The times never decrease, so bytes stay in
+// order.
 type delay struct {
-	from int64 // how many bytes were sent before
+	from int64 // position of the first delayed byte
 	at   time.Time
 }
 
-// delay notes when what is written next arrives. The lock is held.
+// delay records when the next write will arrive. p.mu must be held.
 func (p *pipe) delay() {
 	d := p.link.condition().Delay
 	if d == 0 && len(p.delayed) == 0 {
@@ -24,7 +25,8 @@ func (p *pipe) delay() {
 	p.delayed = append(p.delayed, delay{p.sent, at})
 }
 
-// arrived returns how many bytes the reader may see, and whether these are all. It is woken when there are more. The lock is held.
+// arrived returns how many bytes the reader may read now, and whether that is all that was written. It arranges to wake
+// the reader when more arrive. p.mu must be held.
 func (p *pipe) arrived() (n int, all bool) {
 	if p.link.holds(p) {
 		return 0, false
@@ -44,7 +46,7 @@ func (p *pipe) arrived() (n int, all bool) {
 	return math.MaxInt, true
 }
 
-// wake has the reader look again.
+// wake unblocks the reader so that it checks for bytes again.
 func (p *pipe) wake() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,43 +1,43 @@
-// Package network is the broker's front: it turns listeners into a stream of request frames and answers back into bytes.
-// It knows sizes, order, limits and time, and nothing of what is inside a frame; package server does.
+// Package network is the broker's socket server. It reads request frames from connections and writes responses. It
+// enforces sizes, order, limits and timeouts. It does not parse frames: the Handler does.
 //
-// Apache Kafka draws its front like this, and the words are kept:
+// Apache Kafka's SocketServer has these stages:
 //
 //	acceptor -> processors (num.network.threads) -> request channel (queued.max.requests)
 //	         -> request handlers (num.io.threads) -> response queues -> processors -> socket
 //
-// Go's runtime poller already is the processor: it parks a goroutine that waits for a socket. So one goroutine per
-// connection reads, decides and writes, and the same bounds hold:
+// Go's runtime poller does the work of the processors. So one goroutine per connection reads, handles and writes,
+// within the same limits:
 //
-//	listener ── acceptor ──┐ one goroutine each: limits (max.connections, ...per.ip), then hands over
+//	listener ── acceptor ──┐ one goroutine per listener; checks max.connections and max.connections.per.ip
 //	                       v
 //	connection goroutine:  TLS handshake (10 s)
-//	   ┌─> read one frame          frame.go   in steps of what has arrived, never by the size word
-//	   │      │                    memory.go  what all frames may take together; the younger ones wait for room
-//	   │      │                    buffers.go large buffers go from one connection to another
+//	   ┌─> read one frame        the buffer grows as bytes arrive, within queued.max.request.bytes
 //	   │      v
-//	   │   request channel         slots.go   at most queued.max.requests wait for a slot; beyond that nobody reads on
+//	   │   request channel       at most queued.max.requests wait for a slot
 //	   │      v
-//	   │   a handler slot          slots.go   at most num.io.threads handlers run; Handler.Handle(x). One that a disk
-//	   │                                      keeps waiting for a second does not count any more
+//	   │   Handler.Handle(x)     in one of num.io.threads slots; a handler blocked for 1 s loses its slot
 //	   │      v
-//	   │   wait for x.Complete     exchange.go  now, or from purgatory later (the slot is free meanwhile)
+//	   │   wait for x.Complete   at once, or later from a purgatory; the slot is free meanwhile
 //	   │      v
-//	   └── encode and write        send.go    vectored write, sendfile for stored files, or a plain copy
+//	   └── encode and write      vectored write, sendfile for stored files, or a plain copy
 //
-// The next frame of a connection is read only after the answer to the last one was written. That keeps answers in
-// order, and it is the back-pressure: what a client pipelines waits in its own socket buffers, so what the broker holds
-// per connection is one request and one answer.
+// A connection reads its next frame only after it has written the previous response. That keeps responses in order and
+// provides backpressure. Pipelined requests wait in the socket buffers, so the broker holds one request and one
+// response per connection.
 //
-// What other broker settings mean here: num.network.threads has no effect (the poller's threads are the runtime's);
-// socket.send.buffer.bytes and socket.receive.buffer.bytes are set on TCP sockets when they are configured, and -1 or no
-// value leaves the system's choice, which adapts and carries large batches faster than Apache Kafka's default of 100 KiB;
-// socket.listen.backlog.size has no effect (Go asks the system for its maximum).
+// # Broker configs
 //
-// A clean stop closes the listeners first, and lets new connections have their first response: drain.go.
+// num.network.threads has no effect, because the runtime owns the poller's threads. socket.listen.backlog.size has no
+// effect, because Go requests the system's maximum. socket.send.buffer.bytes and socket.receive.buffer.bytes are set on
+// TCP sockets if configured. Otherwise, or with -1, the system sizes the buffers. That carries large batches faster
+// than Apache Kafka's default of 100 KiB.
 //
-// Every goroutine started here ends before Front.Close returns. All waiting is on channels, sync.Cond and deadlines, so
-// a Front over the in-memory transport (transport.go, pipe.go; mesh.go for several nodes) runs inside testing/synctest in virtual time.
+// # Shutdown and tests
 //
-// Tests cut and delay what nodes and clients send each other: link.go says how, delay.go does it in memory, and tcp.go for clients by TCP.
+// A clean shutdown calls Drain, then Close. Every goroutine of this package ends before Close returns.
+//
+// The package blocks only on channels, sync.Cond and deadlines. With a MemoryListener, or a Mesh for several nodes, it
+// therefore runs in the virtual time of testing/synctest. Tests partition and delay traffic with a Link, both in memory
+// and over TCP.
 package network

@@ -2,8 +2,9 @@ package network
 
 import "time"
 
-// Drain closes the TCP listeners, and gives each connection until it is young no more to get its first response after ApiVersions. Some
-// clients take an earlier end for wrong security settings, and give up. Close is still to be called.
+// Drain closes the TCP listeners and waits until each new connection has had its first response after ApiVersions. A
+// connection is new until it reaches the age young. Some clients treat an earlier close as wrong security settings and
+// give up. The caller must still call Close.
 func (f *Front) Drain(young time.Duration) {
 	f.mu.Lock()
 	tcp := false
@@ -24,7 +25,7 @@ func (f *Front) Drain(young time.Duration) {
 }
 
 func (f *Front) hasNewcomers(young time.Duration) bool {
-	if f.accepting.Load() > 0 { // one may be on its way from Accept
+	if f.accepting.Load() > 0 { // an acceptor may be about to add a connection
 		return true
 	}
 	f.mu.Lock()

@@ -5,53 +5,54 @@ import (
 	"time"
 )
 
-// Handler is what the front hands frames to. The server implements it.
+// Handler processes request frames. The server implements it.
 type Handler interface {
-	// Handle is called on the connection's own goroutine, while it holds one of the num.io.threads slots. It must lead
-	// to exactly one Complete, Skip or Fail of x, now or later, from any goroutine; it may wait for disk, but a wait
-	// for other requests (a delayed fetch) has to return first and complete later, or the slots run out for a second.
+	// Handle runs on the connection's goroutine and holds one of the num.io.threads slots. It must lead to exactly one
+	// call of x.Complete, Skip or Fail, now or later, from any goroutine. It may block on disk. To wait for other
+	// requests, as a delayed fetch does, it must return and complete x later. Otherwise it keeps its slot for a second.
 	Handle(x *Exchange)
-	// Sent is called on the connection's goroutine after an answer has left (or was skipped).
+	// Sent is called on the connection's goroutine after a response was written or skipped.
 	Sent(x *Exchange)
 }
 
-// An Exchange is one request frame and the promise of its answer. It belongs to the connection, which reuses it: nothing
-// of it may be used after it was completed.
+// An Exchange is one request frame and its pending response. The connection reuses it, so the Handler must not use it
+// after completing it.
 type Exchange struct {
 	Conn *Conn
-	// Answered, if Handle sets it, counts the exchange before its answer leaves. So a client that has the answer finds it counted,
-	// which Handler.Sent cannot promise. If Sent will not be called, the count is taken back.
+	// Responded is an optional counter that Handle may set. It is incremented before the response is written, so a
+	// client that has the response also sees the count. Handler.Sent cannot guarantee that. The increment is undone if
+	// Sent will not be called.
 	Answered *atomic.Int64
-	// Frame is the request without its size word. It aliases the connection's read buffer and is valid until the
+	// Frame is the request without its size prefix. It aliases the connection's read buffer and is valid until the
 	// exchange is completed.
 	Frame []byte
 	// Timing is filled in as the exchange proceeds; the server reads it in Sent.
 	Timing Timing
-	// Tag is for the Handler: what it wants to know again in Sent.
+	// Tag carries the Handler's own data from Handle to Sent.
 	Tag any
-	// Silence is for how long the connection does not read after the answer: its client has used too much. The Handler sets it
-	// before the answer is written.
+	// Throttle is how long the connection stays muted after the response, because the client exceeded a quota
+	// (KIP-219). The Handler sets it before the response is written.
 	Silence time.Duration
 
 	answer    Answer
 	resume    func()
 	fate      fate
 	completed time.Time
-	done      chan struct{} // one slot; receives when the answer is there
+	done      chan struct{} // capacity 1; signals that the exchange is finished
 	finished  atomic.Bool
-	orphan    bool        // nobody waits for the answer
-	left      atomic.Bool // nobody does any more: the connection has ended
-	working   atomic.Bool // the connection is in Handle: whoever finishes now need not look at the clock
+	orphan    bool        // created by Orphan: the response is discarded
+	left      atomic.Bool // the connection has ended and no longer waits
+	working   atomic.Bool // Handle is running, so finish need not read the clock
 }
 
 type fate uint8
 
 const (
-	fateAnswer      fate = iota // write answer
+	fateAnswer      fate = iota // write the response
 	fateSkip                    // acks=0: no bytes, read the next frame
 	fateClose                   // close the connection
-	fateAnswerClose             // write answer, then close
-	fateResume                  // take a slot again and run resume, which decides anew
+	fateAnswerClose             // write the response, then close
+	fateResume                  // take a slot again and run resume
 )
 
 // Timing splits a request's life as Apache Kafka's request metrics do.
@@ -67,7 +68,8 @@ type Timing struct {
 	RequestBytes, ResponseBytes int
 }
 
-// An Answer is encoded on the connection's goroutine, so that whoever completed a delayed request does not pay for it.
+// A Response is encoded on the connection's goroutine. The goroutine that completes a delayed request therefore does
+// not pay for the encoding.
 type Answer interface {
 	// AppendTo appends header and body to dst. Stored bytes that should not be copied are returned as splices, in
 	// ascending order of At. An error closes the connection.
@@ -83,16 +85,16 @@ type Splice struct {
 	File FileRegion
 }
 
-// Complete hands in the answer. It never blocks.
+// Complete finishes the exchange with a response. It never blocks.
 func (x *Exchange) Complete(a Answer) { x.finish(fateAnswer, a) }
 
-// CompleteAndClose hands in the last answer of a connection: a failed authentication's. reason is logged.
+// CompleteAndClose sends a response and then closes the connection, as after a failed authentication. reason is logged.
 func (x *Exchange) CompleteAndClose(a Answer, reason error) {
 	x.Conn.reason.CompareAndSwap(nil, &reason)
 	x.finish(fateAnswerClose, a)
 }
 
-// Skip ends the exchange without an answer: Produce with acks=0.
+// Skip finishes the exchange without a response, for Produce with acks=0.
 func (x *Exchange) Skip() { x.finish(fateSkip, nil) }
 
 // Fail ends the exchange by closing its connection; reason is logged with the peer's address.
@@ -101,16 +103,16 @@ func (x *Exchange) Fail(reason error) {
 	x.finish(fateClose, nil)
 }
 
-// Resume has the connection's goroutine take a handler slot again and run next, which then must complete the exchange or
-// arrange that it is. Whoever ends a wait (an append, a timer) calls it, so that the work behind the wait (the re-read
-// of a delayed fetch) is done by the connection that asked for it.
+// Resume makes the connection's goroutine take a handler slot again and run next. next must complete the exchange, now
+// or later. An append or a timer calls Resume to end a wait. The remaining work, such as the second read of a delayed
+// fetch, then runs on the connection that requested it.
 func (x *Exchange) Resume(next func()) {
 	x.resume = next
 	x.finish(fateResume, nil)
 }
 
-// Orphan returns an exchange of its own, as if c had read frame: the Handler can be given a request whose connection has
-// ended. Whatever it is completed with goes nowhere, and what would have resumed it does not run.
+// Orphan returns a detached exchange, as if c had read frame. It lets the Handler process a request whose connection
+// has ended. The response is discarded, and a function passed to Resume does not run.
 func Orphan(c *Conn, frame []byte) *Exchange {
 	now := time.Now()
 	return &Exchange{Conn: c, Frame: frame, Timing: Timing{Received: now, RequestBytes: len(frame) + 4}, orphan: true}
@@ -134,14 +136,13 @@ func (x *Exchange) finish(f fate, a Answer) {
 	}
 }
 
-// leave is called by the connection when it stops waiting. The answer, whether it is there already or still comes, lets go
-// of what it holds.
+// leave is called when the connection stops waiting. It releases the response, whether that is ready or comes later.
 func (x *Exchange) leave() {
 	x.left.Store(true)
 	x.discard()
 }
 
-// discard takes the answer if it is there: either leave or finish finds it.
+// discard releases the response if it is ready. Both leave and finish call it, and exactly one of them finds it.
 func (x *Exchange) discard() {
 	select {
 	case <-x.done:

@@ -8,41 +8,41 @@ import (
 )
 
 const (
-	readAhead  = 16 << 10 // read past the size word at most this far, so little of the next frame is ever moved
+	readAhead  = 16 << 10 // limit for reading into the next frame, so that little is ever moved
 	growStep   = 64 << 10 // a buffer grows by the larger of this and its own size
 	keepBuffer = 16 << 10 // a connection may always hold this much
-	shrinkTime = 16       // frames in a row that fit a quarter of the buffer before it is given back
+	shrinkTime = 16       // a buffer is freed after this many frames in a row fit a quarter of it
 )
 
-// A frameReader cuts the byte stream of one connection into frames:
+// A frameReader splits the byte stream of one connection into frames:
 //
 //	+------+------+------+------+----------------------+
 //	| size of what follows      | header, body ...     |   size is a signed big-endian int32
 //	+------+------+------+------+----------------------+
 //
-// Its one buffer holds the current frame and at most readAhead bytes of the next. The size word is only ever compared,
-// never allocated: the buffer grows after bytes have arrived, so a liar costs what it sent, twice at most.
+// Its buffer holds the current frame and at most readAhead bytes of the next. The buffer grows only after bytes have
+// arrived, never by the size prefix. A peer that announces a false size costs at most twice what it sent.
 type frameReader struct {
 	from       io.Reader
 	memory     *memory
 	claim      claim
 	max        int32
-	limit      string // which config max is, for errors
+	limit      string // name of the config that sets max, for errors
 	buf        []byte
 	start, end int // unread bytes are buf[start:end]
-	frame      int // length of the frame handed out at start, size word included
+	frame      int // length of the frame returned last, with its size prefix
 	small      int // frames in a row that needed little of buf
 	stop       <-chan struct{}
 }
 
-// A FrameError says why a stream cannot be cut on: its connection has to be closed.
+// A FrameError reports an invalid frame size. The connection must be closed.
 type FrameError struct {
 	Size, Max int32
-	Limit     string // the config that Max is from
+	Limit     string // name of the config that sets Max
 	Hint      string
 }
 
-// Error says the size, the limit and where it comes from.
+// Error names the size, the limit and its config.
 func (e *FrameError) Error() string {
 	s := fmt.Sprintf("frame of %d bytes announced, the limit is %d (%s)", e.Size, e.Max, e.Limit)
 	if e.Hint != "" {
@@ -51,7 +51,7 @@ func (e *FrameError) Error() string {
 	return s
 }
 
-// next returns the next frame without its size word; it stays valid until next is called again. io.EOF means that the
+// next returns the next frame without its size prefix. The frame is valid until the next call. io.EOF means that the
 // stream ended between frames.
 func (f *frameReader) next() ([]byte, error) {
 	f.drop()
@@ -84,7 +84,7 @@ func (f *frameReader) next() ([]byte, error) {
 	return f.buf[f.start+4 : f.start+need : f.start+need], nil
 }
 
-// fill reads once, aiming at want bytes from start.
+// fill reads once, up to want bytes counted from f.start.
 func (f *frameReader) fill(want int) error {
 	if err := f.room(want); err != nil {
 		return err
@@ -101,7 +101,8 @@ func (f *frameReader) fill(want int) error {
 	return err
 }
 
-// room makes space for at least one more byte towards want: by moving what is there to the front, or by growing.
+// makeSpace makes space for at least one more byte. It moves unread bytes to the start of the buffer, or grows the
+// buffer towards want.
 func (f *frameReader) room(want int) error {
 	if cap(f.buf) == 0 {
 		f.buf = make([]byte, 4<<10)
@@ -129,7 +130,8 @@ func (f *frameReader) room(want int) error {
 	return nil
 }
 
-// drop forgets the frame handed out last, and a large buffer once frames have become small or others need the memory.
+// drop discards the previous frame. It also frees a large buffer if frames have become small or other connections need
+// the memory.
 func (f *frameReader) drop() {
 	f.start += f.frame
 	if f.start == f.end {
@@ -150,7 +152,7 @@ func (f *frameReader) drop() {
 	f.frame = 0
 }
 
-// close gives back what the buffer was charged.
+// close returns the buffer's memory to the shared budget.
 func (f *frameReader) close() {
 	f.memory.done(&f.claim, charged(cap(f.buf)), true)
 	f.memory = nil
@@ -159,7 +161,7 @@ func (f *frameReader) close() {
 // charged is the part of a buffer that counts against queued.max.request.bytes.
 func charged(size int) int64 { return int64(max(0, size-keepBuffer)) }
 
-// hint recognises what other protocols' first four bytes look like when read as a size.
+// hint recognises other protocols by the four bytes that were read as a frame size.
 func hint(b []byte) string {
 	switch {
 	case b[0] == 0x16 && b[1] == 3:

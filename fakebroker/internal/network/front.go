@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// A Front owns listeners and connections and hands their frames to one Handler.
+// A SocketServer owns listeners and connections, and passes their frames to one Handler.
 type Front struct {
 	cfg     Config
 	handler Handler
@@ -26,15 +26,15 @@ type Front struct {
 
 	mu        sync.Mutex
 	listeners []Listener
-	conns     map[*Conn]uint64 // how many came before it
+	conns     map[*Conn]uint64 // the value is the order of arrival
 	admitted  uint64
 	perIP     map[string]int
-	held      atomic.Int64 // refused connections that wait for their end
-	accepting atomic.Int64 // acceptors
+	held      atomic.Int64 // refused connections that are not closed yet
+	accepting atomic.Int64 // running acceptors
 	closing   bool
 }
 
-// NewFront returns a Front without listeners.
+// NewSocketServer returns a SocketServer without listeners.
 func NewFront(cfg Config, h Handler) *Front {
 	return &Front{
 		cfg:     cfg,
@@ -47,7 +47,7 @@ func NewFront(cfg Config, h Handler) *Front {
 	}
 }
 
-// Serve starts accepting from l, on a goroutine of its own that ends with Close.
+// Serve accepts connections from l on a new goroutine, which Close ends.
 func (f *Front) Serve(l Listener) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -76,7 +76,7 @@ func (f *Front) accept(l Listener) {
 			}
 		case errors.Is(err, net.ErrClosed):
 			return
-		default: // out of file descriptors, or a peer that gave up in the backlog: neither is a reason to stop for ever
+		default: // out of file descriptors, or a peer gave up in the backlog: retry
 			if errors.Is(err, syscall.EMFILE) {
 				err = fmt.Errorf("%w: raise the limit with ulimit -n", err)
 			}
@@ -91,7 +91,8 @@ func (f *Front) accept(l Listener) {
 	}
 }
 
-// admitAtRate admits a connection, refuses it, or waits first, as Config.Arrive says. It returns false when the Front has closed.
+// admitAtRate admits or refuses a connection as Config.Arrive decides, and then pauses if it must. It returns false if
+// the server has closed.
 func (f *Front) admitAtRate(l Listener, nc net.Conn) bool {
 	if f.cfg.Arrive == nil {
 		f.admit(l, nc)
@@ -114,15 +115,15 @@ func (f *Front) admitAtRate(l Listener, nc net.Conn) bool {
 	}
 }
 
-// mostHeld bounds the refused connections that wait for their end. More are closed at once.
+// maxHeld limits the refused connections that are kept open. Further ones are closed at once.
 const mostHeld = 1000
 
-// hold closes a connection after a time, so that its client does not come back at once.
+// hold closes a refused connection after d, so that its client does not reconnect at once.
 func (f *Front) hold(nc net.Conn, d time.Duration) {
 	if f.held.Add(1) > mostHeld {
 		d = 0
 	}
-	f.wg.Go(func() { // ends after d, or with the Front
+	f.wg.Go(func() { // ends after d, or at Close
 		defer f.held.Add(-1)
 		select {
 		case <-time.After(d):
@@ -163,7 +164,7 @@ func (f *Front) admit(l Listener, nc net.Conn) {
 	go c.serve()
 }
 
-// forget is called by a connection's goroutine as its last act.
+// forget removes c from the server. It is the last call of c's goroutine.
 func (f *Front) forget(c *Conn) {
 	f.mu.Lock()
 	delete(f.conns, c)
@@ -181,15 +182,14 @@ func (f *Front) Connections() int {
 	return len(f.conns)
 }
 
-// Disconnect closes every connection and keeps the listeners: what a broker's restart looks like to a client's socket.
+// Disconnect closes every connection and keeps the listeners. To a client's socket this looks like a broker restart.
 func (f *Front) Disconnect() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.abortAll()
 }
 
-// abortAll closes the connections in the order in which they came: clients notice one after the other, and a seed repeats it. f.mu is
-// held.
+// abortAll closes the connections in order of arrival, so that a seeded test run is repeatable. f.mu must be held.
 func (f *Front) abortAll() {
 	all := slices.Collect(maps.Keys(f.conns))
 	slices.SortFunc(all, func(a, b *Conn) int { return cmp.Compare(f.conns[a], f.conns[b]) })
@@ -198,14 +198,15 @@ func (f *Front) abortAll() {
 	}
 }
 
-// Close stops accepting, closes every connection and waits until their goroutines have ended. Exchanges that are still
-// open may be completed afterwards; their answers go nowhere.
+// Close stops accepting, closes every connection and waits for their goroutines. Open exchanges may be completed
+// afterwards; their responses are discarded.
 func (f *Front) Close() {
 	f.Cut()
 	f.wg.Wait()
 }
 
-// Cut is Close without the wait: when it returns no answer leaves any more, and no request comes in.
+// Abort is like Close but does not wait for the goroutines. After it returns, no request is read and no response is
+// written.
 func (f *Front) Cut() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -220,7 +221,7 @@ func (f *Front) Cut() {
 	f.abortAll()
 }
 
-// addressIP is what max.connections.per.ip counts by; empty for peers in memory.
+// addressIP returns the key for max.connections.per.ip. It is empty for in-memory peers.
 func addressIP(a net.Addr) string {
 	if tcp, ok := a.(*net.TCPAddr); ok {
 		return tcp.IP.String()
@@ -228,7 +229,7 @@ func addressIP(a net.Addr) string {
 	return ""
 }
 
-// mostOf is how many connections an address may have. Those of this machine have no limit unless one is configured.
+// connectionLimit returns the connection limit for an address. Loopback addresses have none unless one is configured.
 func (f *Front) mostOf(ip string) int {
 	if n, ok := f.cfg.PerIP[ip]; ok {
 		return n

@@ -69,7 +69,7 @@ func readFrame(t testing.TB, c net.Conn) string {
 	return string(body)
 }
 
-// memoryFront starts a Front over one in-memory listener.
+// memoryServer starts a SocketServer with one in-memory listener.
 func memoryFront(t testing.TB, cfg Config, h Handler) (*Front, *MemoryListener) {
 	f := NewFront(cfg, h)
 	l := NewMemoryListener("ottla-1:9092")
@@ -89,7 +89,7 @@ func TestAnswersComeInOrderOfRequests(t *testing.T) {
 		t.Run(transport, func(t *testing.T) {
 			h := &handlerFunc{handle: func(x *Exchange) {
 				body := plain(bytes.Clone(x.Frame))
-				if body[0]%2 == 0 { // every second answer comes late, from elsewhere
+				if body[0]%2 == 0 { // every second response comes late, from another goroutine
 					time.AfterFunc(time.Millisecond, func() { x.Complete(body) })
 					return
 				}
@@ -456,7 +456,7 @@ func TestCloseEndsEverything(t *testing.T) {
 	})
 }
 
-// held is an answer that holds something, a file for instance.
+// held is a response that holds a resource, like an open file.
 type held struct {
 	plain
 	released *atomic.Int64
@@ -464,7 +464,7 @@ type held struct {
 
 func (h held) Release() { h.released.Add(1) }
 
-// Answers that come when the connection has gone, or while it goes, let go of what they hold.
+// A response is released even if its connection has closed or is closing.
 func TestAnswersOfConnectionsThatHaveGoneAreReleased(t *testing.T) {
 	for _, late := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// A Condition is how the network treats what one node sends to another. The zero value is a good network.
+// A Condition describes a network fault in one direction between two nodes. The zero value means no fault.
 type Condition struct {
-	Cut   bool          // nothing arrives
+	Cut   bool          // a network partition: nothing arrives
 	Delay time.Duration // everything arrives later
 }
 
-// A Link is one direction between two nodes. Like TCP it keeps all bytes in order: what a cut holds back arrives after it, unless one side
-// has given up by then. A nil Link is a good network. All methods may be called from any goroutine.
+// A Link is one direction between two nodes. Like TCP it keeps bytes in order. Bytes sent during a network partition
+// arrive when it heals, unless one side has closed by then. A nil Link has no faults. A Link is safe for concurrent
+// use.
 type Link struct {
-	disturbed atomic.Bool // so that a good network costs one look
+	disturbed atomic.Bool // lets a healthy link skip the mutex
 
 	mu      sync.Mutex
 	now     Condition
 	changed chan struct{} // closed and renewed by set
-	held    []*pipe       // whose readers wait for the end of a cut
+	held    []*pipe       // pipes whose readers wait for the link to heal
 }
 
 func newLink(c Condition) *Link {
@@ -56,7 +57,7 @@ func (l *Link) condition() Condition {
 	return l.now
 }
 
-// holds reports whether a cut keeps everything from the reader of p. It is woken when that may have changed. The lock of p is held.
+// holds reports whether the link is partitioned. If so, p's reader is woken at the next change. p.mu must be held.
 func (l *Link) holds(p *pipe) bool {
 	if l == nil || !l.disturbed.Load() {
 		return false
@@ -69,7 +70,7 @@ func (l *Link) holds(p *pipe) bool {
 	return l.now.Cut
 }
 
-// Pass waits for as long as something that is sent now needs to arrive. It returns false when done is closed before that.
+// Pass blocks until data sent now would arrive. It returns false if done is closed first.
 func (l *Link) Pass(done <-chan struct{}) bool {
 	for l != nil && l.disturbed.Load() {
 		l.mu.Lock()

@@ -8,47 +8,49 @@ import (
 	"time"
 )
 
-// memory bounds what all connections hold in frame buffers beyond keepBuffer each (queued.max.request.bytes).
+// memory enforces queued.max.request.bytes over the frame buffers of all connections. The first keepBuffer bytes of
+// each buffer do not count.
 //
-// A connection that needs more for a frame has a claim until that frame was answered:
+// A connection that needs more holds a claim until it has responded to that frame:
 //
 //	       grow                bytes are free, or           last byte
 //	(none) ────> waiting ────> it is the oldest and ────> reading ────> complete ──drop──> (none)
 //	                ^          all others wait too           │
 //	                └───────────────── grow ─────────────────┘
 //
-// Nobody is refused: who waits goes on when others are done, in the order in which their frames began. A claim that reads, but gets
-// no byte for stallTime while others wait, loses its connection. After its frame a connection keeps its buffer only while half
-// of the memory is free, so those that rest cannot block those that work.
+// No claim is refused. Waiting claims are granted in the order in which their frames began. A reading claim that
+// receives nothing for stallTime while others wait loses its connection. Between frames a connection keeps its buffer
+// only while half of the memory is free, so idle connections cannot block busy ones.
 //
-// The weakness: many peers that send their frames byte by byte do not stand still, and others wait for as long as they like.
+// Known weakness: peers that send frames byte by byte never count as stalled, and can keep others waiting indefinitely.
 type memory struct {
 	mu      sync.Mutex
 	limit   int64
 	used    int64
-	claims  list.List // of *claim, by age
+	claims  list.List // of *claim, oldest first
 	waiting int       // how many claims wait
-	swept   time.Time // when stalled claims were looked for
+	swept   time.Time // time of the last sweep
 }
 
-// stallTime is for how long a frame that holds memory may stand still when others wait for memory. It is twice that at most.
+// stallTime is how long a partly read frame may hold memory without progress while others wait. Detection takes up to
+// twice as long.
 const stallTime = 10 * time.Second
 
 var errStalled = errors.New("half a request, and no more of it for 10 s while others wait for its memory (queued.max.request.bytes)")
 
-// A claim is a connection's part in memory. The fields below the first two belong to memory.mu.
+// A claim is one connection's share of the memory. memory.mu protects all fields but the first two.
 type claim struct {
 	abort func(error)   // closes the connection
-	reads atomic.Uint32 // how often bytes have arrived
+	reads atomic.Uint32 // counts reads that returned bytes
 
-	place    *list.Element // nil without a claim
-	more     int64         // what it waits for, 0 when it does not wait
-	granted  chan struct{} // receives when it has got that
-	complete bool          // the frame is there
+	place    *list.Element // in memory.claims; nil while the claim is inactive
+	more     int64         // bytes that it waits for; 0 if it does not wait
+	granted  chan struct{} // closed when those bytes are granted
+	complete bool          // the whole frame has been read
 	seen     uint32        // reads at the last sweep
 }
 
-// grow charges more bytes to c and waits for them if it must.
+// grow charges more bytes to c. It blocks until they are available or stop is closed.
 func (m *memory) grow(c *claim, more int64, stop <-chan struct{}) error {
 	if more <= 0 {
 		return nil
@@ -90,8 +92,8 @@ func (m *memory) grow(c *claim, more int64, stop <-chan struct{}) error {
 	}
 }
 
-// grant lets claims go on, the oldest first, as far as there is memory. When all wait for each other, the oldest goes on beyond the
-// limit: one frame at a time can do that. m.mu is held.
+// grant serves waiting claims, oldest first, while memory is free. If all claims wait, the oldest may exceed the limit,
+// which prevents a deadlock. m.mu must be held.
 func (m *memory) grant() {
 	for e := m.claims.Front(); e != nil && m.waiting > 0; e = e.Next() {
 		c := e.Value.(*claim)
@@ -112,7 +114,7 @@ func (m *memory) grant() {
 	}
 }
 
-// sweep closes the connections whose frames stand still.
+// sweep closes the connections whose frames have made no progress since the last sweep.
 func (m *memory) sweep(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -130,15 +132,15 @@ func (m *memory) sweep(now time.Time) {
 	}
 }
 
-// arrived says that c's frame is complete: it does not stand still, it is worked on.
+// markComplete records that c's whole frame has been read, so that sweep leaves c alone.
 func (m *memory) arrived(c *claim) {
 	m.mu.Lock()
 	c.complete = true
 	m.mu.Unlock()
 }
 
-// done ends the claim of c, whose connection is charged so many bytes. It reports whether they were taken back: when the connection
-// gives them, and when others need them.
+// done ends the claim c, whose buffer is charged with the given bytes. It reports whether the connection must free that
+// buffer: if it offers to (gives), or if memory is short.
 func (m *memory) done(c *claim, charged int64, gives bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -154,7 +156,7 @@ func (m *memory) done(c *claim, charged int64, gives bool) bool {
 	return gives
 }
 
-// inUse returns what is charged now.
+// inUse returns the bytes that are charged now.
 func (m *memory) inUse() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()

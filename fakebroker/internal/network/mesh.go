@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// A Mesh is the in-memory network of several nodes in one process: all listeners by their addresses, and what happens between the nodes.
-// The zero value is ready, and a good network.
+// A Mesh is an in-memory network for several nodes in one process. It holds the listeners by address and the links
+// between nodes. The zero value is ready to use and has no faults.
 type Mesh struct {
 	mu        sync.Mutex
 	listeners map[string]meshListener
@@ -18,10 +18,10 @@ type Mesh struct {
 
 type meshListener struct {
 	*MemoryListener
-	node *int32 // nil: no link leads there
+	node *int32 // nil if network faults do not apply
 }
 
-// Listen returns a listener at an address. It takes the place of an older one there.
+// Listen returns a listener at addr. It replaces any earlier listener there.
 func (m *Mesh) Listen(addr string) *MemoryListener { return m.listen(addr, nil) }
 
 func (m *Mesh) listen(addr string, node *int32) *MemoryListener {
@@ -35,7 +35,7 @@ func (m *Mesh) listen(addr string, node *int32) *MemoryListener {
 	return l
 }
 
-// Dial connects to the listener at an address, as nobody in particular: no Condition applies.
+// Dial connects to the listener at addr. The caller is not a node, so no Condition applies.
 func (m *Mesh) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	l, err := m.at(addr)
 	if err != nil {
@@ -54,7 +54,8 @@ func (m *Mesh) at(addr string) (meshListener, error) {
 	return l, nil
 }
 
-// Judge has f say how the network is from now on, also for connections that exist. f must not call the Mesh.
+// SetConditions makes f decide the Condition of every link, including those of open connections. f must not call the
+// Mesh.
 func (m *Mesh) Judge(f func(from, to int32) Condition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -64,7 +65,7 @@ func (m *Mesh) Judge(f func(from, to int32) Condition) {
 	}
 }
 
-// Link returns what leads from one node to another.
+// Link returns the link from one node to another.
 func (m *Mesh) Link(from, to int32) *Link {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -84,16 +85,16 @@ func (m *Mesh) Link(from, to int32) *Link {
 	return l
 }
 
-// A Place is where a node stands in a Mesh. Links lead from there to other places.
+// A Place is one node's view of a Mesh. Its connections go over that node's links.
 type Place struct {
 	Mesh *Mesh
 	Node int32
 }
 
-// Listen returns a listener at an address. It takes the place of an older one there.
+// Listen returns a listener of this node at addr. It replaces any earlier listener there.
 func (p Place) Listen(addr string) *MemoryListener { return p.Mesh.listen(addr, &p.Node) }
 
-// Dial connects to the listener at an address. If nothing arrives there, or comes back, it waits until ctx ends.
+// Dial connects to the listener at addr. While either direction is partitioned, it blocks until ctx ends.
 func (p Place) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	l, err := p.Mesh.at(addr)
 	if err != nil {
@@ -109,7 +110,7 @@ func (p Place) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	return l.dial(ctx, there, back)
 }
 
-// noResponse is the error of a dial over a link that is cut.
+// noResponse is the error of a dial across a network partition.
 type noResponse struct{ cause error }
 
 func (e noResponse) Error() string { return "no answer: " + e.cause.Error() }

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
-// pipeBuffer is what one direction holds; a writer with more waits for its reader, who then copies straight from the
-// writer's slices.
+// pipeBuffer is the capacity of one direction. A larger write blocks, and the reader copies directly from the writer's
+// slices.
 const pipeBuffer = 64 << 10
 
 // errPeerClosed is the error of a write to a TCP connection that its peer has closed. Clients retry after it.
@@ -31,15 +31,15 @@ type pipe struct {
 	off        int
 	lent       [][]byte // a waiting writer's slices, read after buf
 	lentBusy   bool     // a writer is parked
-	writeEnded bool     // writer closed: EOF after the rest
+	writeEnded bool     // writer closed: EOF after the unread bytes
 	readEnded  bool     // reader closed: writes fail
 	readLimit  limit
 	writeLimit limit
 
-	link, back *Link // what it leads over, and the other direction; see delay.go for what follows
+	link, back *Link // the link of this direction, and that of the other
 	sent, read int64 // bytes so far
 	delayed    []delay
-	due        time.Time // when wake is called for the first of delayed
+	due        time.Time // when the timer for delayed[0] fires
 }
 
 func newPipe(link, back *Link) *pipe {
@@ -75,7 +75,7 @@ func (p *pipe) readInto(dst []byte) (int, error) {
 	}
 }
 
-// take copies what is there, buffered bytes first.
+// take copies available bytes to dst, buffered bytes first.
 func (p *pipe) take(dst []byte) int {
 	n := copy(dst, p.buf[p.off:])
 	if p.off += n; p.off == len(p.buf) {
@@ -112,7 +112,7 @@ func (p *pipe) write(src ...[]byte) (int, error) {
 	}
 	p.delay()
 	p.sent += int64(total)
-	if p.readEnded { // and the writer has not heard of it
+	if p.readEnded { // a network partition hides the close from the writer
 		return total, nil
 	}
 	if held := len(p.buf) - p.off; held+total <= pipeBuffer {
@@ -139,7 +139,7 @@ func (p *pipe) lend(src [][]byte, total int) (int, error) {
 			p.lent = p.lent[1:]
 		}
 		if p.readEnded && p.back.condition().Cut {
-			p.lent = nil // it gets lost on the way
+			p.lent = nil // lost in the network partition
 		}
 		if len(p.lent) == 0 {
 			break
@@ -154,7 +154,7 @@ func (p *pipe) lend(src [][]byte, total int) (int, error) {
 		total -= len(b)
 	}
 	p.lent, p.lentBusy = nil, false
-	p.writable.Broadcast() // a small write that goes on wakes nobody in turn
+	p.writable.Broadcast() // wake all: a small write does not wake the next writer
 	return total, err
 }
 
@@ -195,8 +195,8 @@ func (p *pipe) setLimit(l *limit, t time.Time) {
 	p.mu.Unlock()
 }
 
-// A limit is a deadline whose timer is armed only while somebody waits, and left alone when the deadline moves later:
-// setting one per request costs nothing. All methods are called with the pipe's lock held.
+// A deadline is a read or write deadline of a pipe. Its timer runs only while a goroutine waits, and is not reset when
+// the deadline moves later. Setting it for each request is therefore cheap. The pipe's lock must be held.
 type limit struct {
 	at    time.Time // zero = none
 	armed time.Time // when timer fires; zero = it does not
@@ -206,7 +206,7 @@ type limit struct {
 
 func (l *limit) passed() bool { return !l.at.IsZero() && !time.Now().Before(l.at) }
 
-// arm makes sure that the waiter is woken at the deadline or before, to look again.
+// arm ensures that the waiting goroutine wakes at or before the deadline.
 func (l *limit) arm() {
 	if l.at.IsZero() || !l.armed.IsZero() && !l.armed.After(l.at) {
 		return

@@ -16,30 +16,31 @@ type FileRegion struct {
 	File io.ReaderAt
 	Pos  int64
 	N    int
-	// Descriptor, when set, is the same file for the kernel: sendfile is used where the connection is plain TCP.
+	// Descriptor optionally gives access to the file's descriptor. It enables sendfile on plain TCP connections.
 	Descriptor syscall.Conn
 }
 
-// A Releaser is an Answer that holds something, an open file for instance. Release runs once when the answer was written or
-// could not be: on the connection's goroutine, or on that of whoever answers a connection that has ended.
+// A Releaser is a Response that holds a resource, such as an open file. Release runs once, after the write has
+// succeeded or failed. It runs on the connection's goroutine or, if the connection has ended, possibly on the one that
+// completes the exchange.
 type Releaser interface{ Release() }
 
-// keepOutput is how large an encoding buffer a connection keeps between answers.
+// keepOutput is the largest encoding buffer that a connection keeps between responses.
 const keepOutput = 64 << 10
 
-// writeStep is how much is written under one write deadline: a peer that reads slowly is served, one that does not read
-// is not.
+// writeStep is how much is written under one write deadline. A slow reader therefore succeeds, and a stalled one times
+// out.
 const writeStep = 1 << 20
 
-// A sender writes answers to one connection. Only the connection's goroutine uses it.
+// A sender writes responses to one connection. Only the connection's goroutine uses it.
 type sender struct {
 	conn    net.Conn
 	tcp     *net.TCPConn // set when conn is plain TCP
 	memory  *MemoryConn  // set when conn is in memory
-	linked  *linkedConn  // set when tcp leads over links
+	linked  *linkedConn  // set when network faults apply to tcp
 	timeout time.Duration
 	writeBy time.Time
-	now     time.Time // of the answer that is being sent; moved on when sending takes long
+	now     time.Time // cached time, refreshed during long writes
 	buf     []byte
 	vector  [][]byte
 	copyBuf []byte
@@ -53,7 +54,7 @@ func newSender(conn net.Conn, timeout time.Duration) sender {
 	return s
 }
 
-// send encodes and writes one answer as a frame and returns its size.
+// send encodes a response, writes it as one frame, and returns the frame's size.
 func (s *sender) send(a Answer, now time.Time) (int, error) {
 	s.now = now
 	if held, ok := a.(Releaser); ok {
@@ -154,7 +155,7 @@ func (s *sender) writeVector(v [][]byte) error {
 	return err
 }
 
-// deadline renews the write deadline when half of it has gone.
+// extendWriteDeadline renews the write deadline once half of it has passed.
 func (s *sender) deadline() {
 	if s.writeBy.Sub(s.now) < s.timeout {
 		s.writeBy = s.now.Add(2 * s.timeout)

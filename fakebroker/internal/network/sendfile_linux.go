@@ -57,8 +57,8 @@ func (s *sender) kernelSend(r FileRegion) (done bool, err error) {
 	return true, nil
 }
 
-// cork(1) has the kernel send full packets only, until cork(0): otherwise the few bytes before and behind a file region travel alone,
-// and each time the reader wakes for them.
+// cork sets TCP_CORK, so that the kernel sends only full packets. Otherwise the few bytes before and after a file
+// region travel alone, and each such packet wakes the reader.
 func (s *sender) cork(on int) {
 	if raw, err := s.tcp.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_CORK, on) })

@@ -2,7 +2,7 @@
 
 package network
 
-// kernelSend is Linux's: elsewhere stored bytes are copied.
+// kernelSend does nothing outside Linux. The caller copies the bytes instead.
 func (s *sender) kernelSend(FileRegion) (bool, error) { return false, nil }
 
 func (s *sender) cork(int) {}

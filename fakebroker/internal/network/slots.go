@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// slots is the request channel and the handler pool in one: free holds the slots that no handler has, queue those who wait to be
-// next. A connection that finds the queue full waits too, with its frame read but the next one unread.
+// slots implements Kafka's request channel and handler pool. free holds the unused handler slots, and queue counts the
+// requests that wait for one. If the queue is full, a connection blocks without reading further frames.
 //
-// The pool bounds the work at a time. A handler that waits for a disk does none, so after a second somebody else may take over
-// its slot: a disk that hangs stops the connections that ask for its partitions, and no others.
+// A handler that has held its slot for stuckAfter, for example on a hung disk, may lose it to a waiting request. A hung
+// disk therefore blocks only the connections that use its partitions.
 type slots struct {
 	queue chan struct{}
 	free  chan int
-	since []atomic.Int64 // when the handler came that has a slot, in ns; 0: none
+	since []atomic.Int64 // per slot: when it was taken, in Unix ns; 0 if free
 }
 
-// stuckAfter is when a slot may be taken over.
+// stuckAfter is how long a handler may run before another request may take its slot.
 const stuckAfter = time.Second
 
-// slot is what a handler has: the slot is its own as long as since says the same.
+// A slot is a handler's hold on one entry of slots. It is valid while slots.since[index] equals since.
 type slot struct {
 	index int
 	since int64
@@ -33,7 +33,7 @@ func newSlots(handlers, queued int) *slots {
 	return s
 }
 
-// acquire takes a handler slot at now, and says how long that took; false means stop came first.
+// acquire takes a handler slot and returns how long it waited. It returns false if stop is closed first.
 func (s *slots) acquire(stop <-chan struct{}, now time.Time) (slot, time.Duration, bool) {
 	select {
 	case i := <-s.free:
@@ -73,7 +73,7 @@ func (s *slots) taken(i int, now time.Time) slot {
 	return slot{i, at}
 }
 
-// takeOver takes the slot of a handler that is stuck, or says when to look again.
+// takeOver takes the slot of a stuck handler. If there is none, it returns when to check again.
 func (s *slots) takeOver(now time.Time) (mine slot, next time.Duration, ok bool) {
 	at, next := now.UnixNano(), stuckAfter
 	for i := range s.since {
@@ -90,7 +90,7 @@ func (s *slots) takeOver(now time.Time) (mine slot, next time.Duration, ok bool)
 	return slot{}, next, false
 }
 
-// release gives a slot back, unless somebody has taken it over.
+// release frees a slot, unless another request has taken it over.
 func (s *slots) release(mine slot) {
 	if s.since[mine.index].CompareAndSwap(mine.since, 0) {
 		s.free <- mine.index

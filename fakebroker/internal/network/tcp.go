@@ -20,8 +20,9 @@ func Listen(addr string) (net.Listener, error) {
 	return net.Listen("tcp", addr)
 }
 
-// Linked returns a TCP listener whose connections lead over links: what clients send, and what they get. A client can always connect, for
-// the operating system answers it. A delay counts once for each part of a request that arrives by itself.
+// Linked wraps a TCP listener so that network faults apply to its connections: in for requests, out for responses.
+// Connecting always succeeds, because the operating system completes the handshake. A delay applies to each read, so a
+// request that arrives in parts is delayed several times.
 func Linked(l net.Listener, in, out *Link) net.Listener { return &linkedListener{l, in, out} }
 
 type linkedListener struct {
@@ -68,7 +69,7 @@ func (c *linkedConn) Close() error {
 	return c.TCPConn.Close()
 }
 
-// tcpOf returns the TCP connection that c is; nil if it is another one, or TLS.
+// tcpOf returns the TCP connection of c, or nil if c is in memory or uses TLS.
 func tcpOf(c net.Conn) *net.TCPConn {
 	if linked, ok := c.(*linkedConn); ok {
 		return linked.TCPConn

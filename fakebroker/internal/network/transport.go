@@ -30,7 +30,8 @@ func (MemoryAddr) Network() string { return "memory" }
 // String returns the address.
 func (a MemoryAddr) String() string { return string(a) }
 
-// NewMemoryListener returns a listener under a name that only Dial's caller has to know.
+// NewMemoryListener returns a listener with the given address. The address is only a label: it is not registered
+// anywhere.
 func NewMemoryListener(addr string) *MemoryListener {
 	return &MemoryListener{addr: MemoryAddr(addr), accept: make(chan net.Conn), closed: make(chan struct{})}
 }
@@ -45,7 +46,7 @@ func (l *MemoryListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. Connections that exist stay.
+// Close implements net.Listener. Open connections stay open.
 func (l *MemoryListener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return nil
@@ -120,8 +121,8 @@ func (c *MemoryConn) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: c.local.Network(), Source: c.local, Addr: c.remote, Err: err}
 }
 
-// WriteBuffers writes all buffers as one unit, with one wake-up of the reader; what net.Buffers is for a TCP connection.
-// It does not change bufs.
+// WriteBuffers writes all buffers as one unit and wakes the reader once, like net.Buffers on TCP. It does not change
+// bufs.
 func (c *MemoryConn) WriteBuffers(bufs [][]byte) (int64, error) {
 	n, err := c.out.write(bufs...)
 	return int64(n), c.opError("write", err)
