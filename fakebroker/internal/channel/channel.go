@@ -14,21 +14,21 @@ import (
 )
 
 var (
-	// ErrClosed is what requests get that a Channel has not answered when it closes, and all that come later.
+	// ErrClosed is the error of requests that are pending when the Channel closes, and of all later ones.
 	ErrClosed = errors.New("channel: closed")
-	// ErrLost means that the connection ended after the request was sent and before the answer came. It may have taken effect.
+	// ErrLost means that the connection ended between request and response. The request may have taken effect.
 	ErrLost = errors.New("channel: the connection ended before the answer")
-	// ErrTimeout means that there was no answer in time. The request may have taken effect.
+	// ErrTimeout means that no response came in time. The request may have taken effect.
 	ErrTimeout = errors.New("channel: no answer in time")
-	// ErrLogin means that the other side does not take this node for who it says it is, or speaks another security protocol. Nothing was sent.
+	// ErrLogin means that authentication failed, or that the peer uses another security protocol. Nothing was sent.
 	ErrLogin = errors.New("channel: cannot log in")
-	// ErrFull means that too many requests wait for the node already (Options.Queue). Nothing was sent.
+	// ErrFull means that the node's queue is full (Options.Queue). Nothing was sent.
 	ErrFull = errors.New("channel: too many requests wait for the node")
 )
 
-// A Node is where requests go. Two nodes with different addresses have nothing in common, also if their ids are the same.
+// A Node is the destination of requests. Nodes with different addresses are unrelated, even if their ids are equal.
 type Node struct {
-	ID   int32  // who has to be there; negative: not known yet
+	ID   int32  // the expected node id; negative if unknown
 	Addr string // host:port of the listener
 }
 
@@ -39,34 +39,35 @@ func (n Node) String() string {
 	return fmt.Sprintf("node %d at %s", n.ID, n.Addr)
 }
 
-// Options say how a Channel reaches others. Only Dial must be set.
+// Options configure a Channel. Only Dial is required.
 type Options struct {
 	// Dial opens a connection.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Login is how this node shows the others who it is. The zero value is for listeners that do not ask.
+	// Login holds this node's credentials. The zero value suits listeners without authentication.
 	Login Login
-	// ClientID is the client id of the requests: the number of this node, as with Apache Kafka.
+	// ClientID is the client id of the requests. As in Apache Kafka, it is this node's id.
 	ClientID string
-	// ClusterID is checked by the other side, together with the node's id, if it can do that. Empty: not checked.
+	// ClusterID is sent with the expected node id, so that a peer that supports it can verify both. If it is empty,
+	// neither is sent.
 	ClusterID string
 	// Connections is the largest number of connections to one node. Default: 4.
 	Connections int
 	// Queue is how many requests may wait for one node. Default: 1,000.
 	Queue int
-	// MaxIdle is for how long a connection may rest before it is closed. Default: 1 minute.
+	// MaxIdle is how long a connection may be idle before it is closed. Default: 1 minute.
 	MaxIdle time.Duration
-	// DialTimeout is the most that a new connection may take until it knows the other side's versions. Default: 10 s.
+	// DialTimeout limits connecting, authenticating and the ApiVersions exchange together. Default: 10 s.
 	DialTimeout time.Duration
 	// Backoff is the first pause after a node could not be reached. It doubles up to ten times that. Default: 50 ms.
 	Backoff time.Duration
-	// MaxResponseBytes bounds one answer. Default: 100 MiB.
+	// MaxResponseBytes limits the size of one response. Default: 100 MiB.
 	MaxResponseBytes int
-	// Watch is shared with the other Channels of the node. Nil: one of its own.
+	// Watch is shared with the node's other Channels. If it is nil, the Channel creates its own.
 	Watch *Watch
-	// Patient leaves a connection open that waits for a response when another one to the node is found dead. It is for requests that
-	// must not be sent twice without need, or have a short timeout anyway.
+	// KeepInFlight keeps a connection with a request in flight open when another connection to the same node is found
+	// dead. Use it for requests that should not be sent twice, or that have a short timeout anyway.
 	Patient bool
-	Logger  *slog.Logger // nil: silent
+	Logger  *slog.Logger // nil: no logging
 }
 
 func (o *Options) complete() {
@@ -94,25 +95,27 @@ func def[T comparable](field *T, value T) {
 // A Channel sends requests to other nodes. Its methods may be called from any goroutine.
 type Channel struct {
 	o    Options
-	ctx  context.Context // ends with Close, and the connections that are being opened with it
+	ctx  context.Context // cancelled by Close, which aborts dials
 	stop context.CancelFunc
-	work sync.WaitGroup // lines, and the functions that take answers
+	work sync.WaitGroup // goroutines of connections and callbacks
 
-	mu     sync.Mutex // of everything below, and of all peers, lines and calls
+	mu     sync.Mutex // protects the fields below, and all peers, connections and calls
 	closed bool
 	peers  []*peer
-	barred error // see Barred
+	barred error // see Rejection
 }
 
-// Barred returns why another node refuses to deal with this one: an error that matches ErrLogin, nil after any other answer.
+// Rejection returns why another node rejects this one, as an error that matches ErrLogin. Any normal response resets it
+// to nil.
 func (c *Channel) Barred() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.barred
 }
 
-// bar notes a refusal of a node, or nil for an answer. Requests are repeated for ever, so a refusal is logged once: when it comes the
-// second time. A node that stops or starts may close one connection, too.
+// recordRejection records that p rejected this node or, with a nil err, that it responded normally. Requests are
+// retried forever, so a rejection is logged only once, at its second occurrence. A single closed connection may just be
+// a node that stops or starts.
 func (c *Channel) bar(p *peer, err error) {
 	c.mu.Lock()
 	c.barred = err
@@ -127,7 +130,7 @@ func (c *Channel) bar(p *peer, err error) {
 	}
 }
 
-// New returns a Channel. It connects to nobody until there is a request.
+// New returns a Channel. It opens no connection before the first request.
 func New(o Options) *Channel {
 	o.complete()
 	c := &Channel{o: o}
@@ -136,26 +139,26 @@ func New(o Options) *Channel {
 	return c
 }
 
-// A call is a request on its way. Whoever sets over, with the Channel's lock, answers it.
+// A call is a pending request. The goroutine that sets finished, under the Channel's lock, must run done.
 type call struct {
-	p       *peer // where it goes
+	p       *peer // the destination
 	req     message.Request
 	timeout time.Duration
 	done    func(message.Response, error)
 	timer   *time.Timer
-	line    *line // that carries it; nil while it waits
+	line    *line // nil while the call is queued
 	over    bool
 
-	end, sent time.Time // of its timeout; when a line took it
-	alarm     time.Time // of timer, once a line has taken it
-	heard     int64     // of its line, when the timer was set
+	end, sent time.Time // its deadline; when a connection took it
+	alarm     time.Time // when timer fires, once a connection has the call
+	heard     int64     // the connection's read count when timer was set
 }
 
-// Send sends req to a node, in the newest version that both sides know, and returns at once. done runs once, on another
-// goroutine: with the answer, or with an error when there is none in time. req must not be changed until then.
+// Send sends req to a node, in the newest version that both sides support, and returns at once. done runs once, on
+// another goroutine, with the response or an error. req must not be changed until then.
 //
-// Errors: wire.ErrUnsupportedVersion when there is no common version, or it has no place for a field of req; ErrLost, ErrTimeout,
-// ErrFull, ErrClosed; and those of Dial.
+// The error is wire.ErrUnsupportedVersion if there is no common version or that version lacks a field that req sets.
+// Other errors are ErrLost, ErrTimeout, ErrFull, ErrClosed and those of Dial.
 func (c *Channel) Send(to Node, req message.Request, timeout time.Duration, done func(message.Response, error)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -173,7 +176,7 @@ func (c *Channel) Send(to Node, req message.Request, timeout time.Duration, done
 	p.add(k)
 }
 
-// finish answers a call, unless somebody has already. The lock is held.
+// finish runs the callback of k, unless k is already finished. c.mu must be held.
 func (c *Channel) finish(k *call, resp message.Response, err error) {
 	if k.over {
 		return
@@ -185,7 +188,7 @@ func (c *Channel) finish(k *call, resp message.Response, err error) {
 	c.work.Go(func() { k.done(resp, err) }) // ends with done
 }
 
-// peer returns what is known of a node. Nodes that nobody uses any more are forgotten on the way. The lock is held.
+// peer returns the state of a node, and creates it if needed. It then also removes unused peers. c.mu must be held.
 func (c *Channel) peer(n Node) *peer {
 	for _, p := range c.peers {
 		if p.node == n {
@@ -199,7 +202,7 @@ func (c *Channel) peer(n Node) *peer {
 	return p
 }
 
-// HangUp closes the connections to a node. Requests that it has not answered get ErrLost.
+// HangUp closes the connections to a node. Its pending requests fail with ErrLost.
 func (c *Channel) HangUp(n Node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -217,7 +220,7 @@ func (c *Channel) HangUp(n Node) {
 	}
 }
 
-// Close closes all connections, answers all who wait with ErrClosed, and returns when their functions have.
+// Close closes all connections, fails pending requests with ErrClosed, and waits for their callbacks.
 func (c *Channel) Close() error {
 	c.mu.Lock()
 	c.closed = true
@@ -234,7 +237,7 @@ func (c *Channel) Close() error {
 		}
 	}
 	c.mu.Unlock()
-	c.stop() // now that all who waited know why
+	c.stop() // only now, so that pending calls fail with ErrClosed
 	c.o.Watch.closed()
 	c.work.Wait()
 	return nil

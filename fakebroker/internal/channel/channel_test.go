@@ -23,7 +23,7 @@ type outcome struct {
 	after time.Duration
 }
 
-// ask sends a request and returns where its outcome comes.
+// send sends a request and returns a channel for its outcome.
 func ask(t *testing.T, c *Channel, to Node, req message.Request, timeout time.Duration) chan outcome {
 	got, start := make(chan outcome, 2), time.Now()
 	c.Send(to, req, timeout, func(resp message.Response, err error) { got <- outcome{resp, err, time.Since(start)} })
@@ -42,7 +42,7 @@ func beat(id int32) *message.BrokerHeartbeatRequest {
 	return req
 }
 
-// bubble runs a test in virtual time, against nodes whose answers a script gives.
+// bubble runs a test in virtual time, against nodes with scripted responses.
 func bubble(t *testing.T, o Options, script wiretest.Script, test func(t *testing.T, c *Channel, nodes *wiretest.Peer)) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := wiretest.NewCluster(2, func(r *wiretest.Request) message.Response {
@@ -66,7 +66,7 @@ func bubble(t *testing.T, o Options, script wiretest.Script, test func(t *testin
 	})
 }
 
-// greet answers ApiVersions. Who looks for another node learns that, and node 2 is old.
+// greet responds to ApiVersions. It rejects a request for another node id, and node 2 has old versions.
 func greet(r *wiretest.Request) message.Response {
 	q := r.Body.(*message.ApiVersionsRequest)
 	if r.Broker == 2 && r.Version > 3 {

@@ -12,17 +12,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Patience is for how long a request looks for an active controller that answers it, unless it says otherwise. Apache Kafka's
-// brokers forward as long as that.
+// DefaultTimeout is how long a request is retried until an active controller responds. Apache Kafka's brokers use the
+// same limit for forwarding.
 const Patience = time.Minute
 
-// attemptTimeout is for how long one controller may think about a request (controller.socket.timeout.ms).
+// attemptTimeout limits one attempt at one controller (controller.socket.timeout.ms).
 const attemptTimeout = 30 * time.Second
 
 // A Local is the controller of this node.
 type Local interface {
-	// Submit carries out req and calls done once, from a goroutine of its own choice. The error is errcode.NotController, or wraps
-	// it, when this node is not the active controller, or has ceased to be before req was committed.
+	// Submit executes req and calls done once, from any goroutine. The error matches errcode.NotController if this node
+	// is not the active controller, or loses that role before req is committed.
 	Submit(req message.Request, done func(message.Response, error))
 }
 
@@ -32,50 +32,50 @@ type ControllerOptions struct {
 	NodeID int32
 	// Local is this node's controller; nil for a node that is only a broker.
 	Local Local
-	// Active returns the active controller as this node's copy of the quorum knows it, with the address of its controller
-	// listener. It is called often, from any goroutine, and must not wait. Nil: it is always Local.
+	// Active returns the active controller as this node knows it, with the address of its controller listener. It is
+	// called often, from any goroutine, and must not block. If Active is nil, Local is always the active controller.
 	Active func() (node Node, known bool)
-	// Channel is how other nodes are reached. It does not matter while Active is nil.
+	// Channel configures the connections to other nodes. It is unused if Active is nil.
 	Channel Options
-	// Pause is how long to wait when the active controller is not known, or has refused. It begins with a sixteenth and doubles. Default:
-	// 100 ms.
+	// Pause is the longest backoff when the active controller is unknown or has refused. The backoff starts at a
+	// sixteenth of it and doubles. Default: 100 ms.
 	Pause time.Duration
-	// Queue is how many requests may look for a controller at a time. Default: 10,000.
+	// Queue limits the number of pending requests. Default: 10,000.
 	Queue int
 }
 
-// A Controller is the way to the active controller, which may be this node. Then a request is a Go call; else it goes over the
-// network, and again when the controller has moved or the connection ended, until its time is over.
+// A Controller sends requests to the active controller. If that is this node, a request is a function call. Otherwise
+// it goes over the network. It is retried until its timeout when the controller changes or the connection ends.
 //
-// As with Apache Kafka, a request may so be carried out twice: when the connection ended after the first time. The second
-// answer of CreateTopics is then TOPIC_ALREADY_EXISTS.
+// As in Apache Kafka, a retry after a lost connection may execute a request twice. The second CreateTopics then returns
+// TOPIC_ALREADY_EXISTS.
 type Controller struct {
 	o       ControllerOptions
-	own     *Channel // requests of this node; nil, as clients, when there is no other
-	clients *Channel // forwarded ones, which must not hold up heartbeats
+	own     *Channel // for this node's requests; nil, like clients, on a single node
+	clients *Channel // for forwarded requests, which must not delay heartbeats
 
 	mu      sync.Mutex
 	closed  bool
-	under   int           // requests under way
-	asked   Node          // the controller that requests were sent to last
-	waiting []*quest      // those that wait for a controller, oldest first
-	pause   time.Duration // of the last ones
+	under   int           // requests that are not finished
+	asked   Node          // the controller that was sent the last request
+	waiting []*quest      // requests that wait for a retry, oldest first
+	pause   time.Duration // the current backoff
 	timer   *time.Timer
 }
 
-// A quest is a request that looks for the active controller.
+// A controllerCall is a request for the active controller, with its retry state.
 type quest struct {
 	req     message.Request // for this node's controller
-	frame   message.Request // for others: req itself, or the envelope around it
+	frame   message.Request // for a remote one: req itself, or its Envelope
 	through *Channel
 	end     time.Time
-	gone    func() error // why nobody waits for it any more, or nil; may be nil itself
+	gone    func() error // optional; returns an error once the caller has given up
 	done    func(message.Response, error)
-	asked   Node  // last
-	why     error // it came to nothing
+	asked   Node  // of the last attempt
+	why     error // why the last attempt failed
 }
 
-// NewController returns a Controller. It connects to nobody until there is a request for another node.
+// NewController returns a Controller. It opens no connection before the first request for another node.
 func NewController(o ControllerOptions) *Controller {
 	def(&o.Pause, 100*time.Millisecond)
 	def(&o.Queue, 10_000)
@@ -86,13 +86,13 @@ func NewController(o ControllerOptions) *Controller {
 	return c
 }
 
-// Submit is Ask with the usual patience.
+// Submit is SubmitTimeout with DefaultTimeout.
 func (c *Controller) Submit(req message.Request, done func(message.Response, error)) {
 	c.Ask(req, Patience, done)
 }
 
-// SubmitUntil is Submit, but the request is not sent again after ctx has ended. A node that comes back from a split does not repeat
-// what its caller has given up long ago.
+// SubmitUntil is like Submit, but stops retrying when ctx ends. After a network partition the node then does not resend
+// requests that their callers gave up long ago.
 func (c *Controller) SubmitUntil(ctx context.Context, req message.Request, done func(message.Response, error)) {
 	if c.o.Active == nil {
 		c.o.Local.Submit(req, done)
@@ -101,12 +101,12 @@ func (c *Controller) SubmitUntil(ctx context.Context, req message.Request, done 
 	c.begin(&quest{req: req, frame: req, through: c.own, end: time.Now().Add(Patience), gone: ctx.Err, done: done})
 }
 
-// Ask takes a request of this node to the active controller. done runs once and must not block: with the answer, with
-// errcode.RequestTimedOut when no controller answered in time, or with another error that repeating does not help against. req must
-// not be changed until then.
+// SubmitTimeout sends a request of this node to the active controller. done runs once and must not block. It gets the
+// response, errcode.RequestTimedOut if no controller responded in time, or another non-retriable error. req must not be
+// changed until then.
 //
-// When the active controller is this node, timeout does not count, and done runs after this node follows what came of the request.
-// Otherwise the change is committed, and this node learns of it a moment later.
+// If this node is the active controller, timeout is ignored, and done runs after this node has applied the change.
+// Otherwise the change is committed when done runs, and this node applies it shortly afterwards.
 func (c *Controller) Ask(req message.Request, timeout time.Duration, done func(message.Response, error)) {
 	if c.o.Active == nil {
 		c.o.Local.Submit(req, done)
@@ -115,7 +115,8 @@ func (c *Controller) Ask(req message.Request, timeout time.Duration, done func(m
 	c.begin(&quest{req: req, frame: req, through: c.own, end: time.Now().Add(timeout), done: done})
 }
 
-// Forward is Ask for a request of a client. Another node gets it in an Envelope, and judges it as the client's.
+// Forward is Submit for a client's request. A remote controller receives it in an Envelope, and authorizes it as that
+// client.
 func (c *Controller) Forward(from Client, req message.Request, done func(message.Response, error)) {
 	if c.o.Active == nil {
 		c.o.Local.Submit(req, done)
@@ -154,7 +155,7 @@ func (c *Controller) begin(q *quest) {
 	c.try(q)
 }
 
-// try asks whoever is the active controller now.
+// try sends q to the current active controller.
 func (c *Controller) try(q *quest) {
 	left := time.Until(q.end)
 	to, known := c.o.Active()
@@ -182,7 +183,7 @@ func (c *Controller) try(q *quest) {
 	}
 }
 
-// answered decides whether an outcome is the last one.
+// handleResult finishes q or schedules a retry.
 func (c *Controller) answered(q *quest, resp message.Response, err error) {
 	switch {
 	case err == nil && !Refused(resp), errors.Is(err, ErrClosed), errors.Is(err, ErrFull), errors.Is(err, wire.ErrUnsupportedVersion):
@@ -202,7 +203,7 @@ func (c *Controller) finish(q *quest, resp message.Response, err error) {
 	q.done(resp, err)
 }
 
-// again has a request wait for a moment, or for another controller if there is none yet.
+// retry sends q again at once if the active controller has changed, and otherwise after a backoff.
 func (c *Controller) again(q *quest, why error) {
 	q.why = why
 	asked := q.asked
@@ -222,13 +223,14 @@ func (c *Controller) again(q *quest, why error) {
 		c.timer = time.AfterFunc(c.pause, c.Changed) // until Close
 	}
 	c.mu.Unlock()
-	if now, known := c.o.Active(); known && now != asked { // Changed came before q waited
+	if now, known := c.o.Active(); known && now != asked { // Changed ran before q was queued
 		c.Changed()
 	}
 }
 
-// Changed has all requests that wait look for the active controller at once, and those that the last one has not answered: perhaps the
-// network does not reach it any more. It is called when another node leads, and may be at any time; it does not wait.
+// Changed retries all waiting requests at once. If the active controller has changed, it also retries those in flight
+// to the old one, which may be unreachable. Call it when the quorum has a new leader. Extra calls are harmless, and it
+// does not block.
 func (c *Controller) Changed() {
 	now, known := c.o.Active()
 	c.mu.Lock()
@@ -253,7 +255,8 @@ func (c *Controller) takeWaiting() []*quest {
 	return all
 }
 
-// Close answers all who wait with ErrClosed, and ends all connections. Requests that this node's own controller has are its to answer.
+// Close fails waiting requests with ErrClosed and closes all connections. The local controller finishes the requests
+// that it already has.
 func (c *Controller) Close() error {
 	c.mu.Lock()
 	c.closed = true

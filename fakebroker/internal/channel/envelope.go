@@ -9,9 +9,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A Client is on whose behalf a broker asks the active controller.
+// A Client identifies the sender of a request that a broker forwards to the active controller.
 //
-//	Envelope  RequestData        header and body, as the client has sent them
+//	Envelope  RequestData        header and body, as the client sent them
 //	          RequestPrincipal   version (2 bytes), DefaultPrincipalData
 //	          ClientHostAddress  4 or 16 bytes
 type Client struct {
@@ -19,7 +19,7 @@ type Client struct {
 	Address       []byte // 4 or 16 bytes
 	ClientID      *string
 	CorrelationID int32
-	Version       int16 // of the request, and so of its answer
+	Version       int16 // of the request and its response
 }
 
 // wrap puts a request of the client into an Envelope (KIP-590).
@@ -34,7 +34,7 @@ func (c Client) wrap(req message.Request) (*message.EnvelopeRequest, error) {
 	return &message.EnvelopeRequest{RequestData: data, RequestPrincipal: principal, ClientHostAddress: c.Address}, err
 }
 
-// unwrap takes the answer to req out of the one to its Envelope.
+// unwrap extracts the response to req from an EnvelopeResponse.
 func (c Client) unwrap(req message.Request, e *message.EnvelopeResponse) (message.Response, error) {
 	switch code := errcode.Code(e.ErrorCode); code {
 	case errcode.None:
@@ -50,14 +50,14 @@ func (c Client) unwrap(req message.Request, e *message.EnvelopeResponse) (messag
 	return resp, nil
 }
 
-// A Forwarded is what an Envelope holds.
+// Forwarded is the decoded content of an Envelope.
 type Forwarded struct {
 	Client
 	Key  wire.Key
 	Body message.Request
 }
 
-// Unwrap reads an Envelope. The error is, or wraps, the code that Apache Kafka answers in the Envelope's response.
+// Unwrap decodes an Envelope. An error matches the code that Apache Kafka puts in the EnvelopeResponse.
 func Unwrap(e *message.EnvelopeRequest) (*Forwarded, error) {
 	f := &Forwarded{Client: Client{Address: e.ClientHostAddress}}
 	var err error

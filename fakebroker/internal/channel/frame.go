@@ -14,10 +14,10 @@ type (
 	response = message.Response
 )
 
-// readStep is how much memory a size word alone can claim: beyond that it grows with what has come.
+// readStep is the most that is allocated on the size prefix alone. Beyond it the buffer grows as bytes arrive.
 const readStep = 1 << 20
 
-// readFrame reads one frame without its size word.
+// readFrame reads one frame and returns it without its size prefix.
 func readFrame(r io.Reader, most int) ([]byte, error) {
 	var word [4]byte
 	if _, err := io.ReadFull(r, word[:]); err != nil {
@@ -39,7 +39,7 @@ func readFrame(r io.Reader, most int) ([]byte, error) {
 	return frame, nil
 }
 
-// decode reads the answer to a request. It may keep frame.
+// decode decodes the response to req. The result may alias frame.
 func decode(frame []byte, req request, version int16, correlationID int32) (response, error) {
 	rd := wire.NewReader(frame)
 	id, err := wire.ReadResponseHeader(rd, req.Key(), version)

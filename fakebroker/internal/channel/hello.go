@@ -10,10 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// versions are the APIs that the other side serves.
+// versions holds the lowest and highest version of each API that the peer supports.
 type versions map[wire.Key][2]int16
 
-// of is the newest version that both sides know.
+// of returns the newest version of an API that both sides support.
 func (v versions) of(k wire.Key) (int16, error) {
 	low, _, known := wire.Versions(k)
 	theirs, served := v[k]
@@ -28,10 +28,11 @@ func (v versions) of(k wire.Key) (int16, error) {
 	return version, nil
 }
 
-// SoftwareName is what a node calls itself in ApiVersions. The SDK has another name.
+// SoftwareName is the client software name that a node sends in ApiVersions. The SDK sends a different one.
 const SoftwareName = "ottla"
 
-// hello asks the other side for its versions. One that does not know our version of the question says which it does (KIP-511).
+// negotiateVersions fetches the peer's API versions. A peer that does not support our version of ApiVersions names
+// those that it does (KIP-511), and the request is sent again.
 func (l *line) hello(ctx context.Context) (versions, error) {
 	req := message.NewApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "1"
@@ -49,7 +50,7 @@ func (l *line) hello(ctx context.Context) (versions, error) {
 			return served(resp), nil
 		}
 		l.versions = served(resp)
-		req.ClusterId, req.NodeId = nil, -1 // older versions cannot ask for them
+		req.ClusterId, req.NodeId = nil, -1 // older versions lack these fields
 		if len(l.versions) == 0 {
 			l.versions = versions{req.Key(): {0, 0}}
 		}
@@ -57,7 +58,8 @@ func (l *line) hello(ctx context.Context) (versions, error) {
 	return nil, fmt.Errorf("%w: no version of ApiVersions", wire.ErrUnsupportedVersion)
 }
 
-// askVersions asks once. again: the answer only says which versions of the question there are.
+// requestVersions sends one ApiVersions request. again means that the peer rejected its version and listed the
+// supported ones.
 func (l *line) askVersions(ctx context.Context, req *message.ApiVersionsRequest) (resp *message.ApiVersionsResponse, again bool, err error) {
 	frame, version, err := l.encode(req)
 	if err != nil {
@@ -68,7 +70,7 @@ func (l *line) askVersions(ctx context.Context, req *message.ApiVersionsRequest)
 		return nil, false, err
 	}
 	if len(answer) >= 6 && errcode.Code(binary.BigEndian.Uint16(answer[4:])) == errcode.UnsupportedVersion {
-		version, again = 0, true // such an answer has the oldest form
+		version, again = 0, true // this error is always encoded in version 0
 	}
 	r, err := decode(answer, req, version, l.sent)
 	if err != nil {

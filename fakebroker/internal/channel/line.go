@@ -16,47 +16,49 @@ import (
 var (
 	// errUnsent means that the connection had ended before the first byte of a request.
 	errUnsent = errors.New("channel: the connection had ended")
-	// errOver ends a line whose login counts no longer. The next one logs in again.
+	// errSessionExpired closes a connection whose SASL session is about to expire. The next one authenticates again.
 	errOver = errors.New("channel: the login has ended")
 )
 
-// A line is one connection to a node. It carries one request after the other:
+// A connection is one connection to a node. It carries one request at a time:
 //
-//	open ─► log in ─► hello ─► ┌─► next ─► exchange ─┐ ─► end: the connection broke, rested for too long, or the Channel closed; the
-//	                           └─────────────────────┘        login ends soon
+//	dial ─► authenticate ─► ApiVersions ─► ┌─► next call ─► exchange ─┐ ─► end
+//	                                       └──────────────────────────┘
+//
+// It ends when it breaks, is idle for too long, its SASL session is about to expire, or the Channel closes.
 type line struct {
 	c         *Channel
 	p         *peer
-	next      chan *call  // what peer.add gives to a line that rests
-	frames    chan []byte // what has come; closed when nothing comes any more; nil if there has never been a connection
+	next      chan *call  // hands a call to this connection's goroutine
+	frames    chan []byte // received frames; closed when reading ends; nil if open failed
 	versions  versions
 	sent      int32     // correlation id of the last request
-	answered  int       // requests
-	ends      time.Time // of the login: the other side takes no request after it; zero if it counts for ever
+	answered  int       // responses received
+	ends      time.Time // end of the SASL session; zero if it never expires
 	born      time.Time
-	roundTrip time.Duration   // of the question for versions
-	heard     atomic.Int64    // counts reads that have brought bytes
-	ctx       context.Context // of open; ends by hangUp
+	roundTrip time.Duration   // of the ApiVersions exchange
+	heard     atomic.Int64    // counts reads that returned bytes
+	ctx       context.Context // for open; cancelled by hangUp
 	cancel    context.CancelFunc
 
 	// The Channel's lock protects these.
 	conn   net.Conn
-	call   *call // under way
+	call   *call // in flight
 	hungUp bool
 }
 
-// run is the line's life.
+// run is the connection's goroutine. It opens the connection and sends calls until the connection ends.
 func (l *line) run() {
 	err := l.open()
 	switch {
-	case err == nil, l.ctx.Err() != nil: // what this side has ended was not refused
+	case err == nil, l.ctx.Err() != nil: // closed by this node: not a failure of the peer
 	case errors.Is(err, ErrLogin):
 		l.c.bar(l.p, err)
 	default:
 		l.c.o.Watch.failed(l.c, l.p.node, l.born, err)
 	}
 	l.c.mu.Lock()
-	if l.hungUp { // those who wait get another line
+	if l.hungUp { // queued calls get another connection
 		l.p.opening--
 		err = ErrLost
 	} else {
@@ -81,7 +83,7 @@ func (l *line) run() {
 	}
 }
 
-// open connects, when it may, and asks for the versions.
+// open waits for the peer's backoff, connects, authenticates and negotiates API versions.
 func (l *line) open() error {
 	l.c.mu.Lock()
 	pause := time.Until(l.p.retry)
@@ -124,7 +126,7 @@ func (l *line) open() error {
 	return nil
 }
 
-// hangUp closes the connection, which ends the line. The lock is held.
+// hangUp closes the socket, which ends run. The Channel's lock must be held.
 func (l *line) hangUp() {
 	if !l.hungUp {
 		l.hungUp = true
@@ -134,26 +136,26 @@ func (l *line) hangUp() {
 	}
 }
 
-// end takes the line out of use. The lock is held.
+// end closes the connection and removes it from its peer. The Channel's lock must be held.
 func (l *line) end() {
 	l.hangUp()
 	l.p.gone(l)
 }
 
-// closeConn closes the connection on a goroutine of its own: TLS says goodbye first, and that may wait.
+// closeConn closes the socket on a new goroutine, because TLS first writes close_notify, which may block.
 func (l *line) closeConn() {
 	if conn := l.conn; conn != nil {
-		l.c.work.Go(func() { _ = conn.Close() }) // ends with that
+		l.c.work.Go(func() { _ = conn.Close() }) // ends when Close returns
 	}
 }
 
-// take has the line carry k. The lock is held.
+// take assigns k to the connection. The Channel's lock must be held.
 func (l *line) take(k *call) {
 	l.call, k.line, k.sent, k.heard = k, l, time.Now(), l.heard.Load()
 	k.listen(k.sent)
 }
 
-// free gives the line to who has waited longest, or lets it rest. The lock is held.
+// free assigns the oldest queued call to the connection, or marks it idle. The Channel's lock must be held.
 func (l *line) free() {
 	switch {
 	case l.hungUp || l.c.closed:
@@ -161,13 +163,13 @@ func (l *line) free() {
 		k := l.p.waiting[0]
 		l.p.waiting = slices.Delete(l.p.waiting, 0, 1)
 		l.take(k)
-		l.next <- k // it has room: the line carried nothing
+		l.next <- k // cannot block: the connection had no call
 	default:
 		l.p.idle = append(l.p.idle, l)
 	}
 }
 
-// rest waits for the next call. It returns nil when the line is to end.
+// awaitCall waits for the next call. It returns nil if the connection has ended.
 func (l *line) rest() *call {
 	idle := l.c.o.MaxIdle
 	if !l.ends.IsZero() {
@@ -179,12 +181,12 @@ func (l *line) rest() *call {
 	case k := <-l.next:
 		return k
 	case <-t.C:
-	case <-l.frames: // the other side has hung up, or says something that nobody asked for
+	case <-l.frames: // the peer has closed, or sent an unexpected frame
 	}
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
 	select {
-	case k := <-l.next: // given in the same moment
+	case k := <-l.next: // assigned at the same moment
 		l.giveBack(k)
 	default:
 	}
@@ -192,14 +194,14 @@ func (l *line) rest() *call {
 	return nil
 }
 
-// giveBack has another line carry k, of which nothing was sent. The lock is held.
+// requeue puts k, which was not sent, at the head of the peer's queue. The Channel's lock must be held.
 func (l *line) giveBack(k *call) {
 	if l.call, k.line = nil, nil; !k.over {
 		l.p.waiting = slices.Insert(l.p.waiting, 0, k)
 	}
 }
 
-// carry takes one request there and its answer back. An error ends the line.
+// sendCall sends one request and delivers its response. An error means that the connection has ended.
 func (l *line) carry(k *call) error {
 	frame, version, unwritable := l.encode(k.req)
 	var resp response
@@ -233,15 +235,15 @@ func (l *line) carry(k *call) error {
 		l.end()
 		return errOver
 	}
-	l.free() // with the same lock: the next request of who gets the answer finds this line
+	l.free() // under the same lock, so that the callback's next request can reuse this connection
 	return nil
 }
 
-// snubsAreDistrust is how many connections in a row have to end at their first request until that is no accident: a listener that wants
-// a login answers nothing but the question for versions.
+// maxEarlyCloses is how many connections in a row must end at their first request before that counts as an
+// authentication failure. A SASL listener responds only to ApiVersions until the client authenticates.
 const snubsAreDistrust = 3
 
-// judge notes whether the other side deals with this node.
+// recordOutcome records whether the peer accepts requests from this node.
 func (l *line) judge(resp response, err error) {
 	l.c.mu.Lock()
 	switch first := l.answered == 0; {
@@ -270,7 +272,7 @@ func (l *line) ask(frame []byte, req request, version int16) (response, error) {
 	return decode(answer, req, version, l.sent)
 }
 
-// exchange writes a request and waits for what comes back. Whoever does not want to wait any longer closes the connection.
+// exchange writes a request and waits for the response frame. Closing the connection aborts the wait.
 func (l *line) exchange(ctx context.Context, frame []byte) ([]byte, error) {
 	if n, err := l.conn.Write(frame); n == 0 && err != nil {
 		return nil, errUnsent
@@ -288,7 +290,7 @@ func (l *line) exchange(ctx context.Context, frame []byte) ([]byte, error) {
 	}
 }
 
-// read hands over what comes, until the connection is closed.
+// read passes received frames to run until the connection is closed.
 func (l *line) read(conn net.Conn) {
 	defer close(l.frames)
 	from := &countingReader{conn, &l.heard}
@@ -297,7 +299,7 @@ func (l *line) read(conn net.Conn) {
 		if err != nil {
 			return
 		}
-		l.frames <- frame // run takes them until the end
+		l.frames <- frame // run drains the channel until it is closed
 	}
 }
 
@@ -315,7 +317,7 @@ func (r *countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// encode makes the frame of a request, in the newest version that both sides know.
+// encode builds the frame of a request, in the newest version that both sides support.
 func (l *line) encode(req request) (frame []byte, version int16, err error) {
 	if version, err = l.versions.of(req.Key()); err != nil {
 		return nil, 0, err

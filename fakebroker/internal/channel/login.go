@@ -18,23 +18,24 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A Login is how a node shows who it is at a listener of another one. Package security makes it from the server properties.
+// A Login holds the settings with which a node authenticates to other nodes. Package security builds it from the server
+// properties.
 type Login struct {
 	// TLS returns the configuration for the next connection. Nil: no TLS.
 	TLS func() *tls.Config
 	// Mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. Empty: no SASL.
 	Mechanism      string
 	User, Password string
-	// Principal is what the others take this node for, such as User:admin.
+	// Principal is this node's principal on other nodes, such as User:admin.
 	Principal string
-	// Protocol is the security protocol, and the others are the configs that say so, for errors.
+	// Protocol is the security protocol. The other fields name the configs that error messages point to.
 	Protocol, ProtocolKey, MechanismKey, PasswordKey string
 }
 
-// mostLogin bounds an answer during the login; Apache Kafka's have a few hundred bytes.
+// maxLoginBytes limits a response during authentication. Apache Kafka's have a few hundred bytes.
 const mostLogin = 64 << 10
 
-// mismatch says what to look at when the other side does not understand this one.
+// mismatch returns advice for when the peer seems to use another security protocol.
 func (o *Login) mismatch() string {
 	if o.Protocol == "" {
 		return "its listener may want a login or TLS"
@@ -42,8 +43,7 @@ func (o *Login) mismatch() string {
 	return fmt.Sprintf("this node speaks %s there (%s), and its listener may want something else", o.Protocol, o.ProtocolKey)
 }
 
-// denied says what to do when the other side knows who this node is, and does not let it take part in the cluster. It returns nil for
-// other answers.
+// denied returns an error with advice if resp has CLUSTER_AUTHORIZATION_FAILED, and nil otherwise.
 func (o *Login) denied(resp response, by Node) error {
 	code := reflect.ValueOf(resp).Elem().FieldByName("ErrorCode")
 	if !code.IsValid() || errcode.Code(code.Int()) != errcode.ClusterAuthorizationFailed {
@@ -57,8 +57,8 @@ func (o *Login) denied(resp response, by Node) error {
 		"If that cluster is one process, it takes no other node: see its log", ErrLogin, by, who)
 }
 
-// enter makes a connection ready for requests: TLS, then the login. Requests may be sent until ends, if that is not zero. After an error
-// the connection is closed.
+// authenticate performs the TLS handshake and then SASL. ends is the time until which requests may be sent, or zero for
+// no limit. After an error the connection is closed.
 func (o *Login) enter(ctx context.Context, conn net.Conn, addr string) (_ net.Conn, ends time.Time, err error) {
 	if o.TLS == nil && o.Mechanism == "" {
 		return conn, ends, nil
@@ -83,12 +83,12 @@ func (o *Login) enter(ctx context.Context, conn net.Conn, addr string) (_ net.Co
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		go conn.Close() // TLS says goodbye first, and that may wait: for 5 s at most
+		go conn.Close() // TLS first writes close_notify, which may block for up to 5 s
 	}
 	return conn, ends, err
 }
 
-// logIn is the exchange of SASL, in the versions that every Apache Kafka has.
+// logIn performs the SASL exchange, with request versions that every supported Apache Kafka has.
 func (o *Login) logIn(conn net.Conn) (ends time.Time, err error) {
 	resp, err := talk(conn, &message.SaslHandshakeRequest{Mechanism: o.Mechanism})
 	if errors.Is(err, ErrLost) {
@@ -117,7 +117,7 @@ func (o *Login) logIn(conn net.Conn) (ends time.Time, err error) {
 			}
 			return "", fmt.Errorf("it refuses the user %s: %q: see %s", o.User, text, o.PasswordKey)
 		}
-		if a.SessionLifetimeMs > 0 { // the rest of the time is for requests that are on their way when it ends
+		if a.SessionLifetimeMs > 0 { // leave a fifth of the session for requests in flight
 			ends = time.Now().Add(time.Duration(a.SessionLifetimeMs) * time.Millisecond * 4 / 5)
 		}
 		return string(a.AuthBytes), nil
@@ -146,7 +146,7 @@ func (o *Login) logIn(conn net.Conn) (ends time.Time, err error) {
 	return ends, c.Verify(answer)
 }
 
-// talk sends one request before there are versions, and returns its answer.
+// saslRoundTrip sends one request in version 1, before versions are negotiated, and returns its response.
 func talk(conn net.Conn, req request) (response, error) {
 	const version, id = 1, 1
 	frame, err := req.AppendTo(wire.AppendRequestHeader(make([]byte, 4), req.Key(), version, id, nil), version)

@@ -6,24 +6,24 @@ import (
 	"time"
 )
 
-// A peer is one node as a Channel knows it. The Channel's lock protects it.
+// A peer holds the queue and the connections for one node. The Channel's lock protects it.
 //
-//	add ──► a line that rests ──► carries the call at once
-//	   └──► waiting, and one more line if there may be one ──► the next line that is free takes the oldest call
+// A new call goes to an idle connection at once. If there is none, the call is queued and another connection is opened,
+// within the limit. The next free connection takes the oldest call.
 type peer struct {
 	c       *Channel
 	node    Node
 	waiting []*call // oldest first
-	lines   []*line // all, also those that are being opened
-	idle    []*line // those that rest; the last one has worked last
+	lines   []*line // including those that are still opening
+	idle    []*line // the most recently used one is last
 
 	opening  int
-	silences int   // connections in a row that were given up as silent
-	refusal  error // see Channel.bar
+	silences int   // connections in a row that were closed as unresponsive
+	refusal  error // see Channel.recordRejection
 	refusals int
 	snubs    int       // connections in a row that ended at their first request
-	fails    int       // attempts in a row that did not reach it
-	retry    time.Time // not before then
+	fails    int       // failed connection attempts in a row
+	retry    time.Time // earliest time of the next attempt
 }
 
 func (p *peer) add(k *call) {
@@ -31,14 +31,15 @@ func (p *peer) add(k *call) {
 		l := p.idle[n-1]
 		p.idle = p.idle[:n-1]
 		l.take(k)
-		l.next <- k // it has room: the line rested
+		l.next <- k // cannot block: the connection was idle
 		return
 	}
 	p.waiting = append(p.waiting, k)
 	p.staff()
 }
 
-// staff opens another connection if somebody waits who would have none otherwise. A node that was not reached is tried with one.
+// openIfNeeded opens another connection if a queued call would otherwise have none. After a failure it makes one
+// attempt at a time.
 func (p *peer) staff() {
 	want := len(p.waiting)
 	if p.fails > 0 {
@@ -54,7 +55,7 @@ func (p *peer) staff() {
 	p.c.work.Go(l.run) // until its connection ends
 }
 
-// opened notes how an attempt to reach the node has ended. All who wait learn of a failure.
+// opened records the result of a connection attempt. A failure starts a backoff and fails all queued calls.
 func (p *peer) opened(err error) {
 	p.opening--
 	if err == nil {
@@ -72,7 +73,7 @@ func (p *peer) opened(err error) {
 	p.waiting = nil
 }
 
-// gone forgets a line that has ended.
+// remove forgets a connection that has ended, and replaces it if calls are queued.
 func (p *peer) gone(l *line) {
 	same := func(other *line) bool { return other == l }
 	p.lines, p.idle = slices.DeleteFunc(p.lines, same), slices.DeleteFunc(p.idle, same)

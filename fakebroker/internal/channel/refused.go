@@ -7,7 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Refused tells whether an answer says, wherever its API has the code, that the node is not the active controller.
+// Refused reports whether resp says that the node is not the active controller. The code may be at any level of the
+// response.
 func Refused(resp message.Response) bool {
 	code := errcode.NotController
 	switch r := resp.(type) {

@@ -11,14 +11,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A connection can stay silent while a new one would work: its peer has another address, or TCP waits for its next retransmission
-// after a cut. Nothing tells of that but the lack of bytes.
+// This file detects dead connections. A connection can receive nothing although a new one would work: the peer's
+// address has changed, or TCP waits to retransmit after a network partition. The only sign is that no bytes arrive.
 
-// grace is for how long a connection may be silent when a response is due.
+// grace is how long a connection may receive nothing after a response is due.
 const grace = 2 * time.Second
 
-// due returns after how long the response to a request begins, at a healthy node. It is false for requests that may wait for
-// anything, or must not be sent twice.
+// responseDue returns how long a healthy node takes to start its response to req. It returns false for requests that
+// may wait indefinitely or must not be sent twice.
 func due(req request) (time.Duration, bool) {
 	switch req := req.(type) {
 	case *message.FetchRequest:
@@ -30,8 +30,9 @@ func due(req request) (time.Duration, bool) {
 	return 0, false
 }
 
-// listen sets the timer of a call for its end, or for the time at which its line counts as silent. That time grows with the delay
-// of the network, and doubles with each silence in a row: a node that is only slow is waited for in the end. The lock is held.
+// armTimer sets k's timer to its deadline or, if that is earlier, to when its connection counts as dead. That time
+// grows with the round trip and doubles with each dead connection in a row, so a slow node eventually gets enough time.
+// The Channel's lock must be held.
 func (k *call) listen(now time.Time) {
 	left := k.end.Sub(now)
 	if wait, ok := due(k.req); ok && k.line != nil {
@@ -42,15 +43,17 @@ func (k *call) listen(now time.Time) {
 	k.timer.Reset(left)
 }
 
-// inTime notes a response. The lock is held.
+// recordResponse resets the peer's count of dead connections if the response came in time. The Channel's lock must be
+// held.
 func (k *call) inTime() {
 	if wait, ok := due(k.req); ok && k.p.silences > 0 && time.Since(k.sent) < wait+grace {
 		k.p.silences = 0
 	}
 }
 
-// timedOut gives up a call, unless its response is arriving. Its connection is closed: the response might still come, and would hold
-// up the next one. So are the others that led to the node at the time.
+// timedOut runs when k's timer fires. It fails the call, unless the response is arriving and the deadline has not
+// passed. It closes the connection, because a late response would delay the next one. If nothing was received, it also
+// closes the older connections to that node.
 func (c *Channel) timedOut(k *call) {
 	now := time.Now()
 	c.mu.Lock()
@@ -75,7 +78,7 @@ func (c *Channel) timedOut(k *call) {
 	silent := l != nil && l.heard.Load() == k.heard && now.Sub(sent) >= grace/2
 	k.over = true
 	c.work.Go(func() { // ends with done
-		if silent { // first, or a retry would take the next dead connection
+		if silent { // before done, or a retry would take another dead connection
 			c.o.Watch.silent(c, k.p.node, sent, err)
 		} else if l == nil {
 			c.o.Watch.failed(c, k.p.node, k.end.Add(-k.timeout), err)
@@ -85,7 +88,8 @@ func (c *Channel) timedOut(k *call) {
 	c.mu.Unlock()
 }
 
-// distrust closes the connections to some nodes that are older than a time. The next request does not pause before it connects.
+// closeOlder closes the connections to the selected nodes that were opened up to the given time. It also clears their
+// backoff.
 func (c *Channel) distrust(which func(Node) bool, before time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,11 +106,11 @@ func (c *Channel) distrust(which func(Node) bool, before time.Time) {
 	}
 }
 
-// redial is how often another attempt to connect begins while the earlier ones have no result. TCP doubles its own pauses, and would
-// notice the end of a cut seconds later.
+// redial is the interval between overlapping connection attempts. TCP doubles its retransmission delay, so one attempt
+// would notice a healed network partition seconds late.
 const redial = time.Second
 
-// dial returns the result of the attempt that ends first.
+// dial starts a connection attempt every redial, and returns the first result.
 func (c *Channel) dial(ctx context.Context, addr string) (net.Conn, error) {
 	type result struct {
 		conn net.Conn
@@ -138,7 +142,7 @@ func (c *Channel) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 }
 
-// Silent reports whether an error means that nothing came back, as behind a firewall or from a machine that is off.
+// Silent reports whether err is a timeout, as when a firewall drops packets or the machine is off.
 func Silent(err error) bool {
 	var timeout interface{ Timeout() bool }
 	return errors.Is(err, ErrTimeout) || errors.As(err, &timeout) && timeout.Timeout()

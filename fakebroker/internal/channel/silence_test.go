@@ -26,7 +26,7 @@ func waitingFetch() *message.FetchRequest {
 	return req
 }
 
-// slowly answers a Fetch after a time, and all else at once.
+// slowly responds to a Fetch after d, and to other requests at once.
 func slowly(d time.Duration) wiretest.Script {
 	return func(r *wiretest.Request) message.Response {
 		if r.Key == wire.KeyFetch {

@@ -12,20 +12,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A Watch is shared by the Channels of one node. What one of them learns about a peer counts for all, and the log says once that
-// a peer is unreachable, and once that it is back. Its methods may be called from any goroutine.
+// A Watch tracks unreachable nodes for all Channels of one node. It logs once when a peer becomes unreachable, and once
+// when it is back. It is safe for concurrent use.
 type Watch struct {
 	log     *slog.Logger
 	back    slog.Level
 	restart time.Duration
 
-	troubled atomic.Bool // so that a response costs one look
+	troubled atomic.Bool // lets responses skip the mutex while all nodes are reachable
 	mu       sync.Mutex
 	channels []*Channel
 	troubles map[string]*Trouble // by address
 }
 
-// A Trouble is why a node has not responded since a time.
+// A Trouble records since when, and why, a node has been unreachable.
 type Trouble struct {
 	Node  Node
 	Err   error // the last one
@@ -37,17 +37,17 @@ type Trouble struct {
 }
 
 const (
-	// unanswered is after how long attempts to connect that get no response at all are logged.
+	// warnAfter is how long connection attempts may time out before a warning is logged.
 	unanswered = 3 * time.Second
-	// stale is after how long a failure has nothing to do with the next one.
+	// stale is the gap after which two failures count as unrelated.
 	stale = 15 * time.Second
-	// A node that was logged as unreachable is asked every probeEvery, or nobody might notice its return. After probeFor it is
-	// forgotten: it may have been removed. If it is still needed, it is logged again.
+	// A node that was logged as unreachable is probed every probeEvery, so that its return is noticed. After probeFor
+	// it is forgotten, because it may have been removed. If it is still needed, it is logged again.
 	probeEvery, probeFor = 2 * time.Second, 10 * time.Minute
 )
 
-// NewWatch returns a Watch that logs the return of a node at the level back. For as long as restart, a node may refuse connections
-// without a warning.
+// NewWatch returns a Watch that logs a node's return at the level back. A node may refuse connections for the duration
+// restart before a warning is logged.
 func NewWatch(log *slog.Logger, back slog.Level, restart time.Duration) *Watch {
 	return &Watch{log: log, back: back, restart: restart, troubles: map[string]*Trouble{}}
 }
@@ -65,7 +65,7 @@ func (w *Watch) Troubles() (all []Trouble) {
 	return all
 }
 
-// Renew closes the connections to a node that has been away or has started again; with a negative id, to all nodes.
+// Renew closes the connections to a node that was fenced or has restarted. A negative id means all nodes.
 func (w *Watch) Renew(id int32) {
 	w.distrust(func(n Node) bool { return id < 0 || n.ID == id }, time.Now())
 }
@@ -85,7 +85,7 @@ func (w *Watch) add(c *Channel) {
 	w.channels = append(w.channels, c)
 }
 
-// closed ends the probes: the Channels of a node close together.
+// closed stops all probes. The Channels of a node always close together.
 func (w *Watch) closed() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -94,13 +94,14 @@ func (w *Watch) closed() {
 	}
 }
 
-// silent takes a connection that has sent nothing since a request.
+// recordTimeout records a connection that has received nothing since a request was sent. It closes the older
+// connections to the same address.
 func (w *Watch) silent(c *Channel, n Node, since time.Time, err error) {
 	w.distrust(func(other Node) bool { return other.Addr == n.Addr }, since)
 	w.note(c, n, since, err, 0)
 }
 
-// failed takes an attempt that has not led to a connection.
+// recordFailure records a failed connection attempt.
 func (w *Watch) failed(c *Channel, n Node, since time.Time, err error) {
 	if Silent(err) {
 		w.note(c, n, since, err, unanswered)
@@ -109,7 +110,7 @@ func (w *Watch) failed(c *Channel, n Node, since time.Time, err error) {
 	}
 }
 
-// note warns when a trouble has lasted for longer than is allowed.
+// note records a failure, and logs a warning once the node has been unreachable for longer than allowed.
 func (w *Watch) note(c *Channel, n Node, since time.Time, err error, allowed time.Duration) {
 	now := time.Now()
 	w.mu.Lock()
@@ -151,7 +152,7 @@ func (w *Watch) probe(c *Channel, n Node, t *Trouble) {
 	})
 }
 
-// answered takes a response.
+// recordResponse marks a node as reachable.
 func (w *Watch) answered(n Node) {
 	if !w.troubled.Load() {
 		return
@@ -165,7 +166,7 @@ func (w *Watch) answered(n Node) {
 	}
 }
 
-// forget ends a trouble. mu is held.
+// forget removes the Trouble of addr and stops its probe. w.mu must be held.
 func (w *Watch) forget(addr string) {
 	if t := w.troubles[addr]; t != nil && t.probe != nil {
 		t.probe.Stop()
