@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// Clone returns an independent copy of everything that is in the file system at one moment of the call. It copies no bytes:
-// both sides keep the same blocks, and write to new ones.
+// Clone returns an independent point-in-time copy of the file system. It copies no bytes: both sides share the existing
+// blocks and write to new ones.
 //
-//	before    [aaaa][bbb·]      · is spare room, which an append fills in place
-//	original  [aaaa][bbbc]      goes on as before
-//	clone     [aaaa][bbb][d]    takes the last block without its spare room
+//	before    [aaaa][bbb·]      · is spare capacity, which an append fills in place
+//	original  [aaaa][bbbc]      continues as before
+//	clone     [aaaa][bbb][d]    takes the last block without its spare capacity
 //
-// Nobody waits for it: the moment is the one in which it gets its number. A file or folder that changes after that, and before it
-// is copied, keeps its old state for the clone. Locks are not copied, nor is what was made durable.
+// Writers do not wait for the copy. The point in time is when the clone gets its generation number. A file or directory
+// that changes between then and its copy first saves its old state for the clone. Locks and the record of what was
+// synced are not copied.
 func (m *MemFS) Clone() *MemFS {
 	m.cuts.one.Lock()
 	defer m.cuts.one.Unlock()
@@ -50,21 +51,22 @@ func (m *MemFS) cloneFolder(d *folder, out *MemFS, cut uint64) *folder {
 	return &folder{entries: entries, cuts: &out.cuts}
 }
 
-// cuts number the clones of a file system. A change asks for the number of the clone that is being made, so it is either before
-// that clone or after it.
+// cloneClock numbers the clones of a file system. Each change reads the generation of the running clone, which orders
+// the change before or after that clone.
 type cuts struct {
 	one     sync.Mutex // held while a clone is made
 	last    uint64
 	running atomic.Uint64 // 0: none
 }
 
-// missing returns the number of the clone that is being made if it is not the last one that has seen a file or folder.
+// missing returns the generation of the running clone, and whether that clone still needs a file or directory. seen is
+// the last generation that copied it.
 func (c *cuts) missing(seen uint64) (cut uint64, ok bool) {
 	cut = c.running.Load()
 	return cut, cut != 0 && cut != seen
 }
 
-// at returns the entries of the folder at the moment of a clone, which asks once. The mutex of the file system is held.
+// entriesAt returns the directory's entries as of a clone generation. A clone calls it once. MemFS.mu must be held.
 func (d *folder) at(cut uint64) map[string]any {
 	if d.cut != cut {
 		d.cut = cut
@@ -75,7 +77,7 @@ func (d *folder) at(cut uint64) map[string]any {
 	return entries
 }
 
-// change begins every change of the folder: it keeps the old entries for a clone that needs them.
+// beginChange saves the old entries if a running clone needs them. Every change of the directory calls it first.
 func (d *folder) change() {
 	if cut, ok := d.cuts.missing(d.cut); ok {
 		d.before, d.cut = maps.Clone(d.entries), cut
@@ -88,13 +90,14 @@ type state struct {
 	size    int64
 	modTime time.Time
 
-	reserved int64 // length of the file, with zeros behind what was written; counts if it is above size
+	reserved int64 // length set by Reserve; the bytes from size up to it read as zeros
 }
 
-// length is what the folder says.
+// length returns the file size that a directory listing shows.
 func (s *state) length() int64 { return max(s.size, s.reserved) }
 
-// at returns the state of the file at the moment of a clone, which asks once and may have room for the blocks.
+// stateAt returns the file's state as of a clone generation. A clone calls it once. buf is optional storage for the
+// block list.
 func (n *inode) at(cut uint64, room []block) state {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -107,7 +110,7 @@ func (n *inode) at(cut uint64, room []block) state {
 	return s
 }
 
-// frozen returns the present state in a form that later changes do not touch. mu is held.
+// frozen returns a copy of the current state that later changes do not affect. n.mu must be held.
 func (n *inode) frozen(room []block) state {
 	s := n.state
 	s.blocks = append(room, n.blocks...)
@@ -118,7 +121,7 @@ func (n *inode) frozen(room []block) state {
 	return s
 }
 
-// change begins every change of the file: it keeps the old state for a clone that needs it. mu is held.
+// beginChange saves the old state if a running clone needs it. Every change of the file calls it first, with n.mu held.
 func (n *inode) change() {
 	if cut, ok := n.cuts.missing(n.cut); ok {
 		n.before, n.cut = n.frozen(nil), cut

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// BenchmarkClone is about a disk with 100 folders of 6 files, 1 GB in blocks of 1 MB.
+// BenchmarkClone clones 100 directories of 6 files: 1 GB in blocks of 1 MB.
 func BenchmarkClone(b *testing.B) {
 	fs, mega := NewMem(), make([]byte, 1<<20)
 	for i := range 100 {

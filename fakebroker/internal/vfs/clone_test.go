@@ -36,7 +36,7 @@ func TestCloneAndOriginalGoTheirOwnWays(t *testing.T) {
 			t.Run(name+", then "+other, func(t *testing.T) {
 				fs := NewMem()
 				require.NoError(t, fs.MkdirAll("d"))
-				for range 100 { // small pieces: there is spare room behind the last one
+				for range 100 { // small appends leave spare capacity in the last block
 					write(t, fs, "a", func(f File, _ []byte) { _, _ = f.Append([]byte("aaaaaaaaaaaaa")) })
 				}
 				clone := fs.Clone()

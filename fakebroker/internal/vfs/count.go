@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Count says how often a call was made and about how many bytes.
+// Count holds the number of calls and the bytes that they requested.
 type Count struct {
 	Calls int
 	Bytes int64

@@ -9,17 +9,15 @@ import (
 // for use with Crash.
 func NewCrash() *MemFS { return &MemFS{layers: true} }
 
-// Crash returns what is on the disk after the power was cut now: everything
-// that was synced, and of the rest what rnd decides. In each folder a random
-// number of the unsynced changes of names happened, in their order. Each file
-// holds its synced bytes and a random part of what came later; sometimes
-// garbage up to the next multiple of 512 bytes stands behind it (a torn
-// append), sometimes zeros (the length was written before the bytes). What was
-// reserved is there if that was synced, else perhaps. Without a rnd nothing is left that was not synced.
+// Crash returns the state of the disk after a power failure now. All synced data survives, and rnd decides about the
+// rest. With a nil rnd, nothing unsynced survives.
 //
-// The MemFS itself does not change, so one state can crash in many ways; the
-// result is independent of it and counts as wholly durable. It must have been
-// made by NewCrash, or come from Crash.
+// Each directory keeps a random prefix of its unsynced changes. Each file keeps its synced bytes and a random prefix of
+// later ones. Garbage (a torn append) or zeros (the length was written before the data) may follow, up to the next
+// multiple of 512 bytes. An unsynced Reserve may or may not survive.
+//
+// m does not change, so one state can crash in many ways. The result is independent of m and counts as fully synced. m
+// must come from NewCrash or Crash.
 func (m *MemFS) Crash(rnd *rand.Rand) *MemFS {
 	if !m.Crashes() {
 		panic("vfs: Crash of a MemFS that was not made by NewCrash")
@@ -27,7 +25,7 @@ func (m *MemFS) Crash(rnd *rand.Rand) *MemFS {
 	return m.after(&crash{rnd: rnd})
 }
 
-// Durable returns a copy for use with Crash, in which all that is there now has been synced.
+// Durable returns a copy in which everything is synced. The copy supports Crash.
 func (m *MemFS) Durable() *MemFS { return m.after(&crash{whole: true}) }
 
 func (m *MemFS) after(c *crash) *MemFS {
@@ -45,7 +43,7 @@ func (m *MemFS) after(c *crash) *MemFS {
 // Crashes reports whether Crash can be called.
 func (m *MemFS) Crashes() bool { return m.layers }
 
-// crash copies a tree; a file with two names stays one file.
+// crash copies a tree as a power failure would leave it. A file with two names stays one file.
 type crash struct {
 	rnd    *rand.Rand
 	whole  bool  // nothing is lost
@@ -53,7 +51,7 @@ type crash struct {
 	inodes map[*inode]*inode
 }
 
-// draw returns a random number below n. Without chance it is 0, which loses most.
+// draw returns a random number below n. With a nil rnd it returns 0, the choice that loses most.
 func (c *crash) draw(n int) int {
 	if c.rnd == nil {
 		return 0
@@ -73,7 +71,7 @@ func (c *crash) folder(d *folder) *folder {
 		entries = d.entries
 	}
 	out := &folder{layers: true, cuts: c.cuts, entries: make(map[string]any), durable: make(map[string]any)}
-	for _, name := range sortedNames(entries) { // the order decides about the random draws
+	for _, name := range sortedNames(entries) { // sorted, so that a seed repeats the random draws
 		var v any
 		switch e := entries[name].(type) {
 		case *folder:
@@ -100,7 +98,7 @@ func (c *crash) inode(n *inode) *inode {
 	case sameStart(n.durable, n.blocks):
 		c.tail(out, n)
 	case c.draw(2) == 0:
-		out.copyFrom(n.durable, n.durableSize) // rewritten or truncated, and none of it arrived
+		out.copyFrom(n.durable, n.durableSize) // an unsynced rewrite or truncation is lost
 	default:
 		out.copyFrom(n.blocks, n.size)
 	}
@@ -135,8 +133,8 @@ func (c *crash) tail(out, n *inode) {
 	}
 }
 
-// sameStart tells whether now still begins with the bytes of
-// durable: in the same memory, as blocks are replaced when they are rewritten.
+// sameStart reports whether now still begins with the bytes of durable. It compares addresses, because a rewrite
+// replaces the block.
 func sameStart(durable, now []block) bool {
 	if len(now) < len(durable) {
 		return false

@@ -9,7 +9,7 @@ import (
 // OpKind names a call of FS or File.
 type OpKind uint8
 
-// The calls that FaultFS asks about and CountFS counts.
+// The calls that FaultFS intercepts and CountFS counts.
 const (
 	OpOpen OpKind = iota
 	OpRename
@@ -40,8 +40,8 @@ type Op struct {
 	Flag Flag   // of an open
 }
 
-// Fault decides about a call before it is made. It may sleep (a slow disk);
-// returning nil lets the call happen, an error replaces it. See Torn.
+// Fault runs before each call. It may sleep, to simulate a slow disk. If it returns an error, the call fails with that
+// error and is not made. See also Torn.
 type Fault func(Op) error
 
 // Torn is an error a Fault may return for an append: the first Kept bytes are
@@ -57,8 +57,7 @@ func (t *Torn) Error() string { return t.Err.Error() }
 // Unwrap gives Err to errors.Is.
 func (t *Torn) Unwrap() error { return t.Err }
 
-// FaultFS asks a Fault before each call on another FS. All methods may be
-// called from any goroutine.
+// FaultFS wraps an FS and runs a Fault before each call. It is safe for concurrent use.
 type FaultFS struct {
 	under FS
 	fault atomic.Pointer[Fault]
@@ -169,16 +168,14 @@ func (f *FaultFS) Lock(name string) (io.Closer, error) {
 	return f.under.Lock(name)
 }
 
-// faultFile keeps the name under which it was opened; a rename does not
-// change what the Fault is told.
+// faultFile is a File of a FaultFS. The Fault always sees the name under which it was opened, even after a rename.
 type faultFile struct {
 	File
 	fs   *FaultFS
 	name string
 }
 
-// passThrough lets a reader reach the bytes without asking while no fault is
-// set; with one, reads must come through ReadAt, where it is asked.
+// passThrough allows zero-copy reads only while no Fault is set. With a Fault, reads must use ReadAt, which runs it.
 func (f *faultFile) passThrough() File {
 	if f.fs.fault.Load() != nil {
 		return nil
@@ -219,7 +216,7 @@ func (f *faultFile) Truncate(size int64) error {
 	return f.File.Truncate(size)
 }
 
-// Reserve is a truncation to the fault.
+// Reserve is reported to the Fault as OpTruncate.
 func (f *faultFile) Reserve(size int64) error {
 	if err := f.fs.ask(Op{Kind: OpTruncate, Name: f.name, Off: size}); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 
 // Errors that every FS returns (wrapped; use errors.Is).
 var (
-	ErrNotExist = fs.ErrNotExist // no such file or folder
+	ErrNotExist = fs.ErrNotExist // no such file or directory
 	ErrExist    = fs.ErrExist    // Exclusive, and the name is taken
 	ErrClosed   = fs.ErrClosed   // the File was closed
 	ErrLocked   = errors.New("vfs: locked by another process")
@@ -28,43 +28,38 @@ const (
 	Truncated      // with ReadWrite: drop the old content
 )
 
-// Info describes one entry of a folder.
+// Info describes one entry of a directory.
 type Info struct {
 	Name    string // last element of the path
-	Size    int64  // bytes; 0 for a folder
+	Size    int64  // bytes; 0 for a directory
 	Dir     bool
-	ModTime time.Time // of the last write; List and MemFS have none for folders
+	ModTime time.Time // of the last write; List and MemFS have none for directories
 }
 
-// FS is a file system. Names are slash or OS separated paths, absolute or
-// relative to the process (OSFS) or the root (MemFS). All methods may be
-// called from several goroutines at once. None of them is durable before
-// SyncDir of the folder concerned.
+// FS is a file system. Names use slashes or the system's separator. Relative names start at the working directory
+// (OSFS) or the root (MemFS). An FS is safe for concurrent use. No change is durable before SyncDir of its directory.
 type FS interface {
-	// Open opens a file. Its folder must exist.
+	// Open opens a file. Its directory must exist.
 	Open(name string, flag Flag) (File, error)
-	// Rename moves a file or a folder, atomically; an existing file at the
-	// new name is replaced, an existing folder is an error. Open Files follow.
+	// Rename moves a file or a directory atomically. It replaces a file at newName, and fails if a directory is there.
+	// Open Files stay valid.
 	Rename(oldName, newName string) error
-	// Remove deletes a file or an empty folder. Open Files stay readable.
+	// Remove deletes a file or an empty directory. Open Files stay readable.
 	Remove(name string) error
-	// RemoveAll deletes a file, or a folder with all that is in it. A name
-	// that is not there is no error.
+	// RemoveAll deletes a file, or a directory and its contents. A missing name is not an error.
 	RemoveAll(name string) error
-	// List returns what is in a folder, sorted by name.
+	// List returns the entries of a directory, sorted by name.
 	List(dir string) ([]Info, error)
-	// Stat describes one file or folder.
+	// Stat describes one file or directory.
 	Stat(name string) (Info, error)
-	// Mkdir makes a folder. If there is something with its name, the error is
-	// ErrExist; without its parent, ErrNotExist.
+	// Mkdir creates a directory. The error is ErrExist if the name is taken, and ErrNotExist if the parent is missing.
 	Mkdir(dir string) error
-	// MkdirAll makes a folder and its parents; existing ones are no error.
+	// MkdirAll creates a directory and any missing parents.
 	MkdirAll(dir string) error
-	// SyncDir makes the names in a folder durable: files created in it,
-	// renamed within, into or out of it, and removed from it.
+	// SyncDir makes a directory's entries durable: creations, renames and removals.
 	SyncDir(dir string) error
-	// Lock takes an exclusive lock named by a file, which it makes if need
-	// be; ErrLocked when somebody has it. It ends with Close or the process.
+	// Lock takes an exclusive lock on a file, which it creates if needed. It returns ErrLocked if the lock is held. The
+	// lock ends with Close or with the process.
 	Lock(name string) (io.Closer, error)
 }
 
@@ -73,21 +68,18 @@ type FS interface {
 type File interface {
 	// ReadAt is io.ReaderAt: io.EOF when fewer than len(p) bytes are there.
 	ReadAt(p []byte, off int64) (int, error)
-	// Append writes p at the end of the file: not durable before Sync. After
-	// an error any prefix of p may have been written, and the writer should
-	// Truncate back to the size it knows or give the file up. See IsFull.
+	// Append writes p at the end of the file. The data is not durable before Sync. After an error any prefix of p may
+	// have been written: the caller should Truncate to the last known size or stop using the file. See IsFull.
 	Append(p []byte) (int, error)
-	// WriteAt overwrites, and extends when it ends behind the end of the file.
+	// WriteAt overwrites bytes, and extends the file if needed.
 	WriteAt(p []byte, off int64) (int, error)
-	// Truncate cuts, or extends with zeros. Slices handed out stay as they are.
+	// Truncate shortens the file, or extends it with zeros. Slices that were returned earlier do not change.
 	Truncate(size int64) error
-	// Reserve makes the file longer, with zeros behind what was written. This
-	// File does not see them: Size stays, and Append writes over them. Whoever
-	// opens the file later sees them. Truncate takes them away.
+	// Reserve preallocates the file: it extends it with zeros up to size. For this File, Size does not change and
+	// Append overwrites the zeros. A File that is opened later sees them. Truncate removes them.
 	Reserve(size int64) error
-	// Sync makes content and size durable. After an error what was written
-	// since the last good Sync may be gone for good, also when a later Sync
-	// succeeds: give the folder up.
+	// Sync makes content and size durable. After an error, the writes since the last successful Sync may be lost, even
+	// if a later Sync succeeds. The caller must take the log dir offline.
 	Sync() error
 	// Size returns the present length in bytes; no system call.
 	Size() int64
@@ -97,13 +89,12 @@ type File interface {
 
 // Slicer is a File whose bytes are in memory.
 type Slicer interface {
-	// Slices appends to dst slices that together are the bytes [off, off+n),
-	// fewer when the file ends before. They never change and may be kept for
-	// ever; nobody may write to them.
+	// Slices appends to dst the slices that hold the bytes [off, off+n), or fewer at the end of the file. They never
+	// change and may be kept. The caller must not write to them.
 	Slices(dst [][]byte, off int64, n int) [][]byte
 }
 
-// Descriptor is a File behind an operating system's descriptor.
+// Descriptor is a File that has an operating system descriptor.
 type Descriptor interface {
 	// SyscallConn gives access to the descriptor for sendfile with an explicit
 	// offset. The caller must not move the file's position or write.
@@ -127,8 +118,7 @@ func AsSlicer(f File) (Slicer, bool) {
 	}
 }
 
-// AsDescriptor returns f as a Descriptor if there is one behind it, looking
-// through wrappers that permit it.
+// AsDescriptor returns f as a Descriptor if it has one, looking through wrappers that permit it.
 func AsDescriptor(f File) (Descriptor, bool) {
 	for {
 		if d, ok := f.(Descriptor); ok {
@@ -170,11 +160,9 @@ func WriteFile(fsys FS, name string, data []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// WriteFileAtomic replaces a file so that after a crash at any point either
-// the old content or the new one is there: write name.tmp, sync it, rename it,
-// sync the folder. With durable false both syncs are left out: a killed
-// process still sees one or the other, a power cut may see neither. When it
-// fails, the old content stays, and no half of the new one takes up room.
+// WriteFileAtomic replaces a file so that a crash leaves either the old or the new content. It writes name.tmp, syncs
+// it, renames it and syncs the directory. If durable is false it skips both syncs: that survives a killed process, but
+// not a power failure. If the write or the rename fails, the old content stays and the temporary file is removed.
 func WriteFileAtomic(fsys FS, name string, data []byte, durable bool) error {
 	tmp := name + ".tmp"
 	f, err := fsys.Open(tmp, Create|Truncated)

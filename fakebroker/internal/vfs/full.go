@@ -8,9 +8,8 @@ import (
 	"syscall"
 )
 
-// IsFull reports that a call failed for lack of room and for nothing else: on the disk, in memory, or among the open files of the
-// process. What was written before is still there, and the same call may succeed later. A failed Sync is never of this kind,
-// whatever its cause: what it was to make durable may be lost.
+// IsFull reports whether a call failed only for lack of disk space, memory or file descriptors. Earlier writes are
+// intact, and the call may succeed later. IsFull is false for any failed Sync, because the unsynced data may be lost.
 func IsFull(err error) bool {
 	if !isAny(err, fullCodes...) && !IsOutOfFiles(err) {
 		return false
@@ -19,18 +18,19 @@ func IsFull(err error) bool {
 	return !errors.As(err, &failed)
 }
 
-// IsOutOfFiles reports that a call failed because the process, or the system, has too many open files. The disk is well, and the
-// call has changed nothing.
+// IsOutOfFiles reports whether a call failed because the process or the system has too many open files. The disk is
+// healthy, and the call changed nothing.
 func IsOutOfFiles(err error) bool {
 	return err != nil && (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE))
 }
 
-// outOfFiles adds to such an error what to do.
+// outOfFiles adds the descriptor limit and advice to a "too many open files" error.
 func outOfFiles(err error) error {
 	return fmt.Errorf("%w (the limit is %d, connections included: raise it with ulimit -n)", err, descriptorLimit())
 }
 
-// Lack says in words what a call has lacked for which IsFull or IsOutOfFiles is true, and what to do. It is empty for a full disk.
+// Lack explains a shortage of memory or file descriptors, and what to do about it. It returns "" for other errors,
+// including a full disk.
 func Lack(err error) string {
 	if full, ok := errors.AsType[*memoryFull](err); ok {
 		return full.Error()
@@ -58,10 +58,10 @@ func syncFailed(err error) error {
 	return &syncError{err}
 }
 
-// joined is the type of what errors.Join returns. Others with several causes are one error.
+// joined is the type that errors.Join returns. BesidesFull splits only this type, not other errors with several causes.
 var joined = reflect.TypeOf(errors.Join(errors.ErrUnsupported))
 
-// BesidesFull returns what is left of several errors, joined by errors.Join, without those of a full disk.
+// BesidesFull removes the errors for which IsFull is true from err, which may come from errors.Join.
 func BesidesFull(err error) error {
 	if reflect.TypeOf(err) != joined {
 		if IsFull(err) {

@@ -20,20 +20,18 @@ var (
 	errNotEmpty = errors.New("folder not empty")
 )
 
-// MemFS is a file system in memory with the semantics of OSFS. It also keeps
-// apart, when made by NewCrash, what was made durable and what was not. The
-// zero value is an empty file system; all methods may be called from any
-// goroutine.
+// MemFS is an in-memory file system with the semantics of OSFS. One from NewCrash also tracks which data was synced.
+// The zero value is empty and ready. It is safe for concurrent use.
 type MemFS struct {
 	mu     sync.Mutex // guards the tree and the locks; never held while waiting
 	root   *folder
 	locks  map[string]bool
-	layers bool   // remember the durable layer (costs memory: only for Crash)
-	cuts   cuts   // clones
-	quota  *Quota // counts the files; nil: nobody
+	layers bool   // track synced state for Crash, which costs memory
+	cuts   cuts   // numbers the clones
+	quota  *Quota // counts the bytes of the files; may be nil
 }
 
-// folder is a directory: entries are *folder or *inode.
+// directory is a directory of a MemFS. Its entries are *directory or *inode.
 type folder struct {
 	entries map[string]any
 
@@ -42,12 +40,12 @@ type folder struct {
 	journal []change       // what changed since
 
 	cuts   *cuts  // of the file system
-	cut    uint64 // the last clone that has the entries, or has them kept in before
+	cut    uint64 // the last clone that has copied the entries, or will find them in before
 	before map[string]any
 }
 
-// change is one change of names in a folder: what each name meant after it
-// (nil: nothing). A rename within the folder is one change of two names.
+// change is one atomic change of a directory's entries: up to two names and their new values. A nil value removes the
+// name. A rename within the directory uses both.
 type change struct {
 	names  [2]string
 	values [2]any
@@ -73,7 +71,7 @@ func (d *folder) apply(c change) {
 	c.on(d.entries)
 }
 
-// on plays the change on a set of entries.
+// applyTo applies the change to a set of entries.
 func (c change) on(entries map[string]any) {
 	for i, name := range c.names {
 		switch {
@@ -86,7 +84,7 @@ func (c change) on(entries map[string]any) {
 	}
 }
 
-// walk returns the folder that holds name, and name's last element. mu is held.
+// walk returns the directory that holds name, and name's last element. m.mu must be held.
 func (m *MemFS) walk(op, name string) (*folder, string, error) {
 	if m.root == nil {
 		m.root = m.newFolder()
@@ -118,7 +116,7 @@ func clean(name string) string {
 	return name
 }
 
-// tidy tells, cheaply, that a path is clean already.
+// isClean is a fast check that a path needs no cleaning.
 func tidy(name string) bool {
 	last := byte('/')
 	for i := range len(name) {
@@ -135,7 +133,7 @@ func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}
 }
 
-// dir returns the folder called name. mu is held.
+// dir returns the directory with the given name. m.mu must be held.
 func (m *MemFS) dir(op, name string) (*folder, error) {
 	d, last, err := m.walk(op, name)
 	if err != nil {
@@ -253,7 +251,7 @@ func (m *MemFS) RemoveAll(name string) error {
 	return nil
 }
 
-// discharge takes a file or folder that loses its name off the quota. mu is held.
+// discharge removes a deleted file or directory from the quota. m.mu must be held.
 func (m *MemFS) discharge(entry any) {
 	if m.quota != nil {
 		charge(entry, nil)

@@ -7,12 +7,9 @@ import (
 	"sync/atomic"
 )
 
-// Sizes of the blocks that hold a file. The first block holds just what is
-// written first: many files are written once. A further block is an eighth of
-// what the file holds already (in a clone: what it has of its own), so that a
-// file wastes at most about that much;
-// files below smallFile, where it is about bytes and not about megabytes, grow
-// by half, so that they do not fall into many pieces.
+// Block sizes of in-memory files. The first block fits the first write exactly, because many files are written once.
+// Each further block is an eighth of the file's size, which limits the waste. Bytes shared with the source of a clone
+// do not count for that. Files below smallFile grow by half, so that they do not fragment.
 const (
 	minBlock  = 512
 	maxBlock  = 1 << 20
@@ -32,22 +29,22 @@ type block struct {
 type inode struct {
 	mu sync.RWMutex
 	state
-	one    [1]block // room for the blocks of a short file
-	shared int64    // size of what a clone began with
+	one    [1]block // inline storage for the block list of a short file
+	shared int64    // bytes inherited from the source of a clone
 
-	quota   *Quota // nil: nobody counts it
-	charged int64  // what the quota has of it
+	quota   *Quota // may be nil
+	charged int64  // bytes that quota counts for this file
 
 	cuts   *cuts  // of the file system
-	cut    uint64 // the last clone that has the file's state, or has it kept in before
+	cut    uint64 // the last clone that has copied the state, or will find it in before
 	before state
 
-	// durable is what Sync last saw (only when layers is set). Blocks never
-	// change within their length, so remembering the slices is enough.
+	// If layers is set, the durable fields hold the state at the last Sync. Written bytes never change in place, so
+	// keeping the slices is enough.
 	layers      bool
 	durable     []block
 	durableSize int64
-	durableRoom int64 // reserved
+	durableRoom int64 // reserved at the last Sync
 }
 
 func (n *inode) readAt(p []byte, off int64) (int, error) {
@@ -68,8 +65,8 @@ func (n *inode) readAt(p []byte, off int64) (int, error) {
 	return done, nil
 }
 
-// find returns the index of the block that holds offset off, len(blocks) if
-// off is at or behind the end. mu must be held.
+// find returns the index of the block that holds offset off, or len(blocks) if off is at or after the end. n.mu must be
+// held.
 func (n *inode) find(off int64) int {
 	if off >= n.size {
 		return len(n.blocks)
@@ -100,10 +97,11 @@ func (n *inode) slices(dst [][]byte, off int64, length int) [][]byte {
 	return dst
 }
 
-// zeros are handed out for what is reserved.
+// zeros backs the slices returned for preallocated space.
 var zeros [4096]byte
 
-// append writes at the end: behind what is reserved, unless that is the writer's own.
+// append writes at the end of the file. The handle that called Reserve overwrites the preallocated zeros; others write
+// after them.
 func (n *inode) append(p []byte, reserves bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -130,7 +128,7 @@ func (n *inode) appendLocked(p []byte) {
 	}
 }
 
-// grow adds an empty block with room for at least want bytes.
+// grow adds an empty block with capacity for at least want bytes.
 func (n *inode) grow(want int) {
 	size, own := want, n.size-n.shared
 	switch {
@@ -214,7 +212,7 @@ type memFile struct {
 	writable bool
 	mu       sync.Mutex
 	closed   bool
-	reserves atomic.Bool // what is reserved is this handle's
+	reserves atomic.Bool // this handle has called Reserve
 }
 
 func (m *memFile) check(write bool) error {

@@ -106,8 +106,8 @@ func (OSFS) MkdirAll(dir string) error {
 // SyncDir implements FS.
 func (OSFS) SyncDir(dir string) error { return syncDir(dir) }
 
-// Lock implements FS. The lock is one that Java's FileChannel.tryLock meets, so that
-// a running Apache Kafka and we keep each other out of a directory.
+// Lock implements FS. The lock conflicts with Java's FileChannel.tryLock, so Apache Kafka and this broker cannot use
+// one directory at the same time.
 func (OSFS) Lock(name string) (io.Closer, error) {
 	f, err := openLock(name)
 	if err != nil {
@@ -154,7 +154,7 @@ func (o *osFile) Truncate(size int64) error {
 	return nil
 }
 
-// Reserve is what Java's RandomAccessFile.setLength does: the disk gives no room yet.
+// Reserve extends the file sparsely, like Java's RandomAccessFile.setLength. No disk space is allocated yet.
 func (o *osFile) Reserve(size int64) error {
 	if size <= o.Size() {
 		return nil

@@ -8,26 +8,26 @@ import (
 	"path/filepath"
 )
 
-// CopyKind says how CopyFolder copies a file.
+// CopyKind says how CopyDir copies a file.
 type CopyKind uint8
 
 // Kinds of files.
 const (
-	CopyBytes CopyKind = iota // short
-	// CopyLog is long and only grows, and that only as long as no later file of this kind is in its folder. Both sides keep
-	// one file on the disk where they can.
+	CopyBytes CopyKind = iota // a small file, copied in full
+	// CopyLog is a large append-only file. Only the last such file of a directory still grows. The others are
+	// hard-linked where possible.
 	CopyLog
-	CopyNot // a file or folder that the copy does not need
+	CopyNot // a file or directory to skip
 )
 
-// CopyFolder makes a new folder of the real disk with everything that is in another one at one moment. pause runs a function
-// while nobody writes there. It takes a link or a few kilobytes for each file: what is long is copied afterwards, or never. Of a
-// CopyLog that may still grow, length says how many bytes count at that moment, at most its size.
+// CopyDir makes a point-in-time copy of a directory on the real disk. pause must run its argument while writes to from
+// are blocked. During the pause only small files are copied and large ones are hard-linked. Files that still grow are
+// copied afterwards. For such a file, length returns how many bytes to keep, at most its size.
 func CopyFolder(from, to string, pause func(func()), kind func(name string) CopyKind, length func(name string, size int64) (int64, error)) error {
 	growing := make(map[string]int64) // links to files that still grow, with their sizes at that moment
 	var err error
 	pause(func() {
-		last := "" // link
+		last := "" // the previous hard link
 		err = filepath.WalkDir(from, func(name string, e fs.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -79,7 +79,7 @@ func CopyFolder(from, to string, pause func(func()), kind func(name string) Copy
 	return err
 }
 
-// replaceLink gives a name a file of its own, with the first size bytes of the one that it shares.
+// replaceLink replaces a hard link with a private copy of its first size bytes.
 func replaceLink(name string, size int64) error {
 	own := name + ".tmp"
 	if err := copyFile(name, own, size); err != nil {

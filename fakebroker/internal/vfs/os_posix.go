@@ -45,7 +45,7 @@ func syncFolder(dir string, sync func(*os.File) error) error {
 		return errors.Join(syncFailed(sync(d)), d.Close())
 	})
 	if IsOutOfFiles(err) {
-		return syncFailed(err) // nothing is durable, so it must not pass for a full disk
+		return syncFailed(err) // nothing was synced, so IsFull must be false
 	}
 	return err
 }

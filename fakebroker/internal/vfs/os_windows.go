@@ -62,14 +62,14 @@ func isLocked(err error) bool { return errors.Is(err, windows.ERROR_LOCK_VIOLATI
 
 func diskRoom(dir string) (total, usable int64) {
 	var all, available uint64
-	name, err := windows.UTF16PtrFromString(dir + `\`) // the name of a network share must end so
+	name, err := windows.UTF16PtrFromString(dir + `\`) // a network share's name needs the backslash
 	if err != nil || windows.GetDiskFreeSpaceEx(name, &available, &all, nil) != nil {
 		return -1, -1
 	}
 	return int64(all), int64(available)
 }
 
-// windowsCalls are the calls of Windows, repeated while another program has the file open.
+// windowsCalls implements systemCalls. It retries while another program has the file open.
 type windowsCalls struct{}
 
 func (windowsCalls) open(name string, mode int) (rawFile, error) {

@@ -6,10 +6,9 @@ import (
 	"syscall"
 )
 
-// ofdSetLock is F_OFD_SETLK: a record lock that belongs to the open file and
-// not to the process, so that it also keeps a second holder in this process
-// out and does not end when that one closes its file. Against the locks of
-// other processes, Java's too, it is a record lock like theirs.
+// ofdSetLock is F_OFD_SETLK, a record lock that belongs to the open file and not to the process. It also excludes a
+// second holder in this process, and survives when that one closes its file. It conflicts with the ordinary record
+// locks of other processes, including Java's.
 const ofdSetLock = 37
 
 // lockFile locks the whole file without waiting.

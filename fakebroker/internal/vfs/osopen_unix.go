@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// openDescriptor is os.OpenFile for regular files. That one first offers the file to the runtime's poller, which is for sockets and
-// refuses it: five system calls for each file.
+// openDescriptor is os.OpenFile for regular files. It saves the five system calls with which os.OpenFile tries, and
+// fails, to add the file to the runtime's poller.
 func openDescriptor(name string, mode int) (*os.File, error) {
 	for {
 		fd, err := syscall.Open(name, mode|syscall.O_CLOEXEC, 0o644)

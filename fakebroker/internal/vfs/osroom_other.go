@@ -2,5 +2,5 @@
 
 package vfs
 
-// diskRoom is not known where the standard library does not tell.
+// diskSpace returns -1 on systems where the standard library cannot report it.
 func diskRoom(string) (total, usable int64) { return -1, -1 }

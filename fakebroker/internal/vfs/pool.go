@@ -30,9 +30,9 @@ type pool struct {
 	mu     sync.Mutex // for work in memory only
 	names  pathNode
 	held   list.List // of the files that have a descriptor; the next to give it up is first
-	opened uint64    // files so far
+	opened uint64    // files opened so far
 	spares []*os.File
-	wanted int // spares
+	wanted int // the target number of spares
 }
 
 // sparesPerLock is how many descriptors each locked data directory sets aside. Connections can take all others.
@@ -70,7 +70,7 @@ func (p *pool) retry(call func() error) error {
 	}
 }
 
-// briefly is retry for a call that gives its descriptors back.
+// withDescriptor is retry for a call that closes its descriptors again. It then replaces the spares that were used.
 func (p *pool) briefly(call func() error) error {
 	defer p.refill(0)
 	return p.retry(call)
@@ -79,7 +79,7 @@ func (p *pool) briefly(call func() error) error {
 // closeOldest closes the descriptor of one idle file, if more than keep files have one.
 func (p *pool) closeOldest(keep int) bool {
 	p.mu.Lock()
-	for range 2 * p.held.Len() { // the first round may only clear the marks of use
+	for range 2 * p.held.Len() { // the first round may only clear the used flags
 		if p.held.Len() <= keep {
 			break
 		}
@@ -116,7 +116,7 @@ func (p *pool) closeIdle(dir string) {
 	}
 }
 
-// takeIdle locks a file and takes it off the list, unless it is in use or was used since the last look. mu is held.
+// takeIdle locks f and removes it from held, unless it is in use or was used since the last check. p.mu must be held.
 func (p *pool) takeIdle(f *pooledFile) bool {
 	if !f.mu.TryLock() {
 		return false
@@ -145,7 +145,7 @@ func (p *pool) closeSpare() bool {
 	return true
 }
 
-// refill changes how many spare descriptors are wanted, and opens or closes some, as far as that is possible.
+// refill adds more to the target number of spare descriptors, and opens or closes spares to reach it if it can.
 func (p *pool) refill(more int) {
 	p.mu.Lock()
 	p.wanted += more
@@ -165,7 +165,7 @@ func (p *pool) refill(more int) {
 	}
 }
 
-// below returns the open files that have a name, or are in the directory with that name.
+// filesUnder returns the open files with the given path or below it.
 func (p *pool) below(name string) []*pooledFile {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -193,7 +193,7 @@ func (p *pool) rename(oldName, newName string) error {
 	return nil
 }
 
-// remove removes a name with a call of package os.
+// remove deletes name with call, which is os.Remove or os.RemoveAll.
 func (p *pool) remove(name string, call func(string) error) error {
 	whole := absolute(name)
 	defer p.hold(whole)()
@@ -206,7 +206,8 @@ func (p *pool) remove(name string, call func(string) error) error {
 	return nil
 }
 
-// hold gives descriptors to the files whose name is about to go, as far as the budget allows. The others return ErrClosed later.
+// hold opens the descriptors of files that are about to lose their name, so that they stay readable. Files beyond the
+// budget return ErrClosed later.
 func (p *pool) hold(name string) (release func()) {
 	var held []*pooledFile
 	for _, f := range p.below(name) {
@@ -223,7 +224,7 @@ func (p *pool) hold(name string) (release func()) {
 	}
 }
 
-// mayKeep makes room for one more descriptor, and reports whether there is.
+// mayKeep closes idle descriptors until the budget allows one more, and reports whether it does.
 func (p *pool) mayKeep() bool {
 	budget := p.budget()
 	for p.closeOldest(budget - 1) {

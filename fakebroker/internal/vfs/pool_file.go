@@ -22,12 +22,12 @@ type pooledFile struct {
 
 	mu     sync.Mutex // held while the descriptor is opened or closed, not during calls
 	mode   int
-	raw    *os.File    // nil while the file rests
+	raw    *os.File    // nil while the descriptor is closed
 	was    fs.FileInfo // of the last descriptor
 	users  int
 	used   bool
 	closed bool
-	lost   error // of closing a descriptor: written bytes may be gone
+	lost   error // from closing a descriptor: written bytes may be lost
 }
 
 // use returns the descriptor, which stays open until done.
@@ -56,7 +56,7 @@ func (f *pooledFile) done() {
 	f.users--
 }
 
-// wake opens the descriptor. mu is held.
+// reopen opens the descriptor. f.mu must be held.
 func (f *pooledFile) wake() error {
 	p := f.pool
 	p.mu.Lock()
@@ -83,7 +83,7 @@ func (f *pooledFile) wake() error {
 
 var errReplaced = errors.New("another program has replaced the file while it was open")
 
-// rest closes the descriptor of a file that pool.takeIdle has locked, and unlocks it.
+// closeDescriptor closes the descriptor of a file that pool.takeIdle has locked, and unlocks the file.
 func (f *pooledFile) rest() {
 	defer f.mu.Unlock()
 	f.was, _ = f.raw.Stat() // without it the next descriptor is not compared

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// pathNode is one element of an absolute path, in the tree of the names that open files have. So a rename costs the same however
-// many files are open. The zero value is the root, and nil is a name without open files.
+// pathNode is one path element in the tree of open files' names. The tree makes a rename independent of the number of
+// open files. The zero value is the root, and nil is a path without open files.
 type pathNode struct {
 	parent   *pathNode
 	element  string
@@ -25,7 +25,7 @@ func (n *pathNode) find(path string) *pathNode {
 	return n
 }
 
-// grow is find, but it makes the nodes that are missing.
+// findOrCreate is like find, but creates missing nodes.
 func (n *pathNode) grow(path string) *pathNode {
 	for element := range strings.SplitSeq(path, "/") {
 		if element == "" {
@@ -47,7 +47,7 @@ func (n *pathNode) adopt(element string, child *pathNode) {
 	n.children[element] = child
 }
 
-// leave takes a node out of the tree, and the parents that were there only for it.
+// detach removes n from the tree, and any parents that become empty.
 func (n *pathNode) leave() {
 	for ; n.parent != nil; n = n.parent {
 		delete(n.parent.children, n.element)
@@ -72,7 +72,7 @@ func (n *pathNode) remove(f *pooledFile) {
 	}
 }
 
-// drop takes the names of all files at or below a node.
+// drop marks all files at or below n as having no name, and removes n.
 func (n *pathNode) drop() {
 	if n == nil {
 		return

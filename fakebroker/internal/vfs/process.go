@@ -11,45 +11,41 @@ import (
 	"sync/atomic"
 )
 
-// ErrKilled is what a Process answers after Kill.
+// ErrKilled is the error of calls on a Process after Kill.
 var ErrKilled = errors.New("vfs: the process was killed")
 
-// Process is the hold that one process has on an FS, so that a process can be
-// killed without a process of its own: from Kill on nothing that was asked
-// through it changes the FS any more, and its files and locks are given back,
-// as the operating system does after kill -9. What was written stays. All
-// methods may be called from any goroutine.
+// Process wraps an FS so that a test can simulate kill -9 of a broker in the same process. After Kill, no call through
+// it changes the FS, and its files and locks are released. Written data stays. It is safe for concurrent use.
 //
-// A call counts itself in calls while it runs, and Kill waits on a channel until
-// there are none: a call is either done when Kill returns or never happens. No
-// lock is held over a call, so that a slow disk does not stop virtual time.
+// Each running call is counted in calls, and Kill waits on a channel until the count is zero. So a call has either
+// finished when Kill returns or never happens. No mutex is held during a call, so a slow disk does not stop virtual
+// time.
 type Process struct {
 	under FS
 
-	calls atomic.Int64  // under way, and dead or paused
-	idle  chan struct{} // one slot: there may be no call under way any more
-	gate  chan struct{} // one slot: held by Kill and Pause
+	calls atomic.Int64  // running calls, plus the bits dead and paused
+	idle  chan struct{} // capacity 1; signals that the count may have reached zero
+	gate  chan struct{} // capacity 1; a lock that Kill and Pause hold
 
 	mu      sync.Mutex         // guards what follows
-	open    map[*handle]uint64 // how many came before it
+	open    map[*handle]uint64 // the value is the order of opening
 	held    uint64
 	resumed chan struct{} // closed at the end of the pause
 }
 
-// Bits of Process.calls: no call begins.
+// Bits of Process.calls that stop new calls.
 const (
-	dead   = 1 << 62 // any more
-	paused = 1 << 61 // for now
+	dead   = 1 << 62 // permanently
+	paused = 1 << 61 // until the pause ends
 )
 
-// NewProcess returns a hold on an FS. Several may be had, one after the other.
+// NewProcess wraps an FS. After a Kill, a new Process can wrap the same FS.
 func NewProcess(under FS) *Process {
 	return &Process{under: under, idle: make(chan struct{}, 1), gate: make(chan struct{}, 1), open: make(map[*handle]uint64)}
 }
 
-// Kill ends the process. atThatMoment runs when the calls under way are done
-// and no other can begin; it must not change the FS. A second Kill waits for
-// the first.
+// Kill ends the process. It runs atThatMoment once the running calls have finished and no new one can start.
+// atThatMoment must not change the FS. A second Kill waits for the first.
 func (p *Process) Kill(atThatMoment func()) {
 	p.gate <- struct{}{}
 	defer func() { <-p.gate }()
@@ -61,14 +57,13 @@ func (p *Process) Kill(atThatMoment func()) {
 	defer p.mu.Unlock()
 	all := slices.Collect(maps.Keys(p.open))
 	slices.SortFunc(all, func(a, b *handle) int { return cmp.Compare(p.open[a], p.open[b]) })
-	for _, h := range all { // in an order that does not follow memory addresses, so that a seed repeats it
+	for _, h := range all { // in order of opening, so that a seeded run is repeatable
 		_ = h.under.Close()
 	}
 	clear(p.open)
 }
 
-// Pause runs f between two calls: those under way are done, and none that changes
-// the FS begins before f has returned. f must not use the process.
+// Pause waits for the running calls, and blocks calls that change the FS while f runs. f must not use the Process.
 func (p *Process) Pause(f func()) {
 	p.gate <- struct{}{}
 	defer func() { <-p.gate }()
@@ -85,8 +80,8 @@ func (p *Process) Pause(f func()) {
 	f()
 }
 
-// halt sets a bit of calls and waits until no call is under way. It is false
-// if the process is dead already. The gate is held.
+// halt sets a bit of calls and waits until no call is running. It returns false if the process is already dead. The
+// caller must hold p.exclusive.
 func (p *Process) halt(why int64) bool {
 	if p.calls.Or(why)&dead != 0 {
 		return false
@@ -97,8 +92,8 @@ func (p *Process) halt(why int64) bool {
 	return true
 }
 
-// enter lets one call begin, unless the process is dead; leave ends it. No
-// closures: Append is on the way of every produced batch.
+// enter starts a call that changes the FS; leave ends it. It waits during a pause and fails after Kill. It takes no
+// closure, because every produced batch passes through it.
 func (p *Process) enter(op, name string) error {
 	for {
 		n := p.calls.Add(1)
@@ -126,8 +121,8 @@ func (p *Process) leave() {
 	}
 }
 
-// look is enter for a call that changes nothing. It does not wait for a pause, so
-// a test can read the logs of a paused broker.
+// enterRead is enter for a call that changes nothing. It does not wait during a pause, so a test can read the logs of a
+// paused broker.
 func (p *Process) look(op, name string) error {
 	if p.calls.Add(1) < dead {
 		return nil
@@ -151,7 +146,7 @@ func (p *Process) hold(c io.Closer) *handle {
 	return h
 }
 
-// Close gives it back, unless Kill does.
+// Close releases the file or lock, unless Kill has done so.
 func (h *handle) Close() error {
 	p := h.process
 	if p.look("close", "") != nil {
@@ -266,8 +261,7 @@ func (p *Process) SyncDir(dir string) error {
 	return p.under.SyncDir(dir)
 }
 
-// processFile writes through the process. Reads, and the zero-copy ways, do
-// not ask: they change nothing.
+// processFile is a File of a Process. Only writes are intercepted; reads change nothing and pass through.
 type processFile struct {
 	File
 	held *handle

@@ -10,9 +10,9 @@ import (
 	"syscall"
 )
 
-// A Quota counts the bytes that file systems in memory hold together, and has a limit for them. A MemFS only counts. Its users
-// ask Admit before they write, because they know which writes must succeed so that data can still be deleted. All methods may be
-// called from any goroutine.
+// A Quota counts and limits the bytes of in-memory file systems. A MemFS only counts. Its users call Admit before they
+// write, because only they know which writes must succeed so that data can still be deleted. It is safe for concurrent
+// use.
 type Quota struct {
 	limit   int64  // 0 for the quota of the process
 	parent  *Quota // which counts these bytes, too
@@ -26,8 +26,8 @@ var ProcessQuota = new(Quota)
 
 var processLimit = sync.OnceValue(func() int64 { return max(usableMemory()/3, leastProcessLimit) })
 
-// leastProcessLimit is the smallest limit of the process. Below half of it nobody asks the system, so small tests make no
-// system calls for it.
+// leastProcessLimit is the minimum of the process's limit. While less than half of it is used, Admit does not look up
+// the real limit, so small tests make no system calls for it.
 const leastProcessLimit = 16 << 20
 
 // NewQuota returns a quota with a limit of its own, in bytes.
@@ -53,7 +53,7 @@ func (q *Quota) add(bytes int64) {
 	}
 }
 
-// leastReserve leaves room for a few large batches beyond a small limit.
+// leastReserve lets a few large batches exceed a small limit.
 const leastReserve = 4 << 20
 
 // Admit returns an error if more bytes would exceed the limit; IsFull is true for it. With reserve, a quarter more is allowed.
@@ -102,7 +102,8 @@ func inWords(bytes int64) string {
 	return strconv.FormatFloat(math.Round(float64(bytes)/1e5)/10, 'f', -1, 64) + " MB"
 }
 
-// Charge has a quota count the files from now on; nil ends that. Bytes that a clone began with are shared, and do not count.
+// Charge makes q count this file system's bytes from now on; nil stops the counting. Bytes that a clone shares with its
+// source do not count.
 func (m *MemFS) Charge(q *Quota) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -112,7 +113,7 @@ func (m *MemFS) Charge(q *Quota) {
 	}
 }
 
-// charge moves a file, or all files in a folder, to another quota. The mutex of the file system is held.
+// charge moves a file, or all files in a directory, to another quota. MemFS.mu must be held.
 func charge(entry any, q *Quota) {
 	switch v := entry.(type) {
 	case *folder:

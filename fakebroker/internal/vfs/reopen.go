@@ -31,7 +31,7 @@ type reopener struct {
 	last  uint64 // number of the last orphan; guarded by names
 }
 
-// systemCalls are the calls that open files get in the way of. They may be called from any goroutine.
+// systemCalls are the calls that Windows refuses for open files. They must be safe for concurrent use.
 type systemCalls interface {
 	open(name string, mode int) (rawFile, error)
 	rename(oldName, newName string) error
@@ -143,7 +143,8 @@ func (r *reopener) readDir(dir string) ([]os.DirEntry, error) {
 	}), err
 }
 
-// moveOut makes f an orphan beside name, unless it has gone there with another handle of its file. names is held.
+// moveOut makes f an orphan beside name, unless another handle of the same file has already moved it. r.names must be
+// held.
 func (r *reopener) moveOut(f *reopenedFile, name string) error {
 	if !isWithin(f.name, name) {
 		return nil
@@ -173,7 +174,7 @@ func (r *reopener) move(from, to string) error {
 	return err
 }
 
-// below returns the open files that have an absolute name, or are in the directory with that name. names is held.
+// filesUnder returns the open files with the given absolute path or below it. r.names must be held.
 func (r *reopener) below(name string) (open []*reopenedFile) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

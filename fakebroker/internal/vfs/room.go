@@ -1,7 +1,7 @@
 package vfs
 
-// Room returns the size of the disk that a folder is on, and how much of it may still be written, in bytes; -1 and -1 if nobody
-// knows, as in memory.
+// DiskSpace returns the total and the usable bytes of the disk that holds dir. Both are -1 if they are unknown, as in
+// memory.
 func Room(fsys FS, dir string) (total, usable int64) {
 	if !OnDisk(fsys) {
 		return -1, -1
@@ -15,7 +15,7 @@ func OnDisk(fsys FS) bool {
 	return ok
 }
 
-// CloseIdle gives back the descriptors of the files below a folder that were not used since the last call. The Files stay usable.
+// CloseIdle closes the descriptors of files below dir that were not used since the last call. The Files stay usable.
 func CloseIdle(fsys FS, dir string) {
 	if OnDisk(fsys) {
 		closeIdle(dir)

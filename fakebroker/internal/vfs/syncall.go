@@ -7,8 +7,8 @@ type wholeSyncer interface {
 	syncAll(dir string) error
 }
 
-// SyncAll makes all files and names below a folder durable with one call. Where the system has no such call, the error is
-// errors.ErrUnsupported. The call may write other programs' data, too, and may miss an error of a single file.
+// SyncAll makes all files and names below dir durable with one system call. It returns errors.ErrUnsupported where
+// there is no such call. The call may also flush other programs' data, and may miss the error of a single file.
 func SyncAll(fsys FS, dir string) error {
 	if s, ok := fsys.(wholeSyncer); ok {
 		return s.syncAll(dir)
@@ -55,7 +55,7 @@ func (d *folder) syncAll() {
 	}
 }
 
-// SyncFile makes a file durable that is not open. One that is not there is no error.
+// SyncFile opens a file and syncs it. A missing file is not an error.
 func SyncFile(fsys FS, name string) error {
 	f, err := fsys.Open(name, ReadWrite)
 	if errors.Is(err, ErrNotExist) {

@@ -2,7 +2,7 @@ package vfs
 
 import "path"
 
-// Walk calls f for each file below a folder, in the order of names, with its path from there.
+// Walk calls f for each file below dir, in name order, with its path relative to dir.
 func Walk(fsys FS, dir string, f func(name string, i Info) error) error {
 	return walk(fsys, dir, "", f)
 }
@@ -26,7 +26,7 @@ func walk(fsys FS, dir, below string, f func(name string, i Info) error) error {
 	return nil
 }
 
-// CopyTree copies all files below a folder to a folder of another file system. Nobody may write to them meanwhile.
+// CopyTree copies all files below fromDir to another file system. The files must not change meanwhile.
 func CopyTree(to FS, toDir string, from FS, fromDir string) error {
 	return Walk(from, fromDir, func(name string, _ Info) error {
 		content, err := ReadFile(from, Join(fromDir, name))
