@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Arrivals measure how many connections a second come: in all, to a listener, or from an address. One goroutine at a time uses them.
+// Arrivals measures connection creation rates: of the broker, of a listener, or of an IP address. It is not safe for
+// concurrent use.
 type Arrivals struct {
 	Windows Windows
 
@@ -15,8 +16,8 @@ type Arrivals struct {
 // Unlimited is the connection rate that means no limit.
 const Unlimited = math.MaxInt32
 
-// Admit counts a connection and returns how long the next ones should wait, at most a window. With strict, a connection that is too
-// many does not count.
+// Admit counts a new connection and returns how long later ones should wait, at most one window. With strict, a
+// connection over the limit is not counted.
 func (a *Arrivals) Admit(whose string, limit float64, strict bool, now time.Time) time.Duration {
 	if limit >= Unlimited {
 		return 0

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Apache Kafka 4.4.0 answered 20 of 40 connections that came within 200 ms, with a quota of 2 a second for their address.
+// Apache Kafka 4.4.0 served 20 of 40 connections that came within 200 ms, with a quota of 2 a second for their address.
 func TestConnectionsOverTheRateAreRefused(t *testing.T) {
 	a := Arrivals{Windows: Windows{Samples: 11, Size: time.Second}}
 	admitted := 0

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Entity is whom a quota is for: a user, a client id, both, or an address. The zero value is nobody.
+// Entity is the subject of a quota: a user, a client id, both, or an IP address. The zero value matches no client.
 type Entity struct {
 	User, ClientID, IP Name
 }
@@ -17,7 +17,7 @@ type Name struct {
 	Value   string // the name otherwise
 }
 
-// Named is the part that a single name is for, and Default the one for all others.
+// Named returns the entity part for one specific name.
 func Named(value string) Name { return Name{Set: true, Value: value} }
 
 // Default is the part for all names that have no quota of their own.
@@ -36,7 +36,7 @@ type Part struct {
 	Name
 }
 
-// Parts returns the parts that are set, in the order of Apache Kafka's answers.
+// Parts returns the parts that are set, in the order of Apache Kafka's responses.
 func (e Entity) Parts() []Part {
 	var parts []Part
 	for _, p := range []Part{{ClientIDPart, e.ClientID}, {UserPart, e.User}, {IPPart, e.IP}} {
@@ -47,7 +47,7 @@ func (e Entity) Parts() []Part {
 	return parts
 }
 
-// Part returns the place of a part in e, nil for a type that does not exist.
+// Part returns a pointer to the part of e with the given type, or nil for an unknown type.
 func (e *Entity) Part(kind string) *Name {
 	switch kind {
 	case UserPart:

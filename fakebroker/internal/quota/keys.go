@@ -15,10 +15,10 @@ const (
 	ConnectionRate   = "connection_creation_rate" // connections a second
 )
 
-// Kind is what values a key takes.
+// Kind is the type of a quota's value.
 type Kind int8
 
-// The kinds.
+// The value types of quotas.
 const (
 	Fraction Kind = iota // any positive number
 	Int                  // a whole number up to 2^31-1
@@ -30,10 +30,10 @@ var (
 	ipKeys     = map[string]Kind{ConnectionRate: Int}
 )
 
-// inOrder are the keys as Apache Kafka's answers have them.
+// inOrder lists the quota keys in the order of Apache Kafka's responses.
 var inOrder = []string{RequestTime, ProducerByteRate, ConsumerByteRate, MutationRate, ConnectionRate}
 
-// KeysOf returns the keys of values in the order of Apache Kafka's answers; names that are not known come last.
+// KeysOf returns the keys of values in the order of Apache Kafka's responses. Unknown keys come last.
 func KeysOf(values map[string]float64) []string {
 	place := func(key string) int {
 		if i := slices.Index(inOrder, key); i >= 0 {

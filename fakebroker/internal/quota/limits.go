@@ -3,13 +3,14 @@ package quota
 // Limits are the quotas of a cluster: by entity, then by key. They must not change.
 type Limits map[Entity]map[string]float64
 
-// Of returns the limit that holds for a client, and whose consumption counts for it: of the first of eight entities that has one.
+// Of returns a client's limit for key, and the entity whose consumption is measured against it. The first of these
+// eight levels that has a value applies:
 //
-//	1 user and client id    2 user and any other client id    3 user
-//	4 any user, client id   5 any user, any client id         6 any user
-//	7 client id             8 any client id
+//	1 user, client id            2 user, default client id            3 user
+//	4 default user, client id    5 default user, default client id    6 default user
+//	7 client id                  8 default client id
 //
-// A quota for "any" is one for each of them, not one for all together.
+// A default quota applies to each user or client id separately.
 func (l Limits) Of(key, user, clientID string) (limit float64, whose Entity, ok bool) {
 	u, c := Named(user), Named(clientID)
 	both, userOnly, clientOnly := Entity{User: u, ClientID: c}, Entity{User: u}, Entity{ClientID: c}

@@ -2,14 +2,13 @@ package quota
 
 import "time"
 
-// maxMeters bounds the clients whose consumption is remembered. A client that is forgotten starts anew.
+// maxMeters limits the number of measured clients. At the limit, all measurements restart from zero.
 const maxMeters = 10_000
 
-// Meters measure what clients consume and say how long they have to be silent. One goroutine at a time uses them; now is an
-// argument.
+// Meters measures what clients consume and computes their throttle times. It is not safe for concurrent use.
 type Meters struct {
 	Windows   Windows // of bytes and request time
-	Mutations Windows // of changes of the controller's
+	Mutations Windows // of controller mutations
 	Limits    Limits
 
 	rates   map[meterKey]*rate
@@ -21,8 +20,8 @@ type meterKey struct {
 	whose Entity
 }
 
-// Consume counts bytes (ProducerByteRate, ConsumerByteRate) or request time in percent of a second (RequestTime) of a client. The
-// result is how long it has to be silent.
+// Consume records a client's usage and returns its throttle time. amount is in bytes for ProducerByteRate and
+// ConsumerByteRate, and in percent of a second for RequestTime.
 func (m *Meters) Consume(key, user, clientID string, amount float64, now time.Time) time.Duration {
 	limit, whose, ok := m.Limits.Of(key, user, clientID)
 	if !ok {
@@ -37,7 +36,8 @@ func (m *Meters) Consume(key, user, clientID string, amount float64, now time.Ti
 	return wait
 }
 
-// Mutate counts partitions that a client wants to create or delete. Strict ones are refused while the client has to be silent.
+// Mutate records partitions that a client creates or deletes (KIP-599). With strict, it refuses them while the client
+// is throttled.
 func (m *Meters) Mutate(user, clientID string, partitions int, strict bool, now time.Time) (wait time.Duration, refused bool) {
 	limit, whose, ok := m.Limits.Of(MutationRate, user, clientID)
 	if !ok {

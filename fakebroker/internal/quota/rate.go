@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Windows say over which time rates are measured: quota.window.num and quota.window.size.seconds.
+// Windows sets the period over which rates are measured: quota.window.num and quota.window.size.seconds.
 type Windows struct {
 	Samples int
 	Size    time.Duration
@@ -40,8 +40,8 @@ func (r *rate) record(w Windows, amount float64, now int64) {
 	c.sum += amount
 }
 
-// measure returns the rate a second and the time that it is over. Less than Samples-1 whole windows count as that many, so that
-// a start is no burst.
+// measure returns the rate per second and the period that it covers, in ms. The period is at least Samples-1 whole
+// windows, so that a client's first requests do not look like a burst.
 func (r *rate) measure(w Windows, now int64) (perSecond float64, over int64) {
 	size := w.Size.Milliseconds()
 	oldest, total := int64(math.MaxInt64), 0.0
@@ -60,7 +60,7 @@ func (r *rate) measure(w Windows, now int64) (perSecond float64, over int64) {
 	return total / (float64(over) / 1000), over
 }
 
-// throttle returns how long a client has to be silent for its rate to come down to the limit.
+// throttle returns how long a client must pause for its rate to fall to the limit.
 func (r *rate) throttle(w Windows, limit float64, now int64) time.Duration {
 	perSecond, over := r.measure(w, now)
 	if perSecond <= limit {
@@ -69,15 +69,15 @@ func (r *rate) throttle(w Windows, limit float64, now int64) time.Duration {
 	return time.Duration(math.Floor((perSecond-limit)/limit*float64(over)+0.5)) * time.Millisecond
 }
 
-// A bucket has tokens for changes of the controller's. It fills at the rate of the limit and holds what all windows would; a change
-// may take more than there is, and then the next ones have to wait.
+// A bucket is the token bucket for controller mutations. It fills at the quota's rate, up to the amount of all windows
+// together. One mutation may overdraw it; later ones then wait.
 type bucket struct {
 	tokens float64
 	last   int64
 	used   bool
 }
 
-// take takes tokens and returns how long the client has to be silent. A strict bucket that is overdrawn gives nothing.
+// take removes tokens and returns the throttle time. With strict, an overdrawn bucket refuses.
 func (b *bucket) take(w Windows, limit, amount float64, strict bool, now int64) (wait time.Duration, refused bool) {
 	most := float64(w.Samples) * w.Size.Seconds() * limit
 	if !b.used {

@@ -2,7 +2,8 @@ package quota
 
 import "time"
 
-// Replication measures what a broker sends, or fetches, for throttled replicas (KIP-73). Its caller guards it.
+// Replication measures the bytes that a broker sends or fetches for throttled replicas (KIP-73). The caller does the
+// locking.
 type Replication struct {
 	Windows Windows // replication.quota.window.num and replication.quota.window.size.seconds
 	rate    rate
