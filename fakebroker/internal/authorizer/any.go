@@ -6,14 +6,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// anyName stands for a resource that no rule names: what is allowed there is allowed by * or by default.
+// anyName is a placeholder resource name, the same as in Apache Kafka. Wildcard ACLs or the default decide for it.
 const anyName = "hardcode"
 
-// May answers whether q, whatever name it has, would be answered with yes for any resource of its type. Idempotent producers
-// need to be able to write to any topic.
+// May reports whether q is allowed on at least one resource of its type; q.Name is ignored. This is Kafka's
+// authorizeByResourceType, which lets a producer with WRITE on any topic be idempotent.
 //
-// An allowing rule counts unless denying rules cover all names that it is about. Unlike in Decide, an operation that includes
-// another one does not count for it.
+// An ALLOW rule counts unless a DENY rule covers all of its names. Unlike in Decide, implied operations do not count.
 func (a *Authorizer) May(q Question) Decision {
 	q.Name = anyName
 	if d := a.Decide(&q); d.Allowed || !a.loaded {
@@ -39,7 +38,7 @@ func (a *Authorizer) May(q Question) Decision {
 			}
 		}
 	}
-	slices.SortFunc(allowed, acl.Compare) // which rule is named must not depend on the order of maps
+	slices.SortFunc(allowed, acl.Compare) // the reported rule must not depend on map order
 	for _, r := range allowed {
 		if !slices.ContainsFunc(denied, func(d acl.ACL) bool { return covers(d.Resource, r.Resource) }) {
 			return Decision{Allowed: true, Rule: r}
@@ -48,7 +47,7 @@ func (a *Authorizer) May(q Question) Decision {
 	return Decision{Reason: NoRule}
 }
 
-// covers reports whether a is about every name that b is about.
+// covers reports whether pattern a matches every name that pattern b matches.
 func covers(a, b acl.Resource) bool {
 	if a.Pattern == acl.Prefixed {
 		return a.Applies(b.Type, b.Name)

@@ -9,10 +9,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// Config is what the server properties say.
+// Config holds the authorizer's server properties.
 type Config struct {
 	SuperUsers []string // super.users: principals that may do everything
-	// AllowIfNone is allow.everyone.if.no.acl.found: a resource without any ACL is free for all.
+	// AllowIfNone is allow.everyone.if.no.acl.found: everyone may use a resource that has no ACL.
 	AllowIfNone bool
 }
 
@@ -27,27 +27,27 @@ func ParseSuperUsers(value string) []string {
 	return users
 }
 
-// An Authorizer answers questions out of one set of ACLs. It is immutable.
+// An Authorizer decides actions by one set of ACLs. It is immutable.
 type Authorizer struct {
 	config Config
 	loaded bool
 	types  map[acl.ResourceType]*index
 }
 
-// index are the ACLs of one type of resource.
+// index holds the ACLs of one resource type.
 type index struct {
 	literal  map[string][]rule // "*" is among them
 	prefixed map[string][]rule
 	lengths  []int // of the prefixes, longest first
 }
 
-// A rule is an ACL whose host has been read.
+// A rule is an ACL with its host parsed.
 type rule struct {
 	acl.ACL
-	hosts netip.Prefix // of a host such as 10.0.0.0/8
+	hosts netip.Prefix // set if the host is a range such as 10.0.0.0/8
 }
 
-// isFor reports whether the rule is about a principal at a host.
+// isFor reports whether the rule matches q's principal and host.
 func (r *rule) isFor(q *Question) bool {
 	if r.Principal != q.Principal && r.Principal != acl.Everybody {
 		return false
@@ -62,16 +62,16 @@ func (r *rule) isFor(q *Question) bool {
 	return err == nil && r.hosts.Contains(at)
 }
 
-// Unloaded returns an authorizer that has not seen the metadata yet: it refuses everybody but super users.
+// Unloaded returns an authorizer for a node without metadata. It allows only super users.
 func Unloaded(c Config) *Authorizer { return &Authorizer{config: c} }
 
-// New returns an authorizer that goes by the given ACLs.
+// New returns an authorizer for the given ACLs.
 func New(c Config, rules iter.Seq[acl.ACL]) *Authorizer {
 	a := &Authorizer{config: c, loaded: true, types: make(map[acl.ResourceType]*index)}
 	for one := range rules {
 		r := rule{ACL: one}
 		if strings.Contains(r.Host, "/") {
-			r.hosts, _ = netip.ParsePrefix(r.Host) // what cannot be read is about nobody, as in Apache Kafka
+			r.hosts, _ = netip.ParsePrefix(r.Host) // an invalid range matches no host, as in Apache Kafka
 		}
 		of := a.types[r.Type]
 		if of == nil {
@@ -93,7 +93,7 @@ func New(c Config, rules iter.Seq[acl.ACL]) *Authorizer {
 	return a
 }
 
-// A Question is whether a principal, at a host, may do an operation with a resource.
+// An Action is an operation that a principal, from a host, attempts on a resource.
 type Question struct {
 	Principal string // such as User:alice
 	Host      string // address of the client, without port
@@ -102,26 +102,26 @@ type Question struct {
 	Name      string
 }
 
-// Reason says what a decision rests on.
+// Reason is the basis of a Decision.
 type Reason int8
 
-// The reasons.
+// The reasons for a Decision.
 const (
 	ByRule    Reason = iota // an ACL, which the decision names
 	SuperUser               // the principal is in super.users
-	NoRule                  // the resource has ACLs, and none of them is for this question
+	NoRule                  // the resource has ACLs, but none matches the action
 	NoneAtAll               // the resource has no ACLs: allow.everyone.if.no.acl.found decides
-	NotLoaded               // the metadata is not there yet
+	NotLoaded               // the metadata is not loaded yet
 )
 
-// A Decision is the answer to a Question.
+// A Decision is the result of authorizing an Action.
 type Decision struct {
 	Allowed bool
 	Reason  Reason
-	Rule    acl.ACL // with ByRule
+	Rule    acl.ACL // set if Reason is ByRule
 }
 
-// Decide answers a question.
+// Decide authorizes an action. A DENY rule wins over any ALLOW rule.
 func (a *Authorizer) Decide(q *Question) Decision {
 	if slices.Contains(a.config.SuperUsers, q.Principal) {
 		return Decision{Allowed: true, Reason: SuperUser}
@@ -148,14 +148,14 @@ func (a *Authorizer) Decide(q *Question) Decision {
 	return Decision{Allowed: a.config.AllowIfNone, Reason: NoneAtAll}
 }
 
-// search is a question on its way through the ACLs of its resource.
+// search collects the rules that match one action.
 type search struct {
 	q           *Question
-	any         bool // the resource has ACLs, whomever they are about
+	any         bool // the resource has ACLs, for any principal
 	deny, allow *rule
 }
 
-// look reports whether the search is over: a rule denies.
+// scan checks rules against the action. It returns true if one denies it, which ends the search.
 func (s *search) look(rules []rule) bool {
 	s.any = s.any || len(rules) > 0
 	for i := range rules {
@@ -175,7 +175,7 @@ func (s *search) look(rules []rule) bool {
 	return false
 }
 
-// String says why, as logs do.
+// String explains the decision, for logs.
 func (d Decision) String() string {
 	switch d.Reason {
 	case ByRule:

@@ -19,7 +19,7 @@ import (
 
 var questions = flag.Int("questions", 50_000, "random questions for TestRandomQuestionsEqualNaiveAnswers")
 
-// recorded is one set of ACLs and what Apache Kafka's StandardAuthorizer answered.
+// recorded is one set of ACLs with the decisions of Apache Kafka's StandardAuthorizer.
 type recorded struct {
 	SuperUsers  string
 	AllowIfNone bool

@@ -1,19 +1,15 @@
-// Package authorizer decides who may do what, as Apache Kafka's StandardAuthorizer does. It is a pure function of the ACLs in the
-// metadata image and of two server properties.
-//
-//   - authorizer.go  Authorizer and its index; Decide
-//   - any.go         May: on any resource of a type?
-//   - ledger.go      Ledger: what was asked, what was refused, and the smallest set of ACLs that would have been enough
-//
-// # How a decision falls
+// Package authorizer evaluates ACLs as Apache Kafka's StandardAuthorizer does. A decision is a pure function of the
+// ACLs in the metadata image and of two server properties:
 //
 //	super.users ──yes──► allowed
 //	     │ no
-//	ACLs not loaded yet ──► refused
+//	ACLs not loaded yet ──► denied
 //	     │
-//	ACLs of the resource: by its name, by a prefix of it, by *
-//	     ├── none at all ──────────────► allow.everyone.if.no.acl.found
-//	     ├── one for this principal, host and operation denies ──► refused
-//	     ├── one allows, or allows an operation that includes this one ──► allowed
-//	     └── otherwise ──► refused
+//	ACLs of the resource: literal, prefixed and *
+//	     ├── none at all ──► allow.everyone.if.no.acl.found
+//	     ├── a DENY matches principal, host and operation ──► denied
+//	     ├── an ALLOW matches, also through an implied operation ──► allowed
+//	     └── otherwise ──► denied
+//
+// An AuditLog records decisions. From it a test gets the denied actions and the smallest sufficient set of ACLs.
 package authorizer

@@ -7,32 +7,32 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// Need says what depends on the answer to a question.
+// Need describes what happens to a request when an action is denied.
 type Need int8
 
-// The needs.
+// The effects of a denial, from strongest to weakest.
 const (
-	Required Need = iota // without the permission the client gets an error
-	AnyTopic             // likewise; the permission on any topic is enough
-	Noted                // without it, something is missing in the answer
-	Shown                // likewise; Apache Kafka does not log a no
-	Instead              // without it, other permissions are asked for, and a no is not logged
-	Told                 // nothing: the client only wants to know
+	Required Need = iota // the client gets an error
+	AnyTopic             // likewise, but the permission on any one topic is enough
+	Noted                // the response omits something
+	Shown                // likewise, and Apache Kafka does not log the denial
+	Instead              // other permissions are checked instead; not logged
+	Told                 // none: the client only lists its authorized operations
 )
 
-// maxEntries bounds a Ledger. An application that asks more different questions reads a list that lacks the later ones.
+// maxEntries limits an AuditLog. Further distinct actions are not recorded.
 const maxEntries = 100_000
 
-// An Entry is a question with what became of it.
+// An Entry is an action with its decision.
 type Entry struct {
 	Question
 	Decision Decision
 	Need     Need
-	Request  string // the kind of request that it was first asked for, such as Fetch
+	Request  string // the API that first caused the check, such as Fetch
 	Times    int
 }
 
-// A Ledger remembers what an authorizer was asked: each question once. The zero value is empty.
+// An AuditLog records each distinct authorization check once, with a count. The zero value is empty.
 type Ledger struct {
 	entries []Entry
 	at      map[entryKey]int
@@ -44,7 +44,7 @@ type entryKey struct {
 	allowed bool
 }
 
-// Add notes a question.
+// Add records a check.
 func (l *Ledger) Add(request string, q Question, d Decision, need Need) {
 	key := entryKey{q, need, d.Allowed}
 	if i, ok := l.at[key]; ok {
@@ -61,8 +61,7 @@ func (l *Ledger) Add(request string, q Question, d Decision, need Need) {
 	l.entries = append(l.entries, Entry{q, d, need, request, 1})
 }
 
-// Denied returns the refusals that clients noticed: an error, or something missing in an answer that Apache Kafka logs. They are in
-// the order in which they came.
+// Denied returns, in order, the denials that caused an error or an omission that Apache Kafka logs.
 func (l *Ledger) Denied() []Entry {
 	var denied []Entry
 	for _, e := range l.entries {
