@@ -9,27 +9,28 @@ import (
 	"strings"
 )
 
-// mostWork bounds the iterations that another broker can ask for: a million take about half a second.
+// maxServerIterations limits the iterations that another broker may demand. A million take about half a second.
 const mostWork = 1_000_000
 
-// Client is the other side of a Conversation, for a broker that logs in at another one. One goroutine uses it for one login.
+// Client is the client side of one SCRAM authentication, for inter-broker connections. It is not safe for concurrent
+// use.
 type Client struct {
 	Mechanism      Mechanism
 	User, Password string
-	// Nonce is random, and for this login alone.
+	// Nonce must be random and used only once.
 	Nonce string
 
-	bare      string // the first message without its header
-	signature []byte // that proves that the other side knows the password
+	bare      string // client-first-message-bare
+	signature []byte // the expected ServerSignature
 }
 
-// First returns the message that begins the login.
+// First returns the client-first message.
 func (c *Client) First() string {
 	c.bare = "n=" + strings.NewReplacer("=", "=3D", ",", "=2C").Replace(c.User) + ",r=" + c.Nonce
 	return "n,," + c.bare
 }
 
-// Final answers the first answer.
+// Final takes the server-first message and returns the client-final message.
 func (c *Client) Final(answer string) (string, error) {
 	fields := strings.Split(answer, ",")
 	if len(fields) < 3 || !strings.HasPrefix(fields[0], "r="+c.Nonce) || len(fields[0]) == len("r="+c.Nonce) ||
@@ -52,7 +53,7 @@ func (c *Client) Final(answer string) (string, error) {
 	return final + ",p=" + base64.StdEncoding.EncodeToString(proof), nil
 }
 
-// Verify checks the last answer: the other side has to prove that it knows the password, too.
+// Verify checks the server-final message, which proves that the server knows the credential.
 func (c *Client) Verify(answer string) error {
 	text, ok := strings.CutPrefix(answer, "v=")
 	given, err := base64.StdEncoding.DecodeString(text)

@@ -10,13 +10,13 @@ import (
 	"strings"
 )
 
-// ErrCredentials is a login that fails: an unknown user, a wrong password, a message that makes no sense. The client learns no more.
+// ErrCredentials reports an unknown user, a wrong password or a malformed message. The client does not learn which.
 var ErrCredentials = errors.New("invalid credentials")
 
-// ErrAuthorizationID is a client that wants to act for somebody else.
+// ErrAuthorizationID reports an authorization id that differs from the user name.
 var ErrAuthorizationID = errors.New("authorization id is different from username")
 
-// Conversation is one login. One goroutine uses it.
+// Conversation is the server side of one SCRAM authentication. It is not safe for concurrent use.
 //
 //	client                                  broker
 //	n,[a=id],n=user,r=NONCE          ──►    r=NONCE+OURS,s=salt,i=iterations
@@ -25,22 +25,24 @@ type Conversation struct {
 	Mechanism Mechanism
 	// Find returns the credential of a user, nil when there is none.
 	Find func(user string) *Credential
-	// FindToken is Find for the id of a delegation token: the client's first message ends in tokenauth=true then. nil: there are none.
+	// FindToken returns the credential of a delegation token. It is used if the client-first message has
+	// tokenauth=true. If FindToken is nil, no token is valid.
 	FindToken func(id string) *Credential
-	// Nonce is the broker's part of the nonce: random, and for this login alone.
+	// Nonce is the broker's part of the nonce. It must be random and used only once.
 	Nonce string
-	// Seed makes the salts of unknown users; see Mechanism.Salt. They fail at the second step like known ones, so names cannot be guessed.
+	// Seed derives the salts of unknown users; see Mechanism.Salt. Like a wrong password, an unknown user fails at the
+	// second step, so a client cannot probe for user names.
 	Seed string
 
 	user       string
 	credential *Credential
-	unknown    bool   // the credential is made up
-	header     string // of the first message; the last one repeats it
-	nonce      string // both parts
-	said       string // client-first without its header, and the answer
+	unknown    bool   // credential is a dummy for an unknown user
+	header     string // GS2 header; the client-final message repeats it
+	nonce      string // the client's part and the broker's
+	said       string // client-first-message-bare and server-first-message
 }
 
-// Step answers a message of the client. The login is over with an error, or when user is set.
+// Step returns the response to a client message. The authentication has ended when err or user is set.
 func (c *Conversation) Step(message string) (answer, user string, err error) {
 	if c.credential == nil {
 		answer, err = c.first(message)
@@ -60,7 +62,7 @@ func (c *Conversation) first(message string) (string, error) {
 	}
 	bare := fields[2]
 	attributes := strings.Split(bare, ",")
-	if strings.HasPrefix(attributes[0], "m=") { // reserved for extensions; Apache Kafka passes over it
+	if strings.HasPrefix(attributes[0], "m=") { // reserved for extensions; Apache Kafka ignores it
 		attributes = attributes[1:]
 	}
 	if len(attributes) < 2 || !strings.HasPrefix(attributes[0], "n=") || len(attributes[1]) < len("r=x") || attributes[1][:2] != "r=" {
@@ -101,9 +103,10 @@ func (c *Conversation) lookUp(name string, token bool) error {
 	return nil
 }
 
-// Salt is a salt for a user who has no stored one. It is the same at each login, and looks random to a client that does not know the seed.
+// Salt derives a salt for a user without a stored one. It is the same for every attempt, and looks random to a client
+// that does not know the seed.
 func (m Mechanism) Salt(seed, user string) []byte {
-	return base32.StdEncoding.AppendEncode(nil, m.mac([]byte(seed), user))[:26] // as those of package admin
+	return base32.StdEncoding.AppendEncode(nil, m.mac([]byte(seed), user))[:26] // as long as the salts of package admin
 }
 
 // unescaped reads a name in which ',' is =2C and '=' is =3D.
@@ -127,7 +130,7 @@ func (c *Conversation) final(message string) (string, error) {
 	if len(given) != len(signature) {
 		return "", fmt.Errorf("%w: the proof of user %q has a wrong size", ErrCredentials, c.user)
 	}
-	for i := range signature { // what remains is the client's key, if the password was right
+	for i := range signature { // this gives the ClientKey, if the password was right
 		signature[i] ^= given[i]
 	}
 	right := hmac.Equal(m.sum(signature), c.credential.StoredKey)

@@ -60,7 +60,7 @@ func (m Mechanism) sum(b []byte) []byte {
 	return h.Sum(nil)
 }
 
-// Credential is what a broker keeps of a password. It can check a login with it, and cannot log in.
+// Credential is what a broker stores for a password. It can verify a client, but is not enough to authenticate as one.
 type Credential struct {
 	Salt, StoredKey, ServerKey []byte
 	Iterations                 int32
@@ -75,7 +75,7 @@ func (m Mechanism) New(salt, saltedPassword []byte, iterations int32) *Credentia
 func (m Mechanism) Salted(password string, salt []byte, iterations int32) []byte {
 	key, err := pbkdf2.Key(m.hash(), password, salt, int(iterations), m.hash()().Size())
 	if err != nil {
-		panic(err) // it refuses sizes that these hashes do not have
+		panic(err) // only for key sizes that these hashes do not have
 	}
 	return key
 }
