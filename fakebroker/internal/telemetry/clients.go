@@ -10,18 +10,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// maxClients is how many clients are remembered, as in Apache Kafka. The one that was silent for the longest time is forgotten.
+// maxClients limits the client instances in memory, as in Apache Kafka. The least recently active one is evicted.
 const maxClients = 16384
 
-// Clients knows the subscriptions, and every client instance that has asked for them.
+// Clients holds the metric subscriptions and the state of each client instance.
 type Clients struct {
 	maxBytes      int32 // telemetry.max.bytes
 	newID         func() wire.UUID
 	subscriptions map[string]config.Subscription
-	version       int // of the subscriptions
+	version       int // incremented when a subscription changes
 	known         map[wire.UUID]*list.Element
-	order         list.List // of *client; the first one asked or pushed last
-	numbers       int       // bytes of all numbers
+	order         list.List // of *client, most recently active first
+	numbers       int       // estimated bytes of all stored metric values
 }
 
 // A client is one instance: usually a producer or a consumer.
@@ -29,22 +29,22 @@ type client struct {
 	id  wire.UUID
 	who Who
 	wanted
-	version  int   // of the subscriptions, when wanted was made out
-	askedMs  int64 // the last question that was answered
+	version  int   // Clients.version when wanted was computed
+	askedMs  int64 // time of the last accepted GetTelemetrySubscriptions
 	pushedMs int64
-	ended    bool         // the last push said that it is the last one
+	ended    bool         // the last push had Terminating set
 	failed   errcode.Code // of the last push
 	numbers  map[string]*Number
 	bytes    int // of numbers
 	lastPush time.Time
 }
 
-// New returns Clients without subscriptions. newID makes up the ids of clients.
+// New returns Clients without subscriptions. newID generates client instance ids.
 func New(maxBytes int32, newID func() wire.UUID) *Clients {
 	return &Clients{maxBytes: maxBytes, newID: newID, subscriptions: make(map[string]config.Subscription), known: make(map[wire.UUID]*list.Element)}
 }
 
-// Configure gives a subscription its configs. Without any it is gone.
+// Configure sets the configs of a subscription. Empty configs delete it.
 func (c *Clients) Configure(name string, configs map[string]string) error {
 	if len(configs) == 0 {
 		if _, ok := c.subscriptions[name]; ok {
@@ -62,8 +62,8 @@ func (c *Clients) Configure(name string, configs map[string]string) error {
 	return nil
 }
 
-// Ask answers GetTelemetrySubscriptions. A client may ask once in an interval, and at once when its push was refused because the
-// subscription is another one now.
+// Subscriptions handles GetTelemetrySubscriptions. A client may send it once per push interval. It may also send it at
+// once after a push failed for an outdated subscription id or an unsupported compression type.
 func (c *Clients) Ask(now time.Time, id wire.UUID, who Who) *message.GetTelemetrySubscriptionsResponse {
 	resp := message.NewGetTelemetrySubscriptionsResponse()
 	if id.IsZero() {
@@ -86,7 +86,7 @@ func (c *Clients) Ask(now time.Time, id wire.UUID, who Who) *message.GetTelemetr
 	return resp
 }
 
-// Push says whether the metrics of a PushTelemetry request may come.
+// Push validates a PushTelemetry request and returns its error code.
 func (c *Clients) Push(now time.Time, r *message.PushTelemetryRequest, who Who) errcode.Code {
 	if r.ClientInstanceId.IsReserved() {
 		return errcode.InvalidRequest
@@ -97,15 +97,15 @@ func (c *Clients) Push(now time.Time, r *message.PushTelemetryRequest, who Who) 
 	return i.failed
 }
 
-// Fail notes why metrics that were let in could not be taken.
+// Fail records that a push failed after Push had accepted it.
 func (c *Clients) Fail(id wire.UUID, code errcode.Code) {
 	if e, ok := c.known[id]; ok {
 		e.Value.(*client).failed = code
 	}
 }
 
-// admit has the rules in Apache Kafka's order. The first push after a question may come before the interval is over, since clients
-// spread their pushes; so may the last one.
+// admit checks a push, in Apache Kafka's order. The first push after GetTelemetrySubscriptions may come early, because
+// clients add jitter. So may a terminating push.
 func (i *client) admit(ms int64, r *message.PushTelemetryRequest, maxBytes int32) errcode.Code {
 	if i.ended {
 		return errcode.InvalidRequest
@@ -127,8 +127,8 @@ func (i *client) admit(ms int64, r *message.PushTelemetryRequest, maxBytes int32
 	return errcode.None
 }
 
-// client finds an instance, or makes it. When a subscription has changed, what is wanted is made out anew, and the instance may ask
-// and push at once.
+// client returns the state of an instance, and creates it if needed. After a change of subscriptions it matches them
+// again, and lets the instance send its next request at once.
 func (c *Clients) client(id wire.UUID, who Who) *client {
 	e, ok := c.known[id]
 	if !ok {

@@ -20,7 +20,7 @@ func newClients() *Clients {
 	return New(1<<20, func() wire.UUID { next++; return wire.UUID{0: next} })
 }
 
-// What Apache Kafka answers is replayed by package fakebroker. These are the limits that it does not show.
+// Package fakebroker replays Apache Kafka's responses. These tests cover the limits that the recording does not reach.
 
 func TestClientsAreForgottenWhenThereAreTooMany(t *testing.T) {
 	c := newClients()

@@ -1,14 +1,9 @@
-// Package telemetry is the broker's part of client metrics (KIP-714): which client is to push which metrics, what it may push when,
-// and what has come.
+// Package telemetry is the broker's side of client metrics (KIP-714).
 //
-// An administrator subscribes to metrics with the configs of a client-metrics resource. Clients ask what they are to push
-// (GetTelemetrySubscriptions), and push it (PushTelemetry) in the protocol of OpenTelemetry, OTLP.
+// An administrator subscribes to metrics through the configs of a client-metrics resource. Clients fetch their
+// subscription with GetTelemetrySubscriptions, and send the metrics with PushTelemetry in OpenTelemetry's format, OTLP.
+// This package matches subscriptions, enforces push intervals, decodes OTLP and keeps the latest values within a memory
+// limit.
 //
-//   - clients.go     Clients: what each client has asked and pushed, and what it is answered
-//   - matching.go    which subscriptions a client has
-//   - numbers.go     the newest numbers of each client, within a limit of memory
-//   - otlp.go        Decode: OTLP to numbers
-//   - protobuf.go    the wire format of OTLP
-//
-// Time is an argument, and there is no lock: package server has one.
+// Time is an argument, and the caller does the locking.
 package telemetry

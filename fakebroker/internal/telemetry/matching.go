@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Who is what a broker knows of a client that asks.
+// Who holds the attributes of a client that subscriptions match on.
 type Who struct {
 	ClientID, Software, Version string
 	Address, Port               string
@@ -21,12 +21,12 @@ type Who struct {
 // everything is the name that stands for all metrics.
 const everything = "*"
 
-// defaultIntervalMs is when a client without subscription asks again.
+// defaultIntervalMs is the push interval of a client that matches no subscription.
 const defaultIntervalMs = 300_000
 
-// wanted is what all subscriptions of a client ask of it together.
+// wanted is the union of the subscriptions that match one client.
 type wanted struct {
-	id         int32    // of this set: a push that names another one is refused
+	id         int32    // the subscription id; a push with another id is rejected
 	metrics    []string // prefixes, sorted
 	intervalMs int32
 }

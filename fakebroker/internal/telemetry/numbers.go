@@ -9,11 +9,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// maxNumbers is how many bytes the numbers of all clients may take. Beyond that, those of clients that were silent for the longest
-// time go.
+// maxNumbers limits the bytes of all stored metric values. Beyond it, the least recently active clients are evicted.
 const maxNumbers = 64 << 20
 
-// Pushed is what one client has pushed, with the newest number of each metric. Numbers that came as differences are added up.
+// Pushed holds the latest value of each metric of one client. Delta values are summed.
 type Pushed struct {
 	ID       wire.UUID
 	Who      Who
@@ -22,11 +21,12 @@ type Pushed struct {
 	Numbers  []Number // sorted by name and labels
 }
 
-// Keep files the numbers of a push. It returns how many had no room: a client can make up any number of names.
+// Keep stores the values of a push. It returns how many did not fit the memory limit, since a client can send any
+// number of names.
 func (c *Clients) Keep(now time.Time, id wire.UUID, all []Number) (dropped int) {
 	e, ok := c.known[id]
 	if !ok {
-		return 0 // forgotten meanwhile
+		return 0 // evicted meanwhile
 	}
 	i := e.Value.(*client)
 	i.lastPush = now
@@ -44,7 +44,7 @@ func (c *Clients) Keep(now time.Time, id wire.UUID, all []Number) (dropped int) 
 			old.Value, old.Kind = n.Value, n.Kind
 			continue
 		}
-		size := 3*len(key) + 200 // about what key, names and maps take
+		size := 3*len(key) + 200 // estimate for the key, the names and the maps
 		for c.numbers+size > maxNumbers && c.order.Back() != e {
 			c.forget(c.order.Back())
 		}
@@ -59,7 +59,7 @@ func (c *Clients) Keep(now time.Time, id wire.UUID, all []Number) (dropped int) 
 	return dropped
 }
 
-// All returns what has been pushed, the clients in the order of their ids.
+// All returns the stored metrics, sorted by client id and instance id.
 func (c *Clients) All() []Pushed {
 	var all []Pushed
 	for _, e := range c.known {

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// Kind is what a new number means for the one before.
+// Kind says how a new value of a metric relates to the previous one.
 type Kind uint8
 
 const (
-	Gauge Kind = iota // it is another value now
-	Total             // the sum since the client began
-	Delta             // to be added
+	Gauge Kind = iota // replaces it
+	Total             // replaces it; cumulative since the client started
+	Delta             // is added to it
 )
 
 // A Number is one value of a metric.
@@ -25,14 +25,14 @@ type Number struct {
 	Value  float64
 }
 
-// What is taken of one push. The labels of a resource count for each of its numbers, so few bytes could become many.
+// Limits for one push. Resource labels are copied to every value, so a small push could otherwise take much memory.
 const (
 	maxPushed        = 10_000 // numbers
 	maxResource      = 32     // labels
 	maxResourceBytes = 4096
 )
 
-// reading is where Decode is.
+// decoder holds the state of Decode.
 type reading struct {
 	resource map[string]string
 	name     string
@@ -40,8 +40,8 @@ type reading struct {
 	found    []Number
 }
 
-// Decode reads OTLP's MetricsData: gauges and sums. Of a histogram it takes the count and the sum, as NAME.count and NAME.sum. Labels
-// are those of the resource and of the number. What it does not know it passes over.
+// Decode reads the gauges and sums of an OTLP MetricsData message. A histogram becomes NAME.count and NAME.sum. Each
+// value gets the labels of its resource and its data point. Unknown fields are skipped.
 func Decode(b []byte) ([]Number, error) {
 	var r reading
 	err := messages(b, 1, func(resourceMetrics []byte) error {
@@ -153,7 +153,7 @@ func (r *reading) histogram(b []byte) error {
 	return labels(b, 9, count.Labels)
 }
 
-// labels reads the attributes that a field number holds. Lists and maps have no text.
+// labels adds the attributes in the given field to into. List and map values become empty strings.
 func labels(b []byte, number uint64, into map[string]string) error {
 	return messages(b, number, func(attribute []byte) error {
 		key, value := "", ""
@@ -185,7 +185,7 @@ func text(v *field) string {
 	return ""
 }
 
-// key tells numbers of one client apart.
+// key identifies a time series within one client.
 func (n *Number) key() string {
 	var b strings.Builder
 	b.WriteString(n.Name)
