@@ -1,9 +1,9 @@
-// Package loggers gives the parts of a node loggers with names, and each name a level that can be changed while the node runs
-// (KIP-412). The names are those of the classes that do the same in Apache Kafka, so that its runbooks apply:
+// Package loggers gives each part of a node a named logger whose level can change at run time (KIP-412). The names are
+// those of the matching classes in Apache Kafka, so that its runbooks apply:
 //
 //	kafka-configs --alter --entity-type broker-loggers --entity-name 1 --add-config kafka.network.SocketServer=DEBUG
 //
-// A name without a level of its own has that of root; root begins with what the logger of the node lets through.
+// A logger without its own level inherits that of root. Root starts at the level of the node's slog.Logger.
 package loggers
 
 import (
@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 )
 
-// Root is the name of the logger from which all others have their level.
+// Root is the name of the logger whose level the others inherit.
 const Root = "root"
 
 // The names, as Apache Kafka has them.
@@ -32,20 +32,20 @@ const (
 
 var names = []string{Requests, Network, Logs, Authorizer, Groups, Transactions, Controller, Raft, Channel}
 
-// Set are the loggers of one node. It is safe for concurrent use.
+// Set holds the loggers of one node. It is safe for concurrent use.
 type Set struct {
 	base   slog.Handler
-	levels map[string]*atomic.Pointer[slog.Level] // by name; nil: as root. The map never changes.
+	levels map[string]*atomic.Pointer[slog.Level] // by name; a nil level inherits. The map never changes.
 }
 
-// A handler writes for one name.
+// A handler is the slog.Handler of one named logger.
 type handler struct {
 	slog.Handler
 	set   *Set
 	level *atomic.Pointer[slog.Level]
 }
 
-// New returns a logger with the name root that writes to l. A logger that New or Named have returned comes back as it is.
+// New returns a root logger that writes to l. If l came from New or Named, it returns l.
 func New(l *slog.Logger) *slog.Logger {
 	if _, ok := l.Handler().(handler); ok {
 		return l
@@ -57,7 +57,7 @@ func New(l *slog.Logger) *slog.Logger {
 	return slog.New(handler{l.Handler(), s, s.levels[Root]})
 }
 
-// Named returns the logger of that name beside l. Without New in front it is l.
+// Named returns the logger with the given name from l's set. If l did not come from New or Named, it returns l.
 func Named(l *slog.Logger, name string) *slog.Logger {
 	h, ok := l.Handler().(handler)
 	if !ok {
@@ -70,7 +70,7 @@ func Named(l *slog.Logger, name string) *slog.Logger {
 // Of returns the set that a logger belongs to.
 func Of(l *slog.Logger) *Set { return New(l).Handler().(handler).set }
 
-// Enabled implements slog.Handler. The handler below has no say when a level was set.
+// Enabled implements slog.Handler. A level that was set overrides that of the wrapped handler.
 func (h handler) Enabled(ctx context.Context, l slog.Level) bool {
 	for _, set := range []*atomic.Pointer[slog.Level]{h.level, h.set.levels[Root]} {
 		if level := set.Load(); level != nil {
@@ -92,24 +92,24 @@ func (h handler) WithGroup(name string) slog.Handler {
 	return h
 }
 
-// A word is a level with its name.
+// A namedLevel maps a Log4j level name to a slog level.
 type word struct {
 	name  string
 	level slog.Level
 }
 
-// levels are Apache Kafka's words, the lowest one first.
+// levels lists Apache Kafka's log levels, lowest first.
 var levels = []word{{"TRACE", slog.LevelDebug - 4}, {"DEBUG", slog.LevelDebug}, {"INFO", slog.LevelInfo}, {"WARN", slog.LevelWarn}, {"ERROR", slog.LevelError}, {"FATAL", slog.LevelError + 4}}
 
-// Names returns root and all others.
+// Names returns the names of all loggers, root first.
 func (s *Set) Names() []string {
 	return append([]string{Root}, slices.DeleteFunc(slices.Sorted(maps.Keys(s.levels)), func(n string) bool { return n == Root })...)
 }
 
-// Exists tells whether there is a logger of that name.
+// Exists reports whether a logger has that name.
 func (s *Set) Exists(name string) bool { return s.levels[name] != nil }
 
-// Valid tells whether a word names a level.
+// Valid reports whether level is the name of a log level.
 func Valid(level string) bool {
 	return slices.ContainsFunc(levels, func(w word) bool { return w.name == level })
 }
@@ -125,7 +125,7 @@ func (s *Set) Level(name string) string {
 	return "OFF"
 }
 
-// Change sets the level of a logger; "" gives it that of root again. Name and level must exist.
+// Change sets a logger's level. With "" the logger inherits from root again. The name and the level must exist.
 func (s *Set) Change(name, level string) {
 	var to *slog.Level
 	for i := range levels {

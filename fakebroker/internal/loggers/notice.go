@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Notice is the level of events that an operator wants to find in the log, and that are no fault: a new controller, a node that is
-// back. It is the default of 'ottla serve'.
+// Notice is the level of normal events that an operator looks for, such as a new controller or a returning node. It is
+// the default level of 'ottla serve'.
 const Notice = slog.LevelInfo + 2
 
-// Text returns a logger that writes lines of text from a level on, and knows the name of Notice.
+// Text returns a text logger for the given level and above. It prints Notice as NOTICE.
 func Text(w io.Writer, level slog.Level) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.LevelKey && a.Value.Any() == Notice {
@@ -21,13 +21,13 @@ func Text(w io.Writer, level slog.Level) *slog.Logger {
 	}}))
 }
 
-// Seldom thins out lines about a condition that lasts. The zero value is ready, and safe for concurrent use.
+// Seldom limits the rate of repeated log lines. The zero value is ready and safe for concurrent use.
 type Seldom struct {
 	mu   sync.Mutex
 	last map[string]time.Time
 }
 
-// Due reports whether a line is to be logged: the same one was not, within half a minute.
+// Due reports whether line should be logged now. It returns true at most once in 30 seconds for the same line.
 func (s *Seldom) Due(line string, now time.Time) bool {
 	const pause, most = 30 * time.Second, 64
 	s.mu.Lock()
