@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// ContentType is that of a page in HTTP.
+// ContentType is the HTTP content type of a Page.
 const ContentType = "text/plain; version=0.0.4; charset=utf-8"
 
-// Page collects numbers and writes them by name.
+// Page collects samples and writes them grouped by metric name.
 type Page struct{ families map[string]*family }
 
 type family struct {
@@ -39,7 +39,7 @@ func (p *Page) Counter(name, help string, v float64, labels ...string) {
 	p.add(name, "", "counter", help, v, labels)
 }
 
-// Summary adds how many there were, and their sum.
+// Summary adds the count and the sum of a summary.
 func (p *Page) Summary(name, help string, count int64, sum float64, labels ...string) {
 	p.add(name, "_sum", "summary", help, sum, labels)
 	p.add(name, "_count", "summary", help, float64(count), labels)
@@ -121,7 +121,7 @@ func Name(s string) string {
 	return name
 }
 
-// WriteTo writes all numbers, sorted by name.
+// WriteTo writes all samples, sorted by metric name.
 func (p *Page) WriteTo(w io.Writer) (int64, error) {
 	out := &counted{w: w}
 	b := bufio.NewWriter(out)
