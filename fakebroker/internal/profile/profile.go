@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// A Profile is what clients see of a broker. The zero value of each habit is the behavior of Apache Kafka.
+// A Profile describes how a broker appears to clients. The zero value of each field means Apache Kafka's behavior.
 type Profile struct {
 	Name string
 	// Versions has the highest version of each request that is served. Nil: all that the broker has.
@@ -28,7 +28,7 @@ type Profile struct {
 	NoLeaderEpochs      bool             // ListOffsets and OffsetFetch return epoch -1
 	UnsortedAborts      bool             // Fetch lists aborted transactions in reverse order
 	MaxRequestBytes     int              // closes the connection at a larger request
-	LoginsPerSecond     int              // each broker refuses more logins on new connections
+	LoginsPerSecond     int              // authentications per second and broker; more are refused
 	Replicas            int16            // the only replication factor that CreateTopics accepts
 	Codecs              []compress.Codec // Produce refuses other codecs; nil accepts all
 }
@@ -36,7 +36,7 @@ type Profile struct {
 // A Feature is the range of supported levels, and the level of a new cluster.
 type Feature struct{ Min, Max, Level int16 }
 
-// newest is the release that the broker is without a profile.
+// newest is the release that the broker behaves like without a profile.
 const newest = "4.4"
 
 // Names returns the names of all profiles: the releases from the oldest on, then the services.
