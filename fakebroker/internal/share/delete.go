@@ -18,7 +18,7 @@ func (m *Machine) delete(t coordinator.Ticket, r Delete, out *coordinator.Result
 		out.Reply(t, Outcome{errcode.InvalidRequest, negativePartition})
 		return
 	}
-	if code, text := m.refuse(r.Key); code != errcode.None {
+	if code, text := m.checkPartition(r.Key); code != errcode.None {
 		out.Reply(t, Outcome{code, text})
 		return
 	}
@@ -33,7 +33,7 @@ func forget(k Key, out *coordinator.Result) {
 }
 
 // setEnvironment installs a new Environment and writes tombstones for deleted topics.
-func (m *Machine) follow(e Environment, out *coordinator.Result) {
+func (m *Machine) setEnvironment(e Environment, out *coordinator.Result) {
 	m.env = e
 	m.env.Deleted = nil
 	if len(e.Deleted) == 0 {

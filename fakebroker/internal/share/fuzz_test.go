@@ -15,9 +15,9 @@ func FuzzRecords(f *testing.F) {
 	env := environment(f, key.Topic)
 	write := Write{Key: key, StateEpoch: 1, LeaderEpoch: 1, Start: 2, Batches: []Batch{{2, 4, Available, 1}, {7, 9, Archiving, 5}}}
 	seed := newBench(f, env, Options{})
-	seed.ask(Initialize{Key: key, StateEpoch: 1})
+	seed.request(Initialize{Key: key, StateEpoch: 1})
 	for range 7 {
-		seed.ask(write)
+		seed.request(write)
 	}
 	records := seed.log[6:] // a snapshot with batches, and an update
 	encode := func(i int) []byte {
@@ -33,11 +33,11 @@ func FuzzRecords(f *testing.F) {
 				require.NoError(t, b.m.Replay(int64(i), records[i].Key, value))
 			}
 		}
-		require.IsType(t, State{}, b.ask(Read{Key: key, LeaderEpoch: 1}))
+		require.IsType(t, State{}, b.request(Read{Key: key, LeaderEpoch: 1}))
 		for range 6 {
-			require.IsType(t, Outcome{}, b.ask(write))
+			require.IsType(t, Outcome{}, b.request(write))
 		}
-		b.ask(Delete{Key: key})
+		b.request(Delete{Key: key})
 		require.Empty(t, b.m.states)
 	})
 }

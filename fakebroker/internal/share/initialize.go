@@ -35,7 +35,7 @@ func (m *Machine) initialize(now time.Time, t coordinator.Ticket, r Initialize, 
 		out.Reply(t, Outcome{errcode.FencedStateEpoch, errcode.FencedStateEpoch.Text()})
 		return
 	}
-	if code, text := m.refuse(r.Key); code != errcode.None {
+	if code, text := m.checkPartition(r.Key); code != errcode.None {
 		out.Reply(t, Outcome{code, text})
 		return
 	}

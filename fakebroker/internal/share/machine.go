@@ -79,7 +79,7 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 	case Delete:
 		m.delete(r.Ticket, b, out)
 	case Environment:
-		m.follow(b, out)
+		m.setEnvironment(b, out)
 		out.Reply(r.Ticket, nil)
 	default:
 		panic(fmt.Sprintf("share: %T is no request for a share coordinator", r.Body))
@@ -156,7 +156,7 @@ func (m *Machine) replayUpdate(offset int64, k Key, v *logrecord.ShareUpdateValu
 }
 
 // checkPartition returns UNKNOWN_TOPIC_OR_PARTITION if the partition is not in the metadata.
-func (m *Machine) refuse(k Key) (errcode.Code, string) {
+func (m *Machine) checkPartition(k Key) (errcode.Code, string) {
 	if t := m.env.Image.TopicByID(k.Topic); t == nil || t.Partition(k.Partition) == nil {
 		return errcode.UnknownTopicOrPartition, errcode.UnknownTopicOrPartition.Text()
 	}

@@ -62,7 +62,7 @@ func (b *bench) run(f func(out *coordinator.Result)) any {
 	return out.Replies[0].Response
 }
 
-func (b *bench) ask(body any) any {
+func (b *bench) request(body any) any {
 	return b.run(func(out *coordinator.Result) { b.m.Handle(b.now, coordinator.Request{Ticket: 1, Body: body}, out) })
 }
 
@@ -130,24 +130,24 @@ func TestStateOfApacheKafka(t *testing.T) {
 		outcome := Outcome{Code: want.ErrorCode} // texts are our own
 		switch r.API {
 		case "InitializeShareGroupState":
-			require.Equal(t, outcome, plain(b.ask(Initialize{k, q.StateEpoch, q.StartOffset})), r.Case)
+			require.Equal(t, outcome, plain(b.request(Initialize{k, q.StateEpoch, q.StartOffset})), r.Case)
 		case "ReadShareGroupState":
-			got := b.ask(Read{k, q.LeaderEpoch}).(State)
+			got := b.request(Read{k, q.LeaderEpoch}).(State)
 			got.Message = ""
 			if len(got.Batches) == 0 {
 				got.Batches = nil
 			}
 			require.Equal(t, State{outcome, want.StateEpoch, want.StartOffset, want.batches()}, got, r.Case)
 		case "ReadShareGroupStateSummary":
-			got := b.ask(Summarize{k}).(Summary)
+			got := b.request(Summarize{k}).(Summary)
 			if want.DeliveryCompleteCount == nil { // version 0
 				got.Complete = -1
 			}
 			require.Equal(t, Summary{outcome, want.StateEpoch, want.LeaderEpoch, want.StartOffset, want.complete()}, got, r.Case)
 		case "WriteShareGroupState":
-			require.Equal(t, outcome, plain(b.ask(Write{k, q.StateEpoch, q.LeaderEpoch, q.StartOffset, q.complete(), q.batches()})), r.Case)
+			require.Equal(t, outcome, plain(b.request(Write{k, q.StateEpoch, q.LeaderEpoch, q.StartOffset, q.complete(), q.batches()})), r.Case)
 		case "DeleteShareGroupState":
-			require.Equal(t, outcome, plain(b.ask(Delete{k})), r.Case)
+			require.Equal(t, outcome, plain(b.request(Delete{k})), r.Case)
 		default:
 			t.Fatal(r.API)
 		}
@@ -157,7 +157,7 @@ func TestStateOfApacheKafka(t *testing.T) {
 }
 
 // plain is an outcome without its text.
-func plain(answer any) Outcome { return Outcome{Code: answer.(Outcome).Code} }
+func plain(response any) Outcome { return Outcome{Code: response.(Outcome).Code} }
 
 func requireRecord(t *testing.T, want recorded, got coordinator.Record) {
 	key, err := logrecord.AppendKey(nil, got.Key)
@@ -201,7 +201,7 @@ func TestCombineIsLikeOffsetByOffset(t *testing.T) {
 			}
 			for _, b := range newer {
 				for i := max(b.First, start); i <= b.Last; i++ {
-					if b.beats(naive[i]) {
+					if b.supersedes(naive[i]) {
 						naive[i] = b
 					}
 				}
@@ -230,10 +230,10 @@ func TestOldRecordsAreDeleted(t *testing.T) {
 	var pruned []int64
 	b := newBench(t, environment(t, topic), Options{Prune: func(before int64) { pruned = append(pruned, before) }})
 	quiet, busy := Key{"g", topic, 0}, Key{"g", topic, 1}
-	b.ask(Initialize{quiet, 1, 0})
-	b.ask(Initialize{busy, 1, 0})
+	b.request(Initialize{quiet, 1, 0})
+	b.request(Initialize{busy, 1, 0})
 	for i := range int64(12) {
-		require.Equal(t, Outcome{}, b.ask(Write{Key: busy, StateEpoch: 1, Start: i}))
+		require.Equal(t, Outcome{}, b.request(Write{Key: busy, StateEpoch: 1, Start: i}))
 	}
 	tick := func() {
 		b.now = b.m.Deadline()
@@ -258,8 +258,8 @@ func TestDeletedTopicTakesItsState(t *testing.T) {
 	topic := wire.UUID{7}
 	e := environment(t, topic)
 	b := newBench(t, e, Options{})
-	b.ask(Initialize{Key{"g", topic, 0}, 1, 0})
-	b.ask(Initialize{Key{"h", topic, 2}, 1, 0})
-	b.ask(Environment{Image: image.Empty(), Config: e.Config, Deleted: []wire.UUID{topic}})
+	b.request(Initialize{Key{"g", topic, 0}, 1, 0})
+	b.request(Initialize{Key{"h", topic, 2}, 1, 0})
+	b.request(Environment{Image: image.Empty(), Config: e.Config, Deleted: []wire.UUID{topic}})
 	require.Empty(t, b.m.states)
 }

@@ -40,7 +40,7 @@ func (m *Machine) read(now time.Time, t coordinator.Ticket, r Read, out *coordin
 		refuse(errcode.FencedLeaderEpoch, errcode.FencedLeaderEpoch.Text())
 		return
 	}
-	if code, text := m.refuse(r.Key); code != errcode.None {
+	if code, text := m.checkPartition(r.Key); code != errcode.None {
 		refuse(code, text)
 		return
 	}
@@ -66,7 +66,7 @@ func (m *Machine) summarize(t coordinator.Ticket, r Summarize, out *coordinator.
 		out.Reply(t, Summary{Outcome: Outcome{errcode.InvalidRequest, negativePartition}})
 		return
 	}
-	if code, text := m.refuse(r.Key); code != errcode.None {
+	if code, text := m.checkPartition(r.Key); code != errcode.None {
 		out.Reply(t, Summary{Outcome: Outcome{code, text}})
 		return
 	}

@@ -46,11 +46,11 @@ func (m *Machine) Deadline() time.Time {
 func (m *Machine) Tick(now time.Time, out *coordinator.Result) {
 	if len(m.states) > 0 && !now.Before(m.nextCold) {
 		m.nextCold = now.Add(m.interval(coldInterval))
-		m.refresh(now, out)
+		m.snapshotCold(now, out)
 		return
 	}
 	m.nextPrune = now.Add(m.interval(pruneInterval))
-	if before := m.needed(); before > m.pruned {
+	if before := m.oldestSnapshot(); before > m.pruned {
 		m.pruned = before
 		out.Committed = append(out.Committed, func() { m.o.Prune(before) })
 	}
@@ -58,7 +58,7 @@ func (m *Machine) Tick(now time.Time, out *coordinator.Result) {
 
 // snapshotCold writes new snapshots of share partitions whose last one is old, so that the log can be pruned. It does
 // nothing if every last snapshot came from here, because the log is then not growing.
-func (m *Machine) refresh(now time.Time, out *coordinator.Result) {
+func (m *Machine) snapshotCold(now time.Time, out *coordinator.Result) {
 	cold := 0
 	for _, s := range m.states {
 		if s.created != s.written {
@@ -79,7 +79,7 @@ func (m *Machine) refresh(now time.Time, out *coordinator.Result) {
 }
 
 // oldestSnapshot returns the offset of the oldest snapshot in use.
-func (m *Machine) needed() int64 {
+func (m *Machine) oldestSnapshot() int64 {
 	oldest := m.next
 	for _, s := range m.states {
 		oldest = min(oldest, s.snapshot)

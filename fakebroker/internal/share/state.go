@@ -37,25 +37,25 @@ type Batch struct {
 
 // supersedes reports whether b is at least as new as o for the same offset. The higher delivery count wins, then the
 // higher state.
-func (b Batch) beats(o Batch) bool {
+func (b Batch) supersedes(o Batch) bool {
 	return b.Count > o.Count || b.Count == o.Count && b.State >= o.State
 }
 
 // combine overlays older with newer and drops offsets below start. older must be sorted and disjoint; newer need not
 // be. The result is sorted, and adjacent batches with the same state and count are merged.
 func combine(older, newer []Batch, start int64) []Batch {
-	return merge(from(older, start), sorted(from(newer, start)))
+	return merge(trimBelow(older, start), sorted(trimBelow(newer, start)))
 }
 
 // trimBelow returns the batches without the offsets below start.
-func from(batches []Batch, start int64) []Batch {
-	cut := make([]Batch, 0, len(batches))
+func trimBelow(batches []Batch, start int64) []Batch {
+	trimmed := make([]Batch, 0, len(batches))
 	for _, b := range batches {
 		if b.First = max(b.First, start); b.First <= b.Last {
-			cut = append(cut, b)
+			trimmed = append(trimmed, b)
 		}
 	}
-	return cut
+	return trimmed
 }
 
 // sorted returns the batches sorted and disjoint, as merge requires.
@@ -102,7 +102,7 @@ func merge(a, b []Batch) []Batch {
 			y.First = x.First
 		default:
 			both := y
-			if !y.beats(x) {
+			if !y.supersedes(x) {
 				both = x
 			}
 			both.Last = min(x.Last, y.Last)

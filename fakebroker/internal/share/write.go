@@ -46,7 +46,7 @@ func (m *Machine) write(now time.Time, t coordinator.Ticket, r Write, out *coord
 			return
 		}
 	}
-	if code, text := m.refuse(r.Key); code != errcode.None {
+	if code, text := m.checkPartition(r.Key); code != errcode.None {
 		refuse(code, text)
 		return
 	}
