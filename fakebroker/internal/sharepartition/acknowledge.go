@@ -22,9 +22,9 @@ type Answer struct {
 }
 
 // Check validates the ranges and types of acknowledgements. renew is whether the request declared that it has renewals.
-func Check(answers []Answer, renew bool) errcode.Code {
+func Check(acks []Answer, renew bool) errcode.Code {
 	before := int64(-1)
-	for _, a := range answers {
+	for _, a := range acks {
 		if a.First > a.Last || a.First < before || len(a.Kinds) == 0 || len(a.Kinds) > 1 && int64(len(a.Kinds)) != a.Last-a.First+1 {
 			return errcode.InvalidRequest
 		}
@@ -40,18 +40,18 @@ func Check(answers []Answer, renew bool) errcode.Code {
 
 // Acknowledge applies all of a member's acknowledgements, or none. The Write is nil if there is nothing to store,
 // because all records are below the start offset or were only renewed.
-func (p *Partition) Acknowledge(now time.Time, member string, answers []Answer) (*Write, errcode.Code) {
+func (p *Partition) Acknowledge(now time.Time, member string, acks []Answer) (*Write, errcode.Code) {
 	w := p.propose()
-	for _, a := range answers {
-		if code := p.answer(now, w, member, a); code != errcode.None {
-			p.takeBack(w.ID)
+	for _, a := range acks {
+		if code := p.applyAck(now, w, member, a); code != errcode.None {
+			p.rollBack(w.ID)
 			return nil, code
 		}
 	}
 	return w.finish(p), errcode.None
 }
 
-func (p *Partition) answer(now time.Time, w *Write, member string, a Answer) errcode.Code {
+func (p *Partition) applyAck(now time.Time, w *Write, member string, a Answer) errcode.Code {
 	if a.Last < p.start {
 		return errcode.None
 	}
@@ -97,14 +97,14 @@ func (p *Partition) decide(now time.Time, w *Write, member string, first, last i
 		case kind == Renew:
 			r.until = now.Add(p.Lock)
 		default:
-			r.write, r.to, r.rejected = w.ID, p.fate(kind, r.count), kind == Reject
+			r.write, r.to, r.rejected = w.ID, p.nextState(kind, r.count), kind == Reject
 		}
 	})
 	return code
 }
 
 // nextState returns the state that an acknowledge type leads to after count deliveries.
-func (p *Partition) fate(kind int8, count int16) State {
+func (p *Partition) nextState(kind int8, count int16) State {
 	switch {
 	case kind == Accept:
 		return Acknowledged
@@ -122,7 +122,7 @@ func (p *Partition) ReleaseAll(member string) *Write {
 	for _, b := range p.batches {
 		for i := range b.runs {
 			if r := &b.runs[i]; r.state == Acquired && r.write == 0 && r.owner == member {
-				r.write, r.to = w.ID, p.fate(Release, r.count)
+				r.write, r.to = w.ID, p.nextState(Release, r.count)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func (p *Partition) Acquire(now time.Time, f Fetch) []Acquisition {
 	if a.wanted <= 0 || a.last < p.start {
 		return nil
 	}
-	p.missing(f.Offset, a.first)
+	p.archiveMissing(f.Offset, a.first)
 	a.run()
 	return a.got
 }
@@ -57,18 +57,18 @@ func (a *acquiring) run() {
 		if a.taken >= a.wanted {
 			return
 		}
-		worn := b.deliveries(a.first, a.last) >= a.worn()
-		if worn && a.taken > 0 {
+		nearLimit := b.deliveries(a.first, a.last) >= a.splitThreshold()
+		if nearLimit && a.taken > 0 {
 			return
 		}
 		before := a.taken
 		a.take(b)
-		if worn && a.taken > before {
+		if nearLimit && a.taken > before {
 			return
 		}
 	}
 	if a.taken < a.wanted && next <= a.last {
-		a.begin(next)
+		a.acquireNew(next)
 	}
 }
 
@@ -96,8 +96,8 @@ func (a *acquiring) take(b *batch) {
 		if !r.free() || r.last < a.first || r.first > a.last {
 			continue
 		}
-		if r.count >= a.worn() {
-			most = min(most, max(1, b.size()>>(r.count-a.worn()+1)))
+		if r.count >= a.splitThreshold() {
+			most = min(most, max(1, b.size()>>(r.count-a.splitThreshold()+1)))
 		}
 		last := a.Limit > 2 && r.count == a.Limit-1
 		if last && taken > 0 || taken >= most {
@@ -129,7 +129,7 @@ func (a *acquiring) take(b *batch) {
 }
 
 // acquireNew acquires records that have never been delivered.
-func (a *acquiring) begin(first int64) {
+func (a *acquiring) acquireNew(first int64) {
 	p, last := a.Partition, a.last
 	if first = max(first, p.end); first > last {
 		return

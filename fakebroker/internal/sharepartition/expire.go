@@ -35,7 +35,7 @@ func (p *Partition) Expire(now time.Time) ([]*Write, []DeadLetter) {
 			if r.state != Acquired || r.write != 0 || r.until.After(now) {
 				continue
 			}
-			*r = run{first: r.first, last: r.last, state: p.fate(Release, r.count), count: r.count}
+			*r = run{first: r.first, last: r.last, state: p.nextState(Release, r.count), count: r.count}
 			p.freed = p.freed || r.state == Available
 			for _, s := range (Span{r.first, r.last}).locks(b.apart) {
 				ended = append(ended, share.Batch{First: s.First, Last: s.Last, State: share.DeliveryState(r.state), Count: r.count})
@@ -52,7 +52,7 @@ func (p *Partition) Expire(now time.Time) ([]*Write, []DeadLetter) {
 	}
 	var writes []*Write
 	for batches := range slices.Chunk(ended, each) {
-		writes = append(writes, (&Write{Batches: batches}).news(p))
+		writes = append(writes, (&Write{Batches: batches}).withProgress(p))
 	}
 	return writes, dead
 }

@@ -12,7 +12,7 @@ func (p *Partition) MoveStart(logStart int64) {
 }
 
 // archiveMissing archives the available records in [from, to), which compaction has removed from the log.
-func (p *Partition) missing(from, to int64) {
+func (p *Partition) archiveMissing(from, to int64) {
 	if from >= to {
 		return
 	}

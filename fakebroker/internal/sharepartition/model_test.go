@@ -27,16 +27,16 @@ type record struct {
 
 // model is a share partition with one struct for each offset.
 type model struct {
-	t       *testing.T
-	r       *rand.Rand
-	seed    uint64
-	p       *Partition
-	now     time.Time
-	log     []Span // batches; there may be gaps
-	records []record
-	start   int64
-	writes  []*Write
-	told    map[int64]record // what the coordinator knows
+	t        *testing.T
+	r        *rand.Rand
+	seed     uint64
+	p        *Partition
+	now      time.Time
+	log      []Span // batches; there may be gaps
+	records  []record
+	start    int64
+	writes   []*Write
+	reported map[int64]record // what the coordinator knows
 }
 
 // TestPartitionIsLikeOffsetByOffset compares a Partition with a per-offset model after each random step. Members fetch,
@@ -50,7 +50,7 @@ type model struct {
 func TestPartitionIsLikeOffsetByOffset(t *testing.T) {
 	const each = 300
 	for seed := range uint64(*steps / each) {
-		m := &model{t: t, r: rand.New(rand.NewPCG(seed, 7)), seed: seed, now: time.UnixMilli(0), told: make(map[int64]record)}
+		m := &model{t: t, r: rand.New(rand.NewPCG(seed, 7)), seed: seed, now: time.UnixMilli(0), reported: make(map[int64]record)}
 		s := Settings{Lock: 10 * time.Second, Limit: int16(2 + m.r.IntN(6)), MaxLocks: 20 + m.r.Int64N(60), Renewal: m.r.IntN(4) > 0, DeadLetters: m.r.IntN(3) == 0}
 		m.p, _ = New(s, 0, nil)
 		for range each {
@@ -71,7 +71,7 @@ func (m *model) step() {
 	case 2, 3, 4:
 		m.acquire(member)
 	case 5, 6, 7:
-		m.answer(member)
+		m.acknowledge(member)
 	case 8, 9:
 		m.written()
 	case 10:
@@ -136,8 +136,8 @@ func (m *model) acquire(member string) {
 	}
 }
 
-func (m *model) answer(member string) {
-	var answers []Answer
+func (m *model) acknowledge(member string) {
+	var acks []Answer
 	at := m.start - 2 + m.r.Int64N(6)
 	for range 1 + m.r.IntN(3) {
 		at = max(0, at)
@@ -150,7 +150,7 @@ func (m *model) answer(member string) {
 		for range kinds {
 			a.Kinds = append(a.Kinds, []int8{Accept, Accept, Accept, Release, Reject, Gap, Renew}[m.r.IntN(7)])
 		}
-		answers = append(answers, a)
+		acks = append(acks, a)
 		at += n + m.r.Int64N(3)
 	}
 	// A member may acknowledge only its own records. One other record fails the whole request.
@@ -160,7 +160,7 @@ func (m *model) answer(member string) {
 		kind int8
 	}
 	var changes []change
-	for _, a := range answers {
+	for _, a := range acks {
 		for i := range a.Last - a.First + 1 {
 			o, kind := a.First+i, a.Kinds[0]
 			if len(a.Kinds) > 1 {
@@ -182,11 +182,11 @@ func (m *model) answer(member string) {
 			changes = append(changes, change{r, kind})
 		}
 	}
-	w, code := m.p.Acknowledge(m.now, member, answers)
+	w, code := m.p.Acknowledge(m.now, member, acks)
 	if unclear && code != errcode.None {
 		allowed = false
 	}
-	m.true((code == errcode.None) == allowed, "%s for %v of %s, allowed %v", code, answers, member, allowed)
+	m.true((code == errcode.None) == allowed, "%s for %v of %s, allowed %v", code, acks, member, allowed)
 	if !allowed {
 		// Renewals before the bad one have counted.
 		for _, a := range m.p.Ranges() {
@@ -203,13 +203,13 @@ func (m *model) answer(member string) {
 			c.r.until = m.now.Add(m.p.Lock)
 			continue
 		}
-		m.true(w != nil, "%v have to be written", answers)
-		c.r.write, c.r.to = w.ID, m.fate(c.kind, c.r.count)
+		m.true(w != nil, "%v have to be written", acks)
+		c.r.write, c.r.to = w.ID, m.nextState(c.kind, c.r.count)
 	}
 	m.sent(w)
 }
 
-func (m *model) fate(kind int8, count int16) State {
+func (m *model) nextState(kind int8, count int16) State {
 	if kind == Accept {
 		return Acknowledged
 	}
@@ -258,7 +258,7 @@ func (m *model) written() {
 func (m *model) expire() {
 	for o := m.start; o < int64(len(m.records)); o++ {
 		if r := &m.records[o]; r.state == Acquired && r.write == 0 && !r.until.After(m.now) {
-			*r = record{state: m.fate(Release, r.count), count: r.count, exists: r.exists}
+			*r = record{state: m.nextState(Release, r.count), count: r.count, exists: r.exists}
 		}
 	}
 	writes, dead := m.p.Expire(m.now)
@@ -281,7 +281,7 @@ func (m *model) release(member string) {
 	for o := m.start; o < int64(len(m.records)); o++ {
 		if r := &m.records[o]; r.state == Acquired && r.write == 0 && r.owner == member {
 			m.true(w != nil, "%d has to be written", o)
-			r.write, r.to = w.ID, m.fate(Release, r.count)
+			r.write, r.to = w.ID, m.nextState(Release, r.count)
 		}
 	}
 	m.sent(w)

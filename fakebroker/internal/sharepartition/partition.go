@@ -17,7 +17,7 @@ type Settings struct {
 }
 
 // splitThreshold returns the delivery count from which a batch is delivered in smaller parts.
-func (s *Settings) worn() int16 { return max(2, (s.Limit+1)/2) }
+func (s *Settings) splitThreshold() int16 { return max(2, (s.Limit+1)/2) }
 
 // A Partition is the leader's state of one share partition. It is not safe for concurrent use.
 type Partition struct {

@@ -47,7 +47,7 @@ func (r *run) done() bool { return r.write == 0 && r.state.final() || r.write !=
 func (r *run) size() int64 { return r.last - r.first + 1 }
 
 // mergeable reports whether two runs differ only in their offsets.
-func (r *run) like(o *run) bool {
+func (r *run) mergeable(o *run) bool {
 	return r.state == o.state && r.count == o.count && r.owner == o.owner && r.until.Equal(o.until) && r.write == o.write && r.to == o.to && r.rejected == o.rejected
 }
 
@@ -77,8 +77,8 @@ func (s Span) locks(apart bool) (all []Span) {
 // change calls f for the runs from first to last. It splits runs at those offsets first, and merges equal neighbours
 // afterwards.
 func (b *batch) change(first, last int64, f func(*run)) {
-	b.cut(first)
-	b.cut(last + 1)
+	b.split(first)
+	b.split(last + 1)
 	for i := range b.runs {
 		if r := &b.runs[i]; r.first >= first && r.last <= last {
 			f(r)
@@ -88,7 +88,7 @@ func (b *batch) change(first, last int64, f func(*run)) {
 }
 
 // split divides the run that contains at, so that a run starts there.
-func (b *batch) cut(at int64) {
+func (b *batch) split(at int64) {
 	i, _ := slices.BinarySearchFunc(b.runs, at, func(r run, at int64) int {
 		if r.last < at {
 			return -1
@@ -108,7 +108,7 @@ func (b *batch) cut(at int64) {
 func (b *batch) join() {
 	kept := b.runs[:0]
 	for i := range b.runs {
-		if n := len(kept); n > 0 && kept[n-1].like(&b.runs[i]) {
+		if n := len(kept); n > 0 && kept[n-1].mergeable(&b.runs[i]) {
 			kept[n-1].last = b.runs[i].last
 			continue
 		}
@@ -120,6 +120,6 @@ func (b *batch) join() {
 
 // trim forgets what is below an offset.
 func (b *batch) trim(start int64) {
-	b.cut(start)
+	b.split(start)
 	b.runs = slices.DeleteFunc(b.runs, func(r run) bool { return r.last < start })
 }

@@ -41,11 +41,11 @@ func (w *Write) finish(p *Partition) *Write {
 			}
 		}
 	}
-	return w.news(p)
+	return w.withProgress(p)
 }
 
 // withProgress sets Start and Complete. It returns nil if w has no batches.
-func (w *Write) news(p *Partition) *Write {
+func (w *Write) withProgress(p *Partition) *Write {
 	if len(w.Batches) == 0 {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (w *Write) news(p *Partition) *Write {
 // marks. A Write with id 0 is never undone. The caller must write the returned dead letters.
 func (p *Partition) Written(w *Write, ok bool) []DeadLetter {
 	if !ok && w.ID != 0 {
-		p.takeBack(w.ID)
+		p.rollBack(w.ID)
 		return nil
 	}
 	var dead []DeadLetter
@@ -86,7 +86,7 @@ func (p *Partition) Written(w *Write, ok bool) []DeadLetter {
 	return dead
 }
 
-func (p *Partition) takeBack(id uint64) {
+func (p *Partition) rollBack(id uint64) {
 	for _, b := range p.batches {
 		for i := range b.runs {
 			if r := &b.runs[i]; r.write == id {
@@ -106,5 +106,5 @@ func (p *Partition) DeadLetterWritten(d DeadLetter) *Write {
 			w.Batches = append(w.Batches, share.Batch{First: r.first, Last: r.last, State: share.Archived, Count: r.count})
 		}
 	})
-	return w.news(p)
+	return w.withProgress(p)
 }
