@@ -8,8 +8,8 @@ import (
 // A pooled buffer holds a power of two, from 64 KiB up, plus requestOverhead. A request is slightly larger than its
 // largest batch, and batch limits are often powers of two.
 const (
-	smallestPooled = 64 << 10
-	headRoom       = 4 << 10
+	smallestPooled  = 64 << 10
+	requestOverhead = 4 << 10
 )
 
 // pooled holds unused large frame buffers, indexed by size class. Reusing them saves garbage collection and zeroing.
@@ -20,13 +20,13 @@ func bufferSize(need int) int {
 	if need <= smallestPooled/2 || need > 1<<30 {
 		return need
 	}
-	return max(smallestPooled, 1<<bits.Len(uint(need-headRoom-1))) + headRoom
+	return max(smallestPooled, 1<<bits.Len(uint(need-requestOverhead-1))) + requestOverhead
 }
 
 // takeBuffer returns a buffer of the given size, which must come from bufferSize. Its contents are undefined.
 func takeBuffer(size int) []byte {
 	if isPooled(size) {
-		if b, ok := pooled[bits.Len(uint(size-headRoom))-1].Get().(*[]byte); ok {
+		if b, ok := pooled[bits.Len(uint(size-requestOverhead))-1].Get().(*[]byte); ok {
 			return *b
 		}
 	}
@@ -37,11 +37,11 @@ func takeBuffer(size int) []byte {
 func putBuffer(b []byte) {
 	if size := cap(b); isPooled(size) {
 		b = b[:size]
-		pooled[bits.Len(uint(size-headRoom))-1].Put(&b)
+		pooled[bits.Len(uint(size-requestOverhead))-1].Put(&b)
 	}
 }
 
 func isPooled(size int) bool {
-	size -= headRoom
+	size -= requestOverhead
 	return size >= smallestPooled && size&(size-1) == 0
 }

@@ -28,7 +28,7 @@ type Conn struct {
 	// Ended, if the Handler has set it, is called once, when the connection has ended. It must not block.
 	Ended func()
 
-	front   *Front
+	server  *Front
 	nc      net.Conn // as accepted
 	rw      net.Conn // nc, or TLS over it
 	tls     *tls.Config
@@ -48,7 +48,7 @@ func newConn(f *Front, l Listener, nc net.Conn, ip string) *Conn {
 		Auth:     l.Auth,
 		Remote:   nc.RemoteAddr(),
 		Opened:   time.Now(),
-		front:    f,
+		server:   f,
 		nc:       nc,
 		rw:       nc,
 		tls:      l.TLS,
@@ -65,7 +65,7 @@ func newConn(f *Front, l Listener, nc net.Conn, ip string) *Conn {
 
 // Authenticated lifts the frame size limit of unauthenticated connections. The Handler calls it from Handle.
 func (c *Conn) Authenticated() {
-	c.frames.max, c.frames.limit = c.front.cfg.RequestMaxBytes, "socket.request.max.bytes"
+	c.frames.max, c.frames.limit = c.server.cfg.RequestMaxBytes, "socket.request.max.bytes"
 }
 
 // TLS returns the TLS state, including the client's certificates, or nil without TLS. Only Handle may call it.
@@ -83,13 +83,13 @@ func (c *Conn) Local() net.Addr { return c.nc.LocalAddr() }
 
 // serve is the connection's goroutine. It ends when either side closes or the peer breaks the protocol.
 func (c *Conn) serve() {
-	defer c.front.forget(c)
+	defer c.server.forget(c)
 	defer c.frames.close()
 	c.tune()
 	err := c.handshake()
 	if err == nil {
 		c.frames.from = c.rw
-		c.out = newSender(c.rw, c.front.cfg.WriteTimeout)
+		c.out = newSender(c.rw, c.server.cfg.WriteTimeout)
 		err = c.exchanges()
 	}
 	if first := c.reason.Load(); first != nil {
@@ -109,7 +109,7 @@ func (c *Conn) exchanges() error {
 	x := Exchange{Conn: c, done: make(chan struct{}, 1)}
 	now := c.Opened
 	for n := 1; ; n++ {
-		c.deadline(now)
+		c.extendReadDeadline(now)
 		frame, err := c.frames.next()
 		if err != nil {
 			return err
@@ -124,10 +124,10 @@ func (c *Conn) exchanges() error {
 			c.served.Store(true)
 		}
 		x.Timing.Throttle = x.Silence
-		c.front.handler.Sent(&x)
-		x.Frame, x.answer, x.Tag, x.resume = nil, nil, nil, nil // they hold the frame's memory
+		c.server.handler.Sent(&x)
+		x.Frame, x.response, x.Tag, x.resume = nil, nil, nil, nil // they hold the frame's memory
 		if x.Silence > 0 {
-			if now, err = c.deaf(x.Silence); err != nil {
+			if now, err = c.mute(x.Silence); err != nil {
 				return err
 			}
 		}
@@ -135,7 +135,7 @@ func (c *Conn) exchanges() error {
 }
 
 // mute reads nothing from the connection for d (KIP-219), and returns the time afterwards.
-func (c *Conn) deaf(d time.Duration) (time.Time, error) {
+func (c *Conn) mute(d time.Duration) (time.Time, error) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -149,32 +149,32 @@ func (c *Conn) deaf(d time.Duration) (time.Time, error) {
 // exchange handles one request, writes its response, and returns the time afterwards. After an error another goroutine
 // may still complete x, so the caller must not reuse it.
 func (c *Conn) exchange(x *Exchange) (time.Time, error) {
-	work := func() { c.front.handler.Handle(x) }
+	work := func() { c.server.handler.Handle(x) }
 	now := x.Timing.Received
 	for {
 		var err error
 		if now, err = c.run(x, now, work); err != nil {
 			return now, err
 		}
-		if x.fate != fateResume {
+		if x.outcome != outcomeResume {
 			break
 		}
 		work, x.resume = x.resume, nil
 		x.finished.Store(false)
 	}
-	switch x.fate {
-	case fateClose:
+	switch x.outcome {
+	case outcomeClose:
 		return now, io.EOF // serve replaces this with the stored reason
-	case fateSkip:
+	case outcomeSkip:
 		x.count(1)
 		return now, nil
 	}
 	x.count(1)
-	n, err := c.out.send(x.answer, now)
+	n, err := c.out.send(x.response, now)
 	end := time.Now()
 	x.Timing.Send = end.Sub(now)
 	x.Timing.ResponseBytes = n
-	if err == nil && x.fate == fateAnswerClose {
+	if err == nil && x.outcome == outcomeRespondClose {
 		err = io.EOF
 	}
 	if err != nil {
@@ -191,7 +191,7 @@ func (x *Exchange) count(n int64) {
 
 // run executes work in a handler slot, then waits until x is finished. It frees the slot before it waits.
 func (c *Conn) run(x *Exchange, now time.Time, work func()) (time.Time, error) {
-	slot, queued, ok := c.front.slots.acquire(c.stopped, now)
+	slot, queued, ok := c.server.slots.acquire(c.stopped, now)
 	if !ok {
 		return now, errClosing
 	}
@@ -202,7 +202,7 @@ func (c *Conn) run(x *Exchange, now time.Time, work func()) (time.Time, error) {
 	x.working.Store(true)
 	work()
 	x.working.Store(false)
-	c.front.slots.release(slot)
+	c.server.slots.release(slot)
 	returned := time.Now()
 	x.Timing.Local += returned.Sub(now)
 	select {
@@ -226,8 +226,8 @@ func (c *Conn) run(x *Exchange, now time.Time, work func()) (time.Time, error) {
 
 // extendReadDeadline allows MaxIdle for the next frame to arrive. That closes idle connections and those that never
 // finish a frame. The deadline moves only after an eighth of MaxIdle, which keeps the call off the hot path.
-func (c *Conn) deadline(now time.Time) {
-	idle := c.front.cfg.MaxIdle
+func (c *Conn) extendReadDeadline(now time.Time) {
+	idle := c.server.cfg.MaxIdle
 	if c.readBy.Sub(now) < idle {
 		c.readBy = now.Add(idle + idle/8)
 		_ = c.rw.SetReadDeadline(c.readBy)
@@ -240,10 +240,10 @@ func (c *Conn) tune() {
 	if tcp == nil {
 		return
 	}
-	if n := c.front.cfg.SendBufferBytes; n >= 0 {
+	if n := c.server.cfg.SendBufferBytes; n >= 0 {
 		_ = tcp.SetWriteBuffer(n)
 	}
-	if n := c.front.cfg.ReceiveBufferBytes; n >= 0 {
+	if n := c.server.cfg.ReceiveBufferBytes; n >= 0 {
 		_ = tcp.SetReadBuffer(n)
 	}
 }
@@ -257,7 +257,7 @@ func (c *Conn) handshake() error {
 		return nil
 	}
 	secure := tls.Server(c.nc, c.tls)
-	ctx, cancel := context.WithTimeout(context.Background(), c.front.cfg.HandshakeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.HandshakeTimeout)
 	defer cancel()
 	if err := secure.HandshakeContext(ctx); err != nil {
 		if errors.As(err, new(tls.RecordHeaderError)) {
@@ -295,7 +295,7 @@ func (c *Conn) report(err error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		level, text = slog.LevelInfo, "connection ended within a request"
 	}
-	if log := c.front.logger(); log.Enabled(context.Background(), level) {
+	if log := c.server.logger(); log.Enabled(context.Background(), level) {
 		log.Log(context.Background(), level, text, "listener", c.Listener, "peer", c.Remote.String(), "reason", err)
 	}
 }

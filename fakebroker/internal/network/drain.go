@@ -19,12 +19,12 @@ func (f *Front) Drain(young time.Duration) {
 		_ = l.Listener.Close()
 	}
 	f.mu.Unlock()
-	for end := time.Now().Add(young); time.Now().Before(end) && f.hasNewcomers(young); {
+	for end := time.Now().Add(young); time.Now().Before(end) && f.hasNewConns(young); {
 		time.Sleep(time.Millisecond)
 	}
 }
 
-func (f *Front) hasNewcomers(young time.Duration) bool {
+func (f *Front) hasNewConns(young time.Duration) bool {
 	if f.accepting.Load() > 0 { // an acceptor may be about to add a connection
 		return true
 	}

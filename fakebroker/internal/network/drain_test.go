@@ -17,12 +17,12 @@ func TestDrainServesANewConnectionAndThenEnds(t *testing.T) {
 	c, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
 	defer c.Close()
-	ask := func(text string) {
+	request := func(text string) {
 		_, err := c.Write(frame(text))
 		require.NoError(t, err)
 		require.Equal(t, text, readFrame(t, c))
 	}
-	ask("versions")
+	request("versions")
 	closed := make(chan struct{})
 	go func() { // ends with the second response
 		defer close(closed)
@@ -30,6 +30,6 @@ func TestDrainServesANewConnectionAndThenEnds(t *testing.T) {
 		f.Close()
 	}()
 	require.Eventually(t, func() bool { return f.accepting.Load() == 0 }, time.Minute, time.Millisecond, "the listener closes first")
-	ask("produce")
+	request("produce")
 	<-closed
 }

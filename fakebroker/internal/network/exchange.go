@@ -34,9 +34,9 @@ type Exchange struct {
 	// (KIP-219). The Handler sets it before the response is written.
 	Silence time.Duration
 
-	answer    Answer
+	response  Answer
 	resume    func()
-	fate      fate
+	outcome   outcome
 	completed time.Time
 	done      chan struct{} // capacity 1; signals that the exchange is finished
 	finished  atomic.Bool
@@ -45,14 +45,14 @@ type Exchange struct {
 	working   atomic.Bool // Handle is running, so finish need not read the clock
 }
 
-type fate uint8
+type outcome uint8
 
 const (
-	fateAnswer      fate = iota // write the response
-	fateSkip                    // acks=0: no bytes, read the next frame
-	fateClose                   // close the connection
-	fateAnswerClose             // write the response, then close
-	fateResume                  // take a slot again and run resume
+	outcomeRespond      outcome = iota // write the response
+	outcomeSkip                        // acks=0: no bytes, read the next frame
+	outcomeClose                       // close the connection
+	outcomeRespondClose                // write the response, then close
+	outcomeResume                      // take a slot again and run resume
 )
 
 // Timing splits a request's life as Apache Kafka's request metrics do.
@@ -86,21 +86,21 @@ type Splice struct {
 }
 
 // Complete finishes the exchange with a response. It never blocks.
-func (x *Exchange) Complete(a Answer) { x.finish(fateAnswer, a) }
+func (x *Exchange) Complete(a Answer) { x.finish(outcomeRespond, a) }
 
 // CompleteAndClose sends a response and then closes the connection, as after a failed authentication. reason is logged.
 func (x *Exchange) CompleteAndClose(a Answer, reason error) {
 	x.Conn.reason.CompareAndSwap(nil, &reason)
-	x.finish(fateAnswerClose, a)
+	x.finish(outcomeRespondClose, a)
 }
 
 // Skip finishes the exchange without a response, for Produce with acks=0.
-func (x *Exchange) Skip() { x.finish(fateSkip, nil) }
+func (x *Exchange) Skip() { x.finish(outcomeSkip, nil) }
 
 // Fail ends the exchange by closing its connection; reason is logged with the peer's address.
 func (x *Exchange) Fail(reason error) {
 	x.Conn.reason.CompareAndSwap(nil, &reason)
-	x.finish(fateClose, nil)
+	x.finish(outcomeClose, nil)
 }
 
 // Resume makes the connection's goroutine take a handler slot again and run next. next must complete the exchange, now
@@ -108,7 +108,7 @@ func (x *Exchange) Fail(reason error) {
 // fetch, then runs on the connection that requested it.
 func (x *Exchange) Resume(next func()) {
 	x.resume = next
-	x.finish(fateResume, nil)
+	x.finish(outcomeResume, nil)
 }
 
 // Orphan returns a detached exchange, as if c had read frame. It lets the Handler process a request whose connection
@@ -118,7 +118,7 @@ func Orphan(c *Conn, frame []byte) *Exchange {
 	return &Exchange{Conn: c, Frame: frame, Timing: Timing{Received: now, RequestBytes: len(frame) + 4}, orphan: true}
 }
 
-func (x *Exchange) finish(f fate, a Answer) {
+func (x *Exchange) finish(f outcome, a Answer) {
 	if x.finished.Swap(true) {
 		panic("network: exchange completed twice")
 	}
@@ -126,7 +126,7 @@ func (x *Exchange) finish(f fate, a Answer) {
 		release(a)
 		return
 	}
-	x.answer, x.fate, x.completed = a, f, time.Time{}
+	x.response, x.outcome, x.completed = a, f, time.Time{}
 	if !x.working.Load() {
 		x.completed = time.Now()
 	}
@@ -146,7 +146,7 @@ func (x *Exchange) leave() {
 func (x *Exchange) discard() {
 	select {
 	case <-x.done:
-		release(x.answer)
+		release(x.response)
 	default:
 	}
 }

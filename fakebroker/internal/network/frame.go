@@ -78,7 +78,7 @@ func (f *frameReader) next() ([]byte, error) {
 		}
 	}
 	if f.claim.place != nil {
-		f.memory.arrived(&f.claim)
+		f.memory.markComplete(&f.claim)
 	}
 	f.frame = need
 	return f.buf[f.start+4 : f.start+need : f.start+need], nil
@@ -86,7 +86,7 @@ func (f *frameReader) next() ([]byte, error) {
 
 // fill reads once, up to want bytes counted from f.start.
 func (f *frameReader) fill(want int) error {
-	if err := f.room(want); err != nil {
+	if err := f.makeSpace(want); err != nil {
 		return err
 	}
 	n, err := f.from.Read(f.buf[f.end:min(cap(f.buf), f.start+want):cap(f.buf)])
@@ -103,7 +103,7 @@ func (f *frameReader) fill(want int) error {
 
 // makeSpace makes space for at least one more byte. It moves unread bytes to the start of the buffer, or grows the
 // buffer towards want.
-func (f *frameReader) room(want int) error {
+func (f *frameReader) makeSpace(want int) error {
 	if cap(f.buf) == 0 {
 		f.buf = make([]byte, 4<<10)
 	}
@@ -119,7 +119,7 @@ func (f *frameReader) room(want int) error {
 		f.start = 0
 		return nil
 	}
-	size := bufferSize(min(want, max(2*cap(f.buf)-headRoom, growStep)))
+	size := bufferSize(min(want, max(2*cap(f.buf)-requestOverhead, growStep)))
 	if err := f.memory.grow(&f.claim, charged(size)-charged(cap(f.buf)), f.stop); err != nil {
 		return err
 	}

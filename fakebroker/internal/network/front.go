@@ -116,11 +116,11 @@ func (f *Front) admitAtRate(l Listener, nc net.Conn) bool {
 }
 
 // maxHeld limits the refused connections that are kept open. Further ones are closed at once.
-const mostHeld = 1000
+const maxHeld = 1000
 
 // hold closes a refused connection after d, so that its client does not reconnect at once.
 func (f *Front) hold(nc net.Conn, d time.Duration) {
-	if f.held.Add(1) > mostHeld {
+	if f.held.Add(1) > maxHeld {
 		d = 0
 	}
 	f.wg.Go(func() { // ends after d, or at Close
@@ -145,7 +145,7 @@ func (f *Front) admit(l Listener, nc net.Conn) {
 		return
 	case len(f.conns) >= f.cfg.MaxConnections:
 		refused = "max.connections reached"
-	case ip != "" && f.perIP[ip] >= f.mostOf(ip):
+	case ip != "" && f.perIP[ip] >= f.connectionLimit(ip):
 		refused = "max.connections.per.ip reached"
 	}
 	if refused != "" {
@@ -230,7 +230,7 @@ func addressIP(a net.Addr) string {
 }
 
 // connectionLimit returns the connection limit for an address. Loopback addresses have none unless one is configured.
-func (f *Front) mostOf(ip string) int {
+func (f *Front) connectionLimit(ip string) int {
 	if n, ok := f.cfg.PerIP[ip]; ok {
 		return n
 	}

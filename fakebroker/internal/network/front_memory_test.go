@@ -11,17 +11,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func crowdedFront(t testing.TB) *MemoryListener {
+func crowdedServer(t testing.TB) *MemoryListener {
 	cfg := Defaults()
 	cfg.QueuedMaxBytes = 2 << 20
-	_, l := memoryFront(t, cfg, &handlerFunc{handle: echo})
+	_, l := memoryServer(t, cfg, &handlerFunc{handle: echo})
 	return l
 }
 
 // Connections that rest after a large request do not keep the memory from others.
 func TestProducersThatRestLeaveRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := crowdedFront(t)
+		l := crowdedServer(t)
 		body := string(make([]byte, 1<<20))
 		for range 10 {
 			c := dial(t, l)
@@ -35,9 +35,9 @@ func TestProducersThatRestLeaveRoom(t *testing.T) {
 // Ten slow producers need five times the memory that there is, at the same time: each is served, none is closed.
 func TestSlowProducersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := crowdedFront(t)
+		l := crowdedServer(t)
 		request := frame(string(make([]byte, 1<<20)))
-		answers := make(chan int, 10)
+		responses := make(chan int, 10)
 		for range 10 {
 			c := dial(t, l)
 			defer c.Close()
@@ -49,11 +49,11 @@ func TestSlowProducersTakeTurns(t *testing.T) {
 			}()
 			go func() {
 				n, _ := io.ReadFull(c, make([]byte, len(request)))
-				answers <- n
+				responses <- n
 			}()
 		}
 		for range 10 {
-			require.Equal(t, len(request), <-answers)
+			require.Equal(t, len(request), <-responses)
 		}
 	})
 }
@@ -61,7 +61,7 @@ func TestSlowProducersTakeTurns(t *testing.T) {
 // Requests that stop half-way are what is closed when others need their memory.
 func TestHalfRequestsMakeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := crowdedFront(t)
+		l := crowdedServer(t)
 		for range 8 {
 			c := dial(t, l)
 			defer c.Close()

@@ -70,7 +70,7 @@ func readFrame(t testing.TB, c net.Conn) string {
 }
 
 // memoryServer starts a SocketServer with one in-memory listener.
-func memoryFront(t testing.TB, cfg Config, h Handler) (*Front, *MemoryListener) {
+func memoryServer(t testing.TB, cfg Config, h Handler) (*Front, *MemoryListener) {
 	f := NewFront(cfg, h)
 	l := NewMemoryListener("ottla-1:9092")
 	f.Serve(Listener{Name: "PLAINTEXT", Listener: l})
@@ -127,7 +127,7 @@ func TestNextFrameWaitsForTheAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var seen atomic.Int64
 		release := make(chan struct{})
-		_, l := memoryFront(t, Defaults(), &handlerFunc{handle: func(x *Exchange) {
+		_, l := memoryServer(t, Defaults(), &handlerFunc{handle: func(x *Exchange) {
 			seen.Add(1)
 			go func() { <-release; x.Complete(plain("ok")) }()
 		}})
@@ -155,7 +155,7 @@ func TestFailClosesAndSkipReadsOn(t *testing.T) {
 			echo(x)
 		}
 	}}
-	_, l := memoryFront(t, Defaults(), h)
+	_, l := memoryServer(t, Defaults(), h)
 	c := dial(t, l)
 	_, err := c.Write(append(append(frame("skip"), frame("hello")...), frame("bad")...))
 	require.NoError(t, err)
@@ -172,7 +172,7 @@ func TestResumeRunsOnTheConnectionAndCountsRemoteTime(t *testing.T) {
 				x.Resume(func() { x.Complete(plain("late")) })
 			})
 		}
-		_, l := memoryFront(t, Defaults(), h)
+		_, l := memoryServer(t, Defaults(), h)
 		c := dial(t, l)
 		defer c.Close()
 		_, _ = c.Write(frame("x"))
@@ -194,7 +194,7 @@ func TestHandlersAreBoundedAndTheQueueIsTimed(t *testing.T) {
 			running.Add(-1)
 			echo(x)
 		}}
-		_, l := memoryFront(t, cfg, h)
+		_, l := memoryServer(t, cfg, h)
 		for range 8 {
 			c := dial(t, l)
 			defer c.Close()
@@ -226,7 +226,7 @@ func TestStuckHandlersLeaveTheirSlots(t *testing.T) {
 			}
 			echo(x)
 		}}
-		_, l := memoryFront(t, cfg, h)
+		_, l := memoryServer(t, cfg, h)
 		var conns []net.Conn
 		send := func(what string) net.Conn {
 			c := dial(t, l)
@@ -262,7 +262,7 @@ func TestStuckHandlersLeaveTheirSlots(t *testing.T) {
 
 func TestIdleConnectionIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, l := memoryFront(t, Defaults(), &handlerFunc{handle: echo})
+		_, l := memoryServer(t, Defaults(), &handlerFunc{handle: echo})
 		c := dial(t, l)
 		defer c.Close()
 		start := time.Now()
@@ -274,7 +274,7 @@ func TestIdleConnectionIsClosed(t *testing.T) {
 
 func TestPeerThatNeverReadsIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, l := memoryFront(t, Defaults(), &handlerFunc{handle: func(x *Exchange) { x.Complete(plain(make([]byte, 1<<20))) }})
+		f, l := memoryServer(t, Defaults(), &handlerFunc{handle: func(x *Exchange) { x.Complete(plain(make([]byte, 1<<20))) }})
 		c := dial(t, l)
 		defer c.Close()
 		_, _ = c.Write(frame("x"))
@@ -298,7 +298,7 @@ func TestSizesBeyondTheLimitAreRefusedWithAHint(t *testing.T) {
 			cfg := Defaults()
 			cfg.RequestMaxBytes = 1 << 20
 			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
-			f, l := memoryFront(t, cfg, &handlerFunc{handle: echo})
+			f, l := memoryServer(t, cfg, &handlerFunc{handle: echo})
 			conn := dial(t, l)
 			_, err := conn.Write([]byte(c.bytes))
 			require.NoError(t, err)
@@ -312,7 +312,7 @@ func TestSizesBeyondTheLimitAreRefusedWithAHint(t *testing.T) {
 
 func TestAnnouncedBytesCostNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, l := memoryFront(t, Defaults(), &handlerFunc{handle: echo})
+		f, l := memoryServer(t, Defaults(), &handlerFunc{handle: echo})
 		runtime.GC()
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -334,7 +334,7 @@ func TestFrameMemoryIsBoundedOverAllConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Defaults()
 		cfg.QueuedMaxBytes = 2 << 20
-		f, l := memoryFront(t, cfg, &handlerFunc{handle: echo})
+		f, l := memoryServer(t, cfg, &handlerFunc{handle: echo})
 		for range 8 { // half requests of 1 MiB that stop after 900 KiB
 			c := dial(t, l)
 			defer c.Close()
@@ -363,9 +363,9 @@ func TestConnectionLimits(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	f.Serve(Listener{Name: "PLAINTEXT", Listener: l})
-	require.Equal(t, math.MaxInt, NewFront(Defaults(), nil).mostOf("127.0.0.1"))
+	require.Equal(t, math.MaxInt, NewFront(Defaults(), nil).connectionLimit("127.0.0.1"))
 	cfg.PerIP = map[string]int{"127.0.0.1": 1}
-	require.Equal(t, 1, NewFront(cfg, nil).mostOf("127.0.0.1"))
+	require.Equal(t, 1, NewFront(cfg, nil).connectionLimit("127.0.0.1"))
 	for i := range 4 {
 		c, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(t, err)
@@ -394,13 +394,13 @@ func TestConnectionsComeNoFasterThanTheyMay(t *testing.T) {
 		f.Serve(Listener{Name: "PLAINTEXT", Listener: l})
 		began := time.Now()
 		for _, c := range []struct {
-			answered bool
-			after    time.Duration
+			responded bool
+			after     time.Duration
 		}{{true, 0}, {false, 1300 * time.Millisecond}, {true, 1300 * time.Millisecond}} {
 			conn := dial(t, l)
 			defer conn.Close()
 			_, _ = conn.Write(frame("x"))
-			if c.answered {
+			if c.responded {
 				require.Equal(t, "x", readFrame(t, conn))
 			} else {
 				_, err := conn.Read(make([]byte, 1))
@@ -424,7 +424,7 @@ func TestSplicesGoOutInPlace(t *testing.T) {
 			{At: 8, Bytes: [][]byte{[]byte("!")}},
 		}})
 	}}
-	f, m := memoryFront(t, Defaults(), h)
+	f, m := memoryServer(t, Defaults(), h)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	f.Serve(Listener{Name: "PLAINTEXT", Listener: l})
@@ -468,11 +468,11 @@ func (h held) Release() { h.released.Add(1) }
 func TestAnswersOfConnectionsThatHaveGoneAreReleased(t *testing.T) {
 	for _, late := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			var released, asked atomic.Int64
-			answer := make(chan struct{})
-			f, l := memoryFront(t, Defaults(), &handlerFunc{handle: func(x *Exchange) {
-				asked.Add(1)
-				go func() { <-answer; x.Complete(held{plain("x"), &released}) }()
+			var released, requested atomic.Int64
+			response := make(chan struct{})
+			f, l := memoryServer(t, Defaults(), &handlerFunc{handle: func(x *Exchange) {
+				requested.Add(1)
+				go func() { <-response; x.Complete(held{plain("x"), &released}) }()
 			}})
 			for range 50 {
 				c := dial(t, l)
@@ -480,13 +480,13 @@ func TestAnswersOfConnectionsThatHaveGoneAreReleased(t *testing.T) {
 				_, _ = c.Write(frame("x"))
 			}
 			synctest.Wait()
-			require.EqualValues(t, 50, asked.Load())
+			require.EqualValues(t, 50, requested.Load())
 			if !late {
-				go close(answer) // both at once
+				go close(response) // both at once
 			}
 			f.Close()
 			if late {
-				close(answer)
+				close(response)
 			}
 			synctest.Wait()
 			require.EqualValues(t, 50, released.Load())
@@ -495,7 +495,7 @@ func TestAnswersOfConnectionsThatHaveGoneAreReleased(t *testing.T) {
 }
 
 func TestDialObeysAContextThatHasEnded(t *testing.T) {
-	_, l := memoryFront(t, Defaults(), &handlerFunc{handle: echo})
+	_, l := memoryServer(t, Defaults(), &handlerFunc{handle: echo})
 	cause := errors.New("changed my mind")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(cause)
@@ -510,7 +510,7 @@ func TestPeersThatVanishAreNoWarning(t *testing.T) {
 	for _, gone := range []error{syscall.EPIPE, syscall.ECONNRESET, io.EOF, net.ErrClosed} {
 		var out bytes.Buffer
 		f := &Front{cfg: Config{Logger: slog.New(slog.NewTextHandler(&out, nil))}}
-		c := &Conn{front: f, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5}}
+		c := &Conn{server: f, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5}}
 		c.report(fmt.Errorf("sendfile: %w", os.NewSyscallError("sendfile", gone)))
 		require.Empty(t, out.String(), "%v", gone)
 		c.report(errors.New("request of version 99"))

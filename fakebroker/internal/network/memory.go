@@ -133,7 +133,7 @@ func (m *memory) sweep(now time.Time) {
 }
 
 // markComplete records that c's whole frame has been read, so that sweep leaves c alone.
-func (m *memory) arrived(c *claim) {
+func (m *memory) markComplete(c *claim) {
 	m.mu.Lock()
 	c.complete = true
 	m.mu.Unlock()

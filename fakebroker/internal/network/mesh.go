@@ -10,10 +10,10 @@ import (
 // A Mesh is an in-memory network for several nodes in one process. It holds the listeners by address and the links
 // between nodes. The zero value is ready to use and has no faults.
 type Mesh struct {
-	mu        sync.Mutex
-	listeners map[string]meshListener
-	links     map[[2]int32]*Link
-	judge     func(from, to int32) Condition
+	mu         sync.Mutex
+	listeners  map[string]meshListener
+	links      map[[2]int32]*Link
+	conditions func(from, to int32) Condition
 }
 
 type meshListener struct {
@@ -59,7 +59,7 @@ func (m *Mesh) at(addr string) (meshListener, error) {
 func (m *Mesh) Judge(f func(from, to int32) Condition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.judge = f
+	m.conditions = f
 	for ends, l := range m.links {
 		l.set(f(ends[0], ends[1]))
 	}
@@ -73,8 +73,8 @@ func (m *Mesh) Link(from, to int32) *Link {
 	l := m.links[ends]
 	if l == nil {
 		var c Condition
-		if m.judge != nil {
-			c = m.judge(from, to)
+		if m.conditions != nil {
+			c = m.conditions(from, to)
 		}
 		if m.links == nil {
 			m.links = make(map[[2]int32]*Link)

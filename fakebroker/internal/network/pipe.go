@@ -24,17 +24,17 @@ var errPeerClosed = os.NewSyscallError("write", errno.Of(syscall.EPIPE))
 // the reader took them all, so that large transfers are copied once. Nothing here blocks but sync.Cond, which
 // testing/synctest sees.
 type pipe struct {
-	mu         sync.Mutex
-	readable   sync.Cond
-	writable   sync.Cond
-	buf        []byte // unread bytes are buf[off:]
-	off        int
-	lent       [][]byte // a waiting writer's slices, read after buf
-	lentBusy   bool     // a writer is parked
-	writeEnded bool     // writer closed: EOF after the unread bytes
-	readEnded  bool     // reader closed: writes fail
-	readLimit  limit
-	writeLimit limit
+	mu            sync.Mutex
+	readable      sync.Cond
+	writable      sync.Cond
+	buf           []byte // unread bytes are buf[off:]
+	off           int
+	lent          [][]byte // a waiting writer's slices, read after buf
+	lentBusy      bool     // a writer is parked
+	writeEnded    bool     // writer closed: EOF after the unread bytes
+	readEnded     bool     // reader closed: writes fail
+	readDeadline  deadline
+	writeDeadline deadline
 
 	link, back *Link // the link of this direction, and that of the other
 	sent, read int64 // bytes so far
@@ -46,8 +46,8 @@ func newPipe(link, back *Link) *pipe {
 	p := &pipe{link: link, back: back}
 	p.readable.L = &p.mu
 	p.writable.L = &p.mu
-	p.readLimit.wake = &p.readable
-	p.writeLimit.wake = &p.writable
+	p.readDeadline.wake = &p.readable
+	p.writeDeadline.wake = &p.writable
 	return p
 }
 
@@ -58,7 +58,7 @@ func (p *pipe) readInto(dst []byte) (int, error) {
 		switch {
 		case p.readEnded:
 			return 0, net.ErrClosed
-		case p.readLimit.passed():
+		case p.readDeadline.passed():
 			return 0, os.ErrDeadlineExceeded
 		case len(dst) == 0:
 			return 0, nil
@@ -70,7 +70,7 @@ func (p *pipe) readInto(dst []byte) (int, error) {
 		case all && p.writeEnded:
 			return 0, io.EOF
 		}
-		p.readLimit.arm()
+		p.readDeadline.arm()
 		p.readable.Wait()
 	}
 }
@@ -104,7 +104,7 @@ func (p *pipe) write(src ...[]byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.lentBusy && p.writeError() == nil {
-		p.writeLimit.arm()
+		p.writeDeadline.arm()
 		p.writable.Wait()
 	}
 	if err := p.writeError(); err != nil {
@@ -147,7 +147,7 @@ func (p *pipe) lend(src [][]byte, total int) (int, error) {
 		if err = p.writeError(); err != nil {
 			break
 		}
-		p.writeLimit.arm()
+		p.writeDeadline.arm()
 		p.writable.Wait()
 	}
 	for _, b := range p.lent {
@@ -164,7 +164,7 @@ func (p *pipe) writeError() error {
 		return net.ErrClosed
 	case p.readEnded && !p.back.condition().Cut:
 		return errPeerClosed
-	case p.writeLimit.passed():
+	case p.writeDeadline.passed():
 		return os.ErrDeadlineExceeded
 	}
 	return nil
@@ -178,17 +178,17 @@ func (p *pipe) end(writer bool) {
 			p.delay()
 		}
 		p.writeEnded = true
-		p.writeLimit.stop()
+		p.writeDeadline.stop()
 	} else {
 		p.readEnded = true
-		p.readLimit.stop()
+		p.readDeadline.stop()
 	}
 	p.readable.Broadcast()
 	p.writable.Broadcast()
 	p.mu.Unlock()
 }
 
-func (p *pipe) setLimit(l *limit, t time.Time) {
+func (p *pipe) setDeadline(l *deadline, t time.Time) {
 	p.mu.Lock()
 	l.at = t
 	l.wake.Broadcast()
@@ -197,17 +197,17 @@ func (p *pipe) setLimit(l *limit, t time.Time) {
 
 // A deadline is a read or write deadline of a pipe. Its timer runs only while a goroutine waits, and is not reset when
 // the deadline moves later. Setting it for each request is therefore cheap. The pipe's lock must be held.
-type limit struct {
+type deadline struct {
 	at    time.Time // zero = none
 	armed time.Time // when timer fires; zero = it does not
 	timer *time.Timer
 	wake  *sync.Cond
 }
 
-func (l *limit) passed() bool { return !l.at.IsZero() && !time.Now().Before(l.at) }
+func (l *deadline) passed() bool { return !l.at.IsZero() && !time.Now().Before(l.at) }
 
 // arm ensures that the waiting goroutine wakes at or before the deadline.
-func (l *limit) arm() {
+func (l *deadline) arm() {
 	if l.at.IsZero() || !l.armed.IsZero() && !l.armed.After(l.at) {
 		return
 	}
@@ -219,14 +219,14 @@ func (l *limit) arm() {
 	}
 }
 
-func (l *limit) fire() {
+func (l *deadline) fire() {
 	l.wake.L.Lock()
 	l.armed = time.Time{}
 	l.wake.Broadcast()
 	l.wake.L.Unlock()
 }
 
-func (l *limit) stop() {
+func (l *deadline) stop() {
 	if l.timer != nil {
 		l.timer.Stop()
 	}

@@ -137,7 +137,7 @@ func (s *sender) flush() error {
 }
 
 func (s *sender) writeVector(v [][]byte) error {
-	s.deadline()
+	s.extendWriteDeadline()
 	var err error
 	switch {
 	case s.memory != nil:
@@ -156,7 +156,7 @@ func (s *sender) writeVector(v [][]byte) error {
 }
 
 // extendWriteDeadline renews the write deadline once half of it has passed.
-func (s *sender) deadline() {
+func (s *sender) extendWriteDeadline() {
 	if s.writeBy.Sub(s.now) < s.timeout {
 		s.writeBy = s.now.Add(2 * s.timeout)
 		_ = s.conn.SetWriteDeadline(s.writeBy)

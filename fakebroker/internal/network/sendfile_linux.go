@@ -24,7 +24,7 @@ func (s *sender) kernelSend(r FileRegion) (done bool, err error) {
 	}
 	sent := false
 	for r.N > 0 {
-		s.deadline()
+		s.extendWriteDeadline()
 		var n int
 		var failed, control error
 		err := to.Write(func(socket uintptr) bool {

@@ -149,12 +149,12 @@ func (c *MemoryConn) SetDeadline(t time.Time) error {
 
 // SetReadDeadline implements net.Conn.
 func (c *MemoryConn) SetReadDeadline(t time.Time) error {
-	c.in.setLimit(&c.in.readLimit, t)
+	c.in.setDeadline(&c.in.readDeadline, t)
 	return nil
 }
 
 // SetWriteDeadline implements net.Conn.
 func (c *MemoryConn) SetWriteDeadline(t time.Time) error {
-	c.out.setLimit(&c.out.writeLimit, t)
+	c.out.setDeadline(&c.out.writeDeadline, t)
 	return nil
 }
