@@ -99,10 +99,10 @@ type Channel struct {
 	stop context.CancelFunc
 	work sync.WaitGroup // goroutines of connections and callbacks
 
-	mu     sync.Mutex // protects the fields below, and all peers, connections and calls
-	closed bool
-	peers  []*peer
-	barred error // see Rejection
+	mu        sync.Mutex // protects the fields below, and all peers, connections and calls
+	closed    bool
+	peers     []*peer
+	rejection error // see Rejection
 }
 
 // Rejection returns why another node rejects this one, as an error that matches ErrLogin. Any normal response resets it
@@ -110,22 +110,22 @@ type Channel struct {
 func (c *Channel) Barred() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.barred
+	return c.rejection
 }
 
 // recordRejection records that p rejected this node or, with a nil err, that it responded normally. Requests are
 // retried forever, so a rejection is logged only once, at its second occurrence. A single closed connection may just be
 // a node that stops or starts.
-func (c *Channel) bar(p *peer, err error) {
+func (c *Channel) recordRejection(p *peer, err error) {
 	c.mu.Lock()
-	c.barred = err
+	c.rejection = err
 	if p.refusals++; err == nil || p.refusal == nil || p.refusal.Error() != err.Error() {
 		p.refusals = 1
 	}
 	p.refusal = err
-	news := p.refusals == 2
+	shouldLog := p.refusals == 2
 	c.mu.Unlock()
-	if news {
+	if shouldLog {
 		c.o.Logger.Warn("another node does not deal with this one, which tries it again and again", "err", err)
 	}
 }
@@ -141,17 +141,17 @@ func New(o Options) *Channel {
 
 // A call is a pending request. The goroutine that sets finished, under the Channel's lock, must run done.
 type call struct {
-	p       *peer // the destination
-	req     message.Request
-	timeout time.Duration
-	done    func(message.Response, error)
-	timer   *time.Timer
-	line    *line // nil while the call is queued
-	over    bool
+	p          *peer // the destination
+	req        message.Request
+	timeout    time.Duration
+	done       func(message.Response, error)
+	timer      *time.Timer
+	connection *connection // nil while the call is queued
+	finished   bool
 
 	end, sent time.Time // its deadline; when a connection took it
 	alarm     time.Time // when timer fires, once a connection has the call
-	heard     int64     // the connection's read count when timer was set
+	readCount int64     // the connection's read count when timer was set
 }
 
 // Send sends req to a node, in the newest version that both sides support, and returns at once. done runs once, on
@@ -178,10 +178,10 @@ func (c *Channel) Send(to Node, req message.Request, timeout time.Duration, done
 
 // finish runs the callback of k, unless k is already finished. c.mu must be held.
 func (c *Channel) finish(k *call, resp message.Response, err error) {
-	if k.over {
+	if k.finished {
 		return
 	}
-	k.over = true
+	k.finished = true
 	if k.timer != nil {
 		k.timer.Stop()
 	}
@@ -196,7 +196,7 @@ func (c *Channel) peer(n Node) *peer {
 		}
 	}
 	now := time.Now()
-	c.peers = slices.DeleteFunc(c.peers, func(p *peer) bool { return len(p.lines) == 0 && len(p.waiting) == 0 && now.Sub(p.retry) >= c.o.MaxIdle })
+	c.peers = slices.DeleteFunc(c.peers, func(p *peer) bool { return len(p.conns) == 0 && len(p.waiting) == 0 && now.Sub(p.retry) >= c.o.MaxIdle })
 	p := &peer{c: c, node: n}
 	c.peers = append(c.peers, p)
 	return p
@@ -214,8 +214,8 @@ func (c *Channel) HangUp(n Node) {
 			c.finish(k, nil, ErrLost)
 		}
 		p.waiting = nil
-		for _, l := range p.lines {
-			l.hangUp()
+		for _, cn := range p.conns {
+			cn.hangUp()
 		}
 	}
 }
@@ -229,11 +229,11 @@ func (c *Channel) Close() error {
 			c.finish(k, nil, ErrClosed)
 		}
 		p.waiting = nil
-		for _, l := range p.lines {
-			if l.call != nil {
-				c.finish(l.call, nil, ErrClosed)
+		for _, cn := range p.conns {
+			if cn.call != nil {
+				c.finish(cn.call, nil, ErrClosed)
 			}
-			l.hangUp()
+			cn.hangUp()
 		}
 	}
 	c.mu.Unlock()

@@ -24,7 +24,7 @@ type outcome struct {
 }
 
 // send sends a request and returns a channel for its outcome.
-func ask(t *testing.T, c *Channel, to Node, req message.Request, timeout time.Duration) chan outcome {
+func send(t *testing.T, c *Channel, to Node, req message.Request, timeout time.Duration) chan outcome {
 	got, start := make(chan outcome, 2), time.Now()
 	c.Send(to, req, timeout, func(resp message.Response, err error) { got <- outcome{resp, err, time.Since(start)} })
 	t.Cleanup(func() { require.Empty(t, got, "answered twice") })
@@ -36,7 +36,7 @@ var (
 	two = Node{2, "broker-2:9092"}
 )
 
-func beat(id int32) *message.BrokerHeartbeatRequest {
+func heartbeatRequest(id int32) *message.BrokerHeartbeatRequest {
 	req := message.NewBrokerHeartbeatRequest()
 	req.BrokerId = id
 	return req
@@ -90,17 +90,17 @@ func TestAnswersComeFromTheirNodes(t *testing.T) {
 		resp.ErrorCode = int16(r.Broker)
 		return resp
 	}, func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
-		first, second := ask(t, c, one, beat(7), time.Second), ask(t, c, two, beat(7), time.Second)
+		first, second := send(t, c, one, heartbeatRequest(7), time.Second), send(t, c, two, heartbeatRequest(7), time.Second)
 		require.EqualValues(t, 1, (<-first).resp.(*message.BrokerHeartbeatResponse).ErrorCode)
 		require.EqualValues(t, 2, (<-second).resp.(*message.BrokerHeartbeatResponse).ErrorCode)
 		for range 10 {
-			require.NoError(t, (<-ask(t, c, one, beat(7), time.Second)).err)
+			require.NoError(t, (<-send(t, c, one, heartbeatRequest(7), time.Second)).err)
 		}
 		require.Equal(t, 2, nodes.Dialled(), "a connection is used again")
 		require.Equal(t, "7", nodes.Requests(wire.KeyBrokerHeartbeat)[0].ClientID)
 		time.Sleep(2 * time.Minute)
 		require.Zero(t, nodes.Connections(0), "a connection that rests is closed")
-		require.NoError(t, (<-ask(t, c, one, beat(7), time.Second)).err)
+		require.NoError(t, (<-send(t, c, one, heartbeatRequest(7), time.Second)).err)
 	})
 }
 
@@ -111,9 +111,9 @@ func TestAFetchThatWaitsHoldsUpNoVote(t *testing.T) {
 		}
 		return message.NewResponse(r.Key)
 	}, func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
-		fetch := ask(t, c, one, message.NewFetchRequest(), time.Second)
+		fetch := send(t, c, one, message.NewFetchRequest(), time.Second)
 		synctest.Wait()
-		vote := <-ask(t, c, one, message.NewVoteRequest(), time.Second)
+		vote := <-send(t, c, one, message.NewVoteRequest(), time.Second)
 		require.NoError(t, vote.err)
 		require.Zero(t, vote.after)
 		require.Equal(t, 500*time.Millisecond, (<-fetch).after)
@@ -125,11 +125,11 @@ func TestMoreRequestsThanConnectionsWaitInOrder(t *testing.T) {
 		time.Sleep(time.Second)
 		return message.NewResponse(r.Key)
 	}, func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
-		first := ask(t, c, one, beat(0), time.Minute)
+		first := send(t, c, one, heartbeatRequest(0), time.Minute)
 		synctest.Wait()
 		all := []chan outcome{first}
 		for i := range int32(4) {
-			all = append(all, ask(t, c, one, beat(1+i), time.Minute))
+			all = append(all, send(t, c, one, heartbeatRequest(1+i), time.Minute))
 		}
 		require.ErrorIs(t, (<-all[4]).err, ErrFull)
 		for i, l := range all[:4] {
@@ -155,10 +155,10 @@ func TestALateAnswerIsDropped(t *testing.T) {
 		resp.ErrorCode = int16(r.Body.(*message.BrokerHeartbeatRequest).BrokerId)
 		return resp
 	}, func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
-		first := ask(t, c, one, beat(1), 2*time.Second)
-		waits := ask(t, c, one, beat(2), time.Second)
+		first := send(t, c, one, heartbeatRequest(1), 2*time.Second)
+		waits := send(t, c, one, heartbeatRequest(2), time.Second)
 		synctest.Wait()
-		third := ask(t, c, one, beat(3), time.Minute)
+		third := send(t, c, one, heartbeatRequest(3), time.Minute)
 		got := <-waits
 		require.ErrorIs(t, got.err, ErrTimeout, "it was never sent")
 		require.Equal(t, time.Second, got.after)
@@ -174,9 +174,9 @@ func TestANodeThatIsDownFailsAtOnceAndIsTriedAgainLater(t *testing.T) {
 	bubble(t, Options{}, func(r *wiretest.Request) message.Response { return message.NewResponse(r.Key) }, func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
 		nodes.Stop(1)
 		for _, ms := range []time.Duration{0, 50, 100, 200, 400, 500, 500} {
-			list := []chan outcome{ask(t, c, one, beat(1), time.Minute)}
+			list := []chan outcome{send(t, c, one, heartbeatRequest(1), time.Minute)}
 			if ms > 0 {
-				list = append(list, ask(t, c, one, beat(1), time.Minute))
+				list = append(list, send(t, c, one, heartbeatRequest(1), time.Minute))
 			}
 			for _, l := range list {
 				got := <-l
@@ -186,10 +186,10 @@ func TestANodeThatIsDownFailsAtOnceAndIsTriedAgainLater(t *testing.T) {
 			}
 		}
 		nodes.Start(1)
-		require.NoError(t, (<-ask(t, c, one, beat(1), time.Minute)).err)
+		require.NoError(t, (<-send(t, c, one, heartbeatRequest(1), time.Minute)).err)
 		nodes.Drop(1)
 		synctest.Wait()
-		got := <-ask(t, c, one, beat(1), time.Minute)
+		got := <-send(t, c, one, heartbeatRequest(1), time.Minute)
 		require.NoError(t, got.err, "a connection that ended while it rested is replaced")
 		require.Zero(t, got.after)
 	})
@@ -203,7 +203,7 @@ func TestAConnectionThatEndsLeavesTheOutcomeOpen(t *testing.T) {
 		return message.NewResponse(r.Key)
 	}, func(t *testing.T, c *Channel, n *wiretest.Peer) {
 		nodes = n
-		got := <-ask(t, c, one, beat(1), time.Minute)
+		got := <-send(t, c, one, heartbeatRequest(1), time.Minute)
 		require.ErrorIs(t, got.err, ErrLost)
 		require.Zero(t, got.after)
 	})
@@ -214,12 +214,12 @@ func TestCloseAnswersAllWhoWait(t *testing.T) {
 		time.Sleep(time.Second)
 		return message.NewResponse(r.Key)
 	}, func(t *testing.T, c *Channel, _ *wiretest.Peer) {
-		under, waits := ask(t, c, one, beat(1), time.Minute), ask(t, c, one, beat(1), time.Minute)
-		opening := ask(t, c, two, beat(1), time.Minute)
+		pending, waits := send(t, c, one, heartbeatRequest(1), time.Minute), send(t, c, one, heartbeatRequest(1), time.Minute)
+		opening := send(t, c, two, heartbeatRequest(1), time.Minute)
 		synctest.Wait()
 		require.NoError(t, c.Close())
-		late := ask(t, c, one, beat(1), time.Minute)
-		for _, l := range []chan outcome{under, waits, opening, late} {
+		late := send(t, c, one, heartbeatRequest(1), time.Minute)
+		for _, l := range []chan outcome{pending, waits, opening, late} {
 			got := <-l
 			require.ErrorIs(t, got.err, ErrClosed)
 			require.Zero(t, got.after)
@@ -232,23 +232,23 @@ func TestTheNewestVersionThatBothKnow(t *testing.T) {
 		nodes.SetVersions(wire.KeyVote, 0, 1)
 		nodes.SetVersions(wire.KeyFetch, 99, 100)
 		nodes.SetVersions(wire.KeyEndQuorumEpoch, 1, 0)
-		require.NoError(t, (<-ask(t, c, one, message.NewVoteRequest(), time.Second)).err)
+		require.NoError(t, (<-send(t, c, one, message.NewVoteRequest(), time.Second)).err)
 		require.EqualValues(t, 1, nodes.Requests(wire.KeyVote)[0].Version)
-		require.ErrorIs(t, (<-ask(t, c, one, message.NewFetchRequest(), time.Second)).err, wire.ErrUnsupportedVersion)
-		require.ErrorIs(t, (<-ask(t, c, one, message.NewEndQuorumEpochRequest(), time.Second)).err, wire.ErrUnsupportedVersion)
+		require.ErrorIs(t, (<-send(t, c, one, message.NewFetchRequest(), time.Second)).err, wire.ErrUnsupportedVersion)
+		require.ErrorIs(t, (<-send(t, c, one, message.NewEndQuorumEpochRequest(), time.Second)).err, wire.ErrUnsupportedVersion)
 		advance := message.NewVoteRequest()
 		advance.Topics = []message.VoteRequestTopicData{{Partitions: []message.VoteRequestPartitionData{{PreVote: true}}}}
-		require.ErrorIs(t, (<-ask(t, c, one, advance, time.Second)).err, wire.ErrUnsupportedVersion, "version 1 has no place for PreVote")
+		require.ErrorIs(t, (<-send(t, c, one, advance, time.Second)).err, wire.ErrUnsupportedVersion, "version 1 has no place for PreVote")
 		require.Equal(t, 1, nodes.Dialled(), "the connection is as good as before")
 	})
 }
 
 func TestAnOlderNodeSaysWhichApiVersionsItKnows(t *testing.T) {
 	bubble(t, Options{ClusterID: "c"}, func(r *wiretest.Request) message.Response { return message.NewResponse(r.Key) }, func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
-		require.NoError(t, (<-ask(t, c, two, beat(1), time.Second)).err)
-		asked := nodes.Requests(wire.KeyApiVersions)
-		require.Len(t, asked, 2)
-		require.EqualValues(t, 3, asked[1].Version)
+		require.NoError(t, (<-send(t, c, two, heartbeatRequest(1), time.Second)).err)
+		requested := nodes.Requests(wire.KeyApiVersions)
+		require.Len(t, requested, 2)
+		require.EqualValues(t, 3, requested[1].Version)
 	})
 }
 
@@ -273,7 +273,7 @@ func TestBytesThatAreNoAnswerEndTheConnection(t *testing.T) {
 				return ours, nil
 			}
 			bubble(t, Options{Dial: dial}, nil, func(t *testing.T, c *Channel, _ *wiretest.Peer) {
-				require.Error(t, (<-ask(t, c, one, beat(1), time.Minute)).err)
+				require.Error(t, (<-send(t, c, one, heartbeatRequest(1), time.Minute)).err)
 			})
 		})
 	}
@@ -281,7 +281,7 @@ func TestBytesThatAreNoAnswerEndTheConnection(t *testing.T) {
 
 func TestAnotherNodeAtTheAddressIsNotAsked(t *testing.T) {
 	bubble(t, Options{ClusterID: "c"}, nil, func(t *testing.T, c *Channel, _ *wiretest.Peer) {
-		err := (<-ask(t, c, Node{2, one.Addr}, beat(1), time.Minute)).err
+		err := (<-send(t, c, Node{2, one.Addr}, heartbeatRequest(1), time.Minute)).err
 		require.ErrorIs(t, err, errcode.RebootstrapRequired)
 	})
 }

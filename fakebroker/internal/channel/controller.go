@@ -56,23 +56,23 @@ type Controller struct {
 
 	mu      sync.Mutex
 	closed  bool
-	under   int           // requests that are not finished
-	asked   Node          // the controller that was sent the last request
-	waiting []*quest      // requests that wait for a retry, oldest first
-	pause   time.Duration // the current backoff
+	pending int               // requests that are not finished
+	target  Node              // the controller that was sent the last request
+	waiting []*controllerCall // requests that wait for a retry, oldest first
+	pause   time.Duration     // the current backoff
 	timer   *time.Timer
 }
 
 // A controllerCall is a request for the active controller, with its retry state.
-type quest struct {
-	req     message.Request // for this node's controller
-	frame   message.Request // for a remote one: req itself, or its Envelope
-	through *Channel
-	end     time.Time
-	gone    func() error // optional; returns an error once the caller has given up
-	done    func(message.Response, error)
-	asked   Node  // of the last attempt
-	why     error // why the last attempt failed
+type controllerCall struct {
+	req       message.Request // for this node's controller
+	frame     message.Request // for a remote one: req itself, or its Envelope
+	through   *Channel
+	end       time.Time
+	cancelled func() error // optional; returns an error once the caller has given up
+	done      func(message.Response, error)
+	target    Node  // of the last attempt
+	lastErr   error // why the last attempt failed
 }
 
 // NewController returns a Controller. It opens no connection before the first request for another node.
@@ -98,7 +98,7 @@ func (c *Controller) SubmitUntil(ctx context.Context, req message.Request, done 
 		c.o.Local.Submit(req, done)
 		return
 	}
-	c.begin(&quest{req: req, frame: req, through: c.own, end: time.Now().Add(Patience), gone: ctx.Err, done: done})
+	c.begin(&controllerCall{req: req, frame: req, through: c.own, end: time.Now().Add(Patience), cancelled: ctx.Err, done: done})
 }
 
 // SubmitTimeout sends a request of this node to the active controller. done runs once and must not block. It gets the
@@ -112,7 +112,7 @@ func (c *Controller) Ask(req message.Request, timeout time.Duration, done func(m
 		c.o.Local.Submit(req, done)
 		return
 	}
-	c.begin(&quest{req: req, frame: req, through: c.own, end: time.Now().Add(timeout), done: done})
+	c.begin(&controllerCall{req: req, frame: req, through: c.own, end: time.Now().Add(timeout), done: done})
 }
 
 // Forward is Submit for a client's request. A remote controller receives it in an Envelope, and authorizes it as that
@@ -133,19 +133,19 @@ func (c *Controller) Forward(from Client, req message.Request, done func(message
 		}
 		done(resp, err)
 	}
-	c.begin(&quest{req: req, frame: envelope, through: c.clients, end: time.Now().Add(Patience), done: unwrap})
+	c.begin(&controllerCall{req: req, frame: envelope, through: c.clients, end: time.Now().Add(Patience), done: unwrap})
 }
 
-func (c *Controller) begin(q *quest) {
+func (c *Controller) begin(q *controllerCall) {
 	c.mu.Lock()
 	var err error
 	switch {
 	case c.closed:
 		err = ErrClosed
-	case c.under >= c.o.Queue:
-		err = fmt.Errorf("%w: %d requests look for the active controller", ErrFull, c.under)
+	case c.pending >= c.o.Queue:
+		err = fmt.Errorf("%w: %d requests look for the active controller", ErrFull, c.pending)
 	default:
-		c.under++
+		c.pending++
 	}
 	c.mu.Unlock()
 	if err != nil {
@@ -156,58 +156,58 @@ func (c *Controller) begin(q *quest) {
 }
 
 // try sends q to the current active controller.
-func (c *Controller) try(q *quest) {
+func (c *Controller) try(q *controllerCall) {
 	left := time.Until(q.end)
 	to, known := c.o.Active()
-	q.asked = to
+	q.target = to
 	switch {
-	case q.gone != nil && q.gone() != nil:
-		c.finish(q, nil, q.gone())
+	case q.cancelled != nil && q.cancelled() != nil:
+		c.finish(q, nil, q.cancelled())
 	case left <= 0:
-		c.finish(q, nil, fmt.Errorf("%w: no answer from an active controller: %w", errcode.RequestTimedOut, q.why))
+		c.finish(q, nil, fmt.Errorf("%w: no answer from an active controller: %w", errcode.RequestTimedOut, q.lastErr))
 	case !known:
-		c.again(q, errors.New("there is none"))
+		c.retry(q, errors.New("there is none"))
 	case to.ID == c.o.NodeID && c.o.Local != nil:
 		c.o.Local.Submit(q.req, func(resp message.Response, err error) {
 			if err != nil && !errors.Is(err, errcode.NotController) {
 				c.finish(q, nil, err)
 				return
 			}
-			c.answered(q, resp, err)
+			c.handleResult(q, resp, err)
 		})
 	default:
 		c.mu.Lock()
-		c.asked = to
+		c.target = to
 		c.mu.Unlock()
-		q.through.Send(to, q.frame, min(left, attemptTimeout), func(resp message.Response, err error) { c.answered(q, resp, err) })
+		q.through.Send(to, q.frame, min(left, attemptTimeout), func(resp message.Response, err error) { c.handleResult(q, resp, err) })
 	}
 }
 
 // handleResult finishes q or schedules a retry.
-func (c *Controller) answered(q *quest, resp message.Response, err error) {
+func (c *Controller) handleResult(q *controllerCall, resp message.Response, err error) {
 	switch {
 	case err == nil && !Refused(resp), errors.Is(err, ErrClosed), errors.Is(err, ErrFull), errors.Is(err, wire.ErrUnsupportedVersion):
 		c.finish(q, resp, err)
 	case err == nil:
-		c.again(q, errcode.NotController)
+		c.retry(q, errcode.NotController)
 	default:
-		c.again(q, err)
+		c.retry(q, err)
 	}
 }
 
-func (c *Controller) finish(q *quest, resp message.Response, err error) {
+func (c *Controller) finish(q *controllerCall, resp message.Response, err error) {
 	c.mu.Lock()
-	c.under--
+	c.pending--
 	c.pause = 0
 	c.mu.Unlock()
 	q.done(resp, err)
 }
 
 // retry sends q again at once if the active controller has changed, and otherwise after a backoff.
-func (c *Controller) again(q *quest, why error) {
-	q.why = why
-	asked := q.asked
-	if now, known := c.o.Active(); known && now != asked {
+func (c *Controller) retry(q *controllerCall, lastErr error) {
+	q.lastErr = lastErr
+	target := q.target
+	if now, known := c.o.Active(); known && now != target {
 		c.try(q)
 		return
 	}
@@ -223,7 +223,7 @@ func (c *Controller) again(q *quest, why error) {
 		c.timer = time.AfterFunc(c.pause, c.Changed) // until Close
 	}
 	c.mu.Unlock()
-	if now, known := c.o.Active(); known && now != asked { // Changed ran before q was queued
+	if now, known := c.o.Active(); known && now != target { // Changed ran before q was queued
 		c.Changed()
 	}
 }
@@ -234,7 +234,7 @@ func (c *Controller) again(q *quest, why error) {
 func (c *Controller) Changed() {
 	now, known := c.o.Active()
 	c.mu.Lock()
-	last := c.asked
+	last := c.target
 	c.mu.Unlock()
 	if known && now != last {
 		c.own.HangUp(last)
@@ -245,7 +245,7 @@ func (c *Controller) Changed() {
 	}
 }
 
-func (c *Controller) takeWaiting() []*quest {
+func (c *Controller) takeWaiting() []*controllerCall {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := c.waiting

@@ -65,7 +65,7 @@ func TestARequestFollowsTheActiveController(t *testing.T) {
 		}
 		return resp
 	}, func(t *testing.T, c *Controller, q *quorum, nodes *wiretest.Peer) {
-		got := submit(t, func(done func(message.Response, error)) { c.Submit(beat(3), done) })
+		got := submit(t, func(done func(message.Response, error)) { c.Submit(heartbeatRequest(3), done) })
 		time.Sleep(time.Second)
 		require.Greater(t, len(nodes.Requests(wire.KeyBrokerHeartbeat)), 5)
 		q.set(two)
@@ -75,36 +75,36 @@ func TestARequestFollowsTheActiveController(t *testing.T) {
 		require.Equal(t, time.Second, o.after, "a new leader is asked at once")
 
 		nodes.Stop(2)
-		got = submit(t, func(done func(message.Response, error)) { c.Submit(beat(3), done) })
+		got = submit(t, func(done func(message.Response, error)) { c.Submit(heartbeatRequest(3), done) })
 		time.Sleep(time.Second)
 		nodes.Start(2)
 		require.NoError(t, (<-got).err, "a controller that was down is asked again")
 
 		q.set(Node{})
-		o = <-submit(t, func(done func(message.Response, error)) { c.Ask(beat(3), 4500*time.Millisecond, done) })
+		o = <-submit(t, func(done func(message.Response, error)) { c.Ask(heartbeatRequest(3), 4500*time.Millisecond, done) })
 		require.ErrorIs(t, o.err, errcode.RequestTimedOut)
 		require.InDelta(t, 4.5, o.after.Seconds(), 0.11)
-		got = submit(t, func(done func(message.Response, error)) { c.Submit(beat(3), done) })
+		got = submit(t, func(done func(message.Response, error)) { c.Submit(heartbeatRequest(3), done) })
 		synctest.Wait()
 		require.NoError(t, c.Close())
 		require.ErrorIs(t, (<-got).err, ErrClosed)
-		require.ErrorIs(t, (<-submit(t, func(done func(message.Response, error)) { c.Submit(beat(3), done) })).err, ErrClosed)
+		require.ErrorIs(t, (<-submit(t, func(done func(message.Response, error)) { c.Submit(heartbeatRequest(3), done) })).err, ErrClosed)
 	})
 }
 
 func TestThisNodesControllerIsAGoCall(t *testing.T) {
-	answers := []error{errcode.NotController, nil, errors.New("its disk is broken")}
+	responses := []error{errcode.NotController, nil, errors.New("its disk is broken")}
 	own := local(func(message.Request) (message.Response, error) {
-		err := answers[0]
-		answers = answers[1:]
+		err := responses[0]
+		responses = responses[1:]
 		return message.NewBrokerHeartbeatResponse(), err
 	})
 	throughController(t, own, nil, func(t *testing.T, c *Controller, q *quorum, nodes *wiretest.Peer) {
 		q.set(Node{3, "here:1"})
-		o := <-submit(t, func(done func(message.Response, error)) { c.Submit(beat(3), done) })
+		o := <-submit(t, func(done func(message.Response, error)) { c.Submit(heartbeatRequest(3), done) })
 		require.NoError(t, o.err)
 		require.Equal(t, 6250*time.Microsecond, o.after, "the first pause is short")
-		o = <-submit(t, func(done func(message.Response, error)) { c.Submit(beat(3), done) })
+		o = <-submit(t, func(done func(message.Response, error)) { c.Submit(heartbeatRequest(3), done) })
 		require.EqualError(t, o.err, "its disk is broken")
 		require.Zero(t, nodes.Dialled())
 	})
@@ -179,8 +179,8 @@ func TestForwardableIsApacheKafkas(t *testing.T) {
 	table, err := os.ReadFile("../../../wire/internal/oracle/testdata/tables/apis.tsv")
 	require.NoError(t, err)
 	theirs := make(map[wire.Key]bool)
-	for line := range strings.Lines(string(table)) {
-		columns := strings.Split(line, "\t")
+	for connection := range strings.Lines(string(table)) {
+		columns := strings.Split(connection, "\t")
 		for k := range wire.Keys {
 			if columns[10] == "true" && columns[2] == k.String() {
 				theirs[k] = true

@@ -33,26 +33,26 @@ const SoftwareName = "ottla"
 
 // negotiateVersions fetches the peer's API versions. A peer that does not support our version of ApiVersions names
 // those that it does (KIP-511), and the request is sent again.
-func (l *line) hello(ctx context.Context) (versions, error) {
+func (cn *connection) negotiateVersions(ctx context.Context) (versions, error) {
 	req := message.NewApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "1"
-	if l.c.o.ClusterID != "" && l.p.node.ID >= 0 {
-		req.ClusterId, req.NodeId = &l.c.o.ClusterID, l.p.node.ID
+	if cn.c.o.ClusterID != "" && cn.p.node.ID >= 0 {
+		req.ClusterId, req.NodeId = &cn.c.o.ClusterID, cn.p.node.ID
 	}
 	_, high, _ := wire.Versions(req.Key())
-	l.versions = versions{req.Key(): {0, high}}
+	cn.versions = versions{req.Key(): {0, high}}
 	for range 2 {
-		resp, again, err := l.askVersions(ctx, req)
+		resp, again, err := cn.requestVersions(ctx, req)
 		if err != nil {
 			return nil, err
 		}
 		if !again {
 			return served(resp), nil
 		}
-		l.versions = served(resp)
+		cn.versions = served(resp)
 		req.ClusterId, req.NodeId = nil, -1 // older versions lack these fields
-		if len(l.versions) == 0 {
-			l.versions = versions{req.Key(): {0, 0}}
+		if len(cn.versions) == 0 {
+			cn.versions = versions{req.Key(): {0, 0}}
 		}
 	}
 	return nil, fmt.Errorf("%w: no version of ApiVersions", wire.ErrUnsupportedVersion)
@@ -60,19 +60,19 @@ func (l *line) hello(ctx context.Context) (versions, error) {
 
 // requestVersions sends one ApiVersions request. again means that the peer rejected its version and listed the
 // supported ones.
-func (l *line) askVersions(ctx context.Context, req *message.ApiVersionsRequest) (resp *message.ApiVersionsResponse, again bool, err error) {
-	frame, version, err := l.encode(req)
+func (cn *connection) requestVersions(ctx context.Context, req *message.ApiVersionsRequest) (resp *message.ApiVersionsResponse, again bool, err error) {
+	frame, version, err := cn.encode(req)
 	if err != nil {
 		return nil, false, err
 	}
-	answer, err := l.exchange(ctx, frame)
+	reply, err := cn.exchange(ctx, frame)
 	if err != nil {
 		return nil, false, err
 	}
-	if len(answer) >= 6 && errcode.Code(binary.BigEndian.Uint16(answer[4:])) == errcode.UnsupportedVersion {
+	if len(reply) >= 6 && errcode.Code(binary.BigEndian.Uint16(reply[4:])) == errcode.UnsupportedVersion {
 		version, again = 0, true // this error is always encoded in version 0
 	}
-	r, err := decode(answer, req, version, l.sent)
+	r, err := decode(reply, req, version, cn.sent)
 	if err != nil {
 		return nil, false, err
 	}

@@ -17,7 +17,7 @@ var (
 	// errUnsent means that the connection had ended before the first byte of a request.
 	errUnsent = errors.New("channel: the connection had ended")
 	// errSessionExpired closes a connection whose SASL session is about to expire. The next one authenticates again.
-	errOver = errors.New("channel: the login has ended")
+	errSessionExpired = errors.New("channel: the login has ended")
 )
 
 // A connection is one connection to a node. It carries one request at a time:
@@ -26,18 +26,18 @@ var (
 //	                                       └──────────────────────────┘
 //
 // It ends when it breaks, is idle for too long, its SASL session is about to expire, or the Channel closes.
-type line struct {
+type connection struct {
 	c         *Channel
 	p         *peer
 	next      chan *call  // hands a call to this connection's goroutine
 	frames    chan []byte // received frames; closed when reading ends; nil if open failed
 	versions  versions
 	sent      int32     // correlation id of the last request
-	answered  int       // responses received
+	responses int       // responses received
 	ends      time.Time // end of the SASL session; zero if it never expires
-	born      time.Time
+	created   time.Time
 	roundTrip time.Duration   // of the ApiVersions exchange
-	heard     atomic.Int64    // counts reads that returned bytes
+	readCount atomic.Int64    // counts reads that returned bytes
 	ctx       context.Context // for open; cancelled by hangUp
 	cancel    context.CancelFunc
 
@@ -48,258 +48,258 @@ type line struct {
 }
 
 // run is the connection's goroutine. It opens the connection and sends calls until the connection ends.
-func (l *line) run() {
-	err := l.open()
+func (cn *connection) run() {
+	err := cn.open()
 	switch {
-	case err == nil, l.ctx.Err() != nil: // closed by this node: not a failure of the peer
+	case err == nil, cn.ctx.Err() != nil: // closed by this node: not a failure of the peer
 	case errors.Is(err, ErrLogin):
-		l.c.bar(l.p, err)
+		cn.c.recordRejection(cn.p, err)
 	default:
-		l.c.o.Watch.failed(l.c, l.p.node, l.born, err)
+		cn.c.o.Watch.recordFailure(cn.c, cn.p.node, cn.created, err)
 	}
-	l.c.mu.Lock()
-	if l.hungUp { // queued calls get another connection
-		l.p.opening--
+	cn.c.mu.Lock()
+	if cn.hungUp { // queued calls get another connection
+		cn.p.opening--
 		err = ErrLost
 	} else {
-		l.p.opened(err)
+		cn.p.opened(err)
 	}
 	if err == nil {
-		l.free()
+		cn.free()
 	} else {
-		l.end()
+		cn.end()
 	}
-	l.c.mu.Unlock()
+	cn.c.mu.Unlock()
 	for err == nil {
-		k := l.rest()
+		k := cn.awaitCall()
 		if k == nil {
 			break
 		}
-		err = l.carry(k)
+		err = cn.sendCall(k)
 	}
-	if l.frames != nil {
-		for range l.frames { // until read has ended
+	if cn.frames != nil {
+		for range cn.frames { // until read has ended
 		}
 	}
 }
 
 // open waits for the peer's backoff, connects, authenticates and negotiates API versions.
-func (l *line) open() error {
-	l.c.mu.Lock()
-	pause := time.Until(l.p.retry)
-	l.c.mu.Unlock()
+func (cn *connection) open() error {
+	cn.c.mu.Lock()
+	pause := time.Until(cn.p.retry)
+	cn.c.mu.Unlock()
 	if pause > 0 {
 		t := time.NewTimer(pause)
 		defer t.Stop()
 		select {
 		case <-t.C:
-		case <-l.ctx.Done():
-			l.frames = nil
+		case <-cn.ctx.Done():
+			cn.frames = nil
 			return ErrClosed
 		}
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, l.c.o.DialTimeout)
+	ctx, cancel := context.WithTimeout(cn.ctx, cn.c.o.DialTimeout)
 	defer cancel()
-	conn, err := l.c.dial(ctx, l.p.node.Addr)
+	conn, err := cn.c.dial(ctx, cn.p.node.Addr)
 	if err != nil {
-		l.frames = nil
-		return fmt.Errorf("connect to %s: %w", l.p.node, err)
+		cn.frames = nil
+		return fmt.Errorf("connect to %s: %w", cn.p.node, err)
 	}
-	if conn, l.ends, err = l.c.o.Login.enter(ctx, conn, l.p.node.Addr); err != nil {
-		l.frames = nil
-		return fmt.Errorf("%w at %s: %w", ErrLogin, l.p.node, err)
+	if conn, cn.ends, err = cn.c.o.Login.authenticate(ctx, conn, cn.p.node.Addr); err != nil {
+		cn.frames = nil
+		return fmt.Errorf("%w at %s: %w", ErrLogin, cn.p.node, err)
 	}
-	l.c.mu.Lock()
-	l.conn = conn
-	if l.hungUp {
-		l.closeConn()
+	cn.c.mu.Lock()
+	cn.conn = conn
+	if cn.hungUp {
+		cn.closeConn()
 	}
-	l.c.mu.Unlock()
-	l.c.work.Go(func() { l.read(conn) }) // until conn is closed
+	cn.c.mu.Unlock()
+	cn.c.work.Go(func() { cn.read(conn) }) // until conn is closed
 	began := time.Now()
-	defer func() { l.roundTrip = time.Since(began) }()
-	if l.versions, err = l.hello(ctx); errors.Is(err, ErrLost) {
-		return fmt.Errorf("%w at %s: it does not answer the first request: %s", ErrLogin, l.p.node, l.c.o.Login.mismatch())
+	defer func() { cn.roundTrip = time.Since(began) }()
+	if cn.versions, err = cn.negotiateVersions(ctx); errors.Is(err, ErrLost) {
+		return fmt.Errorf("%w at %s: it does not answer the first request: %s", ErrLogin, cn.p.node, cn.c.o.Login.mismatch())
 	} else if err != nil {
-		return fmt.Errorf("greet %s: %w", l.p.node, err)
+		return fmt.Errorf("greet %s: %w", cn.p.node, err)
 	}
 	return nil
 }
 
 // hangUp closes the socket, which ends run. The Channel's lock must be held.
-func (l *line) hangUp() {
-	if !l.hungUp {
-		l.hungUp = true
-		l.cancel()
-		l.p.idle = slices.DeleteFunc(l.p.idle, func(other *line) bool { return other == l })
-		l.closeConn()
+func (cn *connection) hangUp() {
+	if !cn.hungUp {
+		cn.hungUp = true
+		cn.cancel()
+		cn.p.idle = slices.DeleteFunc(cn.p.idle, func(other *connection) bool { return other == cn })
+		cn.closeConn()
 	}
 }
 
 // end closes the connection and removes it from its peer. The Channel's lock must be held.
-func (l *line) end() {
-	l.hangUp()
-	l.p.gone(l)
+func (cn *connection) end() {
+	cn.hangUp()
+	cn.p.remove(cn)
 }
 
 // closeConn closes the socket on a new goroutine, because TLS first writes close_notify, which may block.
-func (l *line) closeConn() {
-	if conn := l.conn; conn != nil {
-		l.c.work.Go(func() { _ = conn.Close() }) // ends when Close returns
+func (cn *connection) closeConn() {
+	if conn := cn.conn; conn != nil {
+		cn.c.work.Go(func() { _ = conn.Close() }) // ends when Close returns
 	}
 }
 
 // take assigns k to the connection. The Channel's lock must be held.
-func (l *line) take(k *call) {
-	l.call, k.line, k.sent, k.heard = k, l, time.Now(), l.heard.Load()
-	k.listen(k.sent)
+func (cn *connection) take(k *call) {
+	cn.call, k.connection, k.sent, k.readCount = k, cn, time.Now(), cn.readCount.Load()
+	k.armTimer(k.sent)
 }
 
 // free assigns the oldest queued call to the connection, or marks it idle. The Channel's lock must be held.
-func (l *line) free() {
+func (cn *connection) free() {
 	switch {
-	case l.hungUp || l.c.closed:
-	case len(l.p.waiting) > 0:
-		k := l.p.waiting[0]
-		l.p.waiting = slices.Delete(l.p.waiting, 0, 1)
-		l.take(k)
-		l.next <- k // cannot block: the connection had no call
+	case cn.hungUp || cn.c.closed:
+	case len(cn.p.waiting) > 0:
+		k := cn.p.waiting[0]
+		cn.p.waiting = slices.Delete(cn.p.waiting, 0, 1)
+		cn.take(k)
+		cn.next <- k // cannot block: the connection had no call
 	default:
-		l.p.idle = append(l.p.idle, l)
+		cn.p.idle = append(cn.p.idle, cn)
 	}
 }
 
 // awaitCall waits for the next call. It returns nil if the connection has ended.
-func (l *line) rest() *call {
-	idle := l.c.o.MaxIdle
-	if !l.ends.IsZero() {
-		idle = min(idle, time.Until(l.ends))
+func (cn *connection) awaitCall() *call {
+	idle := cn.c.o.MaxIdle
+	if !cn.ends.IsZero() {
+		idle = min(idle, time.Until(cn.ends))
 	}
 	t := time.NewTimer(idle)
 	defer t.Stop()
 	select {
-	case k := <-l.next:
+	case k := <-cn.next:
 		return k
 	case <-t.C:
-	case <-l.frames: // the peer has closed, or sent an unexpected frame
+	case <-cn.frames: // the peer has closed, or sent an unexpected frame
 	}
-	l.c.mu.Lock()
-	defer l.c.mu.Unlock()
+	cn.c.mu.Lock()
+	defer cn.c.mu.Unlock()
 	select {
-	case k := <-l.next: // assigned at the same moment
-		l.giveBack(k)
+	case k := <-cn.next: // assigned at the same moment
+		cn.requeue(k)
 	default:
 	}
-	l.end()
+	cn.end()
 	return nil
 }
 
 // requeue puts k, which was not sent, at the head of the peer's queue. The Channel's lock must be held.
-func (l *line) giveBack(k *call) {
-	if l.call, k.line = nil, nil; !k.over {
-		l.p.waiting = slices.Insert(l.p.waiting, 0, k)
+func (cn *connection) requeue(k *call) {
+	if cn.call, k.connection = nil, nil; !k.finished {
+		cn.p.waiting = slices.Insert(cn.p.waiting, 0, k)
 	}
 }
 
 // sendCall sends one request and delivers its response. An error means that the connection has ended.
-func (l *line) carry(k *call) error {
-	frame, version, unwritable := l.encode(k.req)
+func (cn *connection) sendCall(k *call) error {
+	frame, version, unwritable := cn.encode(k.req)
 	var resp response
 	err := unwritable
 	if err == nil {
-		resp, err = l.ask(frame, k.req, version)
+		resp, err = cn.request(frame, k.req, version)
 	}
 	if unwritable == nil {
-		l.judge(resp, err)
+		cn.recordOutcome(resp, err)
 	}
-	l.c.mu.Lock()
-	defer l.c.mu.Unlock()
+	cn.c.mu.Lock()
+	defer cn.c.mu.Unlock()
 	if errors.Is(err, errUnsent) {
-		l.giveBack(k)
-		l.end()
+		cn.requeue(k)
+		cn.end()
 		return err
 	}
 	if err != nil {
-		err = fmt.Errorf("%s to %s: %w", k.req.Key(), l.p.node, err)
+		err = fmt.Errorf("%s to %s: %w", k.req.Key(), cn.p.node, err)
 	}
 	if err == nil {
-		k.inTime()
+		k.recordResponse()
 	}
-	l.c.finish(k, resp, err)
-	l.call, k.line = nil, nil
+	cn.c.finish(k, resp, err)
+	cn.call, k.connection = nil, nil
 	if err != nil && unwritable == nil {
-		l.end()
+		cn.end()
 		return err
 	}
-	if !l.ends.IsZero() && !time.Now().Before(l.ends) {
-		l.end()
-		return errOver
+	if !cn.ends.IsZero() && !time.Now().Before(cn.ends) {
+		cn.end()
+		return errSessionExpired
 	}
-	l.free() // under the same lock, so that the callback's next request can reuse this connection
+	cn.free() // under the same lock, so that the callback's next request can reuse this connection
 	return nil
 }
 
 // maxEarlyCloses is how many connections in a row must end at their first request before that counts as an
 // authentication failure. A SASL listener responds only to ApiVersions until the client authenticates.
-const snubsAreDistrust = 3
+const maxEarlyCloses = 3
 
 // recordOutcome records whether the peer accepts requests from this node.
-func (l *line) judge(resp response, err error) {
-	l.c.mu.Lock()
-	switch first := l.answered == 0; {
+func (cn *connection) recordOutcome(resp response, err error) {
+	cn.c.mu.Lock()
+	switch first := cn.responses == 0; {
 	case err == nil:
-		l.answered++
-		l.p.snubs = 0
-	case errors.Is(err, ErrLost) && first && !l.hungUp:
-		l.p.snubs++
+		cn.responses++
+		cn.p.earlyCloses = 0
+	case errors.Is(err, ErrLost) && first && !cn.hungUp:
+		cn.p.earlyCloses++
 	}
-	snubs := l.p.snubs
-	l.c.mu.Unlock()
+	earlyCloses := cn.p.earlyCloses
+	cn.c.mu.Unlock()
 	switch {
 	case err == nil:
-		l.c.o.Watch.answered(l.p.node)
-		l.c.bar(l.p, l.c.o.Login.denied(resp, l.p.node))
-	case snubs >= snubsAreDistrust:
-		l.c.bar(l.p, fmt.Errorf("%w at %s: it closes each connection at the first request: %s", ErrLogin, l.p.node, l.c.o.Login.mismatch()))
+		cn.c.o.Watch.recordResponse(cn.p.node)
+		cn.c.recordRejection(cn.p, cn.c.o.Login.denied(resp, cn.p.node))
+	case earlyCloses >= maxEarlyCloses:
+		cn.c.recordRejection(cn.p, fmt.Errorf("%w at %s: it closes each connection at the first request: %s", ErrLogin, cn.p.node, cn.c.o.Login.mismatch()))
 	}
 }
 
-func (l *line) ask(frame []byte, req request, version int16) (response, error) {
-	answer, err := l.exchange(l.c.ctx, frame)
+func (cn *connection) request(frame []byte, req request, version int16) (response, error) {
+	reply, err := cn.exchange(cn.c.ctx, frame)
 	if err != nil {
 		return nil, err
 	}
-	return decode(answer, req, version, l.sent)
+	return decode(reply, req, version, cn.sent)
 }
 
 // exchange writes a request and waits for the response frame. Closing the connection aborts the wait.
-func (l *line) exchange(ctx context.Context, frame []byte) ([]byte, error) {
-	if n, err := l.conn.Write(frame); n == 0 && err != nil {
+func (cn *connection) exchange(ctx context.Context, frame []byte) ([]byte, error) {
+	if n, err := cn.conn.Write(frame); n == 0 && err != nil {
 		return nil, errUnsent
 	} else if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
 	select {
-	case answer, ok := <-l.frames:
+	case reply, ok := <-cn.frames:
 		if !ok {
 			return nil, ErrLost
 		}
-		return answer, nil
+		return reply, nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
 }
 
 // read passes received frames to run until the connection is closed.
-func (l *line) read(conn net.Conn) {
-	defer close(l.frames)
-	from := &countingReader{conn, &l.heard}
+func (cn *connection) read(conn net.Conn) {
+	defer close(cn.frames)
+	from := &countingReader{conn, &cn.readCount}
 	for {
-		frame, err := readFrame(from, l.c.o.MaxResponseBytes)
+		frame, err := readFrame(from, cn.c.o.MaxResponseBytes)
 		if err != nil {
 			return
 		}
-		l.frames <- frame // run drains the channel until it is closed
+		cn.frames <- frame // run drains the channel until it is closed
 	}
 }
 
@@ -318,12 +318,12 @@ func (r *countingReader) Read(b []byte) (int, error) {
 }
 
 // encode builds the frame of a request, in the newest version that both sides support.
-func (l *line) encode(req request) (frame []byte, version int16, err error) {
-	if version, err = l.versions.of(req.Key()); err != nil {
+func (cn *connection) encode(req request) (frame []byte, version int16, err error) {
+	if version, err = cn.versions.of(req.Key()); err != nil {
 		return nil, 0, err
 	}
-	l.sent++
-	frame = wire.AppendRequestHeader(make([]byte, 4, 512), req.Key(), version, l.sent, &l.c.o.ClientID)
+	cn.sent++
+	frame = wire.AppendRequestHeader(make([]byte, 4, 512), req.Key(), version, cn.sent, &cn.c.o.ClientID)
 	if frame, err = req.AppendTo(frame, version); err != nil {
 		return nil, 0, err
 	}

@@ -33,7 +33,7 @@ type Login struct {
 }
 
 // maxLoginBytes limits a response during authentication. Apache Kafka's have a few hundred bytes.
-const mostLogin = 64 << 10
+const maxLoginBytes = 64 << 10
 
 // mismatch returns advice for when the peer seems to use another security protocol.
 func (o *Login) mismatch() string {
@@ -59,7 +59,7 @@ func (o *Login) denied(resp response, by Node) error {
 
 // authenticate performs the TLS handshake and then SASL. ends is the time until which requests may be sent, or zero for
 // no limit. After an error the connection is closed.
-func (o *Login) enter(ctx context.Context, conn net.Conn, addr string) (_ net.Conn, ends time.Time, err error) {
+func (o *Login) authenticate(ctx context.Context, conn net.Conn, addr string) (_ net.Conn, ends time.Time, err error) {
 	if o.TLS == nil && o.Mechanism == "" {
 		return conn, ends, nil
 	}
@@ -90,7 +90,7 @@ func (o *Login) enter(ctx context.Context, conn net.Conn, addr string) (_ net.Co
 
 // logIn performs the SASL exchange, with request versions that every supported Apache Kafka has.
 func (o *Login) logIn(conn net.Conn) (ends time.Time, err error) {
-	resp, err := talk(conn, &message.SaslHandshakeRequest{Mechanism: o.Mechanism})
+	resp, err := saslRoundTrip(conn, &message.SaslHandshakeRequest{Mechanism: o.Mechanism})
 	if errors.Is(err, ErrLost) {
 		return ends, errors.New(o.mismatch())
 	} else if err != nil {
@@ -105,7 +105,7 @@ func (o *Login) logIn(conn net.Conn) (ends time.Time, err error) {
 		return ends, code
 	}
 	say := func(token string) (string, error) {
-		resp, err := talk(conn, &message.SaslAuthenticateRequest{AuthBytes: []byte(token)})
+		resp, err := saslRoundTrip(conn, &message.SaslAuthenticateRequest{AuthBytes: []byte(token)})
 		if err != nil {
 			return "", err
 		}
@@ -132,22 +132,22 @@ func (o *Login) logIn(conn net.Conn) (ends time.Time, err error) {
 			c.Mechanism = m
 		}
 	}
-	answer, err := say(c.First())
+	reply, err := say(c.First())
 	if err != nil {
 		return ends, err
 	}
-	final, err := c.Final(answer)
+	final, err := c.Final(reply)
 	if err != nil {
 		return ends, err
 	}
-	if answer, err = say(final); err != nil {
+	if reply, err = say(final); err != nil {
 		return ends, err
 	}
-	return ends, c.Verify(answer)
+	return ends, c.Verify(reply)
 }
 
 // saslRoundTrip sends one request in version 1, before versions are negotiated, and returns its response.
-func talk(conn net.Conn, req request) (response, error) {
+func saslRoundTrip(conn net.Conn, req request) (response, error) {
 	const version, id = 1, 1
 	frame, err := req.AppendTo(wire.AppendRequestHeader(make([]byte, 4), req.Key(), version, id, nil), version)
 	if err != nil {
@@ -157,7 +157,7 @@ func talk(conn net.Conn, req request) (response, error) {
 	if _, err := conn.Write(frame); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	if frame, err = readFrame(conn, mostLogin); err != nil {
+	if frame, err = readFrame(conn, maxLoginBytes); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
 	return decode(frame, req, version, id)

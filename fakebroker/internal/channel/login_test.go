@@ -19,7 +19,7 @@ func TestAStopEndsATLSHandshake(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
 		login := &Login{TLS: func() *tls.Config { return new(tls.Config) }}
-		_, _, err := login.enter(ctx, ours, "node-2:9093")
+		_, _, err := login.authenticate(ctx, ours, "node-2:9093")
 		require.ErrorContains(t, err, "TLS handshake")
 	})
 }

@@ -13,46 +13,46 @@ import (
 type peer struct {
 	c       *Channel
 	node    Node
-	waiting []*call // oldest first
-	lines   []*line // including those that are still opening
-	idle    []*line // the most recently used one is last
+	waiting []*call       // oldest first
+	conns   []*connection // including those that are still opening
+	idle    []*connection // the most recently used one is last
 
-	opening  int
-	silences int   // connections in a row that were closed as unresponsive
-	refusal  error // see Channel.recordRejection
-	refusals int
-	snubs    int       // connections in a row that ended at their first request
-	fails    int       // failed connection attempts in a row
-	retry    time.Time // earliest time of the next attempt
+	opening     int
+	deadInRow   int   // connections in a row that were closed as unresponsive
+	refusal     error // see Channel.recordRejection
+	refusals    int
+	earlyCloses int       // connections in a row that ended at their first request
+	fails       int       // failed connection attempts in a row
+	retry       time.Time // earliest time of the next attempt
 }
 
 func (p *peer) add(k *call) {
 	if n := len(p.idle); n > 0 {
-		l := p.idle[n-1]
+		cn := p.idle[n-1]
 		p.idle = p.idle[:n-1]
-		l.take(k)
-		l.next <- k // cannot block: the connection was idle
+		cn.take(k)
+		cn.next <- k // cannot block: the connection was idle
 		return
 	}
 	p.waiting = append(p.waiting, k)
-	p.staff()
+	p.openIfNeeded()
 }
 
 // openIfNeeded opens another connection if a queued call would otherwise have none. After a failure it makes one
 // attempt at a time.
-func (p *peer) staff() {
+func (p *peer) openIfNeeded() {
 	want := len(p.waiting)
 	if p.fails > 0 {
 		want = min(want, 1)
 	}
-	if p.c.closed || p.opening >= want || len(p.lines) >= p.c.o.Connections {
+	if p.c.closed || p.opening >= want || len(p.conns) >= p.c.o.Connections {
 		return
 	}
-	l := &line{c: p.c, p: p, next: make(chan *call, 1), frames: make(chan []byte), born: time.Now()}
-	l.ctx, l.cancel = context.WithCancel(p.c.ctx)
-	p.lines = append(p.lines, l)
+	cn := &connection{c: p.c, p: p, next: make(chan *call, 1), frames: make(chan []byte), created: time.Now()}
+	cn.ctx, cn.cancel = context.WithCancel(p.c.ctx)
+	p.conns = append(p.conns, cn)
 	p.opening++
-	p.c.work.Go(l.run) // until its connection ends
+	p.c.work.Go(cn.run) // until its connection ends
 }
 
 // opened records the result of a connection attempt. A failure starts a backoff and fails all queued calls.
@@ -74,8 +74,8 @@ func (p *peer) opened(err error) {
 }
 
 // remove forgets a connection that has ended, and replaces it if calls are queued.
-func (p *peer) gone(l *line) {
-	same := func(other *line) bool { return other == l }
-	p.lines, p.idle = slices.DeleteFunc(p.lines, same), slices.DeleteFunc(p.idle, same)
-	p.staff()
+func (p *peer) remove(cn *connection) {
+	same := func(other *connection) bool { return other == cn }
+	p.conns, p.idle = slices.DeleteFunc(p.conns, same), slices.DeleteFunc(p.idle, same)
+	p.openIfNeeded()
 }

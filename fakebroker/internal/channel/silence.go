@@ -19,7 +19,7 @@ const grace = 2 * time.Second
 
 // responseDue returns how long a healthy node takes to start its response to req. It returns false for requests that
 // may wait indefinitely or must not be sent twice.
-func due(req request) (time.Duration, bool) {
+func responseDue(req request) (time.Duration, bool) {
 	switch req := req.(type) {
 	case *message.FetchRequest:
 		return time.Duration(req.MaxWaitMs) * time.Millisecond, true
@@ -33,11 +33,11 @@ func due(req request) (time.Duration, bool) {
 // armTimer sets k's timer to its deadline or, if that is earlier, to when its connection counts as dead. That time
 // grows with the round trip and doubles with each dead connection in a row, so a slow node eventually gets enough time.
 // The Channel's lock must be held.
-func (k *call) listen(now time.Time) {
+func (k *call) armTimer(now time.Time) {
 	left := k.end.Sub(now)
-	if wait, ok := due(k.req); ok && k.line != nil {
-		k.heard = k.line.heard.Load()
-		left = min(left, wait+grace<<k.p.silences+2*k.line.roundTrip)
+	if wait, ok := responseDue(k.req); ok && k.connection != nil {
+		k.readCount = k.connection.readCount.Load()
+		left = min(left, wait+grace<<k.p.deadInRow+2*k.connection.roundTrip)
 	}
 	k.alarm = now.Add(left)
 	k.timer.Reset(left)
@@ -45,9 +45,9 @@ func (k *call) listen(now time.Time) {
 
 // recordResponse resets the peer's count of dead connections if the response came in time. The Channel's lock must be
 // held.
-func (k *call) inTime() {
-	if wait, ok := due(k.req); ok && k.p.silences > 0 && time.Since(k.sent) < wait+grace {
-		k.p.silences = 0
+func (k *call) recordResponse() {
+	if wait, ok := responseDue(k.req); ok && k.p.deadInRow > 0 && time.Since(k.sent) < wait+grace {
+		k.p.deadInRow = 0
 	}
 }
 
@@ -57,31 +57,31 @@ func (k *call) inTime() {
 func (c *Channel) timedOut(k *call) {
 	now := time.Now()
 	c.mu.Lock()
-	l, early := k.line, now.Before(k.end)
-	if k.over || early && (l == nil || now.Before(k.alarm) || l.heard.Load() != k.heard) {
-		if !k.over {
-			k.listen(now)
+	cn, early := k.connection, now.Before(k.end)
+	if k.finished || early && (cn == nil || now.Before(k.alarm) || cn.readCount.Load() != k.readCount) {
+		if !k.finished {
+			k.armTimer(now)
 		}
 		c.mu.Unlock()
 		return
 	}
-	if l != nil {
-		l.hangUp()
+	if cn != nil {
+		cn.hangUp()
 	} else if at := slices.Index(k.p.waiting, k); at >= 0 {
 		k.p.waiting = slices.Delete(k.p.waiting, at, at+1)
 	}
 	waited, sent := k.timeout, k.sent
 	if early {
-		waited, k.p.silences = now.Sub(sent).Round(100*time.Millisecond), min(k.p.silences+1, 8)
+		waited, k.p.deadInRow = now.Sub(sent).Round(100*time.Millisecond), min(k.p.deadInRow+1, 8)
 	}
 	err := fmt.Errorf("%w: %s to %s, %v", ErrTimeout, k.req.Key(), k.p.node, waited)
-	silent := l != nil && l.heard.Load() == k.heard && now.Sub(sent) >= grace/2
-	k.over = true
+	silent := cn != nil && cn.readCount.Load() == k.readCount && now.Sub(sent) >= grace/2
+	k.finished = true
 	c.work.Go(func() { // ends with done
 		if silent { // before done, or a retry would take another dead connection
-			c.o.Watch.silent(c, k.p.node, sent, err)
-		} else if l == nil {
-			c.o.Watch.failed(c, k.p.node, k.end.Add(-k.timeout), err)
+			c.o.Watch.recordTimeout(c, k.p.node, sent, err)
+		} else if cn == nil {
+			c.o.Watch.recordFailure(c, k.p.node, k.end.Add(-k.timeout), err)
 		}
 		k.done(nil, err)
 	})
@@ -90,7 +90,7 @@ func (c *Channel) timedOut(k *call) {
 
 // closeOlder closes the connections to the selected nodes that were opened up to the given time. It also clears their
 // backoff.
-func (c *Channel) distrust(which func(Node) bool, before time.Time) {
+func (c *Channel) closeOlder(which func(Node) bool, before time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.peers {
@@ -98,9 +98,9 @@ func (c *Channel) distrust(which func(Node) bool, before time.Time) {
 			continue
 		}
 		p.retry = time.Time{}
-		for _, l := range p.lines {
-			if !l.born.After(before) && (l.call == nil || !c.o.Patient) {
-				l.hangUp()
+		for _, cn := range p.conns {
+			if !cn.created.After(before) && (cn.call == nil || !c.o.Patient) {
+				cn.hangUp()
 			}
 		}
 	}

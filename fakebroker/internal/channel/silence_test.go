@@ -39,12 +39,12 @@ func slowly(d time.Duration) wiretest.Script {
 func TestASilentFetchIsGivenUpAndASlowNodeIsWaitedFor(t *testing.T) {
 	bubble(t, Options{}, slowly(7*time.Second), func(t *testing.T, c *Channel, _ *wiretest.Peer) {
 		for _, after := range []time.Duration{2500 * time.Millisecond, 4500 * time.Millisecond} {
-			got := <-ask(t, c, one, waitingFetch(), time.Minute)
+			got := <-send(t, c, one, waitingFetch(), time.Minute)
 			require.ErrorIs(t, got.err, ErrTimeout)
 			require.Equal(t, after, got.after)
 		}
 		for range 2 {
-			require.NoError(t, (<-ask(t, c, one, waitingFetch(), time.Minute)).err)
+			require.NoError(t, (<-send(t, c, one, waitingFetch(), time.Minute)).err)
 		}
 	})
 }
@@ -73,7 +73,7 @@ func TestAResponseThatIsArrivingIsNotGivenUp(t *testing.T) {
 	}
 	bubble(t, Options{Dial: dial}, slowly(0), func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
 		peer = nodes
-		got := <-ask(t, c, one, waitingFetch(), time.Minute)
+		got := <-send(t, c, one, waitingFetch(), time.Minute)
 		require.NoError(t, got.err)
 		require.Greater(t, got.after, 10*time.Second)
 	})
@@ -84,13 +84,13 @@ func TestSilenceClosesTheOtherConnectionsToThatNode(t *testing.T) {
 		other := New(Options{Dial: nodes.DialContext, Watch: c.o.Watch})
 		defer other.Close()
 		for _, n := range []Node{one, two} {
-			require.NoError(t, (<-ask(t, other, n, beat(7), time.Second)).err)
+			require.NoError(t, (<-send(t, other, n, heartbeatRequest(7), time.Second)).err)
 		}
-		require.ErrorIs(t, (<-ask(t, c, one, waitingFetch(), time.Minute)).err, ErrTimeout)
+		require.ErrorIs(t, (<-send(t, c, one, waitingFetch(), time.Minute)).err, ErrTimeout)
 		dialled := nodes.Dialled()
-		require.NoError(t, (<-ask(t, other, two, beat(7), time.Second)).err)
+		require.NoError(t, (<-send(t, other, two, heartbeatRequest(7), time.Second)).err)
 		require.Equal(t, dialled, nodes.Dialled())
-		require.NoError(t, (<-ask(t, other, one, beat(7), time.Second)).err)
+		require.NoError(t, (<-send(t, other, one, heartbeatRequest(7), time.Second)).err)
 		require.Equal(t, dialled+1, nodes.Dialled())
 		time.Sleep(10 * time.Second) // for the script
 	})
@@ -110,7 +110,7 @@ func TestAnUnreachableNodeIsLoggedOnceAndSoIsItsReturn(t *testing.T) {
 		peer = nodes
 		try := func(d time.Duration) {
 			for end := time.Now().Add(d); time.Now().Before(end); {
-				require.Error(t, (<-ask(t, c, one, beat(7), time.Second)).err)
+				require.Error(t, (<-send(t, c, one, heartbeatRequest(7), time.Second)).err)
 			}
 			synctest.Wait()
 		}
@@ -120,9 +120,9 @@ func TestAnUnreachableNodeIsLoggedOnceAndSoIsItsReturn(t *testing.T) {
 		up.Store(true)
 		time.Sleep(3 * time.Second) // without any request of its users
 		synctest.Wait()
-		lines := strings.Split(strings.TrimSpace(log.String()), "\n")
-		require.Len(t, lines, 2)
-		require.Contains(t, lines[0], `level=WARN msg="a node is unreachable" node=1 address=broker-1:9092 err="connect to node 1`)
-		require.Contains(t, lines[1], `msg="a node is reachable again" node=1`)
+		conns := strings.Split(strings.TrimSpace(log.String()), "\n")
+		require.Len(t, conns, 2)
+		require.Contains(t, conns[0], `level=WARN msg="a node is unreachable" node=1 address=broker-1:9092 err="connect to node 1`)
+		require.Contains(t, conns[1], `msg="a node is reachable again" node=1`)
 	})
 }

@@ -38,7 +38,7 @@ type Trouble struct {
 
 const (
 	// warnAfter is how long connection attempts may time out before a warning is logged.
-	unanswered = 3 * time.Second
+	warnAfter = 3 * time.Second
 	// stale is the gap after which two failures count as unrelated.
 	stale = 15 * time.Second
 	// A node that was logged as unreachable is probed every probeEvery, so that its return is noticed. After probeFor
@@ -67,15 +67,15 @@ func (w *Watch) Troubles() (all []Trouble) {
 
 // Renew closes the connections to a node that was fenced or has restarted. A negative id means all nodes.
 func (w *Watch) Renew(id int32) {
-	w.distrust(func(n Node) bool { return id < 0 || n.ID == id }, time.Now())
+	w.closeOlder(func(n Node) bool { return id < 0 || n.ID == id }, time.Now())
 }
 
-func (w *Watch) distrust(which func(Node) bool, before time.Time) {
+func (w *Watch) closeOlder(which func(Node) bool, before time.Time) {
 	w.mu.Lock()
 	all := slices.Clone(w.channels)
 	w.mu.Unlock()
 	for _, c := range all {
-		c.distrust(which, before)
+		c.closeOlder(which, before)
 	}
 }
 
@@ -96,15 +96,15 @@ func (w *Watch) closed() {
 
 // recordTimeout records a connection that has received nothing since a request was sent. It closes the older
 // connections to the same address.
-func (w *Watch) silent(c *Channel, n Node, since time.Time, err error) {
-	w.distrust(func(other Node) bool { return other.Addr == n.Addr }, since)
+func (w *Watch) recordTimeout(c *Channel, n Node, since time.Time, err error) {
+	w.closeOlder(func(other Node) bool { return other.Addr == n.Addr }, since)
 	w.note(c, n, since, err, 0)
 }
 
 // recordFailure records a failed connection attempt.
-func (w *Watch) failed(c *Channel, n Node, since time.Time, err error) {
+func (w *Watch) recordFailure(c *Channel, n Node, since time.Time, err error) {
 	if Silent(err) {
-		w.note(c, n, since, err, unanswered)
+		w.note(c, n, since, err, warnAfter)
 	} else {
 		w.note(c, n, since, err, w.restart)
 	}
@@ -125,13 +125,13 @@ func (w *Watch) note(c *Channel, n Node, since time.Time, err error, allowed tim
 		w.troubled.Store(true)
 	}
 	t.Node.ID, t.Err, t.last = max(t.Node.ID, n.ID), err, now
-	news := !t.logged && now.Sub(t.Since) >= allowed
-	if news {
+	shouldLog := !t.logged && now.Sub(t.Since) >= allowed
+	if shouldLog {
 		t.logged, t.probe = true, time.AfterFunc(probeEvery, func() { w.probe(c, n, t) }) // until forget
 	}
 	known := t.Node
 	w.mu.Unlock()
-	if news {
+	if shouldLog {
 		w.log.Warn("a node is unreachable", append(known.attrs(), "err", err)...)
 	}
 }
@@ -153,7 +153,7 @@ func (w *Watch) probe(c *Channel, n Node, t *Trouble) {
 }
 
 // recordResponse marks a node as reachable.
-func (w *Watch) answered(n Node) {
+func (w *Watch) recordResponse(n Node) {
 	if !w.troubled.Load() {
 		return
 	}
