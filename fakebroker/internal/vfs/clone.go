@@ -18,42 +18,42 @@ import (
 // that changes between then and its copy first saves its old state for the clone. Locks and the record of what was
 // synced are not copied.
 func (m *MemFS) Clone() *MemFS {
-	m.cuts.one.Lock()
-	defer m.cuts.one.Unlock()
+	m.clones.one.Lock()
+	defer m.clones.one.Unlock()
 	out := NewMem()
 	m.mu.Lock()
-	m.cuts.last++
-	m.cuts.running.Store(m.cuts.last)
+	m.clones.last++
+	m.clones.running.Store(m.clones.last)
 	root := m.root
 	m.mu.Unlock()
 	if root != nil {
-		out.root = m.cloneFolder(root, out, m.cuts.last)
+		out.root = m.cloneDir(root, out, m.clones.last)
 	}
-	m.cuts.running.Store(0)
+	m.clones.running.Store(0)
 	return out
 }
 
-func (m *MemFS) cloneFolder(d *folder, out *MemFS, cut uint64) *folder {
+func (m *MemFS) cloneDir(d *directory, out *MemFS, generation uint64) *directory {
 	m.mu.Lock()
-	entries := d.at(cut)
+	entries := d.entriesAt(generation)
 	m.mu.Unlock()
 	for name, v := range entries {
 		switch v := v.(type) {
-		case *folder:
-			entries[name] = m.cloneFolder(v, out, cut)
+		case *directory:
+			entries[name] = m.cloneDir(v, out, generation)
 		case *inode:
 			n := new(inode)
-			n.state = v.at(cut, n.one[:0])
-			n.shared, n.cuts = n.size, &out.cuts
+			n.state = v.stateAt(generation, n.one[:0])
+			n.shared, n.clones = n.size, &out.clones
 			entries[name] = n
 		}
 	}
-	return &folder{entries: entries, cuts: &out.cuts}
+	return &directory{entries: entries, clones: &out.clones}
 }
 
 // cloneClock numbers the clones of a file system. Each change reads the generation of the running clone, which orders
 // the change before or after that clone.
-type cuts struct {
+type cloneClock struct {
 	one     sync.Mutex // held while a clone is made
 	last    uint64
 	running atomic.Uint64 // 0: none
@@ -61,15 +61,15 @@ type cuts struct {
 
 // missing returns the generation of the running clone, and whether that clone still needs a file or directory. seen is
 // the last generation that copied it.
-func (c *cuts) missing(seen uint64) (cut uint64, ok bool) {
-	cut = c.running.Load()
-	return cut, cut != 0 && cut != seen
+func (c *cloneClock) missing(seen uint64) (generation uint64, ok bool) {
+	generation = c.running.Load()
+	return generation, generation != 0 && generation != seen
 }
 
 // entriesAt returns the directory's entries as of a clone generation. A clone calls it once. MemFS.mu must be held.
-func (d *folder) at(cut uint64) map[string]any {
-	if d.cut != cut {
-		d.cut = cut
+func (d *directory) entriesAt(generation uint64) map[string]any {
+	if d.generation != generation {
+		d.generation = generation
 		return maps.Clone(d.entries)
 	}
 	entries := d.before
@@ -78,9 +78,9 @@ func (d *folder) at(cut uint64) map[string]any {
 }
 
 // beginChange saves the old entries if a running clone needs them. Every change of the directory calls it first.
-func (d *folder) change() {
-	if cut, ok := d.cuts.missing(d.cut); ok {
-		d.before, d.cut = maps.Clone(d.entries), cut
+func (d *directory) beginChange() {
+	if generation, ok := d.clones.missing(d.generation); ok {
+		d.before, d.generation = maps.Clone(d.entries), generation
 	}
 }
 
@@ -98,12 +98,12 @@ func (s *state) length() int64 { return max(s.size, s.reserved) }
 
 // stateAt returns the file's state as of a clone generation. A clone calls it once. buf is optional storage for the
 // block list.
-func (n *inode) at(cut uint64, room []block) state {
+func (n *inode) stateAt(generation uint64, buf []block) state {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.cut != cut {
-		n.cut = cut
-		return n.frozen(room)
+	if n.generation != generation {
+		n.generation = generation
+		return n.frozen(buf)
 	}
 	s := n.before
 	n.before = state{}
@@ -111,9 +111,9 @@ func (n *inode) at(cut uint64, room []block) state {
 }
 
 // frozen returns a copy of the current state that later changes do not affect. n.mu must be held.
-func (n *inode) frozen(room []block) state {
+func (n *inode) frozen(buf []block) state {
 	s := n.state
-	s.blocks = append(room, n.blocks...)
+	s.blocks = append(buf, n.blocks...)
 	if last := len(s.blocks) - 1; last >= 0 {
 		data := s.blocks[last].data
 		s.blocks[last].data = data[:len(data):len(data)]
@@ -122,9 +122,9 @@ func (n *inode) frozen(room []block) state {
 }
 
 // beginChange saves the old state if a running clone needs it. Every change of the file calls it first, with n.mu held.
-func (n *inode) change() {
-	if cut, ok := n.cuts.missing(n.cut); ok {
-		n.before, n.cut = n.frozen(nil), cut
+func (n *inode) beginChange() {
+	if generation, ok := n.clones.missing(n.generation); ok {
+		n.before, n.generation = n.frozen(nil), generation
 	}
 	n.modTime = time.Now()
 }

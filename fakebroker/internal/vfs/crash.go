@@ -22,21 +22,21 @@ func (m *MemFS) Crash(rnd *rand.Rand) *MemFS {
 	if !m.Crashes() {
 		panic("vfs: Crash of a MemFS that was not made by NewCrash")
 	}
-	return m.after(&crash{rnd: rnd})
+	return m.crashCopy(&crash{rnd: rnd})
 }
 
 // Durable returns a copy in which everything is synced. The copy supports Crash.
-func (m *MemFS) Durable() *MemFS { return m.after(&crash{whole: true}) }
+func (m *MemFS) Durable() *MemFS { return m.crashCopy(&crash{whole: true}) }
 
-func (m *MemFS) after(c *crash) *MemFS {
+func (m *MemFS) crashCopy(c *crash) *MemFS {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	after := NewCrash()
 	if m.root == nil {
 		return after
 	}
-	c.cuts, c.inodes = &after.cuts, make(map[*inode]*inode)
-	after.root = c.folder(m.root)
+	c.clones, c.inodes = &after.clones, make(map[*inode]*inode)
+	after.root = c.copyDir(m.root)
 	return after
 }
 
@@ -46,8 +46,8 @@ func (m *MemFS) Crashes() bool { return m.layers }
 // crash copies a tree as a power failure would leave it. A file with two names stays one file.
 type crash struct {
 	rnd    *rand.Rand
-	whole  bool  // nothing is lost
-	cuts   *cuts // of the result
+	whole  bool        // nothing is lost
+	clones *cloneClock // of the result
 	inodes map[*inode]*inode
 }
 
@@ -59,23 +59,23 @@ func (c *crash) draw(n int) int {
 	return c.rnd.IntN(n)
 }
 
-func (c *crash) folder(d *folder) *folder {
+func (c *crash) copyDir(d *directory) *directory {
 	entries := make(map[string]any, len(d.entries))
 	for name, v := range d.durable {
 		entries[name] = v
 	}
 	for _, ch := range d.journal[:c.draw(len(d.journal)+1)] {
-		ch.on(entries)
+		ch.applyTo(entries)
 	}
 	if c.whole {
 		entries = d.entries
 	}
-	out := &folder{layers: true, cuts: c.cuts, entries: make(map[string]any), durable: make(map[string]any)}
+	out := &directory{layers: true, clones: c.clones, entries: make(map[string]any), durable: make(map[string]any)}
 	for _, name := range sortedNames(entries) { // sorted, so that a seed repeats the random draws
 		var v any
 		switch e := entries[name].(type) {
-		case *folder:
-			v = c.folder(e)
+		case *directory:
+			v = c.copyDir(e)
 		case *inode:
 			v = c.inode(e)
 		}
@@ -90,7 +90,7 @@ func (c *crash) inode(n *inode) *inode {
 	}
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	out := &inode{layers: true, state: state{modTime: n.modTime}, cuts: c.cuts}
+	out := &inode{layers: true, state: state{modTime: n.modTime}, clones: c.clones}
 	c.inodes[n] = out
 	switch {
 	case c.whole:
@@ -103,10 +103,10 @@ func (c *crash) inode(n *inode) *inode {
 		out.copyFrom(n.blocks, n.size)
 	}
 	out.reserved = n.reserved
-	if n.reserved != n.durableRoom && c.draw(2) == 0 {
-		out.reserved = n.durableRoom
+	if n.reserved != n.durableReserved && c.draw(2) == 0 {
+		out.reserved = n.durableReserved
 	}
-	out.durable, out.durableSize, out.durableRoom = append([]block(nil), out.blocks...), out.size, out.reserved
+	out.durable, out.durableSize, out.durableReserved = append([]block(nil), out.blocks...), out.size, out.reserved
 	return out
 }
 

@@ -76,7 +76,7 @@ func (f *FaultFS) Set(fault Fault) {
 	f.fault.Store(&fault)
 }
 
-func (f *FaultFS) ask(op Op) error {
+func (f *FaultFS) intercept(op Op) error {
 	if p := f.fault.Load(); p != nil {
 		op.Name = filepath.ToSlash(op.Name)
 		return (*p)(op)
@@ -86,7 +86,7 @@ func (f *FaultFS) ask(op Op) error {
 
 // Open implements FS.
 func (f *FaultFS) Open(name string, flag Flag) (File, error) {
-	if err := f.ask(Op{Kind: OpOpen, Name: name, Flag: flag}); err != nil {
+	if err := f.intercept(Op{Kind: OpOpen, Name: name, Flag: flag}); err != nil {
 		return nil, err
 	}
 	file, err := f.under.Open(name, flag)
@@ -98,7 +98,7 @@ func (f *FaultFS) Open(name string, flag Flag) (File, error) {
 
 // Rename implements FS.
 func (f *FaultFS) Rename(oldName, newName string) error {
-	if err := f.ask(Op{Kind: OpRename, Name: oldName}); err != nil {
+	if err := f.intercept(Op{Kind: OpRename, Name: oldName}); err != nil {
 		return err
 	}
 	return f.under.Rename(oldName, newName)
@@ -106,7 +106,7 @@ func (f *FaultFS) Rename(oldName, newName string) error {
 
 // Remove implements FS.
 func (f *FaultFS) Remove(name string) error {
-	if err := f.ask(Op{Kind: OpRemove, Name: name}); err != nil {
+	if err := f.intercept(Op{Kind: OpRemove, Name: name}); err != nil {
 		return err
 	}
 	return f.under.Remove(name)
@@ -114,7 +114,7 @@ func (f *FaultFS) Remove(name string) error {
 
 // RemoveAll implements FS.
 func (f *FaultFS) RemoveAll(name string) error {
-	if err := f.ask(Op{Kind: OpRemove, Name: name}); err != nil {
+	if err := f.intercept(Op{Kind: OpRemove, Name: name}); err != nil {
 		return err
 	}
 	return f.under.RemoveAll(name)
@@ -122,7 +122,7 @@ func (f *FaultFS) RemoveAll(name string) error {
 
 // List implements FS.
 func (f *FaultFS) List(dir string) ([]Info, error) {
-	if err := f.ask(Op{Kind: OpList, Name: dir}); err != nil {
+	if err := f.intercept(Op{Kind: OpList, Name: dir}); err != nil {
 		return nil, err
 	}
 	return f.under.List(dir)
@@ -130,7 +130,7 @@ func (f *FaultFS) List(dir string) ([]Info, error) {
 
 // Stat implements FS.
 func (f *FaultFS) Stat(name string) (Info, error) {
-	if err := f.ask(Op{Kind: OpList, Name: name}); err != nil {
+	if err := f.intercept(Op{Kind: OpList, Name: name}); err != nil {
 		return Info{}, err
 	}
 	return f.under.Stat(name)
@@ -138,7 +138,7 @@ func (f *FaultFS) Stat(name string) (Info, error) {
 
 // Mkdir implements FS.
 func (f *FaultFS) Mkdir(dir string) error {
-	if err := f.ask(Op{Kind: OpMkdir, Name: dir}); err != nil {
+	if err := f.intercept(Op{Kind: OpMkdir, Name: dir}); err != nil {
 		return err
 	}
 	return f.under.Mkdir(dir)
@@ -146,7 +146,7 @@ func (f *FaultFS) Mkdir(dir string) error {
 
 // MkdirAll implements FS.
 func (f *FaultFS) MkdirAll(dir string) error {
-	if err := f.ask(Op{Kind: OpMkdir, Name: dir}); err != nil {
+	if err := f.intercept(Op{Kind: OpMkdir, Name: dir}); err != nil {
 		return err
 	}
 	return f.under.MkdirAll(dir)
@@ -154,7 +154,7 @@ func (f *FaultFS) MkdirAll(dir string) error {
 
 // SyncDir implements FS.
 func (f *FaultFS) SyncDir(dir string) error {
-	if err := f.ask(Op{Kind: OpSyncDir, Name: dir}); err != nil {
+	if err := f.intercept(Op{Kind: OpSyncDir, Name: dir}); err != nil {
 		return syncFailed(err)
 	}
 	return f.under.SyncDir(dir)
@@ -162,7 +162,7 @@ func (f *FaultFS) SyncDir(dir string) error {
 
 // Lock implements FS.
 func (f *FaultFS) Lock(name string) (io.Closer, error) {
-	if err := f.ask(Op{Kind: OpLock, Name: name}); err != nil {
+	if err := f.intercept(Op{Kind: OpLock, Name: name}); err != nil {
 		return nil, err
 	}
 	return f.under.Lock(name)
@@ -184,14 +184,14 @@ func (f *faultFile) passThrough() File {
 }
 
 func (f *faultFile) ReadAt(p []byte, off int64) (int, error) {
-	if err := f.fs.ask(Op{Kind: OpRead, Name: f.name, Off: off, Len: len(p)}); err != nil {
+	if err := f.fs.intercept(Op{Kind: OpRead, Name: f.name, Off: off, Len: len(p)}); err != nil {
 		return 0, err
 	}
 	return f.File.ReadAt(p, off)
 }
 
 func (f *faultFile) Append(p []byte) (int, error) {
-	err := f.fs.ask(Op{Kind: OpAppend, Name: f.name, Off: f.File.Size(), Len: len(p)})
+	err := f.fs.intercept(Op{Kind: OpAppend, Name: f.name, Off: f.File.Size(), Len: len(p)})
 	if torn, ok := err.(*Torn); ok {
 		n, _ := f.File.Append(p[:min(torn.Kept, len(p))])
 		return n, torn
@@ -203,14 +203,14 @@ func (f *faultFile) Append(p []byte) (int, error) {
 }
 
 func (f *faultFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := f.fs.ask(Op{Kind: OpWriteAt, Name: f.name, Off: off, Len: len(p)}); err != nil {
+	if err := f.fs.intercept(Op{Kind: OpWriteAt, Name: f.name, Off: off, Len: len(p)}); err != nil {
 		return 0, err
 	}
 	return f.File.WriteAt(p, off)
 }
 
 func (f *faultFile) Truncate(size int64) error {
-	if err := f.fs.ask(Op{Kind: OpTruncate, Name: f.name, Off: size}); err != nil {
+	if err := f.fs.intercept(Op{Kind: OpTruncate, Name: f.name, Off: size}); err != nil {
 		return err
 	}
 	return f.File.Truncate(size)
@@ -218,14 +218,14 @@ func (f *faultFile) Truncate(size int64) error {
 
 // Reserve is reported to the Fault as OpTruncate.
 func (f *faultFile) Reserve(size int64) error {
-	if err := f.fs.ask(Op{Kind: OpTruncate, Name: f.name, Off: size}); err != nil {
+	if err := f.fs.intercept(Op{Kind: OpTruncate, Name: f.name, Off: size}); err != nil {
 		return err
 	}
 	return f.File.Reserve(size)
 }
 
 func (f *faultFile) Sync() error {
-	if err := f.fs.ask(Op{Kind: OpSync, Name: f.name}); err != nil {
+	if err := f.fs.intercept(Op{Kind: OpSync, Name: f.name}); err != nil {
 		return syncFailed(err)
 	}
 	return f.File.Sync()

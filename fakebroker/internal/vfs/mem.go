@@ -24,24 +24,24 @@ var (
 // The zero value is empty and ready. It is safe for concurrent use.
 type MemFS struct {
 	mu     sync.Mutex // guards the tree and the locks; never held while waiting
-	root   *folder
+	root   *directory
 	locks  map[string]bool
-	layers bool   // track synced state for Crash, which costs memory
-	cuts   cuts   // numbers the clones
-	quota  *Quota // counts the bytes of the files; may be nil
+	layers bool       // track synced state for Crash, which costs memory
+	clones cloneClock // numbers the clones
+	quota  *Quota     // counts the bytes of the files; may be nil
 }
 
 // directory is a directory of a MemFS. Its entries are *directory or *inode.
-type folder struct {
+type directory struct {
 	entries map[string]any
 
 	layers  bool           // as MemFS.layers
 	durable map[string]any // entries at the last SyncDir
 	journal []change       // what changed since
 
-	cuts   *cuts  // of the file system
-	cut    uint64 // the last clone that has copied the entries, or will find them in before
-	before map[string]any
+	clones     *cloneClock // of the file system
+	generation uint64      // the last clone that has copied the entries, or will find them in before
+	before     map[string]any
 }
 
 // change is one atomic change of a directory's entries: up to two names and their new values. A nil value removes the
@@ -54,25 +54,25 @@ type change struct {
 // NewMem returns an empty file system in memory.
 func NewMem() *MemFS { return &MemFS{} }
 
-func (m *MemFS) newFolder() *folder { return &folder{layers: m.layers, cuts: &m.cuts} }
+func (m *MemFS) newDir() *directory { return &directory{layers: m.layers, clones: &m.clones} }
 
-func (d *folder) set(name string, v any) {
+func (d *directory) set(name string, v any) {
 	d.apply(change{names: [2]string{name}, values: [2]any{v}})
 }
 
-func (d *folder) apply(c change) {
-	d.change()
+func (d *directory) apply(c change) {
+	d.beginChange()
 	if d.entries == nil {
 		d.entries = make(map[string]any)
 	}
 	if d.layers {
 		d.journal = append(d.journal, c)
 	}
-	c.on(d.entries)
+	c.applyTo(d.entries)
 }
 
 // applyTo applies the change to a set of entries.
-func (c change) on(entries map[string]any) {
+func (c change) applyTo(entries map[string]any) {
 	for i, name := range c.names {
 		switch {
 		case name == "":
@@ -85,9 +85,9 @@ func (c change) on(entries map[string]any) {
 }
 
 // walk returns the directory that holds name, and name's last element. m.mu must be held.
-func (m *MemFS) walk(op, name string) (*folder, string, error) {
+func (m *MemFS) walk(op, name string) (*directory, string, error) {
 	if m.root == nil {
-		m.root = m.newFolder()
+		m.root = m.newDir()
 	}
 	dir := m.root
 	name = clean(name)
@@ -96,7 +96,7 @@ func (m *MemFS) walk(op, name string) (*folder, string, error) {
 		if i < 0 {
 			return dir, name, nil
 		}
-		next, ok := dir.entries[name[:i]].(*folder)
+		next, ok := dir.entries[name[:i]].(*directory)
 		if !ok {
 			return nil, "", pathError(op, name, ErrNotExist)
 		}
@@ -106,7 +106,7 @@ func (m *MemFS) walk(op, name string) (*folder, string, error) {
 
 // clean turns any spelling of a path into a/b/c; the root is ".".
 func clean(name string) string {
-	if tidy(name) {
+	if isClean(name) {
 		return name
 	}
 	name = path.Clean(filepath.ToSlash(name))
@@ -117,7 +117,7 @@ func clean(name string) string {
 }
 
 // isClean is a fast check that a path needs no cleaning.
-func tidy(name string) bool {
+func isClean(name string) bool {
 	last := byte('/')
 	for i := range len(name) {
 		c := name[i]
@@ -134,7 +134,7 @@ func pathError(op, name string, err error) error {
 }
 
 // dir returns the directory with the given name. m.mu must be held.
-func (m *MemFS) dir(op, name string) (*folder, error) {
+func (m *MemFS) dir(op, name string) (*directory, error) {
 	d, last, err := m.walk(op, name)
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (m *MemFS) dir(op, name string) (*folder, error) {
 		return d, nil
 	}
 	switch v := d.entries[last].(type) {
-	case *folder:
+	case *directory:
 		return v, nil
 	case *inode:
 		return nil, pathError(op, name, errNotDir)
@@ -162,7 +162,7 @@ func (m *MemFS) Open(name string, flag Flag) (File, error) {
 	}
 	file := &memFile{writable: flag&(ReadWrite|Create) != 0}
 	switch v := d.entries[last].(type) {
-	case *folder:
+	case *directory:
 		return nil, pathError("open", name, errIsDir)
 	case *inode:
 		if flag&Exclusive != 0 {
@@ -176,7 +176,7 @@ func (m *MemFS) Open(name string, flag Flag) (File, error) {
 		if flag&Create == 0 || last == "." {
 			return nil, pathError("open", name, ErrNotExist)
 		}
-		file.n = &inode{state: state{modTime: time.Now()}, cuts: &m.cuts, layers: m.layers, quota: m.quota}
+		file.n = &inode{state: state{modTime: time.Now()}, clones: &m.clones, layers: m.layers, quota: m.quota}
 		d.set(last, file.n)
 	}
 	return file, nil
@@ -200,7 +200,7 @@ func (m *MemFS) Rename(oldName, newName string) error {
 	}
 	if old := to.entries[newLast]; old == v {
 		return nil
-	} else if _, isDir := old.(*folder); isDir {
+	} else if _, isDir := old.(*directory); isDir {
 		return pathError("rename", newName, ErrExist)
 	}
 	m.discharge(to.entries[newLast])
@@ -225,7 +225,7 @@ func (m *MemFS) Remove(name string) error {
 	if v == nil {
 		return pathError("remove", name, ErrNotExist)
 	}
-	if sub, ok := v.(*folder); ok && len(sub.entries) > 0 {
+	if sub, ok := v.(*directory); ok && len(sub.entries) > 0 {
 		return pathError("remove", name, errNotEmpty)
 	}
 	m.discharge(v)
@@ -275,7 +275,7 @@ func (m *MemFS) List(dir string) ([]Info, error) {
 }
 
 func describe(name string, v any) Info {
-	if _, ok := v.(*folder); ok {
+	if _, ok := v.(*directory); ok {
 		return Info{Name: name, Dir: true}
 	}
 	n := v.(*inode)
@@ -313,7 +313,7 @@ func (m *MemFS) Mkdir(dir string) error {
 	if last == "." || d.entries[last] != nil {
 		return pathError("mkdir", dir, ErrExist)
 	}
-	d.set(last, m.newFolder())
+	d.set(last, m.newDir())
 	return nil
 }
 
@@ -322,7 +322,7 @@ func (m *MemFS) MkdirAll(dir string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.root == nil {
-		m.root = m.newFolder()
+		m.root = m.newDir()
 	}
 	d := m.root
 	for part := range strings.SplitSeq(clean(dir), "/") {
@@ -330,12 +330,12 @@ func (m *MemFS) MkdirAll(dir string) error {
 			continue
 		}
 		switch v := d.entries[part].(type) {
-		case *folder:
+		case *directory:
 			d = v
 		case *inode:
 			return pathError("mkdir", dir, errNotDir)
 		default:
-			sub := m.newFolder()
+			sub := m.newDir()
 			d.set(part, sub)
 			d = sub
 		}
@@ -355,12 +355,12 @@ func (m *MemFS) SyncDir(dir string) error {
 	return nil
 }
 
-func (d *folder) sync() {
+func (d *directory) sync() {
 	if d.layers && d.durable == nil {
 		d.durable = make(map[string]any, len(d.entries))
 	}
 	for _, c := range d.journal {
-		c.on(d.durable)
+		c.applyTo(d.durable)
 	}
 	clear(d.journal) // removed files are garbage now
 	d.journal = d.journal[:0]

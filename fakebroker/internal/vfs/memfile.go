@@ -35,16 +35,16 @@ type inode struct {
 	quota   *Quota // may be nil
 	charged int64  // bytes that quota counts for this file
 
-	cuts   *cuts  // of the file system
-	cut    uint64 // the last clone that has copied the state, or will find it in before
-	before state
+	clones     *cloneClock // of the file system
+	generation uint64      // the last clone that has copied the state, or will find it in before
+	before     state
 
 	// If layers is set, the durable fields hold the state at the last Sync. Written bytes never change in place, so
 	// keeping the slices is enough.
-	layers      bool
-	durable     []block
-	durableSize int64
-	durableRoom int64 // reserved at the last Sync
+	layers          bool
+	durable         []block
+	durableSize     int64
+	durableReserved int64 // reserved at the last Sync
 }
 
 func (n *inode) readAt(p []byte, off int64) (int, error) {
@@ -105,7 +105,7 @@ var zeros [4096]byte
 func (n *inode) append(p []byte, reserves bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.change()
+	n.beginChange()
 	if !reserves {
 		n.extend(n.length())
 	}
@@ -149,7 +149,7 @@ func (n *inode) grow(want int) {
 func (n *inode) writeAt(p []byte, off int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.change()
+	n.beginChange()
 	if off > n.size {
 		n.extend(off)
 	}
@@ -168,7 +168,7 @@ func (n *inode) truncate(size int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	defer n.account()
-	n.change()
+	n.beginChange()
 	n.reserved, n.shared = 0, min(n.shared, size)
 	if size >= n.size {
 		n.extend(size)
@@ -192,7 +192,7 @@ func (n *inode) extend(size int64) {
 func (n *inode) reserve(size int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.change()
+	n.beginChange()
 	n.reserved = size
 }
 
@@ -203,7 +203,7 @@ func (n *inode) sync() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.durable = append([]block(nil), n.blocks...)
-	n.durableSize, n.durableRoom = n.size, n.reserved
+	n.durableSize, n.durableReserved = n.size, n.reserved
 }
 
 // memFile is a handle on an inode.

@@ -27,17 +27,17 @@ func link(oldName, newName string) error                 { return os.Link(oldNam
 func closeIdle(dir string)                               { openFiles.closeIdle(dir) }
 
 func readDir(dir string) (entries []os.DirEntry, err error) {
-	err = openFiles.briefly(func() error {
+	err = openFiles.withDescriptor(func() error {
 		entries, err = os.ReadDir(dir)
 		return err
 	})
 	return entries, err
 }
 
-func syncDir(dir string) error { return syncFolder(dir, (*os.File).Sync) }
+func syncDir(dir string) error { return syncOpenedDir(dir, (*os.File).Sync) }
 
-func syncFolder(dir string, sync func(*os.File) error) error {
-	err := openFiles.briefly(func() error {
+func syncOpenedDir(dir string, sync func(*os.File) error) error {
+	err := openFiles.withDescriptor(func() error {
 		d, err := os.Open(dir)
 		if err != nil {
 			return err

@@ -60,7 +60,7 @@ func lockFile(f *os.File) error {
 // isLocked reports whether lockFile has failed because the lock is taken.
 func isLocked(err error) bool { return errors.Is(err, windows.ERROR_LOCK_VIOLATION) }
 
-func diskRoom(dir string) (total, usable int64) {
+func diskSpace(dir string) (total, usable int64) {
 	var all, available uint64
 	name, err := windows.UTF16PtrFromString(dir + `\`) // a network share's name needs the backslash
 	if err != nil || windows.GetDiskFreeSpaceEx(name, &available, &all, nil) != nil {

@@ -3,4 +3,4 @@
 package vfs
 
 // diskSpace returns -1 on systems where the standard library cannot report it.
-func diskRoom(string) (total, usable int64) { return -1, -1 }
+func diskSpace(string) (total, usable int64) { return -1, -1 }

@@ -4,7 +4,7 @@ package vfs
 
 import "syscall"
 
-func diskRoom(dir string) (total, usable int64) {
+func diskSpace(dir string) (total, usable int64) {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {
 		return -1, -1

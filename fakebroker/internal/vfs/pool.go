@@ -71,7 +71,7 @@ func (p *pool) retry(call func() error) error {
 }
 
 // withDescriptor is retry for a call that closes its descriptors again. It then replaces the spares that were used.
-func (p *pool) briefly(call func() error) error {
+func (p *pool) withDescriptor(call func() error) error {
 	defer p.refill(0)
 	return p.retry(call)
 }
@@ -86,7 +86,7 @@ func (p *pool) closeOldest(keep int) bool {
 		f := p.held.Front().Value.(*pooledFile)
 		if p.takeIdle(f) {
 			p.mu.Unlock()
-			f.rest()
+			f.closeDescriptor()
 			return true
 		}
 		p.held.MoveToBack(f.place)
@@ -111,7 +111,7 @@ func (p *pool) closeIdle(dir string) {
 		idle := f.place != nil && p.takeIdle(f)
 		p.mu.Unlock()
 		if idle {
-			f.rest()
+			f.closeDescriptor()
 		}
 	}
 }
@@ -166,7 +166,7 @@ func (p *pool) refill(more int) {
 }
 
 // filesUnder returns the open files with the given path or below it.
-func (p *pool) below(name string) []*pooledFile {
+func (p *pool) filesUnder(name string) []*pooledFile {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.names.find(name).all(nil)
@@ -178,7 +178,7 @@ func (p *pool) rename(oldName, newName string) error {
 		return os.Rename(oldName, newName)
 	}
 	defer p.hold(to)()
-	moving := p.below(from)
+	moving := p.filesUnder(from)
 	slices.SortFunc(moving, func(a, b *pooledFile) int { return cmp.Compare(a.serial, b.serial) })
 	for _, f := range moving { // none of them may be opened under its old name meanwhile
 		f.mu.Lock()
@@ -197,7 +197,7 @@ func (p *pool) rename(oldName, newName string) error {
 func (p *pool) remove(name string, call func(string) error) error {
 	whole := absolute(name)
 	defer p.hold(whole)()
-	if err := p.briefly(func() error { return call(name) }); err != nil {
+	if err := p.withDescriptor(func() error { return call(name) }); err != nil {
 		return err
 	}
 	p.mu.Lock()
@@ -210,7 +210,7 @@ func (p *pool) remove(name string, call func(string) error) error {
 // budget return ErrClosed later.
 func (p *pool) hold(name string) (release func()) {
 	var held []*pooledFile
-	for _, f := range p.below(name) {
+	for _, f := range p.filesUnder(name) {
 		if p.mayKeep() {
 			if _, err := f.use(); err == nil {
 				held = append(held, f)

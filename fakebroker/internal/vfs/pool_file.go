@@ -37,7 +37,7 @@ func (f *pooledFile) use() (raw *os.File, err error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if opened = f.raw == nil; opened {
-			if err := f.wake(); err != nil {
+			if err := f.reopen(); err != nil {
 				return err
 			}
 		}
@@ -57,7 +57,7 @@ func (f *pooledFile) done() {
 }
 
 // reopen opens the descriptor. f.mu must be held.
-func (f *pooledFile) wake() error {
+func (f *pooledFile) reopen() error {
 	p := f.pool
 	p.mu.Lock()
 	name := f.name.path()
@@ -84,7 +84,7 @@ func (f *pooledFile) wake() error {
 var errReplaced = errors.New("another program has replaced the file while it was open")
 
 // closeDescriptor closes the descriptor of a file that pool.takeIdle has locked, and unlocks the file.
-func (f *pooledFile) rest() {
+func (f *pooledFile) closeDescriptor() {
 	defer f.mu.Unlock()
 	f.was, _ = f.raw.Stat() // without it the next descriptor is not compared
 	f.lost = errors.Join(f.lost, f.raw.Close())

@@ -26,7 +26,7 @@ func (n *pathNode) find(path string) *pathNode {
 }
 
 // findOrCreate is like find, but creates missing nodes.
-func (n *pathNode) grow(path string) *pathNode {
+func (n *pathNode) findOrCreate(path string) *pathNode {
 	for element := range strings.SplitSeq(path, "/") {
 		if element == "" {
 			continue
@@ -48,7 +48,7 @@ func (n *pathNode) adopt(element string, child *pathNode) {
 }
 
 // detach removes n from the tree, and any parents that become empty.
-func (n *pathNode) leave() {
+func (n *pathNode) detach() {
 	for ; n.parent != nil; n = n.parent {
 		delete(n.parent.children, n.element)
 		if len(n.parent.children)+len(n.parent.files) > 0 {
@@ -58,7 +58,7 @@ func (n *pathNode) leave() {
 }
 
 func (n *pathNode) add(path string, f *pooledFile) {
-	f.name = n.grow(path)
+	f.name = n.findOrCreate(path)
 	f.name.files = append(f.name.files, f)
 }
 
@@ -68,7 +68,7 @@ func (n *pathNode) remove(f *pooledFile) {
 	}
 	f.name, n.files = nil, slices.DeleteFunc(n.files, func(g *pooledFile) bool { return g == f })
 	if len(n.files)+len(n.children) == 0 {
-		n.leave()
+		n.detach()
 	}
 }
 
@@ -80,16 +80,16 @@ func (n *pathNode) drop() {
 	for _, f := range n.all(nil) {
 		f.name = nil
 	}
-	n.leave()
+	n.detach()
 }
 
 // move follows a rename. n is the root.
 func (n *pathNode) move(from, to string) {
 	n.find(to).drop()
 	if moved := n.find(from); moved != nil {
-		moved.leave()
+		moved.detach()
 		last := strings.LastIndexByte(to, '/')
-		n.grow(to[:max(last, 0)]).adopt(to[last+1:], moved)
+		n.findOrCreate(to[:max(last, 0)]).adopt(to[last+1:], moved)
 	}
 }
 

@@ -23,9 +23,9 @@ var ErrKilled = errors.New("vfs: the process was killed")
 type Process struct {
 	under FS
 
-	calls atomic.Int64  // running calls, plus the bits dead and paused
-	idle  chan struct{} // capacity 1; signals that the count may have reached zero
-	gate  chan struct{} // capacity 1; a lock that Kill and Pause hold
+	calls     atomic.Int64  // running calls, plus the bits dead and paused
+	idle      chan struct{} // capacity 1; signals that the count may have reached zero
+	exclusive chan struct{} // capacity 1; a lock that Kill and Pause hold
 
 	mu      sync.Mutex         // guards what follows
 	open    map[*handle]uint64 // the value is the order of opening
@@ -41,14 +41,14 @@ const (
 
 // NewProcess wraps an FS. After a Kill, a new Process can wrap the same FS.
 func NewProcess(under FS) *Process {
-	return &Process{under: under, idle: make(chan struct{}, 1), gate: make(chan struct{}, 1), open: make(map[*handle]uint64)}
+	return &Process{under: under, idle: make(chan struct{}, 1), exclusive: make(chan struct{}, 1), open: make(map[*handle]uint64)}
 }
 
 // Kill ends the process. It runs atThatMoment once the running calls have finished and no new one can start.
 // atThatMoment must not change the FS. A second Kill waits for the first.
 func (p *Process) Kill(atThatMoment func()) {
-	p.gate <- struct{}{}
-	defer func() { <-p.gate }()
+	p.exclusive <- struct{}{}
+	defer func() { <-p.exclusive }()
 	if !p.halt(dead) {
 		return
 	}
@@ -65,8 +65,8 @@ func (p *Process) Kill(atThatMoment func()) {
 
 // Pause waits for the running calls, and blocks calls that change the FS while f runs. f must not use the Process.
 func (p *Process) Pause(f func()) {
-	p.gate <- struct{}{}
-	defer func() { <-p.gate }()
+	p.exclusive <- struct{}{}
+	defer func() { <-p.exclusive }()
 	resumed := make(chan struct{})
 	p.mu.Lock()
 	p.resumed = resumed
@@ -123,7 +123,7 @@ func (p *Process) leave() {
 
 // enterRead is enter for a call that changes nothing. It does not wait during a pause, so a test can read the logs of a
 // paused broker.
-func (p *Process) look(op, name string) error {
+func (p *Process) enterRead(op, name string) error {
 	if p.calls.Add(1) < dead {
 		return nil
 	}
@@ -149,7 +149,7 @@ func (p *Process) hold(c io.Closer) *handle {
 // Close releases the file or lock, unless Kill has done so.
 func (h *handle) Close() error {
 	p := h.process
-	if p.look("close", "") != nil {
+	if p.enterRead("close", "") != nil {
 		return nil
 	}
 	defer p.leave()
@@ -161,7 +161,7 @@ func (h *handle) Close() error {
 
 // Open implements FS.
 func (p *Process) Open(name string, flag Flag) (File, error) {
-	enter := p.look
+	enter := p.enterRead
 	if flag&(Create|Truncated) != 0 {
 		enter = p.enter
 	}
@@ -191,7 +191,7 @@ func (p *Process) Lock(name string) (io.Closer, error) {
 
 // List implements FS.
 func (p *Process) List(dir string) ([]Info, error) {
-	if err := p.look("list", dir); err != nil {
+	if err := p.enterRead("list", dir); err != nil {
 		return nil, err
 	}
 	defer p.leave()
@@ -200,7 +200,7 @@ func (p *Process) List(dir string) ([]Info, error) {
 
 // Stat implements FS.
 func (p *Process) Stat(name string) (Info, error) {
-	if err := p.look("stat", name); err != nil {
+	if err := p.enterRead("stat", name); err != nil {
 		return Info{}, err
 	}
 	defer p.leave()

@@ -116,7 +116,7 @@ func (m *MemFS) Charge(q *Quota) {
 // charge moves a file, or all files in a directory, to another quota. MemFS.mu must be held.
 func charge(entry any, q *Quota) {
 	switch v := entry.(type) {
-	case *folder:
+	case *directory:
 		for _, e := range v.entries {
 			charge(e, q)
 		}

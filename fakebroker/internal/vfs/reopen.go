@@ -85,7 +85,7 @@ func (r *reopener) rename(oldName, newName string) error {
 	if st, err := os.Lstat(to); err == nil && st.IsDir() {
 		return &os.LinkError{Op: "rename", Old: oldName, New: newName, Err: ErrExist}
 	}
-	if len(r.below(to)) == 0 {
+	if len(r.filesUnder(to)) == 0 {
 		return r.move(from, to)
 	}
 	orphan := r.nameOrphan(to)
@@ -102,7 +102,7 @@ func (r *reopener) remove(name string) error {
 	r.names.Lock()
 	defer r.names.Unlock()
 	whole := absolute(name)
-	open := r.below(whole)
+	open := r.filesUnder(whole)
 	if len(open) > 0 && strings.EqualFold(open[0].name, whole) {
 		return r.move(whole, r.nameOrphan(whole))
 	}
@@ -120,7 +120,7 @@ func (r *reopener) removeAll(name string) error {
 	r.names.Lock()
 	defer r.names.Unlock()
 	whole := absolute(name)
-	for _, f := range r.below(whole) {
+	for _, f := range r.filesUnder(whole) {
 		if err := r.moveOut(f, whole); err != nil {
 			return err
 		}
@@ -136,7 +136,7 @@ func (r *reopener) readDir(dir string) ([]os.DirEntry, error) {
 		if !isOrphan(e.Name()) {
 			return false
 		}
-		if name := absolute(filepath.Join(dir, e.Name())); len(r.below(name)) == 0 {
+		if name := absolute(filepath.Join(dir, e.Name())); len(r.filesUnder(name)) == 0 {
 			_ = os.Remove(name) // fails while another process has it open
 		}
 		return true
@@ -160,7 +160,7 @@ func (r *reopener) nameOrphan(beside string) string {
 
 // move renames a file or directory while none of its files is open. names is held.
 func (r *reopener) move(from, to string) error {
-	open := r.below(from)
+	open := r.filesUnder(from)
 	for _, f := range open {
 		f.suspend()
 	}
@@ -175,7 +175,7 @@ func (r *reopener) move(from, to string) error {
 }
 
 // filesUnder returns the open files with the given absolute path or below it. r.names must be held.
-func (r *reopener) below(name string) (open []*reopenedFile) {
+func (r *reopener) filesUnder(name string) (open []*reopenedFile) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for f := range r.files {

@@ -94,7 +94,7 @@ func (f *reopenedFile) Close() error {
 	r.mu.Lock()
 	delete(r.files, f)
 	r.mu.Unlock()
-	if isOrphan(f.name) && len(r.below(f.name)) == 0 {
+	if isOrphan(f.name) && len(r.filesUnder(f.name)) == 0 {
 		if failed := r.calls.remove(f.name); !errors.Is(failed, ErrNotExist) {
 			err = errors.Join(err, failed)
 		}

@@ -6,7 +6,7 @@ func Room(fsys FS, dir string) (total, usable int64) {
 	if !OnDisk(fsys) {
 		return -1, -1
 	}
-	return diskRoom(dir)
+	return diskSpace(dir)
 }
 
 // OnDisk reports whether the files are on the real disk.
@@ -25,13 +25,13 @@ func CloseIdle(fsys FS, dir string) {
 // bottom returns the FS under all wrappers.
 func bottom(fsys FS) FS {
 	for {
-		wrapper, ok := fsys.(interface{ beneath() FS })
+		wrapper, ok := fsys.(interface{ unwrap() FS })
 		if !ok {
 			return fsys
 		}
-		fsys = wrapper.beneath()
+		fsys = wrapper.unwrap()
 	}
 }
 
-func (f *FaultFS) beneath() FS { return f.under }
-func (p *Process) beneath() FS { return p.under }
+func (f *FaultFS) unwrap() FS { return f.under }
+func (p *Process) unwrap() FS { return p.under }

@@ -19,7 +19,7 @@ func SyncAll(fsys FS, dir string) error {
 func (OSFS) syncAll(dir string) error { return syncFileSystem(dir) }
 
 func (f *FaultFS) syncAll(dir string) error {
-	if err := f.ask(Op{Kind: OpSyncDir, Name: dir}); err != nil {
+	if err := f.intercept(Op{Kind: OpSyncDir, Name: dir}); err != nil {
 		return syncFailed(err)
 	}
 	return SyncAll(f.under, dir)
@@ -43,11 +43,11 @@ func (m *MemFS) syncAll(dir string) error {
 	return err
 }
 
-func (d *folder) syncAll() {
+func (d *directory) syncAll() {
 	d.sync()
 	for _, entry := range d.entries {
 		switch v := entry.(type) {
-		case *folder:
+		case *directory:
 			v.syncAll()
 		case *inode:
 			v.sync()

@@ -20,7 +20,7 @@ func syncFileSystem(dir string) error {
 	default:
 		return errors.ErrUnsupported
 	}
-	return syncFolder(dir, func(d *os.File) error {
+	return syncOpenedDir(dir, func(d *os.File) error {
 		err := unix.Syncfs(int(d.Fd()))
 		if err == unix.EPERM { // a sandbox forbids the call
 			return errors.ErrUnsupported
