@@ -130,9 +130,9 @@ func (a *Authorizer) Decide(q *Question) Decision {
 		return Decision{Reason: NotLoaded}
 	}
 	s := search{q: q}
-	if of := a.types[q.Type]; of != nil && !s.look(of.literal[q.Name]) && !s.look(of.literal["*"]) {
+	if of := a.types[q.Type]; of != nil && !s.scan(of.literal[q.Name]) && !s.scan(of.literal["*"]) {
 		for _, n := range of.lengths {
-			if n <= len(q.Name) && s.look(of.prefixed[q.Name[:n]]) {
+			if n <= len(q.Name) && s.scan(of.prefixed[q.Name[:n]]) {
 				break
 			}
 		}
@@ -156,7 +156,7 @@ type search struct {
 }
 
 // scan checks rules against the action. It returns true if one denies it, which ends the search.
-func (s *search) look(rules []rule) bool {
+func (s *search) scan(rules []rule) bool {
 	s.any = s.any || len(rules) > 0
 	for i := range rules {
 		r := &rules[i]
