@@ -10,7 +10,7 @@ import (
 )
 
 // maxServerIterations limits the iterations that another broker may demand. A million take about half a second.
-const mostWork = 1_000_000
+const maxServerIterations = 1_000_000
 
 // Client is the client side of one SCRAM authentication, for inter-broker connections. It is not safe for concurrent
 // use.
@@ -31,31 +31,31 @@ func (c *Client) First() string {
 }
 
 // Final takes the server-first message and returns the client-final message.
-func (c *Client) Final(answer string) (string, error) {
-	fields := strings.Split(answer, ",")
+func (c *Client) Final(response string) (string, error) {
+	fields := strings.Split(response, ",")
 	if len(fields) < 3 || !strings.HasPrefix(fields[0], "r="+c.Nonce) || len(fields[0]) == len("r="+c.Nonce) ||
 		!strings.HasPrefix(fields[1], "s=") || !strings.HasPrefix(fields[2], "i=") {
 		return "", errors.New("the answer is not a SCRAM message for this login")
 	}
 	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])
 	n, notNumber := strconv.Atoi(fields[2][2:])
-	if err != nil || len(salt) == 0 || notNumber != nil || n < LeastIterations || n > mostWork {
-		return "", fmt.Errorf("the answer has a wrong salt, or asks for %.20q iterations: allowed are %d to %d", fields[2][2:], LeastIterations, mostWork)
+	if err != nil || len(salt) == 0 || notNumber != nil || n < LeastIterations || n > maxServerIterations {
+		return "", fmt.Errorf("the answer has a wrong salt, or asks for %.20q iterations: allowed are %d to %d", fields[2][2:], LeastIterations, maxServerIterations)
 	}
 	m, final := c.Mechanism, "c=biws,"+fields[0] // biws is the header "n,," in base64
-	salted, said := m.Salted(c.Password, salt, int32(n)), c.bare+","+answer+","+final
+	salted, authMessage := m.Salted(c.Password, salt, int32(n)), c.bare+","+response+","+final
 	key := m.mac(salted, "Client Key")
-	proof := m.mac(m.sum(key), said)
+	proof := m.mac(m.sum(key), authMessage)
 	for i := range proof {
 		proof[i] ^= key[i]
 	}
-	c.signature = m.mac(m.mac(salted, "Server Key"), said)
+	c.signature = m.mac(m.mac(salted, "Server Key"), authMessage)
 	return final + ",p=" + base64.StdEncoding.EncodeToString(proof), nil
 }
 
 // Verify checks the server-final message, which proves that the server knows the credential.
-func (c *Client) Verify(answer string) error {
-	text, ok := strings.CutPrefix(answer, "v=")
+func (c *Client) Verify(response string) error {
+	text, ok := strings.CutPrefix(response, "v=")
 	given, err := base64.StdEncoding.DecodeString(text)
 	if !ok || err != nil || c.signature == nil || !hmac.Equal(given, c.signature) {
 		return errors.New("the other side has not proved that it knows the password")

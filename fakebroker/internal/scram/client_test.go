@@ -26,9 +26,9 @@ func TestABrokerLogsInAsApacheKafkasClientDid(t *testing.T) {
 func TestABrokerTrustsNoAnswer(t *testing.T) {
 	c := &Client{Mechanism: SHA256, User: "a=b,c", Password: "pw", Nonce: "n0"}
 	require.Equal(t, "n,,n=a=3Db=2Cc,r=n0", c.First())
-	for _, answer := range []string{"", "r=n0,s=AAAA,i=4096", "r=x0n0,s=AAAA,i=4096", "r=n0more,s=,i=4096", "r=n0more,s=AAAA,i=4095", "r=n0more,s=AAAA,i=1000001"} {
-		_, err := c.Final(answer)
-		require.Error(t, err, answer)
+	for _, response := range []string{"", "r=n0,s=AAAA,i=4096", "r=x0n0,s=AAAA,i=4096", "r=n0more,s=,i=4096", "r=n0more,s=AAAA,i=4095", "r=n0more,s=AAAA,i=1000001"} {
+		_, err := c.Final(response)
+		require.Error(t, err, response)
 		require.Error(t, c.Verify("v="))
 	}
 }

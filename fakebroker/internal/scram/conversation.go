@@ -34,25 +34,25 @@ type Conversation struct {
 	// second step, so a client cannot probe for user names.
 	Seed string
 
-	user       string
-	credential *Credential
-	unknown    bool   // credential is a dummy for an unknown user
-	header     string // GS2 header; the client-final message repeats it
-	nonce      string // the client's part and the broker's
-	said       string // client-first-message-bare and server-first-message
+	user        string
+	credential  *Credential
+	unknown     bool   // credential is a dummy for an unknown user
+	header      string // GS2 header; the client-final message repeats it
+	nonce       string // the client's part and the broker's
+	authMessage string // client-first-message-bare and server-first-message
 }
 
 // Step returns the response to a client message. The authentication has ended when err or user is set.
-func (c *Conversation) Step(message string) (answer, user string, err error) {
+func (c *Conversation) Step(message string) (response, user string, err error) {
 	if c.credential == nil {
-		answer, err = c.first(message)
-		return answer, "", err
+		response, err = c.first(message)
+		return response, "", err
 	}
-	answer, err = c.final(message)
+	response, err = c.final(message)
 	if err != nil {
 		return "", "", err
 	}
-	return answer, c.user, nil
+	return response, c.user, nil
 }
 
 func (c *Conversation) first(message string) (string, error) {
@@ -79,9 +79,9 @@ func (c *Conversation) first(message string) (string, error) {
 		return "", err
 	}
 	c.user, c.header, c.nonce = user, strings.TrimSuffix(message, bare), attributes[1][2:]+c.Nonce
-	answer := fmt.Sprintf("r=%s,s=%s,i=%d", c.nonce, base64.StdEncoding.EncodeToString(c.credential.Salt), c.credential.Iterations)
-	c.said = bare + "," + answer
-	return answer, nil
+	response := fmt.Sprintf("r=%s,s=%s,i=%d", c.nonce, base64.StdEncoding.EncodeToString(c.credential.Salt), c.credential.Iterations)
+	c.authMessage = bare + "," + response
+	return response, nil
 }
 
 // lookUp sets the credential. Ids of tokens are random, so an unknown one may fail at once.
@@ -96,9 +96,9 @@ func (c *Conversation) lookUp(name string, token bool) error {
 		return nil
 	}
 	salt := c.Mechanism.Salt(c.Seed, name) // for known users, too: both take the same time
-	madeUp := &Credential{Salt: salt, Iterations: LeastIterations, StoredKey: c.Mechanism.sum(salt)}
+	dummy := &Credential{Salt: salt, Iterations: LeastIterations, StoredKey: c.Mechanism.sum(salt)}
 	if c.credential = c.Find(name); c.credential == nil {
-		c.credential, c.unknown = madeUp, true
+		c.credential, c.unknown = dummy, true
 	}
 	return nil
 }
@@ -125,8 +125,8 @@ func (c *Conversation) final(message string) (string, error) {
 	if attributes[0] != "c="+base64.StdEncoding.EncodeToString([]byte(c.header)) {
 		return "", fmt.Errorf("%w: c= does not repeat the header of the first message", ErrCredentials)
 	}
-	m, said := c.Mechanism, c.said+","+without
-	signature := m.mac(c.credential.StoredKey, said)
+	m, authMessage := c.Mechanism, c.authMessage+","+without
+	signature := m.mac(c.credential.StoredKey, authMessage)
 	if len(given) != len(signature) {
 		return "", fmt.Errorf("%w: the proof of user %q has a wrong size", ErrCredentials, c.user)
 	}
@@ -140,7 +140,7 @@ func (c *Conversation) final(message string) (string, error) {
 	if !right {
 		return "", fmt.Errorf("%w: wrong password of user %q", ErrCredentials, c.user)
 	}
-	return "v=" + base64.StdEncoding.EncodeToString(m.mac(c.credential.ServerKey, said)), nil
+	return "v=" + base64.StdEncoding.EncodeToString(m.mac(c.credential.ServerKey, authMessage)), nil
 }
 
 func cutLast(s, sep string) (before, after string, found bool) {

@@ -41,11 +41,11 @@ func (l *login) conversation(t testing.TB) *Conversation {
 	if first.Error != "" {
 		return c
 	}
-	answer := strings.Split(first.Answer, ",")
+	response := strings.Split(first.Answer, ",")
 	_, nonce, _ := strings.Cut(first.Token, ",r=")
 	nonce, _, _ = strings.Cut(nonce, ",")
-	c.Nonce = strings.TrimPrefix(answer[0], "r="+nonce)
-	salt, err := base64.StdEncoding.DecodeString(answer[1][2:])
+	c.Nonce = strings.TrimPrefix(response[0], "r="+nonce)
+	salt, err := base64.StdEncoding.DecodeString(response[1][2:])
 	require.NoError(t, err)
 	iterations := int32(LeastIterations)
 	if c.Mechanism == SHA512 {
@@ -66,7 +66,7 @@ func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 		t.Run(l.Case, func(t *testing.T) {
 			c := l.conversation(t)
 			for i, s := range l.Steps {
-				answer, user, err := c.Step(s.Token)
+				response, user, err := c.Step(s.Token)
 				if c.unknown { // Apache Kafka refuses at once
 					require.NoError(t, err)
 					_, _, err = c.Step("c=biws,r=" + c.nonce + ",p=" + base64.StdEncoding.EncodeToString(c.credential.StoredKey))
@@ -82,7 +82,7 @@ func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 					return
 				}
 				require.NoError(t, err)
-				require.Equal(t, s.Answer, answer)
+				require.Equal(t, s.Answer, response)
 				require.Equal(t, i == 1, user == "alice")
 			}
 		})
@@ -105,7 +105,7 @@ func TestTheWholeNonceIsCompared(t *testing.T) {
 		_, _, err := c.Step(right.Steps[0].Token)
 		require.NoError(t, err)
 		without := "c=biws,r=" + other(c.nonce)
-		proof := c.Mechanism.mac(c.credential.StoredKey, c.said+","+without)
+		proof := c.Mechanism.mac(c.credential.StoredKey, c.authMessage+","+without)
 		for i, b := range c.Mechanism.mac(c.Mechanism.Salted("alice-pw", c.credential.Salt, c.credential.Iterations), "Client Key") {
 			proof[i] ^= b
 		}
