@@ -29,14 +29,14 @@ type client struct {
 	id  wire.UUID
 	who Who
 	wanted
-	version  int   // Clients.version when wanted was computed
-	askedMs  int64 // time of the last accepted GetTelemetrySubscriptions
-	pushedMs int64
-	ended    bool         // the last push had Terminating set
-	failed   errcode.Code // of the last push
-	numbers  map[string]*Number
-	bytes    int // of numbers
-	lastPush time.Time
+	version      int   // Clients.version when wanted was computed
+	subscribedMs int64 // time of the last accepted GetTelemetrySubscriptions
+	pushedMs     int64
+	ended        bool         // the last push had Terminating set
+	failed       errcode.Code // of the last push
+	numbers      map[string]*Number
+	bytes        int // of numbers
+	lastPush     time.Time
 }
 
 // New returns Clients without subscriptions. newID generates client instance ids.
@@ -72,8 +72,8 @@ func (c *Clients) Ask(now time.Time, id wire.UUID, who Who) *message.GetTelemetr
 	i, ms := c.client(id, who), now.UnixMilli()
 	stale := i.failed == errcode.UnknownSubscriptionId || i.failed == errcode.UnsupportedCompressionType
 	switch {
-	case ms-max(i.askedMs, i.pushedMs) >= int64(i.intervalMs):
-		i.askedMs = ms
+	case ms-max(i.subscribedMs, i.pushedMs) >= int64(i.intervalMs):
+		i.subscribedMs = ms
 	case !stale:
 		resp.ErrorCode = int16(errcode.ThrottlingQuotaExceeded)
 		return resp
@@ -110,7 +110,7 @@ func (i *client) admit(ms int64, r *message.PushTelemetryRequest, maxBytes int32
 	if i.ended {
 		return errcode.InvalidRequest
 	}
-	due := i.askedMs > i.pushedMs || ms-max(i.askedMs, i.pushedMs) >= int64(i.intervalMs)
+	due := i.subscribedMs > i.pushedMs || ms-max(i.subscribedMs, i.pushedMs) >= int64(i.intervalMs)
 	if due {
 		i.pushedMs = ms
 	}
@@ -141,7 +141,7 @@ func (c *Clients) client(id wire.UUID, who Who) *client {
 	c.order.MoveToFront(e)
 	i := e.Value.(*client)
 	if i.version != c.version {
-		i.askedMs, i.pushedMs, i.ended, i.failed = 0, 0, false, errcode.None
+		i.subscribedMs, i.pushedMs, i.ended, i.failed = 0, 0, false, errcode.None
 	}
 	if i.version != c.version || i.who != who {
 		i.who, i.version, i.wanted = who, c.version, wantedOf(c.subscriptions, id, &who)

@@ -33,7 +33,7 @@ const (
 )
 
 // decoder holds the state of Decode.
-type reading struct {
+type decoder struct {
 	resource map[string]string
 	name     string
 	kind     Kind
@@ -43,7 +43,7 @@ type reading struct {
 // Decode reads the gauges and sums of an OTLP MetricsData message. A histogram becomes NAME.count and NAME.sum. Each
 // value gets the labels of its resource and its data point. Unknown fields are skipped.
 func Decode(b []byte) ([]Number, error) {
-	var r reading
+	var r decoder
 	err := messages(b, 1, func(resourceMetrics []byte) error {
 		r.resource = make(map[string]string)
 		err := messages(resourceMetrics, 1, func(resource []byte) error {
@@ -79,7 +79,7 @@ func messages(b []byte, number uint64, f func([]byte) error) error {
 	})
 }
 
-func (r *reading) metric(b []byte) error {
+func (r *decoder) metric(b []byte) error {
 	r.name = ""
 	return fields(b, func(f *field) error {
 		if f.wire != sized {
@@ -110,7 +110,7 @@ func (r *reading) metric(b []byte) error {
 	})
 }
 
-func (r *reading) number(b []byte) error {
+func (r *decoder) number(b []byte) error {
 	if len(r.found) >= maxPushed {
 		return fmt.Errorf("there are more than %d numbers", maxPushed)
 	}
@@ -131,7 +131,7 @@ func (r *reading) number(b []byte) error {
 	return labels(b, 7, n.Labels)
 }
 
-func (r *reading) histogram(b []byte) error {
+func (r *decoder) histogram(b []byte) error {
 	if len(r.found) >= maxPushed {
 		return fmt.Errorf("there are more than %d numbers", maxPushed)
 	}
