@@ -93,13 +93,13 @@ func (h handler) WithGroup(name string) slog.Handler {
 }
 
 // A namedLevel maps a Log4j level name to a slog level.
-type word struct {
+type namedLevel struct {
 	name  string
 	level slog.Level
 }
 
 // levels lists Apache Kafka's log levels, lowest first.
-var levels = []word{{"TRACE", slog.LevelDebug - 4}, {"DEBUG", slog.LevelDebug}, {"INFO", slog.LevelInfo}, {"WARN", slog.LevelWarn}, {"ERROR", slog.LevelError}, {"FATAL", slog.LevelError + 4}}
+var levels = []namedLevel{{"TRACE", slog.LevelDebug - 4}, {"DEBUG", slog.LevelDebug}, {"INFO", slog.LevelInfo}, {"WARN", slog.LevelWarn}, {"ERROR", slog.LevelError}, {"FATAL", slog.LevelError + 4}}
 
 // Names returns the names of all loggers, root first.
 func (s *Set) Names() []string {
@@ -111,7 +111,7 @@ func (s *Set) Exists(name string) bool { return s.levels[name] != nil }
 
 // Valid reports whether level is the name of a log level.
 func Valid(level string) bool {
-	return slices.ContainsFunc(levels, func(w word) bool { return w.name == level })
+	return slices.ContainsFunc(levels, func(w namedLevel) bool { return w.name == level })
 }
 
 // Level returns the lowest level that a logger lets through, or OFF.

@@ -21,8 +21,8 @@ func TestEachNameHasItsLevel(t *testing.T) {
 		log.Info("root")
 		var words []string
 		for line := range strings.Lines(out.String()) {
-			_, word, _ := strings.Cut(strings.TrimSpace(line), "msg=")
-			words = append(words, word)
+			_, namedLevel, _ := strings.Cut(strings.TrimSpace(line), "msg=")
+			words = append(words, namedLevel)
 		}
 		return strings.Join(words, ", ")
 	}
