@@ -74,7 +74,7 @@ func BenchmarkConsumerRebalance500Members(t *testing.B) {
 				}
 				epochs[i] = b.beat(r).MemberEpoch
 			}
-			if b.m.groups["g"].state() == Stable {
+			if b.m.groups["g"].protocol.currentState() == Stable {
 				return
 			}
 		}
@@ -92,7 +92,7 @@ func BenchmarkConsumerRebalance500Members(t *testing.B) {
 // recordedOwned is what a member that acts at once has.
 func recordedOwned(b *bench, id string) []message.ConsumerGroupHeartbeatRequestTopicPartitions {
 	list := []message.ConsumerGroupHeartbeatRequestTopicPartitions{}
-	for _, t := range recordParts(b.m.groups["g"].consumer.members[id].assigned) {
+	for _, t := range recordParts(b.m.groups["g"].protocol.(*consumerGroup).members[id].assigned) {
 		list = append(list, message.ConsumerGroupHeartbeatRequestTopicPartitions{TopicId: t.TopicId, Partitions: t.Partitions})
 	}
 	return list
@@ -117,4 +117,4 @@ func BenchmarkHeartbeat(t *testing.B) {
 	}
 }
 
-func epochOf(b *bench, id string) int32 { return b.m.groups["g"].consumer.members[id].epoch }
+func epochOf(b *bench, id string) int32 { return b.m.groups["g"].protocol.(*consumerGroup).members[id].epoch }

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
@@ -46,6 +49,8 @@ const consumerProtocol = "consumer"
 // Durable are generation, protocol, leader, and each member's metadata and assignment: what the last GroupMetadata record
 // says. Who joins at the moment is not: after a restart members find out by their heartbeats and join again.
 type classicGroup struct {
+	groupContext
+
 	state        State
 	since        int64 // ms, when the state was entered
 	generation   int32
@@ -87,14 +92,15 @@ type classicMember struct {
 	isNew   bool               // its first JoinGroup has not been answered
 }
 
-func newClassicGroup() *classicGroup {
+func newClassicGroup(ctx groupContext) *classicGroup {
 	return &classicGroup{
-		state:    Empty,
-		since:    -1,
-		byID:     make(map[string]*classicMember),
-		static:   make(map[string]string),
-		pending:  make(map[string]bool),
-		unsynced: make(map[string]bool),
+		groupContext: ctx,
+		state:        Empty,
+		since:        -1,
+		byID:         make(map[string]*classicMember),
+		static:       make(map[string]string),
+		pending:      make(map[string]bool),
+		unsynced:     make(map[string]bool),
 	}
 }
 
@@ -239,4 +245,55 @@ func (m *classicMember) metadata(name string) []byte {
 
 func (m *classicMember) sameProtocols(p []protocol) bool {
 	return slices.EqualFunc(m.protocols, p, func(a, b protocol) bool { return a.name == b.name && string(a.metadata) == string(b.metadata) })
+}
+
+func (c *classicGroup) currentState() State { return c.state }
+
+func (c *classicGroup) types() (groupType, protocolType string) { return classicType, c.protocolType }
+
+func (c *classicGroup) subscribed(topic string) bool { return c.subscription()[topic] }
+
+func (c *classicGroup) expirable() bool { return c.state == Empty && len(c.pending) == 0 }
+
+// validateFetch accepts every request: in the classic protocol OffsetFetch names no member.
+func (c *classicGroup) validateFetch(*string, int32) errcode.Code { return errcode.None }
+
+// onTopicsChanged does nothing: the group's leader sees new metadata itself and rejoins.
+func (c *classicGroup) onTopicsChanged(time.Time, []image.TopicChange) {}
+
+func (c *classicGroup) tombstones(out *coordinator.Result) {
+	out.Tombstone(&logrecord.GroupMetadataKey{Group: c.g.id})
+}
+
+// validateCommit also restarts the member's session timer, unless the commit belongs to a transaction.
+func (c *classicGroup) validateCommit(now time.Time, req *offsetCommit, _ []commit) errcode.Code {
+	code := c.mayCommit(req.MemberId, req.GroupInstanceId, req.GenerationIdOrMemberEpoch, req.txn != nil)
+	if member := c.member(req.MemberId); code == errcode.None && member != nil && req.txn == nil {
+		c.heardOf(now, member)
+	}
+	return code
+}
+
+// mayCommit are the rules of a classic group. A rebalance stops commits only from the moment on when the new generation
+// has its id (CompletingRebalance); before, members commit what they are about to give up. Those of a transaction it does
+// not stop at all, and they may come without a member (before KIP-447 they had none).
+func (c *classicGroup) mayCommit(member string, instance *string, generation int32, txn bool) errcode.Code {
+	if generation < 0 && c.state == Empty {
+		return errcode.None // from an admin client, or a consumer without group management
+	}
+	switch {
+	case generation >= 0 || member != "" || instance != nil:
+		if code := c.validate(member, instance); code != errcode.None {
+			return code
+		}
+		if generation != c.generation {
+			return errcode.IllegalGeneration
+		}
+	case c.state != Empty && !txn:
+		return errcode.UnknownMemberId
+	}
+	if c.state == CompletingRebalance && !txn {
+		return errcode.RebalanceInProgress
+	}
+	return errcode.None
 }

@@ -10,23 +10,16 @@ import (
 
 // heartbeat answers Heartbeat: it keeps the session alive and tells a member to join again while a rebalance waits for it.
 func (m *Machine) heartbeat(now time.Time, r coordinator.Request, req *message.HeartbeatRequest, out *coordinator.Result) {
-	g := m.groups[req.GroupId]
-	var code errcode.Code
-	switch {
-	case req.GroupId == "":
+	code := errcode.UnknownMemberId
+	if req.GroupId == "" {
 		code = errcode.InvalidGroupId
-	case g == nil || g.streams != nil:
-		code = errcode.UnknownMemberId
-	case g.consumer != nil:
-		code = m.heartbeatConsumer(now, g, req)
-	default:
-		code = m.heartbeatClassic(now, g, req)
+	} else if p, ok := m.protocolOf(req.GroupId).(classicAPI); ok {
+		code = p.heartbeatClassic(now, req)
 	}
 	out.Reply(r.Ticket, &message.HeartbeatResponse{ErrorCode: int16(code)})
 }
 
-func (m *Machine) heartbeatClassic(now time.Time, g *group, req *message.HeartbeatRequest) errcode.Code {
-	c := g.classic
+func (c *classicGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRequest) errcode.Code {
 	if code := c.validate(req.MemberId, req.GroupInstanceId); code != errcode.None {
 		return code
 	}
@@ -35,10 +28,10 @@ func (m *Machine) heartbeatClassic(now time.Time, g *group, req *message.Heartbe
 	}
 	switch c.state {
 	case PreparingRebalance:
-		m.heardOf(now, g, c.member(req.MemberId))
+		c.heardOf(now, c.member(req.MemberId))
 		return errcode.RebalanceInProgress
 	case CompletingRebalance, Stable:
-		m.heardOf(now, g, c.member(req.MemberId))
+		c.heardOf(now, c.member(req.MemberId))
 		return errcode.None
 	}
 	return errcode.UnknownMemberId

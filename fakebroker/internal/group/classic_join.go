@@ -17,56 +17,64 @@ const newMemberJoinMs = 5 * 60 * 1000
 // join answers JoinGroup: at once with an error or the id of a new member, otherwise when the join phase ends.
 func (m *Machine) join(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
 	if req.GroupId == "" {
-		m.refuseJoin(r.Ticket, req.MemberId, errcode.InvalidGroupId, out)
+		refuseJoin(r.Ticket, req.MemberId, errcode.InvalidGroupId, out)
 		return
 	}
 	if req.SessionTimeoutMs < m.set.minSessionMs || req.SessionTimeoutMs > m.set.maxSessionMs {
-		m.refuseJoin(r.Ticket, req.MemberId, errcode.InvalidSessionTimeout, out)
+		refuseJoin(r.Ticket, req.MemberId, errcode.InvalidSessionTimeout, out)
 		return
 	}
-	g := m.groups[req.GroupId]
-	switch {
-	case g != nil && g.consumer != nil && len(g.consumer.members) > 0:
-		m.joinConsumer(now, g, r, req, out)
-	case g != nil && g.streams != nil && len(g.streams.members) > 0:
-		m.refuseJoin(r.Ticket, "", errcode.InconsistentGroupProtocol, out)
-	case g == nil && req.MemberId != "":
-		m.refuseJoin(r.Ticket, req.MemberId, errcode.UnknownMemberId, out)
-	default:
-		g = m.group(req.GroupId)
-		if g.classic == nil {
-			m.makeClassic(now, g, out)
+	switch p := m.protocolOf(req.GroupId).(type) {
+	case *classicGroup:
+		p.join(now, r, req, out)
+		return
+	case *consumerGroup:
+		if len(p.members) > 0 {
+			p.joinClassic(now, r, req, out)
+			return
 		}
-		m.joinClassic(now, g, r, req, out)
+	case *streamsGroup:
+		if len(p.members) > 0 {
+			refuseJoin(r.Ticket, "", errcode.InconsistentGroupProtocol, out)
+			return
+		}
+	case deadGroup:
+		if req.MemberId != "" {
+			refuseJoin(r.Ticket, req.MemberId, errcode.UnknownMemberId, out)
+			return
+		}
 	}
+	m.makeClassic(now, m.group(req.GroupId), out).join(now, r, req, out)
 }
 
 // makeClassic makes a new group and says so in the log: an empty record. An empty consumer or streams group gives way to it.
-func (m *Machine) makeClassic(now time.Time, g *group, out *coordinator.Result) {
-	if g.consumer != nil {
-		g.consumer.tombstones(g.id, out)
+func (m *Machine) makeClassic(now time.Time, g *group, out *coordinator.Result) *classicGroup {
+	before := g.protocol
+	if c, ok := before.(*consumerGroup); ok {
+		c.tombstones(out)
 	}
 	v := &logrecord.GroupMetadataValue{CurrentStateTimestamp: now.UnixMilli()}
 	out.Record(&logrecord.GroupMetadataKey{Group: g.id}, v, 3)
-	if g.streams != nil {
-		g.streams.tombstones(g.id, out)
+	if s, ok := before.(*streamsGroup); ok {
+		s.tombstones(out)
 		m.timers.stop(timerKey{kind: targetTimer, group: g.id})
 	}
-	consumer, streams, made := g.consumer, g.streams, newClassicGroup()
-	g.classic, g.consumer, g.streams = made, nil, nil
+	made := newClassicGroup(groupContext{m, g})
+	g.protocol = made
 	made.since = now.UnixMilli()
 	out.Failed = append(out.Failed, func(_ time.Time, code errcode.Code, next *coordinator.Result) {
 		for _, x := range made.members { // nothing of it is in the log: the group is again what it was
-			m.refuseJoin(x.joining, x.id, code, next)
+			refuseJoin(x.joining, x.id, code, next)
 		}
 		m.timers.stopGroup(g.id, memberIDs(made))
-		g.classic, g.consumer, g.streams = nil, consumer, streams
+		g.protocol = before
 		m.forget(g)
 	})
+	return made
 }
 
 // refuseJoin answers a JoinGroup with an error; generation is -1 then.
-func (m *Machine) refuseJoin(t coordinator.Ticket, member string, code errcode.Code, out *coordinator.Result) {
+func refuseJoin(t coordinator.Ticket, member string, code errcode.Code, out *coordinator.Result) {
 	resp := message.NewJoinGroupResponse()
 	resp.MemberId, resp.ErrorCode = member, int16(code)
 	resp.ProtocolName = nil
@@ -82,104 +90,101 @@ func protocolsOf(req *message.JoinGroupRequest) []protocol {
 	return all
 }
 
-func (m *Machine) joinClassic(now time.Time, g *group, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
-	c := g.classic
+func (c *classicGroup) join(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
 	protocols := protocolsOf(req)
 	switch {
-	case !m.hasRoom(c, req):
+	case !c.hasRoom(req):
 		c.remove(req.MemberId)
-		m.forgetPending(g, req.MemberId)
-		m.refuseJoin(r.Ticket, "", errcode.GroupMaxSizeReached, out)
+		c.forgetPending(req.MemberId)
+		refuseJoin(r.Ticket, "", errcode.GroupMaxSizeReached, out)
 	case !c.supports(req.ProtocolType, protocols):
-		m.refuseJoin(r.Ticket, req.MemberId, errcode.InconsistentGroupProtocol, out)
+		refuseJoin(r.Ticket, req.MemberId, errcode.InconsistentGroupProtocol, out)
 	case req.MemberId == "" && req.GroupInstanceId == nil:
-		m.joinDynamic(now, g, r, req, protocols, out)
+		c.joinDynamic(now, r, req, protocols, out)
 	case req.MemberId == "":
-		m.joinStatic(now, g, r, req, protocols, out)
+		c.joinStatic(now, r, req, protocols, out)
 	default:
-		m.joinKnown(now, g, r, req, protocols, out)
+		c.joinKnown(now, r, req, protocols, out)
 	}
 }
 
 // hasRoom applies group.max.size. While a group prepares a rebalance only those count that have joined it.
-func (m *Machine) hasRoom(c *classicGroup, req *message.JoinGroupRequest) bool {
+func (c *classicGroup) hasRoom(req *message.JoinGroupRequest) bool {
 	member := c.member(req.MemberId)
 	switch c.state {
 	case PreparingRebalance:
-		return member != nil && member.joining != coordinator.NoTicket || c.joined() < m.set.maxSize
+		return member != nil && member.joining != coordinator.NoTicket || c.joined() < c.m.set.maxSize
 	case CompletingRebalance, Stable:
-		return member != nil || len(c.members) < m.set.maxSize
+		return member != nil || len(c.members) < c.m.set.maxSize
 	}
 	return true
 }
 
 // joinDynamic takes a member that has no id. From version 4 on it is told one first and has to come back with it
 // (KIP-394), so that a client that never sees the answer leaves nothing behind but a pending id.
-func (m *Machine) joinDynamic(now time.Time, g *group, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	id := r.ClientID + "-" + javaUUID(m.o.NewUUID())
+func (c *classicGroup) joinDynamic(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
+	id := r.ClientID + "-" + javaUUID(c.m.o.NewUUID())
 	if r.Version < 4 {
-		m.addMember(now, g, id, r, req, protocols, out)
+		c.addMember(now, id, r, req, protocols, out)
 		return
 	}
-	g.classic.pending[id] = true
-	m.timers.set(timerKey{pendingTimer, g.id, id}, now.Add(time.Duration(req.SessionTimeoutMs)*time.Millisecond))
-	m.refuseJoin(r.Ticket, id, errcode.MemberIdRequired, out)
+	c.pending[id] = true
+	c.m.timers.set(timerKey{pendingTimer, c.g.id, id}, now.Add(time.Duration(req.SessionTimeoutMs)*time.Millisecond))
+	refuseJoin(r.Ticket, id, errcode.MemberIdRequired, out)
 }
 
 // joinStatic takes a member with an instance id and without a member id: new, or restarted.
-func (m *Machine) joinStatic(now time.Time, g *group, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	id := *req.GroupInstanceId + "-" + javaUUID(m.o.NewUUID())
-	if old, ok := g.classic.static[*req.GroupInstanceId]; ok {
-		m.replaceStatic(now, g, old, id, r, req, protocols, out)
+func (c *classicGroup) joinStatic(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
+	id := *req.GroupInstanceId + "-" + javaUUID(c.m.o.NewUUID())
+	if old, ok := c.static[*req.GroupInstanceId]; ok {
+		c.replaceStatic(now, old, id, r, req, protocols, out)
 		return
 	}
-	m.addMember(now, g, id, r, req, protocols, out)
+	c.addMember(now, id, r, req, protocols, out)
 }
 
 // joinKnown takes a member that has its id: a pending one, or one that joins again.
-func (m *Machine) joinKnown(now time.Time, g *group, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	c := g.classic
+func (c *classicGroup) joinKnown(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
 	if c.pending[req.MemberId] {
 		if req.GroupInstanceId != nil {
-			m.refuseJoin(r.Ticket, req.MemberId, errcode.UnknownServerError, out) // static members have no pending ids
+			refuseJoin(r.Ticket, req.MemberId, errcode.UnknownServerError, out) // static members have no pending ids
 			return
 		}
-		m.addMember(now, g, req.MemberId, r, req, protocols, out)
+		c.addMember(now, req.MemberId, r, req, protocols, out)
 		return
 	}
 	if code := c.validate(req.MemberId, req.GroupInstanceId); code != errcode.None {
-		m.refuseJoin(r.Ticket, req.MemberId, code, out)
+		refuseJoin(r.Ticket, req.MemberId, code, out)
 		return
 	}
 	member := c.member(req.MemberId)
 	switch c.state {
 	case PreparingRebalance:
-		m.updateMember(now, g, member, r, req, protocols, m.rejoinCause(g, member, protocols, req), out)
+		c.updateMember(now, member, r, req, protocols, c.rejoinCause(member, protocols, req), out)
 	case CompletingRebalance:
 		if member.sameProtocols(protocols) { // the answer to its last JoinGroup was lost
-			m.heardOf(now, g, member)
+			c.heardOf(now, member)
 			out.Reply(r.Ticket, c.joinResponse(member))
 			return
 		}
-		m.updateMember(now, g, member, r, req, protocols, m.rejoinCause(g, member, protocols, req), out)
+		c.updateMember(now, member, r, req, protocols, c.rejoinCause(member, protocols, req), out)
 	case Stable:
 		if c.leader == member.id || !member.sameProtocols(protocols) {
-			m.updateMember(now, g, member, r, req, protocols, m.rejoinCause(g, member, protocols, req), out)
+			c.updateMember(now, member, r, req, protocols, c.rejoinCause(member, protocols, req), out)
 			return
 		}
-		m.heardOf(now, g, member)
+		c.heardOf(now, member)
 		out.Reply(r.Ticket, c.joinResponse(member))
 	default:
-		m.refuseJoin(r.Ticket, req.MemberId, errcode.UnknownMemberId, out)
+		refuseJoin(r.Ticket, req.MemberId, errcode.UnknownMemberId, out)
 	}
 }
 
 // addMember puts a new member into the group and has it rebalance.
-func (m *Machine) addMember(now time.Time, g *group, id string, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	c := g.classic
+func (c *classicGroup) addMember(now time.Time, id string, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
 	member := &classicMember{id: id, instance: copyOf(req.GroupInstanceId), clientID: r.ClientID, clientHost: r.ClientHost,
 		sessionMs: req.SessionTimeoutMs, rebalanceMs: rebalanceMs(r.Version, req), protocols: protocols, joining: r.Ticket, isNew: true}
-	m.forgetPending(g, id)
+	c.forgetPending(id)
 	if len(c.members) == 0 {
 		c.protocolType = req.ProtocolType
 	}
@@ -187,26 +192,25 @@ func (m *Machine) addMember(now time.Time, g *group, id string, r coordinator.Re
 	if c.state == PreparingRebalance && c.initial {
 		c.newcomer = true
 	}
-	m.timers.set(timerKey{sessionTimer, g.id, id}, now.Add(newMemberJoinMs*time.Millisecond))
-	m.rebalance(now, g, Event{Cause: MemberJoined, Member: id, Instance: deref(member.instance), Reason: deref(req.Reason)}, out)
+	c.m.timers.set(timerKey{sessionTimer, c.g.id, id}, now.Add(newMemberJoinMs*time.Millisecond))
+	c.rebalance(now, Event{Cause: MemberJoined, Member: id, Instance: deref(member.instance), Reason: deref(req.Reason)}, out)
 }
 
 // updateMember takes what a member that joins again says, and has the group rebalance.
-func (m *Machine) updateMember(now time.Time, g *group, member *classicMember, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, why Event, out *coordinator.Result) {
+func (c *classicGroup) updateMember(now time.Time, member *classicMember, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, why Event, out *coordinator.Result) {
 	member.protocols = protocols
 	member.rebalanceMs, member.sessionMs = rebalanceMs(r.Version, req), req.SessionTimeoutMs
 	if member.joining != coordinator.NoTicket { // only the newest request of a member is answered
-		m.refuseJoin(member.joining, member.id, errcode.RebalanceInProgress, out)
+		refuseJoin(member.joining, member.id, errcode.RebalanceInProgress, out)
 	}
 	member.joining = r.Ticket
-	m.heardOf(now, g, member)
-	m.rebalance(now, g, why, out)
+	c.heardOf(now, member)
+	c.rebalance(now, why, out)
 }
 
 // replaceStatic gives a restarted static member its new id. The old one is fenced. While the group is Stable and the
 // protocol stays what it is, nobody else notices (KIP-345); the leader is told not to assign again (KIP-814).
-func (m *Machine) replaceStatic(now time.Time, g *group, oldID, id string, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	c := g.classic
+func (c *classicGroup) replaceStatic(now time.Time, oldID, id string, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
 	old := c.member(oldID)
 	before := *old
 	led := c.leader == oldID
@@ -224,22 +228,22 @@ func (m *Machine) replaceStatic(now time.Time, g *group, oldID, id string, r coo
 		}
 	}
 	swap(oldID, id)
-	m.refuseJoin(before.joining, oldID, errcode.FencedInstanceId, out)
+	refuseJoin(before.joining, oldID, errcode.FencedInstanceId, out)
 	refuseSync(before.syncing, errcode.FencedInstanceId, out)
 	old.joining, old.syncing = coordinator.NoTicket, coordinator.NoTicket
 	old.protocols, old.clientID, old.clientHost = protocols, r.ClientID, r.ClientHost
 	old.rebalanceMs, old.sessionMs = rebalanceMs(r.Version, req), req.SessionTimeoutMs
-	m.timers.stop(timerKey{sessionTimer, g.id, oldID})
-	m.heardOf(now, g, old)
+	c.m.timers.stop(timerKey{sessionTimer, c.g.id, oldID})
+	c.heardOf(now, old)
 
 	why := Event{Cause: StaticMemberReplaced, Member: id, Instance: *req.GroupInstanceId, Reason: deref(req.Reason)}
 	if c.state != Stable || c.choose() != c.protocol {
 		old.joining, old.isNew = r.Ticket, true
-		m.rebalance(now, g, why, out)
+		c.rebalance(now, why, out)
 		return
 	}
-	g.history.add(why.at(now, c.generation))
-	c.record(g.id, out)
+	c.g.history.add(why.at(now, c.generation))
+	c.record(c.g.id, out)
 	resp := c.joinResponse(old)
 	switch {
 	case r.Version >= 9:
@@ -291,9 +295,9 @@ func rebalanceMs(version int16, req *message.JoinGroupRequest) int32 {
 }
 
 // forgetPending drops an id that was given out.
-func (m *Machine) forgetPending(g *group, id string) {
-	delete(g.classic.pending, id)
-	m.timers.stop(timerKey{pendingTimer, g.id, id})
+func (c *classicGroup) forgetPending(id string) {
+	delete(c.pending, id)
+	c.m.timers.stop(timerKey{pendingTimer, c.g.id, id})
 }
 
 func copyOf(s *string) *string {

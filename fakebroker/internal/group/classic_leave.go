@@ -1,6 +1,8 @@
 package group
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,17 +19,13 @@ func (m *Machine) leave(now time.Time, r coordinator.Request, req *message.Leave
 		members = []message.MemberIdentity{{MemberId: req.MemberId}}
 	}
 	resp := &message.LeaveGroupResponse{Members: make([]message.MemberResponse, len(members))}
-	g := m.groups[req.GroupId]
 	for i := range members {
 		resp.Members[i] = message.MemberResponse{MemberId: members[i].MemberId, GroupInstanceId: members[i].GroupInstanceId, ErrorCode: int16(errcode.UnknownMemberId)}
 	}
-	switch {
-	case req.GroupId == "":
+	if req.GroupId == "" {
 		resp.ErrorCode, resp.Members = int16(errcode.InvalidGroupId), nil
-	case g != nil && g.consumer != nil:
-		m.leaveConsumer(now, g, members, resp, out)
-	case g != nil && g.streams == nil:
-		m.leaveClassic(now, g, members, resp, out)
+	} else if p, ok := m.protocolOf(req.GroupId).(classicAPI); ok {
+		p.leaveClassic(now, members, resp, out)
 	}
 	if r.Version < 3 && len(resp.Members) > 0 {
 		resp.ErrorCode, resp.Members = resp.Members[0].ErrorCode, nil
@@ -35,8 +33,7 @@ func (m *Machine) leave(now time.Time, r coordinator.Request, req *message.Leave
 	out.Reply(r.Ticket, resp)
 }
 
-func (m *Machine) leaveClassic(now time.Time, g *group, members []message.MemberIdentity, resp *message.LeaveGroupResponse, out *coordinator.Result) {
-	c := g.classic
+func (c *classicGroup) leaveClassic(now time.Time, members []message.MemberIdentity, resp *message.LeaveGroupResponse, out *coordinator.Result) {
 	var why *Event
 	for i := range members {
 		id, instance := members[i].MemberId, members[i].GroupInstanceId
@@ -45,9 +42,9 @@ func (m *Machine) leaveClassic(now time.Time, g *group, members []message.Member
 			instance = nil
 		}
 		if c.pending[id] {
-			m.forgetPending(g, id)
+			c.forgetPending(id)
 			resp.Members[i].ErrorCode = 0
-			m.maybeEndJoin(now, g, out)
+			c.maybeEndJoin(now, out)
 			continue
 		}
 		code := c.validate(id, instance)
@@ -55,15 +52,15 @@ func (m *Machine) leaveClassic(now time.Time, g *group, members []message.Member
 			continue
 		}
 		x := c.member(id)
-		m.takeOut(g, x, errcode.UnknownMemberId, out)
+		c.takeOut(x, errcode.UnknownMemberId, out)
 		e := leaving(x.id, x.instance, members[i].Reason)
 		if why != nil {
-			g.history.add(why.at(now, c.generation))
+			c.g.history.add(why.at(now, c.generation))
 		}
 		why = &e
 	}
 	if why != nil {
-		m.afterLeaving(now, g, *why, out)
+		c.afterLeaving(now, *why, out)
 	}
 }
 
@@ -75,4 +72,24 @@ func leaving(id string, instance, reason *string) Event {
 		e.Cause = PollIntervalExceeded
 	}
 	return e
+}
+
+func (c *classicGroup) evict(now time.Time, member string, cause Cause, out *coordinator.Result) bool {
+	x := cmp.Or(c.member(member), c.member(c.static[member]))
+	if x == nil {
+		return false
+	}
+	c.removeMember(now, x, errcode.UnknownMemberId, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
+	return true
+}
+
+func (c *classicGroup) evictAll(now time.Time, why Event, out *coordinator.Result) bool {
+	if len(c.members) == 0 {
+		return false
+	}
+	for _, x := range slices.Clone(c.members) {
+		c.takeOut(x, errcode.UnknownMemberId, out)
+	}
+	c.afterLeaving(now, why, out)
+	return true
 }

@@ -10,52 +10,37 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// replayClassic takes a group as a record has it. While the group lives, members keep what is not in records: the
-// requests that wait, and the protocols that were not chosen.
-func (m *Machine) replayClassic(id string, v *logrecord.GroupMetadataValue) {
+// replay applies a GroupMetadata record. In a loaded group, members keep what the record lacks: their waiting requests
+// and the protocols that were not selected.
+func (c *classicGroup) replay(_, value logrecord.Record) {
+	v, _ := value.(*logrecord.GroupMetadataValue)
 	if v == nil {
-		if g := m.groups[id]; g != nil && g.classic != nil {
-			m.timers.stopGroup(id, memberIDs(g.classic))
-			g.classic = nil
-			if g.offsets.count > 0 && g.consumer == nil {
-				g.classic = newClassicGroup()
-			}
-			m.forget(g)
-		}
+		c.dissolve(memberIDs(c))
 		return
 	}
-	g := m.group(id)
-	old := g.classic
-	if old == nil {
-		old = newClassicGroup()
+	if c.m.loaded && len(v.Members) == 0 && len(c.members) > 0 {
+		return // the first record of a new group, which its first member has already joined
 	}
-	if m.loaded && len(v.Members) == 0 && len(old.members) > 0 {
-		// The record that a new group begins with, written when its first member is in it already.
-		g.classic = old
-		return
-	}
-	c := newClassicGroup()
-	c.pending, c.unsynced, c.counts = old.pending, old.unsynced, old.counts
-	c.protocolType, c.generation, c.since = v.ProtocolType, v.Generation, v.CurrentStateTimestamp
+	next := newClassicGroup(c.groupContext)
+	next.pending, next.unsynced, next.counts = c.pending, c.unsynced, c.counts
+	next.protocolType, next.generation, next.since = v.ProtocolType, v.Generation, v.CurrentStateTimestamp
 	if v.Protocol != nil {
-		c.protocol, c.hasProtocol = *v.Protocol, true
+		next.protocol, next.hasProtocol = *v.Protocol, true
 	}
 	for i := range v.Members {
-		c.add(m.replayMember(&v.Members[i], c.protocol, old))
+		next.add(c.replayMember(&v.Members[i], next.protocol))
 	}
-	c.protocolType, c.leader = v.ProtocolType, deref(v.Leader)
-	if len(c.members) > 0 {
-		c.state = Stable
+	next.protocolType, next.leader = v.ProtocolType, deref(v.Leader)
+	if len(next.members) > 0 {
+		next.state = Stable
 	}
-	// Whoever holds the group holds this pointer: it stays the same one.
-	*old = *c
-	g.classic = old
+	*c = *next // in place, because pending callbacks hold c
 }
 
 // replayMember makes a member of a record, out of the one that lives if there is one. While the log is loaded nobody lives:
 // of several records about a member the last one counts.
-func (m *Machine) replayMember(r *logrecord.MemberMetadata, protocolName string, old *classicGroup) *classicMember {
-	x := old.member(r.MemberId)
+func (c *classicGroup) replayMember(r *logrecord.MemberMetadata, protocolName string) *classicMember {
+	x := c.member(r.MemberId)
 	if x == nil {
 		x = &classicMember{id: r.MemberId}
 	}
@@ -65,20 +50,20 @@ func (m *Machine) replayMember(r *logrecord.MemberMetadata, protocolName string,
 		x.rebalanceMs = r.SessionTimeout
 	}
 	x.assignment = bytes.Clone(r.Assignment)
-	if len(x.protocols) == 0 || !m.loaded {
+	if len(x.protocols) == 0 || !c.m.loaded {
 		x.protocols = []protocol{{name: protocolName, metadata: append([]byte{}, r.Subscription...)}}
 	}
 	return x
 }
 
-// classicLoaded starts the sessions of a group that was loaded.
-func (m *Machine) classicLoaded(now time.Time, g *group, out *coordinator.Result) {
-	for _, x := range g.classic.members {
-		m.heardOf(now, g, x)
+// onLoaded starts the sessions of a group that was loaded.
+func (c *classicGroup) onLoaded(now time.Time, out *coordinator.Result) {
+	for _, x := range c.members {
+		c.heardOf(now, x)
 	}
-	g.classic.counts = m.partitionCounts(g.classic.subscription())
-	if limit := m.set.maxSize; len(g.classic.members) > limit {
-		m.rebalance(now, g, Event{Cause: Forced, Reason: "group.max.size was lowered"}, out)
+	c.counts = c.partitionCounts(c.subscription())
+	if limit := c.m.set.maxSize; len(c.members) > limit {
+		c.rebalance(now, Event{Cause: Forced, Reason: "group.max.size was lowered"}, out)
 	}
 }
 
@@ -125,8 +110,7 @@ func parseSubscription(b []byte) (*message.ConsumerProtocolSubscription, bool) {
 }
 
 // rejoinCause finds out why a member that is in the group joins again.
-func (m *Machine) rejoinCause(g *group, x *classicMember, protocols []protocol, req *message.JoinGroupRequest) Event {
-	c := g.classic
+func (c *classicGroup) rejoinCause(x *classicMember, protocols []protocol, req *message.JoinGroupRequest) Event {
 	e := Event{Cause: MemberRejoined, Member: x.id, Instance: deref(x.instance), Reason: deref(req.Reason)}
 	before, ok := parseSubscription(x.metadata(c.protocol))
 	var after *message.ConsumerProtocolSubscription
@@ -139,7 +123,7 @@ func (m *Machine) rejoinCause(g *group, x *classicMember, protocols []protocol, 
 	case c.protocolType != consumerProtocol || before == nil || after == nil:
 	case !sameSet(before.Topics, after.Topics):
 		e.Cause = SubscriptionChanged
-	case c.state == Stable && !sameCounts(c.counts, m.partitionCounts(c.subscription())):
+	case c.state == Stable && !sameCounts(c.counts, c.partitionCounts(c.subscription())):
 		e.Cause = PartitionsChanged
 	}
 	return e

@@ -12,23 +12,20 @@ import (
 
 // sync answers SyncGroup. Followers wait for the leader, whose assignment everybody gets once it is in the log.
 func (m *Machine) sync(now time.Time, r coordinator.Request, req *message.SyncGroupRequest, out *coordinator.Result) {
-	g := m.groups[req.GroupId]
+	p, ok := m.protocolOf(req.GroupId).(classicAPI)
 	switch {
 	case r.Version >= 5 && (req.ProtocolType == nil || req.ProtocolName == nil):
 		refuseSync(r.Ticket, errcode.InconsistentGroupProtocol, out)
 	case req.GroupId == "":
 		refuseSync(r.Ticket, errcode.InvalidGroupId, out)
-	case g != nil && g.consumer != nil:
-		m.syncConsumer(now, g, r, req, out)
-	case g == nil || g.streams != nil:
+	case !ok:
 		refuseSync(r.Ticket, errcode.UnknownMemberId, out)
 	default:
-		m.syncClassic(now, g, r, req, out)
+		p.syncClassic(now, r, req, out)
 	}
 }
 
-func (m *Machine) syncClassic(now time.Time, g *group, r coordinator.Request, req *message.SyncGroupRequest, out *coordinator.Result) {
-	c := g.classic
+func (c *classicGroup) syncClassic(now time.Time, r coordinator.Request, req *message.SyncGroupRequest, out *coordinator.Result) {
 	if code := c.maySync(req); code != errcode.None {
 		refuseSync(r.Ticket, code, out)
 		return
@@ -40,13 +37,13 @@ func (m *Machine) syncClassic(now time.Time, g *group, r coordinator.Request, re
 	case CompletingRebalance:
 		refuseSync(member.syncing, errcode.RebalanceInProgress, out) // only the newest request of a member is answered
 		member.syncing = r.Ticket
-		m.synced(g, member.id)
+		c.synced(member.id)
 		if c.leader == member.id {
-			m.assign(now, g, req, out)
+			c.assign(now, req, out)
 		}
 	case Stable:
-		m.synced(g, member.id)
-		m.heardOf(now, g, member)
+		c.synced(member.id)
+		c.heardOf(now, member)
 		out.Reply(r.Ticket, c.syncResponse(member))
 	default:
 		refuseSync(r.Ticket, errcode.UnknownMemberId, out)
@@ -68,17 +65,15 @@ func (c *classicGroup) maySync(req *message.SyncGroupRequest) errcode.Code {
 }
 
 // synced notes that a member has synced in this generation.
-func (m *Machine) synced(g *group, id string) {
-	c := g.classic
+func (c *classicGroup) synced(id string) {
 	delete(c.unsynced, id)
 	if len(c.unsynced) == 0 {
-		m.timers.stop(timerKey{kind: syncTimer, group: g.id})
+		c.m.timers.stop(timerKey{kind: syncTimer, group: c.g.id})
 	}
 }
 
 // assign takes the leader's assignment: members that it left out get none. It holds once it is in the log.
-func (m *Machine) assign(now time.Time, g *group, req *message.SyncGroupRequest, out *coordinator.Result) {
-	c := g.classic
+func (c *classicGroup) assign(now time.Time, req *message.SyncGroupRequest, out *coordinator.Result) {
 	assignments := make(map[string][]byte, len(c.members))
 	for _, x := range c.members {
 		assignments[x.id] = []byte{}
@@ -90,25 +85,25 @@ func (m *Machine) assign(now time.Time, g *group, req *message.SyncGroupRequest,
 	}
 	v := c.value(assignments)
 	v.CurrentStateTimestamp = now.UnixMilli()
-	out.Record(&logrecord.GroupMetadataKey{Group: g.id}, v, 3)
+	out.Record(&logrecord.GroupMetadataKey{Group: c.g.id}, v, 3)
 	out.Written = append(out.Written, func(now time.Time, next *coordinator.Result) { // the replay has made it Stable
 		for _, x := range c.members {
 			if x.syncing != coordinator.NoTicket {
 				next.Reply(x.syncing, c.syncResponse(x))
 				x.syncing = coordinator.NoTicket
-				m.heardOf(now, g, x)
+				c.heardOf(now, x)
 			}
 		}
-		g.history.add(Event{Cause: Balanced}.at(now, c.generation))
+		c.g.history.add(Event{Cause: Balanced}.at(now, c.generation))
 	})
 	out.Failed = append(out.Failed, func(now time.Time, code errcode.Code, next *coordinator.Result) {
-		m.refuseSyncs(c, code, next)
-		m.rebalance(now, g, Event{Cause: WriteFailed, Reason: code.Name()}, next)
+		c.refuseSyncs(code, next)
+		c.rebalance(now, Event{Cause: WriteFailed, Reason: code.Name()}, next)
 	})
 }
 
 // refuseSyncs takes back who waits for an assignment, and the assignments.
-func (m *Machine) refuseSyncs(c *classicGroup, code errcode.Code, out *coordinator.Result) {
+func (c *classicGroup) refuseSyncs(code errcode.Code, out *coordinator.Result) {
 	if c.state != CompletingRebalance {
 		return
 	}

@@ -169,7 +169,7 @@ func TestGroupMaxSizeRefusesMore(t *testing.T) {
 }
 
 func TestTheProtocolWithTheMostVotesThatAllSupportIsChosen(t *testing.T) {
-	c := newClassicGroup()
+	c := newClassicGroup(groupContext{})
 	for i, names := range [][]string{{"a", "b"}, {"b", "a"}, {"b", "a", "c"}} {
 		x := &classicMember{id: member(i)}
 		for _, n := range names {

@@ -46,7 +46,7 @@ func TestMembersOutliveCompaction(t *testing.T) {
 	later.InstanceId, later.RebalanceTimeoutMs = new("one"), 7000
 	b.work(later)
 	c := b.compacted()
-	c.m.groups["s"].streams.soft.plan = b.m.groups["s"].streams.soft.plan
+	c.m.groups["s"].protocol.(*streamsGroup).soft.plan = b.m.groups["s"].protocol.(*streamsGroup).soft.plan
 	require.Equal(t, b.durable("s"), c.durable("s"))
 	require.NotEmpty(t, c.durable("s").Members[0].Assigned)
 }

@@ -44,6 +44,8 @@ type parts map[wire.UUID]map[int32]int32
 // A consumerGroup is a group of the consumer protocol (KIP-848): members say what they are subscribed to, the coordinator
 // makes the target assignment, and every member is brought to it at its own pace. Everything in it but stale is durable.
 type consumerGroup struct {
+	groupContext
+
 	epoch       int32 // grows with every change of subscriptions or topics
 	hash        int64 // of the topics that it reads, see metadata_hash.go
 	members     map[string]*consumerMember
@@ -87,15 +89,16 @@ func (x *consumerMember) patterns() []string {
 // firstEpoch is the epoch of a group that has no record yet.
 const firstEpoch = 1
 
-func newConsumerGroup() *consumerGroup {
+func newConsumerGroup(ctx groupContext) *consumerGroup {
 	return &consumerGroup{
-		epoch:       firstEpoch,
-		targetEpoch: firstEpoch,
-		members:     make(map[string]*consumerMember),
-		static:      make(map[string]string),
-		target:      make(map[string]map[wire.UUID][]int32),
-		regexes:     make(map[string]*resolvedRegex),
-		owners:      make(map[wire.UUID]map[int32]string),
+		groupContext: ctx,
+		epoch:        firstEpoch,
+		targetEpoch:  firstEpoch,
+		members:      make(map[string]*consumerMember),
+		static:       make(map[string]string),
+		target:       make(map[string]map[wire.UUID][]int32),
+		regexes:      make(map[string]*resolvedRegex),
+		owners:       make(map[wire.UUID]map[int32]string),
 	}
 }
 
@@ -109,7 +112,7 @@ func (c *consumerGroup) sorted() []*consumerMember {
 	return all
 }
 
-func (c *consumerGroup) state() State {
+func (c *consumerGroup) currentState() State {
 	switch {
 	case len(c.members) == 0:
 		return Empty
@@ -157,8 +160,8 @@ func (c *consumerGroup) ownedByOther(topic wire.UUID, partition int32, self ...s
 	return ok && !slices.Contains(self, owner)
 }
 
-// mayFetch checks who asks for offsets, if it says.
-func (c *consumerGroup) mayFetch(member *string, epoch int32) errcode.Code {
+// validateFetch checks who asks for offsets, if it says.
+func (c *consumerGroup) validateFetch(member *string, epoch int32) errcode.Code {
 	if member == nil && epoch < 0 {
 		return errcode.None
 	}
@@ -174,10 +177,10 @@ func (c *consumerGroup) mayFetch(member *string, epoch int32) errcode.Code {
 	return errcode.None
 }
 
-// mayCommitConsumer are the rules of a consumer group (KIP-1251): an epoch that is not the newest still counts for the
+// validateCommit are the rules of a consumer group (KIP-1251): an epoch that is not the newest still counts for the
 // partitions that the member has had since then.
-func (m *Machine) mayCommitConsumer(g *group, req *offsetCommit, commits []commit) errcode.Code {
-	c, epoch := g.consumer, req.GenerationIdOrMemberEpoch
+func (c *consumerGroup) validateCommit(_ time.Time, req *offsetCommit, commits []commit) errcode.Code {
+	epoch := req.GenerationIdOrMemberEpoch
 	if epoch < 0 && len(c.members) == 0 {
 		return errcode.None
 	}
@@ -213,7 +216,8 @@ func (m *Machine) mayCommitConsumer(g *group, req *offsetCommit, commits []commi
 }
 
 // tombstones ends the group in the log.
-func (c *consumerGroup) tombstones(id string, out *coordinator.Result) {
+func (c *consumerGroup) tombstones(out *coordinator.Result) {
+	id := c.g.id
 	members := c.sorted()
 	for _, x := range members {
 		out.Tombstone(&logrecord.ConsumerGroupCurrentMemberAssignmentKey{GroupId: id, MemberId: x.id})
@@ -232,11 +236,11 @@ func (c *consumerGroup) tombstones(id string, out *coordinator.Result) {
 }
 
 // session is how long a member may be silent.
-func (m *Machine) session(id string, x *consumerMember) time.Duration {
+func (c *consumerGroup) session(x *consumerMember) time.Duration {
 	if x.classic != nil {
 		return time.Duration(x.classic.SessionTimeoutMs) * time.Millisecond
 	}
-	return m.consumerSettings(id).session
+	return c.settings().session
 }
 
 // sortedTopics returns the topics of an assignment in a fixed order.
@@ -260,3 +264,9 @@ func sameParts(a, b parts) bool {
 		return true
 	})
 }
+
+func (c *consumerGroup) types() (groupType, protocolType string) {
+	return consumerType, consumerProtocol
+}
+
+func (c *consumerGroup) expirable() bool { return len(c.members) == 0 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -15,23 +16,22 @@ import (
 // JoinGroup stands for a heartbeat with subscription and owned partitions, SyncGroup fetches what was assigned, Heartbeat
 // tells them when to join again.
 
-// joinConsumer answers a JoinGroup of a member of a consumer group, at once.
-func (m *Machine) joinConsumer(now time.Time, g *group, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
-	c := g.consumer
-	deny := func(code errcode.Code) { m.refuseJoin(r.Ticket, req.MemberId, code, out) }
+// joinClassic answers a JoinGroup of a member of a consumer group, at once.
+func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
+	deny := func(code errcode.Code) { refuseJoin(r.Ticket, req.MemberId, code, out) }
 	if req.ProtocolType != consumerProtocol || !c.supports(req.Protocols, req.MemberId) {
 		deny(errcode.InconsistentGroupProtocol)
 		return
 	}
-	if c.members[req.MemberId] == nil && len(c.members) >= m.set.consumerMaxSize {
+	if c.members[req.MemberId] == nil && len(c.members) >= c.m.set.consumerMaxSize {
 		deny(errcode.GroupMaxSizeReached)
 		return
 	}
 	id := req.MemberId
 	if id == "" {
-		id = m.o.NewUUID().String()
+		id = c.m.o.NewUUID().String()
 		if req.GroupInstanceId == nil && r.Version >= 4 {
-			m.refuseJoin(r.Ticket, id, errcode.MemberIdRequired, out)
+			refuseJoin(r.Ticket, id, errcode.MemberIdRequired, out)
 			return
 		}
 	}
@@ -63,13 +63,13 @@ func (m *Machine) joinConsumer(now time.Time, g *group, r coordinator.Request, r
 	if updated.epoch < 0 || replaced != nil {
 		updated.epoch, updated.previous = 0, 0
 	}
-	m.tellClassic(updated, r, req, s)
-	a := admission{m: m, g: g, ch: m.changeOf(g.id, c), old: old, replaced: replaced, updated: updated,
-		owned: m.ownedByName(s), known: true, reason: deref(req.Reason)}
+	tellClassic(updated, r, req, s)
+	a := admission{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
+		owned: ownedByName(c.m.env.Image, s), known: true, reason: deref(req.Reason)}
 	after := a.run(now, out)
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
-		m.timers.stop(timerKey{rejoinTimer, g.id, id})
-		m.timers.set(timerKey{conversionSync, g.id, id}, now.Add(time.Duration(after.rebalanceMs)*time.Millisecond))
+		c.m.timers.stop(timerKey{rejoinTimer, c.g.id, id})
+		c.m.timers.set(timerKey{conversionSync, c.g.id, id}, now.Add(time.Duration(after.rebalanceMs)*time.Millisecond))
 	})
 	resp := message.NewJoinGroupResponse()
 	name, kind := req.Protocols[0].Name, consumerProtocol
@@ -77,7 +77,7 @@ func (m *Machine) joinConsumer(now time.Time, g *group, r coordinator.Request, r
 	out.Reply(r.Ticket, resp)
 }
 
-func (m *Machine) tellClassic(x *consumerMember, r coordinator.Request, req *message.JoinGroupRequest, s *message.ConsumerProtocolSubscription) {
+func tellClassic(x *consumerMember, r coordinator.Request, req *message.JoinGroupRequest, s *message.ConsumerProtocolSubscription) {
 	x.clientID, x.clientHost = r.ClientID, r.ClientHost
 	x.instance, x.rack = copyOf(req.GroupInstanceId), copyOf(s.RackId)
 	x.rebalanceMs = rebalanceMs(r.Version, req)
@@ -88,10 +88,10 @@ func (m *Machine) tellClassic(x *consumerMember, r coordinator.Request, req *mes
 	}
 }
 
-func (m *Machine) ownedByName(s *message.ConsumerProtocolSubscription) ownedParts {
+func ownedByName(img *image.Image, s *message.ConsumerProtocolSubscription) ownedParts {
 	o := make(ownedParts)
 	for i := range s.OwnedPartitions {
-		t := m.env.Image.Topic(s.OwnedPartitions[i].Topic)
+		t := img.Topic(s.OwnedPartitions[i].Topic)
 		if t == nil {
 			continue
 		}
@@ -134,9 +134,8 @@ func (c *consumerGroup) classicMember(id string, instance *string, generation in
 	return x, errcode.None
 }
 
-// syncConsumer answers SyncGroup of a classic member with what it has.
-func (m *Machine) syncConsumer(now time.Time, g *group, r coordinator.Request, req *message.SyncGroupRequest, out *coordinator.Result) {
-	c := g.consumer
+// syncClassic answers SyncGroup of a classic member with what it has.
+func (c *consumerGroup) syncClassic(now time.Time, r coordinator.Request, req *message.SyncGroupRequest, out *coordinator.Result) {
 	x, code := c.classicMember(req.MemberId, req.GroupInstanceId, req.GenerationId)
 	if code != errcode.None {
 		refuseSync(r.Ticket, code, out)
@@ -148,25 +147,25 @@ func (m *Machine) syncConsumer(now time.Time, g *group, r coordinator.Request, r
 		return
 	}
 	if c.epoch > x.epoch && x.state != memberUnrevoked { // it joins again, and gets the newer assignment then
-		m.awaitRejoin(now, g, x)
+		c.awaitRejoin(now, x)
 		refuseSync(r.Ticket, errcode.RebalanceInProgress, out)
 		return
 	}
-	m.timers.stop(timerKey{conversionSync, g.id, x.id})
-	m.timers.set(timerKey{sessionTimer, g.id, x.id}, now.Add(m.session(g.id, x)))
+	c.m.timers.stop(timerKey{conversionSync, c.g.id, x.id})
+	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
 	kind := consumerProtocol
-	out.Reply(r.Ticket, &message.SyncGroupResponse{ProtocolType: &kind, ProtocolName: &p.Name, Assignment: m.classicAssignment(x)})
+	out.Reply(r.Ticket, &message.SyncGroupResponse{ProtocolType: &kind, ProtocolName: &p.Name, Assignment: c.classicAssignment(x)})
 }
 
 // classicAssignment is what a member has in the form of the classic protocol, in the version that the member speaks.
-func (m *Machine) classicAssignment(x *consumerMember) []byte {
+func (c *consumerGroup) classicAssignment(x *consumerMember) []byte {
 	version := int16(0)
 	if len(x.classic.SupportedProtocols) > 0 {
 		version = min(max(wire.NewReader(x.classic.SupportedProtocols[0].Metadata).Int16(), 0), 3)
 	}
 	a := message.NewConsumerProtocolAssignment()
 	for _, t := range recordParts(x.assigned) {
-		if name := topicName(m.env.Image, t.TopicId); name != "" {
+		if name := topicName(c.m.env.Image, t.TopicId); name != "" {
 			a.AssignedPartitions = append(a.AssignedPartitions, message.ConsumerProtocolAssignmentTopicPartition{Topic: name, Partitions: t.Partitions})
 		}
 	}
@@ -178,17 +177,16 @@ func (m *Machine) classicAssignment(x *consumerMember) []byte {
 	return b
 }
 
-// heartbeatConsumer answers Heartbeat of a classic member: it has to join again when there is something newer for it, or
+// heartbeatClassic answers Heartbeat of a classic member: it has to join again when there is something newer for it, or
 // something to give up, or when what it waited for has become free.
-func (m *Machine) heartbeatConsumer(now time.Time, g *group, req *message.HeartbeatRequest) errcode.Code {
-	c := g.consumer
+func (c *consumerGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRequest) errcode.Code {
 	x, code := c.classicMember(req.MemberId, req.GroupInstanceId, req.GenerationId)
 	if code != errcode.None {
 		return code
 	}
-	m.timers.set(timerKey{sessionTimer, g.id, x.id}, now.Add(m.session(g.id, x)))
+	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
 	if x.epoch < c.epoch || x.state == memberUnrevoked || x.state == memberUnreleased && !c.waits(x) {
-		m.awaitRejoin(now, g, x)
+		c.awaitRejoin(now, x)
 		return errcode.RebalanceInProgress
 	}
 	return errcode.None
@@ -207,17 +205,16 @@ func (c *consumerGroup) waits(x *consumerMember) bool {
 }
 
 // awaitRejoin gives a member its rebalance timeout to join again.
-func (m *Machine) awaitRejoin(now time.Time, g *group, x *consumerMember) {
-	key := timerKey{rejoinTimer, g.id, x.id}
-	if !m.timers.running(key) {
-		m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
+func (c *consumerGroup) awaitRejoin(now time.Time, x *consumerMember) {
+	key := timerKey{rejoinTimer, c.g.id, x.id}
+	if !c.m.timers.running(key) {
+		c.m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
 	}
 }
 
-// leaveConsumer answers LeaveGroup about members of a consumer group, also about those that speak its own protocol: an
+// leaveClassic answers LeaveGroup about members of a consumer group, also about those that speak its own protocol: an
 // administrator removes them so.
-func (m *Machine) leaveConsumer(now time.Time, g *group, members []message.MemberIdentity, resp *message.LeaveGroupResponse, out *coordinator.Result) {
-	c := g.consumer
+func (c *consumerGroup) leaveClassic(now time.Time, members []message.MemberIdentity, resp *message.LeaveGroupResponse, out *coordinator.Result) {
 	var gone []*consumerMember
 	var why Event
 	for i := range members {
@@ -240,6 +237,6 @@ func (m *Machine) leaveConsumer(now time.Time, g *group, members []message.Membe
 		why = leaving(x.id, x.instance, members[i].Reason)
 	}
 	if len(gone) > 0 {
-		m.removeConsumers(now, g, gone, why, out)
+		c.removeMembers(now, gone, why, out)
 	}
 }

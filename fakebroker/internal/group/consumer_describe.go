@@ -1,13 +1,11 @@
 package group
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -17,20 +15,15 @@ type DescribeConsumer struct{ Group string }
 
 func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, out *coordinator.Result) {
 	d := message.ConsumerGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: notAsked}
-	g := m.groups[req.Group]
-	if g == nil || g.consumer == nil {
-		text := fmt.Sprintf("Group %s not found.", req.Group)
-		if g != nil {
-			text = fmt.Sprintf("Group %s is not a consumer group.", req.Group)
-		}
-		d.ErrorCode, d.ErrorMessage = int16(errcode.GroupIdNotFound), &text
+	c, bad := findGroup[*consumerGroup](m, req.Group, consumerType)
+	if bad != nil {
+		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
 		out.Reply(r.Ticket, d)
 		return
 	}
-	c := g.consumer
-	d.GroupState, d.GroupEpoch, d.AssignmentEpoch = string(c.state()), c.epoch, c.targetEpoch
+	d.GroupState, d.GroupEpoch, d.AssignmentEpoch = string(c.currentState()), c.epoch, c.targetEpoch
 	members := c.sorted()
-	d.AssignorName = m.preferredAssignor(members)
+	d.AssignorName = c.preferredAssignor(members)
 	for _, x := range members {
 		regex := x.regex
 		member := message.ConsumerGroupDescribeResponseMember{MemberId: x.id, InstanceId: x.instance, RackId: x.rack, MemberEpoch: x.epoch,
@@ -38,10 +31,10 @@ func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, 
 		if x.classic != nil {
 			member.MemberType = 0
 		}
-		member.Assignment.TopicPartitions = m.describeParts(x.owns())
+		member.Assignment.TopicPartitions = c.describeParts(x.owns())
 		target := make(map[wire.UUID][]int32, len(c.target[x.id]))
 		maps.Copy(target, c.target[x.id])
-		member.TargetAssignment.TopicPartitions = m.describeParts(target)
+		member.TargetAssignment.TopicPartitions = c.describeParts(target)
 		d.Members = append(d.Members, member)
 	}
 	out.Reply(r.Ticket, d)
@@ -62,15 +55,45 @@ func (x *consumerMember) owns() map[wire.UUID][]int32 {
 }
 
 // describeParts names topics; those that are gone are left out.
-func (m *Machine) describeParts(p map[wire.UUID][]int32) []message.ConsumerGroupDescribeResponseTopicPartitions {
+func (c *consumerGroup) describeParts(p map[wire.UUID][]int32) []message.ConsumerGroupDescribeResponseTopicPartitions {
 	list := []message.ConsumerGroupDescribeResponseTopicPartitions{}
 	for topic, partitions := range p {
-		if name := topicName(m.env.Image, topic); name != "" {
+		if name := topicName(c.m.env.Image, topic); name != "" {
 			list = append(list, message.ConsumerGroupDescribeResponseTopicPartitions{TopicId: topic, TopicName: name, Partitions: partitions})
 		}
 	}
 	slices.SortFunc(list, func(a, b message.ConsumerGroupDescribeResponseTopicPartitions) int {
 		return compare(a.TopicName, b.TopicName)
 	})
+	return list
+}
+
+func (c *consumerGroup) inspect(v *View) {
+	members := c.sorted()
+	v.Type, v.ProtocolType, v.Generation, v.AssignmentEpoch = consumerType, consumerProtocol, c.epoch, c.targetEpoch
+	v.Protocol = c.preferredAssignor(members)
+	states := map[memberState]string{memberStable: "stable", memberUnrevoked: "unrevoked", memberUnreleased: "unreleased"}
+	for _, x := range members {
+		member := Member{ID: x.id, InstanceID: deref(x.instance), ClientID: x.clientID, Host: x.clientHost, Epoch: x.epoch, State: states[x.state],
+			Classic: x.classic != nil, Topics: append([]string(nil), x.topics...), Regex: x.regex}
+		member.Assigned, member.Revoking = c.viewParts(x.assigned), c.viewParts(x.revoking)
+		for topic, partitions := range c.target[x.id] {
+			for _, p := range partitions {
+				member.Target = append(member.Target, TopicPartition{nameOf(c.m.env.Image, topic), p})
+			}
+		}
+		sortPartitions(member.Target)
+		v.Members = append(v.Members, member)
+	}
+}
+
+func (c *consumerGroup) viewParts(p parts) []TopicPartition {
+	var list []TopicPartition
+	for topic, partitions := range p {
+		for partition := range partitions {
+			list = append(list, TopicPartition{nameOf(c.m.env.Image, topic), partition})
+		}
+	}
+	sortPartitions(list)
 	return list
 }

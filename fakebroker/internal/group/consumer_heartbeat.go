@@ -25,12 +25,21 @@ func refuse(code errcode.Code, format string, args ...any) *refusal {
 
 // consumerHeartbeat answers ConsumerGroupHeartbeat, by which members join, report, learn what they have, and leave.
 func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) {
-	bad := m.checkBeat(r.Version, req)
-	if bad == nil {
-		if req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch {
-			bad = m.leaveByHeartbeat(now, r, req, out)
-		} else {
-			bad = m.beat(now, r, req, out)
+	var c *consumerGroup
+	bad := m.set.checkBeat(r.Version, req)
+	switch {
+	case bad != nil:
+	case req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch:
+		if c, bad = findGroup[*consumerGroup](m, req.GroupId, consumerType); bad == nil {
+			bad = c.leave(now, r, req, out)
+		}
+	default:
+		var records coordinator.Result // dropped if the heartbeat fails
+		if c, bad = m.consumerOf(now, req.GroupId, req.MemberEpoch == joinEpoch, &records); bad == nil {
+			bad = c.beat(now, r, req, &records)
+		}
+		if bad == nil {
+			merge(out, &records)
 		}
 	}
 	if bad != nil {
@@ -41,10 +50,10 @@ func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *m
 }
 
 // checkBeat checks what a request alone shows, in Apache Kafka's order and words.
-func (m *Machine) checkBeat(version int16, req *message.ConsumerGroupHeartbeatRequest) *refusal {
-	empty := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
+func (s *settings) checkBeat(version int16, req *message.ConsumerGroupHeartbeatRequest) *refusal {
+	empty := func(p *string) bool { return p != nil && strings.TrimSpace(*p) == "" }
 	switch {
-	case !m.set.consumer:
+	case !s.consumer:
 		return refuse(errcode.UnsupportedVersion, "group.coordinator.rebalance.protocols does not have consumer")
 	case strings.TrimSpace(req.GroupId) == "":
 		return refuse(errcode.InvalidRequest, "GroupId can't be empty.")
@@ -64,8 +73,8 @@ func (m *Machine) checkBeat(version int16, req *message.ConsumerGroupHeartbeatRe
 		return refuse(errcode.InvalidRequest, "TopicPartitions must be empty when (re-)joining.")
 	case req.MemberEpoch == joinEpoch && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil:
 		return refuse(errcode.InvalidRequest, "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
-	case req.ServerAssignor != nil && !slices.Contains(m.set.assignors, *req.ServerAssignor):
-		return refuse(errcode.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *req.ServerAssignor, strings.Join(m.set.assignors, ", "))
+	case req.ServerAssignor != nil && !slices.Contains(s.assignors, *req.ServerAssignor):
+		return refuse(errcode.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *req.ServerAssignor, strings.Join(s.assignors, ", "))
 	}
 	return nil
 }
@@ -73,34 +82,29 @@ func (m *Machine) checkBeat(version int16, req *message.ConsumerGroupHeartbeatRe
 // consumerOf returns the consumer group of an id: the one that is there, a new one for a member that joins, or what a
 // classic group becomes. What is not there yet comes with records, in out.
 func (m *Machine) consumerOf(now time.Time, id string, create bool, out *coordinator.Result) (*consumerGroup, *refusal) {
-	g := m.groups[id]
-	switch {
-	case g != nil && g.consumer != nil:
-		return g.consumer, nil
-	case g != nil && g.share != nil:
-		return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a consumer group.", id)
-	case g == nil && create:
-		return newConsumerGroup(), nil
-	case g == nil:
-		return nil, refuse(errcode.GroupIdNotFound, "Consumer group %s not found.", id)
-	case !create:
-		return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a consumer group.", id)
+	switch p := m.protocolOf(id).(type) {
+	case *consumerGroup:
+		return p, nil
+	case deadGroup:
+		if !create {
+			return nil, refuse(errcode.GroupIdNotFound, "Consumer group %s not found.", id)
+		}
+		return newConsumerGroup(m.detached(id)), nil
+	case *classicGroup:
+		if create {
+			return p.upgrade(now, out)
+		}
 	}
-	return m.upgrade(now, g, out)
+	return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a consumer group.", id)
 }
 
 // beat is a heartbeat of a member that joins or stays.
-func (m *Machine) beat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
-	var records coordinator.Result
-	c, bad := m.consumerOf(now, req.GroupId, req.MemberEpoch == joinEpoch, &records)
-	if bad != nil {
-		return bad
-	}
+func (c *consumerGroup) beat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	id := req.MemberId
 	if id == "" {
-		id = m.o.NewUUID().String()
+		id = c.m.o.NewUUID().String()
 	}
-	old, replaced, bad := m.findMember(c, req, id)
+	old, replaced, bad := c.findMember(req, id)
 	if bad != nil {
 		return bad
 	}
@@ -115,28 +119,27 @@ func (m *Machine) beat(now time.Time, r coordinator.Request, req *message.Consum
 	if bad := tell(updated, r, req); bad != nil {
 		return bad
 	}
-	a := admission{m: m, g: m.groups[req.GroupId], ch: m.changeOf(req.GroupId, c), old: old, replaced: replaced, updated: updated,
+	a := admission{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
 		owned: ownedOf(req.TopicPartitions), known: req.TopicPartitions != nil, sees: r.Sees}
-	after := a.run(now, &records)
+	after := a.run(now, out)
 
 	full := req.RebalanceTimeoutMs != -1 && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil) && req.TopicPartitions != nil
 	resp := message.NewConsumerGroupHeartbeatResponse()
-	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = &id, after.epoch, m.consumerSettings(req.GroupId).heartbeatMs
+	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = &id, after.epoch, c.settings().heartbeatMs
 	if req.MemberEpoch == joinEpoch || full || old == nil || !sameParts(old.assigned, after.assigned) {
 		resp.Assignment = answerParts(after.assigned)
 	}
-	if g := m.groups[req.GroupId]; g != nil && g.classic != nil {
-		for _, x := range g.classic.members { // the upgrade answers who waits, also if it cannot be written
+	if upgraded, ok := c.g.protocol.(*classicGroup); ok {
+		for _, x := range upgraded.members { // the upgrade answers who waits, also if it cannot be written
 			x.joining, x.syncing = coordinator.NoTicket, coordinator.NoTicket
 		}
 	}
-	merge(out, &records)
 	out.Reply(r.Ticket, resp)
 	return nil
 }
 
 // findMember finds who sends a heartbeat, and whom a static member takes the place of.
-func (m *Machine) findMember(c *consumerGroup, req *message.ConsumerGroupHeartbeatRequest, id string) (old, replaced *consumerMember, bad *refusal) {
+func (c *consumerGroup) findMember(req *message.ConsumerGroupHeartbeatRequest, id string) (old, replaced *consumerMember, bad *refusal) {
 	old = c.members[id]
 	if req.InstanceId != nil {
 		current, ok := c.static[*req.InstanceId]
@@ -159,8 +162,8 @@ func (m *Machine) findMember(c *consumerGroup, req *message.ConsumerGroupHeartbe
 		if req.MemberEpoch != joinEpoch {
 			return nil, nil, refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", id, req.GroupId)
 		}
-		if len(c.members) >= m.set.consumerMaxSize {
-			return nil, nil, refuse(errcode.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", m.set.consumerMaxSize)
+		if len(c.members) >= c.m.set.consumerMaxSize {
+			return nil, nil, refuse(errcode.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", c.m.set.consumerMaxSize)
 		}
 		return nil, nil, nil
 	}
@@ -221,8 +224,6 @@ func answerParts(p parts) *message.ConsumerGroupHeartbeatResponseAssignment {
 // An admission is one member's way through a request, of either protocol: its metadata, the group's epoch, the target,
 // and what of it the member may have.
 type admission struct {
-	m             *Machine
-	g             *group // nil for a new group
 	ch            *change
 	old, replaced *consumerMember // as it was; the static member whose place it takes
 	updated       *consumerMember
@@ -301,23 +302,22 @@ func (ch *change) reader(x *consumerMember) func(wire.UUID) bool {
 
 // settle starts the member's timers and writes history, at once or when the records are in the log.
 func (a *admission) settle(now time.Time, after *consumerMember, resubscribed, moved bool, out *coordinator.Result) {
-	m, id, old, epoch := a.m, a.ch.id, a.old, a.ch.c.epoch
+	m, id, old, epoch := a.ch.m, a.ch.id, a.old, a.ch.c.epoch
 	session := timerKey{sessionTimer, id, after.id}
 	if len(out.Records) == 0 {
-		m.timers.set(session, now.Add(m.session(id, after)))
+		m.timers.set(session, now.Add(a.ch.c.session(after)))
 		a.ch.c.stale = false
-		if a.g != nil {
-			a.g.history.look(after.regex, a.sees)
-		}
+		a.ch.c.g.history.look(after.regex, a.sees)
 		return
 	}
 	out.Written = append(out.Written, func(now time.Time, next *coordinator.Result) {
 		g := m.groups[id]
-		g.consumer.stale = false
-		m.timers.set(session, now.Add(m.session(id, after)))
-		m.watchRevocation(now, g, after)
+		c := g.protocol.(*consumerGroup)
+		c.stale = false
+		m.timers.set(session, now.Add(c.session(after)))
+		c.watchRevocation(now, after)
 		g.history.look(after.regex, a.sees)
-		m.watchRegexes(now, g)
+		c.watchRegexes(now)
 		why := Event{Member: after.id, Instance: deref(after.instance), Reason: a.reason}
 		switch {
 		case a.replaced != nil:
@@ -334,30 +334,29 @@ func (a *admission) settle(now time.Time, after *consumerMember, resubscribed, m
 		if why.Cause != "" {
 			g.history.add(why.at(now, epoch))
 		}
-		m.noteBalance(now, g)
+		c.noteBalance(now)
 		if a.replaced != nil && after.classic != nil {
-			m.downgrade(now, g, nil, Event{Cause: Converted, Member: after.id}, next)
+			c.downgrade(now, nil, Event{Cause: Converted, Member: after.id}, next)
 		}
 	})
 }
 
 // noteBalance writes down, once per epoch, that every member has what it shall have.
-func (m *Machine) noteBalance(now time.Time, g *group) {
-	c := g.consumer
-	if c != nil && g.history.balanced != c.epoch && c.state() == Stable {
-		g.history.balanced = c.epoch
-		g.history.add(Event{Cause: Balanced}.at(now, c.epoch))
+func (c *consumerGroup) noteBalance(now time.Time) {
+	if c.g.history.balanced != c.epoch && c.currentState() == Stable {
+		c.g.history.balanced = c.epoch
+		c.g.history.add(Event{Cause: Balanced}.at(now, c.epoch))
 	}
 }
 
 // watchRevocation gives a member that has to give up partitions its rebalance timeout for it.
-func (m *Machine) watchRevocation(now time.Time, g *group, x *consumerMember) {
-	key := timerKey{revokeTimer, g.id, x.id}
+func (c *consumerGroup) watchRevocation(now time.Time, x *consumerMember) {
+	key := timerKey{revokeTimer, c.g.id, x.id}
 	switch {
 	case x.state != memberUnrevoked:
-		m.timers.stop(key)
-	case !m.timers.running(key):
-		m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
+		c.m.timers.stop(key)
+	case !c.m.timers.running(key):
+		c.m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
 	}
 }
 

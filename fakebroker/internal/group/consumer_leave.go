@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -11,17 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// leaveByHeartbeat takes a member out (epoch -1), or notes that a static member is away for a while (epoch -2): then what
+// leave takes a member out (epoch -1), or notes that a static member is away for a while (epoch -2): then what
 // it has stays its own until its session ends.
-func (m *Machine) leaveByHeartbeat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
-	g := m.groups[req.GroupId]
-	switch {
-	case g == nil:
-		return refuse(errcode.GroupIdNotFound, "Group %s not found.", req.GroupId)
-	case g.consumer == nil:
-		return refuse(errcode.GroupIdNotFound, "Group %s is not a consumer group.", req.GroupId)
-	}
-	c := g.consumer
+func (c *consumerGroup) leave(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	x := c.members[req.MemberId]
 	if req.InstanceId != nil {
 		current, ok := c.static[*req.InstanceId]
@@ -43,10 +36,10 @@ func (m *Machine) leaveByHeartbeat(now time.Time, r coordinator.Request, req *me
 		if away.state == memberUnrevoked {
 			away.state = memberStable
 		}
-		recordCurrent(g.id, &away, out)
-		out.Written = append(out.Written, func(time.Time, *coordinator.Result) { m.timers.stop(timerKey{revokeTimer, g.id, x.id}) })
+		recordCurrent(c.g.id, &away, out)
+		out.Written = append(out.Written, func(time.Time, *coordinator.Result) { c.m.timers.stop(timerKey{revokeTimer, c.g.id, x.id}) })
 	} else {
-		m.removeConsumers(now, g, []*consumerMember{x}, leaving(x.id, x.instance, nil), out)
+		c.removeMembers(now, []*consumerMember{x}, leaving(x.id, x.instance, nil), out)
 	}
 	out.Reply(r.Ticket, resp)
 	return nil
@@ -64,46 +57,46 @@ func tombstoneRegex(id, regex string, out *coordinator.Result) {
 	out.Tombstone(&logrecord.ConsumerGroupRegularExpressionKey{GroupId: id, RegularExpression: regex})
 }
 
-// removeConsumers takes members out: a new epoch without them, or, when only classic members stay, a classic group.
-func (m *Machine) removeConsumers(now time.Time, g *group, gone []*consumerMember, why Event, out *coordinator.Result) {
-	c := g.consumer
+// removeMembers takes members out: a new epoch without them, or, when only classic members stay, a classic group.
+func (c *consumerGroup) removeMembers(now time.Time, gone []*consumerMember, why Event, out *coordinator.Result) {
 	ids := make(map[string]bool, len(gone))
 	for _, x := range gone {
 		ids[x.id] = true
 		out.Written = append(out.Written, func(time.Time, *coordinator.Result) {
 			for kind := timerKind(0); kind < timerKindCount; kind++ {
-				m.timers.stop(timerKey{kind, g.id, x.id})
+				c.m.timers.stop(timerKey{kind, c.g.id, x.id})
 			}
 		})
 	}
-	if m.downgrade(now, g, ids, why, out) {
+	if c.downgrade(now, ids, why, out) {
 		return
 	}
-	ch := m.changeOf(g.id, c)
+	ch := c.newChange()
 	ch.gone = ids
 	for _, x := range gone {
-		tombstoneMember(g.id, x, c, out)
+		tombstoneMember(c.g.id, x, c, out)
 	}
 	_, patterns := ch.subscriptions()
 	for _, regex := range slices.Sorted(maps.Keys(c.regexes)) {
 		if patterns[regex] == 0 {
-			tombstoneRegex(g.id, regex, out)
+			tombstoneRegex(c.g.id, regex, out)
 		}
 	}
 	ch.rehash()
 	ch.bump(out)
 	if len(ids) == len(c.members) {
-		recordTargetEpoch(g.id, ch.epoch, 0, out)
+		recordTargetEpoch(c.g.id, ch.epoch, 0, out)
 	}
 	epoch := c.epoch
-	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { g.history.add(why.at(now, epoch)) })
+	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { c.g.history.add(why.at(now, epoch)) })
 }
 
-// consumerTimer takes a timer of a consumer group.
-func (m *Machine) consumerTimer(now time.Time, g *group, key timerKey, out *coordinator.Result) {
-	x := g.consumer.members[key.member]
+// onTimer takes a timer of a consumer group.
+func (c *consumerGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
+	defer c.m.insist(key, out)
+	x := c.members[key.member]
 	if key.kind == regexTimer {
-		m.resolveRegexes(now, g, out)
+		c.resolveRegexes(now, out)
 		return
 	}
 	if x == nil {
@@ -120,5 +113,22 @@ func (m *Machine) consumerTimer(now time.Time, g *group, key timerKey, out *coor
 	default:
 		return
 	}
-	m.removeConsumers(now, g, []*consumerMember{x}, why, out)
+	c.removeMembers(now, []*consumerMember{x}, why, out)
+}
+
+func (c *consumerGroup) evict(now time.Time, member string, cause Cause, out *coordinator.Result) bool {
+	x := cmp.Or(c.members[member], c.members[c.static[member]])
+	if x == nil {
+		return false
+	}
+	c.removeMembers(now, []*consumerMember{x}, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
+	return true
+}
+
+func (c *consumerGroup) evictAll(now time.Time, why Event, out *coordinator.Result) bool {
+	if len(c.members) == 0 {
+		return false
+	}
+	c.removeMembers(now, c.sorted(), why, out)
+	return true
 }

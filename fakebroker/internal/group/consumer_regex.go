@@ -61,44 +61,43 @@ func compileRegex(pattern string) (*regexp.Regexp, *refusal) {
 
 // watchRegexes decides when the patterns of a group are resolved next: at once when one never was, soon when there are
 // newer topics, and from time to time.
-func (m *Machine) watchRegexes(now time.Time, g *group) {
-	key := timerKey{kind: regexTimer, group: g.id}
-	patterns := slices.Sorted(maps.Keys(g.consumer.patterns))
+func (c *consumerGroup) watchRegexes(now time.Time) {
+	key := timerKey{kind: regexTimer, group: c.g.id}
+	patterns := slices.Sorted(maps.Keys(c.patterns))
 	if len(patterns) == 0 {
-		m.timers.stop(key)
+		c.m.timers.stop(key)
 		return
 	}
-	due := now.Add(m.set.regexRefresh)
-	offset, _ := m.env.Image.Offset()
+	due := now.Add(c.m.set.regexRefresh)
+	offset, _ := c.m.env.Image.Offset()
 	for _, p := range patterns {
-		r := g.consumer.regexes[p]
+		r := c.regexes[p]
 		if r == nil {
 			due = now
 			break
 		}
-		looked := time.UnixMilli(max(r.at, g.history.resolvedAt))
-		at := looked.Add(m.set.regexRefresh)
-		if r.version < offset && g.history.resolvedVersion < offset {
+		looked := time.UnixMilli(max(r.at, c.g.history.resolvedAt))
+		at := looked.Add(c.m.set.regexRefresh)
+		if r.version < offset && c.g.history.resolvedVersion < offset {
 			at = looked.Add(regexMinInterval)
 		}
 		if at.Before(due) {
 			due = at
 		}
 	}
-	m.timers.set(key, due)
+	c.m.timers.set(key, due)
 }
 
 // resolveRegexes looks through all topics. A pattern that matches other topics than before begins a new epoch.
-func (m *Machine) resolveRegexes(now time.Time, g *group, out *coordinator.Result) {
-	c := g.consumer
-	offset, _ := m.env.Image.Offset()
+func (c *consumerGroup) resolveRegexes(now time.Time, out *coordinator.Result) {
+	offset, _ := c.m.env.Image.Offset()
 	all := maps.Clone(c.regexes)
 	bump := false
 	for _, pattern := range slices.Sorted(maps.Keys(c.patterns)) {
 		matched := []string{}
-		sees := g.history.sees[pattern]
-		if re := m.regex.get(pattern); re != nil {
-			for _, name := range m.env.Image.TopicNames() {
+		sees := c.g.history.sees[pattern]
+		if re := c.m.regex.get(pattern); re != nil {
+			for _, name := range c.m.env.Image.TopicNames() {
 				if re.MatchString(name) && (sees == nil || sees(name)) {
 					matched = append(matched, name)
 				}
@@ -110,25 +109,23 @@ func (m *Machine) resolveRegexes(now time.Time, g *group, out *coordinator.Resul
 		}
 		bump = bump || before != nil || len(matched) > 0
 		all[pattern] = &resolvedRegex{topics: matched, version: offset, at: now.UnixMilli()}
-		out.Record(&logrecord.ConsumerGroupRegularExpressionKey{GroupId: g.id, RegularExpression: pattern},
+		out.Record(&logrecord.ConsumerGroupRegularExpressionKey{GroupId: c.g.id, RegularExpression: pattern},
 			&logrecord.ConsumerGroupRegularExpressionValue{Topics: matched, Version: offset, Timestamp: now.UnixMilli()}, 0)
 	}
 	if bump {
-		ch := m.changeOf(g.id, c)
+		ch := c.newChange()
 		ch.regexes = all
 		ch.rehash()
 		ch.bump(out)
 	}
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
-		g.history.resolvedAt, g.history.resolvedVersion = now.UnixMilli(), offset
-		if bump && g.consumer != nil {
-			g.history.add(Event{Cause: PartitionsChanged, Reason: "topics of a regular expression"}.at(now, g.consumer.epoch-1))
+		c.g.history.resolvedAt, c.g.history.resolvedVersion = now.UnixMilli(), offset
+		if bump {
+			c.g.history.add(Event{Cause: PartitionsChanged, Reason: "topics of a regular expression"}.at(now, c.epoch-1))
 		}
-		if g.consumer != nil {
-			m.watchRegexes(now, g)
-		}
+		c.watchRegexes(now)
 	})
 	out.Failed = append(out.Failed, func(now time.Time, _ errcode.Code, _ *coordinator.Result) {
-		m.timers.set(timerKey{kind: regexTimer, group: g.id}, now.Add(regexMinInterval))
+		c.m.timers.set(timerKey{kind: regexTimer, group: c.g.id}, now.Add(regexMinInterval))
 	})
 }

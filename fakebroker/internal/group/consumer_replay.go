@@ -10,33 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// replayConsumer takes a record of a consumer group. Records of other kinds of groups, which Apache Kafka may have
-// written to the same partition, are left alone.
-func (m *Machine) replayConsumer(key, value logrecord.Record) {
-	id, ok := consumerGroupOf(key)
-	if !ok {
-		return
-	}
-	g := m.groups[id]
-	if value == nil && (g == nil || g.consumer == nil) {
-		return
-	}
-	if g = m.group(id); g.consumer == nil {
-		g.consumer = newConsumerGroup()
-		g.classic = nil
-	}
-	if _, metadata := key.(*logrecord.ConsumerGroupMetadataKey); metadata && value == nil {
-		m.timers.stopGroup(id, slices.Collect(maps.Keys(g.consumer.members)))
-		g.consumer = nil
-		if g.offsets.count > 0 && g.classic == nil {
-			g.classic = newClassicGroup()
-		}
-		m.forget(g)
-		return
-	}
-	g.consumer.replay(key, value)
-}
-
 func consumerGroupOf(key logrecord.Record) (string, bool) {
 	switch k := key.(type) {
 	case *logrecord.ConsumerGroupMetadataKey:
@@ -61,7 +34,11 @@ func consumerGroupOf(key logrecord.Record) (string, bool) {
 func (c *consumerGroup) replay(key, value logrecord.Record) {
 	switch k := key.(type) {
 	case *logrecord.ConsumerGroupMetadataKey:
-		v := value.(*logrecord.ConsumerGroupMetadataValue)
+		v, ok := value.(*logrecord.ConsumerGroupMetadataValue)
+		if !ok {
+			c.dissolve(slices.Collect(maps.Keys(c.members)))
+			return
+		}
 		c.epoch, c.hash = v.Epoch, v.MetadataHash
 	case *logrecord.ConsumerGroupMemberMetadataKey:
 		if v, ok := value.(*logrecord.ConsumerGroupMemberMetadataValue); ok {
@@ -261,12 +238,12 @@ func recordParts(p parts) []logrecord.ConsumerGroupCurrentMemberAssignmentValueT
 	return list
 }
 
-// consumerLoaded starts the timers of a group that was loaded.
-func (m *Machine) consumerLoaded(now time.Time, g *group, _ *coordinator.Result) {
-	g.consumer.stale = true
-	for _, x := range g.consumer.sorted() {
-		m.timers.set(timerKey{sessionTimer, g.id, x.id}, now.Add(m.session(g.id, x)))
-		m.watchRevocation(now, g, x)
+// onLoaded starts the timers of a group that was loaded.
+func (c *consumerGroup) onLoaded(now time.Time, _ *coordinator.Result) {
+	c.stale = true
+	for _, x := range c.sorted() {
+		c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
+		c.watchRevocation(now, x)
 	}
-	m.watchRegexes(now, g)
+	c.watchRegexes(now)
 }

@@ -27,8 +27,8 @@ type change struct {
 	targetEpoch int32                            // likewise
 }
 
-func (m *Machine) changeOf(id string, c *consumerGroup) *change {
-	return &change{m: m, id: id, c: c, gone: make(map[string]bool), epoch: c.epoch, hash: c.hash, target: c.target, targetEpoch: c.targetEpoch}
+func (c *consumerGroup) newChange() *change {
+	return &change{m: c.m, id: c.g.id, c: c, gone: make(map[string]bool), epoch: c.epoch, hash: c.hash, target: c.target, targetEpoch: c.targetEpoch}
 }
 
 // members are those after the change, by id.
@@ -119,7 +119,7 @@ func (ch *change) bump(out *coordinator.Result) {
 
 // assign makes a new target if the epoch has one to come, and the last one is old enough.
 func (ch *change) assign(now time.Time, out *coordinator.Result) {
-	interval := ch.m.consumerSettings(ch.id).assignmentInterval
+	interval := ch.c.settings().assignmentInterval
 	if ch.epoch <= ch.targetEpoch || ch.c.targetAt > 0 && now.UnixMilli()-ch.c.targetAt < interval.Milliseconds() {
 		if ch.moved != "" {
 			if t := ch.c.target[ch.moved]; t != nil {
@@ -170,10 +170,10 @@ func (ch *change) targetOf(member string) map[wire.UUID][]int32 {
 
 // assignor is the one that most members ask for; without a wish the first of group.consumer.assignors.
 func (ch *change) assignor(members []*consumerMember) string {
-	return ch.m.preferredAssignor(members)
+	return ch.c.preferredAssignor(members)
 }
 
-func (m *Machine) preferredAssignor(members []*consumerMember) string {
+func (c *consumerGroup) preferredAssignor(members []*consumerMember) string {
 	votes := make(map[string]int)
 	for _, x := range members {
 		if x.assignor != nil {
@@ -181,13 +181,13 @@ func (m *Machine) preferredAssignor(members []*consumerMember) string {
 		}
 	}
 	best := ""
-	for _, name := range m.set.assignors {
+	for _, name := range c.m.set.assignors {
 		if votes[name] > votes[best] {
 			best = name
 		}
 	}
-	if best == "" && len(m.set.assignors) > 0 {
-		return m.set.assignors[0]
+	if best == "" && len(c.m.set.assignors) > 0 {
+		return c.m.set.assignors[0]
 	}
 	return best
 }
@@ -213,27 +213,16 @@ func sameTarget(a, b map[wire.UUID][]int32) bool {
 	return true
 }
 
-// topicsChanged has the groups that read a changed topic compare hashes at the next heartbeat, and those with patterns
-// look for new topics.
-func (m *Machine) topicsChanged(now time.Time, changes []image.TopicChange, _ *coordinator.Result) {
-	for _, g := range m.sorted() {
-		if g.share != nil {
-			g.share.stale = g.share.stale || slices.ContainsFunc(changes, func(t image.TopicChange) bool { return g.share.subscribed(t.Name()) })
-		}
-		if g.streams != nil {
-			for _, t := range changes {
-				g.streams.topicChanged(t.Name())
-			}
-		}
-		if g.consumer == nil {
-			continue
-		}
-		for _, t := range changes {
-			if !g.consumer.stale && g.consumer.subscribed(t.Name()) {
-				g.consumer.stale = true
-				break
-			}
-		}
-		m.watchRegexes(now, g)
-	}
+// onTopicsChanged makes the next heartbeat compare metadata hashes if a subscribed topic has changed. It also
+// reschedules the resolution of regular expressions.
+func (c *consumerGroup) onTopicsChanged(now time.Time, changes []image.TopicChange) {
+	c.stale = c.stale || slices.ContainsFunc(changes, func(t image.TopicChange) bool { return c.subscribed(t.Name()) })
+	c.watchRegexes(now)
+}
+
+func (c *consumerGroup) forceRebalance(_ time.Time, why Event, out *coordinator.Result) {
+	ch, epoch := c.newChange(), c.epoch
+	ch.rehash()
+	ch.bump(out)
+	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { c.g.history.add(why.at(now, epoch)) })
 }

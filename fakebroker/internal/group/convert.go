@@ -13,57 +13,53 @@ import (
 // upgrade makes a consumer group of a classic one, because a member joins by the consumer protocol. An empty group gives
 // way; one with members takes them along, with their generation as epoch and what they have as target, provided they are
 // consumers and group.consumer.migration.policy allows it. The result is not in the log yet.
-func (m *Machine) upgrade(_ time.Time, g *group, out *coordinator.Result) (*consumerGroup, *refusal) {
-	c := g.classic
-	if c == nil {
-		return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a consumer group.", g.id)
-	}
+func (c *classicGroup) upgrade(_ time.Time, out *coordinator.Result) (*consumerGroup, *refusal) {
 	if len(c.members) == 0 && c.state == Empty {
-		out.Tombstone(&logrecord.GroupMetadataKey{Group: g.id})
-		return newConsumerGroup(), nil
+		out.Tombstone(&logrecord.GroupMetadataKey{Group: c.g.id})
+		return newConsumerGroup(c.groupContext), nil
 	}
 	switch {
-	case !m.set.migrationUp:
-		return nil, cannotUpgrade(g.id, "online upgrade is disabled")
+	case !c.m.set.migrationUp:
+		return nil, cannotUpgrade(c.g.id, "online upgrade is disabled")
 	case c.protocolType != consumerProtocol:
-		return nil, cannotUpgrade(g.id, "the group does not use the consumer embedded protocol")
-	case len(c.members) > m.set.consumerMaxSize:
-		return nil, cannotUpgrade(g.id, "the group size exceeds the consumer group maximum size")
+		return nil, cannotUpgrade(c.g.id, "the group does not use the consumer embedded protocol")
+	case len(c.members) > c.m.set.consumerMaxSize:
+		return nil, cannotUpgrade(c.g.id, "the group size exceeds the consumer group maximum size")
 	}
 	var records coordinator.Result
-	records.Tombstone(&logrecord.GroupMetadataKey{Group: g.id})
+	records.Tombstone(&logrecord.GroupMetadataKey{Group: c.g.id})
 	members := make([]*consumerMember, len(c.members))
 	for i, x := range c.members {
-		member, ok := m.convertMember(c, x)
+		member, ok := c.convertMember(x)
 		if !ok {
-			return nil, cannotUpgrade(g.id, "the embedded consumer protocol is malformed")
+			return nil, cannotUpgrade(c.g.id, "the embedded consumer protocol is malformed")
 		}
 		members[i] = member
-		recordMember(g.id, member, &records)
+		recordMember(c.g.id, member, &records)
 	}
-	m.stillHeld(c, members)
-	recordEpoch(g.id, c.generation, 0, &records)
+	c.stillHeld(members)
+	recordEpoch(c.g.id, c.generation, 0, &records)
 	for _, x := range members {
-		recordTarget(g.id, x.id, x.owns(), &records)
+		recordTarget(c.g.id, x.id, x.owns(), &records)
 	}
-	recordTargetEpoch(g.id, c.generation, 0, &records)
+	recordTargetEpoch(c.g.id, c.generation, 0, &records)
 	for _, x := range members {
-		recordCurrent(g.id, x, &records)
+		recordCurrent(c.g.id, x, &records)
 	}
-	converted := newConsumerGroup()
+	converted := newConsumerGroup(c.groupContext)
 	for _, r := range records.Records[1:] {
 		converted.replay(r.Key, r.Value)
 	}
 	for _, x := range c.members {
-		m.refuseJoin(x.joining, x.id, errcode.RebalanceInProgress, &records) // beat forgets the tickets once it is sure to send this
+		refuseJoin(x.joining, x.id, errcode.RebalanceInProgress, &records) // beat forgets the tickets once it is sure to send this
 		refuseSync(x.syncing, errcode.RebalanceInProgress, &records)
 	}
 	records.Written = append(records.Written, func(now time.Time, _ *coordinator.Result) {
 		for _, x := range members {
-			m.timers.set(timerKey{sessionTimer, g.id, x.id}, now.Add(m.session(g.id, x)))
-			m.watchRevocation(now, g, x)
+			c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(converted.session(x)))
+			converted.watchRevocation(now, x)
 		}
-		g.history.add(Event{Cause: Converted, Reason: "to a consumer group"}.at(now, c.generation))
+		c.g.history.add(Event{Cause: Converted, Reason: "to a consumer group"}.at(now, c.generation))
 	})
 	merge(out, &records)
 	return converted, nil
@@ -73,7 +69,7 @@ func cannotUpgrade(group, why string) *refusal {
 	return refuse(errcode.GroupIdNotFound, "Cannot upgrade classic group %s to consumer group because %s.", group, why)
 }
 
-func (m *Machine) convertMember(c *classicGroup, x *classicMember) (*consumerMember, bool) {
+func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 	name := c.protocol
 	if x.metadata(name) == nil && len(x.protocols) > 0 {
 		name = x.protocols[0].name
@@ -102,7 +98,7 @@ func (m *Machine) convertMember(c *classicGroup, x *classicMember) (*consumerMem
 		return nil, false
 	}
 	for i := range a.AssignedPartitions {
-		if t := m.env.Image.Topic(a.AssignedPartitions[i].Topic); t != nil {
+		if t := c.m.env.Image.Topic(a.AssignedPartitions[i].Topic); t != nil {
 			for _, p := range a.AssignedPartitions[i].Partitions {
 				member.assigned.put(t.ID, p, c.generation)
 			}
@@ -114,7 +110,7 @@ func (m *Machine) convertMember(c *classicGroup, x *classicMember) (*consumerMem
 // stillHeld finds what cooperative members have to give up after the last rebalance and may still hold: what they said they
 // had when they joined it, and nobody was given. Nobody else may have that before they have joined again without it. Apache
 // Kafka takes it for free.
-func (m *Machine) stillHeld(c *classicGroup, members []*consumerMember) {
+func (c *classicGroup) stillHeld(members []*consumerMember) {
 	taken := make(parts)
 	for _, x := range members {
 		for topic, partitions := range x.assigned {
@@ -128,7 +124,7 @@ func (m *Machine) stillHeld(c *classicGroup, members []*consumerMember) {
 		if !ok {
 			continue
 		}
-		for topic, partitions := range m.ownedByName(s) {
+		for topic, partitions := range ownedByName(c.m.env.Image, s) {
 			for p := range partitions {
 				if _, ok := taken[topic][p]; ok {
 					continue
@@ -155,9 +151,8 @@ func parseAssignment(b []byte) (*message.ConsumerProtocolAssignment, bool) {
 
 // downgrade makes a classic group of a consumer group once nobody but classic members is left of it, and has it rebalance.
 // The generation is the group's epoch, so that the members' commits go on being accepted. It reports whether it did.
-func (m *Machine) downgrade(_ time.Time, g *group, gone map[string]bool, why Event, out *coordinator.Result) bool {
-	c := g.consumer
-	if !m.set.migrationDown || len(c.members)-c.classics > len(gone) {
+func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, out *coordinator.Result) bool {
+	if !c.m.set.migrationDown || len(c.members)-c.classics > len(gone) {
 		return false
 	}
 	var left []*consumerMember
@@ -170,16 +165,16 @@ func (m *Machine) downgrade(_ time.Time, g *group, gone map[string]bool, why Eve
 		}
 		left = append(left, x)
 	}
-	if len(left) == 0 || len(left) > m.set.maxSize {
+	if len(left) == 0 || len(left) > c.m.set.maxSize {
 		return false
 	}
-	c.tombstones(g.id, out)
+	c.tombstones(out)
 	name := c.commonProtocol(left)
 	v := logrecord.NewGroupMetadataValue()
 	v.ProtocolType, v.Generation, v.Protocol, v.Leader = consumerProtocol, c.epoch, &name, &left[0].id
 	for _, x := range left {
 		member := logrecord.MemberMetadata{MemberId: x.id, GroupInstanceId: x.instance, ClientId: x.clientID, ClientHost: x.clientHost,
-			RebalanceTimeout: x.rebalanceMs, SessionTimeout: x.classic.SessionTimeoutMs, Assignment: m.classicAssignment(x)}
+			RebalanceTimeout: x.rebalanceMs, SessionTimeout: x.classic.SessionTimeoutMs, Assignment: c.classicAssignment(x)}
 		for _, p := range x.classic.SupportedProtocols {
 			if p.Name == name {
 				member.Subscription = p.Metadata
@@ -187,22 +182,23 @@ func (m *Machine) downgrade(_ time.Time, g *group, gone map[string]bool, why Eve
 		}
 		v.Members = append(v.Members, member)
 	}
-	out.Record(&logrecord.GroupMetadataKey{Group: g.id}, v, 3)
+	out.Record(&logrecord.GroupMetadataKey{Group: c.g.id}, v, 3)
 	epoch := c.epoch
 	out.Written = append(out.Written, func(now time.Time, next *coordinator.Result) {
+		classic := c.g.protocol.(*classicGroup)
 		for _, x := range left {
-			member := g.classic.member(x.id)
+			member := classic.member(x.id)
 			member.protocols = nil
 			for _, p := range x.classic.SupportedProtocols {
 				member.protocols = append(member.protocols, protocol{p.Name, p.Metadata})
 			}
 			for _, kind := range []timerKind{revokeTimer, rejoinTimer, conversionSync} {
-				m.timers.stop(timerKey{kind, g.id, x.id}) // or they would strike if the group is converted back soon
+				c.m.timers.stop(timerKey{kind, c.g.id, x.id}) // or they would strike if the group is converted back soon
 			}
-			m.heardOf(now, g, member)
+			classic.heardOf(now, member)
 		}
-		g.history.add(Event{Cause: Converted, Reason: "to a classic group"}.at(now, epoch))
-		m.rebalance(now, g, why, next)
+		c.g.history.add(Event{Cause: Converted, Reason: "to a classic group"}.at(now, epoch))
+		classic.rebalance(now, why, next)
 	})
 	return true
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -22,7 +21,7 @@ func (m *Machine) delete(_ time.Time, r coordinator.Request, req Delete, out *co
 		case g == nil:
 			codes[i] = errcode.GroupIdNotFound
 			continue
-		case g.state() != Empty:
+		case g.protocol.currentState() != Empty:
 			codes[i] = errcode.NonEmptyGroup
 			continue
 		case seen[id]:
@@ -30,16 +29,7 @@ func (m *Machine) delete(_ time.Time, r coordinator.Request, req Delete, out *co
 		}
 		seen[id] = true
 		removeAllOffsets(g, out)
-		switch {
-		case g.consumer != nil:
-			g.consumer.tombstones(id, out)
-		case g.share != nil:
-			g.share.tombstones(id, out)
-		case g.streams != nil:
-			g.streams.tombstones(id, out)
-		default:
-			out.Tombstone(&logrecord.GroupMetadataKey{Group: id})
-		}
+		g.protocol.tombstones(out)
 		m.changed(id, out)
 	}
 	out.Reply(r.Ticket, codes)

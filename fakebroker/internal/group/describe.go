@@ -1,10 +1,7 @@
 package group
 
 import (
-	"fmt"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -18,19 +15,14 @@ type Describe struct{ Group string }
 // version 5, and is an error since.
 func (m *Machine) describe(r coordinator.Request, req Describe, out *coordinator.Result) {
 	d := message.DescribeGroupsResponseDescribedGroup{GroupId: req.Group, GroupState: string(Dead), AuthorizedOperations: notAsked}
-	g := m.groups[req.Group]
-	if g == nil || g.classic == nil {
+	c, bad := findGroup[*classicGroup](m, req.Group, classicType)
+	if bad != nil {
 		if r.Version >= 6 {
-			text := fmt.Sprintf("Group %s not found.", req.Group)
-			if g != nil {
-				text = fmt.Sprintf("Group %s is not a classic group.", req.Group)
-			}
-			d.ErrorCode, d.ErrorMessage = int16(errcode.GroupIdNotFound), &text
+			d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
 		}
 		out.Reply(r.Ticket, d)
 		return
 	}
-	c := g.classic
 	d.GroupState, d.ProtocolType = string(c.state), c.protocolType
 	if c.state == Stable {
 		d.ProtocolData = c.protocol
@@ -44,4 +36,31 @@ func (m *Machine) describe(r coordinator.Request, req Describe, out *coordinator
 		d.Members = append(d.Members, member)
 	}
 	out.Reply(r.Ticket, d)
+}
+
+func (c *classicGroup) inspect(v *View) {
+	v.Type, v.ProtocolType, v.Protocol, v.Generation, v.Leader = classicType, c.protocolType, c.protocol, c.generation, c.leader
+	for _, x := range c.members {
+		member := Member{ID: x.id, InstanceID: deref(x.instance), ClientID: x.clientID, Host: x.clientHost, Epoch: c.generation, Classic: true, State: "stable"}
+		switch {
+		case x.joining != coordinator.NoTicket:
+			member.State = "joining"
+		case x.syncing != coordinator.NoTicket || c.unsynced[x.id]:
+			member.State = "syncing"
+		}
+		if len(x.protocols) > 0 && c.protocolType == consumerProtocol {
+			if s, ok := parseSubscription(x.protocols[0].metadata); ok {
+				member.Topics = sortedStrings(s.Topics)
+			}
+			if a, ok := parseAssignment(x.assignment); ok {
+				for i := range a.AssignedPartitions {
+					for _, p := range a.AssignedPartitions[i].Partitions {
+						member.Assigned = append(member.Assigned, TopicPartition{a.AssignedPartitions[i].Topic, p})
+					}
+				}
+				sortPartitions(member.Assigned)
+			}
+		}
+		v.Members = append(v.Members, member)
+	}
 }

@@ -89,19 +89,19 @@ func assignorName(name string) string {
 	return name
 }
 
-// consumerSettings returns what holds for one group: its dynamic configs, kept within the broker's limits, over the
+// settings returns what holds for one group: its dynamic configs, kept within the broker's limits, over the
 // broker's own.
-func (m *Machine) consumerSettings(id string) consumerSettings {
-	s := m.set.consumerDefaults
-	overrides := m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: id})
+func (c *consumerGroup) settings() consumerSettings {
+	s := c.m.set.consumerDefaults
+	overrides := c.m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: c.g.id})
 	if len(overrides) == 0 {
 		return s
 	}
 	number := func(name string, into func(ms int64)) {
 		v, err := strconv.ParseInt(overrides["consumer."+name+".ms"], 10, 64)
 		if err == nil {
-			low := m.set.config.Int("group.consumer.min." + name + ".ms")
-			high := m.set.config.Int("group.consumer.max." + name + ".ms")
+			low := c.m.set.config.Int("group.consumer.min." + name + ".ms")
+			high := c.m.set.config.Int("group.consumer.max." + name + ".ms")
 			into(min(max(v, low), high))
 		}
 	}
@@ -112,6 +112,6 @@ func (m *Machine) consumerSettings(id string) consumerSettings {
 }
 
 // hasPartition reports whether a partition exists.
-func (m *Machine) hasPartition(t *image.Topic, index int32) bool {
+func hasPartition(t *image.Topic, index int32) bool {
 	return t != nil && t.Partition(index) != nil
 }

@@ -38,18 +38,16 @@ type Machine struct {
 	empty  []*group // of which perhaps nothing is left
 }
 
-// A group is all that is known under one group id. At most one of classic, consumer, share and streams is set; offsets may be there
-// without either while the log is loaded, and then the group is a classic one that nobody joined.
+// A group holds all state of one group id. Its offsets and history survive a change of its protocol.
 type group struct {
 	id       string
-	classic  *classicGroup
-	consumer *consumerGroup
-	share    *shareGroup
-	streams  *streamsGroup
+	protocol groupProtocol // never nil
 	offsets  offsets
 	pending  pending
 	history  history
 }
+
+func (g *group) dead() bool { return g.protocol == deadGroup{} }
 
 // New returns an empty machine.
 func New(o Options) *Machine {
@@ -140,10 +138,10 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 		m.force(now, r, b, out)
 		m.changed(b.Group, out)
 	case FenceMember:
-		m.fence(now, r, b, out)
+		m.takeMember(now, r, b.Group, b.Member, MemberFenced, out)
 		m.changed(b.Group, out)
 	case ExpireSession:
-		m.expireSession(now, r, b, out)
+		m.takeMember(now, r, b.Group, b.Member, SessionTimeout, out)
 		m.changed(b.Group, out)
 	default:
 		panic(fmt.Sprintf("group: %T is no request for a group coordinator", r.Body))
@@ -164,11 +162,14 @@ func (m *Machine) Replay(offset int64, key, value logrecord.Record) error {
 	case *logrecord.LegacyOffsetCommitKey:
 		m.replayLegacyOffset(offset, k, value)
 	case *logrecord.GroupMetadataKey:
-		v, _ := value.(*logrecord.GroupMetadataValue)
-		m.replayClassic(k.Group, v)
+		replayAs(m, k.Group, newClassicGroup, key, value)
 	default:
-		if !m.replayShare(key, value) && !m.replayStreams(key, value) {
-			m.replayConsumer(key, value)
+		if id, ok := consumerGroupOf(key); ok {
+			replayAs(m, id, newConsumerGroup, key, value)
+		} else if id, ok := shareGroupOf(key); ok {
+			replayAs(m, id, newShareGroup, key, value)
+		} else if id, ok := streamsGroupOf(key); ok {
+			replayAs(m, id, newStreamsGroup, key, value)
 		}
 	}
 	return nil
@@ -180,16 +181,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Result) {
 	m.sweep()
 	m.timers.set(timerKey{kind: expiryTimer}, now.Add(m.set.retentionCheck))
 	for _, g := range m.sorted() {
-		switch {
-		case g.classic != nil:
-			m.classicLoaded(now, g, out)
-		case g.consumer != nil:
-			m.consumerLoaded(now, g, out)
-		case g.share != nil:
-			m.shareLoaded(now, g)
-		case g.streams != nil:
-			m.streamsLoaded(now, g)
-		}
+		g.protocol.onLoaded(now, out)
 		m.changed(g.id, out)
 	}
 }
@@ -213,19 +205,7 @@ func (m *Machine) Tick(now time.Time, out *coordinator.Result) {
 	if g == nil {
 		return
 	}
-	switch {
-	case g.classic != nil:
-		m.classicTimer(now, g, key, out)
-	case g.consumer != nil:
-		m.consumerTimer(now, g, key, out)
-		m.insist(key, out)
-	case g.share != nil:
-		m.shareTimer(g, key, out)
-		m.insist(key, out)
-	case g.streams != nil:
-		m.streamsTimer(now, g, key, out)
-		m.insist(key, out)
-	}
+	g.protocol.onTimer(now, key, out)
 	m.changed(key.group, out)
 }
 
@@ -260,7 +240,9 @@ func (m *Machine) follow(now time.Time, e Environment, out *coordinator.Result) 
 			m.topicDeleted(c.Old, out)
 		}
 	}
-	m.topicsChanged(now, e.Changed, out)
+	for _, g := range m.sorted() {
+		g.protocol.onTopicsChanged(now, e.Changed)
+	}
 }
 
 // sorted returns the groups by id.
@@ -277,7 +259,7 @@ func (m *Machine) sorted() []*group {
 func (m *Machine) group(id string) *group {
 	g := m.groups[id]
 	if g == nil {
-		g = &group{id: id}
+		g = &group{id: id, protocol: deadGroup{}}
 		m.groups[id] = g
 	}
 	return g
@@ -290,7 +272,7 @@ func (m *Machine) forget(g *group) { m.empty = append(m.empty, g) }
 // sweep removes the groups of which nothing is left. It comes before everything that looks for groups.
 func (m *Machine) sweep() {
 	for _, g := range m.empty {
-		if g.classic == nil && g.consumer == nil && g.share == nil && g.streams == nil && g.offsets.count == 0 && g.pending.empty() && m.groups[g.id] == g {
+		if g.dead() && g.offsets.count == 0 && g.pending.empty() && m.groups[g.id] == g {
 			delete(m.groups, g.id)
 		}
 	}

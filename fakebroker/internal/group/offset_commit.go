@@ -41,7 +41,7 @@ func (m *Machine) commit(now time.Time, req *offsetCommit, out *coordinator.Resu
 			switch {
 			case known == nil && req.byID:
 				bad = append(bad, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: int16(errcode.UnknownTopicId)})
-			case !m.hasPartition(known, p.PartitionIndex):
+			case !hasPartition(known, p.PartitionIndex):
 				bad = append(bad, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: int16(errcode.UnknownTopicOrPartition)})
 			default:
 				answer.Partitions = append(answer.Partitions, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex})
@@ -72,7 +72,10 @@ type commit struct {
 
 func (m *Machine) commitKnown(now time.Time, req *offsetCommit, commits []commit, resp *message.OffsetCommitResponse, out *coordinator.Result) {
 	codes := make(map[commitKey]errcode.Code)
-	code := m.mayCommit(now, req, commits)
+	code := m.protocolOf(req.GroupId).validateCommit(now, req, commits)
+	if req.txn != nil && code == errcode.StaleMemberEpoch && req.version < txnErrors848 {
+		code = errcode.IllegalGeneration
+	}
 	out.Txn = req.txn
 	for _, c := range commits {
 		p := c.partition
@@ -111,60 +114,4 @@ func (m *Machine) commitKnown(now time.Time, req *offsetCommit, commits []commit
 type commitKey struct {
 	topic     wire.UUID
 	partition int32
-}
-
-// mayCommit says whether a member may commit. Whoever commits has been heard of, but not whose transaction does.
-func (m *Machine) mayCommit(now time.Time, req *offsetCommit, commits []commit) errcode.Code {
-	g := m.groups[req.GroupId]
-	if g == nil {
-		switch {
-		case req.GenerationIdOrMemberEpoch < 0:
-			return errcode.None // a group that only stores offsets; its first record makes it
-		case req.txn == nil && req.version >= 9, req.txn != nil && req.version >= txnErrors848:
-			return errcode.GroupIdNotFound
-		}
-		return errcode.IllegalGeneration
-	}
-	if g.consumer != nil || g.streams != nil {
-		var code errcode.Code
-		if g.streams != nil {
-			code = g.streams.mayCommit(req, commits)
-		} else {
-			code = m.mayCommitConsumer(g, req, commits)
-		}
-		if req.txn != nil && code == errcode.StaleMemberEpoch && req.version < txnErrors848 {
-			return errcode.IllegalGeneration
-		}
-		return code
-	}
-	c := g.classic
-	code := c.mayCommit(req.MemberId, req.GroupInstanceId, req.GenerationIdOrMemberEpoch, req.txn != nil)
-	if member := c.member(req.MemberId); code == errcode.None && member != nil && req.txn == nil {
-		m.heardOf(now, g, member)
-	}
-	return code
-}
-
-// mayCommit are the rules of a classic group. A rebalance stops commits only from the moment on when the new generation
-// has its id (CompletingRebalance); before, members commit what they are about to give up. Those of a transaction it does
-// not stop at all, and they may come without a member (before KIP-447 they had none).
-func (c *classicGroup) mayCommit(member string, instance *string, generation int32, txn bool) errcode.Code {
-	if generation < 0 && c.state == Empty {
-		return errcode.None // from an admin client, or a consumer without group management
-	}
-	switch {
-	case generation >= 0 || member != "" || instance != nil:
-		if code := c.validate(member, instance); code != errcode.None {
-			return code
-		}
-		if generation != c.generation {
-			return errcode.IllegalGeneration
-		}
-	case c.state != Empty && !txn:
-		return errcode.UnknownMemberId
-	}
-	if c.state == CompletingRebalance && !txn {
-		return errcode.RebalanceInProgress
-	}
-	return errcode.None
 }

@@ -24,11 +24,11 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 		t := &req.Topics[i]
 		known := m.env.Image.Topic(t.Name)
 		answer := message.OffsetDeleteResponseTopic{Name: t.Name}
-		subscribed := g.subscribed(t.Name)
+		subscribed := g.protocol.subscribed(t.Name)
 		for _, p := range t.Partitions {
 			code := errcode.None
 			switch {
-			case !m.hasPartition(known, p.PartitionIndex):
+			case !hasPartition(known, p.PartitionIndex):
 				code = errcode.UnknownTopicOrPartition
 			case subscribed:
 				code = errcode.GroupSubscribedToTopic
@@ -50,24 +50,11 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 }
 
 func mayDeleteOffsets(g *group) errcode.Code {
-	switch {
-	case g == nil:
+	if g == nil {
 		return errcode.GroupIdNotFound
-	case g.classic != nil && g.classic.state != Empty && g.classic.subscription() == nil:
+	}
+	if c, ok := g.protocol.(*classicGroup); ok && c.state != Empty && c.subscription() == nil {
 		return errcode.NonEmptyGroup
 	}
 	return errcode.None
-}
-
-// subscribed reports whether a member of the group is subscribed to a topic, as far as the group knows.
-func (g *group) subscribed(topic string) bool {
-	switch {
-	case g.classic != nil:
-		return g.classic.subscription()[topic]
-	case g.consumer != nil:
-		return g.consumer.subscribed(topic)
-	case g.streams != nil:
-		return g.streams.subscribed(topic)
-	}
-	return false
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 
 // expireOffsets runs every offsets.retention.check.interval.ms: it ends the offsets that are too old, and groups without
@@ -24,7 +23,7 @@ func (m *Machine) expireOffsets(now time.Time, out *coordinator.Result) {
 	for _, g := range m.sorted() {
 		left := 0
 		for _, topic := range g.offsets.topics() {
-			if g.subscribed(topic) {
+			if g.protocol.subscribed(topic) {
 				left += len(g.offsets.byTopic[topic])
 				continue
 			}
@@ -40,13 +39,8 @@ func (m *Machine) expireOffsets(now time.Time, out *coordinator.Result) {
 		if left > 0 || !g.pending.empty() {
 			continue
 		}
-		switch {
-		case g.classic != nil && g.classic.state == Empty && len(g.classic.pending) == 0:
-			out.Tombstone(&logrecord.GroupMetadataKey{Group: g.id})
-		case g.consumer != nil && len(g.consumer.members) == 0:
-			g.consumer.tombstones(g.id, out)
-		case g.streams != nil && len(g.streams.members) == 0:
-			g.streams.tombstones(g.id, out)
+		if g.protocol.expirable() {
+			g.protocol.tombstones(out)
 		}
 		m.changed(g.id, out)
 	}
@@ -57,7 +51,7 @@ func (m *Machine) expired(now time.Time, g *group, c committed) bool {
 		return now.UnixMilli() >= c.expires
 	}
 	since := c.at
-	if cg := g.classic; cg != nil {
+	if cg, ok := g.protocol.(*classicGroup); ok {
 		switch {
 		case cg.protocolType == "":
 		case cg.state == Empty:

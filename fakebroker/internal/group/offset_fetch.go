@@ -18,14 +18,7 @@ func (m *Machine) fetchOffsets(r coordinator.Request, req FetchOffsets, out *coo
 	q := &req.Group
 	resp := message.OffsetFetchResponseGroup{GroupId: q.GroupId, Topics: []message.OffsetFetchResponseTopics{}}
 	g := m.groups[q.GroupId]
-	code := errcode.None
-	switch {
-	case g != nil && g.consumer != nil:
-		code = g.consumer.mayFetch(q.MemberId, q.MemberEpoch)
-	case g != nil && g.streams != nil:
-		code = g.streams.mayFetch(q.MemberId, q.MemberEpoch)
-	}
-	if code != errcode.None {
+	if code := m.protocolOf(q.GroupId).validateFetch(q.MemberId, q.MemberEpoch); code != errcode.None {
 		resp.ErrorCode = int16(code)
 		out.Reply(r.Ticket, resp)
 		return

@@ -87,8 +87,8 @@ func (m *Machine) replayOffset(record int64, id, topic string, partition int32, 
 // offsetGroup returns the group that an offset is committed for.
 func (m *Machine) offsetGroup(id string) *group {
 	g := m.group(id)
-	if g.classic == nil && g.consumer == nil && g.share == nil && g.streams == nil {
-		g.classic = newClassicGroup()
+	if g.dead() {
+		g.protocol = newClassicGroup(groupContext{m, g})
 	}
 	return g
 }
@@ -136,8 +136,8 @@ func (m *Machine) topicDeleted(t *image.Topic, out *coordinator.Result) {
 		for _, p := range slices.Sorted(maps.Keys(gone)) {
 			offsetTombstone(out, g.id, t.Name, p)
 		}
-		if g.share != nil {
-			m.shareTopicDeleted(g, t, out)
+		if s, ok := g.protocol.(*shareGroup); ok {
+			s.topicDeleted(t, out)
 		}
 	}
 }

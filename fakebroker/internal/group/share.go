@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -20,6 +21,8 @@ const shareType = "share"
 // A shareGroup is a group whose members share partitions (KIP-932): who reads which is only a matter of balance, so a member
 // has its new partitions at once, whoever has them too. All of it but stale is durable.
 type shareGroup struct {
+	groupContext
+
 	epoch       int32 // grows with every change of subscriptions or topics
 	hash        int64 // of the topics that it reads, see metadata_hash.go
 	members     map[string]*shareMember
@@ -41,8 +44,9 @@ type shareMember struct {
 	assigned             map[wire.UUID][]int32
 }
 
-func newShareGroup() *shareGroup {
-	return &shareGroup{epoch: firstEpoch, targetEpoch: firstEpoch, members: make(map[string]*shareMember), target: make(map[string]map[wire.UUID][]int32)}
+func newShareGroup(ctx groupContext) *shareGroup {
+	return &shareGroup{groupContext: ctx, epoch: firstEpoch, targetEpoch: firstEpoch, members: make(map[string]*shareMember),
+		target: make(map[string]map[wire.UUID][]int32)}
 }
 
 // sorted returns the members by id.
@@ -54,7 +58,7 @@ func (s *shareGroup) sorted() []*shareMember {
 	return all
 }
 
-func (s *shareGroup) state() State {
+func (s *shareGroup) currentState() State {
 	if len(s.members) == 0 {
 		return Empty
 	}
@@ -64,19 +68,20 @@ func (s *shareGroup) state() State {
 func (s *shareGroup) subscribed(topic string) bool { return s.topics[topic] > 0 }
 
 // tombstones ends the group in the log. It has no members.
-func (s *shareGroup) tombstones(id string, out *coordinator.Result) {
+func (s *shareGroup) tombstones(out *coordinator.Result) {
+	id := s.g.id
 	out.Tombstone(&logrecord.ShareGroupTargetAssignmentMetadataKey{GroupId: id})
 	out.Tombstone(&logrecord.ShareGroupStatePartitionMetadataKey{GroupId: id})
 	out.Tombstone(&logrecord.ShareGroupMetadataKey{GroupId: id})
 }
 
-// shareSettings returns what holds for one share group.
-func (m *Machine) shareSettings(id string) consumerSettings {
-	overrides := m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: id})
+// settings returns what holds for one share group.
+func (s *shareGroup) settings() consumerSettings {
+	overrides := s.m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: s.g.id})
 	of := func(name string) int64 {
-		v := m.env.Config.Int("group.share." + name + ".ms")
+		v := s.m.env.Config.Int("group.share." + name + ".ms")
 		if own, err := strconv.ParseInt(overrides["share."+name+".ms"], 10, 64); err == nil {
-			v = min(max(own, m.env.Config.Int("group.share.min."+name+".ms")), m.env.Config.Int("group.share.max."+name+".ms"))
+			v = min(max(own, s.m.env.Config.Int("group.share.min."+name+".ms")), s.m.env.Config.Int("group.share.max."+name+".ms"))
 		}
 		return v
 	}
@@ -105,13 +110,34 @@ func (m *Machine) refuseOthers(r coordinator.Request, out *coordinator.Result) b
 	default:
 		return false
 	}
-	if g := m.groups[id]; g == nil || g.share == nil {
+	if _, ok := m.protocolOf(id).(*shareGroup); !ok {
 		return false
 	}
 	if join, ok := r.Body.(*message.JoinGroupRequest); ok {
-		m.refuseJoin(r.Ticket, join.MemberId, code, out)
+		refuseJoin(r.Ticket, join.MemberId, code, out)
 		return true
 	}
 	out.Refuse(r.Ticket, code)
 	return true
+}
+
+func (s *shareGroup) types() (groupType, protocolType string) { return shareType, shareType }
+
+// expirable is false: a share group's start offsets are in the share coordinator and do not expire.
+func (s *shareGroup) expirable() bool { return false }
+
+// validateCommit rejects every commit: a share group has no committed offsets.
+func (s *shareGroup) validateCommit(time.Time, *offsetCommit, []commit) errcode.Code {
+	return errcode.GroupIdNotFound
+}
+
+// validateFetch accepts every request. It finds no offsets.
+func (s *shareGroup) validateFetch(*string, int32) errcode.Code { return errcode.None }
+
+// forceRebalance does nothing: members of a share group never hand partitions over.
+func (s *shareGroup) forceRebalance(time.Time, Event, *coordinator.Result) {}
+
+// onTopicsChanged makes the next heartbeat compare metadata hashes if a subscribed topic has changed.
+func (s *shareGroup) onTopicsChanged(_ time.Time, changes []image.TopicChange) {
+	s.stale = s.stale || slices.ContainsFunc(changes, func(t image.TopicChange) bool { return s.subscribed(t.Name()) })
 }

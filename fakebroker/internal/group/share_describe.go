@@ -1,12 +1,10 @@
 package group
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -16,18 +14,13 @@ type DescribeShare struct{ Group string }
 
 func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *coordinator.Result) {
 	d := message.ShareGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: notAsked}
-	g := m.groups[req.Group]
-	if g == nil || g.share == nil {
-		text := fmt.Sprintf("Group %s not found.", req.Group)
-		if g != nil {
-			text = fmt.Sprintf("Group %s is not a share group.", req.Group)
-		}
-		d.ErrorCode, d.ErrorMessage = int16(errcode.GroupIdNotFound), &text
+	s, bad := findGroup[*shareGroup](m, req.Group, shareType)
+	if bad != nil {
+		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
 		out.Reply(r.Ticket, d)
 		return
 	}
-	s := g.share
-	d.GroupState, d.GroupEpoch, d.AssignmentEpoch, d.AssignorName = string(s.state()), s.epoch, s.targetEpoch, "simple"
+	d.GroupState, d.GroupEpoch, d.AssignmentEpoch, d.AssignorName = string(s.currentState()), s.epoch, s.targetEpoch, "simple"
 	for _, x := range s.sorted() {
 		member := message.ShareGroupDescribeResponseMember{MemberId: x.id, RackId: x.rack, MemberEpoch: x.epoch, ClientId: x.clientID, ClientHost: x.clientHost,
 			SubscribedTopicNames: x.topics}
@@ -46,12 +39,12 @@ func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *c
 	out.Reply(r.Ticket, d)
 }
 
-func (m *Machine) inspectShare(s *shareGroup, v *View) {
+func (s *shareGroup) inspect(v *View) {
 	v.Type, v.ProtocolType, v.Protocol, v.Generation, v.AssignmentEpoch = shareType, shareType, "simple", s.epoch, s.targetEpoch
 	view := func(p map[wire.UUID][]int32) (list []TopicPartition) {
 		for topic, partitions := range p {
 			for _, partition := range partitions {
-				list = append(list, TopicPartition{m.nameOf(topic), partition})
+				list = append(list, TopicPartition{nameOf(s.m.env.Image, topic), partition})
 			}
 		}
 		sortPartitions(list)

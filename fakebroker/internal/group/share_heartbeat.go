@@ -23,12 +23,17 @@ type ShareBeat struct {
 
 // shareHeartbeat answers ShareGroupHeartbeat, by which members join, learn what they shall read, and leave.
 func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) {
+	var s *shareGroup
 	bad := checkShareBeat(req)
-	if bad == nil {
-		if req.MemberEpoch == leaveEpoch {
-			bad = m.leaveShare(now, r, req, out)
-		} else {
-			bad = m.beatShare(now, r, req, out)
+	switch {
+	case bad != nil:
+	case req.MemberEpoch == leaveEpoch:
+		if s, bad = findGroup[*shareGroup](m, req.GroupId, shareType); bad == nil {
+			bad = s.leave(r, req, out)
+		}
+	default:
+		if s, bad = m.shareOf(req.GroupId, req.MemberEpoch == joinEpoch); bad == nil {
+			bad = s.beat(now, r, req, out)
 		}
 	}
 	if bad != nil {
@@ -57,29 +62,22 @@ func checkShareBeat(req *message.ShareGroupHeartbeatRequest) *refusal {
 
 // shareOf returns the share group of an id, a new one for a member that joins.
 func (m *Machine) shareOf(id string, create bool) (*shareGroup, *refusal) {
-	g := m.groups[id]
 	switch {
-	case g != nil && g.share != nil:
-		return g.share, nil
-	case g != nil:
-		return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a share group.", id)
+	case m.groups[id] != nil:
+		return findGroup[*shareGroup](m, id, shareType)
 	case !create:
 		return nil, refuse(errcode.GroupIdNotFound, "Share group %s not found.", id)
 	}
-	return newShareGroup(), nil
+	return newShareGroup(m.detached(id)), nil
 }
 
-// beatShare is a heartbeat of a member that joins or stays.
-func (m *Machine) beatShare(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
-	s, bad := m.shareOf(req.GroupId, req.MemberEpoch == joinEpoch)
-	if bad != nil {
-		return bad
-	}
+// beat is a heartbeat of a member that joins or stays.
+func (s *shareGroup) beat(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	before := s.members[req.MemberId]
 	switch {
 	case before == nil && req.MemberEpoch != joinEpoch:
 		return refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", req.MemberId, req.GroupId)
-	case before == nil && len(s.members) >= int(m.env.Config.Int("group.share.max.size")):
+	case before == nil && len(s.members) >= int(s.m.env.Config.Int("group.share.max.size")):
 		return refuse(errcode.GroupMaxSizeReached, "Share group %s has %d members, as many as group.share.max.size allows.", req.GroupId, len(s.members))
 	case before != nil && req.MemberEpoch > before.epoch:
 		return refuse(errcode.FencedMemberEpoch, "Member %s has epoch %d, which is greater than %d, the newest one. It has to join again.", req.MemberId, req.MemberEpoch, before.epoch)
@@ -97,12 +95,12 @@ func (m *Machine) beatShare(now time.Time, r coordinator.Request, req *message.S
 	if req.SubscribedTopicNames != nil {
 		updated.topics = sortedStrings(req.SubscribedTopicNames)
 	}
-	c := shareChange{m: m, id: req.GroupId, s: s, updated: updated, epoch: s.epoch, hash: s.hash, target: s.target, targetEpoch: s.targetEpoch}
+	c := shareChange{m: s.m, id: req.GroupId, s: s, updated: updated, epoch: s.epoch, hash: s.hash, target: s.target, targetEpoch: s.targetEpoch}
 	after := c.run(now, before, out)
 	order := c.initialize(now, out)
 
 	resp := message.NewShareGroupHeartbeatResponse()
-	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = &after.id, after.epoch, m.shareSettings(req.GroupId).heartbeatMs
+	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = &after.id, after.epoch, s.settings().heartbeatMs
 	if req.MemberEpoch == joinEpoch || req.SubscribedTopicNames != nil || !sameTarget(before.assigned, after.assigned) {
 		resp.Assignment = &message.ShareGroupHeartbeatResponseAssignment{TopicPartitions: []message.ShareGroupHeartbeatResponseTopicPartitions{}}
 		for _, t := range sortedTopics(after.assigned) {
@@ -111,27 +109,27 @@ func (m *Machine) beatShare(now time.Time, r coordinator.Request, req *message.S
 		}
 	}
 	out.Reply(r.Ticket, ShareBeat{Response: resp, Order: order})
-	m.settleShare(now, req.GroupId, before, after, out)
+	s.settle(now, before, after, out)
 	return nil
 }
 
-// settleShare starts the member's timer and writes history, at once or when the records are in the log.
-func (m *Machine) settleShare(now time.Time, id string, before, after *shareMember, out *coordinator.Result) {
-	session := timerKey{sessionTimer, id, after.id}
+// settle starts the member's timer and writes history, at once or when the records are in the log.
+func (s *shareGroup) settle(now time.Time, before, after *shareMember, out *coordinator.Result) {
+	session := timerKey{sessionTimer, s.g.id, after.id}
 	if len(out.Records) == 0 {
-		m.timers.set(session, now.Add(m.shareSettings(id).session))
-		m.groups[id].share.stale = false
+		s.m.timers.set(session, now.Add(s.settings().session))
+		s.stale = false
 		return
 	}
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
-		g := m.groups[id]
-		m.timers.set(session, now.Add(m.shareSettings(id).session))
-		g.share.stale = false
+		s := s.m.protocolOf(s.g.id).(*shareGroup) // s may be detached
+		s.m.timers.set(session, now.Add(s.settings().session))
+		s.stale = false
 		switch {
 		case before == nil:
-			g.history.add(Event{Cause: MemberJoined, Member: after.id}.at(now, g.share.epoch))
+			s.g.history.add(Event{Cause: MemberJoined, Member: after.id}.at(now, s.epoch))
 		case !slices.Equal(before.topics, after.topics):
-			g.history.add(Event{Cause: SubscriptionChanged, Member: after.id}.at(now, g.share.epoch))
+			s.g.history.add(Event{Cause: SubscriptionChanged, Member: after.id}.at(now, s.epoch))
 		}
 	})
 }
@@ -236,7 +234,7 @@ func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.R
 // assign makes a new target if the epoch has one to come, and the last one is old enough. Only partitions whose state is made
 // can be read.
 func (c *shareChange) assign(now time.Time, out *coordinator.Result) {
-	interval := c.m.shareSettings(c.id).assignmentInterval
+	interval := c.s.settings().assignmentInterval
 	if c.epoch <= c.targetEpoch || c.s.targetAt > 0 && now.UnixMilli()-c.s.targetAt < interval.Milliseconds() {
 		return
 	}

@@ -98,21 +98,21 @@ func (c *shareChange) initialize(now time.Time, out *coordinator.Result) *ShareO
 	if len(order.Make) == 0 {
 		return nil
 	}
-	c.m.recordInitializing(now, c.id, &c.s.memory, order.Make, out)
+	c.s.recordInitializing(now, order.Make, out)
 	return order
 }
 
-func (m *Machine) recordInitializing(now time.Time, id string, s *shareMemory, partitions []SharePartition, out *coordinator.Result) {
-	next := s.clone()
+func (s *shareGroup) recordInitializing(now time.Time, partitions []SharePartition, out *coordinator.Result) {
+	next := s.memory.clone()
 	for _, p := range partitions {
 		next.initializing[p.Topic] = with32(next.initializing[p.Topic], p.Partition)
 		delete(next.deleting, p.Topic)
 	}
-	m.recordMemory(id, next, out)
+	s.recordMemory(next, out)
 	out.Written = append(out.Written, func(time.Time, *coordinator.Result) {
-		g := m.groups[id]
+		s := s.m.protocolOf(s.g.id).(*shareGroup) // s may be detached
 		for _, p := range partitions {
-			g.share.memory.asked[p.Topic] = now
+			s.memory.asked[p.Topic] = now
 		}
 	})
 }
@@ -128,17 +128,17 @@ func with32(list []int32, p int32) []int32 {
 // shareDone writes down what the share coordinators have done.
 func (m *Machine) shareDone(r coordinator.Request, req ShareDone, out *coordinator.Result) {
 	out.Reply(r.Ticket, nil)
-	g := m.groups[req.Group]
-	if g == nil || g.share == nil {
+	s, ok := m.protocolOf(req.Group).(*shareGroup)
+	if !ok {
 		return
 	}
 	if req.Failed { // what is still initializing can be tried at once
-		clear(g.share.memory.asked)
+		clear(s.memory.asked)
 	}
 	if len(req.Made)+len(req.Deleted) == 0 {
 		return
 	}
-	next := g.share.memory.clone()
+	next := s.memory.clone()
 	for _, p := range req.Made {
 		next.initialized[p.Topic] = with32(next.initialized[p.Topic], p.Partition)
 		next.initializing[p.Topic] = slices.DeleteFunc(slices.Clone(next.initializing[p.Topic]), func(i int32) bool { return i == p.Partition })
@@ -149,7 +149,7 @@ func (m *Machine) shareDone(r coordinator.Request, req ShareDone, out *coordinat
 	for _, p := range req.Deleted {
 		delete(next.deleting, p.Topic)
 	}
-	m.recordMemory(req.Group, next, out)
+	s.recordMemory(next, out)
 }
 
 func (s *shareMemory) clone() *shareMemory {
@@ -166,19 +166,19 @@ func (s *shareMemory) clone() *shareMemory {
 	return c
 }
 
-func (m *Machine) recordMemory(id string, s *shareMemory, out *coordinator.Result) {
+func (s *shareGroup) recordMemory(next *shareMemory, out *coordinator.Result) {
 	v := &logrecord.ShareGroupStatePartitionMetadataValue{}
 	list := func(of map[wire.UUID][]int32) (all []logrecord.TopicPartitionsInfo) {
 		for _, t := range sortedTopics(of) {
-			all = append(all, logrecord.TopicPartitionsInfo{TopicId: t, TopicName: m.nameOf(t), Partitions: of[t]})
+			all = append(all, logrecord.TopicPartitionsInfo{TopicId: t, TopicName: nameOf(s.m.env.Image, t), Partitions: of[t]})
 		}
 		return all
 	}
-	v.InitializingTopics, v.InitializedTopics = list(s.initializing), list(s.initialized)
-	for _, t := range sortedTopics(s.deleting) {
-		v.DeletingTopics = append(v.DeletingTopics, logrecord.ShareGroupStatePartitionMetadataValueTopicInfo{TopicId: t, TopicName: m.nameOf(t)})
+	v.InitializingTopics, v.InitializedTopics = list(next.initializing), list(next.initialized)
+	for _, t := range sortedTopics(next.deleting) {
+		v.DeletingTopics = append(v.DeletingTopics, logrecord.ShareGroupStatePartitionMetadataValueTopicInfo{TopicId: t, TopicName: nameOf(s.m.env.Image, t)})
 	}
-	out.Record(&logrecord.ShareGroupStatePartitionMetadataKey{GroupId: id}, v, 0)
+	out.Record(&logrecord.ShareGroupStatePartitionMetadataKey{GroupId: s.g.id}, v, 0)
 }
 
 func (s *shareMemory) replay(v *logrecord.ShareGroupStatePartitionMetadataValue) {
@@ -199,15 +199,14 @@ func (s *shareMemory) replay(v *logrecord.ShareGroupStatePartitionMetadataValue)
 	}
 }
 
-// shareTopicDeleted forgets a topic; the share coordinators do so themselves.
-func (m *Machine) shareTopicDeleted(g *group, t *image.Topic, out *coordinator.Result) {
-	s := &g.share.memory
-	if s.initializing[t.ID] == nil && s.initialized[t.ID] == nil && !s.deleting[t.ID] {
+// topicDeleted forgets a topic; the share coordinators do so themselves.
+func (s *shareGroup) topicDeleted(t *image.Topic, out *coordinator.Result) {
+	if s.memory.initializing[t.ID] == nil && s.memory.initialized[t.ID] == nil && !s.memory.deleting[t.ID] {
 		return
 	}
-	next := s.clone()
+	next := s.memory.clone()
 	delete(next.initializing, t.ID)
 	delete(next.initialized, t.ID)
 	delete(next.deleting, t.ID)
-	m.recordMemory(g.id, next, out)
+	s.recordMemory(next, out)
 }

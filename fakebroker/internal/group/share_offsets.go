@@ -16,8 +16,8 @@ type SharedTopics struct{ Group string }
 
 func (m *Machine) sharedTopics(r coordinator.Request, req SharedTopics, out *coordinator.Result) {
 	all := make(map[wire.UUID][]int32)
-	if g := m.groups[req.Group]; g != nil && g.share != nil {
-		for t, p := range g.share.memory.initialized {
+	if s, ok := m.protocolOf(req.Group).(*shareGroup); ok {
+		for t, p := range s.memory.initialized {
 			all[t] = slices.Clone(p)
 		}
 	}
@@ -33,16 +33,11 @@ type ShareAlteration struct {
 
 // emptyShare returns a share group that nobody is in: only then its starts can be changed.
 func (m *Machine) emptyShare(id string) (*shareGroup, *refusal) {
-	g := m.groups[id]
-	switch {
-	case g == nil:
-		return nil, refuse(errcode.GroupIdNotFound, "Group %s not found.", id)
-	case g.share == nil:
-		return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a share group.", id)
-	case len(g.share.members) > 0:
+	s, bad := findGroup[*shareGroup](m, id, shareType)
+	if bad == nil && len(s.members) > 0 {
 		return nil, refuse(errcode.NonEmptyGroup, "The group is not empty.")
 	}
-	return g.share, nil
+	return s, bad
 }
 
 // alterShareOffsets gives partitions a new start. A group that is not there is made, and waits for its members.
@@ -50,7 +45,7 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 	resp := message.NewAlterShareGroupOffsetsResponse()
 	s, bad := m.emptyShare(req.GroupId)
 	if bad != nil && m.groups[req.GroupId] == nil {
-		s, bad = newShareGroup(), nil
+		s, bad = newShareGroup(m.detached(req.GroupId)), nil
 	}
 	if bad != nil {
 		resp.ErrorCode, resp.ErrorMessage = int16(bad.code), &bad.text
@@ -63,7 +58,7 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 		answer := message.AlterShareGroupOffsetsResponseTopic{TopicName: req.Topics[i].TopicName}
 		for _, p := range req.Topics[i].Partitions {
 			result := message.AlterShareGroupOffsetsResponsePartition{PartitionIndex: p.PartitionIndex}
-			if m.hasPartition(t, p.PartitionIndex) {
+			if hasPartition(t, p.PartitionIndex) {
 				order.Make = append(order.Make, SharePartition{t.ID, p.PartitionIndex, p.StartOffset})
 			} else {
 				result.ErrorCode, result.ErrorMessage = int16(errcode.UnknownTopicOrPartition), new(errcode.UnknownTopicOrPartition.Text())
@@ -78,7 +73,7 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 	if len(order.Make) == 0 {
 		order = nil
 	} else {
-		m.recordInitializing(now, req.GroupId, &s.memory, order.Make, out)
+		s.recordInitializing(now, order.Make, out)
 	}
 	out.Reply(r.Ticket, ShareAlteration{Response: resp, Order: order})
 }
@@ -113,7 +108,7 @@ func (m *Machine) deleteShareOffsets(r coordinator.Request, req *message.DeleteS
 		}
 		resp.Responses = append(resp.Responses, answer)
 	}
-	out.Reply(r.Ticket, ShareDeletion{Response: resp, Order: m.deleteShared(req.GroupId, s, topics, out)})
+	out.Reply(r.Ticket, ShareDeletion{Response: resp, Order: s.deleteShared(topics, out)})
 }
 
 // ForgetShare asks for all state of a share group without members to be deleted, before the group is. The answer is a
@@ -132,14 +127,14 @@ func (m *Machine) forgetShare(r coordinator.Request, req ForgetShare, out *coord
 			topics = append(topics, t)
 		}
 	}
-	out.Reply(r.Ticket, m.deleteShared(req.Group, s, topics, out))
+	out.Reply(r.Ticket, s.deleteShared(topics, out))
 }
 
 // deleteShared notes that topics are being deleted, and orders it.
-func (m *Machine) deleteShared(id string, s *shareGroup, topics []wire.UUID, out *coordinator.Result) *ShareOrder {
-	order, next := &ShareOrder{Group: id}, s.memory.clone()
+func (s *shareGroup) deleteShared(topics []wire.UUID, out *coordinator.Result) *ShareOrder {
+	order, next := &ShareOrder{Group: s.g.id}, s.memory.clone()
 	for _, topic := range topics {
-		t := m.env.Image.TopicByID(topic)
+		t := s.m.env.Image.TopicByID(topic)
 		if t == nil {
 			continue
 		}
@@ -153,6 +148,6 @@ func (m *Machine) deleteShared(id string, s *shareGroup, topics []wire.UUID, out
 	if len(order.Delete) == 0 {
 		return nil
 	}
-	m.recordMemory(id, next, out)
+	s.recordMemory(next, out)
 	return order
 }

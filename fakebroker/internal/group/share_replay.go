@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -26,27 +27,13 @@ func shareGroupOf(key logrecord.Record) (string, bool) {
 	return "", false
 }
 
-// replayShare takes a record of a share group, and reports whether it is one.
-func (m *Machine) replayShare(key, value logrecord.Record) bool {
-	id, ok := shareGroupOf(key)
-	if !ok {
-		return false
-	}
-	g := m.groups[id]
-	if value == nil && (g == nil || g.share == nil) {
-		return true
-	}
-	if g = m.group(id); g.share == nil {
-		g.share = newShareGroup()
-	}
-	s := g.share
+func (s *shareGroup) replay(key, value logrecord.Record) {
 	switch k := key.(type) {
 	case *logrecord.ShareGroupMetadataKey:
 		v, ok := value.(*logrecord.ShareGroupMetadataValue)
 		if !ok {
-			g.share = nil
-			m.forget(g)
-			return true
+			s.dissolve(slices.Collect(maps.Keys(s.members)))
+			return
 		}
 		s.epoch, s.hash = v.Epoch, v.MetadataHash
 	case *logrecord.ShareGroupMemberMetadataKey:
@@ -56,7 +43,7 @@ func (m *Machine) replayShare(key, value logrecord.Record) bool {
 		v, ok := value.(*logrecord.ShareGroupMemberMetadataValue)
 		if !ok {
 			delete(s.members, k.MemberId)
-			return true
+			return
 		}
 		x := &shareMember{id: k.MemberId}
 		if old := s.members[k.MemberId]; old != nil {
@@ -74,7 +61,7 @@ func (m *Machine) replayShare(key, value logrecord.Record) bool {
 		v, ok := value.(*logrecord.ShareGroupTargetAssignmentMemberValue)
 		if !ok {
 			delete(s.target, k.MemberId)
-			return true
+			return
 		}
 		t := make(map[wire.UUID][]int32, len(v.TopicPartitions))
 		for i := range v.TopicPartitions {
@@ -93,7 +80,6 @@ func (m *Machine) replayShare(key, value logrecord.Record) bool {
 			s.memory = shareMemory{}
 		}
 	}
-	return true
 }
 
 func sorted32(list []int32) []int32 {

@@ -3,6 +3,7 @@ package group
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
@@ -21,6 +22,8 @@ import (
 //	Reconciling  somebody does not have what it shall have yet
 //	Stable
 type streamsGroup struct {
+	groupContext
+
 	epoch     int32 // grows with every change of members, topics or configs
 	hash      int64 // of the topics that the topology needs, see metadata_hash.go
 	topology  *topology
@@ -72,16 +75,17 @@ type endpoint struct {
 	port uint16
 }
 
-func newStreamsGroup() *streamsGroup {
+func newStreamsGroup(ctx groupContext) *streamsGroup {
 	return &streamsGroup{
-		epoch:       firstEpoch,
-		targetEpoch: firstEpoch,
-		validated:   -1,
-		described:   descriptions{stored: -1, failed: -1},
-		members:     make(map[string]*streamsMember),
-		static:      make(map[string]string),
-		target:      make(map[string]tasks),
-		soft:        streamsSoft{stale: true, offsets: make(map[string]*taskOffsets)},
+		groupContext: ctx,
+		epoch:        firstEpoch,
+		targetEpoch:  firstEpoch,
+		validated:    -1,
+		described:    descriptions{stored: -1, failed: -1},
+		members:      make(map[string]*streamsMember),
+		static:       make(map[string]string),
+		target:       make(map[string]tasks),
+		soft:         streamsSoft{stale: true, offsets: make(map[string]*taskOffsets)},
 	}
 }
 
@@ -99,7 +103,7 @@ func (s *streamsGroup) sorted() []*streamsMember {
 	return all
 }
 
-func (s *streamsGroup) state() State {
+func (s *streamsGroup) currentState() State {
 	switch {
 	case len(s.members) == 0:
 		return Empty
@@ -126,8 +130,8 @@ func (s *streamsGroup) subscribed(topic string) bool {
 	return len(s.members) > 0 && s.topology != nil && s.topology.reader(topic) != nil
 }
 
-// mayFetch checks who asks for offsets, if it says.
-func (s *streamsGroup) mayFetch(member *string, epoch int32) errcode.Code {
+// validateFetch checks who asks for offsets, if it says.
+func (s *streamsGroup) validateFetch(member *string, epoch int32) errcode.Code {
 	if member == nil && epoch < 0 {
 		return errcode.None
 	}
@@ -140,9 +144,9 @@ func (s *streamsGroup) mayFetch(member *string, epoch int32) errcode.Code {
 	return errcode.None
 }
 
-// mayCommit are the rules of a streams group: an epoch that is not the newest still counts for the tasks that the member has
+// validateCommit are the rules of a streams group: an epoch that is not the newest still counts for the tasks that the member has
 // had since then.
-func (s *streamsGroup) mayCommit(req *offsetCommit, commits []commit) errcode.Code {
+func (s *streamsGroup) validateCommit(_ time.Time, req *offsetCommit, commits []commit) errcode.Code {
 	epoch := req.GenerationIdOrMemberEpoch
 	if epoch < 0 && len(s.members) == 0 {
 		return errcode.None
@@ -179,7 +183,8 @@ func (s *streamsGroup) mayCommit(req *offsetCommit, commits []commit) errcode.Co
 }
 
 // tombstones ends the group in the log.
-func (s *streamsGroup) tombstones(id string, out *coordinator.Result) {
+func (s *streamsGroup) tombstones(out *coordinator.Result) {
+	id := s.g.id
 	members := s.sorted()
 	for _, x := range members {
 		out.Tombstone(&logrecord.StreamsGroupCurrentMemberAssignmentKey{GroupId: id, MemberId: x.id})
@@ -194,3 +199,7 @@ func (s *streamsGroup) tombstones(id string, out *coordinator.Result) {
 	out.Tombstone(&logrecord.StreamsGroupMetadataKey{GroupId: id})
 	out.Tombstone(&logrecord.StreamsGroupTopologyKey{GroupId: id})
 }
+
+func (s *streamsGroup) types() (groupType, protocolType string) { return streamsType, streamsType }
+
+func (s *streamsGroup) expirable() bool { return len(s.members) == 0 }

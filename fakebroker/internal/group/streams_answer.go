@@ -25,7 +25,7 @@ func (b *streamsBeat) answer(now time.Time) *StreamsBeat {
 	if soft.endpoints != b.req.EndpointInformationEpoch {
 		resp.PartitionsByUserEndpoint = b.endpoints()
 	}
-	if b.m.groups[b.req.GroupId] != nil && b.m.groups[b.req.GroupId].streams == b.s {
+	if b.m.protocolOf(b.req.GroupId) == b.s {
 		resp.EndpointInformationEpoch = soft.endpoints // a new group begins at 0 once it is in the log
 	}
 	if b.req.ShutdownApplication && soft.shutdown == "" {

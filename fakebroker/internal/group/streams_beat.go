@@ -46,10 +46,10 @@ func (b *streamsBeat) find(time.Time) (bad *refusal) {
 	if b.s, bad = b.m.streamsOf(id, b.req.MemberEpoch == joinEpoch, &b.records); bad != nil {
 		return bad
 	}
-	if b.old, b.replaced, bad = b.m.findWorker(b.s, b.req, b.owned); bad != nil {
+	if b.old, b.replaced, bad = b.s.findMember(b.req, b.owned); bad != nil {
 		return bad
 	}
-	b.ch = b.m.streamsChangeOf(id, b.s)
+	b.ch = b.s.newChange()
 	switch {
 	case b.old != nil:
 		b.before = b.old
@@ -229,14 +229,15 @@ func (b *streamsBeat) settle(now time.Time) {
 	}
 	b.records.Written = append(b.records.Written, func(now time.Time, _ *coordinator.Result) {
 		g := m.groups[id]
-		if b.s == g.streams {
+		s := g.protocol.(*streamsGroup)
+		if b.s == s {
 			b.s.soft.stale = false
 		} else { // a new group: only whom it has asked is kept of what it found out
-			g.streams.soft.asked = b.s.soft.asked
+			s.soft.asked = b.s.soft.asked
 		}
 		m.timers.set(timerKey{sessionTimer, id, x.id}, now.Add(session))
 		if b.moved {
-			m.watchTasks(now, id, x)
+			s.watchTasks(now, x)
 		}
 		why := Event{Member: x.id, Instance: deref(x.instance)}
 		switch {
@@ -256,9 +257,9 @@ func (b *streamsBeat) settle(now time.Time) {
 		if why.Cause != "" {
 			g.history.add(why.at(now, epoch))
 		}
-		if g.history.balanced != g.streams.epoch && g.streams.state() == Stable {
-			g.history.balanced = g.streams.epoch
-			g.history.add(Event{Cause: Balanced}.at(now, g.streams.epoch))
+		if g.history.balanced != s.epoch && s.currentState() == Stable {
+			g.history.balanced = s.epoch
+			g.history.add(Event{Cause: Balanced}.at(now, s.epoch))
 		}
 	})
 }

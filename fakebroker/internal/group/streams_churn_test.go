@@ -136,8 +136,8 @@ func churnStreams(t *testing.T, seed uint64) {
 		case do == 14:
 			old := b
 			b = b.replayed()
-			if m := old.m.groups["g"]; m != nil && m.streams != nil {
-				b.m.groups["g"].streams.soft.plan = m.streams.soft.plan // what both show of topics comes from it
+			if s, ok := old.m.protocolOf("g").(*streamsGroup); ok {
+				b.m.groups["g"].protocol.(*streamsGroup).soft.plan = s.soft.plan // what both show of topics comes from it
 			}
 			require.Equal(t, old.durable("g"), b.durable("g"), "step %d: the log has everything", step)
 		case do == 15:
@@ -157,12 +157,12 @@ func churnStreams(t *testing.T, seed uint64) {
 }
 
 func noTaskTwice(t *testing.T, b *bench, workers map[string]*worker, step int) {
-	g := b.m.groups["g"]
-	if g == nil || g.streams == nil {
+	g, ok := b.m.protocolOf("g").(*streamsGroup)
+	if !ok {
 		return
 	}
 	active, held := make(map[taskID]string), make(map[string]string)
-	for _, x := range g.streams.sorted() {
+	for _, x := range g.sorted() {
 		mine := make(map[taskID]bool)
 		for _, set := range []*tasks{&x.assigned, &x.revoking} {
 			set[activeTask].each(func(id taskID, _ int32) {
@@ -182,7 +182,7 @@ func noTaskTwice(t *testing.T, b *bench, workers map[string]*worker, step int) {
 	believed := make(map[taskID]string)
 	for _, id := range slices.Sorted(mapKeys(workers)) {
 		w := workers[id]
-		if g.streams.members[id] == nil {
+		if g.members[id] == nil {
 			continue // does not know yet that it was thrown out
 		}
 		w.has[activeTask].each(func(task taskID, _ int32) {
@@ -214,7 +214,7 @@ func settleStreams(t *testing.T, b *bench, workers map[string]*worker) {
 		b.pass(2 * time.Second)
 	}
 	v := b.view("g")
-	require.Equal(t, Stable, v.State, "%+v", b.m.groups["g"].streams)
+	require.Equal(t, Stable, v.State, "%+v", b.m.groups["g"].protocol.(*streamsGroup))
 	require.Len(t, v.Members, len(workers))
 	n := 0
 	for _, w := range workers {

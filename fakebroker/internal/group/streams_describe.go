@@ -1,13 +1,11 @@
 package group
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -31,18 +29,13 @@ func (m *Machine) describeStreams(r coordinator.Request, req DescribeStreams, ou
 	d := message.StreamsGroupDescribeResponseDescribedGroup{}
 	d.SetDefaults()
 	d.GroupId = req.Group
-	g := m.groups[req.Group]
-	if g == nil || g.streams == nil {
-		text := fmt.Sprintf("Group %s not found.", req.Group)
-		if g != nil {
-			text = fmt.Sprintf("Group %s is not a streams group.", req.Group)
-		}
-		d.ErrorCode, d.ErrorMessage = int16(errcode.GroupIdNotFound), &text
+	s, bad := findGroup[*streamsGroup](m, req.Group, streamsType)
+	if bad != nil {
+		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
 		out.Reply(r.Ticket, d)
 		return
 	}
-	s := g.streams
-	d.GroupState, d.GroupEpoch, d.AssignmentEpoch, d.AssignorName = string(s.state()), s.epoch, s.targetEpoch, new(stickyAssignor)
+	d.GroupState, d.GroupEpoch, d.AssignmentEpoch, d.AssignorName = string(s.currentState()), s.epoch, s.targetEpoch, new(stickyAssignor)
 	d.Topology = s.describeTopology()
 	for _, x := range s.sorted() {
 		d.Members = append(d.Members, s.describeMember(x))
@@ -125,15 +118,15 @@ func describeOffsets(offsets map[string]map[int32]int64) (all []message.StreamsG
 	return all
 }
 
-// inspectStreams shows the partitions that a member's active tasks read as its own.
-func (m *Machine) inspectStreams(s *streamsGroup, v *View) {
+// inspect shows the partitions that a member's active tasks read as its own.
+func (s *streamsGroup) inspect(v *View) {
 	v.Type, v.ProtocolType, v.Protocol, v.Generation, v.AssignmentEpoch = streamsType, streamsType, stickyAssignor, s.epoch, s.targetEpoch
 	states := map[memberState]string{memberStable: "stable", memberUnrevoked: "unrevoked", memberUnreleased: "unreleased", memberUnknown: "unknown"}
 	read := func(t tasks) (list []TopicPartition) {
 		if s.soft.plan == nil {
 			return nil
 		}
-		for _, topic := range s.soft.plan.partitions(t[activeTask], m.env.Image) {
+		for _, topic := range s.soft.plan.partitions(t[activeTask], s.m.env.Image) {
 			for _, p := range topic.Partitions {
 				list = append(list, TopicPartition{topic.Topic, p})
 			}

@@ -39,15 +39,15 @@ const (
 	maxDescriptionWait   = time.Hour
 )
 
-func (m *Machine) keepsDescriptions() bool {
-	return m.set.config.String("group.streams.topology.description.plugin.class") != ""
+func (s *settings) keepsDescriptions() bool {
+	return s.config.String("group.streams.topology.description.plugin.class") != ""
 }
 
 // wantsDescription reports whether this member is to describe the topology, and notes that it was asked.
 func (b *streamsBeat) wantsDescription(now time.Time) bool {
 	d, soft, epoch := b.s.described, &b.s.soft, b.topology.epoch
 	known := d.stored == epoch && soft.description != nil && soft.description.epoch == epoch
-	if b.r.Version < 1 || !b.m.keepsDescriptions() || known || d.failed == epoch || b.updated.topologyEpoch < epoch {
+	if b.r.Version < 1 || !b.m.set.keepsDescriptions() || known || d.failed == epoch || b.updated.topologyEpoch < epoch {
 		return false
 	}
 	a := &soft.asked
@@ -72,20 +72,18 @@ func (m *Machine) describeTopology(r coordinator.Request, req *message.StreamsGr
 }
 
 func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionUpdateRequest, out *coordinator.Result) *refusal {
-	g := m.groups[req.GroupId]
 	switch {
-	case !m.keepsDescriptions():
+	case !m.set.keepsDescriptions():
 		return refuse(errcode.UnsupportedVersion, "The broker has no streams group topology description plugin configured.")
 	case strings.TrimSpace(req.MemberId) == "":
 		return refuse(errcode.InvalidRequest, "MemberId can't be empty.")
 	case strings.TrimSpace(req.GroupId) == "":
 		return refuse(errcode.InvalidRequest, "GroupId can't be empty.")
-	case g == nil:
-		return refuse(errcode.GroupIdNotFound, "Group %s not found.", req.GroupId)
-	case g.streams == nil:
-		return refuse(errcode.GroupIdNotFound, "Group %s is not a streams group.", req.GroupId)
 	}
-	s := g.streams
+	s, bad := findGroup[*streamsGroup](m, req.GroupId, streamsType)
+	if bad != nil {
+		return bad
+	}
 	if s.members[req.MemberId] == nil {
 		return refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", req.MemberId, req.GroupId)
 	}
@@ -99,10 +97,10 @@ func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionU
 	d := s.described
 	if d.stored != storedUnknown { // as Apache Kafka's log has it, whose plug-in may fail in between
 		d.stored = storedUnknown
-		recordStreams(g.id, s.epoch, s.hash, s.validated, s.configs, d, out)
+		recordStreams(req.GroupId, s.epoch, s.hash, s.validated, s.configs, d, out)
 	}
 	d.stored = req.TopologyEpoch
-	recordStreams(g.id, s.epoch, s.hash, s.validated, s.configs, d, out)
+	recordStreams(req.GroupId, s.epoch, s.hash, s.validated, s.configs, d, out)
 	out.Written = append(out.Written, func(time.Time, *coordinator.Result) {
 		s.soft.description = &description{d.stored, graph}
 		s.soft.asked = askedDescription{}

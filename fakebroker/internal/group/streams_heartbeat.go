@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -19,10 +18,13 @@ type StreamsBeat struct {
 
 // streamsHeartbeat answers StreamsGroupHeartbeat, by which members join, report, learn what they have, and leave.
 func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) {
-	beat, bad := (*StreamsBeat)(nil), m.checkStreamsBeat(req)
+	beat, bad := (*StreamsBeat)(nil), checkStreamsBeat(req)
 	if bad == nil {
 		if req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch {
-			beat, bad = m.leaveStreams(req, out)
+			var s *streamsGroup
+			if s, bad = findGroup[*streamsGroup](m, req.GroupId, streamsType); bad == nil {
+				beat, bad = s.leave(req, out)
+			}
 		} else {
 			b := streamsBeat{m: m, r: r, req: req}
 			beat, bad = b.run(now, out)
@@ -37,7 +39,7 @@ func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *me
 }
 
 // checkStreamsBeat checks what a request alone shows, in Apache Kafka's order and words.
-func (m *Machine) checkStreamsBeat(req *message.StreamsGroupHeartbeatRequest) *refusal {
+func checkStreamsBeat(req *message.StreamsGroupHeartbeatRequest) *refusal {
 	empty := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	some := func(list []message.StreamsGroupHeartbeatRequestTaskIds) bool { return list == nil || len(list) > 0 }
 	joins, lists := req.MemberEpoch == joinEpoch, 0
@@ -107,23 +109,25 @@ func clientTags(req *message.StreamsGroupHeartbeatRequest) *refusal {
 // streamsOf returns the streams group of an id: the one that is there, or a new one for a member that joins. An empty classic
 // group gives way to it.
 func (m *Machine) streamsOf(id string, joins bool, out *coordinator.Result) (*streamsGroup, *refusal) {
-	g := m.groups[id]
-	switch {
-	case g != nil && g.streams != nil:
-		return g.streams, nil
-	case g == nil && joins:
-		return newStreamsGroup(), nil
-	case g == nil:
-		return nil, refuse(errcode.GroupIdNotFound, "Streams group %s not found.", id)
-	case joins && g.classic != nil && g.classic.state == Empty && len(g.classic.members) == 0:
-		out.Tombstone(&logrecord.GroupMetadataKey{Group: id})
-		return newStreamsGroup(), nil
+	switch p := m.protocolOf(id).(type) {
+	case *streamsGroup:
+		return p, nil
+	case deadGroup:
+		if !joins {
+			return nil, refuse(errcode.GroupIdNotFound, "Streams group %s not found.", id)
+		}
+		return newStreamsGroup(m.detached(id)), nil
+	case *classicGroup:
+		if joins && p.state == Empty && len(p.members) == 0 {
+			p.tombstones(out)
+			return newStreamsGroup(p.groupContext), nil
+		}
 	}
 	return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a streams group.", id)
 }
 
-// findWorker finds who sends a heartbeat, and whom a static member takes the place of.
-func (m *Machine) findWorker(s *streamsGroup, req *message.StreamsGroupHeartbeatRequest, owned *tasks) (old, replaced *streamsMember, bad *refusal) {
+// findMember finds who sends a heartbeat, and whom a static member takes the place of.
+func (s *streamsGroup) findMember(req *message.StreamsGroupHeartbeatRequest, owned *tasks) (old, replaced *streamsMember, bad *refusal) {
 	joins, id := req.MemberEpoch == joinEpoch, req.MemberId
 	if req.InstanceId == nil {
 		old = s.members[id]
@@ -148,7 +152,7 @@ func (m *Machine) findWorker(s *streamsGroup, req *message.StreamsGroupHeartbeat
 	switch {
 	case old == nil && !joins:
 		return nil, nil, refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", id, req.GroupId)
-	case old == nil && len(s.members) >= int(m.set.config.Int("group.streams.max.size")):
+	case old == nil && len(s.members) >= int(s.m.set.config.Int("group.streams.max.size")):
 		return nil, nil, refuse(errcode.GroupMaxSizeReached, "The streams group has reached its maximum capacity of %d members.", len(s.members))
 	case old == nil:
 		return nil, nil, nil

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -8,17 +9,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// leaveStreams takes a member out (epoch -1), or notes that a static member is away for a while (epoch -2): then what it has
+// leave takes a member out (epoch -1), or notes that a static member is away for a while (epoch -2): then what it has
 // stays its own until its session ends.
-func (m *Machine) leaveStreams(req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) (*StreamsBeat, *refusal) {
-	g := m.groups[req.GroupId]
-	switch {
-	case g == nil:
-		return nil, refuse(errcode.GroupIdNotFound, "Group %s not found.", req.GroupId)
-	case g.streams == nil:
-		return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a streams group.", req.GroupId)
-	}
-	s := g.streams
+func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) (*StreamsBeat, *refusal) {
 	x := s.members[req.MemberId]
 	if req.InstanceId != nil {
 		switch current, known := s.static[*req.InstanceId]; {
@@ -37,37 +30,54 @@ func (m *Machine) leaveStreams(req *message.StreamsGroupHeartbeatRequest, out *c
 	resp := message.NewStreamsGroupHeartbeatResponse()
 	resp.MemberId, resp.MemberEpoch, resp.Status = req.MemberId, req.MemberEpoch, []message.Status{}
 	if req.MemberEpoch == staticLeaveEpoch && req.InstanceId != nil {
-		m.stepAside(g, x, out)
+		s.stepAside(x, out)
 	} else {
-		m.removeWorkers(g, []*streamsMember{x}, leaving(x.id, x.instance, nil), out)
+		s.removeMembers([]*streamsMember{x}, leaving(x.id, x.instance, nil), out)
 	}
 	return &StreamsBeat{Response: resp}, nil
 }
 
 // stepAside notes that a static member is away. Its tasks count as old, so that whoever comes back may commit at once.
-func (m *Machine) stepAside(g *group, x *streamsMember, out *coordinator.Result) {
+func (s *streamsGroup) stepAside(x *streamsMember, out *coordinator.Result) {
 	away := *x
 	away.epoch, away.revoking = staticLeaveEpoch, tasks{}
 	away.assigned[activeTask] = nil
 	x.assigned[activeTask].each(func(t taskID, _ int32) { away.assigned[activeTask].put(t, 0) })
-	recordTasks(g.id, &away, out)
+	recordTasks(s.g.id, &away, out)
 }
 
-// removeWorkers takes members out: a new epoch without them.
-func (m *Machine) removeWorkers(g *group, gone []*streamsMember, why Event, out *coordinator.Result) {
-	s, epoch := g.streams, g.streams.epoch
+// removeMembers takes members out: a new epoch without them.
+func (s *streamsGroup) removeMembers(gone []*streamsMember, why Event, out *coordinator.Result) {
+	epoch := s.epoch
 	for _, x := range gone {
-		tombstoneWorker(g.id, x.id, out)
+		tombstoneWorker(s.g.id, x.id, out)
 	}
-	recordStreams(g.id, epoch+1, s.hash, s.validated, s.configs, s.described, out)
+	recordStreams(s.g.id, epoch+1, s.hash, s.validated, s.configs, s.described, out)
 	if len(gone) == len(s.members) {
-		recordTasksTargetEpoch(g.id, epoch+1, 0, out)
+		recordTasksTargetEpoch(s.g.id, epoch+1, 0, out)
 	}
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
 		for _, x := range gone {
-			m.timers.stop(timerKey{sessionTimer, g.id, x.id})
-			m.timers.stop(timerKey{revokeTimer, g.id, x.id})
+			s.m.timers.stop(timerKey{sessionTimer, s.g.id, x.id})
+			s.m.timers.stop(timerKey{revokeTimer, s.g.id, x.id})
 		}
-		g.history.add(why.at(now, epoch))
+		s.g.history.add(why.at(now, epoch))
 	})
+}
+
+func (s *streamsGroup) evict(_ time.Time, member string, cause Cause, out *coordinator.Result) bool {
+	x := cmp.Or(s.members[member], s.members[s.static[member]])
+	if x == nil {
+		return false
+	}
+	s.removeMembers([]*streamsMember{x}, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
+	return true
+}
+
+func (s *streamsGroup) evictAll(_ time.Time, why Event, out *coordinator.Result) bool {
+	if len(s.members) == 0 {
+		return false
+	}
+	s.removeMembers(s.sorted(), why, out)
+	return true
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 
@@ -26,37 +28,15 @@ func streamsGroupOf(key logrecord.Record) (string, bool) {
 	return "", false
 }
 
-// replayStreams takes a record of a streams group; false for records of other kinds of groups.
-func (m *Machine) replayStreams(key, value logrecord.Record) bool {
-	id, ok := streamsGroupOf(key)
-	if !ok {
-		return false
-	}
-	g := m.groups[id]
-	if value == nil && (g == nil || g.streams == nil) {
-		return true
-	}
-	if g = m.group(id); g.streams == nil {
-		g.streams, g.classic = newStreamsGroup(), nil
-	}
-	if _, metadata := key.(*logrecord.StreamsGroupMetadataKey); metadata && value == nil {
-		m.timers.stopGroup(id, slices.Collect(maps.Keys(g.streams.members)))
-		g.streams = nil
-		if g.offsets.count > 0 && g.classic == nil {
-			g.classic = newClassicGroup()
-		}
-		m.forget(g)
-		return true
-	}
-	g.streams.replay(key, value)
-	return true
-}
-
 // replay takes one record of this group.
 func (s *streamsGroup) replay(key, value logrecord.Record) {
 	switch k := key.(type) {
 	case *logrecord.StreamsGroupMetadataKey:
-		v := value.(*logrecord.StreamsGroupMetadataValue)
+		v, ok := value.(*logrecord.StreamsGroupMetadataValue)
+		if !ok {
+			s.dissolve(slices.Collect(maps.Keys(s.members)))
+			return
+		}
 		s.epoch, s.hash, s.validated = v.Epoch, v.MetadataHash, v.ValidatedTopologyEpoch
 		s.described = descriptions{stored: v.StoredDescriptionTopologyEpoch, failed: v.FailedDescriptionTopologyEpoch}
 		s.configs = make(map[string]string, len(v.LastAssignmentConfigs))
@@ -189,28 +169,32 @@ func replayTarget(v *logrecord.StreamsGroupTargetAssignmentMemberValue) (t tasks
 	return t
 }
 
-// streamsLoaded starts the timers of a group that was loaded.
-func (m *Machine) streamsLoaded(now time.Time, g *group) {
-	for _, x := range g.streams.sorted() {
-		m.timers.set(timerKey{sessionTimer, g.id, x.id}, now.Add(m.streamsSettings(g.id).session))
-		m.watchTasks(now, g.id, x)
+// onLoaded starts the timers of a group that was loaded.
+func (s *streamsGroup) onLoaded(now time.Time, _ *coordinator.Result) {
+	for _, x := range s.sorted() {
+		s.m.timers.set(timerKey{sessionTimer, s.g.id, x.id}, now.Add(s.settings().session))
+		s.watchTasks(now, x)
 	}
 }
 
 // watchTasks gives a member that has to give up tasks its rebalance timeout for it.
-func (m *Machine) watchTasks(now time.Time, id string, x *streamsMember) {
-	key := timerKey{revokeTimer, id, x.id}
+func (s *streamsGroup) watchTasks(now time.Time, x *streamsMember) {
+	key := timerKey{revokeTimer, s.g.id, x.id}
 	if x.state == memberUnrevoked {
-		m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
+		s.m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
 	} else {
-		m.timers.stop(key)
+		s.m.timers.stop(key)
 	}
 }
 
-// topicChanged has the group look at its topics at the next heartbeat, if it needs this one.
-func (s *streamsGroup) topicChanged(name string) {
-	if !s.soft.stale && s.topology != nil {
-		_, needed := slices.BinarySearch(s.topology.topics(), name)
-		s.soft.stale = needed
+// onTopicsChanged makes the next heartbeat check the topics if the topology needs one that has changed.
+func (s *streamsGroup) onTopicsChanged(_ time.Time, changes []image.TopicChange) {
+	if s.soft.stale || s.topology == nil {
+		return
 	}
+	needed := s.topology.topics()
+	s.soft.stale = slices.ContainsFunc(changes, func(t image.TopicChange) bool {
+		_, found := slices.BinarySearch(needed, t.Name())
+		return found
+	})
 }

@@ -21,10 +21,10 @@ type streamsSettings struct {
 	tags               []string // rack.aware.assignment.tags
 }
 
-// streamsSettings returns what holds for a group: its dynamic configs, kept within the broker's limits, over the broker's own.
-func (m *Machine) streamsSettings(id string) streamsSettings {
-	overrides := m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: id})
-	broker := m.set.config
+// settings returns what holds for a group: its dynamic configs, kept within the broker's limits, over the broker's own.
+func (s *streamsGroup) settings() streamsSettings {
+	overrides := s.m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: s.g.id})
+	broker := s.m.set.config
 	number := func(name, low, high string) int64 {
 		v, err := strconv.ParseInt(strings.TrimSpace(overrides["streams."+name]), 10, 64)
 		if err != nil {
@@ -45,7 +45,7 @@ func (m *Machine) streamsSettings(id string) streamsSettings {
 		}
 		return time.Duration(number(name, low, high)) * time.Millisecond
 	}
-	s := streamsSettings{
+	set := streamsSettings{
 		session:            ms("session.timeout.ms", true),
 		heartbeatMs:        int32(ms("heartbeat.interval.ms", true).Milliseconds()),
 		assignmentInterval: ms("assignment.interval.ms", true),
@@ -56,9 +56,9 @@ func (m *Machine) streamsSettings(id string) streamsSettings {
 		tags:               broker.List("group.streams.rack.aware.assignment.tags"),
 	}
 	if tags, ok := overrides["streams.rack.aware.assignment.tags"]; ok {
-		s.tags = config.SplitList(tags)
+		set.tags = config.SplitList(tags)
 	}
-	return s
+	return set
 }
 
 // assignment are the settings that tasks are shared out by. The group remembers them: others begin a new epoch.

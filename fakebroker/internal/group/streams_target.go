@@ -26,8 +26,8 @@ type streamsChange struct {
 	delayed     string // why the epoch has no target yet
 }
 
-func (m *Machine) streamsChangeOf(id string, s *streamsGroup) *streamsChange {
-	return &streamsChange{m: m, id: id, s: s, settings: m.streamsSettings(id), plan: s.soft.plan, epoch: s.epoch, target: s.target, targetEpoch: s.targetEpoch}
+func (s *streamsGroup) newChange() *streamsChange {
+	return &streamsChange{m: s.m, id: s.g.id, s: s, settings: s.settings(), plan: s.soft.plan, epoch: s.epoch, target: s.target, targetEpoch: s.targetEpoch}
 }
 
 // members are those after the change, by id.
@@ -116,16 +116,17 @@ func plainTasks(s taskSet) assignor.Tasks {
 	return t
 }
 
-// streamsTimer takes a timer of a streams group.
-func (m *Machine) streamsTimer(now time.Time, g *group, key timerKey, out *coordinator.Result) {
+// onTimer takes a timer of a streams group.
+func (s *streamsGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
+	defer s.m.insist(key, out)
 	if key.kind == targetTimer { // the initial delay is over
-		if s := g.streams; len(s.members) > 0 && s.soft.plan != nil {
-			ch := m.streamsChangeOf(g.id, s)
+		if len(s.members) > 0 && s.soft.plan != nil {
+			ch := s.newChange()
 			ch.assign(now, out)
 		}
 		return
 	}
-	x := g.streams.members[key.member]
+	x := s.members[key.member]
 	if x == nil {
 		return
 	}
@@ -138,7 +139,7 @@ func (m *Machine) streamsTimer(now time.Time, g *group, key timerKey, out *coord
 	default:
 		return
 	}
-	m.removeWorkers(g, []*streamsMember{x}, why, out)
+	s.removeMembers([]*streamsMember{x}, why, out)
 }
 
 // taskOffsets is how far the tasks reach that a member has on disk, and where their changelogs end.
@@ -161,4 +162,10 @@ func offsetsOf(list []message.StreamsGroupHeartbeatRequestTaskOffset, before map
 		all[o.SubtopologyId][o.Partition] = o.Offset
 	}
 	return all, nil
+}
+
+func (s *streamsGroup) forceRebalance(_ time.Time, why Event, out *coordinator.Result) {
+	epoch := s.epoch
+	recordStreams(s.g.id, epoch+1, s.hash, s.validated, s.configs, s.described, out)
+	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { s.g.history.add(why.at(now, epoch)) })
 }

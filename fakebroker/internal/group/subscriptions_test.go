@@ -23,7 +23,7 @@ func TestTheHashFollowsMembersThatJoinChangeAndLeave(t *testing.T) {
 			b.beatShare("s", id, leaveEpoch)
 		}
 		var consumers, sharers tally
-		c, s := b.m.groups["g"].consumer, b.m.groups["s"].share
+		c, s := b.m.groups["g"].protocol.(*consumerGroup), b.m.groups["s"].protocol.(*shareGroup)
 		for _, x := range c.members {
 			consumers.add(1, x.topics...)
 		}
@@ -40,7 +40,7 @@ func TestLeavingDoesNotLookAtOtherMembers(t *testing.T) {
 		b.beat(joinConsumerRequest("g", member(i), "orders"))
 		b.beatShare("s", member(i), joinEpoch, "orders")
 	}
-	b.m.groups["g"].consumer.members[member(1)], b.m.groups["s"].share.members[member(1)] = nil, nil // a look at them panics
+	b.m.groups["g"].protocol.(*consumerGroup).members[member(1)], b.m.groups["s"].protocol.(*shareGroup).members[member(1)] = nil, nil // a look at them panics
 	require.Zero(t, b.beat(beatRequest("g", member(0), leaveEpoch)).ErrorCode)
 	require.Zero(t, b.beatShare("s", member(0), leaveEpoch).Response.ErrorCode)
 }

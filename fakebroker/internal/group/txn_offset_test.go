@@ -140,8 +140,8 @@ func (b *bench) pendingEmpty() bool {
 func TestTransactionsCommitWhileAGenerationForms(t *testing.T) {
 	b := newBench(t, nil)
 	members := b.classic("g", 1)
-	b.m.groups["g"].classic.state = CompletingRebalance
-	g := b.m.groups["g"].classic.generation
+	b.m.groups["g"].protocol.(*classicGroup).state = CompletingRebalance
+	g := b.m.groups["g"].protocol.(*classicGroup).generation
 	plain := now[*message.OffsetCommitResponse](b, 8, commitRequest("g", members[0], g, 1))
 	require.EqualValues(t, errcode.RebalanceInProgress, plain.Topics[0].Partitions[0].ErrorCode)
 	require.Equal(t, errcode.None, b.commitTxn(3, txnCommit(1, "g", members[0], g, 1)))

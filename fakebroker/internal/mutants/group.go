@@ -19,8 +19,8 @@ var group = []mutant{
 	define("stable not required", after(`req FetchOffsets, out *coordinator.Result) {`,
 		` if $on { req.RequireStable = false }`)),
 	// TxnOffsetCommit accepts any member and any generation.
-	define("generation unchecked", before(`if g == nil { switch { case req.GenerationIdOrMemberEpoch < 0:`,
-		`if $on && req.txn != nil { return errcode.None }`)),
+	define("generation unchecked", after(`.validateCommit(now, req, commits)`,
+		`; if $on && req.txn != nil { code = errcode.None }`)),
 	// If a transaction commits several offsets for a partition, the first one is kept.
 	define("first offset wins", before(putPending, `if o := g.pending.byProducer[producerID]; $on && o != nil {
 		if _, ok := o.get(k.Topic, k.Partition); ok { return nil } }`)),
