@@ -90,21 +90,29 @@ func protocolsOf(req *message.JoinGroupRequest) []protocol {
 	return all
 }
 
+// A classicJoin is one JoinGroup request to a classic group.
+type classicJoin struct {
+	c         *classicGroup
+	r         coordinator.Request
+	req       *message.JoinGroupRequest
+	protocols []protocol // copied from req
+}
+
 func (c *classicGroup) join(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
-	protocols := protocolsOf(req)
+	j := classicJoin{c, r, req, protocolsOf(req)}
 	switch {
 	case !c.hasRoom(req):
 		c.remove(req.MemberId)
 		c.forgetPending(req.MemberId)
 		refuseJoin(r.Ticket, "", errcode.GroupMaxSizeReached, out)
-	case !c.supports(req.ProtocolType, protocols):
+	case !c.supports(req.ProtocolType, j.protocols):
 		refuseJoin(r.Ticket, req.MemberId, errcode.InconsistentGroupProtocol, out)
 	case req.MemberId == "" && req.GroupInstanceId == nil:
-		c.joinDynamic(now, r, req, protocols, out)
+		j.joinDynamic(now, out)
 	case req.MemberId == "":
-		c.joinStatic(now, r, req, protocols, out)
+		j.joinStatic(now, out)
 	default:
-		c.joinKnown(now, r, req, protocols, out)
+		j.joinKnown(now, out)
 	}
 }
 
@@ -122,102 +130,108 @@ func (c *classicGroup) hasRoom(req *message.JoinGroupRequest) bool {
 
 // joinDynamic takes a member that has no id. From version 4 on it is told one first and has to come back with it
 // (KIP-394), so that a client that never sees the answer leaves nothing behind but a pending id.
-func (c *classicGroup) joinDynamic(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	id := r.ClientID + "-" + javaUUID(c.m.o.NewUUID())
-	if r.Version < 4 {
-		c.addMember(now, id, r, req, protocols, out)
+func (j *classicJoin) joinDynamic(now time.Time, out *coordinator.Result) {
+	c := j.c
+	id := j.r.ClientID + "-" + javaUUID(c.m.o.NewUUID())
+	if j.r.Version < 4 {
+		j.addMember(now, id, out)
 		return
 	}
 	c.pending[id] = true
-	c.m.timers.set(timerKey{pendingTimer, c.g.id, id}, now.Add(time.Duration(req.SessionTimeoutMs)*time.Millisecond))
-	refuseJoin(r.Ticket, id, errcode.MemberIdRequired, out)
+	c.m.timers.set(timerKey{pendingTimer, c.g.id, id}, now.Add(time.Duration(j.req.SessionTimeoutMs)*time.Millisecond))
+	refuseJoin(j.r.Ticket, id, errcode.MemberIdRequired, out)
 }
 
 // joinStatic takes a member with an instance id and without a member id: new, or restarted.
-func (c *classicGroup) joinStatic(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	id := *req.GroupInstanceId + "-" + javaUUID(c.m.o.NewUUID())
-	if old, ok := c.static[*req.GroupInstanceId]; ok {
-		c.replaceStatic(now, old, id, r, req, protocols, out)
+func (j *classicJoin) joinStatic(now time.Time, out *coordinator.Result) {
+	c := j.c
+	id := *j.req.GroupInstanceId + "-" + javaUUID(c.m.o.NewUUID())
+	if old, ok := c.static[*j.req.GroupInstanceId]; ok {
+		j.replaceStatic(now, old, id, out)
 		return
 	}
-	c.addMember(now, id, r, req, protocols, out)
+	j.addMember(now, id, out)
 }
 
 // joinKnown takes a member that has its id: a pending one, or one that joins again.
-func (c *classicGroup) joinKnown(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	if c.pending[req.MemberId] {
-		if req.GroupInstanceId != nil {
-			refuseJoin(r.Ticket, req.MemberId, errcode.UnknownServerError, out) // static members have no pending ids
+func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
+	c := j.c
+	if c.pending[j.req.MemberId] {
+		if j.req.GroupInstanceId != nil {
+			refuseJoin(j.r.Ticket, j.req.MemberId, errcode.UnknownServerError, out) // static members have no pending ids
 			return
 		}
-		c.addMember(now, req.MemberId, r, req, protocols, out)
+		j.addMember(now, j.req.MemberId, out)
 		return
 	}
-	if code := c.validate(req.MemberId, req.GroupInstanceId); code != errcode.None {
-		refuseJoin(r.Ticket, req.MemberId, code, out)
+	if code := c.validate(j.req.MemberId, j.req.GroupInstanceId); code != errcode.None {
+		refuseJoin(j.r.Ticket, j.req.MemberId, code, out)
 		return
 	}
-	member := c.member(req.MemberId)
+	member := c.member(j.req.MemberId)
 	switch c.state {
 	case PreparingRebalance:
-		c.updateMember(now, member, r, req, protocols, c.rejoinCause(member, protocols, req), out)
+		j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
 	case CompletingRebalance:
-		if member.sameProtocols(protocols) { // the answer to its last JoinGroup was lost
+		if member.sameProtocols(j.protocols) { // the answer to its last JoinGroup was lost
 			c.heardOf(now, member)
-			out.Reply(r.Ticket, c.joinResponse(member))
+			out.Reply(j.r.Ticket, c.joinResponse(member))
 			return
 		}
-		c.updateMember(now, member, r, req, protocols, c.rejoinCause(member, protocols, req), out)
+		j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
 	case Stable:
-		if c.leader == member.id || !member.sameProtocols(protocols) {
-			c.updateMember(now, member, r, req, protocols, c.rejoinCause(member, protocols, req), out)
+		if c.leader == member.id || !member.sameProtocols(j.protocols) {
+			j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
 			return
 		}
 		c.heardOf(now, member)
-		out.Reply(r.Ticket, c.joinResponse(member))
+		out.Reply(j.r.Ticket, c.joinResponse(member))
 	default:
-		refuseJoin(r.Ticket, req.MemberId, errcode.UnknownMemberId, out)
+		refuseJoin(j.r.Ticket, j.req.MemberId, errcode.UnknownMemberId, out)
 	}
 }
 
 // addMember puts a new member into the group and has it rebalance.
-func (c *classicGroup) addMember(now time.Time, id string, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
-	member := &classicMember{id: id, instance: copyOf(req.GroupInstanceId), clientID: r.ClientID, clientHost: r.ClientHost,
-		sessionMs: req.SessionTimeoutMs, rebalanceMs: rebalanceMs(r.Version, req), protocols: protocols, joining: r.Ticket, isNew: true}
+func (j *classicJoin) addMember(now time.Time, id string, out *coordinator.Result) {
+	c := j.c
+	member := &classicMember{id: id, instance: copyOf(j.req.GroupInstanceId), clientID: j.r.ClientID, clientHost: j.r.ClientHost,
+		sessionMs: j.req.SessionTimeoutMs, rebalanceMs: rebalanceMs(j.r.Version, j.req), protocols: j.protocols, joining: j.r.Ticket, isNew: true}
 	c.forgetPending(id)
 	if len(c.members) == 0 {
-		c.protocolType = req.ProtocolType
+		c.protocolType = j.req.ProtocolType
 	}
 	c.add(member)
 	if c.state == PreparingRebalance && c.initial {
 		c.newcomer = true
 	}
 	c.m.timers.set(timerKey{sessionTimer, c.g.id, id}, now.Add(newMemberJoinMs*time.Millisecond))
-	c.rebalance(now, Event{Cause: MemberJoined, Member: id, Instance: deref(member.instance), Reason: deref(req.Reason)}, out)
+	c.rebalance(now, Event{Cause: MemberJoined, Member: id, Instance: deref(member.instance), Reason: deref(j.req.Reason)}, out)
 }
 
 // updateMember takes what a member that joins again says, and has the group rebalance.
-func (c *classicGroup) updateMember(now time.Time, member *classicMember, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, why Event, out *coordinator.Result) {
-	member.protocols = protocols
-	member.rebalanceMs, member.sessionMs = rebalanceMs(r.Version, req), req.SessionTimeoutMs
+func (j *classicJoin) updateMember(now time.Time, member *classicMember, why Event, out *coordinator.Result) {
+	c := j.c
+	member.protocols = j.protocols
+	member.rebalanceMs, member.sessionMs = rebalanceMs(j.r.Version, j.req), j.req.SessionTimeoutMs
 	if member.joining != coordinator.NoTicket { // only the newest request of a member is answered
 		refuseJoin(member.joining, member.id, errcode.RebalanceInProgress, out)
 	}
-	member.joining = r.Ticket
+	member.joining = j.r.Ticket
 	c.heardOf(now, member)
 	c.rebalance(now, why, out)
 }
 
 // replaceStatic gives a restarted static member its new id. The old one is fenced. While the group is Stable and the
 // protocol stays what it is, nobody else notices (KIP-345); the leader is told not to assign again (KIP-814).
-func (c *classicGroup) replaceStatic(now time.Time, oldID, id string, r coordinator.Request, req *message.JoinGroupRequest, protocols []protocol, out *coordinator.Result) {
+func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordinator.Result) {
+	c := j.c
 	old := c.member(oldID)
 	before := *old
 	led := c.leader == oldID
 	swap := func(from, to string) {
 		delete(c.byID, from)
 		c.byID[to] = old
-		c.static[*req.GroupInstanceId] = to
+		c.static[*j.req.GroupInstanceId] = to
 		old.id = to
 		if led {
 			c.leader = to
@@ -231,14 +245,14 @@ func (c *classicGroup) replaceStatic(now time.Time, oldID, id string, r coordina
 	refuseJoin(before.joining, oldID, errcode.FencedInstanceId, out)
 	refuseSync(before.syncing, errcode.FencedInstanceId, out)
 	old.joining, old.syncing = coordinator.NoTicket, coordinator.NoTicket
-	old.protocols, old.clientID, old.clientHost = protocols, r.ClientID, r.ClientHost
-	old.rebalanceMs, old.sessionMs = rebalanceMs(r.Version, req), req.SessionTimeoutMs
+	old.protocols, old.clientID, old.clientHost = j.protocols, j.r.ClientID, j.r.ClientHost
+	old.rebalanceMs, old.sessionMs = rebalanceMs(j.r.Version, j.req), j.req.SessionTimeoutMs
 	c.m.timers.stop(timerKey{sessionTimer, c.g.id, oldID})
 	c.heardOf(now, old)
 
-	why := Event{Cause: StaticMemberReplaced, Member: id, Instance: *req.GroupInstanceId, Reason: deref(req.Reason)}
+	why := Event{Cause: StaticMemberReplaced, Member: id, Instance: *j.req.GroupInstanceId, Reason: deref(j.req.Reason)}
 	if c.state != Stable || c.choose() != c.protocol {
-		old.joining, old.isNew = r.Ticket, true
+		old.joining, old.isNew = j.r.Ticket, true
 		c.rebalance(now, why, out)
 		return
 	}
@@ -246,19 +260,19 @@ func (c *classicGroup) replaceStatic(now time.Time, oldID, id string, r coordina
 	c.record(c.g.id, out)
 	resp := c.joinResponse(old)
 	switch {
-	case r.Version >= 9:
+	case j.r.Version >= 9:
 		resp.SkipAssignment = led
 	case led: // it must not think that it leads: the assignment stands
 		resp.Leader, resp.Members = oldID, nil
 	}
-	out.Reply(r.Ticket, resp)
+	out.Reply(j.r.Ticket, resp)
 	out.Failed = append(out.Failed, func(_ time.Time, code errcode.Code, _ *coordinator.Result) {
 		swap(id, oldID)
 		old.protocols, old.clientID, old.clientHost = before.protocols, before.clientID, before.clientHost
 		old.rebalanceMs, old.sessionMs = before.rebalanceMs, before.sessionMs
 		resp := message.NewJoinGroupResponse()
 		resp.ErrorCode, resp.ProtocolName = int16(code), nil
-		replace(out, r.Ticket, resp)
+		replace(out, j.r.Ticket, resp)
 	})
 }
 
