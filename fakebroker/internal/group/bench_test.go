@@ -15,8 +15,7 @@ const (
 	benchPartitions = 5000
 )
 
-// BenchmarkClassicRebalance500Members is one rebalance of a stable group: everybody joins and syncs, the leader with an
-// assignment of 5,000 partitions.
+// BenchmarkClassicRebalance500Members measures one rebalance of a stable group with 5,000 partitions.
 func BenchmarkClassicRebalance500Members(t *testing.B) {
 	b := newBench(t, nil)
 	b.grow(map[string]int32{"orders": benchPartitions})
@@ -57,7 +56,7 @@ func BenchmarkClassicRebalance500Members(t *testing.B) {
 	}
 }
 
-// BenchmarkConsumerRebalance500Members is one more partition in a stable group: a new target, and everybody told.
+// BenchmarkConsumerRebalance500Members adds a partition to a stable group's topic, and reconciles all members.
 func BenchmarkConsumerRebalance500Members(t *testing.B) {
 	b := newBench(t, map[string]string{"group.consumer.assignment.interval.ms": "0"})
 	partitions := int32(benchPartitions)
@@ -117,4 +116,6 @@ func BenchmarkHeartbeat(t *testing.B) {
 	}
 }
 
-func epochOf(b *bench, id string) int32 { return b.m.groups["g"].protocol.(*consumerGroup).members[id].epoch }
+func epochOf(b *bench, id string) int32 {
+	return b.m.groups["g"].protocol.(*consumerGroup).members[id].epoch
+}

@@ -14,16 +14,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// simulated is a member of a consumer group as a client would be: it believes in what it was told.
+// simulated is a member of a consumer group that acts on its heartbeat responses, like a client.
 type simulated struct {
 	id     string
 	epoch  int32
 	owned  map[wire.UUID]map[int32]bool
-	wanted map[wire.UUID]map[int32]bool // told, not yet acted upon; nil for nothing new
+	wanted map[wire.UUID]map[int32]bool // received but not yet applied; nil if there is nothing new
 }
 
-// TestNobodyEverSharesAPartition is G1, G4 and G6 over seeded schedules: members of both protocols join, leave, fall silent
-// and come back, topics grow, the coordinator reloads, and at every moment each partition has at most one owner.
+// TestNoPartitionHasTwoOwners runs seeded schedules. Members of both protocols join, leave, time out and return, topics
+// grow, and the coordinator reloads. The invariants:
+//
+//	G1  a partition has at most one owner
+//	G4  epochs and generations only grow
+//	G5  without faults, every partition soon has an owner
+//	G6  a reloaded group equals the one before
 func TestNobodyEverSharesAPartition(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { churn(t, seed) })
@@ -50,7 +55,7 @@ func churn(t *testing.T, seed uint64) {
 			b.refuse = errcode.None
 			b.beat(beatRequest("g", id, -1))
 			delete(members, id)
-		case n == 13 && x != nil: // it crashes: what it had is nobody's at once
+		case n == 13 && x != nil: // it crashes and owns nothing from now on
 			delete(members, id)
 		case n == 14 && partitions < 12:
 			partitions++
@@ -80,8 +85,8 @@ func churn(t *testing.T, seed uint64) {
 	settle(t, b, members, partitions)
 }
 
-// TestClassicMembersAreAlwaysAnsweredOnce churns a classic group: every request is answered once, at the latest when the
-// coordinator goes; generations only grow; a stable group is what the log says.
+// TestEachClassicRequestGetsOneResponse churns a classic group. Every request gets one response, at the latest when the
+// coordinator unloads. Generations only grow, and a stable group equals its log.
 func TestClassicMembersAreAlwaysAnsweredOnce(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { churnClassic(t, seed) })
@@ -147,7 +152,7 @@ func churnClassic(t *testing.T, seed uint64) {
 	require.Positive(t, answered)
 }
 
-// step is one heartbeat of a member, which first acts upon what it was told.
+// step applies the last assignment and sends one heartbeat.
 func (x *simulated) step(b *bench, rnd *rand.Rand) {
 	r := beatRequest("g", x.id, x.epoch)
 	if x.epoch == 0 {
@@ -204,7 +209,7 @@ func oneOwner(t *testing.T, v *View, members map[string]*simulated, step int) {
 	}
 }
 
-// settle lets the members beat in peace: soon every partition has its owner (G5).
+// settle sends heartbeats without faults until every partition has an owner (G5).
 func settle(t *testing.T, b *bench, members map[string]*simulated, partitions int32) {
 	if len(members) == 0 {
 		return

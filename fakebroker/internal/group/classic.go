@@ -13,21 +13,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
 
-// State is the state of a group, in Kafka's words.
+// State is the state of a group, with Kafka's names.
 type State string
 
-// The states of groups. A classic group is in the first four; a consumer group is Empty, Assigning, Reconciling or Stable, a
-// streams group may be NotReady, too.
+// The states of groups. A classic group uses the first four. A consumer group is Empty, Assigning, Reconciling or
+// Stable. A streams group can also be NotReady.
 //
-// Transitions of a classic group (the causes are in history.go):
+// Transitions of a classic group:
 //
 //	Empty                ─ first member joins ──────────────────────────────► PreparingRebalance
 //	PreparingRebalance   ─ all have joined, or the join timer fires ────────► CompletingRebalance
-//	PreparingRebalance   ─ nobody is left ──────────────────────────────────► Empty
+//	PreparingRebalance   ─ no member is left ───────────────────────────────► Empty
 //	CompletingRebalance  ─ the leader's assignment is in the log ───────────► Stable
 //	CompletingRebalance  ─ a member joins, leaves or fails; sync timer ─────► PreparingRebalance
 //	Stable               ─ a member joins, leaves, fails or changes; sync timer ► PreparingRebalance
-//	(any)                ─ tombstone ───────────────────────────────────────► gone
+//	(any)                ─ tombstone ───────────────────────────────────────► Dead
 const (
 	Empty               State = "Empty"
 	PreparingRebalance  State = "PreparingRebalance"
@@ -36,42 +36,42 @@ const (
 	Assigning           State = "Assigning"
 	Reconciling         State = "Reconciling"
 	NotReady            State = "NotReady"
-	// Dead is what descriptions say of a group that does not exist.
+	// Dead is the reported state of a group that does not exist.
 	Dead State = "Dead"
 )
 
-// consumerProtocol is the protocol type of consumers; Kafka Connect and others have theirs.
+// consumerProtocol is the protocol type of consumers. Other clients, such as Kafka Connect, use other types.
 const consumerProtocol = "consumer"
 
-// A classicGroup is a group of the classic protocol: the members choose one protocol, one of them (the leader) makes the
-// assignment, and the coordinator hands it out.
+// A classicGroup is a group of the classic protocol. The members select a protocol, the leader computes the assignment,
+// and the coordinator distributes it.
 //
-// Durable are generation, protocol, leader, and each member's metadata and assignment: what the last GroupMetadata record
-// says. Who joins at the moment is not: after a restart members find out by their heartbeats and join again.
+// The GroupMetadata record stores generation, protocol, leader, and each member's metadata and assignment. A rebalance
+// in progress is not stored: after a restart, members learn from their heartbeats that they must rejoin.
 type classicGroup struct {
 	groupContext
 
 	state        State
 	since        int64 // ms, when the state was entered
 	generation   int32
-	protocolType string // "" while nobody has joined
-	protocol     string // chosen one; "" while there is none
+	protocolType string // "" until the first member joins
+	protocol     string // the selected protocol; "" if there is none
 	hasProtocol  bool
 	leader       string // member id, "" for none
 
-	members  []*classicMember // in order of joining; the first one that is there leads
+	members  []*classicMember // in order of joining; the first one succeeds a leader that leaves
 	byID     map[string]*classicMember
 	static   map[string]string // instance id -> member id
-	pending  map[string]bool   // member ids that were given out and have not been used
-	unsynced map[string]bool   // who still has to sync in this generation
+	pending  map[string]bool   // member ids that were issued but have not joined yet (KIP-394)
+	unsynced map[string]bool   // members that have not sent SyncGroup in this generation
 
-	initial  bool // the rebalance under way began in Empty
-	newcomer bool // somebody joined during the initial delay
+	initial  bool // the current rebalance started from Empty
+	newcomer bool // a member joined during the initial delay
 	delayMs  int64
 	counts   map[string]int // partitions of each subscribed topic at the last rebalance
 }
 
-// A protocol is one way of assigning that a member supports, with its metadata for it.
+// A protocol is one assignor that a member supports, with the member's metadata for it.
 type protocol struct {
 	name     string
 	metadata []byte
@@ -87,9 +87,9 @@ type classicMember struct {
 	protocols            []protocol
 	assignment           []byte
 
-	joining coordinator.Ticket // of a JoinGroup that waits
-	syncing coordinator.Ticket // of a SyncGroup that waits
-	isNew   bool               // its first JoinGroup has not been answered
+	joining coordinator.Ticket // of the waiting JoinGroup
+	syncing coordinator.Ticket // of the waiting SyncGroup
+	isNew   bool               // its first JoinGroup still waits for a response
 }
 
 func newClassicGroup(ctx groupContext) *classicGroup {
@@ -106,8 +106,8 @@ func newClassicGroup(ctx groupContext) *classicGroup {
 
 func (c *classicGroup) member(id string) *classicMember { return c.byID[id] }
 
-// validate reports whether a member, named by id and perhaps by instance, is in the group (KIP-345): an instance that
-// has another member id by now fences the old one.
+// validate checks that a member is in the group. If its instance id now belongs to another member id, the member is
+// fenced (KIP-345).
 func (c *classicGroup) validate(id string, instance *string) errcode.Code {
 	if instance != nil {
 		current, ok := c.static[*instance]
@@ -160,7 +160,7 @@ func (c *classicGroup) remove(id string) *classicMember {
 	return m
 }
 
-// joined counts the members whose JoinGroup waits.
+// joinedCount returns the number of members with a waiting JoinGroup.
 func (c *classicGroup) joined() int {
 	n := 0
 	for _, m := range c.members {
@@ -192,7 +192,7 @@ func (c *classicGroup) supports(protocolType string, names []protocol) bool {
 	return protocolType == c.protocolType && slices.ContainsFunc(names, func(p protocol) bool { return c.all(p.name) })
 }
 
-// all reports whether every member supports a protocol.
+// allSupport reports whether every member supports a protocol.
 func (c *classicGroup) all(name string) bool {
 	for _, m := range c.members {
 		if m.metadata(name) == nil {
@@ -202,8 +202,8 @@ func (c *classicGroup) all(name string) bool {
 	return true
 }
 
-// choose lets each member vote for the first of its protocols that all support. Of equally many votes the name wins that
-// comes first in a hash table of Java's, so that a group settles on the same protocol as with Apache Kafka.
+// selectProtocol lets each member vote for its first protocol that all members support. A tie is broken by the order of
+// Java's HashMap, so that the result is the same as in Apache Kafka.
 func (c *classicGroup) choose() string {
 	votes := make(map[string]int)
 	for _, m := range c.members {
@@ -223,8 +223,8 @@ func (c *classicGroup) choose() string {
 	return best
 }
 
-// javaBefore orders strings as a java.util.HashMap of the initial size, 16, iterates over them; names in the same bucket go
-// by the alphabet, where Java's go by age.
+// javaBefore reports whether a java.util.HashMap with 16 buckets iterates over a before b. Within one bucket it uses
+// alphabetical order, where Java uses insertion order.
 func javaBefore(a, b string) bool {
 	bucket := func(s string) uint32 {
 		h := uint32(hash.JavaString(s))
@@ -233,7 +233,7 @@ func javaBefore(a, b string) bool {
 	return cmp.Or(cmp.Compare(bucket(a), bucket(b)), strings.Compare(a, b)) < 0
 }
 
-// metadata is what the member says for a protocol, nil if it does not support it.
+// metadata returns the member's metadata for a protocol, or nil if it does not support it.
 func (m *classicMember) metadata(name string) []byte {
 	for i := range m.protocols {
 		if m.protocols[i].name == name {
@@ -274,9 +274,9 @@ func (c *classicGroup) validateCommit(now time.Time, req *offsetCommit, _ []comm
 	return code
 }
 
-// mayCommit are the rules of a classic group. A rebalance stops commits only from the moment on when the new generation
-// has its id (CompletingRebalance); before, members commit what they are about to give up. Those of a transaction it does
-// not stop at all, and they may come without a member (before KIP-447 they had none).
+// mayCommit checks member and generation. During PreparingRebalance members may still commit the partitions that they
+// are about to lose; during CompletingRebalance they may not. Transactional commits are allowed in both, and may omit
+// the member, as they did before KIP-447.
 func (c *classicGroup) mayCommit(member string, instance *string, generation int32, txn bool) errcode.Code {
 	if generation < 0 && c.state == Empty {
 		return errcode.None // from an admin client, or a consumer without group management

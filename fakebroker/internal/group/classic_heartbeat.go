@@ -8,7 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// heartbeat answers Heartbeat: it keeps the session alive and tells a member to join again while a rebalance waits for it.
+// heartbeat handles Heartbeat. It keeps the session alive, and returns REBALANCE_IN_PROGRESS when the member must
+// rejoin.
 func (m *Machine) heartbeat(now time.Time, r coordinator.Request, req *message.HeartbeatRequest, out *coordinator.Result) {
 	code := errcode.UnknownMemberId
 	if req.GroupId == "" {

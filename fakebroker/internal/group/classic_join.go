@@ -10,11 +10,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// newMemberJoinMs is how long the first JoinGroup of a member may wait, in ms: it cannot send heartbeats yet, and a client
-// that gave up and came back would leave a dead member behind.
+// newMemberJoinMs limits how long a member's first JoinGroup may wait. The member cannot send heartbeats yet, so a
+// client that times out and retries would otherwise leave a dead member in the group.
 const newMemberJoinMs = 5 * 60 * 1000
 
-// join answers JoinGroup: at once with an error or the id of a new member, otherwise when the join phase ends.
+// join handles JoinGroup. Errors and new member ids are returned at once; otherwise the response waits for the end of
+// the join phase.
 func (m *Machine) join(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
 	if req.GroupId == "" {
 		refuseJoin(r.Ticket, req.MemberId, errcode.InvalidGroupId, out)
@@ -47,7 +48,8 @@ func (m *Machine) join(now time.Time, r coordinator.Request, req *message.JoinGr
 	m.makeClassic(now, m.group(req.GroupId), out).join(now, r, req, out)
 }
 
-// makeClassic makes a new group and says so in the log: an empty record. An empty consumer or streams group gives way to it.
+// makeClassic creates a classic group and proposes its empty GroupMetadata record. It replaces an empty consumer or
+// streams group. Unlike other changes it takes effect at once, and is undone if the write fails.
 func (m *Machine) makeClassic(now time.Time, g *group, out *coordinator.Result) *classicGroup {
 	before := g.protocol
 	if c, ok := before.(*consumerGroup); ok {
@@ -63,7 +65,7 @@ func (m *Machine) makeClassic(now time.Time, g *group, out *coordinator.Result) 
 	g.protocol = made
 	made.since = now.UnixMilli()
 	out.Failed = append(out.Failed, func(_ time.Time, code errcode.Code, next *coordinator.Result) {
-		for _, x := range made.members { // nothing of it is in the log: the group is again what it was
+		for _, x := range made.members { // the write failed: restore the previous group
 			refuseJoin(x.joining, x.id, code, next)
 		}
 		m.timers.stopGroup(g.id, memberIDs(made))
@@ -73,7 +75,7 @@ func (m *Machine) makeClassic(now time.Time, g *group, out *coordinator.Result) 
 	return made
 }
 
-// refuseJoin answers a JoinGroup with an error; generation is -1 then.
+// refuseJoin responds to a JoinGroup with an error and generation -1.
 func refuseJoin(t coordinator.Ticket, member string, code errcode.Code, out *coordinator.Result) {
 	resp := message.NewJoinGroupResponse()
 	resp.MemberId, resp.ErrorCode = member, int16(code)
@@ -84,7 +86,7 @@ func refuseJoin(t coordinator.Ticket, member string, code errcode.Code, out *coo
 func protocolsOf(req *message.JoinGroupRequest) []protocol {
 	all := make([]protocol, len(req.Protocols))
 	for i := range req.Protocols {
-		// The bytes lie in the connection's buffer, and members stay.
+		// Copy, because the request aliases the connection's buffer.
 		all[i] = protocol{name: req.Protocols[i].Name, metadata: append([]byte{}, req.Protocols[i].Metadata...)}
 	}
 	return all
@@ -116,7 +118,7 @@ func (c *classicGroup) join(now time.Time, r coordinator.Request, req *message.J
 	}
 }
 
-// hasRoom applies group.max.size. While a group prepares a rebalance only those count that have joined it.
+// hasCapacity enforces group.max.size. During PreparingRebalance only members that have rejoined count.
 func (c *classicGroup) hasRoom(req *message.JoinGroupRequest) bool {
 	member := c.member(req.MemberId)
 	switch c.state {
@@ -128,8 +130,8 @@ func (c *classicGroup) hasRoom(req *message.JoinGroupRequest) bool {
 	return true
 }
 
-// joinDynamic takes a member that has no id. From version 4 on it is told one first and has to come back with it
-// (KIP-394), so that a client that never sees the answer leaves nothing behind but a pending id.
+// joinDynamic handles a new dynamic member. From version 4 on it gets MEMBER_ID_REQUIRED and must join again with that
+// id (KIP-394). A client that misses the response then leaves only a pending id.
 func (j *classicJoin) joinDynamic(now time.Time, out *coordinator.Result) {
 	c := j.c
 	id := j.r.ClientID + "-" + javaUUID(c.m.o.NewUUID())
@@ -142,7 +144,7 @@ func (j *classicJoin) joinDynamic(now time.Time, out *coordinator.Result) {
 	refuseJoin(j.r.Ticket, id, errcode.MemberIdRequired, out)
 }
 
-// joinStatic takes a member with an instance id and without a member id: new, or restarted.
+// joinStatic handles a static member without a member id, which is new or has restarted.
 func (j *classicJoin) joinStatic(now time.Time, out *coordinator.Result) {
 	c := j.c
 	id := *j.req.GroupInstanceId + "-" + javaUUID(c.m.o.NewUUID())
@@ -153,7 +155,7 @@ func (j *classicJoin) joinStatic(now time.Time, out *coordinator.Result) {
 	j.addMember(now, id, out)
 }
 
-// joinKnown takes a member that has its id: a pending one, or one that joins again.
+// joinKnown handles a request with a member id: a pending member, or one that rejoins.
 func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
 	c := j.c
 	if c.pending[j.req.MemberId] {
@@ -173,7 +175,7 @@ func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
 	case PreparingRebalance:
 		j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
 	case CompletingRebalance:
-		if member.sameProtocols(j.protocols) { // the answer to its last JoinGroup was lost
+		if member.sameProtocols(j.protocols) { // it missed the last JoinGroup response
 			c.heardOf(now, member)
 			out.Reply(j.r.Ticket, c.joinResponse(member))
 			return
@@ -191,7 +193,7 @@ func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
 	}
 }
 
-// addMember puts a new member into the group and has it rebalance.
+// addMember adds a new member and starts a rebalance.
 func (j *classicJoin) addMember(now time.Time, id string, out *coordinator.Result) {
 	c := j.c
 	member := &classicMember{id: id, instance: copyOf(j.req.GroupInstanceId), clientID: j.r.ClientID, clientHost: j.r.ClientHost,
@@ -208,12 +210,12 @@ func (j *classicJoin) addMember(now time.Time, id string, out *coordinator.Resul
 	c.rebalance(now, Event{Cause: MemberJoined, Member: id, Instance: deref(member.instance), Reason: deref(j.req.Reason)}, out)
 }
 
-// updateMember takes what a member that joins again says, and has the group rebalance.
+// updateMember stores the protocols and timeouts of a rejoining member and starts a rebalance.
 func (j *classicJoin) updateMember(now time.Time, member *classicMember, why Event, out *coordinator.Result) {
 	c := j.c
 	member.protocols = j.protocols
 	member.rebalanceMs, member.sessionMs = rebalanceMs(j.r.Version, j.req), j.req.SessionTimeoutMs
-	if member.joining != coordinator.NoTicket { // only the newest request of a member is answered
+	if member.joining != coordinator.NoTicket { // a newer request supersedes the waiting one
 		refuseJoin(member.joining, member.id, errcode.RebalanceInProgress, out)
 	}
 	member.joining = j.r.Ticket
@@ -221,8 +223,9 @@ func (j *classicJoin) updateMember(now time.Time, member *classicMember, why Eve
 	c.rebalance(now, why, out)
 }
 
-// replaceStatic gives a restarted static member its new id. The old one is fenced. While the group is Stable and the
-// protocol stays what it is, nobody else notices (KIP-345); the leader is told not to assign again (KIP-814).
+// replaceStatic gives a restarted static member its new member id and fences the old one. If the group is Stable and
+// its protocol does not change, there is no rebalance (KIP-345). A leader is instructed to skip the assignment
+// (KIP-814).
 func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordinator.Result) {
 	c := j.c
 	old := c.member(oldID)
@@ -262,7 +265,7 @@ func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordi
 	switch {
 	case j.r.Version >= 9:
 		resp.SkipAssignment = led
-	case led: // it must not think that it leads: the assignment stands
+	case led: // hide its leadership, so that it computes no assignment
 		resp.Leader, resp.Members = oldID, nil
 	}
 	out.Reply(j.r.Ticket, resp)
@@ -276,7 +279,7 @@ func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordi
 	})
 }
 
-// replace changes the reply to a ticket that has not left yet.
+// replace replaces the unsent response to a ticket.
 func replace(out *coordinator.Result, t coordinator.Ticket, resp any) {
 	for i := range out.Replies {
 		if out.Replies[i].Ticket == t {
@@ -285,7 +288,7 @@ func replace(out *coordinator.Result, t coordinator.Ticket, resp any) {
 	}
 }
 
-// joinResponse is the answer to a member that is in the current generation; the leader gets the members too.
+// joinResponse builds the JoinGroup response for the current generation. The leader's includes the members.
 func (c *classicGroup) joinResponse(member *classicMember) *message.JoinGroupResponse {
 	resp := message.NewJoinGroupResponse()
 	name, kind := c.protocol, c.protocolType
@@ -300,7 +303,7 @@ func (c *classicGroup) joinResponse(member *classicMember) *message.JoinGroupRes
 	return resp
 }
 
-// rebalanceMs is the rebalance timeout; version 0 had none.
+// rebalanceMs returns the rebalance timeout. Version 0 has none and uses the session timeout.
 func rebalanceMs(version int16, req *message.JoinGroupRequest) int32 {
 	if version == 0 {
 		return req.SessionTimeoutMs
@@ -308,7 +311,7 @@ func rebalanceMs(version int16, req *message.JoinGroupRequest) int32 {
 	return req.RebalanceTimeoutMs
 }
 
-// forgetPending drops an id that was given out.
+// forgetPending removes a pending member id and stops its timer.
 func (c *classicGroup) forgetPending(id string) {
 	delete(c.pending, id)
 	c.m.timers.stop(timerKey{pendingTimer, c.g.id, id})
@@ -333,12 +336,12 @@ func sameText(a, b *string) bool {
 	return (a == nil) == (b == nil) && deref(a) == deref(b)
 }
 
-// record proposes the group as it is.
+// record proposes a GroupMetadata record with the group's current state.
 func (c *classicGroup) record(id string, out *coordinator.Result) {
 	out.Record(&logrecord.GroupMetadataKey{Group: id}, c.value(nil), 3)
 }
 
-// value is the group as a record; assignments, when given, stand for the members' own.
+// value builds the GroupMetadata value. If assignments is not nil, it overrides the members' assignments.
 func (c *classicGroup) value(assignments map[string][]byte) *logrecord.GroupMetadataValue {
 	v := logrecord.NewGroupMetadataValue()
 	v.ProtocolType, v.Generation, v.CurrentStateTimestamp = c.protocolType, c.generation, c.since

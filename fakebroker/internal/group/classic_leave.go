@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// leave answers LeaveGroup: one member up to version 2, several after it, which an administrator may name by their
-// instance ids alone.
+// leave handles LeaveGroup. From version 3 on a request can name several members, and static members by instance id
+// alone.
 func (m *Machine) leave(now time.Time, r coordinator.Request, req *message.LeaveGroupRequest, out *coordinator.Result) {
 	members := req.Members
 	if r.Version < 3 {
@@ -64,8 +64,8 @@ func (c *classicGroup) leaveClassic(now time.Time, members []message.MemberIdent
 	}
 }
 
-// leaving is the event of a member that leaves. Clients that take themselves out because the application has not polled
-// say so in the reason (KIP-800).
+// leaving returns the history event for a member that leaves. A client that exceeded max.poll.interval.ms says so in
+// its reason (KIP-800).
 func leaving(id string, instance, reason *string) Event {
 	e := Event{Cause: MemberLeft, Member: id, Instance: deref(instance), Reason: deref(reason)}
 	if strings.Contains(strings.ToLower(e.Reason), "poll") {

@@ -10,7 +10,8 @@ import (
 
 func (c *classicGroup) enter(s State, now time.Time) { c.state, c.since = s, now.UnixMilli() }
 
-// rebalance begins a rebalance for a reason, or has the one that waits for members look whether all are there.
+// rebalance records the cause and starts a rebalance. If one is in its join phase already, it checks whether that phase
+// can end.
 func (c *classicGroup) rebalance(now time.Time, why Event, out *coordinator.Result) {
 	c.g.history.add(why.at(now, c.generation))
 	if c.state == PreparingRebalance {
@@ -22,7 +23,7 @@ func (c *classicGroup) rebalance(now time.Time, why Event, out *coordinator.Resu
 	c.initial = c.state == Empty
 	c.enter(PreparingRebalance, now)
 	if c.initial {
-		// The first members of a group are waited for a while, so that a fleet that starts does not rebalance for each.
+		// Wait for group.initial.rebalance.delay.ms, so that members that start together cause one rebalance.
 		c.delayMs = max(int64(c.rebalanceMs())-c.m.set.initialDelay.Milliseconds(), 0)
 		c.newcomer = false
 		if c.m.set.initialDelay <= 0 {
@@ -32,22 +33,23 @@ func (c *classicGroup) rebalance(now time.Time, why Event, out *coordinator.Resu
 		c.m.timers.set(timerKey{kind: joinTimer, group: c.g.id}, now.Add(c.m.set.initialDelay))
 		return
 	}
-	if c.allJoined() || len(c.members) == 0 { // ids that were given out have no say in when an empty group is empty
+	if c.allJoined() || len(c.members) == 0 { // pending member ids do not delay the transition to Empty
 		c.endJoin(now, out)
 		return
 	}
 	c.m.timers.set(timerKey{kind: joinTimer, group: c.g.id}, now.Add(time.Duration(c.rebalanceMs())*time.Millisecond))
 }
 
-// maybeEndJoin ends the join phase as soon as everybody is there; not so the first one, which waits for its delay.
+// maybeEndJoin ends the join phase if all members have joined. The first rebalance of a group always waits for its
+// delay.
 func (c *classicGroup) maybeEndJoin(now time.Time, out *coordinator.Result) {
 	if c.state == PreparingRebalance && !c.initial && c.allJoined() {
 		c.endJoin(now, out)
 	}
 }
 
-// joinTimeout is the end of the join phase by time. During the initial delay a newcomer prolongs it, within the rebalance
-// timeout.
+// joinTimeout ends the join phase when its timer fires. If a member joined during the initial delay, it extends the
+// delay instead, up to the rebalance timeout.
 func (c *classicGroup) joinTimeout(now time.Time, out *coordinator.Result) {
 	if c.state != PreparingRebalance {
 		return
@@ -62,7 +64,7 @@ func (c *classicGroup) joinTimeout(now time.Time, out *coordinator.Result) {
 	c.endJoin(now, out)
 }
 
-// endJoin ends the join phase: dynamic members that have not come are out, the others get a new generation.
+// endJoin ends the join phase. It removes the dynamic members that have not rejoined, and starts a new generation.
 func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
 	c.m.timers.stop(timerKey{kind: joinTimer, group: c.g.id})
 	for _, x := range append([]*classicMember(nil), c.members...) {
@@ -73,7 +75,8 @@ func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
 		}
 	}
 	if len(c.members) > 0 && !c.electJoined() {
-		// Only static members are left, and none has come: until one does, or its session ends. A client may have said 0.
+		// Only absent static members are left. Wait until one rejoins or their sessions expire. The minimum guards
+		// against a rebalance timeout of 0.
 		wait := max(time.Duration(c.rebalanceMs())*time.Millisecond, time.Second)
 		c.m.timers.set(timerKey{kind: joinTimer, group: c.g.id}, now.Add(wait))
 		return
@@ -99,7 +102,8 @@ func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
 	c.m.timers.set(timerKey{kind: syncTimer, group: c.g.id}, now.Add(time.Duration(c.rebalanceMs())*time.Millisecond))
 }
 
-// electJoined makes sure that the leader is one that has joined.
+// electJoined makes a member that has rejoined the leader, if the leader has not. It returns false if no member has
+// rejoined.
 func (c *classicGroup) electJoined() bool {
 	if l := c.member(c.leader); l != nil && l.joining != coordinator.NoTicket {
 		return true
@@ -113,7 +117,7 @@ func (c *classicGroup) electJoined() bool {
 	return false
 }
 
-// syncTimeout is the end of the sync phase: who has not synced is out.
+// syncTimeout removes the members that have not sent SyncGroup in time, and starts a rebalance.
 func (c *classicGroup) syncTimeout(now time.Time, out *coordinator.Result) {
 	if c.state != CompletingRebalance && c.state != Stable || len(c.unsynced) == 0 {
 		return
@@ -128,13 +132,13 @@ func (c *classicGroup) syncTimeout(now time.Time, out *coordinator.Result) {
 	c.rebalance(now, why, out)
 }
 
-// removeMember takes a member out, and has the group rebalance without it.
+// removeMember removes a member and starts a rebalance.
 func (c *classicGroup) removeMember(now time.Time, x *classicMember, code errcode.Code, why Event, out *coordinator.Result) {
 	c.takeOut(x, code, out)
 	c.afterLeaving(now, why, out)
 }
 
-// takeOut takes a member out; its waiting requests get code.
+// detachMember removes a member without a rebalance. Its waiting requests fail with code.
 func (c *classicGroup) takeOut(x *classicMember, code errcode.Code, out *coordinator.Result) {
 	refuseJoin(x.joining, "", code, out)
 	refuseSync(x.syncing, code, out)
@@ -153,12 +157,12 @@ func (c *classicGroup) afterLeaving(now time.Time, why Event, out *coordinator.R
 	}
 }
 
-// heardOf starts a member's session anew.
+// restartSession restarts a member's session timer.
 func (c *classicGroup) heardOf(now time.Time, x *classicMember) {
 	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(time.Duration(x.sessionMs)*time.Millisecond))
 }
 
-// onTimer takes a timer of a classic group.
+// onTimer ends the join or sync phase, forgets an unused member id, or removes a member whose session has expired.
 func (c *classicGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
 	switch key.kind {
 	case joinTimer:
@@ -171,13 +175,13 @@ func (c *classicGroup) onTimer(now time.Time, key timerKey, out *coordinator.Res
 	case sessionTimer:
 		x := c.member(key.member)
 		if x == nil || !x.isNew && (x.joining != coordinator.NoTicket || x.syncing != coordinator.NoTicket) {
-			return // who waits for us is alive; its session starts with the answer
+			return // a member with a waiting request is alive; the response restarts its session
 		}
 		c.removeMember(now, x, errcode.UnknownMemberId, Event{Cause: SessionTimeout, Member: x.id, Instance: deref(x.instance)}, out)
 	}
 }
 
-// partitionCounts is how many partitions each topic has.
+// partitionCounts returns the partition count of each topic, 0 for a missing one.
 func (c *classicGroup) partitionCounts(topics map[string]bool) map[string]int {
 	counts := make(map[string]int, len(topics))
 	for name := range topics {
@@ -189,7 +193,7 @@ func (c *classicGroup) partitionCounts(topics map[string]bool) map[string]int {
 	return counts
 }
 
-// Drop implements coordinator.Dropper: everybody who waits is told.
+// Drop implements coordinator.Dropper. It fails all waiting JoinGroup and SyncGroup requests with code.
 func (m *Machine) Drop(code errcode.Code, out *coordinator.Result) {
 	for _, g := range m.sorted() {
 		if c, ok := g.protocol.(*classicGroup); ok {

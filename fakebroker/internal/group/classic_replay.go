@@ -37,8 +37,8 @@ func (c *classicGroup) replay(_, value logrecord.Record) {
 	*c = *next // in place, because pending callbacks hold c
 }
 
-// replayMember makes a member of a record, out of the one that lives if there is one. While the log is loaded nobody lives:
-// of several records about a member the last one counts.
+// replayMember returns the member of a record, and reuses the existing one if there is one. During loading, the last
+// record also sets the member's protocols.
 func (c *classicGroup) replayMember(r *logrecord.MemberMetadata, protocolName string) *classicMember {
 	x := c.member(r.MemberId)
 	if x == nil {
@@ -56,7 +56,7 @@ func (c *classicGroup) replayMember(r *logrecord.MemberMetadata, protocolName st
 	return x
 }
 
-// onLoaded starts the sessions of a group that was loaded.
+// onLoaded starts the session timers. It starts a rebalance if the group exceeds group.max.size.
 func (c *classicGroup) onLoaded(now time.Time, out *coordinator.Result) {
 	for _, x := range c.members {
 		c.heardOf(now, x)
@@ -78,8 +78,8 @@ func memberIDs(c *classicGroup) []string {
 	return ids
 }
 
-// subscription is the set of topics that the members of a group of consumers are subscribed to; nil when the group is of
-// another type, or does not say.
+// subscription returns the topics that the members subscribe to. It returns nil if the group has no members or no
+// selected protocol, is not of protocol type consumer, or has metadata that cannot be parsed.
 func (c *classicGroup) subscription() map[string]bool {
 	if c.protocolType != consumerProtocol || len(c.members) == 0 || !c.hasProtocol {
 		return nil
@@ -97,8 +97,8 @@ func (c *classicGroup) subscription() map[string]bool {
 	return topics
 }
 
-// parseSubscription reads what a consumer says when it joins. Other languages' clients put other bytes there, and newer
-// versions may have more at the end.
+// parseSubscription decodes a consumer's JoinGroup metadata. It returns false for other formats, which some clients
+// use. It ignores the extra fields of newer versions.
 func parseSubscription(b []byte) (*message.ConsumerProtocolSubscription, bool) {
 	r := wire.NewReader(b)
 	version := r.Int16()
@@ -109,7 +109,7 @@ func parseSubscription(b []byte) (*message.ConsumerProtocolSubscription, bool) {
 	return s, true
 }
 
-// rejoinCause finds out why a member that is in the group joins again.
+// rejoinCause determines, for the history, why an existing member rejoins.
 func (c *classicGroup) rejoinCause(x *classicMember, protocols []protocol, req *message.JoinGroupRequest) Event {
 	e := Event{Cause: MemberRejoined, Member: x.id, Instance: deref(x.instance), Reason: deref(req.Reason)}
 	before, ok := parseSubscription(x.metadata(c.protocol))
@@ -156,7 +156,7 @@ func sameCounts(a, b map[string]int) bool {
 	return true
 }
 
-// javaUUID is a UUID as Java prints it, which is how classic member ids end.
+// javaUUID formats a UUID as Java does. Classic member ids end with it.
 func javaUUID(u wire.UUID) string {
 	const digits = "0123456789abcdef"
 	b := make([]byte, 0, 36)

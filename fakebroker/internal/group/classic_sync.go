@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// sync answers SyncGroup. Followers wait for the leader, whose assignment everybody gets once it is in the log.
+// sync handles SyncGroup. Followers wait until the leader's assignment is in the log.
 func (m *Machine) sync(now time.Time, r coordinator.Request, req *message.SyncGroupRequest, out *coordinator.Result) {
 	p, ok := m.protocolOf(req.GroupId).(classicAPI)
 	switch {
@@ -35,7 +35,7 @@ func (c *classicGroup) syncClassic(now time.Time, r coordinator.Request, req *me
 	case PreparingRebalance:
 		refuseSync(r.Ticket, errcode.RebalanceInProgress, out)
 	case CompletingRebalance:
-		refuseSync(member.syncing, errcode.RebalanceInProgress, out) // only the newest request of a member is answered
+		refuseSync(member.syncing, errcode.RebalanceInProgress, out) // a newer request supersedes the waiting one
 		member.syncing = r.Ticket
 		c.synced(member.id)
 		if c.leader == member.id {
@@ -64,7 +64,7 @@ func (c *classicGroup) maySync(req *message.SyncGroupRequest) errcode.Code {
 	return errcode.None
 }
 
-// synced notes that a member has synced in this generation.
+// markSynced records that a member has sent SyncGroup in this generation.
 func (c *classicGroup) synced(id string) {
 	delete(c.unsynced, id)
 	if len(c.unsynced) == 0 {
@@ -72,7 +72,8 @@ func (c *classicGroup) synced(id string) {
 	}
 }
 
-// assign takes the leader's assignment: members that it left out get none. It holds once it is in the log.
+// assign proposes the leader's assignment. Members that it omits get an empty one. The waiting members get their
+// responses once the record is written.
 func (c *classicGroup) assign(now time.Time, req *message.SyncGroupRequest, out *coordinator.Result) {
 	assignments := make(map[string][]byte, len(c.members))
 	for _, x := range c.members {
@@ -86,7 +87,7 @@ func (c *classicGroup) assign(now time.Time, req *message.SyncGroupRequest, out 
 	v := c.value(assignments)
 	v.CurrentStateTimestamp = now.UnixMilli()
 	out.Record(&logrecord.GroupMetadataKey{Group: c.g.id}, v, 3)
-	out.Written = append(out.Written, func(now time.Time, next *coordinator.Result) { // the replay has made it Stable
+	out.Written = append(out.Written, func(now time.Time, next *coordinator.Result) { // replay has made the group Stable
 		for _, x := range c.members {
 			if x.syncing != coordinator.NoTicket {
 				next.Reply(x.syncing, c.syncResponse(x))
@@ -102,7 +103,7 @@ func (c *classicGroup) assign(now time.Time, req *message.SyncGroupRequest, out 
 	})
 }
 
-// refuseSyncs takes back who waits for an assignment, and the assignments.
+// refuseSyncs fails the waiting SyncGroup requests and clears the assignments.
 func (c *classicGroup) refuseSyncs(code errcode.Code, out *coordinator.Result) {
 	if c.state != CompletingRebalance {
 		return

@@ -184,7 +184,7 @@ func TestTheProtocolWithTheMostVotesThatAllSupportIsChosen(t *testing.T) {
 	require.False(t, c.supports("connect", []protocol{{name: "a"}}))
 }
 
-// TestWhatEveryStateAnswers is the table of state against request; an empty cell would be a panic.
+// TestResponsesInEveryState sends every request in every state. A missing case would panic.
 func TestWhatEveryStateAnswers(t *testing.T) {
 	type answers struct{ heartbeat, sync, commit errcode.Code }
 	want := map[State]answers{

@@ -24,8 +24,8 @@ func (b *bench) compacted() *bench {
 	return c.replayed()
 }
 
-// TestMembersOutliveCompaction has members say something new of themselves that changes nobody's assignment: then what they say
-// stands in the log behind what they have.
+// TestMembersOutliveCompaction changes member metadata without changing assignments. In the compacted log the metadata
+// then follows the assignment.
 func TestMembersOutliveCompaction(t *testing.T) {
 	b := newBench(t, map[string]string{"group.streams.initial.rebalance.delay.ms": "0", "group.streams.assignment.interval.ms": "0"})
 	b.beat(joinConsumerRequest("c", "A", "orders"))

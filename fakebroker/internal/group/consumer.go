@@ -13,23 +13,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Member epochs that are no epochs.
+// Member epochs with a special meaning.
 const (
-	joinEpoch        int32 = 0  // in a request: I want to join
-	leaveEpoch       int32 = -1 // in a request: I leave
-	staticLeaveEpoch int32 = -2 // in a request and in the group: the static member is away and may come back
+	joinEpoch        int32 = 0  // in a request: the member joins
+	leaveEpoch       int32 = -1 // in a request: the member leaves
+	staticLeaveEpoch int32 = -2 // in a request and in the group: a static member has left temporarily
 )
 
-// memberState is how far a member is with its assignment (CurrentMemberAssignment.state).
+// memberState is the reconciliation state of a member (CurrentMemberAssignment.state).
 //
-//	stable        it has what its epoch's target gives it
-//	unrevoked     it was told to give up partitions and has not confirmed; its epoch waits for that
-//	unreleased    it has its epoch, but partitions of its target are still with others
+//	stable        it has the target assignment of its epoch
+//	unrevoked     it must revoke partitions, and keeps its epoch until it confirms that
+//	unreleased    it has the new epoch, but other members still own some of its partitions
 //
-//	stable     ─ newer target, something to give up ─► unrevoked
-//	stable     ─ newer target, nothing to give up ───► stable, or unreleased if others still have some of it
-//	unrevoked  ─ confirmed ──────────────────────────► stable, unreleased, or unrevoked again for a newer target
-//	unreleased ─ next heartbeat ─────────────────────► as from stable
+//	stable     ─ new target, partitions to revoke ─► unrevoked
+//	stable     ─ new target, nothing to revoke ────► stable or unreleased
+//	unrevoked  ─ confirmed ────────────────────────► stable, unreleased, or unrevoked again for a newer target
+//	unreleased ─ next heartbeat ───────────────────► as from stable
 type memberState int8
 
 const (
@@ -38,30 +38,31 @@ const (
 	memberUnreleased memberState = 2
 )
 
-// parts are partitions by topic, each with the member epoch at which it was assigned. Immutable once in a member.
+// parts maps topic and partition to the member epoch at which the partition was assigned. It is immutable once it
+// belongs to a member.
 type parts map[wire.UUID]map[int32]int32
 
-// A consumerGroup is a group of the consumer protocol (KIP-848): members say what they are subscribed to, the coordinator
-// makes the target assignment, and every member is brought to it at its own pace. Everything in it but stale is durable.
+// A consumerGroup is a group of the consumer protocol (KIP-848). The coordinator computes a target assignment from the
+// members' subscriptions, and reconciles each member with it independently. All state except stale comes from the log.
 type consumerGroup struct {
 	groupContext
 
-	epoch       int32 // grows with every change of subscriptions or topics
-	hash        int64 // of the topics that it reads, see metadata_hash.go
+	epoch       int32 // incremented when subscriptions or topics change
+	hash        int64 // metadata hash of the subscribed topics; see hasher
 	members     map[string]*consumerMember
 	static      map[string]string // instance id -> member id
-	targetEpoch int32             // the epoch that target was made for
-	targetAt    int64             // ms, when it was; 0 lets a new one be made at once
+	targetEpoch int32             // the group epoch that target was computed for
+	targetAt    int64             // when target was computed, in ms; 0 allows a new one at once
 	target      map[string]map[wire.UUID][]int32
 	regexes     map[string]*resolvedRegex
-	owners      map[wire.UUID]map[int32]string // who has, or has not confirmed to have given up, a partition
+	owners      map[wire.UUID]map[int32]string // the member that owns a partition or is still revoking it
 	stale       bool                           // topics have changed: the next heartbeat compares hashes
-	topics      tally                          // what members subscribe to by name
-	patterns    tally                          // and by regular expression
-	classics    int                            // members that speak the classic protocol
+	topics      tally                          // subscriptions by name
+	patterns    tally                          // subscriptions by regular expression
+	classics    int                            // number of members that use the classic protocol
 }
 
-// A consumerMember is a member of a consumer group. It is replaced, never changed.
+// A consumerMember is a member of a consumer group. It is immutable: an update replaces it.
 type consumerMember struct {
 	id                   string
 	instance, rack       *string
@@ -70,7 +71,7 @@ type consumerMember struct {
 	regex                string   // "" for none
 	rebalanceMs          int32
 	assignor             *string
-	classic              *logrecord.ClassicMemberMetadata // nil unless it speaks the classic protocol
+	classic              *logrecord.ClassicMemberMetadata // nil unless it uses the classic protocol
 
 	epoch, previous int32
 	state           memberState
@@ -137,7 +138,7 @@ func (c *consumerGroup) subscribed(topic string) bool {
 	return c.topics[topic] > 0
 }
 
-// supports reports whether a classic member with these protocols fits in with the other classic members.
+// supports reports whether all classic members, other than except, support one of these protocols.
 func (c *consumerGroup) supports(protocols []message.JoinGroupRequestProtocol, except string) bool {
 	for i := range protocols {
 		all := true
@@ -154,13 +155,13 @@ func (c *consumerGroup) supports(protocols []message.JoinGroupRequestProtocol, e
 	return false
 }
 
-// ownedByOther reports whether a partition is still with somebody else than these members.
+// ownedByOther reports whether a member other than those in self owns a partition.
 func (c *consumerGroup) ownedByOther(topic wire.UUID, partition int32, self ...string) bool {
 	owner, ok := c.owners[topic][partition]
 	return ok && !slices.Contains(self, owner)
 }
 
-// validateFetch checks who asks for offsets, if it says.
+// validateFetch checks the member id and epoch of an OffsetFetch, if the request has them.
 func (c *consumerGroup) validateFetch(member *string, epoch int32) errcode.Code {
 	if member == nil && epoch < 0 {
 		return errcode.None
@@ -177,8 +178,8 @@ func (c *consumerGroup) validateFetch(member *string, epoch int32) errcode.Code 
 	return errcode.None
 }
 
-// validateCommit are the rules of a consumer group (KIP-1251): an epoch that is not the newest still counts for the
-// partitions that the member has had since then.
+// validateCommit accepts the member's current epoch. It accepts an older one for partitions that the member has owned
+// since that epoch (KIP-1251).
 func (c *consumerGroup) validateCommit(_ time.Time, req *offsetCommit, commits []commit) errcode.Code {
 	epoch := req.GenerationIdOrMemberEpoch
 	if epoch < 0 && len(c.members) == 0 {
@@ -215,7 +216,7 @@ func (c *consumerGroup) validateCommit(_ time.Time, req *offsetCommit, commits [
 	return errcode.None
 }
 
-// tombstones ends the group in the log.
+// tombstones proposes the records that delete the group.
 func (c *consumerGroup) tombstones(out *coordinator.Result) {
 	id := c.g.id
 	members := c.sorted()
@@ -235,7 +236,7 @@ func (c *consumerGroup) tombstones(out *coordinator.Result) {
 	out.Tombstone(&logrecord.ConsumerGroupMetadataKey{GroupId: id})
 }
 
-// session is how long a member may be silent.
+// session returns a member's session timeout.
 func (c *consumerGroup) session(x *consumerMember) time.Duration {
 	if x.classic != nil {
 		return time.Duration(x.classic.SessionTimeoutMs) * time.Millisecond
@@ -250,7 +251,7 @@ func sortedTopics[V any](p map[wire.UUID]V) []wire.UUID {
 	return ids
 }
 
-// sameParts compares which partitions two assignments hold.
+// sameParts reports whether two assignments have the same partitions, ignoring epochs.
 func sameParts(a, b parts) bool {
 	return maps.EqualFunc(a, b, func(x, y map[int32]int32) bool {
 		if len(x) != len(y) {

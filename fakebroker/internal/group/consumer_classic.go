@@ -12,11 +12,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Classic members of a consumer group: the coordinator assigns for them too. Their generation is their member epoch.
-// JoinGroup stands for a heartbeat with subscription and owned partitions, SyncGroup fetches what was assigned, Heartbeat
-// tells them when to join again.
+// This file serves classic members of a consumer group. The coordinator computes their assignment too, and their
+// generation is their member epoch. JoinGroup reports subscription and owned partitions, SyncGroup fetches the
+// assignment, and Heartbeat signals when to rejoin.
 
-// joinClassic answers a JoinGroup of a member of a consumer group, at once.
+// joinClassic handles JoinGroup for a consumer group. It has no join phase and responds at once.
 func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
 	deny := func(code errcode.Code) { refuseJoin(r.Ticket, req.MemberId, code, out) }
 	if req.ProtocolType != consumerProtocol || !c.supports(req.Protocols, req.MemberId) {
@@ -113,7 +113,7 @@ func sameClassic(a, b *consumerMember) bool {
 		})
 }
 
-// classicMember finds a member that speaks the classic protocol.
+// classicMember looks up a member that uses the classic protocol, and checks its instance id and generation.
 func (c *consumerGroup) classicMember(id string, instance *string, generation int32) (*consumerMember, errcode.Code) {
 	if instance != nil {
 		current, ok := c.static[*instance]
@@ -134,7 +134,7 @@ func (c *consumerGroup) classicMember(id string, instance *string, generation in
 	return x, errcode.None
 }
 
-// syncClassic answers SyncGroup of a classic member with what it has.
+// syncClassic handles SyncGroup by returning the member's current assignment.
 func (c *consumerGroup) syncClassic(now time.Time, r coordinator.Request, req *message.SyncGroupRequest, out *coordinator.Result) {
 	x, code := c.classicMember(req.MemberId, req.GroupInstanceId, req.GenerationId)
 	if code != errcode.None {
@@ -146,7 +146,7 @@ func (c *consumerGroup) syncClassic(now time.Time, r coordinator.Request, req *m
 		refuseSync(r.Ticket, errcode.InconsistentGroupProtocol, out)
 		return
 	}
-	if c.epoch > x.epoch && x.state != memberUnrevoked { // it joins again, and gets the newer assignment then
+	if c.epoch > x.epoch && x.state != memberUnrevoked { // it must rejoin to get the newer assignment
 		c.awaitRejoin(now, x)
 		refuseSync(r.Ticket, errcode.RebalanceInProgress, out)
 		return
@@ -157,7 +157,7 @@ func (c *consumerGroup) syncClassic(now time.Time, r coordinator.Request, req *m
 	out.Reply(r.Ticket, &message.SyncGroupResponse{ProtocolType: &kind, ProtocolName: &p.Name, Assignment: c.classicAssignment(x)})
 }
 
-// classicAssignment is what a member has in the form of the classic protocol, in the version that the member speaks.
+// classicAssignment encodes a member's assignment for the classic protocol, in the version of its subscription.
 func (c *consumerGroup) classicAssignment(x *consumerMember) []byte {
 	version := int16(0)
 	if len(x.classic.SupportedProtocols) > 0 {
@@ -177,8 +177,8 @@ func (c *consumerGroup) classicAssignment(x *consumerMember) []byte {
 	return b
 }
 
-// heartbeatClassic answers Heartbeat of a classic member: it has to join again when there is something newer for it, or
-// something to give up, or when what it waited for has become free.
+// heartbeatClassic handles Heartbeat. The member must rejoin if the group has a newer epoch, if it must revoke
+// partitions, or if the partitions that it waited for are free.
 func (c *consumerGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRequest) errcode.Code {
 	x, code := c.classicMember(req.MemberId, req.GroupInstanceId, req.GenerationId)
 	if code != errcode.None {
@@ -192,7 +192,7 @@ func (c *consumerGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRe
 	return errcode.None
 }
 
-// waits reports whether something of the member's target is with others still.
+// awaitsRelease reports whether another member still owns a partition of x's target assignment.
 func (c *consumerGroup) waits(x *consumerMember) bool {
 	for topic, partitions := range c.target[x.id] {
 		for _, p := range partitions {
@@ -204,7 +204,7 @@ func (c *consumerGroup) waits(x *consumerMember) bool {
 	return false
 }
 
-// awaitRejoin gives a member its rebalance timeout to join again.
+// awaitRejoin starts the timer within which a classic member must rejoin, unless it is running.
 func (c *consumerGroup) awaitRejoin(now time.Time, x *consumerMember) {
 	key := timerKey{rejoinTimer, c.g.id, x.id}
 	if !c.m.timers.running(key) {
@@ -212,8 +212,8 @@ func (c *consumerGroup) awaitRejoin(now time.Time, x *consumerMember) {
 	}
 }
 
-// leaveClassic answers LeaveGroup about members of a consumer group, also about those that speak its own protocol: an
-// administrator removes them so.
+// leaveClassic handles LeaveGroup. It also removes members of the consumer protocol, because admin clients use this API
+// for them.
 func (c *consumerGroup) leaveClassic(now time.Time, members []message.MemberIdentity, resp *message.LeaveGroupResponse, out *coordinator.Result) {
 	var gone []*consumerMember
 	var why Event

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// DescribeConsumer asks for one group of a ConsumerGroupDescribe request. The answer is a
+// DescribeConsumer requests one group of a ConsumerGroupDescribe. The response is a
 // message.ConsumerGroupDescribeResponseDescribedGroup.
 type DescribeConsumer struct{ Group string }
 
@@ -40,7 +40,7 @@ func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, 
 	out.Reply(r.Ticket, d)
 }
 
-// owns is what a member has, with what it has not confirmed to have given up.
+// owns returns the member's assigned partitions together with those that it is still revoking.
 func (x *consumerMember) owns() map[wire.UUID][]int32 {
 	all := make(map[wire.UUID][]int32)
 	for _, p := range []parts{x.assigned, x.revoking} {
@@ -54,7 +54,7 @@ func (x *consumerMember) owns() map[wire.UUID][]int32 {
 	return all
 }
 
-// describeParts names topics; those that are gone are left out.
+// describeParts converts an assignment for the response. It omits deleted topics.
 func (c *consumerGroup) describeParts(p map[wire.UUID][]int32) []message.ConsumerGroupDescribeResponseTopicPartitions {
 	list := []message.ConsumerGroupDescribeResponseTopicPartitions{}
 	for topic, partitions := range p {

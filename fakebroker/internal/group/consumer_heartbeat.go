@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// refusal is an error on its way to a member.
+// A refusal is an error code with its message, for a response.
 type refusal struct {
 	code errcode.Code
 	text string
@@ -23,7 +23,7 @@ func refuse(code errcode.Code, format string, args ...any) *refusal {
 	return &refusal{code, fmt.Sprintf(format, args...)}
 }
 
-// consumerHeartbeat answers ConsumerGroupHeartbeat, by which members join, report, learn what they have, and leave.
+// consumerHeartbeat handles ConsumerGroupHeartbeat, with which members join, receive assignments and leave.
 func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) {
 	var c *consumerGroup
 	bad := m.set.checkBeat(r.Version, req)
@@ -49,7 +49,7 @@ func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *m
 	}
 }
 
-// checkBeat checks what a request alone shows, in Apache Kafka's order and words.
+// validateConsumerHeartbeat does the checks that need no group, with Apache Kafka's order and messages.
 func (s *settings) checkBeat(version int16, req *message.ConsumerGroupHeartbeatRequest) *refusal {
 	empty := func(p *string) bool { return p != nil && strings.TrimSpace(*p) == "" }
 	switch {
@@ -79,8 +79,8 @@ func (s *settings) checkBeat(version int16, req *message.ConsumerGroupHeartbeatR
 	return nil
 }
 
-// consumerOf returns the consumer group of an id: the one that is there, a new one for a member that joins, or what a
-// classic group becomes. What is not there yet comes with records, in out.
+// consumerOf returns the consumer group with this id. With create, it returns a detached new group if there is none, or
+// upgrades a classic group and proposes the records for that in out.
 func (m *Machine) consumerOf(now time.Time, id string, create bool, out *coordinator.Result) (*consumerGroup, *refusal) {
 	switch p := m.protocolOf(id).(type) {
 	case *consumerGroup:
@@ -98,7 +98,7 @@ func (m *Machine) consumerOf(now time.Time, id string, create bool, out *coordin
 	return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a consumer group.", id)
 }
 
-// beat is a heartbeat of a member that joins or stays.
+// heartbeat handles a heartbeat of a member that joins or stays.
 func (c *consumerGroup) beat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	id := req.MemberId
 	if id == "" {
@@ -130,7 +130,7 @@ func (c *consumerGroup) beat(now time.Time, r coordinator.Request, req *message.
 		resp.Assignment = answerParts(after.assigned)
 	}
 	if upgraded, ok := c.g.protocol.(*classicGroup); ok {
-		for _, x := range upgraded.members { // the upgrade answers who waits, also if it cannot be written
+		for _, x := range upgraded.members { // upgrade has responded to these requests, even if the write fails
 			x.joining, x.syncing = coordinator.NoTicket, coordinator.NoTicket
 		}
 	}
@@ -138,7 +138,8 @@ func (c *consumerGroup) beat(now time.Time, r coordinator.Request, req *message.
 	return nil
 }
 
-// findMember finds who sends a heartbeat, and whom a static member takes the place of.
+// findMember returns the member that sent a heartbeat, or the static member that it replaces. Both are nil for a new
+// member.
 func (c *consumerGroup) findMember(req *message.ConsumerGroupHeartbeatRequest, id string) (old, replaced *consumerMember, bad *refusal) {
 	old = c.members[id]
 	if req.InstanceId != nil {
@@ -170,8 +171,9 @@ func (c *consumerGroup) findMember(req *message.ConsumerGroupHeartbeatRequest, i
 	return old, nil, checkEpoch(old, req)
 }
 
-// checkEpoch holds a member to its epoch. The one before is accepted as long as the member has nothing that it has not
-// been given since: then the answer with the new epoch was lost. Epoch 0 is always accepted: the member has forgotten.
+// checkEpoch fences a member with a wrong epoch. The previous epoch is accepted if the member owns only partitions that
+// are still assigned to it: the response with the new epoch was lost. Epoch 0 is always accepted, because the member is
+// rejoining.
 func checkEpoch(x *consumerMember, req *message.ConsumerGroupHeartbeatRequest) *refusal {
 	const text = "The consumer group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin."
 	switch e := req.MemberEpoch; {
@@ -186,7 +188,7 @@ func checkEpoch(x *consumerMember, req *message.ConsumerGroupHeartbeatRequest) *
 	}
 }
 
-// tell takes what a heartbeat says into the member; null leaves things as they are.
+// applyHeartbeat copies the fields of a heartbeat into x. Null fields mean no change.
 func tell(x *consumerMember, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest) *refusal {
 	x.clientID, x.clientHost, x.classic = r.ClientID, r.ClientHost, nil
 	if req.InstanceId != nil {
@@ -221,19 +223,19 @@ func answerParts(p parts) *message.ConsumerGroupHeartbeatResponseAssignment {
 	return a
 }
 
-// An admission is one member's way through a request, of either protocol: its metadata, the group's epoch, the target,
-// and what of it the member may have.
+// A memberUpdate processes one join or heartbeat for a consumer group, in either protocol. It updates the member's
+// metadata, the group epoch, the target assignment and the member's current assignment, in that order.
 type admission struct {
 	ch            *change
-	old, replaced *consumerMember // as it was; the static member whose place it takes
+	old, replaced *consumerMember // the member before the request; the static member that it replaces
 	updated       *consumerMember
 	owned         ownedParts
 	known         bool
 	reason        string
-	sees          func(topic string) bool // what the member's pattern may find; nil: all
+	sees          func(topic string) bool // the topics that its regex may match; nil means all
 }
 
-// run proposes everything that follows, and returns the member as it will be.
+// run proposes all resulting records, and returns the member as it will be once they are written.
 func (a *admission) run(now time.Time, out *coordinator.Result) *consumerMember {
 	ch, c := a.ch, a.ch.c
 	ch.updated = a.updated
@@ -272,7 +274,8 @@ func (a *admission) run(now time.Time, out *coordinator.Result) *consumerMember 
 	return after
 }
 
-// resubscribed reports whether the change alone begins a new epoch. A pattern that nobody has resolved does so later.
+// resubscribed reports whether the member's new subscription bumps the group epoch. An unresolved regular expression
+// bumps it later, when it is resolved.
 func (a *admission) resubscribed(before *consumerMember) bool {
 	if before == nil {
 		before = &consumerMember{}
@@ -282,14 +285,14 @@ func (a *admission) resubscribed(before *consumerMember) bool {
 		before.regex != x.regex && (x.regex == "" || a.ch.c.regexes[x.regex] != nil)
 }
 
-// dropRegex ends a pattern that nobody else has.
+// dropRegex proposes a tombstone for a regular expression that no member uses any more.
 func (a *admission) dropRegex(regex string, out *coordinator.Result) {
 	if _, patterns := a.ch.subscriptions(); patterns[regex] == 0 && a.ch.c.regexes[regex] != nil {
 		tombstoneRegex(a.ch.id, regex, out)
 	}
 }
 
-// reader returns a test of topics: does the member read it?
+// reader returns a function that reports whether x subscribes to a topic id.
 func (ch *change) reader(x *consumerMember) func(wire.UUID) bool {
 	read := make(map[wire.UUID]bool)
 	ch.reads(x, func(name string) {
@@ -300,7 +303,8 @@ func (ch *change) reader(x *consumerMember) func(wire.UUID) bool {
 	return func(id wire.UUID) bool { return read[id] }
 }
 
-// settle starts the member's timers and writes history, at once or when the records are in the log.
+// finish starts the member's timers and updates the history. If records were proposed, it does so once they are
+// written.
 func (a *admission) settle(now time.Time, after *consumerMember, resubscribed, moved bool, out *coordinator.Result) {
 	m, id, old, epoch := a.ch.m, a.ch.id, a.old, a.ch.c.epoch
 	session := timerKey{sessionTimer, id, after.id}
@@ -341,7 +345,7 @@ func (a *admission) settle(now time.Time, after *consumerMember, resubscribed, m
 	})
 }
 
-// noteBalance writes down, once per epoch, that every member has what it shall have.
+// noteBalance adds a Balanced event to the history, once per epoch, when the group is Stable.
 func (c *consumerGroup) noteBalance(now time.Time) {
 	if c.g.history.balanced != c.epoch && c.currentState() == Stable {
 		c.g.history.balanced = c.epoch
@@ -349,7 +353,7 @@ func (c *consumerGroup) noteBalance(now time.Time) {
 	}
 }
 
-// watchRevocation gives a member that has to give up partitions its rebalance timeout for it.
+// watchRevocation runs the rebalance timeout while a member is revoking partitions, and stops it otherwise.
 func (c *consumerGroup) watchRevocation(now time.Time, x *consumerMember) {
 	key := timerKey{revokeTimer, c.g.id, x.id}
 	switch {
@@ -372,7 +376,7 @@ func first(a, b *consumerMember) *consumerMember {
 	return b
 }
 
-// merge adds what was proposed apart.
+// merge appends the records, responses and callbacks of from to out.
 func merge(out, from *coordinator.Result) {
 	out.Records = append(out.Records, from.Records...)
 	out.Replies = append(out.Replies, from.Replies...)
@@ -380,7 +384,7 @@ func merge(out, from *coordinator.Result) {
 	out.Failed = append(out.Failed, from.Failed...)
 }
 
-// topicName is the name of a topic id, "" when it is gone.
+// topicName returns the name of a topic id, or "" if the topic was deleted.
 func topicName(img *image.Image, id wire.UUID) string {
 	if t := img.TopicByID(id); t != nil {
 		return t.Name

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// leave takes a member out (epoch -1), or notes that a static member is away for a while (epoch -2): then what
-// it has stays its own until its session ends.
+// leave handles a heartbeat with epoch -1, which removes the member, or -2, with which a static member leaves
+// temporarily. The static member keeps its partitions until its session expires.
 func (c *consumerGroup) leave(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	x := c.members[req.MemberId]
 	if req.InstanceId != nil {
@@ -57,7 +57,8 @@ func tombstoneRegex(id, regex string, out *coordinator.Result) {
 	out.Tombstone(&logrecord.ConsumerGroupRegularExpressionKey{GroupId: id, RegularExpression: regex})
 }
 
-// removeMembers takes members out: a new epoch without them, or, when only classic members stay, a classic group.
+// removeMembers removes members and bumps the group epoch. If only classic members remain, it downgrades the group
+// instead.
 func (c *consumerGroup) removeMembers(now time.Time, gone []*consumerMember, why Event, out *coordinator.Result) {
 	ids := make(map[string]bool, len(gone))
 	for _, x := range gone {
@@ -91,7 +92,8 @@ func (c *consumerGroup) removeMembers(now time.Time, gone []*consumerMember, why
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { c.g.history.add(why.at(now, epoch)) })
 }
 
-// onTimer takes a timer of a consumer group.
+// onTimer resolves regular expressions, or removes a member that missed its session, revocation, rejoin or sync
+// timeout.
 func (c *consumerGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
 	defer c.m.insist(key, out)
 	x := c.members[key.member]

@@ -5,24 +5,24 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A reconciliation brings one member towards the target.
+// A reconciliation moves one member's current assignment towards its target assignment.
 type reconciliation struct {
 	c      *consumerGroup
 	member *consumerMember
-	// target is what the member shall have at targetEpoch.
+	// target is the member's target assignment at targetEpoch.
 	target      map[wire.UUID][]int32
 	targetEpoch int32
-	// owned is what the member says it has; known is false when it does not say.
+	// owned holds the partitions that the member reports. known is false if the request has no such list.
 	owned ownedParts
 	known bool
-	// reads reports whether the member is subscribed to a topic now: while the target is older than the subscription it
-	// holds partitions that the member does not want any more. Nil: the target knows best.
+	// reads reports whether the member subscribes to a topic. It is set while the target is older than the
+	// subscription, and filters the target. If it is nil, the target applies as it is.
 	reads func(wire.UUID) bool
-	// gone are members whose partitions count as free: an old id of the same static member.
+	// gone lists members whose partitions count as free: the previous member id of the same static member.
 	gone []string
 }
 
-// ownedParts are partitions as requests name them.
+// ownedParts is the set of partitions that a member reports as owned.
 type ownedParts map[wire.UUID]map[int32]bool
 
 func ownedOf(list []message.ConsumerGroupHeartbeatRequestTopicPartitions) ownedParts {
@@ -49,7 +49,7 @@ func (o ownedParts) within(p parts) bool {
 	return true
 }
 
-// run returns the member as it shall be, the same pointer when nothing changes.
+// run returns the updated member, or the same pointer if nothing changes.
 func (r *reconciliation) run() *consumerMember {
 	x := r.member
 	switch x.state {
@@ -65,7 +65,7 @@ func (r *reconciliation) run() *consumerMember {
 	return r.next()
 }
 
-// owns reports whether the member still has some of p. A member that does not say may have.
+// owns reports whether the member may still own a partition of p. That is true if it reported nothing.
 func (r *reconciliation) owns(p parts) bool {
 	if !r.known {
 		return true
@@ -92,8 +92,8 @@ func (r *reconciliation) unsubscribed() bool {
 	return false
 }
 
-// next compares what the member has with what it shall have. What it must give up comes first: until the member confirms
-// it stays at its epoch. Then it moves to the target's epoch with everything that nobody else has.
+// next computes the member's next assignment. Revocation comes first, and the member keeps its epoch until it confirms
+// that. It then gets the target epoch and all target partitions that are free.
 func (r *reconciliation) next() *consumerMember {
 	kept, revoking, added := make(parts), make(parts), make(parts)
 	unreleased := false
@@ -147,7 +147,7 @@ func (r *reconciliation) same(x *consumerMember) bool {
 	return x.epoch == old.epoch && x.previous == old.previous && x.state == old.state && sameParts(x.assigned, old.assigned) && sameParts(x.revoking, old.revoking)
 }
 
-// wanted is the target of a topic, nothing if the member does not read it any more.
+// wanted returns the target partitions of a topic, or nil if the member no longer subscribes to it.
 func (r *reconciliation) wanted(topic wire.UUID) map[int32]bool {
 	if r.reads != nil && !r.reads(topic) {
 		return nil

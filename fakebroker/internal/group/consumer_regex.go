@@ -13,13 +13,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// regexMinInterval is how long at least the resolved patterns of a group stay before new topics are looked for.
+// regexMinInterval is the minimum time between two resolutions of a group's regular expressions after topic changes.
 const regexMinInterval = 10 * time.Second
 
 // A resolvedRegex is a pattern of a group with the topics that it matched.
 type resolvedRegex struct {
 	topics  []string // sorted
-	version int64    // offset of the metadata image that was looked through
+	version int64    // offset of the metadata image that was searched
 	at      int64    // ms
 }
 
@@ -36,7 +36,7 @@ func (r *regexCache) get(pattern string) *regexp.Regexp {
 	}
 	re, bad := compileRegex(pattern)
 	if bad != nil {
-		return nil // an older log may hold what is refused today: it matches nothing
+		return nil // an invalid pattern in an old log matches nothing
 	}
 	if len(r.compiled) >= regexCacheSize || r.compiled == nil {
 		r.compiled = make(map[string]*regexp.Regexp)
@@ -45,7 +45,7 @@ func (r *regexCache) get(pattern string) *regexp.Regexp {
 	return re
 }
 
-// compileRegex compiles a pattern, which is RE2 in Apache Kafka as in Go; it has to match whole names.
+// compileRegex compiles a pattern that must match whole topic names. Apache Kafka uses RE2 syntax, as Go does.
 func compileRegex(pattern string) (*regexp.Regexp, *refusal) {
 	_, err := regexp.Compile(pattern)
 	if err == nil {
@@ -59,8 +59,8 @@ func compileRegex(pattern string) (*regexp.Regexp, *refusal) {
 	return nil, refuse(errcode.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", pattern, text)
 }
 
-// watchRegexes decides when the patterns of a group are resolved next: at once when one never was, soon when there are
-// newer topics, and from time to time.
+// watchRegexes schedules the next resolution of the group's regular expressions. That is now if one is unresolved,
+// after regexMinInterval if the metadata has changed, and otherwise after the refresh interval.
 func (c *consumerGroup) watchRegexes(now time.Time) {
 	key := timerKey{kind: regexTimer, group: c.g.id}
 	patterns := slices.Sorted(maps.Keys(c.patterns))
@@ -88,7 +88,7 @@ func (c *consumerGroup) watchRegexes(now time.Time) {
 	c.m.timers.set(key, due)
 }
 
-// resolveRegexes looks through all topics. A pattern that matches other topics than before begins a new epoch.
+// resolveRegexes matches the group's regular expressions against all topics. A changed result bumps the group epoch.
 func (c *consumerGroup) resolveRegexes(now time.Time, out *coordinator.Result) {
 	offset, _ := c.m.env.Image.Offset()
 	all := maps.Clone(c.regexes)

@@ -24,13 +24,13 @@ func consumerGroupOf(key logrecord.Record) (string, bool) {
 		return k.GroupId, true
 	case *logrecord.ConsumerGroupRegularExpressionKey:
 		return k.GroupId, true
-	case *logrecord.ConsumerGroupPartitionMetadataKey: // of Kafka before 4.1: hashes have taken its place
+	case *logrecord.ConsumerGroupPartitionMetadataKey: // written before Kafka 4.1; the metadata hash replaces it
 		return k.GroupId, true
 	}
 	return "", false
 }
 
-// replay takes one record of this group.
+// replay applies one record of this group.
 func (c *consumerGroup) replay(key, value logrecord.Record) {
 	switch k := key.(type) {
 	case *logrecord.ConsumerGroupMetadataKey:
@@ -97,8 +97,8 @@ func (c *consumerGroup) replayMember(id string, v *logrecord.ConsumerGroupMember
 	c.patterns.add(1, x.patterns()...)
 }
 
-// copyClassic copies what a record says of a classic member: its bytes lie in a buffer of the log's reader. Without
-// protocols it is the field's default, in records of a time before it existed.
+// copyClassic copies classic member metadata, whose bytes alias the log reader's buffer. A value without protocols is
+// the default in older records, and becomes nil.
 func copyClassic(v *logrecord.ClassicMemberMetadata) *logrecord.ClassicMemberMetadata {
 	if v == nil || len(v.SupportedProtocols) == 0 {
 		return nil
@@ -129,8 +129,8 @@ func (c *consumerGroup) dropMember(id string) {
 	}
 }
 
-// replayCurrent takes what a member has; nil when it is gone or begins anew. In a compacted log it may come before what the
-// member says of itself.
+// replayCurrent applies a CurrentMemberAssignment record; v is nil for a tombstone. In a compacted log it can precede
+// the member's metadata record.
 func (c *consumerGroup) replayCurrent(id string, v *logrecord.ConsumerGroupCurrentMemberAssignmentValue) {
 	old := c.members[id]
 	switch {
@@ -175,7 +175,7 @@ func (c *consumerGroup) disown(x *consumerMember) {
 	}
 }
 
-// replayParts reads partitions with their epochs; those of a time before there were any count from the member's epoch.
+// replayParts decodes partitions with their assignment epochs. Older records have none and use the member epoch.
 func replayParts(list []logrecord.ConsumerGroupCurrentMemberAssignmentValueTopicPartitions, epoch int32) parts {
 	p := make(parts, len(list))
 	for i := range list {
@@ -191,7 +191,7 @@ func replayParts(list []logrecord.ConsumerGroupCurrentMemberAssignmentValueTopic
 	return p
 }
 
-// recordMember proposes what a member says of itself.
+// recordMember proposes a MemberMetadata record.
 func recordMember(id string, x *consumerMember, out *coordinator.Result) {
 	regex := x.regex
 	out.Record(&logrecord.ConsumerGroupMemberMetadataKey{GroupId: id, MemberId: x.id}, &logrecord.ConsumerGroupMemberMetadataValue{
@@ -199,12 +199,12 @@ func recordMember(id string, x *consumerMember, out *coordinator.Result) {
 		SubscribedTopicRegex: &regex, RebalanceTimeoutMs: x.rebalanceMs, ServerAssignor: x.assignor, ClassicMemberMetadata: x.classic}, 0)
 }
 
-// recordEpoch proposes the group's epoch, and what its hash is.
+// recordEpoch proposes the record with the group epoch and the metadata hash.
 func recordEpoch(id string, epoch int32, hash int64, out *coordinator.Result) {
 	out.Record(&logrecord.ConsumerGroupMetadataKey{GroupId: id}, &logrecord.ConsumerGroupMetadataValue{Epoch: epoch, MetadataHash: hash}, 0)
 }
 
-// recordTarget proposes one member's target.
+// recordTarget proposes one member's target assignment.
 func recordTarget(id, member string, t map[wire.UUID][]int32, out *coordinator.Result) {
 	v := &logrecord.ConsumerGroupTargetAssignmentMemberValue{}
 	for _, topic := range sortedTopics(t) {
@@ -213,13 +213,13 @@ func recordTarget(id, member string, t map[wire.UUID][]int32, out *coordinator.R
 	out.Record(&logrecord.ConsumerGroupTargetAssignmentMemberKey{GroupId: id, MemberId: member}, v, 0)
 }
 
-// recordTargetEpoch proposes that the target is complete.
+// recordTargetEpoch proposes the TargetAssignmentMetadata record, which completes a target assignment.
 func recordTargetEpoch(id string, epoch int32, at int64, out *coordinator.Result) {
 	out.Record(&logrecord.ConsumerGroupTargetAssignmentMetadataKey{GroupId: id},
 		&logrecord.ConsumerGroupTargetAssignmentMetadataValue{AssignmentEpoch: epoch, AssignmentTimestamp: at}, 0)
 }
 
-// recordCurrent proposes what a member has.
+// recordCurrent proposes a member's current assignment.
 func recordCurrent(id string, x *consumerMember, out *coordinator.Result) {
 	out.Record(&logrecord.ConsumerGroupCurrentMemberAssignmentKey{GroupId: id, MemberId: x.id}, &logrecord.ConsumerGroupCurrentMemberAssignmentValue{
 		MemberEpoch: x.epoch, PreviousMemberEpoch: x.previous, State: int8(x.state),
@@ -238,7 +238,7 @@ func recordParts(p parts) []logrecord.ConsumerGroupCurrentMemberAssignmentValueT
 	return list
 }
 
-// onLoaded starts the timers of a group that was loaded.
+// onLoaded starts the group's timers. Each member gets a full session timeout.
 func (c *consumerGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	c.stale = true
 	for _, x := range c.sorted() {

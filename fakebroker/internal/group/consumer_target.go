@@ -11,27 +11,27 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// A change is a consumer group with the change that a request proposes: one member in the place of another, or fewer.
-// Hashes and targets are made of it before anything is in the log.
+// A change is a view of a consumer group with a request's changes applied. Hashes and target assignments are computed
+// from it before any record is written.
 type change struct {
 	m           *Machine
 	id          string
 	c           *consumerGroup
-	updated     *consumerMember                  // joins, or stands for the member of the same id
-	gone        map[string]bool                  // leave, or are replaced by updated
-	moved       string                           // gone static member whose target updated takes over
-	regexes     map[string]*resolvedRegex        // as they will be; nil: as they are
+	updated     *consumerMember                  // a new member, or the new version of an existing one
+	gone        map[string]bool                  // members that leave, or that updated replaces
+	moved       string                           // the static member whose target updated inherits
+	regexes     map[string]*resolvedRegex        // after the change; nil if unchanged
 	epoch       int32                            // of the group, after the change
-	hash        int64                            // likewise
-	target      map[string]map[wire.UUID][]int32 // likewise
-	targetEpoch int32                            // likewise
+	hash        int64                            // after the change
+	target      map[string]map[wire.UUID][]int32 // after the change
+	targetEpoch int32                            // after the change
 }
 
 func (c *consumerGroup) newChange() *change {
 	return &change{m: c.m, id: c.g.id, c: c, gone: make(map[string]bool), epoch: c.epoch, hash: c.hash, target: c.target, targetEpoch: c.targetEpoch}
 }
 
-// members are those after the change, by id.
+// members returns the members after the change, sorted by id.
 func (ch *change) members() []*consumerMember {
 	all := make([]*consumerMember, 0, len(ch.c.members)+1)
 	for _, x := range ch.c.members {
@@ -65,7 +65,7 @@ func (ch *change) reads(x *consumerMember, f func(topic string)) {
 	}
 }
 
-// topics are those that exist of what the members read.
+// topics returns the existing topics that the members subscribe to.
 func (ch *change) topics(members []*consumerMember) map[string]*image.Topic {
 	topics := make(map[string]*image.Topic)
 	for _, x := range members {
@@ -80,7 +80,7 @@ func (ch *change) topics(members []*consumerMember) map[string]*image.Topic {
 	return topics
 }
 
-// subscriptions returns the topics and the patterns that members subscribe to after the change. It looks only at those that change.
+// subscriptions returns the subscribed topics and patterns after the change. It visits only the members that change.
 func (ch *change) subscriptions() (topics, patterns tally) {
 	topics, patterns = maps.Clone(ch.c.topics), maps.Clone(ch.c.patterns)
 	count := func(n int, x *consumerMember) {
@@ -99,7 +99,7 @@ func (ch *change) subscriptions() (topics, patterns tally) {
 	return topics, patterns
 }
 
-// rehash works out the hash and reports whether it is another one.
+// rehash recomputes the metadata hash and reports whether it changed.
 func (ch *change) rehash() bool {
 	topics, patterns := ch.subscriptions()
 	for pattern := range patterns {
@@ -111,13 +111,13 @@ func (ch *change) rehash() bool {
 	return differs
 }
 
-// bump begins a new epoch of the group.
+// bump proposes the next group epoch.
 func (ch *change) bump(out *coordinator.Result) {
 	ch.epoch++
 	recordEpoch(ch.id, ch.epoch, ch.hash, out)
 }
 
-// assign makes a new target if the epoch has one to come, and the last one is old enough.
+// assign computes a new target assignment if the group epoch is ahead of it and the assignment interval has passed.
 func (ch *change) assign(now time.Time, out *coordinator.Result) {
 	interval := ch.c.settings().assignmentInterval
 	if ch.epoch <= ch.targetEpoch || ch.c.targetAt > 0 && now.UnixMilli()-ch.c.targetAt < interval.Milliseconds() {
@@ -160,7 +160,7 @@ func (ch *change) assign(now time.Time, out *coordinator.Result) {
 	recordTargetEpoch(ch.id, ch.epoch, now.UnixMilli(), out)
 }
 
-// targetOf is the target that the assignor starts from.
+// targetOf returns a member's previous target assignment, which the assignor starts from.
 func (ch *change) targetOf(member string) map[wire.UUID][]int32 {
 	if ch.moved != "" && member == ch.updated.id {
 		return ch.c.target[ch.moved]
@@ -168,7 +168,7 @@ func (ch *change) targetOf(member string) map[wire.UUID][]int32 {
 	return ch.c.target[member]
 }
 
-// assignor is the one that most members ask for; without a wish the first of group.consumer.assignors.
+// assignor returns the assignor that most members request, or else the first of group.consumer.assignors.
 func (ch *change) assignor(members []*consumerMember) string {
 	return ch.c.preferredAssignor(members)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// owned has the member report what an answer gave it.
+// owned makes the request report the assignment of an earlier response.
 func owned(r *message.ConsumerGroupHeartbeatRequest, from *message.ConsumerGroupHeartbeatResponse) *message.ConsumerGroupHeartbeatRequest {
 	r.TopicPartitions = []message.ConsumerGroupHeartbeatRequestTopicPartitions{}
 	if from.Assignment != nil {
@@ -87,7 +87,7 @@ func TestEpochsFence(t *testing.T) {
 	b.grow(map[string]int32{"orders": 7})
 	grown := b.beat(beatRequest("g", "A", 2))
 	require.Equal(t, int32(3), grown.MemberEpoch)
-	// The answer got lost: the member comes with its epoch before and what it had.
+	// The response was lost: the member sends its previous epoch and partitions.
 	require.Equal(t, errcode.None, code(owned(beatRequest("g", "A", 2), a)))
 	require.Equal(t, errcode.FencedMemberEpoch, code(beatRequest("g", "A", 2)), "without saying what it has")
 	require.Equal(t, errcode.None, code(joinConsumerRequest("g", "A", "orders")), "0 is always accepted")

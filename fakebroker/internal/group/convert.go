@@ -10,9 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// upgrade makes a consumer group of a classic one, because a member joins by the consumer protocol. An empty group gives
-// way; one with members takes them along, with their generation as epoch and what they have as target, provided they are
-// consumers and group.consumer.migration.policy allows it. The result is not in the log yet.
+// upgrade converts the group to a consumer group, because a member of the consumer protocol joins. An empty group is
+// simply replaced. Otherwise the generation becomes the epoch and the assignments become the target. That requires
+// protocol type consumer and a group.consumer.migration.policy that allows it. The returned group is detached: its
+// records are in out.
 func (c *classicGroup) upgrade(_ time.Time, out *coordinator.Result) (*consumerGroup, *refusal) {
 	if len(c.members) == 0 && c.state == Empty {
 		out.Tombstone(&logrecord.GroupMetadataKey{Group: c.g.id})
@@ -51,7 +52,7 @@ func (c *classicGroup) upgrade(_ time.Time, out *coordinator.Result) (*consumerG
 		converted.replay(r.Key, r.Value)
 	}
 	for _, x := range c.members {
-		refuseJoin(x.joining, x.id, errcode.RebalanceInProgress, &records) // beat forgets the tickets once it is sure to send this
+		refuseJoin(x.joining, x.id, errcode.RebalanceInProgress, &records) // heartbeat clears the tickets if it succeeds
 		refuseSync(x.syncing, errcode.RebalanceInProgress, &records)
 	}
 	records.Written = append(records.Written, func(now time.Time, _ *coordinator.Result) {
@@ -81,7 +82,7 @@ func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 	member := &consumerMember{id: x.id, instance: x.instance, rack: copyOf(s.RackId), clientID: x.clientID, clientHost: x.clientHost,
 		topics: sortedStrings(s.Topics), rebalanceMs: x.rebalanceMs, epoch: c.generation, previous: c.generation,
 		assigned: make(parts), classic: &logrecord.ClassicMemberMetadata{SessionTimeoutMs: x.sessionMs}}
-	// The chosen protocol comes first: it is the one that the member goes on with.
+	// The selected protocol goes first, because the member continues with it.
 	for _, p := range x.protocols {
 		converted := logrecord.ClassicProtocol{Name: p.name, Metadata: p.metadata}
 		if p.name == name {
@@ -91,7 +92,7 @@ func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 		member.classic.SupportedProtocols = append(member.classic.SupportedProtocols, converted)
 	}
 	if len(x.assignment) == 0 {
-		return member, true // none yet: it takes part in the next target
+		return member, true // no assignment yet: the next target includes it
 	}
 	a, ok := parseAssignment(x.assignment)
 	if !ok {
@@ -107,9 +108,9 @@ func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 	return member, true
 }
 
-// stillHeld finds what cooperative members have to give up after the last rebalance and may still hold: what they said they
-// had when they joined it, and nobody was given. Nobody else may have that before they have joined again without it. Apache
-// Kafka takes it for free.
+// markUnrevoked finds partitions that cooperative members may still hold: those that they reported as owned and that no
+// member was assigned. It marks them as being revoked, so that no other member gets them before the owner has rejoined.
+// Apache Kafka treats them as free.
 func (c *classicGroup) stillHeld(members []*consumerMember) {
 	taken := make(parts)
 	for _, x := range members {
@@ -149,8 +150,8 @@ func parseAssignment(b []byte) (*message.ConsumerProtocolAssignment, bool) {
 	return a, true
 }
 
-// downgrade makes a classic group of a consumer group once nobody but classic members is left of it, and has it rebalance.
-// The generation is the group's epoch, so that the members' commits go on being accepted. It reports whether it did.
+// downgrade converts the group to a classic group if only classic members remain without gone, and starts a rebalance.
+// The group epoch becomes the generation, so that commits stay valid. It reports whether it converted the group.
 func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, out *coordinator.Result) bool {
 	if !c.m.set.migrationDown || len(c.members)-c.classics > len(gone) {
 		return false
@@ -193,7 +194,7 @@ func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, 
 				member.protocols = append(member.protocols, protocol{p.Name, p.Metadata})
 			}
 			for _, kind := range []timerKind{revokeTimer, rejoinTimer, conversionSync} {
-				c.m.timers.stop(timerKey{kind, c.g.id, x.id}) // or they would strike if the group is converted back soon
+				c.m.timers.stop(timerKey{kind, c.g.id, x.id}) // or they would fire after a quick upgrade
 			}
 			classic.heardOf(now, member)
 		}
@@ -203,7 +204,7 @@ func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, 
 	return true
 }
 
-// commonProtocol is the first of the first member's protocols that all have.
+// commonProtocol returns the first member's first protocol that all members support.
 func (c *consumerGroup) commonProtocol(members []*consumerMember) string {
 	for _, p := range members[0].classic.SupportedProtocols {
 		all := true

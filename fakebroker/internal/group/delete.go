@@ -7,12 +7,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Delete asks to delete groups. The answer is a []errcode.Code, one for each.
+// Delete requests the deletion of groups. The response is a []errcode.Code with one code per group.
 type Delete struct{ Groups []string }
 
 // delete removes groups without members, with their offsets.
 func (m *Machine) delete(_ time.Time, r coordinator.Request, req Delete, out *coordinator.Result) {
-	out.Divisible = true // a part of it is repeated when the client asks again
+	out.Divisible = true // safe to write in parts: the client's retry deletes the rest
 	codes := make([]errcode.Code, len(req.Groups))
 	seen := make(map[string]bool)
 	for i, id := range req.Groups {

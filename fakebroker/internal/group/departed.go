@@ -6,8 +6,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 )
 
-// Departed says that no member of any group exists any more: the log is a copy of another cluster's, and the members stay with
-// that one. Who joins here need not wait until their sessions end. Generations and offsets stay. There is no answer.
+// Departed removes all members of all groups. It is sent when the log is a copy of another cluster's, whose members
+// never connect here. New members then need not wait for the old sessions to expire. Generations and offsets stay.
+// There is no response.
 type Departed struct{}
 
 func (m *Machine) departed(now time.Time, out *coordinator.Result) {

@@ -5,14 +5,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// notAsked is the set of authorized operations that nobody asked for.
+// operationsOmitted is the value of AuthorizedOperations when the client did not request them.
 const notAsked int32 = -1 << 31
 
-// Describe asks for one group of a DescribeGroups request. The answer is a message.DescribeGroupsResponseDescribedGroup.
+// Describe requests one group of a DescribeGroups. The response is a message.DescribeGroupsResponseDescribedGroup.
 type Describe struct{ Group string }
 
-// describe answers about classic groups. A group that is not there, or of another kind, was Dead without an error up to
-// version 5, and is an error since.
+// describe handles DescribeGroups, which covers only classic groups. Any other group is Dead, with GROUP_ID_NOT_FOUND
+// from version 6 on.
 func (m *Machine) describe(r coordinator.Request, req Describe, out *coordinator.Result) {
 	d := message.DescribeGroupsResponseDescribedGroup{GroupId: req.Group, GroupState: string(Dead), AuthorizedOperations: notAsked}
 	c, bad := findGroup[*classicGroup](m, req.Group, classicType)

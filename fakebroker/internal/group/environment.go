@@ -10,16 +10,16 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
-// An Environment is what a machine goes by that does not come from its log: the cluster's metadata and the broker's
-// configs. A new one comes as a request.
+// An Environment holds the inputs of a Machine that do not come from its log: cluster metadata and broker configs.
+// Updates arrive as requests.
 type Environment struct {
 	Image  *image.Image
 	Config *config.Layers
-	// Changed lists the topics that differ from the environment before; nil after a change of configs alone.
+	// Changed lists the topics that changed since the previous Environment. It is nil if only configs changed.
 	Changed []image.TopicChange
 }
 
-// settings are the broker's configs in the form that the machine uses; times are durations.
+// settings holds the parsed broker configs.
 type settings struct {
 	classic, consumer bool // group.coordinator.rebalance.protocols
 
@@ -33,8 +33,8 @@ type settings struct {
 
 	consumerMaxSize  int
 	assignors        []string // in order of preference
-	migrationUp      bool     // classic groups become consumer groups
-	migrationDown    bool     // and the other way round
+	migrationUp      bool     // classic groups may be upgraded online
+	migrationDown    bool     // consumer groups may be downgraded online
 	regexRefresh     time.Duration
 	consumerDefaults consumerSettings
 	config           *config.Layers
@@ -89,8 +89,8 @@ func assignorName(name string) string {
 	return name
 }
 
-// settings returns what holds for one group: its dynamic configs, kept within the broker's limits, over the
-// broker's own.
+// settings returns the group's effective configs. Its dynamic configs override the broker's, clamped to the broker's
+// limits.
 func (c *consumerGroup) settings() consumerSettings {
 	s := c.m.set.consumerDefaults
 	overrides := c.m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: c.g.id})

@@ -64,7 +64,7 @@ func appendFuzzRecord(dst, key, value []byte) []byte {
 	return append(wire.AppendInt32(dst, int32(len(value))), value...)
 }
 
-// serveAll asks everything of every group, and lets time pass.
+// serveAll sends every kind of request to every group, and lets time pass.
 func serveAll(b *bench) {
 	for _, g := range b.m.sorted() {
 		id := g.id
@@ -103,8 +103,8 @@ var groupKeys = []wire.Key{wire.KeyJoinGroup, wire.KeySyncGroup, wire.KeyHeartbe
 	wire.KeyListGroups, wire.KeyConsumerGroupHeartbeat, wire.KeyStreamsGroupHeartbeat, wire.KeyStreamsGroupTopologyDescriptionUpdate,
 	wire.KeyShareGroupHeartbeat, wire.KeyAlterShareGroupOffsets, wire.KeyDeleteShareGroupOffsets}
 
-// FuzzRequests sends a machine with every kind of group whatever can be decoded. Every request is answered once, at the
-// latest when the coordinator goes.
+// FuzzRequests sends decodable requests to a machine with every type of group. Each gets one response, at the latest
+// when the coordinator unloads.
 func FuzzRequests(f *testing.F) {
 	for i, req := range []message.Request{joinRequest("c", "", "orders"), syncRequest("c", "m", 1), &message.HeartbeatRequest{GroupId: "c"},
 		&message.LeaveGroupRequest{GroupId: "c", Members: []message.MemberIdentity{{MemberId: "A"}}}, commitRequest("m", "A", 2, 7),

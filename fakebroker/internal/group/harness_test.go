@@ -158,7 +158,7 @@ func (b *bench) reply(out *coordinator.Result) {
 	}
 }
 
-// ask sends a request; its reply may come later.
+// send sends a request. Its response may come later.
 func (b *bench) ask(version int16, body any) coordinator.Ticket {
 	b.last++
 	ticket := b.last
@@ -302,7 +302,7 @@ func (b *bench) classic(id string, n int) []string {
 	return ids
 }
 
-// finish syncs everybody whose JoinGroup was answered.
+// finish sends SyncGroup for every member that has a JoinGroup response.
 func (b *bench) finish(id string, ids []string, tickets []coordinator.Ticket) {
 	b.t.Helper()
 	var leader *message.JoinGroupResponse

@@ -2,7 +2,7 @@ package group
 
 import "time"
 
-// Cause says why a group rebalanced, or what became of it.
+// Cause is the kind of an Event, usually the reason for a rebalance.
 type Cause string
 
 // The causes in a history.
@@ -12,26 +12,26 @@ const (
 	MemberRejoined       Cause = "member rejoined"
 	StaticMemberReplaced Cause = "static member replaced"
 	SessionTimeout       Cause = "session timeout"
-	PollIntervalExceeded Cause = "poll interval exceeded" // the member left and said so
+	PollIntervalExceeded Cause = "poll interval exceeded" // the member left and gave this reason
 	RebalanceTimeout     Cause = "rebalance timeout"      // the member did not join, or revoke, in time
 	SyncTimeout          Cause = "sync timeout"
 	SubscriptionChanged  Cause = "subscription changed"
-	PartitionsChanged    Cause = "partitions changed" // of a subscribed topic: more of them, or the topic came or went
-	MemberFenced         Cause = "member fenced"      // by an operator of the test broker
-	Forced               Cause = "forced"             // likewise
+	PartitionsChanged    Cause = "partitions changed" // a subscribed topic was created, deleted or expanded
+	MemberFenced         Cause = "member fenced"      // by FenceMember
+	Forced               Cause = "forced"             // by ForceRebalance, or a lowered group.max.size
 	WriteFailed          Cause = "write failed"
-	Balanced             Cause = "balanced"  // the rebalance is over: every member has, or can ask for, its part
+	Balanced             Cause = "balanced"  // the rebalance is complete: every member has or can fetch its assignment
 	Converted            Cause = "converted" // between the classic and the consumer protocol
 )
 
-// An Event is one line of a group's history.
+// An Event is one entry of a group's history.
 type Event struct {
 	At     time.Time
 	Cause  Cause
-	Member string // whose doing it was; "" for nobody's
+	Member string // the member that caused it, or ""
 	// Instance is the member's group.instance.id, "" for a dynamic one.
 	Instance string
-	// Reason is what the member gave as its reason (KIP-800), or more words on the cause.
+	// Reason is the reason that the member sent (KIP-800), or details of the cause.
 	Reason string
 	// Generation is the group's generation or epoch before the event.
 	Generation int32
@@ -49,15 +49,17 @@ const historyLimit = 1000
 type history struct {
 	events  []Event
 	dropped int
-	// What is not worth a record: the last epoch that came to balance, and when patterns were resolved last.
+	// These fields are not worth a record: the last epoch that became Stable, and the last resolution of regular
+	// expressions.
 	balanced        int32
 	resolvedAt      int64
 	resolvedVersion int64
-	// sees says for each pattern which topics it may find, as the last member said that has it; nil or absent: all.
+	// sees holds, for each regular expression, which topics the last member that sent it is authorized for. A missing
+	// entry allows all topics.
 	sees map[string]func(topic string) bool
 }
 
-// look notes what a member's pattern may find.
+// setAuthorized records which topics a regular expression may match.
 func (h *history) look(pattern string, sees func(topic string) bool) {
 	if pattern == "" || sees == nil {
 		return

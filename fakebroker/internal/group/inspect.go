@@ -10,18 +10,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Inspect asks for everything about one group. The answer is a *View, of state Dead when the group is not there.
+// Inspect requests the whole state of one group. The response is a *View, with state Dead if the group does not exist.
 type Inspect struct{ Group string }
 
-// A View is a group as it is at one moment. It shares nothing with the machine.
+// A View is a snapshot of a group. It shares no memory with the Machine.
 type View struct {
 	ID           string
 	Type         string // "classic", "consumer", "share" or "streams"; "" for a group that is not there
 	State        State
 	ProtocolType string // "consumer" for consumers of either protocol
-	Protocol     string // of a classic group the chosen assignor, of a consumer group the server-side one
+	Protocol     string // the assignor: client-side in a classic group, else server-side
 	Generation   int32  // generation of a classic group, epoch of a consumer group
-	// AssignmentEpoch is the epoch that the target of a consumer group was made for.
+	// AssignmentEpoch is the group epoch that the target assignment was computed for.
 	AssignmentEpoch int32
 	Leader          string // member id, classic groups only
 	Members         []Member
@@ -37,14 +37,14 @@ type Member struct {
 	Host       string
 	// Epoch is the member epoch of a consumer group, the generation of a classic one.
 	Epoch int32
-	// State is how far the member is: "stable", "unrevoked" or "unreleased" in a consumer group; "joining", "syncing" or
-	// "stable" in a classic one.
+	// State is "stable", "unrevoked" or "unreleased" in a consumer group, and "joining", "syncing" or "stable" in a
+	// classic one.
 	State    string
-	Classic  bool     // speaks the classic protocol
-	Topics   []string // that it is subscribed to by name
-	Regex    string   // that it is subscribed to by pattern
+	Classic  bool     // uses the classic protocol
+	Topics   []string // subscribed by name
+	Regex    string   // subscribed by regular expression
 	Assigned []TopicPartition
-	Revoking []TopicPartition // told to give up, not confirmed
+	Revoking []TopicPartition // being revoked, not yet confirmed
 	Target   []TopicPartition // consumer groups only
 }
 
@@ -81,7 +81,7 @@ func (m *Machine) inspect(r coordinator.Request, req Inspect, out *coordinator.R
 	out.Reply(r.Ticket, v)
 }
 
-// nameOf names a topic, by its id when it is gone.
+// nameOf returns a topic's name, or its id as text if the topic was deleted.
 func nameOf(img *image.Image, id wire.UUID) string {
 	if name := topicName(img, id); name != "" {
 		return name
@@ -98,7 +98,7 @@ func sortPartitions(list []TopicPartition) {
 	})
 }
 
-// ForceRebalance has a group rebalance for no reason of its own. The answer is an errcode.Code.
+// ForceRebalance starts a rebalance, for tests. The response is an errcode.Code.
 type ForceRebalance struct{ Group string }
 
 func (m *Machine) force(now time.Time, r coordinator.Request, req ForceRebalance, out *coordinator.Result) {
@@ -111,11 +111,10 @@ func (m *Machine) force(now time.Time, r coordinator.Request, req ForceRebalance
 	out.Reply(r.Ticket, errcode.None)
 }
 
-// FenceMember takes a member, named by its id or instance id, out of a group as if it had never been there. The answer is
-// an errcode.Code.
+// FenceMember removes a member, given by member id or instance id, for tests. The response is an errcode.Code.
 type FenceMember struct{ Group, Member string }
 
-// ExpireSession does what the end of a member's session does. The answer is an errcode.Code.
+// ExpireSession removes a member as if its session had expired. The response is an errcode.Code.
 type ExpireSession struct{ Group, Member string }
 
 func (m *Machine) takeMember(now time.Time, r coordinator.Request, id, member string, cause Cause, out *coordinator.Result) {

@@ -14,7 +14,7 @@ const (
 	streamsType  = "streams"
 )
 
-// list answers ListGroups for this partition. Filters do not mind case; no filter lets all pass.
+// list handles ListGroups for this partition. Filters ignore case, and an empty filter matches all groups.
 func (m *Machine) list(r coordinator.Request, req *message.ListGroupsRequest, out *coordinator.Result) {
 	resp := &message.ListGroupsResponse{Groups: []message.ListedGroup{}}
 	for _, g := range m.sorted() {

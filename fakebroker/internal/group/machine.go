@@ -13,13 +13,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Options are what a Machine is made of.
+// Options configure a Machine.
 type Options struct {
 	Environment Environment
-	// NewUUID makes member ids.
+	// NewUUID generates the random part of member ids.
 	NewUUID func() wire.UUID
-	// Changed, when it is set, is called with the id of each group that a request or a timer may have changed, after its
-	// records were replayed. Tests wait with it.
+	// Changed is optional. It is called with the id of each group that a request or a timer may have changed, after its
+	// records were replayed. Tests use it to wait for a state.
 	Changed func(group string)
 }
 
@@ -30,12 +30,12 @@ type Machine struct {
 	env    Environment
 	set    settings
 	groups map[string]*group
-	txns   map[int64]map[string]bool // groups that a producer's open transaction has offsets for
+	txns   map[int64]map[string]bool // by producer id: the groups with offsets in its open transaction
 	timers timers
 	loaded bool
 	regex  regexCache
 	hashes topicHashes
-	empty  []*group // of which perhaps nothing is left
+	empty  []*group // candidates for sweep
 }
 
 // A group holds all state of one group id. Its offsets and history survive a change of its protocol.
@@ -148,7 +148,7 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 	}
 }
 
-// changed has those told who wait for a group, after everything that this result brings.
+// changed calls Options.Changed for a group once the records in out are written.
 func (m *Machine) changed(id string, out *coordinator.Result) {
 	out.Written = append(out.Written, func(time.Time, *coordinator.Result) { m.o.Changed(id) })
 }
@@ -175,7 +175,7 @@ func (m *Machine) Replay(offset int64, key, value logrecord.Record) error {
 	return nil
 }
 
-// Loaded implements coordinator.Shard: members have their whole timeout from now on, whatever was left of it before.
+// Loaded implements coordinator.Shard. Every member starts with a full session timeout.
 func (m *Machine) Loaded(now time.Time, out *coordinator.Result) {
 	m.loaded = true
 	m.sweep()
@@ -209,10 +209,10 @@ func (m *Machine) Tick(now time.Time, out *coordinator.Result) {
 	m.changed(key.group, out)
 }
 
-// retryTimer is when a timer fires again whose records the log refused, as in Apache Kafka.
+// retryTimer is the delay before a timer fires again after its records could not be written, as in Apache Kafka.
 const retryTimer = 500 * time.Millisecond
 
-// insist keeps a timer from being forgotten: what it is for is not done before it is in the log.
+// retryOnFailure sets the timer again if the records that it proposed cannot be written.
 func (m *Machine) insist(key timerKey, out *coordinator.Result) {
 	if len(out.Records) == 0 {
 		return
@@ -224,8 +224,8 @@ func (m *Machine) insist(key timerKey, out *coordinator.Result) {
 	})
 }
 
-// follow takes a new environment. Groups notice changed topics themselves: consumer groups here, classic ones when their
-// leader does.
+// setEnvironment installs a new Environment. It deletes the offsets of deleted topics and passes topic changes to the
+// groups.
 func (m *Machine) follow(now time.Time, e Environment, out *coordinator.Result) {
 	if e.Config != m.env.Config {
 		m.set = readSettings(e.Config)
@@ -255,7 +255,7 @@ func (m *Machine) sorted() []*group {
 	return all
 }
 
-// group returns the group of an id, new if need be.
+// group returns the group with this id, and creates a dead one if there is none.
 func (m *Machine) group(id string) *group {
 	g := m.groups[id]
 	if g == nil {
@@ -265,11 +265,11 @@ func (m *Machine) group(id string) *group {
 	return g
 }
 
-// forget notes a group of which nothing may be left. It is not removed at once: further records of the same batch may go
-// on with it, as another kind of group.
+// forget marks a group for sweep. It is not removed at once, because later records of the same batch may continue it as
+// another type.
 func (m *Machine) forget(g *group) { m.empty = append(m.empty, g) }
 
-// sweep removes the groups of which nothing is left. It comes before everything that looks for groups.
+// sweep removes the marked groups that are dead and have no offsets. It runs before every request and timer.
 func (m *Machine) sweep() {
 	for _, g := range m.empty {
 		if g.dead() && g.offsets.count == 0 && g.pending.empty() && m.groups[g.id] == g {
@@ -289,7 +289,7 @@ func compare(a, b string) int {
 	return 0
 }
 
-// topic finds what a request names by name or by id.
+// topic looks up a topic by name, or by id if the name is empty.
 func (m *Machine) topic(name string, id wire.UUID) *image.Topic {
 	if name == "" && !id.IsZero() {
 		return m.env.Image.TopicByID(id)

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// A consumer group's record holds a hash of the topics that it reads: when the hash changes, the group's epoch does. All
-// numbers are little endian, strings are UTF-16 code units followed by their count:
+// A hasher builds the input of Apache Kafka's metadata hash. A group's record stores the hash of its topics, and a new
+// hash bumps the group epoch. Numbers are little endian. Strings are UTF-16 code units followed by their count.
 //
 //	topic: 0 (format), id (two longs), name, partition count, per partition: number, racks of its replicas, sorted, each
 //	       with its length before it
@@ -42,7 +42,7 @@ func utf16Units(s string) []uint16 {
 	return units
 }
 
-// hashTopic hashes a topic of which racks gives the racks of each partition's replicas.
+// hashTopic returns the metadata hash of a topic. racks holds the replicas' racks for each partition.
 func hashTopic(id wire.UUID, name string, racks [][]string) int64 {
 	h := hasher{b: []byte{0}}
 	h.long(int64(binary.BigEndian.Uint64(id[:8])))
@@ -61,7 +61,7 @@ func hashTopic(id wire.UUID, name string, racks [][]string) int64 {
 	return int64(xxh3.Hash(h.b))
 }
 
-// hashTopics hashes what a group reads; 0 for nothing. names must be sorted.
+// hashTopics combines the hashes of a group's topics, and returns 0 for none. names must be sorted.
 func hashTopics(names []string, hash func(name string) int64) int64 {
 	if len(names) == 0 {
 		return 0
@@ -73,7 +73,7 @@ func hashTopics(names []string, hash func(name string) int64) int64 {
 	return int64(xxh3.Hash(h.b))
 }
 
-// racksOf lists the racks of the replicas of each partition, as far as brokers have one.
+// racksOf returns the replicas' racks for each partition. It skips brokers without a rack.
 func racksOf(img *image.Image, t *image.Topic) [][]string {
 	racks := make([][]string, len(t.Partitions))
 	for i, p := range t.Partitions {

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// offsetCommit is OffsetCommit, or TxnOffsetCommit in the same form.
+// offsetCommit is an OffsetCommit request, or a TxnOffsetCommit converted to one.
 type offsetCommit struct {
 	*message.OffsetCommitRequest
 	version int16
@@ -19,15 +19,15 @@ type offsetCommit struct {
 	txn     *coordinator.TxnBatch // nil for OffsetCommit
 }
 
-// commitOffsets answers OffsetCommit.
+// commitOffsets handles OffsetCommit.
 func (m *Machine) commitOffsets(now time.Time, r coordinator.Request, req *message.OffsetCommitRequest, out *coordinator.Result) {
 	out.Reply(r.Ticket, m.commit(now, &offsetCommit{OffsetCommitRequest: req, version: r.Version, byID: r.Version >= 10}, out))
 }
 
-// commit proposes offsets. First each topic and partition is looked up; what is not there does not reach the group. Then
-// the group decides about the rest as a whole: may this member commit? Last each metadata string is measured.
+// commit proposes offsets. It first rejects unknown topics and partitions. The group then validates the member for all
+// others together. Last, the size of each metadata string is checked.
 //
-// Topics that are refused come first in the answer, as in Apache Kafka's.
+// Rejected topics come first in the response, as in Apache Kafka.
 func (m *Machine) commit(now time.Time, req *offsetCommit, out *coordinator.Result) *message.OffsetCommitResponse {
 	var refused, taken []message.OffsetCommitResponseTopic
 	var commits []commit
@@ -52,7 +52,7 @@ func (m *Machine) commit(now time.Time, req *offsetCommit, out *coordinator.Resu
 		case len(answer.Partitions) > 0:
 			answer.Partitions = append(bad, answer.Partitions...)
 			taken = append(taken, answer)
-		case len(bad) > 0: // a topic without partitions is not in the answer
+		case len(bad) > 0: // a topic without partitions is left out
 			answer.Partitions = bad
 			refused = append(refused, answer)
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// deleteOffsets answers OffsetDelete. Offsets of topics that a member is subscribed to stay; a group with members that
-// does not say what they are subscribed to keeps all.
+// deleteOffsets handles OffsetDelete. Offsets of subscribed topics cannot be deleted. If a group has members and their
+// subscriptions are unknown, none can.
 func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDeleteRequest, out *coordinator.Result) {
 	resp := &message.OffsetDeleteResponse{Topics: []message.OffsetDeleteResponseTopic{}}
 	g := m.groups[req.GroupId]
@@ -38,7 +38,7 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 				}
 			}
 			result := message.OffsetDeleteResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: int16(code)}
-			if code == errcode.UnknownTopicOrPartition { // these come first in Apache Kafka's answer
+			if code == errcode.UnknownTopicOrPartition { // these come first in Apache Kafka's response
 				answer.Partitions = append([]message.OffsetDeleteResponsePartition{result}, answer.Partitions...)
 				continue
 			}

@@ -6,18 +6,18 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 )
 
-// expireOffsets runs every offsets.retention.check.interval.ms: it ends the offsets that are too old, and groups without
-// members and offsets.
+// expireOffsets runs every offsets.retention.check.interval.ms. It deletes expired offsets, and groups without members
+// and offsets.
 //
-// From when an offset's age counts (KIP-211):
+// The retention period of an offset starts as follows (KIP-211):
 //
-//	classic, never joined                    its commit
+//	classic, never joined                    at its commit
 //	classic, Empty                           when the group became empty
-//	classic of protocol type consumer        its commit, for topics that no member is subscribed to
+//	classic of protocol type consumer        at its commit, for topics that no member subscribes to
 //	classic of another type, with members    never
-//	consumer, streams                        its commit, for topics that no member is subscribed to
+//	consumer, streams                        at its commit, for topics that no member subscribes to
 //
-// What an open transaction is about to change does not expire, nor does its group.
+// An offset with a pending transactional commit does not expire, nor does its group.
 func (m *Machine) expireOffsets(now time.Time, out *coordinator.Result) {
 	out.Divisible = true
 	for _, g := range m.sorted() {

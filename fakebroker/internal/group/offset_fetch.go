@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// FetchOffsets asks for the offsets of one group: one group of an OffsetFetch request, in the form of version 8 and up.
-// The answer is a message.OffsetFetchResponseGroup.
+// FetchOffsets requests the offsets of one group of an OffsetFetch, in the form of version 8 and later. The response is
+// a message.OffsetFetchResponseGroup.
 type FetchOffsets struct {
 	Group         message.OffsetFetchRequestGroup
 	RequireStable bool
@@ -50,8 +50,8 @@ func (m *Machine) fetchOffsets(r coordinator.Request, req FetchOffsets, out *coo
 	out.Reply(r.Ticket, resp)
 }
 
-// fetched is the answer about one partition; -1 where nothing is committed, or where the commit was of a topic that had
-// the name before. With stable there is no answer while a transaction may change it. A nil group has none.
+// fetched returns the result for one partition. The offset is -1 if none is committed, or if it belongs to a deleted
+// topic of the same name. With stable, a pending transactional commit gives UNSTABLE_OFFSET_COMMIT. g may be nil.
 func (g *group) fetched(topic string, id wire.UUID, partition int32, stable bool, code errcode.Code) message.OffsetFetchResponsePartitions {
 	none := ""
 	p := message.OffsetFetchResponsePartitions{PartitionIndex: partition, CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: &none, ErrorCode: int16(code)}
@@ -70,7 +70,7 @@ func (g *group) fetched(topic string, id wire.UUID, partition int32, stable bool
 	return p
 }
 
-// allOffsets lists everything a group has committed. By id only what still has one can be told.
+// allOffsets lists all committed offsets of a group. From version 10 on topics go by id, so deleted ones are left out.
 func (m *Machine) allOffsets(g *group, stable bool, version int16) []message.OffsetFetchResponseTopics {
 	all := []message.OffsetFetchResponseTopics{}
 	if g == nil {

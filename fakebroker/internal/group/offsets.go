@@ -13,11 +13,11 @@ import (
 // committed is one committed offset.
 type committed struct {
 	offset      int64
-	leaderEpoch int32 // of the record before it; -1 unknown
+	leaderEpoch int32 // of the last consumed record; -1 if unknown
 	metadata    string
 	at          int64     // ms, of the commit
 	expires     int64     // ms, -1 when the group's retention decides
-	topicID     wire.UUID // zero when the commit was of a time before topic ids
+	topicID     wire.UUID // zero in records that predate topic ids
 	record      int64     // offset of the commit's own record
 }
 
@@ -26,8 +26,7 @@ func newCommitted(record int64, v *logrecord.OffsetCommitValue) committed {
 		at: v.CommitTimestamp, expires: v.ExpireTimestamp, topicID: v.TopicId, record: record}
 }
 
-// offsets are the committed offsets of one group by topic and partition, or those of one of its transactions (pending.go).
-// The zero value is empty.
+// offsets holds the committed offsets of a group, or the pending ones of one transaction. The zero value is empty.
 type offsets struct {
 	byTopic map[string]map[int32]committed
 	count   int
@@ -65,14 +64,14 @@ func (o *offsets) remove(topic string, partition int32) {
 	}
 }
 
-// topics returns the topics with offsets, sorted; partitions those of one of them.
+// topics returns the topics that have offsets, sorted.
 func (o *offsets) topics() []string { return slices.Sorted(maps.Keys(o.byTopic)) }
 
 func (o *offsets) partitions(topic string) []int32 {
 	return slices.Sorted(maps.Keys(o.byTopic[topic]))
 }
 
-// replayOffset takes an offset, nil for a tombstone. A group that only commits is made by its first offset.
+// replayOffset applies an OffsetCommit record; v is nil for a tombstone.
 func (m *Machine) replayOffset(record int64, id, topic string, partition int32, v *logrecord.OffsetCommitValue) {
 	if v == nil {
 		if g := m.groups[id]; g != nil {
@@ -84,7 +83,7 @@ func (m *Machine) replayOffset(record int64, id, topic string, partition int32, 
 	m.offsetGroup(id).offsets.put(topic, partition, newCommitted(record, v))
 }
 
-// offsetGroup returns the group that an offset is committed for.
+// offsetGroup returns the group that an offset belongs to. If there is none, it creates an empty classic group.
 func (m *Machine) offsetGroup(id string) *group {
 	g := m.group(id)
 	if g.dead() {
@@ -93,7 +92,7 @@ func (m *Machine) offsetGroup(id string) *group {
 	return g
 }
 
-// replayLegacyOffset takes a record of type 0, which Kafka before 0.9 wrote.
+// replayLegacyOffset applies a record of type 0, which Kafka before 0.9 wrote.
 func (m *Machine) replayLegacyOffset(record int64, k *logrecord.LegacyOffsetCommitKey, value logrecord.Record) {
 	old, ok := value.(*logrecord.LegacyOffsetCommitValue)
 	if !ok {
@@ -123,8 +122,8 @@ func removeAllOffsets(g *group, out *coordinator.Result) {
 	}
 }
 
-// topicDeleted removes the offsets of a deleted topic from every group, pending ones too: a topic of the same name is
-// another one. They stay when the commit was of another topic id.
+// topicDeleted deletes a topic's committed and pending offsets in every group, so that a new topic of the same name
+// does not inherit them. Offsets with another topic id stay.
 func (m *Machine) topicDeleted(t *image.Topic, out *coordinator.Result) {
 	out.Divisible = true
 	for _, g := range m.sorted() {
@@ -142,7 +141,7 @@ func (m *Machine) topicDeleted(t *image.Topic, out *coordinator.Result) {
 	}
 }
 
-// of notes the partitions whose offset is one of a topic.
+// collectPartitions adds to into the partitions of t that have an offset for this topic id, or without an id.
 func (o *offsets) of(t *image.Topic, into map[int32]bool) {
 	for p, c := range o.byTopic[t.Name] {
 		if c.topicID.IsZero() || c.topicID == t.ID {

@@ -7,14 +7,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 
-// pending are the offsets of a group in transactions that have not ended, by producer id. They stand beside the committed
-// ones: the latest of a transaction waits for the marker, which makes it count or drops it. The zero value is empty.
+// pending holds a group's offsets in open transactions, by producer id. The transaction's marker commits or drops them.
+// The zero value is empty.
 type pending struct {
 	byProducer map[int64]*offsets
-	open       map[TopicPartition]int // in how many transactions a partition is
+	open       map[TopicPartition]int // number of open transactions for each partition
 }
 
-// has reports whether a transaction is open that may change what is committed for a partition.
+// has reports whether an open transaction has an offset for a partition.
 func (p *pending) has(topic string, partition int32) bool {
 	return p.open[TopicPartition{topic, partition}] > 0
 }
@@ -36,7 +36,7 @@ func (p *pending) put(producer int64, topic string, partition int32, c committed
 	o.put(topic, partition, c)
 }
 
-// drop forgets what any transaction has for a partition.
+// drop removes a partition's offset from all open transactions.
 func (p *pending) drop(topic string, partition int32) {
 	if !p.has(topic, partition) {
 		return
@@ -47,7 +47,7 @@ func (p *pending) drop(topic string, partition int32) {
 	delete(p.open, TopicPartition{topic, partition})
 }
 
-// end takes the offsets of a producer out.
+// end removes and returns the pending offsets of a producer.
 func (p *pending) end(producer int64) *offsets {
 	o := p.byProducer[producer]
 	delete(p.byProducer, producer)
@@ -65,7 +65,7 @@ func (p *pending) end(producer int64) *offsets {
 	return o
 }
 
-// partitions returns what open transactions have offsets for, in order.
+// partitions returns the partitions with pending offsets, sorted.
 func (p *pending) partitions() []TopicPartition {
 	return slices.SortedFunc(maps.Keys(p.open), func(a, b TopicPartition) int {
 		if n := compare(a.Topic, b.Topic); n != 0 {
@@ -75,8 +75,8 @@ func (p *pending) partitions() []TopicPartition {
 	})
 }
 
-// ReplayTxn implements coordinator.TxnShard. Only offsets are committed in transactions; a tombstone cannot be, and takes
-// effect at once, as in Apache Kafka.
+// ReplayTxn implements coordinator.TxnShard. Only offsets are transactional. Any other record, including a tombstone,
+// takes effect at once, as in Apache Kafka.
 func (m *Machine) ReplayTxn(offset int64, producerID int64, key, value logrecord.Record) error {
 	k, ok := key.(*logrecord.OffsetCommitKey)
 	v, _ := value.(*logrecord.OffsetCommitValue)
@@ -92,8 +92,8 @@ func (m *Machine) ReplayTxn(offset int64, producerID int64, key, value logrecord
 	return nil
 }
 
-// EndTxn implements coordinator.TxnShard. An offset that was committed plainly after the one of the transaction stays: the
-// later record counts, so that compaction of the log cannot change the outcome.
+// EndTxn implements coordinator.TxnShard. If a plain commit followed the transactional one in the log, the plain one
+// stays. The later record always wins, so that compaction cannot change the outcome.
 func (m *Machine) EndTxn(_, producerID int64, commit bool) error {
 	for _, id := range slices.Sorted(maps.Keys(m.txns[producerID])) {
 		g := m.groups[id]

@@ -18,23 +18,23 @@ import (
 // shareType is the type and the protocol type of share groups.
 const shareType = "share"
 
-// A shareGroup is a group whose members share partitions (KIP-932): who reads which is only a matter of balance, so a member
-// has its new partitions at once, whoever has them too. All of it but stale is durable.
+// A shareGroup is a group whose members share partitions (KIP-932). Assignments only balance load, so a member gets new
+// partitions at once, without revocation. All state except stale and the retry times comes from the log.
 type shareGroup struct {
 	groupContext
 
-	epoch       int32 // grows with every change of subscriptions or topics
-	hash        int64 // of the topics that it reads, see metadata_hash.go
+	epoch       int32 // incremented when subscriptions or topics change
+	hash        int64 // metadata hash of the subscribed topics; see hasher
 	members     map[string]*shareMember
-	topics      tally // what they subscribe to
-	targetEpoch int32 // the epoch that target was made for
-	targetAt    int64 // ms, when it was; 0 lets a new one be made at once
+	topics      tally // the members' subscriptions
+	targetEpoch int32 // the group epoch that target was computed for
+	targetAt    int64 // when target was computed, in ms; 0 allows a new one at once
 	target      map[string]map[wire.UUID][]int32
 	memory      shareMemory
 	stale       bool // topics have changed: the next heartbeat compares hashes
 }
 
-// A shareMember is a member of a share group. It is replaced, never changed.
+// A shareMember is a member of a share group. It is immutable: an update replaces it.
 type shareMember struct {
 	id                   string
 	rack                 *string
@@ -67,7 +67,7 @@ func (s *shareGroup) currentState() State {
 
 func (s *shareGroup) subscribed(topic string) bool { return s.topics[topic] > 0 }
 
-// tombstones ends the group in the log. It has no members.
+// tombstones proposes the records that delete the group, which must be empty.
 func (s *shareGroup) tombstones(out *coordinator.Result) {
 	id := s.g.id
 	out.Tombstone(&logrecord.ShareGroupTargetAssignmentMetadataKey{GroupId: id})
@@ -75,7 +75,8 @@ func (s *shareGroup) tombstones(out *coordinator.Result) {
 	out.Tombstone(&logrecord.ShareGroupMetadataKey{GroupId: id})
 }
 
-// settings returns what holds for one share group.
+// settings returns the group's effective configs. Its dynamic configs override the broker's, clamped to the broker's
+// limits.
 func (s *shareGroup) settings() consumerSettings {
 	overrides := s.m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: s.g.id})
 	of := func(name string) int64 {
@@ -89,7 +90,8 @@ func (s *shareGroup) settings() consumerSettings {
 		assignmentInterval: time.Duration(of("assignment.interval")) * time.Millisecond}
 }
 
-// refuseOthers answers requests of other kinds of members to share groups, and reports whether it did.
+// refuseOthers rejects classic membership requests, offset commits and OffsetDelete for share groups. It reports
+// whether it responded.
 func (m *Machine) refuseOthers(r coordinator.Request, out *coordinator.Result) bool {
 	id, code := "", errcode.UnknownMemberId
 	switch b := r.Body.(type) {

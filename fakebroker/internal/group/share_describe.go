@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// DescribeShare asks for one group of a ShareGroupDescribe request. The answer is a
+// DescribeShare requests one group of a ShareGroupDescribe. The response is a
 // message.ShareGroupDescribeResponseDescribedGroup.
 type DescribeShare struct{ Group string }
 

@@ -14,14 +14,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A ShareBeat is the answer to a ShareGroupHeartbeatRequest. If there is an Order, it is carried out before the response
-// leaves: the next heartbeat finds what it made.
+// A ShareHeartbeatResult is the result of a ShareGroupHeartbeatRequest. The caller must execute Order, if it is set,
+// before it sends Response. The next heartbeat can then assign the new partitions.
 type ShareBeat struct {
 	Response *message.ShareGroupHeartbeatResponse
 	Order    *ShareOrder
 }
 
-// shareHeartbeat answers ShareGroupHeartbeat, by which members join, learn what they shall read, and leave.
+// shareHeartbeat handles ShareGroupHeartbeat, with which members join, receive assignments and leave.
 func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) {
 	var s *shareGroup
 	bad := checkShareBeat(req)
@@ -43,7 +43,7 @@ func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *mess
 	}
 }
 
-// checkShareBeat checks what a request alone shows, in Apache Kafka's order.
+// validateShareHeartbeat does the checks that need no group, in Apache Kafka's order.
 func checkShareBeat(req *message.ShareGroupHeartbeatRequest) *refusal {
 	switch {
 	case strings.TrimSpace(req.GroupId) == "":
@@ -60,7 +60,7 @@ func checkShareBeat(req *message.ShareGroupHeartbeatRequest) *refusal {
 	return nil
 }
 
-// shareOf returns the share group of an id, a new one for a member that joins.
+// shareOf returns the share group with this id. With create, it returns a detached new group if there is none.
 func (m *Machine) shareOf(id string, create bool) (*shareGroup, *refusal) {
 	switch {
 	case m.groups[id] != nil:
@@ -71,7 +71,7 @@ func (m *Machine) shareOf(id string, create bool) (*shareGroup, *refusal) {
 	return newShareGroup(m.detached(id)), nil
 }
 
-// beat is a heartbeat of a member that joins or stays.
+// heartbeat handles a heartbeat of a member that joins or stays.
 func (s *shareGroup) beat(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	before := s.members[req.MemberId]
 	switch {
@@ -113,7 +113,8 @@ func (s *shareGroup) beat(now time.Time, r coordinator.Request, req *message.Sha
 	return nil
 }
 
-// settle starts the member's timer and writes history, at once or when the records are in the log.
+// finish restarts the member's session timer and updates the history. If records were proposed, it does so once they
+// are written.
 func (s *shareGroup) settle(now time.Time, before, after *shareMember, out *coordinator.Result) {
 	session := timerKey{sessionTimer, s.g.id, after.id}
 	if len(out.Records) == 0 {
@@ -134,20 +135,20 @@ func (s *shareGroup) settle(now time.Time, before, after *shareMember, out *coor
 	})
 }
 
-// A shareChange is a share group with the change that a request proposes.
+// A shareChange is a view of a share group with a request's changes applied.
 type shareChange struct {
 	m           *Machine
 	id          string
 	s           *shareGroup
-	updated     *shareMember // joins, or stands for the member of the same id; nil for none
-	gone        []string     // leave
+	updated     *shareMember // a new member, or the new version of an existing one; may be nil
+	gone        []string     // members that leave
 	epoch       int32        // of the group, after the change
-	hash        int64        // likewise
+	hash        int64        // after the change
 	target      map[string]map[wire.UUID][]int32
 	targetEpoch int32
 }
 
-// members are those after the change, by id.
+// members returns the members after the change, sorted by id.
 func (c *shareChange) members() []*shareMember {
 	var all []*shareMember
 	for _, x := range c.s.sorted() {
@@ -162,7 +163,7 @@ func (c *shareChange) members() []*shareMember {
 	return all
 }
 
-// subscriptions returns the topics that members subscribe to after the change. It looks only at those that change.
+// subscriptions returns the subscribed topics after the change. It visits only the members that change.
 func (c *shareChange) subscriptions() tally {
 	topics := maps.Clone(c.s.topics)
 	changed := c.gone
@@ -178,7 +179,7 @@ func (c *shareChange) subscriptions() tally {
 	return topics
 }
 
-// topics are those that exist of what the members read, by name.
+// topics returns the existing topics that the members subscribe to, sorted by name.
 func (c *shareChange) topics() []*image.Topic {
 	var topics []*image.Topic
 	for _, name := range slices.Sorted(maps.Keys(c.subscriptions())) {
@@ -189,14 +190,14 @@ func (c *shareChange) topics() []*image.Topic {
 	return topics
 }
 
-// rehash works out the hash and reports whether it is another one.
+// rehash recomputes the metadata hash and reports whether it changed.
 func (c *shareChange) rehash() bool {
 	before := c.hash
 	c.hash = c.m.hashOf(c.subscriptions())
 	return c.hash != before
 }
 
-// run proposes what follows from a heartbeat, and returns the member as it will be.
+// run proposes the records for a heartbeat, and returns the member as it will be once they are written.
 func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.Result) *shareMember {
 	x := c.updated
 	if before == nil || !sameText(before.rack, x.rack) || before.clientID != x.clientID || before.clientHost != x.clientHost || !slices.Equal(before.topics, x.topics) {
@@ -231,8 +232,8 @@ func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.R
 	return &after
 }
 
-// assign makes a new target if the epoch has one to come, and the last one is old enough. Only partitions whose state is made
-// can be read.
+// assign computes a new target assignment if the group epoch is ahead of it and the assignment interval has passed. It
+// assigns only initialized partitions.
 func (c *shareChange) assign(now time.Time, out *coordinator.Result) {
 	interval := c.s.settings().assignmentInterval
 	if c.epoch <= c.targetEpoch || c.s.targetAt > 0 && now.UnixMilli()-c.s.targetAt < interval.Milliseconds() {

@@ -11,8 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// leave takes a member out. The records that it has acquired are not the group's business: their locks end with its
-// share session.
+// leave removes a member. Its acquired records are released elsewhere, when its share session ends.
 func (s *shareGroup) leave(r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	if s.members[req.MemberId] == nil {
 		return refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", req.MemberId, req.GroupId)
@@ -24,7 +23,7 @@ func (s *shareGroup) leave(r coordinator.Request, req *message.ShareGroupHeartbe
 	return nil
 }
 
-// removeMembers takes members out: a new epoch without them.
+// removeMembers removes members and bumps the group epoch.
 func (s *shareGroup) removeMembers(gone []string, why Cause, out *coordinator.Result) {
 	for _, member := range gone {
 		out.Tombstone(&logrecord.ShareGroupCurrentMemberAssignmentKey{GroupId: s.g.id, MemberId: member})
@@ -45,7 +44,7 @@ func (s *shareGroup) removeMembers(gone []string, why Cause, out *coordinator.Re
 	})
 }
 
-// onTimer takes a timer of a share group.
+// onTimer removes a member whose session has expired.
 func (s *shareGroup) onTimer(_ time.Time, key timerKey, out *coordinator.Result) {
 	defer s.m.insist(key, out)
 	if s.members[key.member] != nil && key.kind == sessionTimer {
@@ -53,7 +52,7 @@ func (s *shareGroup) onTimer(_ time.Time, key timerKey, out *coordinator.Result)
 	}
 }
 
-// onLoaded starts the timers of a group that was loaded.
+// onLoaded starts the group's timers. Each member gets a full session timeout.
 func (s *shareGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	s.stale = true
 	for id := range s.members {

@@ -10,14 +10,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// shareMemory is which partitions the share coordinators know for a group. Their state is made and deleted in steps, so that
-// the next heartbeat can finish what a restart has interrupted:
+// shareStateMetadata tracks which partitions have state in the share coordinators (ShareGroupStatePartitionMetadata).
+// Each step is recorded, so that work that a restart interrupted can be finished later:
 //
-//	(none) ──heartbeat, alter──► initializing ──ShareMade──► initialized ──delete──► deleting ──ShareDeleted──► (none)
+//	(none) ─heartbeat, alter─► initializing ─ShareDone─► initialized ─delete─► deleting ─ShareDone─► (none)
 type shareMemory struct {
 	initializing, initialized map[wire.UUID][]int32
 	deleting                  map[wire.UUID]bool
-	asked                     map[wire.UUID]time.Time // since when a topic is initializing; not durable
+	asked                     map[wire.UUID]time.Time // when a topic's initialization was requested; not in the log
 }
 
 func (s *shareMemory) ready() map[wire.UUID][]int32 {
@@ -27,7 +27,7 @@ func (s *shareMemory) ready() map[wire.UUID][]int32 {
 	return s.initialized
 }
 
-// unassigned reports whether there are partitions to read that nobody was given.
+// unassigned reports whether an initialized partition of a subscribed topic is in no target assignment.
 func (c *shareChange) unassigned() bool {
 	s := c.s
 	given := make(map[wire.UUID]map[int32]bool)
@@ -54,10 +54,11 @@ func (c *shareChange) unassigned() bool {
 	return false
 }
 
-// A ShareOrder is what the share coordinators are to do for a group. When they have, ShareDone tells the machine.
+// A ShareOrder lists share partitions whose state the share coordinators must initialize or delete. The caller reports
+// the result with ShareDone.
 type ShareOrder struct {
 	Group  string
-	Epoch  int32 // state epoch for what is made
+	Epoch  int32 // state epoch for the partitions in Make
 	Make   []SharePartition
 	Delete []SharePartition
 }
@@ -66,17 +67,17 @@ type ShareOrder struct {
 type SharePartition struct {
 	Topic     wire.UUID
 	Partition int32
-	Start     int64 // -1 leaves it to the group's configs
+	Start     int64 // start offset; with -1 the group's configs decide
 }
 
-// ShareDone tells what came of an order; what failed is not in it, and is tried again. The answer is nil.
+// ShareDone reports the result of a ShareOrder. Failed partitions are left out and retried later. The response is nil.
 type ShareDone struct {
 	Group         string
 	Made, Deleted []SharePartition
 	Failed        bool
 }
 
-// initialize orders the state of partitions that are new to the group. It writes down that it has.
+// initialize records new partitions as initializing, and returns the order to initialize them, or nil.
 func (c *shareChange) initialize(now time.Time, out *coordinator.Result) *ShareOrder {
 	retry := time.Duration(c.m.env.Config.Int("group.share.initialize.retry.interval.ms")) * time.Millisecond
 	order := &ShareOrder{Group: c.id, Epoch: c.epoch}
@@ -87,7 +88,7 @@ func (c *shareChange) initialize(now time.Time, out *coordinator.Result) *ShareO
 		}
 		start := int64(-1)
 		if len(c.s.memory.initialized[t.ID])+len(c.s.memory.initializing[t.ID]) > 0 {
-			start = 0 // partitions that were added later: nothing of them is missed
+			start = 0 // a partition that was added later is read from its start
 		}
 		for i := range t.Partitions {
 			if !slices.Contains(known, int32(i)) {
@@ -125,14 +126,14 @@ func with32(list []int32, p int32) []int32 {
 	return slices.Insert(slices.Clone(list), at, p)
 }
 
-// shareDone writes down what the share coordinators have done.
+// shareDone records which partitions the share coordinators have initialized or deleted.
 func (m *Machine) shareDone(r coordinator.Request, req ShareDone, out *coordinator.Result) {
 	out.Reply(r.Ticket, nil)
 	s, ok := m.protocolOf(req.Group).(*shareGroup)
 	if !ok {
 		return
 	}
-	if req.Failed { // what is still initializing can be tried at once
+	if req.Failed { // allow an immediate retry
 		clear(s.memory.asked)
 	}
 	if len(req.Made)+len(req.Deleted) == 0 {
@@ -199,7 +200,7 @@ func (s *shareMemory) replay(v *logrecord.ShareGroupStatePartitionMetadataValue)
 	}
 }
 
-// topicDeleted forgets a topic; the share coordinators do so themselves.
+// topicDeleted removes a deleted topic from the state metadata. The share coordinators delete its state themselves.
 func (s *shareGroup) topicDeleted(t *image.Topic, out *coordinator.Result) {
 	if s.memory.initializing[t.ID] == nil && s.memory.initialized[t.ID] == nil && !s.memory.deleting[t.ID] {
 		return

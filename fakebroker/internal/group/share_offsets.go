@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// SharedTopics asks which partitions a share group has read. The answer is a map[wire.UUID][]int32, empty for a group that is
-// not there.
+// SharedTopics requests the initialized partitions of a share group. The response is a map[wire.UUID][]int32, which is
+// empty if the group does not exist.
 type SharedTopics struct{ Group string }
 
 func (m *Machine) sharedTopics(r coordinator.Request, req SharedTopics, out *coordinator.Result) {
@@ -24,14 +24,14 @@ func (m *Machine) sharedTopics(r coordinator.Request, req SharedTopics, out *coo
 	out.Reply(r.Ticket, all)
 }
 
-// A ShareAlteration is the answer to an AlterShareGroupOffsetsRequest: the order is to be carried out first, and what came of
-// each partition belongs into the response.
+// A ShareAlteration is the result of an AlterShareGroupOffsetsRequest. The caller executes Order and puts each
+// partition's outcome into Response.
 type ShareAlteration struct {
 	Response *message.AlterShareGroupOffsetsResponse
 	Order    *ShareOrder
 }
 
-// emptyShare returns a share group that nobody is in: only then its starts can be changed.
+// emptyShare returns a share group if it has no members. Only then can its offsets be altered or deleted.
 func (m *Machine) emptyShare(id string) (*shareGroup, *refusal) {
 	s, bad := findGroup[*shareGroup](m, id, shareType)
 	if bad == nil && len(s.members) > 0 {
@@ -40,7 +40,7 @@ func (m *Machine) emptyShare(id string) (*shareGroup, *refusal) {
 	return s, bad
 }
 
-// alterShareOffsets gives partitions a new start. A group that is not there is made, and waits for its members.
+// alterShareOffsets sets new start offsets. It creates the group if it does not exist.
 func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *message.AlterShareGroupOffsetsRequest, out *coordinator.Result) {
 	resp := message.NewAlterShareGroupOffsetsResponse()
 	s, bad := m.emptyShare(req.GroupId)
@@ -78,13 +78,13 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 	out.Reply(r.Ticket, ShareAlteration{Response: resp, Order: order})
 }
 
-// A ShareDeletion is the answer to a DeleteShareGroupOffsetsRequest, like ShareAlteration.
+// A ShareDeletion is the result of a DeleteShareGroupOffsetsRequest. The caller treats it like a ShareAlteration.
 type ShareDeletion struct {
 	Response *message.DeleteShareGroupOffsetsResponse
 	Order    *ShareOrder
 }
 
-// deleteShareOffsets forgets topics that the group has read.
+// deleteShareOffsets handles DeleteShareGroupOffsets.
 func (m *Machine) deleteShareOffsets(r coordinator.Request, req *message.DeleteShareGroupOffsetsRequest, out *coordinator.Result) {
 	resp := message.NewDeleteShareGroupOffsetsResponse()
 	s, bad := m.emptyShare(req.GroupId)
@@ -111,8 +111,8 @@ func (m *Machine) deleteShareOffsets(r coordinator.Request, req *message.DeleteS
 	out.Reply(r.Ticket, ShareDeletion{Response: resp, Order: s.deleteShared(topics, out)})
 }
 
-// ForgetShare asks for all state of a share group without members to be deleted, before the group is. The answer is a
-// *ShareOrder, nil when there is nothing to do.
+// ForgetShare prepares the deletion of an empty share group. The response is the *ShareOrder that deletes all its
+// partition state, or nil if there is none.
 type ForgetShare struct{ Group string }
 
 func (m *Machine) forgetShare(r coordinator.Request, req ForgetShare, out *coordinator.Result) {
@@ -130,7 +130,7 @@ func (m *Machine) forgetShare(r coordinator.Request, req ForgetShare, out *coord
 	out.Reply(r.Ticket, s.deleteShared(topics, out))
 }
 
-// deleteShared notes that topics are being deleted, and orders it.
+// deleteShared records topics as deleting, and returns the order to delete their state, or nil.
 func (s *shareGroup) deleteShared(topics []wire.UUID, out *coordinator.Result) *ShareOrder {
 	order, next := &ShareOrder{Group: s.g.id}, s.memory.clone()
 	for _, topic := range topics {

@@ -65,7 +65,7 @@ func (s *shareGroup) replay(key, value logrecord.Record) {
 		}
 		t := make(map[wire.UUID][]int32, len(v.TopicPartitions))
 		for i := range v.TopicPartitions {
-			if p := v.TopicPartitions[i].Partitions; len(p) > 0 { // Apache Kafka keeps topics that somebody has nothing of any more
+			if p := v.TopicPartitions[i].Partitions; len(p) > 0 { // Apache Kafka also writes topics without partitions
 				t[v.TopicPartitions[i].TopicId] = sorted32(p)
 			}
 		}
@@ -88,7 +88,8 @@ func sorted32(list []int32) []int32 {
 	return list
 }
 
-// replayCurrent takes what a member has. In a compacted log it may come before what the member says of itself.
+// replayCurrent applies a CurrentMemberAssignment record. In a compacted log it can precede the member's metadata
+// record.
 func (s *shareGroup) replayCurrent(id string, v *logrecord.ShareGroupCurrentMemberAssignmentValue) {
 	old := s.members[id]
 	if old == nil && v == nil {

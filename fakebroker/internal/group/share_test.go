@@ -17,8 +17,8 @@ func (b *bench) beatShare(id, member string, epoch int32, topics ...string) Shar
 	return now[ShareBeat](b, 1, req)
 }
 
-// TestShareMembersGetWhatTheShareCoordinatorsKnow follows a group from its first member to a loaded log: partitions are assigned
-// when their state is made, and an order that nobody has carried out comes again.
+// TestShareMembersGetWhatTheShareCoordinatorsKnow follows a group from its first member to a reload. Partitions are
+// assigned once they are initialized, and an order without a result is repeated.
 func TestShareMembersGetWhatTheShareCoordinatorsKnow(t *testing.T) {
 	b := newBench(t, map[string]string{"group.share.assignment.interval.ms": "0"})
 	first := b.beatShare("s", "a", 0, "orders")

@@ -10,56 +10,57 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A streamsGroup is a group of the streams protocol (KIP-1071): members bring the topology of their application, the
-// coordinator has its internal topics made, shares out its tasks, and brings every member to them at its own pace. The
-// states of a member are those of a consumer group (memberState).
+// A streamsGroup is a group of the streams protocol (KIP-1071). Members send their application's topology. The
+// coordinator has the internal topics created, assigns the tasks, and reconciles each member independently. Members
+// have the same states as in a consumer group (memberState).
 //
-// Its own state follows from the rest:
+// The group's state is derived:
 //
 //	Empty        no members
-//	NotReady     topics that the topology needs are missing, or do not fit together
-//	Assigning    tasks are about to be shared out anew
-//	Reconciling  somebody does not have what it shall have yet
-//	Stable
+//	NotReady     topics of the topology are missing or have wrong partition counts
+//	Assigning    a new target assignment is due
+//	Reconciling  a member does not have its target assignment yet
+//	Stable       otherwise
 type streamsGroup struct {
 	groupContext
 
-	epoch     int32 // grows with every change of members, topics or configs
-	hash      int64 // of the topics that the topology needs, see metadata_hash.go
+	epoch     int32 // incremented when members, topics or configs change
+	hash      int64 // metadata hash of the topology's topics; see hasher
 	topology  *topology
-	validated int32             // epoch of the topology that all topics are there for; -1 for none
-	configs   map[string]string // that the epoch was begun with
+	validated int32             // the topology epoch whose topics are all valid; -1 for none
+	configs   map[string]string // assignment configs of the current epoch
 	described descriptions
 
 	members     map[string]*streamsMember
 	static      map[string]string // instance id -> member id
-	targetEpoch int32             // the epoch that target was made for
-	targetAt    int64             // ms, when it was; 0 lets a new one be made at once
+	targetEpoch int32             // the group epoch that target was computed for
+	targetAt    int64             // when target was computed, in ms; 0 allows a new one at once
 	target      map[string]tasks
 	holders     holders
 
 	soft streamsSoft
 }
 
-// streamsSoft is what is not in the log. It starts anew with the coordinator, as in Apache Kafka.
+// streamsSoft is the state that is not in the log. A coordinator that loads the group starts without it, as in Apache
+// Kafka.
 type streamsSoft struct {
-	stale       bool                    // topics have changed, or may have: the next heartbeat looks at them
-	plan        *plan                   // the topology over the topics that there are
-	endpoints   int32                   // epoch of who has what, for Interactive Queries
-	shutdown    string                  // the member that wants the whole application to stop
-	offsets     map[string]*taskOffsets // that members have reported
+	stale       bool                    // topics may have changed: the next heartbeat checks them
+	plan        *plan                   // the topology applied to the current topics
+	endpoints   int32                   // endpoint information epoch, for Interactive Queries
+	shutdown    string                  // the member that requested the application's shutdown
+	offsets     map[string]*taskOffsets // reported task offsets, by member id
 	description *description            // of the topology
 	asked       askedDescription
 }
 
-// A streamsMember is a member of a streams group. It is replaced, never changed.
+// A streamsMember is a member of a streams group. It is immutable: an update replaces it.
 type streamsMember struct {
 	id                   string
 	instance, rack       *string
 	clientID, clientHost string
 	rebalanceMs          int32
 	topologyEpoch        int32
-	process              string // members of one process share its state folder
+	process              string // members of one process share its state directory
 	endpoint             *endpoint
 	tags                 map[string]string // client.tag.*
 
@@ -69,7 +70,7 @@ type streamsMember struct {
 	revoking        tasks
 }
 
-// An endpoint is where a process answers Interactive Queries.
+// An endpoint is the address at which a process serves Interactive Queries.
 type endpoint struct {
 	host string
 	port uint16
@@ -120,17 +121,17 @@ func (s *streamsGroup) currentState() State {
 	return Stable
 }
 
-// reconciled reports whether a member has what the target of an epoch gives it.
+// reconciled reports whether a member has the target assignment of an epoch.
 func (x *streamsMember) reconciled(target int32) bool {
 	return x.state == memberStable && x.epoch == target
 }
 
-// subscribed reports whether the group reads a topic: then its offsets stay.
+// subscribed reports whether the group has members and its topology reads a topic.
 func (s *streamsGroup) subscribed(topic string) bool {
 	return len(s.members) > 0 && s.topology != nil && s.topology.reader(topic) != nil
 }
 
-// validateFetch checks who asks for offsets, if it says.
+// validateFetch checks the member id and epoch of an OffsetFetch, if the request has them.
 func (s *streamsGroup) validateFetch(member *string, epoch int32) errcode.Code {
 	if member == nil && epoch < 0 {
 		return errcode.None
@@ -144,8 +145,8 @@ func (s *streamsGroup) validateFetch(member *string, epoch int32) errcode.Code {
 	return errcode.None
 }
 
-// validateCommit are the rules of a streams group: an epoch that is not the newest still counts for the tasks that the member has
-// had since then.
+// validateCommit accepts the member's current epoch. It accepts an older one for tasks that the member has owned since
+// that epoch.
 func (s *streamsGroup) validateCommit(_ time.Time, req *offsetCommit, commits []commit) errcode.Code {
 	epoch := req.GenerationIdOrMemberEpoch
 	if epoch < 0 && len(s.members) == 0 {
@@ -182,7 +183,7 @@ func (s *streamsGroup) validateCommit(_ time.Time, req *offsetCommit, commits []
 	return errcode.None
 }
 
-// tombstones ends the group in the log.
+// tombstones proposes the records that delete the group.
 func (s *streamsGroup) tombstones(out *coordinator.Result) {
 	id := s.g.id
 	members := s.sorted()

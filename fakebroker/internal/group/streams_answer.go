@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// answer tells the member what it has, who has what for Interactive Queries, and what is wrong.
+// buildResponse returns the member's tasks, the endpoints for Interactive Queries, and the status list.
 func (b *streamsBeat) answer(now time.Time) *StreamsBeat {
 	x, soft, settings := b.updated, &b.s.soft, &b.ch.settings
 	resp := message.NewStreamsGroupHeartbeatResponse()
@@ -26,7 +26,7 @@ func (b *streamsBeat) answer(now time.Time) *StreamsBeat {
 		resp.PartitionsByUserEndpoint = b.endpoints()
 	}
 	if b.m.protocolOf(b.req.GroupId) == b.s {
-		resp.EndpointInformationEpoch = soft.endpoints // a new group begins at 0 once it is in the log
+		resp.EndpointInformationEpoch = soft.endpoints // a new group starts at 0 once it is in the log
 	}
 	if b.req.ShutdownApplication && soft.shutdown == "" {
 		soft.shutdown = x.id
@@ -44,7 +44,7 @@ func answerTasks(s taskSet) []message.StreamsGroupHeartbeatResponseTaskIds {
 	return list
 }
 
-// status is what is wrong, in Apache Kafka's order and words.
+// status returns the problems to report to the member, with Apache Kafka's order and messages.
 func (b *streamsBeat) status() []message.Status {
 	all := []message.Status{}
 	add := func(s *message.Status) { all = append(all, *s) }
@@ -67,7 +67,7 @@ func (b *streamsBeat) status() []message.Status {
 	return all
 }
 
-// endpoints lists what can be asked where; the member itself comes last.
+// endpoints lists the partitions that each endpoint serves. This member comes last.
 func (b *streamsBeat) endpoints() []message.EndpointToPartitions {
 	list := []message.EndpointToPartitions{}
 	members := slices.DeleteFunc(b.ch.members(), func(x *streamsMember) bool { return x.id == b.updated.id || x == b.replaced })
@@ -88,7 +88,7 @@ func (b *streamsBeat) endpoints() []message.EndpointToPartitions {
 	return list
 }
 
-// partitions are those that tasks read.
+// partitions returns the topic partitions that the tasks in s read.
 func (p *plan) partitions(s taskSet, img *image.Image) []message.StreamsGroupHeartbeatResponseTopicPartition {
 	list := []message.StreamsGroupHeartbeatResponseTopicPartition{}
 	s.ids(func(subtopology string, tasks []int32) {

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A streamsBeat is one heartbeat of a member that joins or stays, on its way through the coordinator.
+// A streamsHeartbeatCall processes one heartbeat of a member that joins or stays.
 type streamsBeat struct {
 	m     *Machine
 	r     coordinator.Request
@@ -18,12 +18,12 @@ type streamsBeat struct {
 	ch    *streamsChange
 	owned *tasks
 
-	old      *streamsMember // as it was; nil for a new one
-	replaced *streamsMember // the static member whose place it takes
-	before   *streamsMember // what the change is seen against: old, a copy of replaced, or nothing yet
+	old      *streamsMember // the member before the request; nil for a new one
+	replaced *streamsMember // the static member that it replaces
+	before   *streamsMember // the baseline for changes: old, a copy of replaced, or a blank member
 	updated  *streamsMember
 	topology *topology
-	moved    bool // its tasks or their state have changed
+	moved    bool // its tasks or its reconciliation state have changed
 	records  coordinator.Result
 }
 
@@ -40,7 +40,7 @@ func (b *streamsBeat) run(now time.Time, out *coordinator.Result) (*StreamsBeat,
 	return beat, nil
 }
 
-// find finds the group and the member.
+// find looks up the group and the member.
 func (b *streamsBeat) find(time.Time) (bad *refusal) {
 	id := b.req.GroupId
 	if b.s, bad = b.m.streamsOf(id, b.req.MemberEpoch == joinEpoch, &b.records); bad != nil {
@@ -68,7 +68,7 @@ func (b *streamsBeat) find(time.Time) (bad *refusal) {
 	return nil
 }
 
-// describe takes what the heartbeat says of the member; null leaves things as they are.
+// updateMember copies the fields of the heartbeat into the member. Null fields mean no change.
 func (b *streamsBeat) describe(time.Time) *refusal {
 	x, req := *b.before, b.req
 	x.clientID, x.clientHost = b.r.ClientID, b.r.ClientHost
@@ -113,7 +113,7 @@ func sameWorker(a, b *streamsMember) bool {
 		sameEndpoint(a.endpoint, b.endpoint) && sameWork(a, b)
 }
 
-// sameWork compares what of a member matters for who gets which tasks.
+// sameAssignmentInputs reports whether two members are equal in the fields that affect task assignment.
 func sameWork(a, b *streamsMember) bool {
 	return a.topologyEpoch == b.topologyEpoch && sameText(a.rack, b.rack) && a.process == b.process && maps.Equal(a.tags, b.tags)
 }
@@ -122,7 +122,8 @@ func sameEndpoint(a, b *endpoint) bool {
 	return a == b || a != nil && b != nil && *a == *b
 }
 
-// agree compares the member's topology with the group's. The first one counts; it cannot be changed, only left behind.
+// checkTopology compares the member's topology with the group's. The first topology becomes the group's and cannot be
+// updated. A member may have an older epoch.
 func (b *streamsBeat) agree(time.Time) *refusal {
 	b.topology = b.s.topology
 	if b.req.Topology == nil {
@@ -145,7 +146,8 @@ func (b *streamsBeat) agree(time.Time) *refusal {
 	return nil
 }
 
-// lookAtTopics lays the topology over the topics that there are, and begins a new epoch if that or the member has changed.
+// checkTopics applies the topology to the current topics. It bumps the group epoch if the topics, the member or the
+// assignment configs have changed.
 func (b *streamsBeat) lookAtTopics(time.Time) *refusal {
 	s, ch, img := b.s, b.ch, b.m.env.Image
 	bump := b.old == nil && b.replaced == nil || b.updated != b.before && (b.req.InstanceId == nil || !sameWork(b.before, b.updated))
@@ -176,7 +178,7 @@ func (b *streamsBeat) lookAtTopics(time.Time) *refusal {
 	return nil
 }
 
-// report takes the offsets that the member reports.
+// storeOffsets stores the task offsets that the member reports.
 func (b *streamsBeat) report(time.Time) *refusal {
 	if b.req.TaskOffsets == nil && b.req.TaskEndOffsets == nil {
 		return nil
@@ -197,7 +199,7 @@ func (b *streamsBeat) report(time.Time) *refusal {
 	return nil
 }
 
-// reconcile makes a new target if it is time for one, and brings the member one step towards it.
+// reconcile computes a new target assignment if one is due, and moves the member one step towards it.
 func (b *streamsBeat) reconcile(now time.Time) *refusal {
 	if delay := b.ch.settings.initialDelay; len(b.s.members) == 0 && delay > 0 {
 		if key := (timerKey{kind: targetTimer, group: b.req.GroupId}); !b.m.timers.running(key) {
@@ -218,7 +220,8 @@ func (b *streamsBeat) reconcile(now time.Time) *refusal {
 	return nil
 }
 
-// settle starts the member's timers and writes history, at once or when the records are in the log.
+// finish starts the member's timers and updates the history. If records were proposed, it does so once they are
+// written.
 func (b *streamsBeat) settle(now time.Time) {
 	m, id, x, bumped := b.m, b.req.GroupId, b.updated, b.ch.epoch > b.s.epoch
 	epoch, session := b.s.epoch, b.ch.settings.session
@@ -232,7 +235,7 @@ func (b *streamsBeat) settle(now time.Time) {
 		s := g.protocol.(*streamsGroup)
 		if b.s == s {
 			b.s.soft.stale = false
-		} else { // a new group: only whom it has asked is kept of what it found out
+		} else { // b.s was detached: keep only its description request
 			s.soft.asked = b.s.soft.asked
 		}
 		m.timers.set(timerKey{sessionTimer, id, x.id}, now.Add(session))

@@ -55,12 +55,12 @@ func (b *bench) work(r *message.StreamsGroupHeartbeatRequest) (*message.StreamsG
 	return nil, 0
 }
 
-// worker is a member of a streams group as Kafka Streams would be: it believes in what it was told.
+// worker is a member of a streams group that acts on its heartbeat responses, like Kafka Streams.
 type worker struct {
 	id, process string
 	epoch       int32
 	has         tasks
-	told        bool // has is news that the coordinator does not know to have arrived
+	told        bool // has must be reported in the next heartbeat
 }
 
 func (w *worker) step(b *bench) {
@@ -88,7 +88,7 @@ func (w *worker) step(b *bench) {
 	case errcode.FencedMemberEpoch, errcode.UnknownMemberId, errcode.GroupIdNotFound:
 		w.epoch, w.has = 0, tasks{} // it closes everything and begins anew
 	default:
-		w.told = true // the answer was lost: say everything again
+		w.told = true // the response was lost: report everything again
 	}
 }
 
@@ -100,8 +100,8 @@ func requestTasks(s taskSet) []message.StreamsGroupHeartbeatRequestTaskIds {
 	return list
 }
 
-// TestNobodyEverSharesATask has members join, leave, fall silent and come back, topics grow, writes fail and the coordinator
-// reload. At every moment each task is processed by at most one member, and no process has it twice.
+// TestNoTaskHasTwoOwners lets members join, leave, time out and return, while topics grow, writes fail and the
+// coordinator reloads. Each task always has at most one active member, and no process has it twice.
 func TestNobodyEverSharesATask(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { churnStreams(t, seed) })
@@ -202,7 +202,7 @@ func mapKeys[V any](m map[string]V) func(func(string) bool) {
 	}
 }
 
-// settleStreams lets everybody who is left beat until all is calm: all tasks are with somebody.
+// settleStreams sends heartbeats without faults until every task has an owner.
 func settleStreams(t *testing.T, b *bench, workers map[string]*worker) {
 	if len(workers) == 0 {
 		workers["a"] = &worker{id: "a", process: "p"}

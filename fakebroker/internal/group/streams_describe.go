@@ -12,14 +12,14 @@ import (
 // stickyAssignor is the one assignor for tasks.
 const stickyAssignor = "sticky"
 
-// DescribeStreams asks for one group of a StreamsGroupDescribe request. The answer is a
+// DescribeStreams requests one group of a StreamsGroupDescribe. The response is a
 // message.StreamsGroupDescribeResponseDescribedGroup.
 type DescribeStreams struct {
 	Group string
 	Graph bool // with the description of the topology
 }
 
-// What an answer says of the topology's description.
+// Values of TopologyDescriptionStatus.
 const (
 	graphAbsent    int8 = 1
 	graphAvailable int8 = 3
@@ -49,7 +49,8 @@ func (m *Machine) describeStreams(r coordinator.Request, req DescribeStreams, ou
 	out.Reply(r.Ticket, d)
 }
 
-// describeTopology tells partition counts of internal topics once they are there.
+// describeTopology converts the topology for the response. Once it can run, internal topics have their real partition
+// counts.
 func (s *streamsGroup) describeTopology() *message.StreamsGroupDescribeResponseTopology {
 	if s.topology == nil {
 		return nil
@@ -118,7 +119,7 @@ func describeOffsets(offsets map[string]map[int32]int64) (all []message.StreamsG
 	return all
 }
 
-// inspect shows the partitions that a member's active tasks read as its own.
+// inspect reports the partitions of a member's active tasks as its assignment.
 func (s *streamsGroup) inspect(v *View) {
 	v.Type, v.ProtocolType, v.Protocol, v.Generation, v.AssignmentEpoch = streamsType, streamsType, stickyAssignor, s.epoch, s.targetEpoch
 	states := map[memberState]string{memberStable: "stable", memberUnrevoked: "unrevoked", memberUnreleased: "unreleased", memberUnknown: "unknown"}

@@ -10,30 +10,30 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Members may describe their topology for people (KIP-1331): its nodes and how they are connected. Apache Kafka hands that to a
-// plug-in, and has one that keeps it in memory. With that one in group.streams.topology.description.plugin.class the coordinator
-// keeps descriptions, and asks for those that it does not have.
+// Members can send a readable description of their topology: its nodes and their connections (KIP-1331). Apache Kafka
+// stores it through a plugin, and ships one that keeps it in memory. If group.streams.topology.description.plugin.class
+// is set, this coordinator keeps descriptions in memory and requests missing ones.
 
-// descriptions are the epochs of the topologies whose description was stored, or refused for good; -1 for none. The log says -2
-// while nobody can know.
+// descriptions holds the topology epochs whose description was stored, or failed permanently; -1 for none. stored is
+// storedUnknown while a store is in progress.
 type descriptions struct{ stored, failed int32 }
 
 const storedUnknown int32 = -2
 
-// A description is what a member has told of the topology of an epoch.
+// A description is the topology description for one topology epoch.
 type description struct {
 	epoch int32
 	graph *message.StreamsGroupDescribeResponseTopologyDescription
 }
 
-// askedDescription says when a member was asked for a description, so that the others are not, and how often.
+// descriptionRequest limits how often a description is requested, so that only one member sends it at a time.
 type askedDescription struct {
 	epoch int32
-	again time.Time // ask again from then on
+	again time.Time // earliest time of the next request
 	wait  time.Duration
 }
 
-// How long one member has to answer: twice as long each time.
+// The time that a member has to send the description. It doubles with each request.
 const (
 	firstDescriptionWait = 30 * time.Second
 	maxDescriptionWait   = time.Hour
@@ -43,7 +43,7 @@ func (s *settings) keepsDescriptions() bool {
 	return s.config.String("group.streams.topology.description.plugin.class") != ""
 }
 
-// wantsDescription reports whether this member is to describe the topology, and notes that it was asked.
+// wantsDescription reports whether this member should send the topology description, and if so starts the backoff.
 func (b *streamsBeat) wantsDescription(now time.Time) bool {
 	d, soft, epoch := b.s.described, &b.s.soft, b.topology.epoch
 	known := d.stored == epoch && soft.description != nil && soft.description.epoch == epoch
@@ -62,7 +62,7 @@ func (b *streamsBeat) wantsDescription(now time.Time) bool {
 	return true
 }
 
-// describeTopology answers StreamsGroupTopologyDescriptionUpdate.
+// describeTopology handles StreamsGroupTopologyDescriptionUpdate.
 func (m *Machine) describeTopology(r coordinator.Request, req *message.StreamsGroupTopologyDescriptionUpdateRequest, out *coordinator.Result) {
 	resp := message.NewStreamsGroupTopologyDescriptionUpdateResponse()
 	if bad := m.storeDescription(req, out); bad != nil {
@@ -95,7 +95,7 @@ func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionU
 		return bad
 	}
 	d := s.described
-	if d.stored != storedUnknown { // as Apache Kafka's log has it, whose plug-in may fail in between
+	if d.stored != storedUnknown { // Apache Kafka writes this first, because its plugin may fail
 		d.stored = storedUnknown
 		recordStreams(req.GroupId, s.epoch, s.hash, s.validated, s.configs, d, out)
 	}
@@ -108,7 +108,7 @@ func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionU
 	return nil
 }
 
-// copyGraph copies a description into the form in which it is given out: the request is the connection's.
+// copyGraph converts a description for StreamsGroupDescribe. It copies, because the request belongs to the connection.
 func copyGraph(t *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDescription) (*message.StreamsGroupDescribeResponseTopologyDescription, *refusal) {
 	graph := &message.StreamsGroupDescribeResponseTopologyDescription{}
 	for i := range t.Subtopologies {
@@ -146,7 +146,7 @@ const (
 	sinkNode      int8 = 3
 )
 
-// copyNode takes what a node of its type has.
+// copyNode copies the fields that apply to the node's type.
 func copyNode(n *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDescriptionNode) (c message.StreamsGroupDescribeResponseTopologyDescriptionNode, bad *refusal) {
 	c.Name, c.NodeType, c.Successors = n.Name, n.NodeType, slices.Clone(n.Successors)
 	switch n.NodeType {

@@ -9,14 +9,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// StreamsBeat is the answer to a *message.StreamsGroupHeartbeatRequest.
+// StreamsHeartbeatResult is the result of a *message.StreamsGroupHeartbeatRequest.
 type StreamsBeat struct {
 	Response *message.StreamsGroupHeartbeatResponse
-	// Missing are internal topics of the application that the server is to make.
+	// Missing lists internal topics that the caller must create.
 	Missing []message.CreatableTopic
 }
 
-// streamsHeartbeat answers StreamsGroupHeartbeat, by which members join, report, learn what they have, and leave.
+// streamsHeartbeat handles StreamsGroupHeartbeat, with which members join, receive tasks and leave.
 func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) {
 	beat, bad := (*StreamsBeat)(nil), checkStreamsBeat(req)
 	if bad == nil {
@@ -38,7 +38,7 @@ func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *me
 	out.Reply(r.Ticket, *beat)
 }
 
-// checkStreamsBeat checks what a request alone shows, in Apache Kafka's order and words.
+// validateStreamsHeartbeat does the checks that need no group, with Apache Kafka's order and messages.
 func checkStreamsBeat(req *message.StreamsGroupHeartbeatRequest) *refusal {
 	empty := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	some := func(list []message.StreamsGroupHeartbeatRequestTaskIds) bool { return list == nil || len(list) > 0 }
@@ -106,8 +106,8 @@ func clientTags(req *message.StreamsGroupHeartbeatRequest) *refusal {
 	return nil
 }
 
-// streamsOf returns the streams group of an id: the one that is there, or a new one for a member that joins. An empty classic
-// group gives way to it.
+// streamsOf returns the streams group with this id. For a joining member it returns a detached new group if there is
+// none, or only an empty classic group.
 func (m *Machine) streamsOf(id string, joins bool, out *coordinator.Result) (*streamsGroup, *refusal) {
 	switch p := m.protocolOf(id).(type) {
 	case *streamsGroup:
@@ -126,7 +126,8 @@ func (m *Machine) streamsOf(id string, joins bool, out *coordinator.Result) (*st
 	return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a streams group.", id)
 }
 
-// findMember finds who sends a heartbeat, and whom a static member takes the place of.
+// findMember returns the member that sent a heartbeat, or the static member that it replaces. Both are nil for a new
+// member.
 func (s *streamsGroup) findMember(req *message.StreamsGroupHeartbeatRequest, owned *tasks) (old, replaced *streamsMember, bad *refusal) {
 	joins, id := req.MemberEpoch == joinEpoch, req.MemberId
 	if req.InstanceId == nil {
@@ -160,7 +161,7 @@ func (s *streamsGroup) findMember(req *message.StreamsGroupHeartbeatRequest, own
 	return old, nil, checkWorkerEpoch(old, req.MemberEpoch, owned)
 }
 
-// checkWorkerEpoch holds a member to its epoch, as checkEpoch does in consumer groups.
+// checkStreamsEpoch fences a member with a wrong epoch, by the rules of checkEpoch.
 func checkWorkerEpoch(x *streamsMember, e int32, owned *tasks) *refusal {
 	const text = "The streams group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin."
 	switch {

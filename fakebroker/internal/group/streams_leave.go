@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// leave takes a member out (epoch -1), or notes that a static member is away for a while (epoch -2): then what it has
-// stays its own until its session ends.
+// leave handles a heartbeat with epoch -1, which removes the member, or -2, with which a static member leaves
+// temporarily. The static member keeps its tasks until its session expires.
 func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) (*StreamsBeat, *refusal) {
 	x := s.members[req.MemberId]
 	if req.InstanceId != nil {
@@ -37,7 +37,8 @@ func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coo
 	return &StreamsBeat{Response: resp}, nil
 }
 
-// stepAside notes that a static member is away. Its tasks count as old, so that whoever comes back may commit at once.
+// leaveTemporarily records that a static member is away. Its tasks get assignment epoch 0, so that its successor can
+// commit at once.
 func (s *streamsGroup) stepAside(x *streamsMember, out *coordinator.Result) {
 	away := *x
 	away.epoch, away.revoking = staticLeaveEpoch, tasks{}
@@ -46,7 +47,7 @@ func (s *streamsGroup) stepAside(x *streamsMember, out *coordinator.Result) {
 	recordTasks(s.g.id, &away, out)
 }
 
-// removeMembers takes members out: a new epoch without them.
+// removeMembers removes members and bumps the group epoch.
 func (s *streamsGroup) removeMembers(gone []*streamsMember, why Event, out *coordinator.Result) {
 	epoch := s.epoch
 	for _, x := range gone {

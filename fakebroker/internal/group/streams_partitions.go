@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// repartition decides about the topics between the parts: as many partitions as the largest topic that the part reads which
-// writes them. So one part waits for the other.
+// repartition decides the partition counts of repartition topics. Each gets the count of the largest source topic of
+// the subtopology that writes it. That source may be a repartition topic itself, so this repeats until all are known.
 func (p *planner) repartition() *refusal {
 	for _, part := range p.parts {
 		for _, topic := range part.RepartitionSourceTopics {
@@ -60,7 +60,8 @@ func (p *planner) largestSource(part *logrecord.StreamsGroupTopologyValueSubtopo
 	return n
 }
 
-// copartition gives the topics that a part joins the same number of partitions, as far as it may change them.
+// copartition gives the topics of a copartition group the same partition count. It returns a status if fixed counts
+// conflict.
 func (p *planner) copartition(part *logrecord.StreamsGroupTopologyValueSubtopology, group *logrecord.StreamsGroupTopologyValueCopartitionGroup) *message.Status {
 	fixed := p.fixed()
 	given, own := make(map[string]int32), make(map[string]int32)
@@ -95,7 +96,7 @@ func (p *planner) copartition(part *logrecord.StreamsGroupTopologyValueSubtopolo
 	return nil
 }
 
-// fixed are the repartition topics whose partitions the application has chosen.
+// fixed returns the repartition topics whose partition count the application has set.
 func (p *planner) fixed() map[string]int32 {
 	all := make(map[string]int32)
 	for _, part := range p.parts {
@@ -108,7 +109,7 @@ func (p *planner) fixed() map[string]int32 {
 	return all
 }
 
-// same is the one count that all topics have, -1 when they differ.
+// commonCount returns the partition count that all topics share, or -1 if they differ.
 func same(counts map[string]int32) int32 {
 	n := int32(0)
 	for _, count := range counts {

@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Status codes in the answer to a StreamsGroupHeartbeat.
+// Status codes of a StreamsGroupHeartbeat response.
 const (
 	staleTopology        int8 = 0
 	missingSources       int8 = 1
@@ -24,11 +24,11 @@ const (
 	maxTopicsInStatement      = 3
 )
 
-// A plan is a topology over the topics that there are: how many tasks it has, and which internal topics are to be made.
+// A plan is a topology applied to the current topics: its task counts, and the internal topics to create.
 type plan struct {
-	parts   []plannedPart            // by id; none while the problem is with topics that the application does not own
+	parts   []plannedPart            // subtopologies by id; empty unless only internal topics are missing, or none
 	missing []message.CreatableTopic // internal topics, by name
-	// problem says why there are no tasks yet; nil when the topology can run.
+	// problem says why there are no tasks yet. It is nil if the topology can run.
 	problem *message.Status
 }
 
@@ -38,7 +38,7 @@ type plannedPart struct {
 	partitions map[string]int32 // of its internal topics
 }
 
-// part returns a part of the plan, nil when there is none.
+// part returns the subtopology with this id, or nil.
 func (p *plan) part(id string) *plannedPart {
 	for i := range p.parts {
 		if p.parts[i].SubtopologyId == id {
@@ -48,7 +48,7 @@ func (p *plan) part(id string) *plannedPart {
 	return nil
 }
 
-// check refuses tasks that a member says it has and that cannot be.
+// check rejects a heartbeat that reports tasks that do not exist.
 func (p *plan) check(req *message.StreamsGroupHeartbeatRequest) *refusal {
 	for _, list := range [][]message.StreamsGroupHeartbeatRequestTaskIds{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {
 		for i := range list {
@@ -66,14 +66,15 @@ func (p *plan) check(req *message.StreamsGroupHeartbeatRequest) *refusal {
 	return nil
 }
 
-// A planner finds out the partition counts of internal topics.
+// A planner computes the partition counts of internal topics.
 type planner struct {
 	*topology
 	img     *image.Image
 	decided map[string]int32
 }
 
-// planOf lays a topology over an image. Apache Kafka's order and words; a topology that can never run is refused.
+// planOf applies a topology to the topics of img, with Apache Kafka's order of checks and messages. It rejects a
+// topology that can never run.
 func planOf(t *topology, img *image.Image) (*plan, *refusal) {
 	p := &planner{topology: t, img: img, decided: make(map[string]int32)}
 	if missing := p.missingSources(); len(missing) > 0 {
@@ -128,7 +129,7 @@ func summary(topics []string) string {
 	return strings.Join(topics, ", ")
 }
 
-// existing are those of some topics that exist.
+// existing removes the names of topics that do not exist.
 func existing(names []string, img *image.Image) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return img.Topic(name) == nil })
 }
@@ -145,7 +146,7 @@ func (p *planner) missingSources() []string {
 	return sortedStrings(missing)
 }
 
-// count is how many partitions a topic has, or will have; 0 unknown.
+// count returns a topic's actual or decided partition count, or 0 if it is unknown.
 func (p *planner) count(topic string) int32 {
 	if t := p.img.Topic(topic); t != nil {
 		return int32(len(t.Partitions))
@@ -153,7 +154,8 @@ func (p *planner) count(topic string) int32 {
 	return p.decided[topic]
 }
 
-// compareExisting notes the internal topics that are missing; those that exist have to fit.
+// compareExisting lists the missing internal topics in made. It returns a status if an existing one has the wrong
+// partition count.
 func (p *planner) compareExisting(made *plan) *message.Status {
 	create := make(map[string]message.CreatableTopic)
 	for _, part := range made.parts {

@@ -2,20 +2,21 @@ package group
 
 import "github.com/ottla-kafka/ottla/wire/errcode"
 
-// memberUnknown is the state of a member whose record a later version has written: it has to begin anew.
+// memberUnknown stands for a state that only a newer Kafka version knows. Such a member must rejoin.
 const memberUnknown memberState = 126
 
-// A taskReconciliation brings one member of a streams group towards the target. A task has one active member. A process
-// has it once, whatever the role: its state folder is locked. So each step gives what is free, and the next heartbeats the rest.
+// A taskReconciliation moves one member of a streams group towards its target assignment. A task has one active owner.
+// A process can have it only once, in any role, because its state directory is locked. Each heartbeat therefore grants
+// only the tasks that are free.
 type taskReconciliation struct {
 	s           *streamsGroup
 	member      *streamsMember
 	target      tasks
 	targetEpoch int32
-	owned       *tasks // what the member says that it has; nil when it does not say
+	owned       *tasks // the tasks that the member reports; nil if it sent no lists
 }
 
-// run returns the member as it shall be, the same pointer when nothing changes.
+// run returns the updated member, or the same pointer if nothing changes.
 func (r *taskReconciliation) run() (*streamsMember, *refusal) {
 	x := r.member
 	switch x.state {
@@ -38,17 +39,17 @@ func (r *taskReconciliation) run() (*streamsMember, *refusal) {
 	return r.next(r.targetEpoch), nil
 }
 
-// holds reports whether the member still has some of these tasks. A member that does not say may have.
+// holds reports whether the member may still own one of these tasks. That is true if it reported nothing.
 func (r *taskReconciliation) holds(t *tasks) bool { return r.owned == nil || r.owned.overlaps(t) }
 
-// A taskStep sorts the tasks of a member: those that it keeps, has to give up, and can have now.
+// A taskStep divides a member's tasks into those to keep, to revoke and to add.
 type taskStep struct {
 	kept, revoked, added tasks
-	unreleased           bool // others still have some of what it shall have
+	unreleased           bool // other members still own some of its target
 }
 
-// next compares what the member has with what it shall have. What it must give up comes first: until the member confirms
-// it stays at its epoch. Then it moves to the target's epoch with everything that is free.
+// next computes the member's next assignment. Revocation comes first, and must be confirmed. The member then gets the
+// target epoch and all target tasks that are free.
 func (r *taskReconciliation) next(epoch int32) *streamsMember {
 	step := r.sort()
 	r.changeRoles(step)
@@ -104,8 +105,8 @@ func (r *taskReconciliation) sort() *taskStep {
 	return step
 }
 
-// taken reports whether a task cannot be had in a role yet: an active one is with anybody, or another member of the same
-// process has it.
+// taken reports whether the member cannot have t in that role yet. An active task must have no active owner, and no
+// other member of the same process may have the task.
 func (r *taskReconciliation) taken(as role, t taskID) bool {
 	if as == activeTask && r.s.holders.any(activeTask, t) {
 		return true
@@ -119,14 +120,14 @@ func (r *taskReconciliation) taken(as role, t taskID) bool {
 	return false
 }
 
-// changeRoles lets a member go on with the state that it has where its role for a task changes.
+// changeRoles lets a member keep its local state when only its role for a task changes.
 func (r *taskReconciliation) changeRoles(step *taskStep) {
 	change := func(from, to role) {
 		r.member.assigned[from].each(func(t taskID, _ int32) {
 			if step.added[to].has(t) {
 				step.added[to].remove(t)
 				step.kept[to].put(t, 0)
-				if from != activeTask { // records are processed until the member has closed the task
+				if from != activeTask { // an active task must still be revoked
 					step.revoked[from].remove(t)
 				}
 			}
@@ -144,7 +145,8 @@ func (r *taskReconciliation) changeRoles(step *taskStep) {
 	}
 }
 
-// promote keeps copies of tasks that the member shall process, until it can: granted says whether it gets what is free now.
+// promote keeps a standby or warm-up task until the member gets it as active. granted is whether step.added takes
+// effect now.
 func (r *taskReconciliation) promote(step *taskStep, granted bool) {
 	for _, from := range []role{standbyTask, warmupTask} {
 		r.member.assigned[from].each(func(t taskID, _ int32) {

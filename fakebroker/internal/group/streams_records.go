@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 
-// recordWorker proposes what a member of a streams group says of itself.
+// recordStreamsMember proposes a StreamsGroupMemberMetadata record.
 func recordWorker(id string, x *streamsMember, out *coordinator.Result) {
 	v := &logrecord.StreamsGroupMemberMetadataValue{InstanceId: x.instance, RackId: x.rack, ClientId: x.clientID, ClientHost: x.clientHost,
 		RebalanceTimeoutMs: x.rebalanceMs, TopologyEpoch: x.topologyEpoch, ProcessId: x.process}
@@ -21,7 +21,7 @@ func recordWorker(id string, x *streamsMember, out *coordinator.Result) {
 	out.Record(&logrecord.StreamsGroupMemberMetadataKey{GroupId: id, MemberId: x.id}, v, 0)
 }
 
-// recordStreams proposes the group's epoch, with what it was begun for.
+// recordStreams proposes a StreamsGroupMetadata record.
 func recordStreams(id string, epoch int32, hash int64, validated int32, configs map[string]string, d descriptions, out *coordinator.Result) {
 	v := &logrecord.StreamsGroupMetadataValue{Epoch: epoch, MetadataHash: hash, ValidatedTopologyEpoch: validated,
 		LastAssignmentConfigs:          []logrecord.LastAssignmentConfig{},
@@ -32,12 +32,12 @@ func recordStreams(id string, epoch int32, hash int64, validated int32, configs 
 	out.Record(&logrecord.StreamsGroupMetadataKey{GroupId: id}, v, 0)
 }
 
-// recordTopology proposes the topology that the group goes by.
+// recordTopology proposes the group's topology.
 func recordTopology(id string, v *logrecord.StreamsGroupTopologyValue, out *coordinator.Result) {
 	out.Record(&logrecord.StreamsGroupTopologyKey{GroupId: id}, v, 0)
 }
 
-// recordTasksTarget proposes one member's target.
+// recordTasksTarget proposes one member's target assignment.
 func recordTasksTarget(id, member string, t *tasks, out *coordinator.Result) {
 	list := func(s taskSet) (all []logrecord.StreamsGroupTargetAssignmentMemberValueTaskIds) {
 		s.ids(func(subtopology string, partitions []int32) {
@@ -49,13 +49,13 @@ func recordTasksTarget(id, member string, t *tasks, out *coordinator.Result) {
 		ActiveTasks: list(t[activeTask]), StandbyTasks: list(t[standbyTask]), WarmupTasks: list(t[warmupTask])}, 0)
 }
 
-// recordTasksTargetEpoch proposes that the target is complete.
+// recordTasksTargetEpoch proposes the TargetAssignmentMetadata record, which completes a target assignment.
 func recordTasksTargetEpoch(id string, epoch int32, at int64, out *coordinator.Result) {
 	out.Record(&logrecord.StreamsGroupTargetAssignmentMetadataKey{GroupId: id},
 		&logrecord.StreamsGroupTargetAssignmentMetadataValue{AssignmentEpoch: epoch, AssignmentTimestamp: at}, 0)
 }
 
-// recordTasks proposes what a member has.
+// recordTasks proposes a member's current assignment.
 func recordTasks(id string, x *streamsMember, out *coordinator.Result) {
 	list := func(t *tasks, r role) (all []logrecord.StreamsGroupCurrentMemberAssignmentValueTaskIds) {
 		t[r].ids(func(subtopology string, partitions []int32) {

@@ -28,7 +28,7 @@ func streamsGroupOf(key logrecord.Record) (string, bool) {
 	return "", false
 }
 
-// replay takes one record of this group.
+// replay applies one record of this group.
 func (s *streamsGroup) replay(key, value logrecord.Record) {
 	switch k := key.(type) {
 	case *logrecord.StreamsGroupMetadataKey:
@@ -114,8 +114,8 @@ func (s *streamsGroup) dropMember(id string) {
 	}
 }
 
-// replayCurrent takes what a member has; nil when it is gone or begins anew. In a compacted log it may come before what the
-// member says of itself.
+// replayCurrent applies a CurrentMemberAssignment record; v is nil for a tombstone. In a compacted log it can precede
+// the member's metadata record.
 func (s *streamsGroup) replayCurrent(id string, v *logrecord.StreamsGroupCurrentMemberAssignmentValue) {
 	old := s.members[id]
 	switch {
@@ -140,7 +140,7 @@ func (s *streamsGroup) replayCurrent(id string, v *logrecord.StreamsGroupCurrent
 	s.holders.add(&x, 1)
 }
 
-// replayTasks reads tasks by role; active ones of a time before they had epochs count from the member's.
+// replayTasks decodes tasks by role. Older records have no assignment epochs and use the member epoch.
 func replayTasks(epoch int32, lists ...[]logrecord.StreamsGroupCurrentMemberAssignmentValueTaskIds) (t tasks) {
 	for r, list := range lists {
 		for i := range list {
@@ -169,7 +169,7 @@ func replayTarget(v *logrecord.StreamsGroupTargetAssignmentMemberValue) (t tasks
 	return t
 }
 
-// onLoaded starts the timers of a group that was loaded.
+// onLoaded starts the group's timers. Each member gets a full session timeout.
 func (s *streamsGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	for _, x := range s.sorted() {
 		s.m.timers.set(timerKey{sessionTimer, s.g.id, x.id}, now.Add(s.settings().session))
@@ -177,7 +177,7 @@ func (s *streamsGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	}
 }
 
-// watchTasks gives a member that has to give up tasks its rebalance timeout for it.
+// watchTasks starts the rebalance timeout if a member must revoke tasks, and stops it otherwise.
 func (s *streamsGroup) watchTasks(now time.Time, x *streamsMember) {
 	key := timerKey{revokeTimer, s.g.id, x.id}
 	if x.state == memberUnrevoked {

@@ -21,7 +21,8 @@ type streamsSettings struct {
 	tags               []string // rack.aware.assignment.tags
 }
 
-// settings returns what holds for a group: its dynamic configs, kept within the broker's limits, over the broker's own.
+// settings returns the group's effective configs. Its dynamic configs override the broker's, clamped to the broker's
+// limits.
 func (s *streamsGroup) settings() streamsSettings {
 	overrides := s.m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: s.g.id})
 	broker := s.m.set.config
@@ -61,7 +62,7 @@ func (s *streamsGroup) settings() streamsSettings {
 	return set
 }
 
-// assignment are the settings that tasks are shared out by. The group remembers them: others begin a new epoch.
+// assignment returns the configs that affect task assignment. The group stores them, and a change bumps its epoch.
 func (s *streamsSettings) assignment() map[string]string {
 	c := map[string]string{"num.standby.replicas": strconv.Itoa(s.standbys)}
 	if len(s.tags) > 0 {
@@ -70,7 +71,7 @@ func (s *streamsSettings) assignment() map[string]string {
 	return c
 }
 
-// missingTags are the tags that a member would have to have.
+// missingTags returns the configured rack-aware tag keys that tags lacks.
 func (s *streamsSettings) missingTags(tags map[string]string) []string {
 	return slices.DeleteFunc(slices.Clone(s.tags), func(key string) bool {
 		_, ok := tags[key]

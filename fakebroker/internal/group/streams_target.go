@@ -10,14 +10,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A streamsChange is a streams group with the change that a request proposes.
+// A streamsChange is a view of a streams group with a request's changes applied.
 type streamsChange struct {
 	m        *Machine
 	id       string
 	s        *streamsGroup
 	settings streamsSettings
-	updated  *streamsMember // joins, or stands for the member of the same id; nil when only time has passed
-	replaced *streamsMember // the static member whose place updated takes; nil for none
+	updated  *streamsMember // a new member, or the new version of an existing one; nil for a timer
+	replaced *streamsMember // the static member that updated replaces, or nil
 	plan     *plan
 
 	epoch       int32 // of the group, after the change
@@ -30,7 +30,7 @@ func (s *streamsGroup) newChange() *streamsChange {
 	return &streamsChange{m: s.m, id: s.g.id, s: s, settings: s.settings(), plan: s.soft.plan, epoch: s.epoch, target: s.target, targetEpoch: s.targetEpoch}
 }
 
-// members are those after the change, by id.
+// members returns the members after the change, sorted by id.
 func (ch *streamsChange) members() []*streamsMember {
 	all := make([]*streamsMember, 0, len(ch.s.members)+1)
 	for _, x := range ch.s.members {
@@ -45,7 +45,7 @@ func (ch *streamsChange) members() []*streamsMember {
 	return all
 }
 
-// targetOf is the last target of a member; who takes the place of a static member has that one's.
+// targetOf returns a member's target assignment. A static member inherits that of the member that it replaces.
 func (ch *streamsChange) targetOf(member string) (tasks, bool) {
 	if ch.replaced != nil && member == ch.updated.id {
 		member = ch.replaced.id
@@ -54,8 +54,8 @@ func (ch *streamsChange) targetOf(member string) (tasks, bool) {
 	return t, ok
 }
 
-// assign makes a new target if the epoch has none, unless it is too early for one: at the beginning more members may come
-// (streams.initial.rebalance.delay.ms), and later the last one has to be old enough.
+// assign computes a new target assignment if the group epoch is ahead of it. It first waits for
+// streams.initial.rebalance.delay.ms in a new group, and for the assignment interval later.
 func (ch *streamsChange) assign(now time.Time, out *coordinator.Result) {
 	if ch.m.timers.running(timerKey{kind: targetTimer, group: ch.id}) {
 		ch.delayed, ch.target = "Assignment delayed due to the configured initial rebalance delay.", nil
@@ -90,7 +90,7 @@ func (ch *streamsChange) assign(now time.Time, out *coordinator.Result) {
 	recordTasksTargetEpoch(ch.id, ch.epoch, now.UnixMilli(), out)
 }
 
-// share has the assignor share out the tasks; there are none while topics are missing.
+// runAssignor distributes the tasks among members. It returns nil while the topology cannot run.
 func (ch *streamsChange) share(members []*streamsMember) map[string]assignor.Share {
 	if ch.plan.problem != nil {
 		return nil
@@ -116,7 +116,8 @@ func plainTasks(s taskSet) assignor.Tasks {
 	return t
 }
 
-// onTimer takes a timer of a streams group.
+// onTimer computes the first target assignment after the initial delay, or removes a member that missed its session or
+// revocation timeout.
 func (s *streamsGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
 	defer s.m.insist(key, out)
 	if key.kind == targetTimer { // the initial delay is over
@@ -142,10 +143,11 @@ func (s *streamsGroup) onTimer(now time.Time, key timerKey, out *coordinator.Res
 	s.removeMembers([]*streamsMember{x}, why, out)
 }
 
-// taskOffsets is how far the tasks reach that a member has on disk, and where their changelogs end.
+// taskOffsets holds the changelog offsets that a member's local task state has reached, and the changelogs' end
+// offsets.
 type taskOffsets struct{ reached, end map[string]map[int32]int64 }
 
-// offsetsOf reads one list of task offsets; null leaves things as they are.
+// offsetsOf decodes a list of task offsets. A null list returns before.
 func offsetsOf(list []message.StreamsGroupHeartbeatRequestTaskOffset, before map[string]map[int32]int64) (map[string]map[int32]int64, *refusal) {
 	if list == nil {
 		return before, nil

@@ -7,13 +7,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A role is what a member is for a task.
+// A role is the way in which a member runs a task.
 type role int
 
 const (
 	activeTask  role = iota // processes its records
 	standbyTask             // keeps a copy of its state
-	warmupTask              // restores its state to take it over; Apache Kafka 4.4 assigns none yet, and so do we
+	warmupTask              // restores its state to take it over; never assigned, as in Apache Kafka 4.4
 	roles
 )
 
@@ -23,8 +23,8 @@ type taskID struct {
 	partition   int32
 }
 
-// A taskSet has tasks by subtopology, without empty ones, each with the member epoch at which it was assigned. Only active
-// tasks have one, others 0. Immutable once in a member.
+// A taskSet maps subtopology and partition to the member epoch at which the task was assigned. That epoch is 0 unless
+// the task is active. A taskSet has no empty subtopologies, and is immutable once it belongs to a member.
 type taskSet map[string]map[int32]int32
 
 // tasks are the tasks of a member by role.
@@ -48,7 +48,7 @@ func (s taskSet) each(f func(t taskID, since int32)) {
 	}
 }
 
-// put adds a task to a set that is being made.
+// put adds a task. The set must not belong to a member yet.
 func (s *taskSet) put(t taskID, since int32) {
 	if *s == nil {
 		*s = make(taskSet)
@@ -59,7 +59,7 @@ func (s *taskSet) put(t taskID, since int32) {
 	(*s)[t.subtopology][t.partition] = since
 }
 
-// remove takes a task out of a set that is being made.
+// remove removes a task. The set must not belong to a member yet.
 func (s taskSet) remove(t taskID) {
 	if delete(s[t.subtopology], t.partition); len(s[t.subtopology]) == 0 {
 		delete(s, t.subtopology)
@@ -91,14 +91,14 @@ func (t *tasks) overlaps(o *tasks) bool {
 	return found
 }
 
-// ids lists the tasks in order: how records and answers have them.
+// ids calls f for each subtopology, with both levels sorted as in records and responses.
 func (s taskSet) ids(f func(subtopology string, partitions []int32)) {
 	for _, subtopology := range slices.Sorted(maps.Keys(s)) {
 		f(subtopology, slices.Sorted(maps.Keys(s[subtopology])))
 	}
 }
 
-// ownedTasks are the tasks that a heartbeat lists; nil when it lists none of the roles.
+// ownedTasks returns the tasks that a heartbeat reports, or nil if it has no lists.
 func ownedTasks(req *message.StreamsGroupHeartbeatRequest) *tasks {
 	if req.ActiveTasks == nil || req.StandbyTasks == nil || req.WarmupTasks == nil {
 		return nil
@@ -114,7 +114,7 @@ func ownedTasks(req *message.StreamsGroupHeartbeatRequest) *tasks {
 	return &owned
 }
 
-// within reports whether a member has all these tasks.
+// within reports whether o contains every task of t in the same role.
 func (t *tasks) within(o *tasks) bool {
 	all := true
 	for r := range t {
@@ -123,8 +123,7 @@ func (t *tasks) within(o *tasks) bool {
 	return all
 }
 
-// holders are the processes that have a task in a role, or have not confirmed to have given it up, each with how many of
-// its members do.
+// holders counts, for each role, task and process, the members that own the task or are still revoking it.
 type holders [roles]map[taskID]map[string]int
 
 func (h *holders) add(x *streamsMember, n int) {
@@ -152,5 +151,5 @@ func (h *holders) count(r role, id taskID, process string, n int) {
 // at reports whether a process has a task in a role.
 func (h *holders) at(process string, r role, id taskID) bool { return h[r][id][process] > 0 }
 
-// any reports whether any process does.
+// any reports whether any process has a task in a role.
 func (h *holders) any(r role, id taskID) bool { return len(h[r][id]) > 0 }

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A topology is what the members of a streams group agree on: the parts of their application that run as tasks, with the
-// topics that each reads and writes.
+// A topology holds the subtopologies of a Streams application, with the topics that each reads and writes. The code
+// calls a subtopology a part.
 type topology struct {
 	epoch int32
 	parts []*logrecord.StreamsGroupTopologyValueSubtopology // by id
@@ -34,12 +34,12 @@ func newTopology(v *logrecord.StreamsGroupTopologyValue) *topology {
 	return t
 }
 
-// reader is the part that reads a topic, nil for none.
+// reader returns the subtopology that reads a topic, or nil.
 func (t *topology) reader(topic string) *logrecord.StreamsGroupTopologyValueSubtopology {
 	return t.reads[topic]
 }
 
-// sources are all topics that a part reads.
+// sources returns all topics that a subtopology reads.
 func sources(p *logrecord.StreamsGroupTopologyValueSubtopology) []string {
 	all := slices.Clone(p.SourceTopics)
 	for i := range p.RepartitionSourceTopics {
@@ -48,7 +48,7 @@ func sources(p *logrecord.StreamsGroupTopologyValueSubtopology) []string {
 	return all
 }
 
-// internal are the topics that the coordinator has made for a part.
+// internal returns a subtopology's repartition source topics and changelog topics.
 func internal(p *logrecord.StreamsGroupTopologyValueSubtopology) []*logrecord.StreamsGroupTopologyValueTopicInfo {
 	var all []*logrecord.StreamsGroupTopologyValueTopicInfo
 	for _, list := range [][]logrecord.StreamsGroupTopologyValueTopicInfo{p.RepartitionSourceTopics, p.StateChangelogTopics} {
@@ -59,7 +59,7 @@ func internal(p *logrecord.StreamsGroupTopologyValueSubtopology) []*logrecord.St
 	return all
 }
 
-// topics are the names of all that the topology needs, sorted.
+// topics returns the source and changelog topics of the whole topology, sorted.
 func (t *topology) topics() []string {
 	all := slices.Collect(maps.Keys(t.reads))
 	for _, p := range t.parts {
@@ -70,7 +70,7 @@ func (t *topology) topics() []string {
 	return sortedStrings(all)
 }
 
-// same compares two topologies; the order of their parts does not matter.
+// same reports whether two topologies are equal, ignoring the order of subtopologies.
 func (t *topology) same(o *topology) bool {
 	return t.epoch == o.epoch && bytes.Equal(t.encode(), o.encode())
 }
@@ -82,12 +82,13 @@ func (t *topology) encode() []byte {
 	}
 	b, err := logrecord.AppendValue(nil, v, 0)
 	if err != nil {
-		panic(err) // it came in a request or a record
+		panic(err) // cannot happen: it was decoded from a request or a record
 	}
 	return b
 }
 
-// topologyRecord copies what a member says of its topology: the request is the connection's, and the topology stays.
+// topologyRecord validates a member's topology and converts it to a record. It copies, because the request belongs to
+// the connection.
 func topologyRecord(t *message.StreamsGroupHeartbeatRequestTopology) (*logrecord.StreamsGroupTopologyValue, *refusal) {
 	if t.Epoch < 0 {
 		return nil, refuse(errcode.InvalidRequest, "Topology epoch is %d, but must not be negative.", t.Epoch)

@@ -22,13 +22,13 @@ func (t *tally) add(n int, names ...string) {
 	}
 }
 
-// topicHashes remembers the hashes of topics in one image: to work one out takes as long as the topic has partitions.
+// topicHashes caches topic hashes for one metadata image, because hashing a topic visits all its partitions.
 type topicHashes struct {
 	of     *image.Image
 	byName map[string]int64
 }
 
-// hashOf hashes those of the topics that exist.
+// hashOf returns the metadata hash of those topics that exist.
 func (m *Machine) hashOf(topics tally) int64 {
 	img, known := m.env.Image, &m.hashes
 	if known.of != img {

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// timerKind says what a timer is for; one of each kind per group and member.
+// timerKind is the purpose of a timer. Each group and member has at most one timer of each kind.
 type timerKind uint8
 
 const (
-	sessionTimer   timerKind = iota // a member has not been heard of
-	pendingTimer                    // a member id was given out and never used
+	sessionTimer   timerKind = iota // a member's session expires
+	pendingTimer                    // an issued member id was never used
 	joinTimer                       // the join phase of a classic rebalance ends
 	syncTimer                       // the sync phase of a classic rebalance ends
 	revokeTimer                     // a member of a consumer group takes too long to revoke
@@ -20,7 +20,7 @@ const (
 	regexTimer                      // regular expressions have to be resolved
 	expiryTimer                     // offsets.retention.check.interval.ms
 	conversionSync                  // a classic member of a consumer group joined and does not sync
-	timerKindCount                  // how many there are
+	timerKindCount                  // the number of kinds
 )
 
 type timerKey struct {
@@ -31,18 +31,18 @@ type timerKey struct {
 type timer struct {
 	timerKey
 	at    time.Time
-	seq   uint64 // order of equal times
+	seq   uint64 // breaks ties between equal times
 	index int    // in the heap
 }
 
-// timers are what a machine wants to be woken for, by time. The zero value is empty.
+// timers is a priority queue of a Machine's timers. The zero value is empty.
 type timers struct {
 	queue timerQueue
 	byKey map[timerKey]*timer
 	seq   uint64
 }
 
-// set starts a timer, in place of the one with the same key if there is one.
+// set starts a timer, or resets the one with the same key.
 func (t *timers) set(key timerKey, at time.Time) {
 	t.seq++
 	if old := t.byKey[key]; old != nil {
@@ -74,7 +74,7 @@ func (t *timers) deadline() time.Time {
 	return t.queue[0].at
 }
 
-// pop takes the earliest timer out if it is due.
+// pop removes and returns the earliest timer if it is due.
 func (t *timers) pop(now time.Time) (timerKey, bool) {
 	if len(t.queue) == 0 || now.Before(t.queue[0].at) {
 		return timerKey{}, false

@@ -7,14 +7,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// CommitInTransaction asks to commit offsets in a producer's transaction, which whoever asks has verified with its
-// coordinator: Guard is what the log gave out for that. The answer is a *message.TxnOffsetCommitResponse.
+// CommitInTransaction commits offsets in a producer's transaction. The caller must have verified the transaction with
+// its coordinator; Guard is the log's verification guard for that (KIP-890). The response is a
+// *message.TxnOffsetCommitResponse.
 type CommitInTransaction struct {
 	Request *message.TxnOffsetCommitRequest
 	Guard   uint64
 }
 
-// txnErrors848 is the version of TxnOffsetCommit that knows the errors of consumer groups, and topic ids.
+// txnErrors848 is the first version of TxnOffsetCommit with topic ids and the error codes of KIP-848.
 const txnErrors848 = 6
 
 func (m *Machine) commitInTransaction(now time.Time, r coordinator.Request, c CommitInTransaction, out *coordinator.Result) {

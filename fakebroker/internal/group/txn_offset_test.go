@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// txnCommit is TxnOffsetCommit of one producer, by a member or (generation -1, no name) by nobody.
+// txnCommit builds a TxnOffsetCommit. With generation -1 and no member id it is not tied to a member.
 func txnCommit(producer int64, id, member string, generation int32, offsets ...int64) CommitInTransaction {
 	req := &message.TxnOffsetCommitRequest{TransactionalId: "t", GroupId: id, ProducerId: producer, MemberId: member, GenerationIdOrMemberEpoch: generation,
 		Topics: []message.TxnOffsetCommitRequestTopic{{Name: "orders"}}}
@@ -31,7 +31,7 @@ func (b *bench) commitTxn(version int16, c CommitInTransaction) errcode.Code {
 	return errcode.Code(now[*message.TxnOffsetCommitResponse](b, version, c).Topics[0].Partitions[0].ErrorCode)
 }
 
-// stable is what a reader that requires stable offsets is told of partition 0.
+// stable fetches the offset of partition 0 with RequireStable.
 func (b *bench) stable(id string) (offset int64, code errcode.Code) {
 	b.t.Helper()
 	r := now[message.OffsetFetchResponseGroup](b, 8, FetchOffsets{RequireStable: true, Group: message.OffsetFetchRequestGroup{GroupId: id, MemberEpoch: -1,

@@ -1,14 +1,7 @@
-// Package assignor holds the assignors that run in the group coordinator (KIP-848): pure functions from members and
-// topics to who shall read what.
+// Package assignor has the server-side assignors of the group coordinator. Range and Uniform serve consumer groups
+// (KIP-848), Simple serves share groups (KIP-932), and Sticky serves streams groups (KIP-1071).
 //
-//   - range.go     Range: contiguous ranges of each topic, the same members in the same order for every topic
-//   - uniform.go   Uniform: equally many partitions for everybody, moving as few as possible
-//   - balance.go   what Uniform does when members are subscribed to different topics
-//   - sticky.go    Sticky: the tasks of a streams group (KIP-1071), with standbys; tasks.go has its arguments,
-//     process.go who has how much to do
-//   - simple.go    Simple: for share groups, whose members may share partitions
-//
-// A result depends on the arguments alone, not on the order of maps or of members.
+// Each is a pure function from members and topics to a target assignment. No result depends on map order.
 package assignor
 
 import (
@@ -25,14 +18,13 @@ type Partitions map[wire.UUID][]int32
 type Member struct {
 	ID       string
 	Instance *string // group.instance.id of a static member
-	// Topics are the topics that the member is subscribed to, whatever the order. Topics that are not in Spec.Topics are
-	// passed over.
+	// Topics lists the member's subscribed topics, in any order. Topics that are not in Spec.Topics are ignored.
 	Topics []wire.UUID
-	// Current is the member's target assignment before.
+	// Current is the member's previous target assignment.
 	Current Partitions
 }
 
-// A Spec is what an assignor works on. It is not changed.
+// A Spec is the input of an assignor, which does not change it.
 type Spec struct {
 	Members []Member
 	Topics  map[wire.UUID]int32 // how many partitions each topic has
@@ -41,7 +33,7 @@ type Spec struct {
 // A Func is an assignor: it gives every member of the spec its partitions, perhaps none.
 type Func func(*Spec) map[string]Partitions
 
-// Named returns the assignor of a name, as members and group.consumer.assignors call it.
+// Named returns the assignor with the name that members and group.consumer.assignors use.
 func Named(name string) (Func, bool) {
 	switch name {
 	case "uniform":

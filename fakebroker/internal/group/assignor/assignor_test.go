@@ -123,7 +123,7 @@ func TestUniformIsAsEvenAndMovesNoMore(t *testing.T) {
 	t.Logf("%d of 484 are more even than Apache Kafka's", better)
 }
 
-// valid checks that every partition that somebody reads has exactly one owner, who is subscribed to it.
+// valid checks that every subscribed partition has exactly one owner, which subscribes to it.
 func valid(t *testing.T, o *oracle, got map[string]map[string][]int32, where string) {
 	owners := make(map[string]string)
 	read := make(map[string]bool)

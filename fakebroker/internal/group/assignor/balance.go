@@ -2,9 +2,10 @@ package assignor
 
 import "slices"
 
-// balance is the case of different subscriptions. Free partitions go to the subscriber that has the least. Then, as long
-// as there is a way from a member with more to one with at least two fewer, over members that hand on one partition each,
-// that way is gone: the result is then as even as it can be, and the shortest ways move the fewest partitions.
+// balance implements Uniform for members with different subscriptions. Each free partition goes to its least loaded
+// subscriber. Then it looks for paths from a member to one with at least two partitions fewer, along which each member
+// passes on one partition. When no path is left, the result is as even as possible. The cheapest paths move the fewest
+// partitions.
 func balance(s *Spec) map[string]Partitions {
 	w := newWork(s)
 	b := &balancing{work: w, subscribers: make([][]int, len(w.topics))}
@@ -17,7 +18,7 @@ func balance(s *Spec) map[string]Partitions {
 			}
 		}
 	}
-	// Topics that few read have the least choice, so they choose first.
+	// Topics with few subscribers have the fewest options, so they go first.
 	slices.SortStableFunc(w.free, func(x, y topicPartition) int { return len(b.subscribers[x.topic]) - len(b.subscribers[y.topic]) })
 	for _, tp := range w.free {
 		if to := b.least(tp.topic); to >= 0 {
@@ -44,8 +45,8 @@ func (b *balancing) least(topic int) int {
 	return best
 }
 
-// improve looks for one way from a member with the most to one with at least two fewer, and goes it. Every success makes
-// the sum of the squares smaller, so it ends.
+// improve finds one path that evens out the load, and applies it. Each success lowers the sum of the squared loads, so
+// the loop ends.
 func (b *balancing) improve() bool {
 	byLoad := make(map[int][]int)
 	var loads []int
@@ -66,14 +67,14 @@ func (b *balancing) improve() bool {
 	return false
 }
 
-// step says that a member reached over from hands a partition to the one it belongs to.
+// A step moves one partition between two members.
 type step struct {
 	from, to int
 	tp       topicPartition
 }
 
-// way finds the way with the fewest hand-overs that break with what was before, from any of the members with load
-// partitions to any with at least two fewer; of those the emptiest.
+// findPath returns a path from one of starts, which have load partitions, to a member with at least two fewer. It
+// prefers the path that takes the fewest partitions from their previous owners, then the least loaded end.
 func (b *balancing) way(starts []int, load int) []step {
 	const unseen = int(^uint(0) >> 1)
 	cost := make([]int, len(b.s.Members))
@@ -84,14 +85,14 @@ func (b *balancing) way(starts []int, load int) []step {
 	for _, i := range starts {
 		cost[i], into[i].from = 0, -1
 	}
-	queue := slices.Clone(starts) // 0-1 breadth first: cheap steps in front
+	queue := slices.Clone(starts) // 0-1 breadth-first search: free steps go first
 	for len(queue) > 0 {
 		i := queue[0]
 		queue = queue[1:]
 		for _, offer := range b.offers(i) {
 			c := cost[i]
 			if b.owner[offer.topic][offer.partition] == i {
-				c++ // it was here before, and would move
+				c++ // it would leave its previous owner
 			}
 			for _, j := range b.subscribers[offer.topic] {
 				if cost[j] <= c {
@@ -125,7 +126,8 @@ func (b *balancing) way(starts []int, load int) []step {
 	return way
 }
 
-// offers is one partition of each topic that a member has: the one that costs least to give away, a newly gotten one.
+// offers returns one partition for each topic that member i has. It prefers newly assigned ones, which cost nothing to
+// move.
 func (b *balancing) offers(i int) []topicPartition {
 	best := make(map[int]int)
 	var all []topicPartition

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// A process is what runs members of a streams group; tasks are spread over processes first.
+// A process is one instance of a Streams application. Tasks are balanced over processes first, then over their members.
 type process struct {
 	tags  map[string]string
 	seats []*seat
@@ -14,21 +14,21 @@ type process struct {
 	has   map[task]bool
 }
 
-// A seat is a member at its process.
+// A seat is a member with the tasks that it has been assigned so far.
 type seat struct {
 	at              *process
 	id              string
 	count           int
-	known           int // tasks that it knew before: standbys come back to it
+	known           int // tasks that it had before, whose standbys it will prefer
 	active, standby []task
 }
 
-// compare tells who has less to do for each of its members.
+// compare orders processes by tasks per member.
 func (p *process) compare(q *process) int {
 	return cmp.Compare(p.count*len(q.seats), q.count*len(p.seats))
 }
 
-// order is compare, and what decides between equals.
+// order is compare with tie-breakers: the least loaded member, then stateless tasks per member.
 func (p *process) order(q *process) int {
 	if c := p.compare(q); c != 0 {
 		return c
@@ -39,7 +39,7 @@ func (p *process) order(q *process) int {
 	return cmp.Compare(p.light*len(q.seats), q.light*len(p.seats))
 }
 
-// A quota is how many tasks a member may take of what is left, until all are as full as that.
+// A quota is the even share of the remaining tasks for the members that are not full yet.
 type quota struct{ tasks, members, each int }
 
 func newQuota(tasks, members int) quota {
@@ -50,14 +50,15 @@ func newQuota(tasks, members int) quota {
 	return q
 }
 
-// took notes that a member has n tasks now. Full ones do not count any more.
+// took records that a member now has n tasks. If that fills it, the quota is recomputed for the others.
 func (q *quota) took(n int) {
 	if n == q.each {
 		*q = newQuota(q.tasks-n, q.members-1)
 	}
 }
 
-// idlest is the member that has the least to do, also in the end: standbys will come back to those who knew many tasks.
+// idlest returns the least loaded member. On a tie it prefers the one with fewer active tasks, then the one that
+// expects fewer standbys.
 func (p *process) idlest() *seat {
 	return slices.MinFunc(p.seats, func(a, b *seat) int {
 		return cmp.Or(cmp.Compare(a.count, b.count), cmp.Compare(len(a.active), len(b.active)), cmp.Compare(a.known, b.known))

@@ -1,8 +1,8 @@
 package assignor
 
-// Range gives each topic's partitions to its subscribers in contiguous ranges. Topics with equally many partitions and the
-// same subscribers are cut alike, so that partition n of each goes to the same member. Static members come first, by
-// instance id, so that their ranges do not depend on member ids that change with a restart.
+// Range gives each topic's partitions to its subscribers in contiguous ranges. Topics with the same partition count and
+// subscribers are co-partitioned: partition n of each goes to the same member. Static members come first, by instance
+// id, so that their ranges survive a restart.
 func Range(s *Spec) map[string]Partitions {
 	result := make(map[string]Partitions, len(s.Members))
 	for i := range s.Members {

@@ -8,11 +8,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Simple is the assignor of share groups (KIP-932), whose members may share a partition: as many members on each, and as
-// many partitions for each, and what somebody has stays where it is. Assignable limits it to partitions that are ready for the
-// group; nil takes them all.
+// Simple is the assignor of share groups (KIP-932), whose members may share a partition. It gives each partition the
+// same number of members, balances partitions over members, and keeps existing assignments where it can. It assigns
+// only the partitions in assignable, or all if that is nil.
 //
-// Members with the same topics are balanced over all of them together, others topic by topic.
+// If all members have the same subscription, it balances over all topics together, and otherwise topic by topic.
 func Simple(s *Spec, assignable map[wire.UUID][]int32) map[string]Partitions {
 	topics := s.topics()
 	members := slices.Clone(s.Members)
@@ -53,7 +53,7 @@ func memberAt(s *Spec, id string) int {
 	return slices.IndexFunc(s.Members, func(m Member) bool { return m.ID == id })
 }
 
-// A shared partition and the members that have it, by their place.
+// shared is a partition with the indexes of its members.
 type shared struct {
 	topic     wire.UUID
 	partition int32
@@ -85,7 +85,7 @@ func deal(partitions []shared, members []Member, result map[string]Partitions) {
 			}
 		}
 	}
-	next := 0 // who is asked first
+	next := 0 // the member to try first
 	for j := range partitions {
 		p := &partitions[j]
 		for asked := 0; asked < len(members) && len(p.members) < each; asked++ {
@@ -109,7 +109,8 @@ func deal(partitions []shared, members []Member, result map[string]Partitions) {
 	}
 }
 
-// neediest orders the members for what cannot be dealt evenly: who has most of it already, then who has least of all topics.
+// neediest orders the members for the remainder of an uneven split. First come those that already have most of these
+// partitions, then those with the fewest overall.
 func neediest(partitions []shared, members []Member, result map[string]Partitions) []int {
 	order, has, all := make([]int, len(members)), make([]int, len(members)), make([]int, len(members))
 	for i := range members {

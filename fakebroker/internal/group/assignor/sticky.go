@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Sticky shares the tasks of a topology out as Apache Kafka's assignor of this name does: as evenly as it can be, and a
-// member keeps what it has within its even part.
+// Sticky assigns the tasks of a topology like Apache Kafka's sticky assignor. It balances the load, and lets a member
+// keep its tasks up to its even share. The order of preference is:
 //
-//	active    1. to who has it, 2. to who has a copy, 3. to the process with the least to do
-//	standby   1. to who was active before, 2. to who has a copy, 3. to the process with the least to do
+//	active    1. the previous owner, 2. a member with local state, 3. the least loaded process
+//	standby   1. the previous active owner, 2. a member with local state, 3. the least loaded process
 //
-// Of processes that have equally much to do, a standby goes to the one in another rack than the task's other copies, and an
-// active task to the one with fewer stateless tasks: standbys cannot go where the stateful ones are.
+// Among equally loaded processes, a standby goes to another rack than the task's other replicas. An active task goes to
+// the process with fewer stateless tasks, because standbys cannot go where their stateful task is.
 func Sticky(spec *TaskSpec) map[string]Share {
 	s := newSticky(spec)
 	var all, stateful []task
@@ -43,8 +43,8 @@ type sticky struct {
 	spec      *TaskSpec
 	stateless map[string]bool // by subtopology
 	processes []*process
-	active    map[task]*seat   // who has it
-	copies    map[task][]*seat // who has a copy, the best first
+	active    map[task]*seat   // the previous active owner
+	copies    map[task][]*seat // members with local state, best first
 	actives   quota            // of active tasks
 	total     quota            // of all tasks
 }
@@ -94,7 +94,7 @@ func newSticky(spec *TaskSpec) *sticky {
 	return s
 }
 
-// A rank says how good a copy of a task somebody has: standbys first, then those that reach further.
+// A rank orders members by their local state for a task: standbys first, then by offset.
 type rank struct {
 	at      *seat
 	standby bool
@@ -140,7 +140,7 @@ func (s *sticky) assignActive(tasks []task) {
 	}
 }
 
-// keep gives an active task to who knows it, if that one has room.
+// keep assigns an active task to a member that has its state, if the member is below its quota.
 func (s *sticky) keep(at *seat, t task) bool {
 	if at == nil || at.count >= s.actives.each {
 		return false
@@ -168,14 +168,14 @@ func (s *sticky) assignStandby(tasks []task) {
 		for range left[t] {
 			p := s.idlest(&t)
 			if p == nil {
-				break // fewer processes than copies wanted
+				break // fewer processes than standbys
 			}
 			s.give(p.idlest(), t, false)
 		}
 	}
 }
 
-// knows finds a member with room that knows a task and whose process does not have it yet.
+// previousOwner returns a member that has state for t, is below its quota, and whose process does not have t yet.
 func (s *sticky) knows(t task) *seat {
 	if at := s.active[t]; at != nil && !at.at.has[t] && at.count < s.total.each {
 		return at
@@ -186,7 +186,8 @@ func (s *sticky) knows(t task) *seat {
 	return nil
 }
 
-// leastLoaded picks who has less to do, also at its process; those whose process has the task without are left out.
+// leastLoaded prefers a member with fewer tasks in a less loaded process. If without is set, it skips processes that
+// have that task.
 func leastLoaded(seats []*seat, without *task) (best *seat) {
 	for _, at := range seats {
 		if without != nil && at.at.has[*without] {
@@ -199,7 +200,7 @@ func leastLoaded(seats []*seat, without *task) (best *seat) {
 	return best
 }
 
-// idlest is the process that has the least to do, of those that do not have the task without.
+// idlest returns the least loaded process. If without is set, it skips processes that have that task.
 func (s *sticky) idlest(without *task) (best *process) {
 	apart := 0
 	for _, p := range s.processes {
@@ -224,8 +225,8 @@ func (s *sticky) idlest(without *task) (best *process) {
 	return best
 }
 
-// apart says how far a process is from those that have a task: a bit for each tag whose value none of them has, the most
-// important tag highest.
+// tagDistance measures how much p's client tags differ from those of the processes that have t. It sets one bit for
+// each tag with a new value; the most important tag is the highest bit.
 func (s *sticky) apart(p *process, t task) (bits int) {
 	for _, key := range s.spec.Tags {
 		bits <<= 1

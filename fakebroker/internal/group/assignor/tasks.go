@@ -8,14 +8,14 @@ import (
 // Tasks are partition numbers by subtopology.
 type Tasks map[string][]int32
 
-// A TaskSpec is what tasks are shared out by.
+// A TaskSpec is the input of Sticky.
 type TaskSpec struct {
 	Subtopologies []Subtopology
 	// Standbys is how many members besides the active one keep a copy of a stateful task.
 	Standbys int
-	// Tags are the keys of client tags that tell racks apart, the most important first.
+	// Tags lists the client tag keys for rack awareness, most important first.
 	Tags    []string
-	Members []Worker // in a fixed order: it decides between equals
+	Members []Worker // in a fixed order, which breaks ties
 }
 
 // A Subtopology is a part of a topology that runs as one task per partition.
@@ -25,18 +25,18 @@ type Subtopology struct {
 	Stateful bool
 }
 
-// A Worker is a member of a streams group, as far as it matters here.
+// A Worker is a member of a streams group.
 type Worker struct {
 	ID      string
-	Process string // members of one process share its state folder, so a task is there only once
+	Process string // a process has a task only once, because its members share a state directory
 	Tags    map[string]string
 	// Active and Standby are the tasks that it has.
 	Active, Standby Tasks
-	// Offsets say how far its copies of tasks reach that it may still have on disk.
+	// Offsets holds the changelog offsets of the task state that it has on disk.
 	Offsets map[string]map[int32]int64
 }
 
-// A Share is what one member shall have.
+// A Share is one member's target assignment.
 type Share struct{ Active, Standby Tasks }
 
 type task struct {
@@ -65,7 +65,7 @@ func (t Tasks) each(f func(task)) {
 	}
 }
 
-// collect sorts tasks into the form of an answer.
+// collect converts a list of tasks to sorted Tasks.
 func collect(list []task) Tasks {
 	slices.SortFunc(list, bySubtopology)
 	t := make(Tasks)

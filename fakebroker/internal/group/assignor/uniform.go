@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Uniform gives everybody equally many partitions as far as subscriptions allow, and moves as few as possible from where
-// they were.
+// Uniform gives all members the same number of partitions, as far as subscriptions allow. It moves as few partitions as
+// possible.
 func Uniform(s *Spec) map[string]Partitions {
 	if s.homogeneous() {
 		return uniform(s)
@@ -20,8 +20,8 @@ type topicPartition struct {
 	partition int32
 }
 
-// uniform is the case of equal subscriptions. With P partitions and M members everybody gets P/M, and P%M of them one
-// more: those who had more before come first, so that nothing moves that need not.
+// uniform implements Uniform for equal subscriptions. With P partitions and M members each gets P/M, and P%M members
+// get one more. Those are the members that had most before, so that the fewest partitions move.
 func uniform(s *Spec) map[string]Partitions {
 	result := make(map[string]Partitions, len(s.Members))
 	if len(s.Members) == 0 {
@@ -30,7 +30,7 @@ func uniform(s *Spec) map[string]Partitions {
 	w := newWork(s)
 	members := slices.Clone(w.order)
 	quota, extra := w.total/len(members), w.total%len(members)
-	// Who has the most keeps the most.
+	// Members with more partitions get the higher limits.
 	slices.SortStableFunc(members, func(i, j int) int { return len(w.held[j]) - len(w.held[i]) })
 	limit := make([]int, len(s.Members))
 	for n, i := range members {
@@ -55,19 +55,20 @@ func uniform(s *Spec) map[string]Partitions {
 	return w.result()
 }
 
-// work is an assignment in the making.
+// work is an assignment in progress.
 type work struct {
 	s      *Spec
 	topics []wire.UUID
 	index  map[wire.UUID]int
 	order  []int              // members in their fixed order
 	held   [][]topicPartition // by member
-	free   []topicPartition   // nobody's
-	owner  [][]int            // by topic and partition: who had it before, -1 for nobody
+	free   []topicPartition   // unassigned
+	owner  [][]int            // by topic and partition: the previous owner, or -1
 	total  int
 }
 
-// newWork starts from what members have already: what exists, what they are subscribed to, and each partition once.
+// newWork starts from the members' current assignments. It drops partitions that do not exist, are not subscribed or
+// are assigned twice.
 func newWork(s *Spec) *work {
 	w := &work{s: s, index: make(map[wire.UUID]int), order: s.ordered(), held: make([][]topicPartition, len(s.Members))}
 	wanted := make(map[wire.UUID]bool)
