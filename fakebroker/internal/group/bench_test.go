@@ -23,7 +23,7 @@ func BenchmarkClassicRebalance500Members(t *testing.B) {
 	tickets := make([]coordinator.Ticket, benchMembers)
 	for i := range ids {
 		ids[i] = b.newMember("g", "orders")
-		tickets[i] = b.ask(9, joinRequest("g", ids[i], "orders"))
+		tickets[i] = b.send(9, joinRequest("g", ids[i], "orders"))
 	}
 	b.pass(6 * time.Second)
 	var shares []message.SyncGroupRequestAssignment
@@ -44,14 +44,14 @@ func BenchmarkClassicRebalance500Members(t *testing.B) {
 		}
 		for _, id := range ids {
 			if id != leader {
-				b.ask(5, syncRequest("g", id, generation))
+				b.send(5, syncRequest("g", id, generation))
 			}
 		}
-		b.ask(5, syncRequest("g", leader, generation, shares...))
+		b.send(5, syncRequest("g", leader, generation, shares...))
 		clear(b.got)
 		b.log = b.log[:0]
 		for i, id := range ids { // the leader comes first and begins the next one
-			tickets[i] = b.ask(9, joinRequest("g", id, "orders"))
+			tickets[i] = b.send(9, joinRequest("g", id, "orders"))
 		}
 	}
 }
@@ -65,13 +65,13 @@ func BenchmarkConsumerRebalance500Members(t *testing.B) {
 	converge := func() {
 		for range 4 { // revoke, confirm, release, receive
 			for i := range epochs {
-				r := beatRequest("g", member(i), epochs[i])
+				r := heartbeatRequest("g", member(i), epochs[i])
 				if epochs[i] == 0 {
 					r = joinConsumerRequest("g", member(i), "orders")
 				} else {
 					r.TopicPartitions = recordedOwned(b, member(i))
 				}
-				epochs[i] = b.beat(r).MemberEpoch
+				epochs[i] = b.consumerHeartbeat(r).MemberEpoch
 			}
 			if b.m.groups["g"].protocol.currentState() == Stable {
 				return
@@ -103,16 +103,16 @@ func BenchmarkHeartbeat(t *testing.B) {
 	b := newBench(t, nil)
 	var epoch int32
 	for i := range 2000 {
-		epoch = b.beat(joinConsumerRequest("g", member(i), "orders")).MemberEpoch
+		epoch = b.consumerHeartbeat(joinConsumerRequest("g", member(i), "orders")).MemberEpoch
 	}
 	b.pass(2 * time.Second)
 	for i := range 2000 {
-		epoch = b.beat(beatRequest("g", member(i), epochOf(b, member(i)))).MemberEpoch
+		epoch = b.consumerHeartbeat(heartbeatRequest("g", member(i), epochOf(b, member(i)))).MemberEpoch
 	}
 	t.ResetTimer()
 	t.ReportAllocs()
 	for i := 0; t.Loop(); i++ {
-		b.beat(beatRequest("g", member(i%2000), epoch))
+		b.consumerHeartbeat(heartbeatRequest("g", member(i%2000), epoch))
 	}
 }
 

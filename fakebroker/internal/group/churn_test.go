@@ -29,7 +29,7 @@ type simulated struct {
 //	G4  epochs and generations only grow
 //	G5  without faults, every partition soon has an owner
 //	G6  a reloaded group equals the one before
-func TestNobodyEverSharesAPartition(t *testing.T) {
+func TestNoPartitionHasTwoOwners(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { churn(t, seed) })
 	}
@@ -53,7 +53,7 @@ func churn(t *testing.T, seed uint64) {
 			x.step(b, rnd)
 		case n == 12 && x != nil:
 			b.refuse = errcode.None
-			b.beat(beatRequest("g", id, -1))
+			b.consumerHeartbeat(heartbeatRequest("g", id, -1))
 			delete(members, id)
 		case n == 13 && x != nil: // it crashes and owns nothing from now on
 			delete(members, id)
@@ -87,7 +87,7 @@ func churn(t *testing.T, seed uint64) {
 
 // TestEachClassicRequestGetsOneResponse churns a classic group. Every request gets one response, at the latest when the
 // coordinator unloads. Generations only grow, and a stable group equals its log.
-func TestClassicMembersAreAlwaysAnsweredOnce(t *testing.T) {
+func TestEachClassicRequestGetsOneResponse(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { churnClassic(t, seed) })
 	}
@@ -97,8 +97,8 @@ func churnClassic(t *testing.T, seed uint64) {
 	rnd := rand.New(rand.NewPCG(seed, 2))
 	b := newBench(t, map[string]string{"group.initial.rebalance.delay.ms": fmt.Sprint(rnd.IntN(2) * 3000)})
 	var ids []string
-	asked := make(map[coordinator.Ticket]bool)
-	answered := 0
+	sent := make(map[coordinator.Ticket]bool)
+	responded := 0
 	generation := int32(0)
 	for step := range 200 {
 		id := ""
@@ -126,11 +126,11 @@ func churnClassic(t *testing.T, seed uint64) {
 			b.pass(time.Duration(rnd.IntN(9000)) * time.Millisecond)
 			continue
 		}
-		asked[b.ask(5, body)] = true
-		for ticket := range asked {
+		sent[b.send(5, body)] = true
+		for ticket := range sent {
 			if r, ok := b.got[ticket]; ok {
-				answered++
-				delete(asked, ticket)
+				responded++
+				delete(sent, ticket)
 				if j, ok := r.(*message.JoinGroupResponse); ok && j.MemberId != "" && len(ids) < 30 {
 					ids = append(ids, j.MemberId)
 				}
@@ -146,15 +146,15 @@ func churnClassic(t *testing.T, seed uint64) {
 		}
 	}
 	b.run(func(out *coordinator.Result) { b.m.Drop(errcode.NotCoordinator, out) })
-	for ticket := range asked {
+	for ticket := range sent {
 		require.Contains(t, b.got, ticket, "never answered")
 	}
-	require.Positive(t, answered)
+	require.Positive(t, responded)
 }
 
 // step applies the last assignment and sends one heartbeat.
 func (x *simulated) step(b *bench, rnd *rand.Rand) {
-	r := beatRequest("g", x.id, x.epoch)
+	r := heartbeatRequest("g", x.id, x.epoch)
 	if x.epoch == 0 {
 		r = joinConsumerRequest("g", x.id, "orders")
 		x.owned, x.wanted = make(map[wire.UUID]map[int32]bool), nil
@@ -169,7 +169,7 @@ func (x *simulated) step(b *bench, rnd *rand.Rand) {
 			r.TopicPartitions = append(r.TopicPartitions, p)
 		}
 	}
-	resp, ok := b.take(b.ask(1, r)).(*message.ConsumerGroupHeartbeatResponse)
+	resp, ok := b.take(b.send(1, r)).(*message.ConsumerGroupHeartbeatResponse)
 	if !ok { // the log refused: it tries again
 		return
 	}

@@ -161,7 +161,7 @@ func (c *classicGroup) remove(id string) *classicMember {
 }
 
 // joinedCount returns the number of members with a waiting JoinGroup.
-func (c *classicGroup) joined() int {
+func (c *classicGroup) joinedCount() int {
 	n := 0
 	for _, m := range c.members {
 		if m.joining != coordinator.NoTicket {
@@ -189,11 +189,11 @@ func (c *classicGroup) supports(protocolType string, names []protocol) bool {
 	if c.state == Empty || len(c.members) == 0 {
 		return protocolType != "" && len(names) > 0
 	}
-	return protocolType == c.protocolType && slices.ContainsFunc(names, func(p protocol) bool { return c.all(p.name) })
+	return protocolType == c.protocolType && slices.ContainsFunc(names, func(p protocol) bool { return c.allSupport(p.name) })
 }
 
 // allSupport reports whether every member supports a protocol.
-func (c *classicGroup) all(name string) bool {
+func (c *classicGroup) allSupport(name string) bool {
 	for _, m := range c.members {
 		if m.metadata(name) == nil {
 			return false
@@ -204,11 +204,11 @@ func (c *classicGroup) all(name string) bool {
 
 // selectProtocol lets each member vote for its first protocol that all members support. A tie is broken by the order of
 // Java's HashMap, so that the result is the same as in Apache Kafka.
-func (c *classicGroup) choose() string {
+func (c *classicGroup) selectProtocol() string {
 	votes := make(map[string]int)
 	for _, m := range c.members {
 		for _, p := range m.protocols {
-			if c.all(p.name) {
+			if c.allSupport(p.name) {
 				votes[p.name]++
 				break
 			}
@@ -269,7 +269,7 @@ func (c *classicGroup) tombstones(out *coordinator.Result) {
 func (c *classicGroup) validateCommit(now time.Time, req *offsetCommit, _ []commit) errcode.Code {
 	code := c.mayCommit(req.MemberId, req.GroupInstanceId, req.GenerationIdOrMemberEpoch, req.txn != nil)
 	if member := c.member(req.MemberId); code == errcode.None && member != nil && req.txn == nil {
-		c.heardOf(now, member)
+		c.restartSession(now, member)
 	}
 	return code
 }

@@ -29,10 +29,10 @@ func (c *classicGroup) heartbeatClassic(now time.Time, req *message.HeartbeatReq
 	}
 	switch c.state {
 	case PreparingRebalance:
-		c.heardOf(now, c.member(req.MemberId))
+		c.restartSession(now, c.member(req.MemberId))
 		return errcode.RebalanceInProgress
 	case CompletingRebalance, Stable:
-		c.heardOf(now, c.member(req.MemberId))
+		c.restartSession(now, c.member(req.MemberId))
 		return errcode.None
 	}
 	return errcode.UnknownMemberId

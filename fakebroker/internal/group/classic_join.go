@@ -103,7 +103,7 @@ type classicJoin struct {
 func (c *classicGroup) join(now time.Time, r coordinator.Request, req *message.JoinGroupRequest, out *coordinator.Result) {
 	j := classicJoin{c, r, req, protocolsOf(req)}
 	switch {
-	case !c.hasRoom(req):
+	case !c.hasCapacity(req):
 		c.remove(req.MemberId)
 		c.forgetPending(req.MemberId)
 		refuseJoin(r.Ticket, "", errcode.GroupMaxSizeReached, out)
@@ -119,11 +119,11 @@ func (c *classicGroup) join(now time.Time, r coordinator.Request, req *message.J
 }
 
 // hasCapacity enforces group.max.size. During PreparingRebalance only members that have rejoined count.
-func (c *classicGroup) hasRoom(req *message.JoinGroupRequest) bool {
+func (c *classicGroup) hasCapacity(req *message.JoinGroupRequest) bool {
 	member := c.member(req.MemberId)
 	switch c.state {
 	case PreparingRebalance:
-		return member != nil && member.joining != coordinator.NoTicket || c.joined() < c.m.set.maxSize
+		return member != nil && member.joining != coordinator.NoTicket || c.joinedCount() < c.m.set.maxSize
 	case CompletingRebalance, Stable:
 		return member != nil || len(c.members) < c.m.set.maxSize
 	}
@@ -176,7 +176,7 @@ func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
 		j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
 	case CompletingRebalance:
 		if member.sameProtocols(j.protocols) { // it missed the last JoinGroup response
-			c.heardOf(now, member)
+			c.restartSession(now, member)
 			out.Reply(j.r.Ticket, c.joinResponse(member))
 			return
 		}
@@ -186,7 +186,7 @@ func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
 			j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
 			return
 		}
-		c.heardOf(now, member)
+		c.restartSession(now, member)
 		out.Reply(j.r.Ticket, c.joinResponse(member))
 	default:
 		refuseJoin(j.r.Ticket, j.req.MemberId, errcode.UnknownMemberId, out)
@@ -219,7 +219,7 @@ func (j *classicJoin) updateMember(now time.Time, member *classicMember, why Eve
 		refuseJoin(member.joining, member.id, errcode.RebalanceInProgress, out)
 	}
 	member.joining = j.r.Ticket
-	c.heardOf(now, member)
+	c.restartSession(now, member)
 	c.rebalance(now, why, out)
 }
 
@@ -251,10 +251,10 @@ func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordi
 	old.protocols, old.clientID, old.clientHost = j.protocols, j.r.ClientID, j.r.ClientHost
 	old.rebalanceMs, old.sessionMs = rebalanceMs(j.r.Version, j.req), j.req.SessionTimeoutMs
 	c.m.timers.stop(timerKey{sessionTimer, c.g.id, oldID})
-	c.heardOf(now, old)
+	c.restartSession(now, old)
 
 	why := Event{Cause: StaticMemberReplaced, Member: id, Instance: *j.req.GroupInstanceId, Reason: deref(j.req.Reason)}
-	if c.state != Stable || c.choose() != c.protocol {
+	if c.state != Stable || c.selectProtocol() != c.protocol {
 		old.joining, old.isNew = j.r.Ticket, true
 		c.rebalance(now, why, out)
 		return

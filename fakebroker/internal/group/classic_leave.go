@@ -52,7 +52,7 @@ func (c *classicGroup) leaveClassic(now time.Time, members []message.MemberIdent
 			continue
 		}
 		x := c.member(id)
-		c.takeOut(x, errcode.UnknownMemberId, out)
+		c.detachMember(x, errcode.UnknownMemberId, out)
 		e := leaving(x.id, x.instance, members[i].Reason)
 		if why != nil {
 			c.g.history.add(why.at(now, c.generation))
@@ -60,7 +60,7 @@ func (c *classicGroup) leaveClassic(now time.Time, members []message.MemberIdent
 		why = &e
 	}
 	if why != nil {
-		c.afterLeaving(now, *why, out)
+		c.rebalanceAfterLeave(now, *why, out)
 	}
 }
 
@@ -88,8 +88,8 @@ func (c *classicGroup) evictAll(now time.Time, why Event, out *coordinator.Resul
 		return false
 	}
 	for _, x := range slices.Clone(c.members) {
-		c.takeOut(x, errcode.UnknownMemberId, out)
+		c.detachMember(x, errcode.UnknownMemberId, out)
 	}
-	c.afterLeaving(now, why, out)
+	c.rebalanceAfterLeave(now, why, out)
 	return true
 }

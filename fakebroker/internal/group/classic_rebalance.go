@@ -90,14 +90,14 @@ func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
 		c.record(c.g.id, out)
 		return
 	}
-	c.protocol, c.hasProtocol = c.choose(), true
+	c.protocol, c.hasProtocol = c.selectProtocol(), true
 	c.enter(CompletingRebalance, now)
 	c.counts = c.partitionCounts(c.subscription())
 	for _, x := range c.members {
 		out.Reply(x.joining, c.joinResponse(x))
 		x.joining, x.isNew = coordinator.NoTicket, false
 		c.unsynced[x.id] = true
-		c.heardOf(now, x)
+		c.restartSession(now, x)
 	}
 	c.m.timers.set(timerKey{kind: syncTimer, group: c.g.id}, now.Add(time.Duration(c.rebalanceMs())*time.Millisecond))
 }
@@ -125,7 +125,7 @@ func (c *classicGroup) syncTimeout(now time.Time, out *coordinator.Result) {
 	why := Event{Cause: SyncTimeout}
 	for _, x := range append([]*classicMember(nil), c.members...) {
 		if c.unsynced[x.id] {
-			c.takeOut(x, errcode.UnknownMemberId, out)
+			c.detachMember(x, errcode.UnknownMemberId, out)
 			why.Member, why.Instance = x.id, deref(x.instance)
 		}
 	}
@@ -134,12 +134,12 @@ func (c *classicGroup) syncTimeout(now time.Time, out *coordinator.Result) {
 
 // removeMember removes a member and starts a rebalance.
 func (c *classicGroup) removeMember(now time.Time, x *classicMember, code errcode.Code, why Event, out *coordinator.Result) {
-	c.takeOut(x, code, out)
-	c.afterLeaving(now, why, out)
+	c.detachMember(x, code, out)
+	c.rebalanceAfterLeave(now, why, out)
 }
 
 // detachMember removes a member without a rebalance. Its waiting requests fail with code.
-func (c *classicGroup) takeOut(x *classicMember, code errcode.Code, out *coordinator.Result) {
+func (c *classicGroup) detachMember(x *classicMember, code errcode.Code, out *coordinator.Result) {
 	refuseJoin(x.joining, "", code, out)
 	refuseSync(x.syncing, code, out)
 	x.joining, x.syncing = coordinator.NoTicket, coordinator.NoTicket
@@ -147,7 +147,7 @@ func (c *classicGroup) takeOut(x *classicMember, code errcode.Code, out *coordin
 	c.m.timers.stop(timerKey{sessionTimer, c.g.id, x.id})
 }
 
-func (c *classicGroup) afterLeaving(now time.Time, why Event, out *coordinator.Result) {
+func (c *classicGroup) rebalanceAfterLeave(now time.Time, why Event, out *coordinator.Result) {
 	switch c.state {
 	case Stable, CompletingRebalance:
 		c.rebalance(now, why, out)
@@ -158,7 +158,7 @@ func (c *classicGroup) afterLeaving(now time.Time, why Event, out *coordinator.R
 }
 
 // restartSession restarts a member's session timer.
-func (c *classicGroup) heardOf(now time.Time, x *classicMember) {
+func (c *classicGroup) restartSession(now time.Time, x *classicMember) {
 	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(time.Duration(x.sessionMs)*time.Millisecond))
 }
 

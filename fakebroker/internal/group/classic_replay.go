@@ -59,7 +59,7 @@ func (c *classicGroup) replayMember(r *logrecord.MemberMetadata, protocolName st
 // onLoaded starts the session timers. It starts a rebalance if the group exceeds group.max.size.
 func (c *classicGroup) onLoaded(now time.Time, out *coordinator.Result) {
 	for _, x := range c.members {
-		c.heardOf(now, x)
+		c.restartSession(now, x)
 	}
 	c.counts = c.partitionCounts(c.subscription())
 	if limit := c.m.set.maxSize; len(c.members) > limit {

@@ -37,13 +37,13 @@ func (c *classicGroup) syncClassic(now time.Time, r coordinator.Request, req *me
 	case CompletingRebalance:
 		refuseSync(member.syncing, errcode.RebalanceInProgress, out) // a newer request supersedes the waiting one
 		member.syncing = r.Ticket
-		c.synced(member.id)
+		c.markSynced(member.id)
 		if c.leader == member.id {
 			c.assign(now, req, out)
 		}
 	case Stable:
-		c.synced(member.id)
-		c.heardOf(now, member)
+		c.markSynced(member.id)
+		c.restartSession(now, member)
 		out.Reply(r.Ticket, c.syncResponse(member))
 	default:
 		refuseSync(r.Ticket, errcode.UnknownMemberId, out)
@@ -65,7 +65,7 @@ func (c *classicGroup) maySync(req *message.SyncGroupRequest) errcode.Code {
 }
 
 // markSynced records that a member has sent SyncGroup in this generation.
-func (c *classicGroup) synced(id string) {
+func (c *classicGroup) markSynced(id string) {
 	delete(c.unsynced, id)
 	if len(c.unsynced) == 0 {
 		c.m.timers.stop(timerKey{kind: syncTimer, group: c.g.id})
@@ -92,7 +92,7 @@ func (c *classicGroup) assign(now time.Time, req *message.SyncGroupRequest, out 
 			if x.syncing != coordinator.NoTicket {
 				next.Reply(x.syncing, c.syncResponse(x))
 				x.syncing = coordinator.NoTicket
-				c.heardOf(now, x)
+				c.restartSession(now, x)
 			}
 		}
 		c.g.history.add(Event{Cause: Balanced}.at(now, c.generation))

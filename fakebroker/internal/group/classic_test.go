@@ -26,10 +26,10 @@ func TestAMemberThatJoinsMakesTheOthersJoinAgain(t *testing.T) {
 	b := newBench(t, nil)
 	ids := b.classic("g", 2)
 	id := b.newMember("g", "orders")
-	tickets := []coordinator.Ticket{b.ask(9, joinRequest("g", id, "orders"))}
+	tickets := []coordinator.Ticket{b.send(9, joinRequest("g", id, "orders"))}
 	require.Equal(t, errcode.RebalanceInProgress, b.heartbeat("g", ids[0], 1))
 	for _, old := range ids {
-		tickets = append(tickets, b.ask(9, joinRequest("g", old, "orders")))
+		tickets = append(tickets, b.send(9, joinRequest("g", old, "orders")))
 	}
 	b.finish("g", append([]string{id}, ids...), tickets)
 	require.Equal(t, int32(2), b.view("g").Generation)
@@ -40,7 +40,7 @@ func TestMembersThatDoNotRejoinAreOutAfterTheRebalanceTimeout(t *testing.T) {
 	b := newBench(t, nil)
 	ids := b.classic("g", 2)
 	id := b.newMember("g", "orders")
-	join := b.ask(9, joinRequest("g", id, "orders"))
+	join := b.send(9, joinRequest("g", id, "orders"))
 	for range 4 { // the others live, but do not join
 		b.pass(5 * time.Second)
 		b.heartbeat("g", ids[0], 1)
@@ -126,7 +126,7 @@ func TestAStaticMemberIsNotSwappedWhenTheLogRefuses(t *testing.T) {
 func TestAnAssignmentThatIsNotWrittenRebalancesTheGroup(t *testing.T) {
 	b := newBench(t, nil)
 	id := b.newMember("g", "orders")
-	join := b.ask(9, joinRequest("g", id, "orders"))
+	join := b.send(9, joinRequest("g", id, "orders"))
 	b.pass(4 * time.Second)
 	require.Zero(t, b.take(join).(*message.JoinGroupResponse).ErrorCode)
 	b.refuse = errcode.NotCoordinator
@@ -140,10 +140,10 @@ func TestAMemberThatDoesNotSyncIsOut(t *testing.T) {
 	b := newBench(t, nil)
 	ids := []string{b.newMember("g", "orders"), b.newMember("g", "orders")}
 	for _, id := range ids {
-		b.ask(9, joinRequest("g", id, "orders"))
+		b.send(9, joinRequest("g", id, "orders"))
 	}
 	b.pass(7 * time.Second)
-	b.ask(5, syncRequest("g", ids[0], 1))
+	b.send(5, syncRequest("g", ids[0], 1))
 	for range 5 {
 		b.pass(4 * time.Second)
 		b.heartbeat("g", ids[0], 1)
@@ -177,7 +177,7 @@ func TestTheProtocolWithTheMostVotesThatAllSupportIsChosen(t *testing.T) {
 		}
 		c.add(x)
 	}
-	require.Equal(t, "b", c.choose())
+	require.Equal(t, "b", c.selectProtocol())
 	c.protocolType, c.state = "consumer", Stable
 	require.False(t, c.supports("consumer", []protocol{{name: "c"}}))
 	require.True(t, c.supports("consumer", []protocol{{name: "a"}}))
@@ -185,9 +185,9 @@ func TestTheProtocolWithTheMostVotesThatAllSupportIsChosen(t *testing.T) {
 }
 
 // TestResponsesInEveryState sends every request in every state. A missing case would panic.
-func TestWhatEveryStateAnswers(t *testing.T) {
-	type answers struct{ heartbeat, sync, commit errcode.Code }
-	want := map[State]answers{
+func TestResponsesInEveryState(t *testing.T) {
+	type responses struct{ heartbeat, sync, commit errcode.Code }
+	want := map[State]responses{
 		Empty:               {errcode.UnknownMemberId, errcode.UnknownMemberId, errcode.UnknownMemberId},
 		PreparingRebalance:  {errcode.RebalanceInProgress, errcode.RebalanceInProgress, errcode.None},
 		CompletingRebalance: {errcode.None, -100, errcode.RebalanceInProgress}, // the sync waits for the leader
@@ -205,11 +205,11 @@ func TestWhatEveryStateAnswers(t *testing.T) {
 				b.pass(30 * time.Second)
 				generation = b.view("g").Generation
 			case PreparingRebalance:
-				b.ask(0, ForceRebalance{Group: "g"})
+				b.send(0, ForceRebalance{Group: "g"})
 			case CompletingRebalance:
-				b.ask(0, ForceRebalance{Group: "g"})
-				b.ask(9, joinRequest("g", ids[0], "orders"))
-				b.ask(9, joinRequest("g", ids[1], "orders"))
+				b.send(0, ForceRebalance{Group: "g"})
+				b.send(9, joinRequest("g", ids[0], "orders"))
+				b.send(9, joinRequest("g", ids[1], "orders"))
 				generation = 2
 			}
 			require.Equal(t, state, b.view("g").State)
@@ -217,11 +217,11 @@ func TestWhatEveryStateAnswers(t *testing.T) {
 			require.Equal(t, expected.heartbeat, b.heartbeat("g", follower, generation))
 			commit := now[*message.OffsetCommitResponse](b, 9, commitRequest("g", follower, generation, 7))
 			require.Equal(t, expected.commit, errcode.Code(commit.Topics[0].Partitions[0].ErrorCode))
-			answer, _ := b.take(b.ask(5, syncRequest("g", follower, generation))).(*message.SyncGroupResponse)
+			response, _ := b.take(b.send(5, syncRequest("g", follower, generation))).(*message.SyncGroupResponse)
 			if expected.sync == -100 {
-				require.Nil(t, answer)
+				require.Nil(t, response)
 			} else {
-				require.Equal(t, expected.sync, errcode.Code(answer.ErrorCode))
+				require.Equal(t, expected.sync, errcode.Code(response.ErrorCode))
 			}
 		})
 	}
@@ -244,9 +244,9 @@ func TestPartitionCountAndSubscriptionChangesAreTheirOwnCauses(t *testing.T) {
 	ids := b.classic("g", 2)
 	b.grow(map[string]int32{"orders": 8})
 	leader := b.view("g").Leader
-	b.ask(9, joinRequest("g", leader, "orders"))
+	b.send(9, joinRequest("g", leader, "orders"))
 	require.True(t, b.sawCause("g", PartitionsChanged))
 	other := ids[1]
-	b.ask(9, joinRequest("g", other, "orders", "plain"))
+	b.send(9, joinRequest("g", other, "orders", "plain"))
 	require.True(t, b.sawCause("g", SubscriptionChanged))
 }

@@ -28,10 +28,10 @@ func (b *bench) compacted() *bench {
 // then follows the assignment.
 func TestMembersOutliveCompaction(t *testing.T) {
 	b := newBench(t, map[string]string{"group.streams.initial.rebalance.delay.ms": "0", "group.streams.assignment.interval.ms": "0"})
-	b.beat(joinConsumerRequest("c", "A", "orders"))
-	moved := beatRequest("c", "A", 2)
+	b.consumerHeartbeat(joinConsumerRequest("c", "A", "orders"))
+	moved := heartbeatRequest("c", "A", 2)
 	moved.RackId = new("r2")
-	b.beat(moved)
+	b.consumerHeartbeat(moved)
 	require.Equal(t, b.durable("c"), b.compacted().durable("c"))
 
 	join := joinStreamsRequest("s", "A", "p")
@@ -53,9 +53,9 @@ func TestMembersOutliveCompaction(t *testing.T) {
 
 func TestShareMembersOutliveCompaction(t *testing.T) {
 	b := newBench(t, map[string]string{"group.share.assignment.interval.ms": "0"})
-	first := b.beatShare("s", "a", 0, "orders")
-	b.take(b.ask(0, ShareDone{Group: "s", Made: first.Order.Make}))
-	epoch := b.beatShare("s", "a", 2).Response.MemberEpoch
+	first := b.shareHeartbeat("s", "a", 0, "orders")
+	b.take(b.send(0, ShareDone{Group: "s", Made: first.Order.Make}))
+	epoch := b.shareHeartbeat("s", "a", 2).Response.MemberEpoch
 	moved := message.NewShareGroupHeartbeatRequest()
 	moved.GroupId, moved.MemberId, moved.MemberEpoch, moved.RackId = "s", "a", epoch, new("r2")
 	require.Zero(t, now[ShareBeat](b, 1, moved).Response.ErrorCode)

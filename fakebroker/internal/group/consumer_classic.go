@@ -63,8 +63,8 @@ func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *m
 	if updated.epoch < 0 || replaced != nil {
 		updated.epoch, updated.previous = 0, 0
 	}
-	tellClassic(updated, r, req, s)
-	a := admission{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
+	applyJoin(updated, r, req, s)
+	a := memberUpdate{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
 		owned: ownedByName(c.m.env.Image, s), known: true, reason: deref(req.Reason)}
 	after := a.run(now, out)
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
@@ -77,7 +77,7 @@ func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *m
 	out.Reply(r.Ticket, resp)
 }
 
-func tellClassic(x *consumerMember, r coordinator.Request, req *message.JoinGroupRequest, s *message.ConsumerProtocolSubscription) {
+func applyJoin(x *consumerMember, r coordinator.Request, req *message.JoinGroupRequest, s *message.ConsumerProtocolSubscription) {
 	x.clientID, x.clientHost = r.ClientID, r.ClientHost
 	x.instance, x.rack = copyOf(req.GroupInstanceId), copyOf(s.RackId)
 	x.rebalanceMs = rebalanceMs(r.Version, req)
@@ -185,7 +185,7 @@ func (c *consumerGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRe
 		return code
 	}
 	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
-	if x.epoch < c.epoch || x.state == memberUnrevoked || x.state == memberUnreleased && !c.waits(x) {
+	if x.epoch < c.epoch || x.state == memberUnrevoked || x.state == memberUnreleased && !c.awaitsRelease(x) {
 		c.awaitRejoin(now, x)
 		return errcode.RebalanceInProgress
 	}
@@ -193,7 +193,7 @@ func (c *consumerGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRe
 }
 
 // awaitsRelease reports whether another member still owns a partition of x's target assignment.
-func (c *consumerGroup) waits(x *consumerMember) bool {
+func (c *consumerGroup) awaitsRelease(x *consumerMember) bool {
 	for topic, partitions := range c.target[x.id] {
 		for _, p := range partitions {
 			if c.ownedByOther(topic, p, x.id) {

@@ -14,7 +14,7 @@ import (
 type DescribeConsumer struct{ Group string }
 
 func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, out *coordinator.Result) {
-	d := message.ConsumerGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: notAsked}
+	d := message.ConsumerGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: operationsOmitted}
 	c, bad := findGroup[*consumerGroup](m, req.Group, consumerType)
 	if bad != nil {
 		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text

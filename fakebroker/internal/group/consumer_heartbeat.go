@@ -26,7 +26,7 @@ func refuse(code errcode.Code, format string, args ...any) *refusal {
 // consumerHeartbeat handles ConsumerGroupHeartbeat, with which members join, receive assignments and leave.
 func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) {
 	var c *consumerGroup
-	bad := m.set.checkBeat(r.Version, req)
+	bad := m.set.validateConsumerHeartbeat(r.Version, req)
 	switch {
 	case bad != nil:
 	case req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch:
@@ -36,7 +36,7 @@ func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *m
 	default:
 		var records coordinator.Result // dropped if the heartbeat fails
 		if c, bad = m.consumerOf(now, req.GroupId, req.MemberEpoch == joinEpoch, &records); bad == nil {
-			bad = c.beat(now, r, req, &records)
+			bad = c.heartbeat(now, r, req, &records)
 		}
 		if bad == nil {
 			merge(out, &records)
@@ -50,7 +50,7 @@ func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *m
 }
 
 // validateConsumerHeartbeat does the checks that need no group, with Apache Kafka's order and messages.
-func (s *settings) checkBeat(version int16, req *message.ConsumerGroupHeartbeatRequest) *refusal {
+func (s *settings) validateConsumerHeartbeat(version int16, req *message.ConsumerGroupHeartbeatRequest) *refusal {
 	empty := func(p *string) bool { return p != nil && strings.TrimSpace(*p) == "" }
 	switch {
 	case !s.consumer:
@@ -99,7 +99,7 @@ func (m *Machine) consumerOf(now time.Time, id string, create bool, out *coordin
 }
 
 // heartbeat handles a heartbeat of a member that joins or stays.
-func (c *consumerGroup) beat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
+func (c *consumerGroup) heartbeat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	id := req.MemberId
 	if id == "" {
 		id = c.m.o.NewUUID().String()
@@ -116,10 +116,10 @@ func (c *consumerGroup) beat(now time.Time, r coordinator.Request, req *message.
 	if updated.epoch < 0 || replaced != nil {
 		updated.epoch, updated.previous = 0, 0
 	}
-	if bad := tell(updated, r, req); bad != nil {
+	if bad := applyHeartbeat(updated, r, req); bad != nil {
 		return bad
 	}
-	a := admission{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
+	a := memberUpdate{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
 		owned: ownedOf(req.TopicPartitions), known: req.TopicPartitions != nil, sees: r.Sees}
 	after := a.run(now, out)
 
@@ -127,7 +127,7 @@ func (c *consumerGroup) beat(now time.Time, r coordinator.Request, req *message.
 	resp := message.NewConsumerGroupHeartbeatResponse()
 	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = &id, after.epoch, c.settings().heartbeatMs
 	if req.MemberEpoch == joinEpoch || full || old == nil || !sameParts(old.assigned, after.assigned) {
-		resp.Assignment = answerParts(after.assigned)
+		resp.Assignment = responseAssignment(after.assigned)
 	}
 	if upgraded, ok := c.g.protocol.(*classicGroup); ok {
 		for _, x := range upgraded.members { // upgrade has responded to these requests, even if the write fails
@@ -189,7 +189,7 @@ func checkEpoch(x *consumerMember, req *message.ConsumerGroupHeartbeatRequest) *
 }
 
 // applyHeartbeat copies the fields of a heartbeat into x. Null fields mean no change.
-func tell(x *consumerMember, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest) *refusal {
+func applyHeartbeat(x *consumerMember, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest) *refusal {
 	x.clientID, x.clientHost, x.classic = r.ClientID, r.ClientHost, nil
 	if req.InstanceId != nil {
 		x.instance = req.InstanceId
@@ -215,7 +215,7 @@ func tell(x *consumerMember, r coordinator.Request, req *message.ConsumerGroupHe
 	return nil
 }
 
-func answerParts(p parts) *message.ConsumerGroupHeartbeatResponseAssignment {
+func responseAssignment(p parts) *message.ConsumerGroupHeartbeatResponseAssignment {
 	a := &message.ConsumerGroupHeartbeatResponseAssignment{TopicPartitions: []message.ConsumerGroupHeartbeatResponseTopicPartitions{}}
 	for _, t := range recordParts(p) {
 		a.TopicPartitions = append(a.TopicPartitions, message.ConsumerGroupHeartbeatResponseTopicPartitions{TopicId: t.TopicId, Partitions: t.Partitions})
@@ -225,7 +225,7 @@ func answerParts(p parts) *message.ConsumerGroupHeartbeatResponseAssignment {
 
 // A memberUpdate processes one join or heartbeat for a consumer group, in either protocol. It updates the member's
 // metadata, the group epoch, the target assignment and the member's current assignment, in that order.
-type admission struct {
+type memberUpdate struct {
 	ch            *change
 	old, replaced *consumerMember // the member before the request; the static member that it replaces
 	updated       *consumerMember
@@ -236,7 +236,7 @@ type admission struct {
 }
 
 // run proposes all resulting records, and returns the member as it will be once they are written.
-func (a *admission) run(now time.Time, out *coordinator.Result) *consumerMember {
+func (a *memberUpdate) run(now time.Time, out *coordinator.Result) *consumerMember {
 	ch, c := a.ch, a.ch.c
 	ch.updated = a.updated
 	if a.replaced != nil {
@@ -270,13 +270,13 @@ func (a *admission) run(now time.Time, out *coordinator.Result) *consumerMember 
 	if after != a.updated || a.replaced != nil {
 		recordCurrent(ch.id, after, out)
 	}
-	a.settle(now, after, bump && before != nil, moved, out)
+	a.finish(now, after, bump && before != nil, moved, out)
 	return after
 }
 
 // resubscribed reports whether the member's new subscription bumps the group epoch. An unresolved regular expression
 // bumps it later, when it is resolved.
-func (a *admission) resubscribed(before *consumerMember) bool {
+func (a *memberUpdate) resubscribed(before *consumerMember) bool {
 	if before == nil {
 		before = &consumerMember{}
 	}
@@ -286,7 +286,7 @@ func (a *admission) resubscribed(before *consumerMember) bool {
 }
 
 // dropRegex proposes a tombstone for a regular expression that no member uses any more.
-func (a *admission) dropRegex(regex string, out *coordinator.Result) {
+func (a *memberUpdate) dropRegex(regex string, out *coordinator.Result) {
 	if _, patterns := a.ch.subscriptions(); patterns[regex] == 0 && a.ch.c.regexes[regex] != nil {
 		tombstoneRegex(a.ch.id, regex, out)
 	}
@@ -305,13 +305,13 @@ func (ch *change) reader(x *consumerMember) func(wire.UUID) bool {
 
 // finish starts the member's timers and updates the history. If records were proposed, it does so once they are
 // written.
-func (a *admission) settle(now time.Time, after *consumerMember, resubscribed, moved bool, out *coordinator.Result) {
+func (a *memberUpdate) finish(now time.Time, after *consumerMember, resubscribed, moved bool, out *coordinator.Result) {
 	m, id, old, epoch := a.ch.m, a.ch.id, a.old, a.ch.c.epoch
 	session := timerKey{sessionTimer, id, after.id}
 	if len(out.Records) == 0 {
 		m.timers.set(session, now.Add(a.ch.c.session(after)))
 		a.ch.c.stale = false
-		a.ch.c.g.history.look(after.regex, a.sees)
+		a.ch.c.g.history.setAuthorized(after.regex, a.sees)
 		return
 	}
 	out.Written = append(out.Written, func(now time.Time, next *coordinator.Result) {
@@ -320,7 +320,7 @@ func (a *admission) settle(now time.Time, after *consumerMember, resubscribed, m
 		c.stale = false
 		m.timers.set(session, now.Add(c.session(after)))
 		c.watchRevocation(now, after)
-		g.history.look(after.regex, a.sees)
+		g.history.setAuthorized(after.regex, a.sees)
 		c.watchRegexes(now)
 		why := Event{Member: after.id, Instance: deref(after.instance), Reason: a.reason}
 		switch {

@@ -95,7 +95,7 @@ func (c *consumerGroup) removeMembers(now time.Time, gone []*consumerMember, why
 // onTimer resolves regular expressions, or removes a member that missed its session, revocation, rejoin or sync
 // timeout.
 func (c *consumerGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
-	defer c.m.insist(key, out)
+	defer c.m.retryOnFailure(key, out)
 	x := c.members[key.member]
 	if key.kind == regexTimer {
 		c.resolveRegexes(now, out)

@@ -38,7 +38,7 @@ func (c *classicGroup) upgrade(_ time.Time, out *coordinator.Result) (*consumerG
 		members[i] = member
 		recordMember(c.g.id, member, &records)
 	}
-	c.stillHeld(members)
+	c.markUnrevoked(members)
 	recordEpoch(c.g.id, c.generation, 0, &records)
 	for _, x := range members {
 		recordTarget(c.g.id, x.id, x.owns(), &records)
@@ -111,7 +111,7 @@ func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 // markUnrevoked finds partitions that cooperative members may still hold: those that they reported as owned and that no
 // member was assigned. It marks them as being revoked, so that no other member gets them before the owner has rejoined.
 // Apache Kafka treats them as free.
-func (c *classicGroup) stillHeld(members []*consumerMember) {
+func (c *classicGroup) markUnrevoked(members []*consumerMember) {
 	taken := make(parts)
 	for _, x := range members {
 		for topic, partitions := range x.assigned {
@@ -196,7 +196,7 @@ func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, 
 			for _, kind := range []timerKind{revokeTimer, rejoinTimer, conversionSync} {
 				c.m.timers.stop(timerKey{kind, c.g.id, x.id}) // or they would fire after a quick upgrade
 			}
-			classic.heardOf(now, member)
+			classic.restartSession(now, member)
 		}
 		c.g.history.add(Event{Cause: Converted, Reason: "to a classic group"}.at(now, epoch))
 		classic.rebalance(now, why, next)

@@ -21,19 +21,19 @@ func TestOfEquallyManyVotesTheFirstInJavasHashTableWins(t *testing.T) {
 		return m
 	}
 	c := &classicGroup{members: []*classicMember{vote("range", "sticky", "roundrobin"), vote("roundrobin", "sticky")}}
-	require.Equal(t, "sticky", c.choose())
+	require.Equal(t, "sticky", c.selectProtocol())
 	c.members = append(c.members, vote("roundrobin", "sticky"))
-	require.Equal(t, "roundrobin", c.choose())
+	require.Equal(t, "roundrobin", c.selectProtocol())
 }
 
 func TestAGroupWhoseAssignmentIsNoConsumersIsNotConverted(t *testing.T) {
 	b := newBench(t, nil)
 	id := b.newMember("g", "orders")
-	join := b.ask(9, joinRequest("g", id, "orders"))
+	join := b.send(9, joinRequest("g", id, "orders"))
 	b.pass(6 * time.Second)
 	require.Zero(t, b.take(join).(*message.JoinGroupResponse).ErrorCode)
 	now[*message.SyncGroupResponse](b, 5, syncRequest("g", id, 1, message.SyncGroupRequestAssignment{MemberId: id, Assignment: []byte("all")}))
-	r := b.beat(joinConsumerRequest("g", "B", "orders"))
+	r := b.consumerHeartbeat(joinConsumerRequest("g", "B", "orders"))
 	require.Equal(t, errcode.GroupIdNotFound, errcode.Code(r.ErrorCode))
 	require.Equal(t, "Cannot upgrade classic group g to consumer group because the embedded consumer protocol is malformed.", *r.ErrorMessage)
 	require.Equal(t, errcode.None, b.heartbeat("g", id, 1), "nothing happened to it")
@@ -56,7 +56,7 @@ func TestATopicWithoutPartitionsIsNotInTheAnswerToACommit(t *testing.T) {
 
 func TestLeavingSaysWhatIsNotThere(t *testing.T) {
 	b := newBench(t, nil)
-	require.Equal(t, "Group g not found.", *b.beat(beatRequest("g", "x", -1)).ErrorMessage)
+	require.Equal(t, "Group g not found.", *b.consumerHeartbeat(heartbeatRequest("g", "x", -1)).ErrorMessage)
 	b.classic("g", 1)
-	require.Equal(t, "Group g is not a consumer group.", *b.beat(beatRequest("g", "x", -1)).ErrorMessage)
+	require.Equal(t, "Group g is not a consumer group.", *b.consumerHeartbeat(heartbeatRequest("g", "x", -1)).ErrorMessage)
 }

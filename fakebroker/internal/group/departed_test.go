@@ -12,10 +12,10 @@ func TestACopyHasTheGroupsWithoutTheirMembers(t *testing.T) {
 	b := newBench(t, nil)
 	b.classic("classic", 2)
 	for _, member := range []string{"A", "B"} {
-		b.beat(joinConsumerRequest("consumer", member, "orders"))
+		b.consumerHeartbeat(joinConsumerRequest("consumer", member, "orders"))
 	}
 	copied := b.replayed()
-	copied.ask(0, Departed{})
+	copied.send(0, Departed{})
 	for _, id := range []string{"classic", "consumer"} {
 		before, after := b.view(id), copied.view(id)
 		require.Len(t, before.Members, 2)
@@ -26,5 +26,5 @@ func TestACopyHasTheGroupsWithoutTheirMembers(t *testing.T) {
 		require.Equal(t, copied.durable(id), copied.replayed().durable(id))
 	}
 	require.Equal(t, errcode.UnknownMemberId, copied.heartbeat("classic", b.view("classic").Leader, 1))
-	require.Equal(t, []int32{0, 1, 2, 3, 4, 5}, partitionsOf(copied.beat(joinConsumerRequest("consumer", "C", "orders"))), "nothing is waited for")
+	require.Equal(t, []int32{0, 1, 2, 3, 4, 5}, partitionsOf(copied.consumerHeartbeat(joinConsumerRequest("consumer", "C", "orders"))), "nothing is waited for")
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // operationsOmitted is the value of AuthorizedOperations when the client did not request them.
-const notAsked int32 = -1 << 31
+const operationsOmitted int32 = -1 << 31
 
 // Describe requests one group of a DescribeGroups. The response is a message.DescribeGroupsResponseDescribedGroup.
 type Describe struct{ Group string }
@@ -14,7 +14,7 @@ type Describe struct{ Group string }
 // describe handles DescribeGroups, which covers only classic groups. Any other group is Dead, with GROUP_ID_NOT_FOUND
 // from version 6 on.
 func (m *Machine) describe(r coordinator.Request, req Describe, out *coordinator.Result) {
-	d := message.DescribeGroupsResponseDescribedGroup{GroupId: req.Group, GroupState: string(Dead), AuthorizedOperations: notAsked}
+	d := message.DescribeGroupsResponseDescribedGroup{GroupId: req.Group, GroupState: string(Dead), AuthorizedOperations: operationsOmitted}
 	c, bad := findGroup[*classicGroup](m, req.Group, classicType)
 	if bad != nil {
 		if r.Version >= 6 {

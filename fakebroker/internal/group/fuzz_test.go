@@ -15,17 +15,17 @@ import (
 func FuzzRecords(f *testing.F) {
 	b := newBench(f, nil)
 	b.classic("g", 2)
-	b.beat(joinConsumerRequest("g", "B", "orders"))
+	b.consumerHeartbeat(joinConsumerRequest("g", "B", "orders"))
 	now[*message.OffsetCommitResponse](b, 9, commitRequest("idle", "", -1, 5))
-	b.beat(beatRequest("g", "B", -1))
+	b.consumerHeartbeat(heartbeatRequest("g", "B", -1))
 	for range 2 {
 		b.work(joinStreamsRequest("s", "A", "p"))
 	}
 	b.work(joinStreamsRequest("s", "B", "q"))
 	b.work(streamsRequest("s", "A", -1))
-	b.take(b.ask(0, ShareDone{Group: "q", Made: b.beatShare("q", "A", 0, "orders").Order.Make}))
-	b.beatShare("q", "B", 0, "orders")
-	b.beatShare("q", "A", -1)
+	b.take(b.send(0, ShareDone{Group: "q", Made: b.shareHeartbeat("q", "A", 0, "orders").Order.Make}))
+	b.shareHeartbeat("q", "B", 0, "orders")
+	b.shareHeartbeat("q", "A", -1)
 	var all []byte
 	for _, e := range b.log {
 		all = appendFuzzRecord(all, e.key, e.value)
@@ -68,34 +68,34 @@ func appendFuzzRecord(dst, key, value []byte) []byte {
 func serveAll(b *bench) {
 	for _, g := range b.m.sorted() {
 		id := g.id
-		b.ask(6, Describe{Group: id})
-		b.ask(1, DescribeConsumer{Group: id})
+		b.send(6, Describe{Group: id})
+		b.send(1, DescribeConsumer{Group: id})
 		v := b.view(id)
 		for _, x := range v.Members[:min(len(v.Members), 3)] {
-			b.ask(9, joinRequest(id, x.ID, "orders"))
-			b.ask(5, syncRequest(id, x.ID, x.Epoch))
-			b.take(b.ask(4, &message.HeartbeatRequest{GroupId: id, MemberId: x.ID, GenerationId: x.Epoch}))
-			b.ask(1, beatRequest(id, x.ID, x.Epoch))
-			b.ask(1, streamsRequest(id, x.ID, x.Epoch))
-			b.ask(1, &message.ShareGroupHeartbeatRequest{GroupId: id, MemberId: x.ID, MemberEpoch: x.Epoch})
+			b.send(9, joinRequest(id, x.ID, "orders"))
+			b.send(5, syncRequest(id, x.ID, x.Epoch))
+			b.take(b.send(4, &message.HeartbeatRequest{GroupId: id, MemberId: x.ID, GenerationId: x.Epoch}))
+			b.send(1, heartbeatRequest(id, x.ID, x.Epoch))
+			b.send(1, streamsRequest(id, x.ID, x.Epoch))
+			b.send(1, &message.ShareGroupHeartbeatRequest{GroupId: id, MemberId: x.ID, MemberEpoch: x.Epoch})
 		}
-		b.ask(1, DescribeShare{Group: id})
-		b.ask(1, DescribeStreams{Group: id, Graph: true})
-		b.ask(1, joinStreamsRequest(id, "fuzz", "p"))
-		b.ask(1, joinConsumerRequest(id, "fuzz", "orders"))
-		b.ask(8, FetchOffsets{Group: message.OffsetFetchRequestGroup{GroupId: id, MemberEpoch: -1}})
+		b.send(1, DescribeShare{Group: id})
+		b.send(1, DescribeStreams{Group: id, Graph: true})
+		b.send(1, joinStreamsRequest(id, "fuzz", "p"))
+		b.send(1, joinConsumerRequest(id, "fuzz", "orders"))
+		b.send(8, FetchOffsets{Group: message.OffsetFetchRequestGroup{GroupId: id, MemberEpoch: -1}})
 	}
-	b.ask(5, &message.ListGroupsRequest{})
+	b.send(5, &message.ListGroupsRequest{})
 	for range 200 { // as often as it may take; timeouts of a damaged log can be very short
 		if due := b.m.Deadline(); due.IsZero() || due.After(b.now.Add(time.Minute)) {
 			break
 		}
 		b.pass(max(b.m.Deadline().Sub(b.now), 0))
 	}
-	b.ask(5, CommitInTransaction{Request: &message.TxnOffsetCommitRequest{GroupId: "g", ProducerId: 1, GenerationIdOrMemberEpoch: -1,
+	b.send(5, CommitInTransaction{Request: &message.TxnOffsetCommitRequest{GroupId: "g", ProducerId: 1, GenerationIdOrMemberEpoch: -1,
 		Topics: []message.TxnOffsetCommitRequestTopic{{Name: "orders", Partitions: []message.TxnOffsetCommitRequestPartition{{}}}}}})
 	b.end(1, true)
-	b.ask(2, Delete{Groups: []string{"g", "idle"}})
+	b.send(2, Delete{Groups: []string{"g", "idle"}})
 }
 
 // groupKeys are the requests that reach the machine as they are.
@@ -129,12 +129,12 @@ func FuzzRequests(f *testing.F) {
 		}
 		b := newBench(t, map[string]string{"group.streams.topology.description.plugin.class": "any", "group.streams.initial.rebalance.delay.ms": "0"})
 		b.classic("c", 2)
-		b.beat(joinConsumerRequest("m", "A", "orders"))
+		b.consumerHeartbeat(joinConsumerRequest("m", "A", "orders"))
 		b.work(joinStreamsRequest("s", "A", "p"))
 		b.work(streamsRequest("s", "A", 2))
-		b.beatShare("q", "A", 0, "orders")
+		b.shareHeartbeat("q", "A", 0, "orders")
 		clear(b.got)
-		ticket := b.ask(version, req)
+		ticket := b.send(version, req)
 		serveAll(b)
 		b.run(func(out *coordinator.Result) { b.m.Drop(errcode.NotCoordinator, out) })
 		if _, ok := b.got[ticket]; !ok {

@@ -159,7 +159,7 @@ func (b *bench) reply(out *coordinator.Result) {
 }
 
 // send sends a request. Its response may come later.
-func (b *bench) ask(version int16, body any) coordinator.Ticket {
+func (b *bench) send(version int16, body any) coordinator.Ticket {
 	b.last++
 	ticket := b.last
 	b.run(func(out *coordinator.Result) {
@@ -177,7 +177,7 @@ func (b *bench) take(ticket coordinator.Ticket) any {
 
 func now[R any](b *bench, version int16, body any) R {
 	b.t.Helper()
-	r, ok := b.take(b.ask(version, body)).(R)
+	r, ok := b.take(b.send(version, body)).(R)
 	require.True(b.t, ok, "no answer to %T", body)
 	return r
 }
@@ -295,7 +295,7 @@ func (b *bench) classic(id string, n int) []string {
 	var tickets []coordinator.Ticket
 	for range n {
 		ids = append(ids, b.newMember(id, "orders"))
-		tickets = append(tickets, b.ask(9, joinRequest(id, ids[len(ids)-1], "orders")))
+		tickets = append(tickets, b.send(9, joinRequest(id, ids[len(ids)-1], "orders")))
 	}
 	b.pass(6 * time.Second)
 	b.finish(id, ids, tickets)
@@ -329,13 +329,13 @@ func (b *bench) finish(id string, ids []string, tickets []coordinator.Ticket) {
 		}
 		shares = append(shares, message.SyncGroupRequestAssignment{MemberId: member, Assignment: classicAssignment(mine...)})
 		if member != leader.MemberId {
-			syncs = append(syncs, b.ask(5, syncRequest(id, member, generation)))
+			syncs = append(syncs, b.send(5, syncRequest(id, member, generation)))
 		}
 	}
 	for _, s := range syncs {
 		require.Nil(b.t, b.got[s], "a follower is answered before the leader")
 	}
-	syncs = append(syncs, b.ask(5, syncRequest(id, leader.MemberId, generation, shares...)))
+	syncs = append(syncs, b.send(5, syncRequest(id, leader.MemberId, generation, shares...)))
 	for _, s := range syncs {
 		r, ok := b.take(s).(*message.SyncGroupResponse)
 		require.True(b.t, ok, "SyncGroup is not answered")
@@ -349,27 +349,27 @@ func (b *bench) heartbeat(id, member string, generation int32) errcode.Code {
 	return errcode.Code(now[*message.HeartbeatResponse](b, 4, &message.HeartbeatRequest{GroupId: id, MemberId: member, GenerationId: generation}).ErrorCode)
 }
 
-func beatRequest(id, member string, epoch int32) *message.ConsumerGroupHeartbeatRequest {
+func heartbeatRequest(id, member string, epoch int32) *message.ConsumerGroupHeartbeatRequest {
 	r := message.NewConsumerGroupHeartbeatRequest()
 	r.GroupId, r.MemberId, r.MemberEpoch = id, member, epoch
 	return r
 }
 
 func joinConsumerRequest(id, member string, names ...string) *message.ConsumerGroupHeartbeatRequest {
-	r := beatRequest(id, member, 0)
+	r := heartbeatRequest(id, member, 0)
 	r.RebalanceTimeoutMs, r.SubscribedTopicNames = 20_000, names
 	r.TopicPartitions = []message.ConsumerGroupHeartbeatRequestTopicPartitions{}
 	return r
 }
 
-func (b *bench) beat(r *message.ConsumerGroupHeartbeatRequest) *message.ConsumerGroupHeartbeatResponse {
+func (b *bench) consumerHeartbeat(r *message.ConsumerGroupHeartbeatRequest) *message.ConsumerGroupHeartbeatResponse {
 	b.t.Helper()
 	return now[*message.ConsumerGroupHeartbeatResponse](b, 1, r)
 }
 
 func (b *bench) grow(counts map[string]int32) {
 	img, d := topics(b.t, b.m.env.Image, counts)
-	b.ask(0, Environment{Image: img, Config: b.m.env.Config, Changed: d.Topics()})
+	b.send(0, Environment{Image: img, Config: b.m.env.Config, Changed: d.Topics()})
 }
 
 func member(n int) string { return fmt.Sprintf("member-%03d", n) }

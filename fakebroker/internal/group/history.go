@@ -60,7 +60,7 @@ type history struct {
 }
 
 // setAuthorized records which topics a regular expression may match.
-func (h *history) look(pattern string, sees func(topic string) bool) {
+func (h *history) setAuthorized(pattern string, sees func(topic string) bool) {
 	if pattern == "" || sees == nil {
 		return
 	}

@@ -117,7 +117,7 @@ type FenceMember struct{ Group, Member string }
 // ExpireSession removes a member as if its session had expired. The response is an errcode.Code.
 type ExpireSession struct{ Group, Member string }
 
-func (m *Machine) takeMember(now time.Time, r coordinator.Request, id, member string, cause Cause, out *coordinator.Result) {
+func (m *Machine) evictMember(now time.Time, r coordinator.Request, id, member string, cause Cause, out *coordinator.Result) {
 	switch g := m.groups[id]; {
 	case g == nil:
 		out.Reply(r.Ticket, errcode.GroupIdNotFound)

@@ -128,7 +128,7 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 	case Delete:
 		m.delete(now, r, b, out)
 	case Environment:
-		m.follow(now, b, out)
+		m.setEnvironment(now, b, out)
 		out.Reply(r.Ticket, nil)
 	case Departed:
 		m.departed(now, out)
@@ -138,10 +138,10 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 		m.force(now, r, b, out)
 		m.changed(b.Group, out)
 	case FenceMember:
-		m.takeMember(now, r, b.Group, b.Member, MemberFenced, out)
+		m.evictMember(now, r, b.Group, b.Member, MemberFenced, out)
 		m.changed(b.Group, out)
 	case ExpireSession:
-		m.takeMember(now, r, b.Group, b.Member, SessionTimeout, out)
+		m.evictMember(now, r, b.Group, b.Member, SessionTimeout, out)
 		m.changed(b.Group, out)
 	default:
 		panic(fmt.Sprintf("group: %T is no request for a group coordinator", r.Body))
@@ -213,7 +213,7 @@ func (m *Machine) Tick(now time.Time, out *coordinator.Result) {
 const retryTimer = 500 * time.Millisecond
 
 // retryOnFailure sets the timer again if the records that it proposed cannot be written.
-func (m *Machine) insist(key timerKey, out *coordinator.Result) {
+func (m *Machine) retryOnFailure(key timerKey, out *coordinator.Result) {
 	if len(out.Records) == 0 {
 		return
 	}
@@ -226,7 +226,7 @@ func (m *Machine) insist(key timerKey, out *coordinator.Result) {
 
 // setEnvironment installs a new Environment. It deletes the offsets of deleted topics and passes topic changes to the
 // groups.
-func (m *Machine) follow(now time.Time, e Environment, out *coordinator.Result) {
+func (m *Machine) setEnvironment(now time.Time, e Environment, out *coordinator.Result) {
 	if e.Config != m.env.Config {
 		m.set = readSettings(e.Config)
 	}

@@ -34,7 +34,7 @@ func (m *Machine) commit(now time.Time, req *offsetCommit, out *coordinator.Resu
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		known := m.topic(t.Name, t.TopicId)
-		answer := message.OffsetCommitResponseTopic{Name: t.Name, TopicId: t.TopicId}
+		topicResp := message.OffsetCommitResponseTopic{Name: t.Name, TopicId: t.TopicId}
 		var bad []message.OffsetCommitResponsePartition
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
@@ -44,17 +44,17 @@ func (m *Machine) commit(now time.Time, req *offsetCommit, out *coordinator.Resu
 			case !hasPartition(known, p.PartitionIndex):
 				bad = append(bad, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: int16(errcode.UnknownTopicOrPartition)})
 			default:
-				answer.Partitions = append(answer.Partitions, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex})
+				topicResp.Partitions = append(topicResp.Partitions, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex})
 				commits = append(commits, commit{topic: known, partition: p})
 			}
 		}
 		switch {
-		case len(answer.Partitions) > 0:
-			answer.Partitions = append(bad, answer.Partitions...)
-			taken = append(taken, answer)
+		case len(topicResp.Partitions) > 0:
+			topicResp.Partitions = append(bad, topicResp.Partitions...)
+			taken = append(taken, topicResp)
 		case len(bad) > 0: // a topic without partitions is left out
-			answer.Partitions = bad
-			refused = append(refused, answer)
+			topicResp.Partitions = bad
+			refused = append(refused, topicResp)
 		}
 	}
 	resp := &message.OffsetCommitResponse{Topics: append(refused, taken...)}

@@ -23,7 +23,7 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		known := m.env.Image.Topic(t.Name)
-		answer := message.OffsetDeleteResponseTopic{Name: t.Name}
+		topicResp := message.OffsetDeleteResponseTopic{Name: t.Name}
 		subscribed := g.protocol.subscribed(t.Name)
 		for _, p := range t.Partitions {
 			code := errcode.None
@@ -39,12 +39,12 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 			}
 			result := message.OffsetDeleteResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: int16(code)}
 			if code == errcode.UnknownTopicOrPartition { // these come first in Apache Kafka's response
-				answer.Partitions = append([]message.OffsetDeleteResponsePartition{result}, answer.Partitions...)
+				topicResp.Partitions = append([]message.OffsetDeleteResponsePartition{result}, topicResp.Partitions...)
 				continue
 			}
-			answer.Partitions = append(answer.Partitions, result)
+			topicResp.Partitions = append(topicResp.Partitions, result)
 		}
-		resp.Topics = append(resp.Topics, answer)
+		resp.Topics = append(resp.Topics, topicResp)
 	}
 	out.Reply(r.Ticket, resp)
 }

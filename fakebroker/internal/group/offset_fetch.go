@@ -30,7 +30,7 @@ func (m *Machine) fetchOffsets(r coordinator.Request, req FetchOffsets, out *coo
 	}
 	for i := range q.Topics {
 		t := &q.Topics[i]
-		answer := message.OffsetFetchResponseTopics{Name: t.Name, TopicId: t.TopicId, Partitions: make([]message.OffsetFetchResponsePartitions, 0, len(t.PartitionIndexes))}
+		topicResp := message.OffsetFetchResponseTopics{Name: t.Name, TopicId: t.TopicId, Partitions: make([]message.OffsetFetchResponsePartitions, 0, len(t.PartitionIndexes))}
 		name, id := t.Name, t.TopicId
 		code := errcode.None
 		if r.Version >= 10 {
@@ -43,9 +43,9 @@ func (m *Machine) fetchOffsets(r coordinator.Request, req FetchOffsets, out *coo
 			id = known.ID
 		}
 		for _, p := range t.PartitionIndexes {
-			answer.Partitions = append(answer.Partitions, g.fetched(name, id, p, req.RequireStable, code))
+			topicResp.Partitions = append(topicResp.Partitions, g.fetched(name, id, p, req.RequireStable, code))
 		}
-		resp.Topics = append(resp.Topics, answer)
+		resp.Topics = append(resp.Topics, topicResp)
 	}
 	out.Reply(r.Ticket, resp)
 }

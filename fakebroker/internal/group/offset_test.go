@@ -117,7 +117,7 @@ func TestADeletedTopicTakesItsOffsetsAlong(t *testing.T) {
 	img := b.m.env.Image
 	e := Environment{Image: img, Config: b.m.env.Config, Changed: nil}
 	e.Changed = append(e.Changed, changeOfDeleted(img))
-	b.ask(0, e)
+	b.send(0, e)
 	require.Empty(t, b.view("g1").Offsets)
 	require.Empty(t, b.replayed().view("g2").Offsets)
 }

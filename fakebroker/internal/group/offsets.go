@@ -128,9 +128,9 @@ func (m *Machine) topicDeleted(t *image.Topic, out *coordinator.Result) {
 	out.Divisible = true
 	for _, g := range m.sorted() {
 		gone := make(map[int32]bool)
-		g.offsets.of(t, gone)
+		g.offsets.collectPartitions(t, gone)
 		for _, o := range g.pending.byProducer {
-			o.of(t, gone)
+			o.collectPartitions(t, gone)
 		}
 		for _, p := range slices.Sorted(maps.Keys(gone)) {
 			offsetTombstone(out, g.id, t.Name, p)
@@ -142,7 +142,7 @@ func (m *Machine) topicDeleted(t *image.Topic, out *coordinator.Result) {
 }
 
 // collectPartitions adds to into the partitions of t that have an offset for this topic id, or without an id.
-func (o *offsets) of(t *image.Topic, into map[int32]bool) {
+func (o *offsets) collectPartitions(t *image.Topic, into map[int32]bool) {
 	for p, c := range o.byTopic[t.Name] {
 		if c.topicID.IsZero() || c.topicID == t.ID {
 			into[p] = true

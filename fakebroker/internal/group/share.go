@@ -23,15 +23,15 @@ const shareType = "share"
 type shareGroup struct {
 	groupContext
 
-	epoch       int32 // incremented when subscriptions or topics change
-	hash        int64 // metadata hash of the subscribed topics; see hasher
-	members     map[string]*shareMember
-	topics      tally // the members' subscriptions
-	targetEpoch int32 // the group epoch that target was computed for
-	targetAt    int64 // when target was computed, in ms; 0 allows a new one at once
-	target      map[string]map[wire.UUID][]int32
-	memory      shareMemory
-	stale       bool // topics have changed: the next heartbeat compares hashes
+	epoch         int32 // incremented when subscriptions or topics change
+	hash          int64 // metadata hash of the subscribed topics; see hasher
+	members       map[string]*shareMember
+	topics        tally // the members' subscriptions
+	targetEpoch   int32 // the group epoch that target was computed for
+	targetAt      int64 // when target was computed, in ms; 0 allows a new one at once
+	target        map[string]map[wire.UUID][]int32
+	stateMetadata shareStateMetadata
+	stale         bool // topics have changed: the next heartbeat compares hashes
 }
 
 // A shareMember is a member of a share group. It is immutable: an update replaces it.

@@ -13,7 +13,7 @@ import (
 type DescribeShare struct{ Group string }
 
 func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *coordinator.Result) {
-	d := message.ShareGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: notAsked}
+	d := message.ShareGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: operationsOmitted}
 	s, bad := findGroup[*shareGroup](m, req.Group, shareType)
 	if bad != nil {
 		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text

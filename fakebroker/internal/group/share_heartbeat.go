@@ -24,7 +24,7 @@ type ShareBeat struct {
 // shareHeartbeat handles ShareGroupHeartbeat, with which members join, receive assignments and leave.
 func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) {
 	var s *shareGroup
-	bad := checkShareBeat(req)
+	bad := validateShareHeartbeat(req)
 	switch {
 	case bad != nil:
 	case req.MemberEpoch == leaveEpoch:
@@ -33,7 +33,7 @@ func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *mess
 		}
 	default:
 		if s, bad = m.shareOf(req.GroupId, req.MemberEpoch == joinEpoch); bad == nil {
-			bad = s.beat(now, r, req, out)
+			bad = s.heartbeat(now, r, req, out)
 		}
 	}
 	if bad != nil {
@@ -44,7 +44,7 @@ func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *mess
 }
 
 // validateShareHeartbeat does the checks that need no group, in Apache Kafka's order.
-func checkShareBeat(req *message.ShareGroupHeartbeatRequest) *refusal {
+func validateShareHeartbeat(req *message.ShareGroupHeartbeatRequest) *refusal {
 	switch {
 	case strings.TrimSpace(req.GroupId) == "":
 		return refuse(errcode.InvalidRequest, "GroupId can't be empty.")
@@ -72,7 +72,7 @@ func (m *Machine) shareOf(id string, create bool) (*shareGroup, *refusal) {
 }
 
 // heartbeat handles a heartbeat of a member that joins or stays.
-func (s *shareGroup) beat(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
+func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	before := s.members[req.MemberId]
 	switch {
 	case before == nil && req.MemberEpoch != joinEpoch:
@@ -109,13 +109,13 @@ func (s *shareGroup) beat(now time.Time, r coordinator.Request, req *message.Sha
 		}
 	}
 	out.Reply(r.Ticket, ShareBeat{Response: resp, Order: order})
-	s.settle(now, before, after, out)
+	s.finish(now, before, after, out)
 	return nil
 }
 
 // finish restarts the member's session timer and updates the history. If records were proposed, it does so once they
 // are written.
-func (s *shareGroup) settle(now time.Time, before, after *shareMember, out *coordinator.Result) {
+func (s *shareGroup) finish(now time.Time, before, after *shareMember, out *coordinator.Result) {
 	session := timerKey{sessionTimer, s.g.id, after.id}
 	if len(out.Records) == 0 {
 		s.m.timers.set(session, now.Add(s.settings().session))
@@ -253,7 +253,7 @@ func (c *shareChange) assign(now time.Time, out *coordinator.Result) {
 		}
 		spec.Members = append(spec.Members, a)
 	}
-	result := assignor.Simple(spec, c.s.memory.ready())
+	result := assignor.Simple(spec, c.s.stateMetadata.ready())
 	c.target = make(map[string]map[wire.UUID][]int32, len(result))
 	for _, x := range members {
 		t := map[wire.UUID][]int32(result[x.id])

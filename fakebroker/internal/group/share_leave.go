@@ -46,7 +46,7 @@ func (s *shareGroup) removeMembers(gone []string, why Cause, out *coordinator.Re
 
 // onTimer removes a member whose session has expired.
 func (s *shareGroup) onTimer(_ time.Time, key timerKey, out *coordinator.Result) {
-	defer s.m.insist(key, out)
+	defer s.m.retryOnFailure(key, out)
 	if s.members[key.member] != nil && key.kind == sessionTimer {
 		s.removeMembers([]string{key.member}, SessionTimeout, out)
 	}

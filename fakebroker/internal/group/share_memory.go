@@ -14,13 +14,13 @@ import (
 // Each step is recorded, so that work that a restart interrupted can be finished later:
 //
 //	(none) ─heartbeat, alter─► initializing ─ShareDone─► initialized ─delete─► deleting ─ShareDone─► (none)
-type shareMemory struct {
+type shareStateMetadata struct {
 	initializing, initialized map[wire.UUID][]int32
 	deleting                  map[wire.UUID]bool
-	asked                     map[wire.UUID]time.Time // when a topic's initialization was requested; not in the log
+	requestedAt               map[wire.UUID]time.Time // when a topic's initialization was requested; not in the log
 }
 
-func (s *shareMemory) ready() map[wire.UUID][]int32 {
+func (s *shareStateMetadata) ready() map[wire.UUID][]int32 {
 	if s.initialized == nil {
 		return map[wire.UUID][]int32{}
 	}
@@ -41,7 +41,7 @@ func (c *shareChange) unassigned() bool {
 			}
 		}
 	}
-	for topic, partitions := range s.memory.initialized {
+	for topic, partitions := range s.stateMetadata.initialized {
 		if !s.subscribed(topicName(c.m.env.Image, topic)) {
 			continue
 		}
@@ -82,12 +82,12 @@ func (c *shareChange) initialize(now time.Time, out *coordinator.Result) *ShareO
 	retry := time.Duration(c.m.env.Config.Int("group.share.initialize.retry.interval.ms")) * time.Millisecond
 	order := &ShareOrder{Group: c.id, Epoch: c.epoch}
 	for _, t := range c.topics() {
-		known := c.s.memory.initialized[t.ID]
-		if pending := c.s.memory.initializing[t.ID]; len(pending) > 0 && now.Sub(c.s.memory.asked[t.ID]) < retry {
+		known := c.s.stateMetadata.initialized[t.ID]
+		if pending := c.s.stateMetadata.initializing[t.ID]; len(pending) > 0 && now.Sub(c.s.stateMetadata.requestedAt[t.ID]) < retry {
 			known = append(slices.Clone(known), pending...)
 		}
 		start := int64(-1)
-		if len(c.s.memory.initialized[t.ID])+len(c.s.memory.initializing[t.ID]) > 0 {
+		if len(c.s.stateMetadata.initialized[t.ID])+len(c.s.stateMetadata.initializing[t.ID]) > 0 {
 			start = 0 // a partition that was added later is read from its start
 		}
 		for i := range t.Partitions {
@@ -104,16 +104,16 @@ func (c *shareChange) initialize(now time.Time, out *coordinator.Result) *ShareO
 }
 
 func (s *shareGroup) recordInitializing(now time.Time, partitions []SharePartition, out *coordinator.Result) {
-	next := s.memory.clone()
+	next := s.stateMetadata.clone()
 	for _, p := range partitions {
 		next.initializing[p.Topic] = with32(next.initializing[p.Topic], p.Partition)
 		delete(next.deleting, p.Topic)
 	}
-	s.recordMemory(next, out)
+	s.recordStateMetadata(next, out)
 	out.Written = append(out.Written, func(time.Time, *coordinator.Result) {
 		s := s.m.protocolOf(s.g.id).(*shareGroup) // s may be detached
 		for _, p := range partitions {
-			s.memory.asked[p.Topic] = now
+			s.stateMetadata.requestedAt[p.Topic] = now
 		}
 	})
 }
@@ -134,12 +134,12 @@ func (m *Machine) shareDone(r coordinator.Request, req ShareDone, out *coordinat
 		return
 	}
 	if req.Failed { // allow an immediate retry
-		clear(s.memory.asked)
+		clear(s.stateMetadata.requestedAt)
 	}
 	if len(req.Made)+len(req.Deleted) == 0 {
 		return
 	}
-	next := s.memory.clone()
+	next := s.stateMetadata.clone()
 	for _, p := range req.Made {
 		next.initialized[p.Topic] = with32(next.initialized[p.Topic], p.Partition)
 		next.initializing[p.Topic] = slices.DeleteFunc(slices.Clone(next.initializing[p.Topic]), func(i int32) bool { return i == p.Partition })
@@ -150,11 +150,11 @@ func (m *Machine) shareDone(r coordinator.Request, req ShareDone, out *coordinat
 	for _, p := range req.Deleted {
 		delete(next.deleting, p.Topic)
 	}
-	s.recordMemory(next, out)
+	s.recordStateMetadata(next, out)
 }
 
-func (s *shareMemory) clone() *shareMemory {
-	c := &shareMemory{initializing: make(map[wire.UUID][]int32), initialized: make(map[wire.UUID][]int32), deleting: make(map[wire.UUID]bool)}
+func (s *shareStateMetadata) clone() *shareStateMetadata {
+	c := &shareStateMetadata{initializing: make(map[wire.UUID][]int32), initialized: make(map[wire.UUID][]int32), deleting: make(map[wire.UUID]bool)}
 	for t, p := range s.initializing {
 		c.initializing[t] = p
 	}
@@ -167,7 +167,7 @@ func (s *shareMemory) clone() *shareMemory {
 	return c
 }
 
-func (s *shareGroup) recordMemory(next *shareMemory, out *coordinator.Result) {
+func (s *shareGroup) recordStateMetadata(next *shareStateMetadata, out *coordinator.Result) {
 	v := &logrecord.ShareGroupStatePartitionMetadataValue{}
 	list := func(of map[wire.UUID][]int32) (all []logrecord.TopicPartitionsInfo) {
 		for _, t := range sortedTopics(of) {
@@ -182,13 +182,13 @@ func (s *shareGroup) recordMemory(next *shareMemory, out *coordinator.Result) {
 	out.Record(&logrecord.ShareGroupStatePartitionMetadataKey{GroupId: s.g.id}, v, 0)
 }
 
-func (s *shareMemory) replay(v *logrecord.ShareGroupStatePartitionMetadataValue) {
-	asked := s.asked
-	if asked == nil {
-		asked = make(map[wire.UUID]time.Time)
+func (s *shareStateMetadata) replay(v *logrecord.ShareGroupStatePartitionMetadataValue) {
+	requestedAt := s.requestedAt
+	if requestedAt == nil {
+		requestedAt = make(map[wire.UUID]time.Time)
 	}
-	*s = *new(shareMemory).clone()
-	s.asked = asked
+	*s = *new(shareStateMetadata).clone()
+	s.requestedAt = requestedAt
 	for i := range v.InitializingTopics {
 		s.initializing[v.InitializingTopics[i].TopicId] = v.InitializingTopics[i].Partitions
 	}
@@ -202,12 +202,12 @@ func (s *shareMemory) replay(v *logrecord.ShareGroupStatePartitionMetadataValue)
 
 // topicDeleted removes a deleted topic from the state metadata. The share coordinators delete its state themselves.
 func (s *shareGroup) topicDeleted(t *image.Topic, out *coordinator.Result) {
-	if s.memory.initializing[t.ID] == nil && s.memory.initialized[t.ID] == nil && !s.memory.deleting[t.ID] {
+	if s.stateMetadata.initializing[t.ID] == nil && s.stateMetadata.initialized[t.ID] == nil && !s.stateMetadata.deleting[t.ID] {
 		return
 	}
-	next := s.memory.clone()
+	next := s.stateMetadata.clone()
 	delete(next.initializing, t.ID)
 	delete(next.initialized, t.ID)
 	delete(next.deleting, t.ID)
-	s.recordMemory(next, out)
+	s.recordStateMetadata(next, out)
 }

@@ -17,7 +17,7 @@ type SharedTopics struct{ Group string }
 func (m *Machine) sharedTopics(r coordinator.Request, req SharedTopics, out *coordinator.Result) {
 	all := make(map[wire.UUID][]int32)
 	if s, ok := m.protocolOf(req.Group).(*shareGroup); ok {
-		for t, p := range s.memory.initialized {
+		for t, p := range s.stateMetadata.initialized {
 			all[t] = slices.Clone(p)
 		}
 	}
@@ -55,7 +55,7 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 	order := &ShareOrder{Group: req.GroupId, Epoch: s.epoch}
 	for i := range req.Topics {
 		t := m.env.Image.Topic(req.Topics[i].TopicName)
-		answer := message.AlterShareGroupOffsetsResponseTopic{TopicName: req.Topics[i].TopicName}
+		topicResp := message.AlterShareGroupOffsetsResponseTopic{TopicName: req.Topics[i].TopicName}
 		for _, p := range req.Topics[i].Partitions {
 			result := message.AlterShareGroupOffsetsResponsePartition{PartitionIndex: p.PartitionIndex}
 			if hasPartition(t, p.PartitionIndex) {
@@ -63,12 +63,12 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 			} else {
 				result.ErrorCode, result.ErrorMessage = int16(errcode.UnknownTopicOrPartition), new(errcode.UnknownTopicOrPartition.Text())
 			}
-			answer.Partitions = append(answer.Partitions, result)
+			topicResp.Partitions = append(topicResp.Partitions, result)
 		}
 		if t != nil {
-			answer.TopicId = t.ID
+			topicResp.TopicId = t.ID
 		}
-		resp.Responses = append(resp.Responses, answer)
+		resp.Responses = append(resp.Responses, topicResp)
 	}
 	if len(order.Make) == 0 {
 		order = nil
@@ -96,17 +96,17 @@ func (m *Machine) deleteShareOffsets(r coordinator.Request, req *message.DeleteS
 	var topics []wire.UUID
 	for i := range req.Topics {
 		t := m.env.Image.Topic(req.Topics[i].TopicName)
-		answer := message.DeleteShareGroupOffsetsResponseTopic{TopicName: req.Topics[i].TopicName}
-		if t != nil && (len(s.memory.initialized[t.ID]) > 0 || s.memory.deleting[t.ID]) {
-			answer.TopicId = t.ID
+		topicResp := message.DeleteShareGroupOffsetsResponseTopic{TopicName: req.Topics[i].TopicName}
+		if t != nil && (len(s.stateMetadata.initialized[t.ID]) > 0 || s.stateMetadata.deleting[t.ID]) {
+			topicResp.TopicId = t.ID
 			topics = append(topics, t.ID)
 		} else {
-			answer.ErrorCode, answer.ErrorMessage = int16(errcode.UnknownTopicOrPartition), new("There is no offset information to delete.")
+			topicResp.ErrorCode, topicResp.ErrorMessage = int16(errcode.UnknownTopicOrPartition), new("There is no offset information to delete.")
 			if t == nil { // Apache Kafka's tools print these texts
-				answer.ErrorMessage = new("This server does not host this topic-partition.")
+				topicResp.ErrorMessage = new("This server does not host this topic-partition.")
 			}
 		}
-		resp.Responses = append(resp.Responses, answer)
+		resp.Responses = append(resp.Responses, topicResp)
 	}
 	out.Reply(r.Ticket, ShareDeletion{Response: resp, Order: s.deleteShared(topics, out)})
 }
@@ -121,8 +121,8 @@ func (m *Machine) forgetShare(r coordinator.Request, req ForgetShare, out *coord
 		out.Reply(r.Ticket, (*ShareOrder)(nil))
 		return
 	}
-	topics := sortedTopics(s.memory.initialized)
-	for _, t := range append(sortedTopics(s.memory.initializing), sortedTopics(s.memory.deleting)...) {
+	topics := sortedTopics(s.stateMetadata.initialized)
+	for _, t := range append(sortedTopics(s.stateMetadata.initializing), sortedTopics(s.stateMetadata.deleting)...) {
 		if !slices.Contains(topics, t) {
 			topics = append(topics, t)
 		}
@@ -132,7 +132,7 @@ func (m *Machine) forgetShare(r coordinator.Request, req ForgetShare, out *coord
 
 // deleteShared records topics as deleting, and returns the order to delete their state, or nil.
 func (s *shareGroup) deleteShared(topics []wire.UUID, out *coordinator.Result) *ShareOrder {
-	order, next := &ShareOrder{Group: s.g.id}, s.memory.clone()
+	order, next := &ShareOrder{Group: s.g.id}, s.stateMetadata.clone()
 	for _, topic := range topics {
 		t := s.m.env.Image.TopicByID(topic)
 		if t == nil {
@@ -148,6 +148,6 @@ func (s *shareGroup) deleteShared(topics []wire.UUID, out *coordinator.Result) *
 	if len(order.Delete) == 0 {
 		return nil
 	}
-	s.recordMemory(next, out)
+	s.recordStateMetadata(next, out)
 	return order
 }

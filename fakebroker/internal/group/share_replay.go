@@ -75,9 +75,9 @@ func (s *shareGroup) replay(key, value logrecord.Record) {
 		s.replayCurrent(k.MemberId, v)
 	case *logrecord.ShareGroupStatePartitionMetadataKey:
 		if v, ok := value.(*logrecord.ShareGroupStatePartitionMetadataValue); ok {
-			s.memory.replay(v)
+			s.stateMetadata.replay(v)
 		} else {
-			s.memory = shareMemory{}
+			s.stateMetadata = shareStateMetadata{}
 		}
 	}
 }

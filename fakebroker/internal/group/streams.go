@@ -50,7 +50,7 @@ type streamsSoft struct {
 	shutdown    string                  // the member that requested the application's shutdown
 	offsets     map[string]*taskOffsets // reported task offsets, by member id
 	description *description            // of the topology
-	asked       askedDescription
+	requested   descriptionRequest
 }
 
 // A streamsMember is a member of a streams group. It is immutable: an update replaces it.

@@ -10,14 +10,14 @@ import (
 )
 
 // buildResponse returns the member's tasks, the endpoints for Interactive Queries, and the status list.
-func (b *streamsBeat) answer(now time.Time) *StreamsBeat {
+func (b *streamsHeartbeatCall) buildResponse(now time.Time) *StreamsBeat {
 	x, soft, settings := b.updated, &b.s.soft, &b.ch.settings
 	resp := message.NewStreamsGroupHeartbeatResponse()
 	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = x.id, x.epoch, settings.heartbeatMs
 	resp.TaskOffsetIntervalMs, resp.AcceptableRecoveryLag = settings.offsetIntervalMs, settings.acceptableLag
 	joins, moved := b.req.MemberEpoch == joinEpoch, !b.before.assigned.same(&x.assigned)
 	if joins || moved {
-		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = answerTasks(x.assigned[activeTask]), answerTasks(x.assigned[standbyTask]), answerTasks(x.assigned[warmupTask])
+		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = responseTasks(x.assigned[activeTask]), responseTasks(x.assigned[standbyTask]), responseTasks(x.assigned[warmupTask])
 	}
 	if !sameEndpoint(b.before.endpoint, x.endpoint) || moved && x.endpoint != nil {
 		soft.endpoints++
@@ -36,7 +36,7 @@ func (b *streamsBeat) answer(now time.Time) *StreamsBeat {
 	return &StreamsBeat{Response: resp, Missing: b.ch.plan.missing}
 }
 
-func answerTasks(s taskSet) []message.StreamsGroupHeartbeatResponseTaskIds {
+func responseTasks(s taskSet) []message.StreamsGroupHeartbeatResponseTaskIds {
 	list := []message.StreamsGroupHeartbeatResponseTaskIds{}
 	s.ids(func(subtopology string, partitions []int32) {
 		list = append(list, message.StreamsGroupHeartbeatResponseTaskIds{SubtopologyId: subtopology, Partitions: partitions})
@@ -45,7 +45,7 @@ func answerTasks(s taskSet) []message.StreamsGroupHeartbeatResponseTaskIds {
 }
 
 // status returns the problems to report to the member, with Apache Kafka's order and messages.
-func (b *streamsBeat) status() []message.Status {
+func (b *streamsHeartbeatCall) status() []message.Status {
 	all := []message.Status{}
 	add := func(s *message.Status) { all = append(all, *s) }
 	if t := b.s.topology; t != nil && b.updated.topologyEpoch < t.epoch {
@@ -68,7 +68,7 @@ func (b *streamsBeat) status() []message.Status {
 }
 
 // endpoints lists the partitions that each endpoint serves. This member comes last.
-func (b *streamsBeat) endpoints() []message.EndpointToPartitions {
+func (b *streamsHeartbeatCall) endpoints() []message.EndpointToPartitions {
 	list := []message.EndpointToPartitions{}
 	members := slices.DeleteFunc(b.ch.members(), func(x *streamsMember) bool { return x.id == b.updated.id || x == b.replaced })
 	for _, x := range append(members, b.updated) {

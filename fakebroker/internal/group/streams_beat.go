@@ -10,7 +10,7 @@ import (
 )
 
 // A streamsHeartbeatCall processes one heartbeat of a member that joins or stays.
-type streamsBeat struct {
+type streamsHeartbeatCall struct {
 	m     *Machine
 	r     coordinator.Request
 	req   *message.StreamsGroupHeartbeatRequest
@@ -27,21 +27,21 @@ type streamsBeat struct {
 	records  coordinator.Result
 }
 
-func (b *streamsBeat) run(now time.Time, out *coordinator.Result) (*StreamsBeat, *refusal) {
+func (b *streamsHeartbeatCall) run(now time.Time, out *coordinator.Result) (*StreamsBeat, *refusal) {
 	b.owned = ownedTasks(b.req)
-	for _, step := range []func(time.Time) *refusal{b.find, b.describe, b.agree, b.lookAtTopics, b.report, b.reconcile} {
+	for _, step := range []func(time.Time) *refusal{b.find, b.updateMember, b.checkTopology, b.checkTopics, b.storeOffsets, b.reconcile} {
 		if bad := step(now); bad != nil {
 			return nil, bad
 		}
 	}
-	beat := b.answer(now)
-	b.settle(now)
+	result := b.buildResponse(now)
+	b.finish(now)
 	merge(out, &b.records)
-	return beat, nil
+	return result, nil
 }
 
 // find looks up the group and the member.
-func (b *streamsBeat) find(time.Time) (bad *refusal) {
+func (b *streamsHeartbeatCall) find(time.Time) (bad *refusal) {
 	id := b.req.GroupId
 	if b.s, bad = b.m.streamsOf(id, b.req.MemberEpoch == joinEpoch, &b.records); bad != nil {
 		return bad
@@ -58,8 +58,8 @@ func (b *streamsBeat) find(time.Time) (bad *refusal) {
 		x.id, x.epoch, x.previous = b.req.MemberId, 0, 0
 		b.before = &x
 		target := b.s.target[b.replaced.id]
-		tombstoneWorker(id, b.replaced.id, &b.records)
-		recordWorker(id, b.before, &b.records)
+		tombstoneStreamsMember(id, b.replaced.id, &b.records)
+		recordStreamsMember(id, b.before, &b.records)
 		recordTasksTarget(id, x.id, &target, &b.records)
 		recordTasks(id, b.before, &b.records)
 	default:
@@ -69,7 +69,7 @@ func (b *streamsBeat) find(time.Time) (bad *refusal) {
 }
 
 // updateMember copies the fields of the heartbeat into the member. Null fields mean no change.
-func (b *streamsBeat) describe(time.Time) *refusal {
+func (b *streamsHeartbeatCall) updateMember(time.Time) *refusal {
 	x, req := *b.before, b.req
 	x.clientID, x.clientHost = b.r.ClientID, b.r.ClientHost
 	if req.InstanceId != nil {
@@ -99,8 +99,8 @@ func (b *streamsBeat) describe(time.Time) *refusal {
 		x.endpoint = nil
 	}
 	b.updated = &x
-	if b.old == nil && b.replaced == nil || !sameWorker(b.before, &x) {
-		recordWorker(req.GroupId, &x, &b.records)
+	if b.old == nil && b.replaced == nil || !sameStreamsMember(b.before, &x) {
+		recordStreamsMember(req.GroupId, &x, &b.records)
 	} else {
 		b.updated = b.before
 	}
@@ -108,13 +108,13 @@ func (b *streamsBeat) describe(time.Time) *refusal {
 	return nil
 }
 
-func sameWorker(a, b *streamsMember) bool {
+func sameStreamsMember(a, b *streamsMember) bool {
 	return sameText(a.instance, b.instance) && a.clientID == b.clientID && a.clientHost == b.clientHost && a.rebalanceMs == b.rebalanceMs &&
-		sameEndpoint(a.endpoint, b.endpoint) && sameWork(a, b)
+		sameEndpoint(a.endpoint, b.endpoint) && sameAssignmentInputs(a, b)
 }
 
 // sameAssignmentInputs reports whether two members are equal in the fields that affect task assignment.
-func sameWork(a, b *streamsMember) bool {
+func sameAssignmentInputs(a, b *streamsMember) bool {
 	return a.topologyEpoch == b.topologyEpoch && sameText(a.rack, b.rack) && a.process == b.process && maps.Equal(a.tags, b.tags)
 }
 
@@ -124,7 +124,7 @@ func sameEndpoint(a, b *endpoint) bool {
 
 // checkTopology compares the member's topology with the group's. The first topology becomes the group's and cannot be
 // updated. A member may have an older epoch.
-func (b *streamsBeat) agree(time.Time) *refusal {
+func (b *streamsHeartbeatCall) checkTopology(time.Time) *refusal {
 	b.topology = b.s.topology
 	if b.req.Topology == nil {
 		if b.topology == nil {
@@ -148,9 +148,9 @@ func (b *streamsBeat) agree(time.Time) *refusal {
 
 // checkTopics applies the topology to the current topics. It bumps the group epoch if the topics, the member or the
 // assignment configs have changed.
-func (b *streamsBeat) lookAtTopics(time.Time) *refusal {
+func (b *streamsHeartbeatCall) checkTopics(time.Time) *refusal {
 	s, ch, img := b.s, b.ch, b.m.env.Image
-	bump := b.old == nil && b.replaced == nil || b.updated != b.before && (b.req.InstanceId == nil || !sameWork(b.before, b.updated))
+	bump := b.old == nil && b.replaced == nil || b.updated != b.before && (b.req.InstanceId == nil || !sameAssignmentInputs(b.before, b.updated))
 	hash := s.hash
 	if s.soft.stale || s.soft.plan == nil {
 		names := existing(b.topology.topics(), img)
@@ -179,7 +179,7 @@ func (b *streamsBeat) lookAtTopics(time.Time) *refusal {
 }
 
 // storeOffsets stores the task offsets that the member reports.
-func (b *streamsBeat) report(time.Time) *refusal {
+func (b *streamsHeartbeatCall) storeOffsets(time.Time) *refusal {
 	if b.req.TaskOffsets == nil && b.req.TaskEndOffsets == nil {
 		return nil
 	}
@@ -200,7 +200,7 @@ func (b *streamsBeat) report(time.Time) *refusal {
 }
 
 // reconcile computes a new target assignment if one is due, and moves the member one step towards it.
-func (b *streamsBeat) reconcile(now time.Time) *refusal {
+func (b *streamsHeartbeatCall) reconcile(now time.Time) *refusal {
 	if delay := b.ch.settings.initialDelay; len(b.s.members) == 0 && delay > 0 {
 		if key := (timerKey{kind: targetTimer, group: b.req.GroupId}); !b.m.timers.running(key) {
 			b.m.timers.set(key, now.Add(delay))
@@ -222,7 +222,7 @@ func (b *streamsBeat) reconcile(now time.Time) *refusal {
 
 // finish starts the member's timers and updates the history. If records were proposed, it does so once they are
 // written.
-func (b *streamsBeat) settle(now time.Time) {
+func (b *streamsHeartbeatCall) finish(now time.Time) {
 	m, id, x, bumped := b.m, b.req.GroupId, b.updated, b.ch.epoch > b.s.epoch
 	epoch, session := b.s.epoch, b.ch.settings.session
 	if len(b.records.Records) == 0 {
@@ -236,7 +236,7 @@ func (b *streamsBeat) settle(now time.Time) {
 		if b.s == s {
 			b.s.soft.stale = false
 		} else { // b.s was detached: keep only its description request
-			s.soft.asked = b.s.soft.asked
+			s.soft.requested = b.s.soft.requested
 		}
 		m.timers.set(timerKey{sessionTimer, id, x.id}, now.Add(session))
 		if b.moved {
@@ -252,7 +252,7 @@ func (b *streamsBeat) settle(now time.Time) {
 			}
 		case b.old == nil:
 			why.Cause = MemberJoined
-		case bumped && !sameWorker(b.old, x):
+		case bumped && !sameStreamsMember(b.old, x):
 			why.Cause = SubscriptionChanged
 		case bumped:
 			why = Event{Cause: PartitionsChanged}

@@ -38,7 +38,7 @@ func joinStreamsRequest(id, member, process string) *message.StreamsGroupHeartbe
 // work sends a heartbeat, and makes the topics that the group is missing.
 func (b *bench) work(r *message.StreamsGroupHeartbeatRequest) (*message.StreamsGroupHeartbeatResponse, errcode.Code) {
 	b.t.Helper()
-	switch answer := b.take(b.ask(1, r)).(type) {
+	switch answer := b.take(b.send(1, r)).(type) {
 	case StreamsBeat:
 		missing := make(map[string]int32)
 		for _, t := range answer.Missing {
@@ -60,22 +60,22 @@ type worker struct {
 	id, process string
 	epoch       int32
 	has         tasks
-	told        bool // has must be reported in the next heartbeat
+	mustReport  bool // has must be reported in the next heartbeat
 }
 
 func (w *worker) step(b *bench) {
 	r := streamsRequest("g", w.id, w.epoch)
 	if w.epoch == 0 {
 		r = joinStreamsRequest("g", w.id, w.process)
-	} else if w.told {
+	} else if w.mustReport {
 		r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = requestTasks(w.has[activeTask]), requestTasks(w.has[standbyTask]), requestTasks(w.has[warmupTask])
 	}
 	resp, code := b.work(r)
 	switch code {
 	case errcode.None:
-		w.epoch, w.told = resp.MemberEpoch, false
+		w.epoch, w.mustReport = resp.MemberEpoch, false
 		if resp.ActiveTasks != nil {
-			w.told = true
+			w.mustReport = true
 			for role, list := range [roles][]message.StreamsGroupHeartbeatResponseTaskIds{resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks} {
 				w.has[role] = nil
 				for _, t := range list {
@@ -88,7 +88,7 @@ func (w *worker) step(b *bench) {
 	case errcode.FencedMemberEpoch, errcode.UnknownMemberId, errcode.GroupIdNotFound:
 		w.epoch, w.has = 0, tasks{} // it closes everything and begins anew
 	default:
-		w.told = true // the response was lost: report everything again
+		w.mustReport = true // the response was lost: report everything again
 	}
 }
 
@@ -102,7 +102,7 @@ func requestTasks(s taskSet) []message.StreamsGroupHeartbeatRequestTaskIds {
 
 // TestNoTaskHasTwoOwners lets members join, leave, time out and return, while topics grow, writes fail and the
 // coordinator reloads. Each task always has at most one active member, and no process has it twice.
-func TestNobodyEverSharesATask(t *testing.T) {
+func TestNoTaskHasTwoOwners(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { churnStreams(t, seed) })
 	}

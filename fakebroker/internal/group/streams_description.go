@@ -27,7 +27,7 @@ type description struct {
 }
 
 // descriptionRequest limits how often a description is requested, so that only one member sends it at a time.
-type askedDescription struct {
+type descriptionRequest struct {
 	epoch int32
 	again time.Time // earliest time of the next request
 	wait  time.Duration
@@ -44,15 +44,15 @@ func (s *settings) keepsDescriptions() bool {
 }
 
 // wantsDescription reports whether this member should send the topology description, and if so starts the backoff.
-func (b *streamsBeat) wantsDescription(now time.Time) bool {
+func (b *streamsHeartbeatCall) wantsDescription(now time.Time) bool {
 	d, soft, epoch := b.s.described, &b.s.soft, b.topology.epoch
 	known := d.stored == epoch && soft.description != nil && soft.description.epoch == epoch
 	if b.r.Version < 1 || !b.m.set.keepsDescriptions() || known || d.failed == epoch || b.updated.topologyEpoch < epoch {
 		return false
 	}
-	a := &soft.asked
+	a := &soft.requested
 	if a.epoch != epoch {
-		*a = askedDescription{epoch: epoch}
+		*a = descriptionRequest{epoch: epoch}
 	}
 	if now.Before(a.again) {
 		return false
@@ -103,7 +103,7 @@ func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionU
 	recordStreams(req.GroupId, s.epoch, s.hash, s.validated, s.configs, d, out)
 	out.Written = append(out.Written, func(time.Time, *coordinator.Result) {
 		s.soft.description = &description{d.stored, graph}
-		s.soft.asked = askedDescription{}
+		s.soft.requested = descriptionRequest{}
 	})
 	return nil
 }

@@ -18,28 +18,28 @@ type StreamsBeat struct {
 
 // streamsHeartbeat handles StreamsGroupHeartbeat, with which members join, receive tasks and leave.
 func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) {
-	beat, bad := (*StreamsBeat)(nil), checkStreamsBeat(req)
+	result, bad := (*StreamsBeat)(nil), validateStreamsHeartbeat(req)
 	if bad == nil {
 		if req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch {
 			var s *streamsGroup
 			if s, bad = findGroup[*streamsGroup](m, req.GroupId, streamsType); bad == nil {
-				beat, bad = s.leave(req, out)
+				result, bad = s.leave(req, out)
 			}
 		} else {
-			b := streamsBeat{m: m, r: r, req: req}
-			beat, bad = b.run(now, out)
+			b := streamsHeartbeatCall{m: m, r: r, req: req}
+			result, bad = b.run(now, out)
 		}
 	}
 	if bad != nil {
-		beat = &StreamsBeat{Response: message.NewStreamsGroupHeartbeatResponse()}
-		beat.Response.Status = []message.Status{}
-		beat.Response.ErrorCode, beat.Response.ErrorMessage = int16(bad.code), &bad.text
+		result = &StreamsBeat{Response: message.NewStreamsGroupHeartbeatResponse()}
+		result.Response.Status = []message.Status{}
+		result.Response.ErrorCode, result.Response.ErrorMessage = int16(bad.code), &bad.text
 	}
-	out.Reply(r.Ticket, *beat)
+	out.Reply(r.Ticket, *result)
 }
 
 // validateStreamsHeartbeat does the checks that need no group, with Apache Kafka's order and messages.
-func checkStreamsBeat(req *message.StreamsGroupHeartbeatRequest) *refusal {
+func validateStreamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) *refusal {
 	empty := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	some := func(list []message.StreamsGroupHeartbeatRequestTaskIds) bool { return list == nil || len(list) > 0 }
 	joins, lists := req.MemberEpoch == joinEpoch, 0
@@ -158,11 +158,11 @@ func (s *streamsGroup) findMember(req *message.StreamsGroupHeartbeatRequest, own
 	case old == nil:
 		return nil, nil, nil
 	}
-	return old, nil, checkWorkerEpoch(old, req.MemberEpoch, owned)
+	return old, nil, checkStreamsEpoch(old, req.MemberEpoch, owned)
 }
 
 // checkStreamsEpoch fences a member with a wrong epoch, by the rules of checkEpoch.
-func checkWorkerEpoch(x *streamsMember, e int32, owned *tasks) *refusal {
+func checkStreamsEpoch(x *streamsMember, e int32, owned *tasks) *refusal {
 	const text = "The streams group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin."
 	switch {
 	case e == joinEpoch || e == x.epoch:

@@ -30,7 +30,7 @@ func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coo
 	resp := message.NewStreamsGroupHeartbeatResponse()
 	resp.MemberId, resp.MemberEpoch, resp.Status = req.MemberId, req.MemberEpoch, []message.Status{}
 	if req.MemberEpoch == staticLeaveEpoch && req.InstanceId != nil {
-		s.stepAside(x, out)
+		s.leaveTemporarily(x, out)
 	} else {
 		s.removeMembers([]*streamsMember{x}, leaving(x.id, x.instance, nil), out)
 	}
@@ -39,7 +39,7 @@ func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coo
 
 // leaveTemporarily records that a static member is away. Its tasks get assignment epoch 0, so that its successor can
 // commit at once.
-func (s *streamsGroup) stepAside(x *streamsMember, out *coordinator.Result) {
+func (s *streamsGroup) leaveTemporarily(x *streamsMember, out *coordinator.Result) {
 	away := *x
 	away.epoch, away.revoking = staticLeaveEpoch, tasks{}
 	away.assigned[activeTask] = nil
@@ -51,7 +51,7 @@ func (s *streamsGroup) stepAside(x *streamsMember, out *coordinator.Result) {
 func (s *streamsGroup) removeMembers(gone []*streamsMember, why Event, out *coordinator.Result) {
 	epoch := s.epoch
 	for _, x := range gone {
-		tombstoneWorker(s.g.id, x.id, out)
+		tombstoneStreamsMember(s.g.id, x.id, out)
 	}
 	recordStreams(s.g.id, epoch+1, s.hash, s.validated, s.configs, s.described, out)
 	if len(gone) == len(s.members) {

@@ -75,12 +75,12 @@ func (p *planner) copartition(part *logrecord.StreamsGroupTopologyValueSubtopolo
 	var n int32
 	switch {
 	case len(given) > 0:
-		if n = same(given); n < 0 {
-			return different(given)
+		if n = commonCount(given); n < 0 {
+			return countMismatch(given)
 		}
 	case len(fixed) > 0: // of the whole topology, as in Apache Kafka
-		if n = same(fixed); n < 0 {
-			return different(own)
+		if n = commonCount(fixed); n < 0 {
+			return countMismatch(own)
 		}
 	default:
 		for _, count := range own {
@@ -110,7 +110,7 @@ func (p *planner) fixed() map[string]int32 {
 }
 
 // commonCount returns the partition count that all topics share, or -1 if they differ.
-func same(counts map[string]int32) int32 {
+func commonCount(counts map[string]int32) int32 {
 	n := int32(0)
 	for _, count := range counts {
 		if n != 0 && count != n {
@@ -121,7 +121,7 @@ func same(counts map[string]int32) int32 {
 	return n
 }
 
-func different(counts map[string]int32) *message.Status {
+func countMismatch(counts map[string]int32) *message.Status {
 	var list []string
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		list = append(list, fmt.Sprintf("%s=%d", name, counts[name]))

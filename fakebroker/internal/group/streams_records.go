@@ -9,7 +9,7 @@ import (
 )
 
 // recordStreamsMember proposes a StreamsGroupMemberMetadata record.
-func recordWorker(id string, x *streamsMember, out *coordinator.Result) {
+func recordStreamsMember(id string, x *streamsMember, out *coordinator.Result) {
 	v := &logrecord.StreamsGroupMemberMetadataValue{InstanceId: x.instance, RackId: x.rack, ClientId: x.clientID, ClientHost: x.clientHost,
 		RebalanceTimeoutMs: x.rebalanceMs, TopologyEpoch: x.topologyEpoch, ProcessId: x.process}
 	if e := x.endpoint; e != nil {
@@ -76,7 +76,7 @@ func recordTasks(id string, x *streamsMember, out *coordinator.Result) {
 		WarmupTasksPendingRevocation: list(&x.revoking, warmupTask)}, 0)
 }
 
-func tombstoneWorker(id, member string, out *coordinator.Result) {
+func tombstoneStreamsMember(id, member string, out *coordinator.Result) {
 	out.Tombstone(&logrecord.StreamsGroupCurrentMemberAssignmentKey{GroupId: id, MemberId: member})
 	out.Tombstone(&logrecord.StreamsGroupTargetAssignmentMemberKey{GroupId: id, MemberId: member})
 	out.Tombstone(&logrecord.StreamsGroupMemberMetadataKey{GroupId: id, MemberId: member})

@@ -69,12 +69,12 @@ func (ch *streamsChange) assign(now time.Time, out *coordinator.Result) {
 		return
 	}
 	members := ch.members()
-	shares := ch.share(members)
+	shares := ch.runAssignor(members)
 	target := make(map[string]tasks, len(members))
 	for _, x := range members {
 		var t tasks
-		share := shares[x.id]
-		for r, list := range [roles]assignor.Tasks{activeTask: share.Active, standbyTask: share.Standby} {
+		runAssignor := shares[x.id]
+		for r, list := range [roles]assignor.Tasks{activeTask: runAssignor.Active, standbyTask: runAssignor.Standby} {
 			for subtopology, partitions := range list {
 				for _, p := range partitions {
 					t[r].put(taskID{subtopology, p}, 0)
@@ -91,7 +91,7 @@ func (ch *streamsChange) assign(now time.Time, out *coordinator.Result) {
 }
 
 // runAssignor distributes the tasks among members. It returns nil while the topology cannot run.
-func (ch *streamsChange) share(members []*streamsMember) map[string]assignor.Share {
+func (ch *streamsChange) runAssignor(members []*streamsMember) map[string]assignor.Share {
 	if ch.plan.problem != nil {
 		return nil
 	}
@@ -119,7 +119,7 @@ func plainTasks(s taskSet) assignor.Tasks {
 // onTimer computes the first target assignment after the initial delay, or removes a member that missed its session or
 // revocation timeout.
 func (s *streamsGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
-	defer s.m.insist(key, out)
+	defer s.m.retryOnFailure(key, out)
 	if key.kind == targetTimer { // the initial delay is over
 		if len(s.members) > 0 && s.soft.plan != nil {
 			ch := s.newChange()

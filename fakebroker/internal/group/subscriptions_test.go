@@ -16,11 +16,11 @@ func TestTheHashFollowsMembersThatJoinChangeAndLeave(t *testing.T) {
 		id := member(rnd.IntN(4))
 		wanted := []string{topics[rnd.IntN(4)], topics[rnd.IntN(4)]}
 		if step < 4 || rnd.IntN(3) > 0 {
-			b.beat(joinConsumerRequest("g", id, wanted...))
-			b.beatShare("s", id, joinEpoch, wanted...)
+			b.consumerHeartbeat(joinConsumerRequest("g", id, wanted...))
+			b.shareHeartbeat("s", id, joinEpoch, wanted...)
 		} else {
-			b.beat(beatRequest("g", id, leaveEpoch))
-			b.beatShare("s", id, leaveEpoch)
+			b.consumerHeartbeat(heartbeatRequest("g", id, leaveEpoch))
+			b.shareHeartbeat("s", id, leaveEpoch)
 		}
 		var consumers, sharers tally
 		c, s := b.m.groups["g"].protocol.(*consumerGroup), b.m.groups["s"].protocol.(*shareGroup)
@@ -37,10 +37,10 @@ func TestTheHashFollowsMembersThatJoinChangeAndLeave(t *testing.T) {
 func TestLeavingDoesNotLookAtOtherMembers(t *testing.T) {
 	b := newBench(t, nil)
 	for i := range 3 {
-		b.beat(joinConsumerRequest("g", member(i), "orders"))
-		b.beatShare("s", member(i), joinEpoch, "orders")
+		b.consumerHeartbeat(joinConsumerRequest("g", member(i), "orders"))
+		b.shareHeartbeat("s", member(i), joinEpoch, "orders")
 	}
 	b.m.groups["g"].protocol.(*consumerGroup).members[member(1)], b.m.groups["s"].protocol.(*shareGroup).members[member(1)] = nil, nil // a look at them panics
-	require.Zero(t, b.beat(beatRequest("g", member(0), leaveEpoch)).ErrorCode)
-	require.Zero(t, b.beatShare("s", member(0), leaveEpoch).Response.ErrorCode)
+	require.Zero(t, b.consumerHeartbeat(heartbeatRequest("g", member(0), leaveEpoch)).ErrorCode)
+	require.Zero(t, b.shareHeartbeat("s", member(0), leaveEpoch).Response.ErrorCode)
 }

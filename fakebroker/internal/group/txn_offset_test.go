@@ -149,7 +149,7 @@ func TestTransactionsCommitWhileAGenerationForms(t *testing.T) {
 
 func TestMembersOfConsumerGroupsCommitByEpoch(t *testing.T) {
 	b := newBench(t, nil)
-	joined := b.beat(joinConsumerRequest("m", "A", "orders"))
+	joined := b.consumerHeartbeat(joinConsumerRequest("m", "A", "orders"))
 	byID := func(c CommitInTransaction) CommitInTransaction {
 		c.Request.Topics[0].TopicId = b.m.env.Image.Topic("orders").ID
 		return c
@@ -208,7 +208,7 @@ func TestDeletionTakesPendingOffsetsAlong(t *testing.T) {
 		},
 		"the topic": func(b *bench) {
 			old := b.m.env.Image.Topic("orders")
-			b.ask(0, Environment{Image: image.Empty(), Config: b.m.env.Config, Changed: []image.TopicChange{{Old: old}}})
+			b.send(0, Environment{Image: image.Empty(), Config: b.m.env.Config, Changed: []image.TopicChange{{Old: old}}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -59,8 +59,8 @@ func (b *balancing) improve() bool {
 	}
 	slices.Sort(loads)
 	for _, n := range slices.Backward(loads) {
-		if way := b.way(byLoad[n], n); way != nil {
-			b.goWay(way)
+		if path := b.findPath(byLoad[n], n); path != nil {
+			b.applyPath(path)
 			return true
 		}
 	}
@@ -75,7 +75,7 @@ type step struct {
 
 // findPath returns a path from one of starts, which have load partitions, to a member with at least two fewer. It
 // prefers the path that takes the fewest partitions from their previous owners, then the least loaded end.
-func (b *balancing) way(starts []int, load int) []step {
+func (b *balancing) findPath(starts []int, load int) []step {
 	const unseen = int(^uint(0) >> 1)
 	cost := make([]int, len(b.s.Members))
 	into := make([]step, len(b.s.Members))
@@ -119,11 +119,11 @@ func (b *balancing) way(starts []int, load int) []step {
 	if best < 0 {
 		return nil
 	}
-	var way []step
+	var path []step
 	for j := best; into[j].from >= 0; j = into[j].from {
-		way = append(way, into[j])
+		path = append(path, into[j])
 	}
-	return way
+	return path
 }
 
 // offers returns one partition for each topic that member i has. It prefers newly assigned ones, which cost nothing to
@@ -145,8 +145,8 @@ func (b *balancing) offers(i int) []topicPartition {
 	return all
 }
 
-func (b *balancing) goWay(way []step) {
-	for _, s := range way {
+func (b *balancing) applyPath(path []step) {
+	for _, s := range path {
 		at := slices.Index(b.held[s.from], s.tp)
 		b.held[s.from] = slices.Delete(b.held[s.from], at, at+1)
 		b.held[s.to] = append(b.held[s.to], s.tp)

@@ -66,21 +66,21 @@ func deal(partitions []shared, members []Member, result map[string]Partitions) {
 		return
 	}
 	each := (len(members) + len(partitions) - 1) / len(partitions)
-	room := make([]int, len(members)) // partitions that a member still gets
+	capacity := make([]int, len(members)) // partitions that a member still gets
 	total := each * len(partitions)
 	for n, i := range neediest(partitions, members, result) {
-		if room[i] = total / len(members); n < total%len(members) {
-			room[i]++
+		if capacity[i] = total / len(members); n < total%len(members) {
+			capacity[i]++
 		}
 	}
 	give := func(p *shared, i int) {
 		p.members = append(p.members, i)
-		room[i]--
+		capacity[i]--
 	}
 	for j := range partitions {
 		p := &partitions[j]
 		for i := range members {
-			if room[i] > 0 && len(p.members) < each && slices.Contains(members[i].Current[p.topic], p.partition) {
+			if capacity[i] > 0 && len(p.members) < each && slices.Contains(members[i].Current[p.topic], p.partition) {
 				give(p, i)
 			}
 		}
@@ -88,10 +88,10 @@ func deal(partitions []shared, members []Member, result map[string]Partitions) {
 	next := 0 // the member to try first
 	for j := range partitions {
 		p := &partitions[j]
-		for asked := 0; asked < len(members) && len(p.members) < each; asked++ {
+		for tried := 0; tried < len(members) && len(p.members) < each; tried++ {
 			i := next
 			next = (next + 1) % len(members)
-			if room[i] > 0 && !slices.Contains(p.members, i) {
+			if capacity[i] > 0 && !slices.Contains(p.members, i) {
 				give(p, i)
 			}
 		}

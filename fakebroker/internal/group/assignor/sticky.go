@@ -155,7 +155,7 @@ func (s *sticky) assignStandby(tasks []task) {
 	for _, t := range tasks {
 		left[t] = s.spec.Standbys
 		for left[t] > 0 {
-			at := s.knows(t)
+			at := s.previousOwner(t)
 			if at == nil {
 				break
 			}
@@ -176,7 +176,7 @@ func (s *sticky) assignStandby(tasks []task) {
 }
 
 // previousOwner returns a member that has state for t, is below its quota, and whose process does not have t yet.
-func (s *sticky) knows(t task) *seat {
+func (s *sticky) previousOwner(t task) *seat {
 	if at := s.active[t]; at != nil && !at.at.has[t] && at.count < s.total.each {
 		return at
 	}
@@ -202,7 +202,7 @@ func leastLoaded(seats []*seat, without *task) (best *seat) {
 
 // idlest returns the least loaded process. If without is set, it skips processes that have that task.
 func (s *sticky) idlest(without *task) (best *process) {
-	apart := 0
+	distance := 0
 	for _, p := range s.processes {
 		order := -1
 		switch {
@@ -216,10 +216,10 @@ func (s *sticky) idlest(without *task) (best *process) {
 		}
 		d := 0
 		if without != nil {
-			d = s.apart(p, *without)
+			d = s.tagDistance(p, *without)
 		}
-		if order < 0 || d >= apart {
-			best, apart = p, d
+		if order < 0 || d >= distance {
+			best, distance = p, d
 		}
 	}
 	return best
@@ -227,7 +227,7 @@ func (s *sticky) idlest(without *task) (best *process) {
 
 // tagDistance measures how much p's client tags differ from those of the processes that have t. It sets one bit for
 // each tag with a new value; the most important tag is the highest bit.
-func (s *sticky) apart(p *process, t task) (bits int) {
+func (s *sticky) tagDistance(p *process, t task) (bits int) {
 	for _, key := range s.spec.Tags {
 		bits <<= 1
 		value, ok := p.tags[key]
