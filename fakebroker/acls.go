@@ -17,33 +17,34 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// ACLs makes the broker refuse what no rule allows, as Apache Kafka with an authorizer does. Clients can change the rules.
+// ACLs turns on authorization with these rules. The broker denies what no rule allows, as Apache Kafka's
+// StandardAuthorizer does. Clients can change the rules later.
 //
 //	fakebroker.ACLs(
 //		acl.Allow("User:alice", acl.Topic("orders"), acl.Read),
 //		acl.Allow("User:alice", acl.Group("billing"), acl.Read),
 //	)
 //
-// Clients that do not log in are User:ANONYMOUS.
+// Clients that do not authenticate are User:ANONYMOUS.
 func ACLs(rules ...acl.Rules) Option {
-	return func(s *Settings) { s.ACLs = append(append(acl.Rules{}, s.ACLs...), slices.Concat(rules...)...) } // never nil: no rule allows nothing
+	return func(s *Settings) { s.ACLs = append(append(acl.Rules{}, s.ACLs...), slices.Concat(rules...)...) } // never nil: an empty list denies everything
 }
 
-// SuperUser lets a principal, such as User:admin, do everything although there are ACLs.
+// SuperUser exempts a principal, such as User:admin, from all ACLs.
 func SuperUser(principal string) Option {
 	return func(s *Settings) { s.SuperUsers = append(s.SuperUsers, principal) }
 }
 
-// AuditACLs makes the broker check ACLs without refusing anything: each request succeeds, and Denied returns what ACLs would have
-// refused. So one run of a test finds everything that an application needs; see Needed.
+// AuditACLs makes the broker check ACLs without enforcing them. Every request succeeds, and Denied returns what would
+// have been denied. One test run therefore finds all permissions that an application needs; see Needed.
 func AuditACLs() Option {
 	return func(s *Settings) { s.AuditACLs = true }
 }
 
-// authorizes reports whether the settings want an authorizer.
+// authorizes reports whether the settings need an authorizer.
 func (s *Settings) authorizes() bool { return s.ACLs != nil || s.AuditACLs }
 
-// authorizerProperties are the server properties that the settings stand for.
+// authorizerProperties adds the authorizer's server properties to into.
 func (s *Settings) authorizerProperties(into map[string]string) {
 	if s.authorizes() {
 		into["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -96,7 +97,7 @@ func (k *Cluster) createACLs(ctx context.Context) error {
 	})
 }
 
-// questions remembers what the authorizer was asked, over restarts of the broker.
+// aclAudit records the authorizer's decisions. It survives restarts of the brokers.
 type questions struct {
 	mu     sync.Mutex
 	ledger authorizer.Ledger
@@ -116,16 +117,16 @@ type Denial struct {
 	Resource  acl.Resource
 	Request   string // the first request that needed it, such as Fetch
 	Times     int    // how often it was needed
-	Because   string // the ACL that denies it, or that there is none
+	Because   string // the ACL that denies it, or that none allows it
 }
 
-// String says who was refused what, and why.
+// String returns the principal, the denied action and the reason.
 func (d Denial) String() string {
 	return fmt.Sprintf("%s may not %s %s, needed for %s: %s", d.Principal, d.Operation, d.Resource, d.Request, d.Because)
 }
 
-// Denied returns what ACLs have refused since New or Start, in the order in which it happened. With AuditACLs it is what they would
-// have refused.
+// Denied returns the denied actions since New or Start, in order. With AuditACLs it returns those that would have been
+// denied.
 func (k *Cluster) Denied() []Denial {
 	k.asked.mu.Lock()
 	defer k.asked.mu.Unlock()
@@ -140,11 +141,11 @@ func (k *Cluster) Denied() []Denial {
 	return all
 }
 
-// Needed returns the smallest set of ACLs that allows everything that clients have tried since New or Start. It prints as commands
-// for Apache Kafka's tool kafka-acls.
+// Needed returns the smallest set of ACLs that allows everything that clients have tried since New or Start. It prints
+// as commands for Apache Kafka's tool kafka-acls.
 //
-// Run the test with AuditACLs to see all of it. Without that an application stops where it is refused, and does not get to what it
-// would need next.
+// Run the test with AuditACLs to get the complete set. Otherwise the application stops at the first denial and never
+// tries its later actions.
 func (k *Cluster) Needed() acl.Rules {
 	k.asked.mu.Lock()
 	defer k.asked.mu.Unlock()

@@ -197,7 +197,7 @@ func (m *meddler) call(t *testing.T) {
 	assert.LessOrEqual(t, time.Since(began), limit+handOver, name)
 }
 
-// administer is what an operator may ask for at the same time. A change of min.insync.replicas is not among it: see
+// administer makes admin requests concurrently. It leaves out changes of min.insync.replicas: see
 // TestABrokerMissesAChangeOfMinInSync.
 func (m *meddler) administer(ctx context.Context, id int32, p admin.TopicPartition) map[string]func() error {
 	reassign := func() error {

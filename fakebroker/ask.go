@@ -14,19 +14,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
 
-// The methods of a Cluster find the broker that they are about here:
+// This file routes the methods of a Cluster to the right broker:
 //
-//	any       what every broker can answer: asks the active controller's, and the next one if that changes
-//	each      what is about all of them
-//	atLeader  a partition, a group, a transaction: asks the leader, and the next one if that changes
-//	race      waits for something that may happen at any of them
+//	atAny     runs at the active controller's broker, and again at the next one if that changes
+//	atAll     runs at every running broker; so does each
+//	atLeader  runs at the leader of a partition, group or transaction, and again if the leader changes
+//	race      waits for something that may happen at any broker
 //
-// A cluster of one broker has nothing to find.
+// With a single broker, all of them call it directly.
 
-// news wakes those who wait for a change: new metadata at a broker, another controller, a broker that starts or stops.
+// changeSignal wakes goroutines that wait for a change in the cluster: new metadata, a new controller, or a broker that
+// starts or stops.
 type news struct {
 	mu      sync.Mutex
-	changed chan struct{} // closed by tell; nil while nobody waits
+	changed chan struct{} // closed by notify; nil while no goroutine waits
 }
 
 func (n *news) tell() {
@@ -47,12 +48,12 @@ func (n *news) next() <-chan struct{} {
 	return n.changed
 }
 
-// await returns when check says so. It looks again after each change, as long as a broker runs.
+// await blocks until check returns true. It calls check after each change, and fails when no broker is running.
 func (k *Cluster) await(ctx context.Context, check func() bool) error {
 	if err := begun(ctx); err != nil {
 		return err
 	}
-	if !k.settings.several() { // which has no news of its own
+	if !k.settings.several() { // a single broker does not use k.changes
 		return k.brokers[0].with(ctx, func(ctx context.Context, s *server.Broker) error { return s.AwaitMetadata(ctx, check) })
 	}
 	for {
@@ -71,7 +72,7 @@ func (k *Cluster) await(ctx context.Context, check func() bool) error {
 	}
 }
 
-// running returns a broker that runs, the active controller's if there is one; else an error that matches ErrStopped.
+// running returns a running broker, preferably the active controller's. Without one, the error matches ErrStopped.
 func (k *Cluster) running() (*broker, error) {
 	if b := k.runningBroker(k.Controller()); b != nil {
 		return b, nil
@@ -111,7 +112,8 @@ func (k *Cluster) newest() *image.Image {
 	return newest
 }
 
-// agree waits until all brokers know what one of them knows now. Until then a fork would send clients to the ports of its original.
+// awaitMetadataSync waits until all running brokers have the newest metadata that any of them has now. Before that, a
+// fork would send clients to the ports of its original.
 func (k *Cluster) agree(ctx context.Context) error {
 	if !k.settings.several() {
 		return nil
@@ -124,12 +126,13 @@ func (k *Cluster) agree(ctx context.Context) error {
 	})
 }
 
-// any runs f at a broker. That one may be paused or split off, so f runs again where a new controller is elected.
+// atAny runs f at one running broker. That broker may be paused or partitioned, so f runs again at a newly elected
+// controller.
 func (k *Cluster) any(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
 	return k.atLeader(ctx, func() *broker { b, _ := k.running(); return b }, f)
 }
 
-// all runs f at each running broker but the named ones, one after the other.
+// atAll runs f at each running broker in turn, except those in but.
 func (k *Cluster) all(ctx context.Context, f func(ctx context.Context, s *server.Broker) error, but ...int32) error {
 	if err := begun(ctx); err != nil {
 		return err
@@ -158,11 +161,12 @@ func (k *Cluster) each(ids []int32, f func(s *server.Broker)) {
 	}
 }
 
-// fromDisk returns what f returns, or the cause of ctx. f uses a disk, which may hang or be paused: then f goes on alone.
+// fromDisk runs f, which may block on a hung or paused disk. If ctx ends first, it returns the cause and leaves f
+// running.
 func fromDisk[T any](ctx context.Context, f func() (T, error)) (none T, err error) {
 	var result T
 	done := make(chan error, 1)
-	go func() { // ends with the trouble of the disk, or with the broker
+	go func() { // ends when the disk recovers or the broker stops
 		var err error
 		result, err = f()
 		done <- err
@@ -175,10 +179,11 @@ func fromDisk[T any](ctx context.Context, f func() (T, error)) (none T, err erro
 	}
 }
 
-// errMoved ends what runs at a broker that has lost the lead.
+// errMoved cancels a call at a broker that has lost the leadership.
 var errMoved = errors.New("another broker leads now")
 
-// atLeader runs f at the broker that leader names. If another one takes over meanwhile, f runs there again.
+// atLeader runs f at the broker that leader returns. If the leader changes meanwhile, it cancels f and runs it at the
+// new one.
 func (k *Cluster) atLeader(ctx context.Context, leader func() *broker, f func(ctx context.Context, s *server.Broker) error) error {
 	if !k.settings.several() {
 		return k.brokers[0].with(ctx, f)
@@ -204,7 +209,7 @@ func (k *Cluster) atLeader(ctx context.Context, leader func() *broker, f func(ct
 			return err
 		case moved, errors.Is(err, ErrStopped):
 		case errors.Is(err, errcode.NotCoordinator), errors.Is(err, errcode.NotLeaderOrFollower):
-			// It has heard of the change later, or earlier, than others; or its disk is full. No news may follow.
+			// The broker's metadata is ahead or lagging, or its disk is full. No signal may follow, so poll.
 			if err := sleep(ctx, 10*time.Millisecond); err != nil {
 				return err
 			}
@@ -225,7 +230,8 @@ const (
 	transactionsTopic = "__transaction_state"
 )
 
-// atCoordinator runs f at the coordinator of a group or a transactional id. Until there is one, any broker knows that.
+// atCoordinator runs f at the coordinator of a group or a transactional id. If the coordinator's topic does not exist
+// yet, it uses any broker.
 func (k *Cluster) atCoordinator(ctx context.Context, topic, key string, f func(ctx context.Context, s *server.Broker) error) error {
 	return k.atLeader(ctx, func() *broker {
 		t := k.newest().Topic(topic)
@@ -237,7 +243,8 @@ func (k *Cluster) atCoordinator(ctx context.Context, topic, key string, f func(c
 	}, f)
 }
 
-// race runs f at all running brokers, until the first one returns, and again when a broker starts or stops.
+// race runs f at all running brokers and returns the first result. It returns nil when a broker starts or stops, so
+// that the caller checks again.
 func (k *Cluster) race(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
 	if !k.settings.several() {
 		return k.brokers[0].with(ctx, f)

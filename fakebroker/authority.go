@@ -14,16 +14,17 @@ import (
 	"time"
 )
 
-// Authority issues certificates for tests, so that a test with TLS needs neither files nor openssl:
+// Authority is a certificate authority (CA) for tests. With it a TLS or mTLS test needs neither files nor openssl:
 //
 //	ca := fakebroker.NewAuthority()
 //	k := fakebroker.Start(t, fakebroker.TLS(ca.Server()))
 //	cl, err := client.New(client.Cluster(k), client.TLS(ca.Trust()))
 //
-// Certificates are valid from one hour ago for two years, by the clock of the test: inside testing/synctest that is the virtual time.
-// Options make bad ones, such as [Expired]. For a certificate that nobody trusts, use a second Authority.
+// Certificates are valid from one hour ago for two years. Inside testing/synctest that is virtual time. Options such as
+// [Expired] make invalid ones. For an untrusted certificate, use a second Authority.
 //
-// Other clients and other processes need files. [Authority.PEM], [Authority.ServerPEM] and [Authority.ClientPEM] return their text.
+// Other clients and other processes need files. [Authority.PEM], [Authority.ServerPEM] and [Authority.ClientPEM] return
+// their text.
 type Authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -32,15 +33,15 @@ type Authority struct {
 // CertificateOption changes a certificate before the authority signs it. You can write your own.
 type CertificateOption func(*x509.Certificate)
 
-// Expired makes a certificate that ended an hour ago.
+// Expired makes a certificate that expired an hour ago.
 func Expired(c *x509.Certificate) {
 	c.NotBefore, c.NotAfter = time.Now().Add(-48*time.Hour), time.Now().Add(-time.Hour)
 }
 
-// NotYetValid makes a certificate that begins in an hour.
+// NotYetValid makes a certificate that becomes valid in an hour.
 func NotYetValid(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Hour) }
 
-// ValidFor makes a certificate that ends after this time. With virtual time a test can see what happens then.
+// ValidFor makes a certificate that expires after d. In virtual time a test can wait for that.
 func ValidFor(d time.Duration) CertificateOption {
 	return func(c *x509.Certificate) { c.NotAfter = time.Now().Add(d) }
 }
@@ -66,7 +67,7 @@ func NewAuthority() *Authority {
 	a.cert = a.sign(&x509.Certificate{
 		SerialNumber: newSerial(),
 		Subject:      pkix.Name{CommonName: fmt.Sprintf("test authority %04X", random(1<<16))}, // clients look for an authority by its name
-		// Virtual time begins in the year 2000. An authority that was made outside serves there, too.
+		// Virtual time starts in the year 2000. With these dates an authority from outside a bubble also works inside.
 		NotBefore: time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC), NotAfter: time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}, a.key)
@@ -85,10 +86,10 @@ func (a *Authority) Client(name string, opts ...CertificateOption) *tls.Config {
 	return conf
 }
 
-// Server returns the TLS configuration of a broker, for the option TLS. Its certificate is for localhost, 127.0.0.1 and ::1, and for
-// listeners in memory. ForHosts makes one for other names.
+// Server returns the TLS configuration of a broker, for the option TLS. Its certificate covers localhost, 127.0.0.1,
+// ::1 and in-memory listeners. ForHosts makes one for other names.
 //
-// The broker asks clients for no certificate. To change that, set ClientAuth: ClientCAs has the authority already.
+// The broker does not request client certificates. For mTLS, set ClientAuth; ClientCAs already has the authority.
 func (a *Authority) Server(opts ...CertificateOption) *tls.Config {
 	return &tls.Config{Certificates: a.server(opts), ClientCAs: a.pool(), MinVersion: tls.VersionTLS12}
 }
@@ -118,14 +119,14 @@ func (a *Authority) server(opts []CertificateOption) []tls.Certificate {
 	}
 	ForHosts("localhost", "127.0.0.1", "::1")(c)
 	ForHosts(hosts[0], hosts[1:]...)(&memory)
-	return []tls.Certificate{a.issue(c), a.issue(&memory)} // crypto/tls takes the one that has the client's name for the broker
+	return []tls.Certificate{a.issue(c), a.issue(&memory)} // crypto/tls picks one by the server name
 }
 
 func (a *Authority) client(name string, opts []CertificateOption) tls.Certificate {
 	return a.issue(leaf(name, x509.ExtKeyUsageClientAuth, opts))
 }
 
-// leaf is a certificate to be signed. Its validity begins early, because clocks differ.
+// leaf returns a certificate template. It is valid from an hour ago, to allow for clock skew.
 func leaf(name string, usage x509.ExtKeyUsage, opts []CertificateOption) *x509.Certificate {
 	now := time.Now()
 	c := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(2, 0, 0),
@@ -184,7 +185,7 @@ func certificatePEM(der []byte) []byte {
 func keystorePEM(c tls.Certificate) []byte {
 	key, err := x509.MarshalPKCS8PrivateKey(c.PrivateKey)
 	if err != nil {
-		panic(err) // it takes every key of newKey
+		panic(err) // cannot happen for a key from newKey
 	}
 	return append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), certificatePEM(c.Certificate[0])...)
 }

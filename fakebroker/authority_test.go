@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// asksWith sends one request with these options of the client.
+// requestWith sends one request from a client with these options.
 func asksWith(t *testing.T, k *fakebroker.Cluster, opts ...client.Option) error {
 	t.Helper()
 	cl, err := client.New(append([]client.Option{client.Cluster(k), client.Logger(nil)}, opts...)...)

@@ -21,7 +21,7 @@ func (k *Cluster) AwaitTopic(ctx context.Context, name string) error {
 	return nil
 }
 
-// knownEverywhere reports whether all brokers that take part in the cluster know a topic and its leaders.
+// knownEverywhere reports whether all unfenced running brokers know a topic and its leaders.
 func (k *Cluster) knownEverywhere(topic string) bool {
 	newest := k.newest()
 	want := newest.Topic(topic)
@@ -36,8 +36,8 @@ func (k *Cluster) knownEverywhere(topic string) bool {
 	return true
 }
 
-// AwaitStopped waits until the named brokers, or all, are stopped. If one has stopped by itself, the error says why: the disk with its
-// metadata has failed, or all disks have. Restart starts it again.
+// AwaitStopped waits until the named brokers, or all, are stopped. A broker stops by itself when its metadata disk or
+// all its disks fail; the error then says why. Restart starts it again.
 func (k *Cluster) AwaitStopped(ctx context.Context, brokers ...int32) error {
 	if err := begun(ctx); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (k *Cluster) AwaitRecords(ctx context.Context, topic string, partition int3
 	return k.atPartition(ctx, topic, partition, func(ctx context.Context, b *server.Broker) error { return b.AwaitOffset(ctx, topic, partition, offset) })
 }
 
-// AwaitRequests waits until the brokers have answered n requests of this kind, all together since they started.
+// AwaitRequests waits until the brokers together have responded to n requests of this API since they started.
 func (k *Cluster) AwaitRequests(ctx context.Context, key wire.Key, n int64) error {
 	if !k.settings.several() {
 		return k.brokers[0].with(ctx, func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, n) })

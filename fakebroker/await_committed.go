@@ -24,7 +24,7 @@ func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error
 	for {
 		_, err := k.AwaitGroup(ctx, group, func(g *Group) bool {
 			why, isOpen := k.uncommitted(ctx, g, topic)
-			if ctx.Err() != nil { // it may have cut the look short
+			if ctx.Err() != nil { // the check may have been interrupted
 				return false
 			}
 			left, open = why, isOpen
@@ -36,7 +36,7 @@ func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error
 		case err != nil || !open:
 			return err
 		}
-		select { // the end of a transaction is no event of the group
+		select { // poll: the end of a transaction does not wake AwaitGroup
 		case <-time.After(time.Millisecond):
 		case <-ctx.Done():
 			return fmt.Errorf("fakebroker: await group %s: %w: %s", group, context.Cause(ctx), left)
@@ -44,14 +44,14 @@ func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error
 	}
 }
 
-// uncommitted names a partition with records that the group has not committed. It is empty if there is none. open means that only
-// the end of a transaction is missing.
+// uncommitted describes why the group has not committed the whole topic yet, or returns "". open means that only
+// something outside the group is pending: a leader, replication, or the end of a transaction.
 func (k *Cluster) uncommitted(ctx context.Context, g *Group, topic string) (left string, open bool) {
 	for p := int32(0); ; p++ {
 		log, err := k.log(topic, p)
 		switch {
 		case errors.Is(err, errNoLeader):
-			left, open = err.Error(), true // which is no event of the group, either
+			left, open = err.Error(), true // an election does not wake AwaitGroup either
 			continue
 		case err != nil && p == 0:
 			return err.Error(), false
@@ -78,12 +78,13 @@ func (k *Cluster) uncommitted(ctx context.Context, g *Group, topic string) (left
 	}
 }
 
-// unsettled names records that nextRecord does not find yet. Ask it first: they may be settled in between.
+// unsettled describes records that nextRecord cannot see yet. Call it before nextRecord, because they may become
+// visible between the two calls.
 func unsettled(log *storage.Log) string {
 	switch _, stable, high, end := log.Offsets(); {
 	case stable < high:
 		return fmt.Sprint("an open transaction at offset ", stable)
-	case high < end: // a new leader does not know yet that they were acknowledged
+	case high < end: // a new leader's high watermark may lag acknowledged records
 		return fmt.Sprintf("records from offset %d on that wait for its followers", high)
 	}
 	return ""

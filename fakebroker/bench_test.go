@@ -12,9 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// The aims of the design: at most 5 ms from New to the answer of the first produce, 20 ms for 1,000 partitions, and
-// 1.2 times the bytes stored plus 20 MB of heap after a collection. Only the last is a test, for the others depend on
-// the machine:
+// The design goals: at most 5 ms from New to the first Produce response, 20 ms for 1,000 partitions, and a heap of 1.2
+// times the stored bytes plus 20 MB after a collection. Only the last is a test, because the others depend on the
+// machine:
 //
 //	go test -run '^$' -bench . ./fakebroker
 

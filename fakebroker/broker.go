@@ -31,36 +31,36 @@ type broker struct {
 	k      *Cluster
 	id     int32
 	place  network.Place
-	layers map[string]string // server properties but for the listeners
+	layers map[string]string // server properties, except those for listeners
 	fs     vfs.FS
 	dirs   []string // log dirs
 
-	skew     atomic.Int64                  // of its clock, in ns
-	metadata atomic.Pointer[driver.Driver] // of a node that starts or runs
-	outage   chan struct{}                 // one slot: held by the Outage that has ended or paused the broker
+	skew     atomic.Int64                  // clock skew, in ns
+	metadata atomic.Pointer[driver.Driver] // set while the node starts or runs
+	outage   chan struct{}                 // a lock, held by the Outage that has stopped or paused the broker
 
-	life    chan struct{} // one slot: what starts and stops the broker runs one at a time. Its holder uses the fields below.
+	life    chan struct{} // a lock that serializes starts and stops; it protects the fields below
 	process *vfs.Process  // the broker's access to fs
-	killed  *atomic.Bool  // the process was: its writes fail, which is no news for its log or for Close
-	ending  *ending       // of the last node, until it has ended
-	copied  bool          // the data is another cluster's, and no broker has run on it here
-	resumes bool          // and it was copied from a running broker among others
-	closed  bool          // for good
+	killed  *atomic.Bool  // the process was killed, so its write errors are not logged or returned
+	ending  *ending       // the previous node, while it closes
+	copied  bool          // the data is a copy of another cluster's and has not been opened here
+	resumes bool          // the copy is of a running broker in a cluster of several
+	closed  bool          // by Close: it cannot restart
 	asleep  chan struct{} // closed to end a Pause; nil without one
 
 	mu        sync.Mutex
 	listeners []*bound
-	tools     *bound          // of its controller; nil if there is none
+	tools     *bound          // the controller's listener for admin tools, or nil
 	node      *node.Node      // nil while stopped
 	up        context.Context // ends with the node, its cause matches ErrStopped
 	down      context.CancelCauseFunc
 }
 
-// ending is a node that closes.
+// ending is a node that is closing.
 type ending struct {
 	node *node.Node
-	over chan struct{} // closed when it has
-	err  error         // what it says then
+	over chan struct{} // closed when the node has closed
+	err  error         // the error from closing
 }
 
 func newBroker(k *Cluster, id int32) (*broker, error) {
@@ -115,7 +115,7 @@ func (b *broker) properties() error {
 // bindings are the open listeners of a broker that starts.
 type bindings struct {
 	listeners []server.Listener // the first one is for clients
-	peers     *node.Peers       // nil for a broker alone
+	peers     *node.Peers       // nil for a single broker
 	tools     *server.Listener  // see bindTools
 }
 
@@ -156,7 +156,7 @@ func (b *broker) bind() (*bindings, error) {
 	return open, nil
 }
 
-// start runs the broker on open listeners. After an error nothing stays open.
+// start starts the broker on open listeners. After an error they are closed.
 func (b *broker) start(ctx context.Context, open *bindings) error {
 	s := b.k.settings
 	fail := func(err error) error {
@@ -189,7 +189,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	defer giveUp(nil)
 	halt := func(why error) {
 		if b.halt(process, why); open.peers != nil {
-			giveUp(why) // a start would wait for metadata that never comes
+			giveUp(why) // otherwise Open would wait for metadata forever
 		}
 	}
 	var watch hooks.Watchers
@@ -242,7 +242,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	return n.Metadata().Follow(func(*image.Image, *image.Delta) { b.k.news.tell() })
 }
 
-// rackOf is broker.rack.
+// rackOf returns broker.rack, or nil.
 func rackOf(layers map[string]string) *string {
 	if rack := layers["broker.rack"]; rack != "" {
 		return &rack
@@ -250,7 +250,7 @@ func rackOf(layers map[string]string) *string {
 	return nil
 }
 
-// named says whose error it is, where there are several brokers.
+// named adds the broker id to an error if the cluster has several brokers.
 func (b *broker) named(err error) error {
 	if err == nil || !b.k.settings.several() {
 		return err
@@ -312,7 +312,7 @@ func (b *broker) with(ctx context.Context, f func(ctx context.Context, s *server
 	defer context.AfterFunc(up, func() { cancel(context.Cause(up)) })()
 	err = f(ctx, s)
 	if errors.Is(err, server.ErrClosed) {
-		return fmt.Errorf("%w: %w", cmp.Or(context.Cause(up), ErrStopped), err) // it was quicker than the context
+		return fmt.Errorf("%w: %w", cmp.Or(context.Cause(up), ErrStopped), err) // the server closed before the context was cancelled
 	}
 	return err
 }

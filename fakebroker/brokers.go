@@ -16,21 +16,21 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
-// Brokers makes a cluster of n brokers, with the ids 1 to n. They replicate topics and take over from each other, as those of Apache Kafka
-// do:
+// Brokers makes a cluster of n brokers, with the ids 1 to n. They replicate topics and fail over as Apache Kafka's do:
 //
 //	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 6))
 //
-// From three brokers on, topics have three replicas, and acks=all needs two of them. With two brokers it is two and one. To change that, set
-// default.replication.factor and min.insync.replicas with Config, or TopicSpec.Replicas for one topic.
+// With three or more brokers, topics have three replicas and acks=all needs two. With two brokers, topics have two
+// replicas and acks=all needs one. To change that, set default.replication.factor and min.insync.replicas with Config,
+// or TopicSpec.Replicas for one topic.
 //
-// The first brokers are the controllers, too: one of two brokers, three of three or four, and otherwise five. Most of the controllers have
-// to run, or nothing can change: no topic is created, and no partition gets a new leader.
+// The first brokers are also the KRaft controllers: one of two brokers, three of three or four, and otherwise five. A
+// majority of the controllers must run. Otherwise no topic can be created and no leader elected.
 func Brokers(n int) Option {
 	return func(s *Settings) { s.Brokers = n }
 }
 
-// ConfigOf sets a server property of a single broker. It wins over Config.
+// ConfigOf sets a server property of one broker. It overrides Config.
 //
 //	fakebroker.ConfigOf(2, "num.io.threads", "1")
 func ConfigOf(broker int32, key, value string) Option {
@@ -45,14 +45,14 @@ func ConfigOf(broker int32, key, value string) Option {
 	}
 }
 
-// Racks puts the brokers into racks, in turn: with Racks("a", "b") the brokers 1 and 3 are in rack a. Replicas of a partition are in
-// different racks, as far as there are enough.
+// Racks assigns racks to the brokers round-robin: with Racks("a", "b"), brokers 1 and 3 are in rack a. The replicas of
+// a partition go to different racks if there are enough.
 func Racks(names ...string) Option {
 	return func(s *Settings) { s.Racks = names }
 }
 
 const (
-	// peerName is the listener for other brokers. It is in memory, so they need no certificates and no users.
+	// peerName is the inter-broker listener. It is in memory, so it needs no TLS or SASL.
 	peerName = "BROKER"
 	// peerPort and controllerPort are where brokers and controllers of a cluster reach each other, in memory.
 	peerPort, controllerPort = memoryPort - 1, memoryPort - 2
@@ -61,7 +61,8 @@ const (
 // several reports whether there is more than one broker.
 func (s *Settings) several() bool { return s.Brokers > 1 }
 
-// controllers is how many of the brokers are controllers, too: an odd number, for an even one survives no more failures.
+// controllers returns how many brokers are also controllers. The number is odd, because one more would tolerate no more
+// failures.
 func (s *Settings) controllers() int {
 	switch {
 	case s.Brokers < 3:
@@ -72,8 +73,8 @@ func (s *Settings) controllers() int {
 	return 5
 }
 
-// replication are the server properties for the number of replicas. A single node cannot hold the three replicas that internal topics have
-// by default; Apache Kafka's example server.properties sets the same.
+// replication returns the replication properties for the cluster's size. Internal topics default to three replicas,
+// which fewer brokers cannot hold. Apache Kafka's sample server.properties lowers them too.
 func (s *Settings) replication() map[string]string {
 	n, least := strconv.Itoa(min(3, max(1, s.Brokers))), "1"
 	if s.Brokers > 2 {
@@ -108,7 +109,7 @@ func (s *Settings) firstID() (int32, error) {
 	return int32(id), nil
 }
 
-// peerProperties are the server properties by which the brokers find each other.
+// peerProperties sets the broker's rack, role, quorum voters and own properties.
 func (b *broker) peerProperties() {
 	s := b.k.settings
 	if n := len(s.Racks); n > 0 {
@@ -132,7 +133,7 @@ func (b *broker) peerProperties() {
 	}
 }
 
-// peers is the way to the other nodes, nil if there are none.
+// peers returns the settings for reaching other nodes, or nil if there are none.
 func (b *broker) peers() *node.Peers {
 	s := b.k.settings
 	if !s.several() {
@@ -175,7 +176,7 @@ func (s *Settings) validateBrokers() (errs []error) {
 	return errs
 }
 
-// dirsIn returns the log dirs of the broker in the folders of a cluster.
+// dirsIn returns this broker's log dirs within the cluster's data directories.
 func (b *broker) dirsIn(folders []string) (dirs []string) {
 	if !b.k.settings.several() {
 		return folders
@@ -186,7 +187,8 @@ func (b *broker) dirsIn(folders []string) (dirs []string) {
 	return dirs
 }
 
-// layout checks that the data folder belongs to a cluster of this size, and returns the cluster id: that of the data, or a new one.
+// layout checks that the data directory belongs to a cluster of this size. It returns the stored cluster id, or a new
+// one.
 func (s *Settings) layout() (clusterID string, err error) {
 	if s.from != nil {
 		return s.from.brokers[0].of.ClusterID, nil

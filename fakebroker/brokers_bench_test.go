@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// BenchmarkBrokers is the time until clients are answered, with a topic. The aims are 10 ms for three brokers, and 50 ms at most; Close comes
-// on top. heap-KB is what an idle cluster takes.
+// BenchmarkBrokers measures the time until a cluster with a topic serves clients, without Close. The goals are 10 ms
+// for three brokers, and 50 ms at most. heap-KB is the memory of an idle cluster.
 //
 //	go test -run '^$' -bench Brokers ./fakebroker
 func BenchmarkBrokers(b *testing.B) {
@@ -34,7 +34,7 @@ func BenchmarkBrokers(b *testing.B) {
 	}
 }
 
-// BenchmarkForkOfThree is the time until a copy of three brokers answers, and has closed again.
+// BenchmarkForkOfThree measures forking three brokers, one request, and closing the fork.
 func BenchmarkForkOfThree(b *testing.B) {
 	k := fakebroker.Start(b, fakebroker.Brokers(3), fakebroker.Topic("orders", 6))
 	var ready time.Duration

@@ -19,7 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// metadata asks for a topic.
+// metadata requests the metadata of a topic.
 func metadata(c *rawClient, topic string) *message.MetadataResponse {
 	return call[*message.MetadataResponse](c, 13, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: &topic}}})
 }

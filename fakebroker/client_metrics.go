@@ -9,19 +9,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// ClientMetric is a number that a client has pushed to the broker (KIP-714).
+// ClientMetric is a metric value that a client has pushed to the broker (KIP-714).
 type ClientMetric struct {
 	Client   string            // its client.id
-	Instance wire.UUID         // tells clients with the same client.id apart
+	Instance wire.UUID         // distinguishes clients with the same client.id
 	Name     string            // such as org.apache.kafka.producer.record.send.total
 	Labels   map[string]string // such as topic or group_id
-	Value    float64           // the newest one; of a sum, since the client began
+	Value    float64           // the latest value; a sum counts since the client started
 	Time     time.Time         // of the client's last push
 }
 
-// ClientMetrics returns the newest value of each metric that clients have pushed since the brokers started. Clients push what the
-// configs of a client-metrics resource ask for. Wait for a push with AwaitRequests(ctx,
-// wire.KeyPushTelemetry, 1). The result is sorted, and empty while all brokers are stopped.
+// ClientMetrics returns the latest value of each metric that clients have pushed since the brokers started. The configs
+// of a client-metrics resource select the metrics. Wait for a push with AwaitRequests(ctx, wire.KeyPushTelemetry, 1).
+// The result is sorted, and empty while all brokers are stopped.
 func (k *Cluster) ClientMetrics() []ClientMetric {
 	var all []ClientMetric
 	k.each(nil, func(b *server.Broker) {

@@ -17,27 +17,27 @@ import (
 // memoryDir is log.dirs of a broker in memory.
 const memoryDir = "/kafka-logs"
 
-// Cluster is a Kafka cluster of one broker, or of several; see Brokers. Start and New make one. Its methods may be called from any
-// goroutine.
+// Cluster is a Kafka cluster of one or more brokers; see Brokers. Start and New create one. It is safe for concurrent
+// use.
 //
-// If ctx has ended, a method returns the cause and does nothing; only Shutdown closes the cluster all the same. If the
-// broker is stopped, or stops during the call, the error matches ErrStopped. With several brokers, methods about topics, groups and
-// transactions go on as long as one of them runs.
+// If ctx has already ended, a method returns its cause and does nothing. Only Shutdown still closes the cluster. If the
+// broker is stopped, or stops during the call, the error matches ErrStopped. With several brokers, methods for topics,
+// groups and transactions work as long as one broker runs.
 //
-// The id of a broker that does not exist is an error. Methods that return no error panic then, and so do those of Net.
+// An unknown broker id is an error. Methods without an error result panic instead, as do those of Net.
 type Cluster struct {
 	settings  *Settings
-	clusterID string    // empty: the data of the single broker says
+	clusterID string    // empty if the single broker reads it from its data
 	brokers   []*broker // by id
 	mesh      *network.Mesh
 	net       Net
 	faults    fault.Set
 	disk      disk
-	asked     questions // of the authorizer
+	asked     questions // the authorizer's decisions
 	news      news
 	journal   journal
 	memory    *vfs.Quota   // counts the data in memory
-	progress  atomic.Int64 // counts the steps of stops
+	progress  atomic.Int64 // counts shutdown steps; see whileProgressing
 }
 
 // TB is the part of testing.TB that Start and CheckLeaks need.
@@ -48,8 +48,8 @@ type TB interface {
 	Logf(format string, args ...any)
 }
 
-// Start starts a cluster for a test. If that fails, the test fails. The cluster closes when the test ends. Starting takes a
-// few milliseconds, so each test can have its own cluster.
+// Start starts a cluster for a test. If that fails, the test fails. The cluster closes when the test ends. Starting is
+// fast enough for each test to have its own cluster.
 //
 // The cluster logs nothing. To see its log, use Logger(slog.Default()).
 func Start(tb TB, opts ...Option) *Cluster {
@@ -128,11 +128,11 @@ func newCluster(s *Settings) (*Cluster, error) {
 		k.brokers = append(k.brokers, b)
 	}
 	k.brokers[0].warnOfOpenController()
-	s.from = nil // the cluster does not keep it in memory
+	s.from = nil // let the snapshot be garbage collected
 	return k, nil
 }
 
-// located adds the data folder to an error that does not name it.
+// located adds the data directory to an error that does not name it.
 func (s *Settings) located(err error) error {
 	if s.Dir == "" || strings.Contains(err.Error(), s.Dir) {
 		return err
@@ -143,7 +143,7 @@ func (s *Settings) located(err error) error {
 // ErrStopped means that the broker is stopped, or that it stopped during the call.
 var ErrStopped = errors.New("fakebroker: the broker is stopped")
 
-// begun returns an error if ctx has ended.
+// checkContext returns an error if ctx has ended.
 func begun(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("fakebroker: nothing was done: %w", context.Cause(ctx))
@@ -151,7 +151,7 @@ func begun(ctx context.Context) error {
 	return nil
 }
 
-// about adds to an error the thing that it is about.
+// annotate prefixes an error with the kind and the id of its subject. It returns nil for nil.
 func about(what, id string, err error) error {
 	if err != nil {
 		return fmt.Errorf("fakebroker: %s %s: %w", what, id, err)
@@ -159,9 +159,9 @@ func about(what, id string, err error) error {
 	return nil
 }
 
-// Close stops all brokers for good, whatever contexts have ended. A cluster in memory loses its data. Close gives up when the
-// brokers have made no progress for 30 s; Shutdown takes a limit of your own. It does not wait for a disk that InjectDisk has made slow.
-// A second call does nothing.
+// Close stops all brokers permanently. A cluster in memory loses its data. Close gives up when the brokers have made no
+// progress for 30 s; use Shutdown for your own limit. It first ends all disk and network faults. A second call does
+// nothing.
 func (k *Cluster) Close() error {
 	ctx, cancel := k.whileProgressing()
 	defer cancel()

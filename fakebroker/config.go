@@ -28,15 +28,15 @@ type Settings struct {
 	Properties map[string]string
 	// Brokers is the number of brokers. 0: one.
 	Brokers int
-	// BrokerProperties holds server properties of single brokers, by broker id. They win over Properties.
+	// BrokerProperties holds server properties of single brokers, by broker id. They override Properties.
 	BrokerProperties map[int32]map[string]string
-	// Racks are the racks of the brokers, in turn.
+	// Racks are assigned to the brokers round-robin.
 	Racks []string
-	// PowerCuts makes Cluster.PowerOff possible.
+	// PowerCuts enables Cluster.PowerOff.
 	PowerCuts bool
 	// Topics are created at the start. Existing topics stay unchanged.
 	Topics []TopicSpec
-	// Dir is the data folder. Empty: the data is in memory and is lost when the cluster closes.
+	// Dir is the data directory. Empty: the data is in memory and is lost when the cluster closes.
 	Dir string
 	// MemoryLimit is how many bytes the brokers may hold in memory together. 0: see the option MemoryLimit.
 	MemoryLimit int64
@@ -46,13 +46,14 @@ type Settings struct {
 	Listeners []Listener
 	// TLS is for all listeners without a TLS of their own. Nil: no TLS.
 	TLS *tls.Config
-	// Users maps names to passwords for SASL: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. If there are any, clients must log in.
+	// Users maps names to passwords for SASL: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. If there are any, clients must
+	// authenticate.
 	Users map[string]string
-	// ACLs are the rules of the authorizer. Nil: there is no authorizer, and everybody may do everything.
+	// ACLs are the rules of the authorizer. Nil: there is no authorizer, and everything is allowed.
 	ACLs acl.Rules
 	// SuperUsers are principals that may do everything, such as User:admin.
 	SuperUsers []string
-	// AuditACLs makes the authorizer note refusals without carrying them out.
+	// AuditACLs makes the authorizer record denials without enforcing them.
 	AuditACLs bool
 	// Quotas limit clients. They are set at the start.
 	Quotas []QuotaSpec
@@ -66,7 +67,7 @@ type Settings struct {
 	// 4.4. A Dir keeps its levels.
 	Features map[string]int16
 
-	from   *Snapshot // nil: a new cluster, or what Dir has
+	from   *Snapshot // nil unless the cluster starts from a copy
 	lab    hooks.Lab
 	member *member // nil unless Join has started it
 
@@ -93,12 +94,12 @@ type Listener struct {
 	Name string
 	// Addr is the host:port to listen on. Port 0 takes a free port. Empty: the listener is in memory.
 	Addr string
-	// Advertised is the host:port that clients connect to. Empty: Addr. Port 0: that of Addr. If it has no host, and Addr is
-	// on all addresses of the machine (0.0.0.0), each client is told the host that it connected to.
+	// Advertised is the host:port that clients connect to. Empty: Addr. Port 0: that of Addr. If it has no host and
+	// Addr is 0.0.0.0, the broker advertises to each client the host that the client connected to.
 	Advertised string
 	// TLS is for this listener. Nil: Settings.TLS.
 	TLS *tls.Config
-	// Plain turns off Settings.TLS and the login for this listener.
+	// Plain turns off Settings.TLS and SASL authentication for this listener.
 	Plain bool
 
 	byProperties bool // protocol says how it is secured, not Plain
@@ -129,9 +130,10 @@ func TopicWith(t TopicSpec) Option {
 	return func(s *Settings) { s.Topics = append(s.Topics, t) }
 }
 
-// Dir keeps the data in a folder, in Apache Kafka's format. The next cluster with the same Dir has the same data.
+// Dir stores the data in a directory, in Apache Kafka's format. The next cluster with the same Dir has the same data.
 //
-// Several brokers have the folders broker-1, broker-2 and so on in it. If one is empty, as after a lost disk, that broker copies from the others.
+// Several brokers use the subdirectories broker-1, broker-2 and so on. If one is empty, as after a lost disk, that
+// broker copies its replicas from the others.
 func Dir(path string) Option {
 	return func(s *Settings) { s.Dir = path }
 }
@@ -161,8 +163,8 @@ func TLS(cfg *tls.Config) Option {
 	return func(s *Settings) { s.TLS = cfg }
 }
 
-// User adds a user for SASL, with the mechanisms PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. Then all clients must log in, except on
-// listeners that are Plain. SCRAM users that clients create in the cluster can log in, too.
+// User adds a user for SASL authentication, with the mechanisms PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. All clients
+// must then authenticate, except on listeners that are Plain. SCRAM users that clients create in the cluster work too.
 func User(name, secret string) Option {
 	return func(s *Settings) { s.Users[name] = secret }
 }
@@ -268,7 +270,7 @@ func (s *Settings) dirs() []string {
 	return all
 }
 
-// path returns the name by which the broker knows a file or a folder.
+// path returns the absolute name under which the broker knows a file or a directory.
 func (s *Settings) path(name string) string {
 	if s.Dir == "" { // memory has no working directory, and the same paths on all systems
 		return path.Clean("/" + filepath.ToSlash(name))

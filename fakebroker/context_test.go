@@ -211,7 +211,7 @@ func TestCloseComesAfterWhatIsAtWork(t *testing.T) {
 	})
 }
 
-// Nobody waits for a broker that is gone.
+// No call keeps waiting for a broker that has stopped.
 func TestWhatWaitsIsToldThatTheBrokerStops(t *testing.T) {
 	waits := map[string]func(ctx context.Context, k *fakebroker.Cluster) error{
 		"AwaitTopic":   func(ctx context.Context, k *fakebroker.Cluster) error { return k.AwaitTopic(ctx, "new") },

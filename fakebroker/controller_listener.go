@@ -11,11 +11,12 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
-// toolsPort is that of a controller's listener for tools, in memory.
+// toolsPort is the in-memory port of a controller's listener for admin tools.
 const toolsPort = memoryPort - 4
 
-// bindTools opens the listener at which tools reach a controller, as with --bootstrap-controller. DescribeQuorum names it. The result is nil
-// for a node that is only a broker. mu is held, and the listeners for clients are open.
+// bindTools opens the controller's listener for admin tools, as used by --bootstrap-controller. DescribeQuorum reports
+// its address. It returns nil for a node that is only a broker. b.mu must be held, and the client listeners must be
+// open.
 func (b *broker) bindTools() (*server.Listener, error) {
 	s := b.k.settings
 	if s.lab.Mesh != nil || s.several() && int(b.id) > s.controllers() {
@@ -36,8 +37,8 @@ func (b *broker) bindTools() (*server.Listener, error) {
 	return &l, nil
 }
 
-// planTools follows the controller listener of the properties. Without one, tools log in as at the first listener for clients. Nobody has
-// asked for that port, so other machines cannot reach it.
+// planTools uses the controller listener from the properties. Without one, it copies the security settings of the first
+// client listener. It then binds to loopback only, because the user did not configure this port.
 func (b *broker) planTools() *bound {
 	s, first := b.k.settings, b.listeners[0]
 	l := &bound{spec: Listener{Name: first.name}, name: "CONTROLLER", tls: first.tls, sasl: first.sasl, place: b.place}
@@ -53,7 +54,7 @@ func (b *broker) planTools() *bound {
 	default:
 		l.spec.Addr = "127.0.0.1:0"
 	}
-	if s.several() { // the ports behind the first one are those of other brokers, as a rule
+	if s.several() { // the next ports usually belong to the other brokers
 		l.name, l.spec.Addr, l.spec.Advertised = server.ToolsListener, anyPort(l.spec.Addr), anyPort(l.spec.Advertised)
 	}
 	if l.addr = l.spec.Addr; l.addr == "" {
@@ -62,7 +63,7 @@ func (b *broker) planTools() *bound {
 	return l
 }
 
-// warnOfOpenController warns if all clients have to log in, and the properties let anybody change the cluster at its controller.
+// warnOfOpenController warns if all client listeners require SASL, but the controller listener is open to anyone.
 func (b *broker) warnOfOpenController() {
 	s := b.k.settings
 	if s.controller == nil || s.controller.protocol != image.Plaintext || b.layers["authorizer.class.name"] != "" ||
@@ -73,8 +74,8 @@ func (b *broker) warnOfOpenController() {
 		"listener", s.controller.Name, "address", s.controller.Addr)
 }
 
-// awaitControllers waits until the metadata says where tools reach each controller. One may register later than its broker. If that
-// fails, the controller warns, and clients do not need it.
+// awaitControllers waits until the metadata has every controller's listener for admin tools. A controller may register
+// later than its broker. A timeout is ignored: the controller logs a warning, and clients do not need that listener.
 func (k *Cluster) awaitControllers(ctx context.Context) {
 	if !k.settings.several() {
 		return

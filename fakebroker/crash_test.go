@@ -104,8 +104,8 @@ func TestCrashEndsEveryGoroutine(t *testing.T) {
 	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+1 }, time.Minute, time.Millisecond) // one is Eventually's
 }
 
-// Whatever the disk is asked takes seconds. That holds up who asked, and in virtual time nothing stands still: all are
-// answered, and the broker can be killed, restarted and stopped in the middle of it.
+// Every disk call takes seconds. That delays only the requests that need the disk, and does not stop virtual time. All
+// requests get responses, and the broker can be killed, restarted and stopped meanwhile.
 func TestASlowDiskHoldsNothingUpForGood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewFault(vfs.NewMem())

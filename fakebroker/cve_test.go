@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Mistakes that other brokers and clients had, and the tests that keep them out of this one. Those without a package are here.
+// Vulnerabilities of other brokers and clients, with the tests against them. Tests without a package are in this one.
 //
 //	CVE-2022-34917                   memory before the login              TestMemoryUnderAttack, TestFramesBeforeAuthenticationAreSmall
 //	CVE-2024-56128                   SCRAM nonce that is not compared     internal/scram: TestTheWholeNonceIsCompared

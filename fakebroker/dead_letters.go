@@ -11,12 +11,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// DeadLetter is a record that a share group has given up.
+// DeadLetter is a record that a share group has moved to its dead letter queue (DLQ).
 type DeadLetter struct {
-	TopicPartition        // where the record is
+	TopicPartition        // of the original record
 	Offset         int64  // of the record
-	Count          int    // its deliveries
-	Reason         string // a member has rejected it, or it was delivered too often
+	Count          int    // its delivery count
+	Reason         string // a member rejected it, or it reached the delivery limit
 	Key, Value     []byte // only with the group config errors.deadletterqueue.copy.record.enable
 }
 
@@ -32,7 +32,7 @@ func (k *Cluster) DeadLetters(ctx context.Context, group string) ([]DeadLetter, 
 		return nil, fmt.Errorf("fakebroker: group %s has no dead letter topic: set its errors.deadletterqueue.topic.name with GroupConfig", group)
 	}
 	var records []record.Record
-	if k.newest().Topic(topic) != nil { // the first letter may create it
+	if k.newest().Topic(topic) != nil { // the first dead letter may create it
 		records, err = k.TopicRecords(ctx, topic, 0)
 	}
 	var all []DeadLetter

@@ -12,15 +12,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// DiskOp selects calls of the broker to its disk.
+// DiskOp selects the disk operations that a DiskFault affects.
 type DiskOp uint8
 
 // Kinds of calls to a disk.
 const (
 	DiskAny   DiskOp = iota // all calls
-	DiskWrite               // calls that need room: writing to a file, making a file or a folder
-	DiskRead                // reading a file or a folder
-	DiskSync                // fsync: what was written must survive a power cut
+	DiskWrite               // calls that need space: writes, and creating files or directories
+	DiskRead                // reading a file or a directory
+	DiskSync                // fsync of a file or a directory
 )
 
 // String returns the kind in words.
@@ -40,19 +40,20 @@ var diskOps = []string{"any call", "write", "read", "sync"}
 //	k.InjectDisk(fakebroker.DiskFault{Op: fakebroker.DiskSync, Err: syscall.EIO})       // broken
 //	k.InjectDisk(fakebroker.DiskFault{Delay: time.Hour})                                // hangs
 //
-// A full disk refuses records, and clients try again. After any other error the broker does not use the disk until it restarts. With
-// one disk the broker stops; see AwaitStopped. With AddLogDir the partitions on other disks continue. Apache Kafka does the same.
-// Among several brokers, one with a full disk also stops when it cannot note an election of the controller.
+// On a full disk the broker rejects records, and clients retry. Any other error takes the log dir offline until a
+// restart, as in Apache Kafka. A broker with one log dir then stops; see AwaitStopped. With AddLogDir the partitions on
+// other disks continue. In a cluster of several brokers, one with a full disk also stops if it cannot store a
+// controller election.
 type DiskFault struct {
 	Op DiskOp
 	// Broker is the broker whose disk it is. 0: the disks of all brokers.
 	Broker int32
-	// Dir is a log dir, or a folder or a file in one, such as "/data/orders-0". Empty: all disks. In memory the first log dir is
-	// "/kafka-logs".
+	// Dir is a log dir, or a directory or file in one, such as "/data/orders-0". Empty: all disks. In memory the first
+	// log dir is "/kafka-logs".
 	Dir string
 	// Delay is the time that a call waits first.
 	Delay time.Duration
-	// Err is what the call returns instead of doing anything. Nil: it does its work.
+	// Err is the error that the call fails with. Nil: the call succeeds.
 	Err error
 	// Times is the number of calls that are affected. 0: all, until Heal.
 	Times int
@@ -96,8 +97,9 @@ func (f *DiskFault) matches(op vfs.Op) bool {
 	return f.Op == DiskAny
 }
 
-// InjectDisk makes the disk slow, full or broken from now on, until DiskInjection.Heal or Cluster.Close. Restart and Kill leave it
-// as it is, so a test can start a broker on a bad disk. It works in memory, too. If several faults match a call, the first one applies.
+// InjectDisk makes the disk slow, full or broken, until DiskInjection.Heal or Cluster.Close. The fault survives Restart
+// and Kill, so a test can start a broker on a bad disk. It also works in memory. If several faults match a call, the
+// first one applies.
 func (k *Cluster) InjectDisk(f DiskFault) *DiskInjection {
 	if f.Broker != 0 {
 		k.mustHave("InjectDisk", f.Broker)
@@ -144,18 +146,18 @@ func (in *DiskInjection) Await(ctx context.Context, n int) error {
 // Heal ends the fault. Calls that it delays continue at once.
 func (in *DiskInjection) Heal() { in.disk.heal(in) }
 
-// disk holds the disk faults of a cluster. They stand before the processes, so that a call that they delay has not begun: Kill does
-// not wait for it.
+// disk holds the disk faults of a cluster. Faults wrap the vfs.Process, so a delayed call has not started yet and Kill
+// does not wait for it.
 type disk struct {
 	mu     sync.Mutex
 	faults []*DiskInjection
 	drives map[int32]*drive // by broker
 }
 
-// drive is what a broker sees of its disks.
+// drive is one broker's file system, with the faults applied.
 type drive struct {
 	fs     *vfs.FaultFS
-	killed chan struct{} // closed when the broker is; nil after that
+	killed chan struct{} // closed and set to nil when the broker is killed
 }
 
 // attach returns the disk for a broker that starts.
@@ -171,7 +173,7 @@ func (d *disk) attach(broker int32, p *vfs.Process) vfs.FS {
 	return one.fs
 }
 
-// set puts the faults in the way of the brokers, or takes them out: without any, bytes are never copied. mu is held.
+// set installs or removes the fault hook of every broker. Without a hook, reads stay zero-copy. d.mu must be held.
 func (d *disk) set() {
 	for id, one := range d.drives {
 		if len(d.faults) == 0 {
@@ -183,7 +185,7 @@ func (d *disk) set() {
 	}
 }
 
-// strike decides about one call.
+// applyFault applies the first matching fault to one call.
 func (d *disk) strike(broker int32, op vfs.Op, killed <-chan struct{}) error {
 	in := d.match(broker, op)
 	if in == nil {
@@ -197,7 +199,7 @@ func (d *disk) strike(broker int32, op vfs.Op, killed <-chan struct{}) error {
 		case <-in.healed:
 			return nil
 		case <-killed:
-			return nil // the process says so
+			return nil // the killed process fails the call
 		}
 	}
 	if in.fault.Err == nil {
@@ -241,7 +243,7 @@ func (d *disk) heal(in *DiskInjection) {
 	}
 }
 
-// healAll ends all faults: nobody waits for a disk that nobody needs any more.
+// healAll ends all faults, so that a shutdown does not wait for a slow disk.
 func (d *disk) healAll() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -252,7 +254,7 @@ func (d *disk) healAll() {
 	d.set()
 }
 
-// kill ends the waits of a broker that is killed.
+// kill wakes the delayed calls of a broker that is killed.
 func (d *disk) kill(broker int32) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

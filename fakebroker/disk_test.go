@@ -51,7 +51,7 @@ func TestAFullDiskHasRoomAgain(t *testing.T) {
 	require.Equal(t, []string{"b"}, texts(t, k, "orders", 0))
 }
 
-// Whoever kills, closes or copies a broker does not wait for its disk.
+// Kill, Close and Snapshot do not wait for a slow disk.
 func TestNobodyWaitsForADiskThatHangs(t *testing.T) {
 	for name, end := range map[string]func(k *fakebroker.Cluster) error{
 		"crash": func(k *fakebroker.Cluster) error { return k.Kill(context.Background()) },

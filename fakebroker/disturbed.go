@@ -12,7 +12,7 @@ func (k *Cluster) Stopped() (brokers []int32) {
 	return brokers
 }
 
-// Paused returns the brokers that wait for Resume.
+// Paused returns the brokers that Pause has frozen.
 func (k *Cluster) Paused() []int32 {
 	k.net.mu.Lock()
 	defer k.net.mu.Unlock()

@@ -14,15 +14,15 @@ type EventKind uint8
 
 // Kinds of events.
 const (
-	BrokerStarted     EventKind = iota + 1 // it answers clients
+	BrokerStarted     EventKind = iota + 1 // it serves clients
 	BrokerEnded                            // it was stopped or killed
-	BrokerFenced                           // the controller has taken it out of the cluster
-	BrokerUnfenced                         // it takes part again
+	BrokerFenced                           // the controller has fenced it
+	BrokerUnfenced                         // the controller has unfenced it
 	ControllerElected                      // it is the active controller
 	LeaderElected                          // a partition has another leader
 	LeaderLost                             // a partition has no leader
-	ISRShrank                              // a replica is not in sync any more
-	ISRExpanded                            // a replica is in sync again
+	ISRShrank                              // a replica left the in-sync replicas
+	ISRExpanded                            // a replica joined the in-sync replicas
 )
 
 // Event is a change in the cluster. See Cluster.Events.
@@ -32,7 +32,7 @@ type Event struct {
 	Broker    int32
 	Topic     string // empty unless the event is about a partition
 	Partition int32
-	Err       error // with BrokerEnded: why the broker has stopped by itself; nil if it was told to
+	Err       error // with BrokerEnded: why the broker stopped by itself, or nil
 }
 
 var eventTexts = map[EventKind]string{
@@ -53,8 +53,8 @@ func (e Event) String() string {
 	return fmt.Sprintf("%s-%d: %s", e.Topic, e.Partition, text)
 }
 
-// Events returns what has changed since the cluster started, oldest first: brokers that end and come back, elections, and replicas
-// that fall behind and catch up. The cluster keeps the last 10,000 events. Print them when a test of a failover fails.
+// Events returns the changes since the cluster started, oldest first: broker stops and starts, elections, and changes
+// of the in-sync replicas (ISR). The cluster keeps the last 10,000 events. Print them when a failover test fails.
 func (k *Cluster) Events() []Event {
 	j := &k.journal
 	j.mu.Lock()
@@ -64,10 +64,10 @@ func (k *Cluster) Events() []Event {
 
 const keptEvents = 10_000
 
-// journal holds the events of a cluster. Each broker tells it of each change, and the first one counts.
+// journal holds the events of a cluster. Every broker reports every metadata change, and only the first report counts.
 type journal struct {
 	mu     sync.Mutex
-	begun  bool // the start of the cluster is no event
+	begun  bool // false during the cluster's start, which records no events
 	events []Event
 	counts [ISRExpanded + 1]int64
 	image  *image.Image // the newest
@@ -86,7 +86,7 @@ func (j *journal) add(e Event) {
 	j.note(e)
 }
 
-// note is add. mu is held.
+// addLocked is add with j.mu held.
 func (j *journal) note(e Event) {
 	if !j.begun {
 		return
@@ -99,7 +99,7 @@ func (j *journal) note(e Event) {
 	j.counts[e.Kind]++
 }
 
-// newController is called when the broker hears of another active controller.
+// newController is called when the broker learns of a new active controller.
 func (b *broker) newController() {
 	defer b.k.news.tell()
 	d, j := b.metadata.Load(), &b.k.journal
@@ -115,7 +115,7 @@ func (b *broker) newController() {
 	}
 }
 
-// metadata notes what is new in an image.
+// metadata records the events between the newest known image and img.
 func (j *journal) metadata(img *image.Image, delta *image.Delta) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -44,7 +44,7 @@ func ExampleCluster_Net() {
 		k.Net().Split(1),                        // the other brokers do not reach broker 1; clients do
 		k.Net().OneWay(fakebroker.Clients, 2),   // broker 2 does not get what clients send
 		k.Net().Delay(20 * time.Millisecond),    // everything is slow
-		k.Net().Split(2, 3, fakebroker.Clients), // nobody reaches broker 1
+		k.Net().Split(2, 3, fakebroker.Clients), // neither brokers nor clients reach broker 1
 	} {
 		fmt.Println(f)
 		f.Heal()

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// A full disk refuses records until there is room again.
+// A full disk rejects records until there is free space again.
 func ExampleCluster_InjectDisk() {
 	_, k, end := started(fakebroker.Topic("orders", 1))
 	defer end()

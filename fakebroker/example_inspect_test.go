@@ -97,7 +97,7 @@ func ExampleCluster_Metrics() {
 	k.InjectDisk(fakebroker.DiskFault{Op: fakebroker.DiskWrite, Delay: 20 * time.Millisecond}) // shows in Local
 	send(k, "orders", 0, "one")
 	send(k, "orders", 0, "two")
-	k.AwaitRequests(ctx, wire.KeyProduce, 2) // an answer is counted when it has been written
+	k.AwaitRequests(ctx, wire.KeyProduce, 2) // a request counts once its response is written
 	all, _ := k.Metrics(ctx)
 	for _, m := range all.Requests {
 		fmt.Println(m.Key, m.Requests, m.RequestBytes > 100, m.Local > 0, m.Throttle)

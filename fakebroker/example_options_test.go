@@ -22,7 +22,7 @@ func started(opts ...fakebroker.Option) (ctx context.Context, k *fakebroker.Clus
 	return ctx, k, func() { k.Shutdown(ctx) }
 }
 
-// The next cluster with the same folder has the data, also if it is Apache Kafka.
+// The next cluster with the same directory has the data, even if it is Apache Kafka.
 func ExampleDir() {
 	dir, err := os.MkdirTemp("", "ottla")
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wirejson"
 )
 
-// An exchange is one request that a fresh Apache Kafka 4.4.0 broker was sent, and what it answered.
+// An exchange is one request to a fresh Apache Kafka 4.4.0 broker, with its response.
 type exchange struct {
 	N           int
 	Conn        int
@@ -31,7 +31,7 @@ type exchange struct {
 	RequestHex  string
 	ResponseHex string
 	Closed      bool // the broker closed the connection
-	Timeout     bool // no answer within 6 s
+	Timeout     bool // no response within 6 s
 	NoAnswer    bool // acks=0
 }
 
@@ -46,7 +46,8 @@ var replayedCases = map[string]bool{
 	"handshake on plaintext": true, "authenticate on plaintext": true, "reassignments": true,
 }
 
-// notYet are cases where Apache Kafka asked the client to come back while it made the topic: we answer when it is made.
+// notYet lists the cases where Apache Kafka returned a retriable error while it created the topic. This broker responds
+// once the topic exists.
 func notYet(e *exchange) bool {
 	return e.Part == "coordinators" && (e.Case == "transaction" || e.Case == "share")
 }
@@ -55,8 +56,8 @@ func notYet(e *exchange) bool {
 // timestamps that are too far from theirs.
 var recordedAt = time.UnixMilli(1_795_996_760_000)
 
-// TestExchangesOfApacheKafka replays recorded exchanges against this broker and requires the same answers, but for the
-// made-up values that mapping.go lists. The recording's clock rules, in a synctest bubble.
+// TestExchangesOfApacheKafka replays recorded exchanges and requires the same responses, except for the generated
+// values in madeUp. It follows the recording's clock, in a synctest bubble.
 func TestExchangesOfApacheKafka(t *testing.T) {
 	all := readExchanges(t, "testdata/exchanges.jsonl.gz")
 	require.Greater(t, len(all), 500)
@@ -74,7 +75,7 @@ func TestExchangesOfApacheKafka(t *testing.T) {
 				r.m.also = shareMadeUp
 			}
 			r.one(e)
-			synctest.Wait() // what goes on after the answer: Apache Kafka was given time, too
+			synctest.Wait() // let background work finish, as in the recording
 		}
 		t.Logf("%d exchanges replayed, %d differ", r.count, r.failed)
 		for _, c := range r.conns {

@@ -18,7 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A producer goes on when all logins end. It asks for the password again, and writes nothing twice.
+// A producer continues when all SASL sessions expire. It fetches the password again and writes no duplicates.
 func TestExpiredLoginsAreRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.User("alice", "secret"),

@@ -51,7 +51,7 @@ func TestAcknowledgedRecordsSurviveTheirLeader(t *testing.T) {
 		require.Less(t, time.Since(began), 3*time.Second, "nobody waits for a session of 9 s; a retry may take a second")
 		require.Equal(t, []int32{1, 2, 3}, k.InSync("orders", 0))
 
-		cut := k.Net().Split(second%3+1, (second+1)%3+1, fakebroker.Clients) // nobody reaches the second leader
+		cut := k.Net().Split(second%3+1, (second+1)%3+1, fakebroker.Clients) // the second leader is unreachable
 		send()
 		require.NotEqual(t, second, k.Leader("orders", 0))
 		cut.Heal()
@@ -110,7 +110,7 @@ func TestAPausedBroker(t *testing.T) {
 	})
 }
 
-// One broker that loses power gets its records back from the others. When all do, what nobody has synced is gone.
+// A broker that loses power copies its records from the others. If all lose power, unsynced records are lost.
 func TestAPowerCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.PowerCuts(), fakebroker.Topic("orders", 1),

@@ -9,28 +9,30 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// Fork starts a copy of the cluster for a test. The copy has all topics, records, groups, committed offsets, transactions and
-// configurations. After that each cluster goes its own way. So a suite can seed one cluster and give each test its own copy:
+// Fork starts a copy of the cluster for a test. The copy has all topics, records, groups, committed offsets,
+// transactions and configs, and is independent afterwards. A suite can fill one cluster and give each test its own
+// copy:
 //
 //	k := seeded.Fork(t)
 //
-// In memory a fork takes a few milliseconds, whatever the amount of data. The first cluster continues to run; it may also be
-// stopped. Its clients stay with it: a consumer group has no members in the fork and continues from its committed offsets. An open
-// transaction stays open until its timeout, or until a producer with the same transactional id starts.
+// In memory a fork copies no bytes, so its cost does not depend on the amount of data. The original may be running or
+// stopped, and keeps its clients. In the fork, consumer groups have no members and continue from their committed
+// offsets. An open transaction stays open until its timeout, or until a producer with the same transactional id starts.
 //
-// A fork of several brokers has the same leaders and the same replicas in sync. All its brokers run, also those that are stopped in
-// the first cluster. It elects its own controller.
+// A fork of several brokers has the same leaders and in-sync replicas. All its brokers run, including those that are
+// stopped in the original. It elects its own controller.
 //
-// The fork has the settings of the first cluster, and opts change them. Fault rules are not copied. The fork has listeners like
-// those of the first cluster, on free ports; if opts add listeners, it has only those. See From for options that cannot change.
-// If the first cluster has a Dir, the fork gets a copy of the folder beside it, until the test ends. Dir chooses another place.
+// The fork has the settings of the original, and opts change them. See From for options that cannot change. Fault rules
+// are not copied. The fork has the same kinds of listeners, on free ports; if opts add listeners, it has only those. If
+// the original has a Dir, the fork gets a copy of that directory beside it until the test ends. The option Dir chooses
+// another place.
 //
 // If the fork fails, the test fails. The fork closes when the test ends.
 func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 	tb.Helper()
 	s := NewSettings(append(append([]Option{k.inherit}, opts...), k.listenAlike)...)
 	if s.Dir != "" && s.MemoryLimit == k.settings.MemoryLimit {
-		s.MemoryLimit = 0 // it was for the data in memory
+		s.MemoryLimit = 0 // the inherited limit was for data in memory
 	}
 	copied, err := k.copy(context.Background(), s.Dir)
 	if err != nil {
@@ -46,7 +48,7 @@ func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 	return Start(tb, func(start *Settings) { *start = *s })
 }
 
-// inherit is an Option: the settings of this cluster that do not belong to its data.
+// inherit is an Option that copies this cluster's settings, except those that its data already holds.
 func (k *Cluster) inherit(s *Settings) {
 	*s = *k.settings
 	s.Properties, s.Users = maps.Clone(s.Properties), maps.Clone(s.Users)
@@ -58,11 +60,11 @@ func (k *Cluster) inherit(s *Settings) {
 	}
 	s.SuperUsers, s.Quotas, s.GroupConfigs = slices.Clone(s.SuperUsers), nil, nil
 	if s.ACLs != nil {
-		s.ACLs = acl.Rules{} // the data has them, as far as nobody has deleted any
+		s.ACLs = acl.Rules{} // keep the authorizer on; the rules are in the data
 	}
 }
 
-// listenAlike is an Option: listeners like those of this cluster, unless there are others.
+// listenAlike is an Option that copies this cluster's listeners to free ports, unless s has listeners.
 func (k *Cluster) listenAlike(s *Settings) {
 	if len(s.Listeners) > 0 {
 		return

@@ -126,8 +126,8 @@ func BenchmarkSuite(b *testing.B) {
 	})
 }
 
-// BenchmarkStartWithOffsets starts a cluster whose 1,000 groups have committed 100 offsets each: how long it takes until the cluster
-// has started, and until its coordinators answer for all groups.
+// BenchmarkStartWithOffsets starts a cluster whose 1,000 groups have committed 100 offsets each. It measures the start,
+// and the time until the coordinators have loaded all groups.
 func BenchmarkStartWithOffsets(b *testing.B) {
 	const groups, partitions = 1000, 100
 	name := func(i int) string { return fmt.Sprint("group-", i) }

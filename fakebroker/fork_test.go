@@ -39,11 +39,11 @@ func TestAForkHasAllRecordsAndGoesItsOwnWay(t *testing.T) {
 		"stopped": func(k *fakebroker.Cluster) error { return k.Stop(ctx) },
 		"crashed": func(k *fakebroker.Cluster) error { return k.Kill(ctx) },
 	}
-	large := strings.Repeat("-", 600_000) // a segment has room for one
+	large := strings.Repeat("-", 600_000) // one such record fills a segment
 	for _, where := range []string{"memory", "disk"} {
 		for how, stop := range stops {
 			if where == "disk" && how == "crashed" {
-				continue // to a folder that is the same as running
+				continue // for a directory, that is the same as running
 			}
 			t.Run(how+" on "+where, func(t *testing.T) {
 				dir := ""
@@ -79,7 +79,7 @@ func TestAForkHasAllRecordsAndGoesItsOwnWay(t *testing.T) {
 	}
 }
 
-// The data of a cluster in memory can be put into a folder, and that of a folder into memory.
+// Data can be copied from memory to a directory, and from a directory to memory.
 func TestASnapshotGoesFromAnywhereToAnywhere(t *testing.T) {
 	var s *fakebroker.Snapshot
 	parent := t.TempDir()

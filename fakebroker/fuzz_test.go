@@ -117,8 +117,8 @@ func (p *program) transaction(partition int32) (int16, message.Request) {
 	return int16(p.choose(3, 5)), &message.EndTxnRequest{TransactionalId: id, ProducerId: producer, ProducerEpoch: epoch, Committed: p.next()%2 == 0}
 }
 
-// FuzzBrokerAPI runs a program of requests, some of them garbage, over three connections: the broker answers or closes,
-// answers can be read, offsets are in order, and afterwards it still serves.
+// FuzzBrokerAPI sends requests, some of them garbage, over three connections. The broker must respond or close,
+// responses must decode, offsets must be in order, and it must still serve afterwards.
 func FuzzBrokerAPI(f *testing.F) {
 	f.Add([]byte{0, 0, 0, 0, 0, 9, 1, 0, 2, 0, 0, 0})
 	f.Add([]byte{1, 0, 7, 0, 0, 0, 6, 0, 0, 0, 0, 0, 1, 2, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13})

@@ -74,7 +74,7 @@ const (
 	CauseMemberJoined         GroupCause = "member joined"
 	CauseMemberLeft           GroupCause = "member left"
 	CauseMemberRejoined       GroupCause = "member rejoined"
-	CauseMemberReplaced       GroupCause = "static member replaced" // a static member by another process with its group.instance.id
+	CauseMemberReplaced       GroupCause = "static member replaced" // by a new process with the same group.instance.id
 	CauseSessionTimeout       GroupCause = "session timeout"
 	CausePollIntervalExceeded GroupCause = "poll interval exceeded" // the member left because of max.poll.interval.ms
 	CauseRebalanceTimeout     GroupCause = "rebalance timeout"      // the member did not join, or did not give up partitions, in time
@@ -201,8 +201,8 @@ func (k *Cluster) ForceRebalance(ctx context.Context, id string) error {
 	return k.commandGroup(ctx, id, group.ForceRebalance{Group: id})
 }
 
-// FenceMember removes a member from a group. The member learns it from the answer to its next request, UNKNOWN_MEMBER_ID.
-// Name the member by its id or its group.instance.id.
+// FenceMember removes a member from a group. Its next request fails with UNKNOWN_MEMBER_ID. Name the member by its id
+// or its group.instance.id.
 func (k *Cluster) FenceMember(ctx context.Context, id, member string) error {
 	return k.commandGroup(ctx, id, group.FenceMember{Group: id, Member: member})
 }

@@ -170,7 +170,7 @@ func TestTheOffsetsTopicIsMadeAsConfigured(t *testing.T) {
 	})
 }
 
-// BenchmarkHeartbeats is the whole way of a heartbeat: frame, coordinator, answer.
+// BenchmarkHeartbeats measures the whole path of a heartbeat: frame, coordinator, response.
 func BenchmarkHeartbeats(b *testing.B) {
 	k, err := fakebroker.New(fakebroker.Topic("orders", 3))
 	require.NoError(b, err)
@@ -222,7 +222,7 @@ func TestAGroupsOwnConfigsReachItsMembers(t *testing.T) {
 	})
 }
 
-// BenchmarkOffsetCommits is the whole way of a commit: frame, coordinator, log, answer.
+// BenchmarkOffsetCommits measures the whole path of a commit: frame, coordinator, log, response.
 func BenchmarkOffsetCommits(b *testing.B) {
 	k, err := fakebroker.New(fakebroker.Topic("orders", 3))
 	require.NoError(b, err)

@@ -173,7 +173,7 @@ func TestPipelinedRequestsWaitInTheSocket(t *testing.T) {
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 	c := connect(t, k)
 	go func() {
-		for range 10_000 { // never reading an answer
+		for range 10_000 { // without reading any response
 			if _, err := c.conn.Write(append(header(wire.KeyApiVersions, 0, 17), nil...)); err != nil {
 				return
 			}

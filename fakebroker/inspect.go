@@ -19,7 +19,7 @@ import (
 // Requests for the mean. They match Apache Kafka's request metrics, such as RequestQueueTimeMs.
 type APIMetrics struct {
 	Key                         wire.Key
-	Requests                    int64         // the number of answers
+	Requests                    int64         // the number of responses
 	RequestBytes, ResponseBytes int64         // with headers
 	Queue                       time.Duration // waiting for a free handler
 	Local                       time.Duration // in the handler
@@ -27,11 +27,11 @@ type APIMetrics struct {
 	Throttle                    time.Duration // delayed by quotas
 	ResponseQueue               time.Duration // waiting for the connection
 	Send                        time.Duration // encoding and writing
-	Slowest                     time.Duration // the longest time of one request, from its last byte to the last byte of the answer
+	Slowest                     time.Duration // the slowest request, from its last byte to the response's last byte
 }
 
-// Requests returns the number of requests of this kind that the named brokers, or all, have answered since they started. Requests of
-// other brokers do not count, and a broker that is stopped has none.
+// Requests returns how many requests of this API the named brokers, or all, have responded to since they started.
+// Inter-broker requests do not count, and a stopped broker counts 0.
 func (k *Cluster) Requests(key wire.Key, brokers ...int32) (n int64) {
 	k.mustHave("Requests", brokers...)
 	k.each(brokers, func(b *server.Broker) { n += b.Metrics().Answered(key) })
@@ -66,7 +66,8 @@ func (a *APIMetrics) add(m APIMetrics) {
 	a.Slowest = max(a.Slowest, m.Slowest)
 }
 
-// Connections returns the number of open connections to the named brokers, or to all. Those of other brokers count, too.
+// Connections returns the number of open connections to the named brokers, or to all. It includes inter-broker
+// connections.
 func (k *Cluster) Connections(brokers ...int32) (n int) {
 	k.mustHave("Connections", brokers...)
 	k.each(brokers, func(b *server.Broker) { n += b.Connections() })

@@ -18,16 +18,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
-// Join starts one node of a cluster whose other nodes are other processes, of Ottla or of Apache Kafka. "ottla serve --voters" uses
-// it. For tests, Start with Brokers is simpler.
+// Join starts one node of a cluster whose other nodes are other processes, of Ottla or of Apache Kafka. "ottla serve
+// --voters" uses it. For tests, Start with Brokers is simpler.
 //
-// Properties describe the node, as at Apache Kafka: node.id, process.roles, listeners, log.dirs, metadata.log.dir, and
-// controller.quorum.voters or controller.quorum.bootstrap.servers. A new folder need not be formatted. Static voters found a cluster
-// when all of them run with empty folders. A new controller whose only bootstrap server is its own address founds one, unless nodes of an
-// earlier cluster call it within two seconds. Brokers(n) only sets the numbers of replicas for a cluster of that size.
+// Properties describe the node as in Apache Kafka: node.id, process.roles, listeners, log.dirs, metadata.log.dir, and
+// controller.quorum.voters or controller.quorum.bootstrap.servers. A new data directory needs no formatting. Static
+// voters create a cluster when all of them run with empty directories. A new controller whose only bootstrap server is
+// its own address also creates one, unless nodes of an earlier cluster contact it within two seconds. Brokers(n) only
+// sets the replication factors for a cluster of that size.
 //
-// A broker waits for an active controller until ctx or initial.broker.registration.timeout.ms ends. The methods of the Cluster are about
-// this node only. The caller closes it.
+// A broker waits for an active controller until ctx ends or initial.broker.registration.timeout.ms has passed. The
+// methods of the Cluster apply to this node only. The caller closes it.
 func Join(ctx context.Context, opts ...Option) (*Cluster, error) {
 	s := NewSettings(opts...)
 	if err := s.adoptMember(); err != nil {
@@ -36,9 +37,9 @@ func Join(ctx context.Context, opts ...Option) (*Cluster, error) {
 	return open(ctx, s)
 }
 
-// member is the place of a node that Join starts.
+// member holds the role and quorum settings of a node that Join starts.
 type member struct {
-	properties map[string]string // those that New refuses, or sets by itself
+	properties map[string]string // properties that New rejects or sets itself
 	broker     bool
 	controller *Listener // nil for a node that is only a broker
 }
@@ -46,7 +47,7 @@ type member struct {
 // errNoBroker is the error of methods that need a broker.
 var errNoBroker = errors.New("fakebroker: this node is only a controller: ask a broker")
 
-// adoptMember takes the properties about the node's place out of the settings.
+// adoptMember moves the properties for the node's role and quorum into s.member.
 func (s *Settings) adoptMember() error {
 	all := map[string]string{"node.id": "1", "process.roles": "broker,controller", "controller.listener.names": "CONTROLLER"}
 	if s.Brokers > 0 {
@@ -87,7 +88,7 @@ func (s *Settings) adoptMember() error {
 	return nil
 }
 
-// controllerListener says where a controller listens, and where the others find it.
+// controllerListener returns the controller's listen address and advertised address.
 func controllerListener(c *config.Layers) (*Listener, error) {
 	if names := c.List("controller.listener.names"); len(names) > 1 {
 		return nil, fmt.Errorf("controller.listener.names=%s: a controller has one listener here: keep the first one", strings.Join(names, ","))
@@ -106,11 +107,12 @@ func controllerListener(c *config.Layers) (*Listener, error) {
 		host, err = os.Hostname()
 		l.Advertised = net.JoinHostPort(host, port)
 	}
-	l.Advertised = cmp.Or(l.Advertised, l.Addr) // by its name, as the others have it
+	l.Advertised = cmp.Or(l.Advertised, l.Addr) // keep the host name that the other nodes use
 	return l, err
 }
 
-// memberProperties gives a node of Join its place back. Its numbers of replicas are not those of a broker alone.
+// memberProperties restores the properties that adoptMember took out, and drops the replication defaults of a single
+// broker.
 func (b *broker) memberProperties() {
 	s := b.k.settings
 	if s.member == nil {
@@ -127,13 +129,14 @@ func (b *broker) memberProperties() {
 	}
 }
 
-// bindMember adds the way to other processes to the open listeners. After an error they are closed.
+// bindMember adds the dialer and the controller listener for other processes to open. After an error all listeners are
+// closed.
 func (b *broker) bindMember(open *bindings) (*bindings, error) {
 	// The system ends an idle connection to a machine that is gone within seconds, not minutes.
 	dialer := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 4}}
 	lab := &b.k.settings.lab
 	open.peers = &node.Peers{Dial: dialer.DialContext, Processes: true, NewCluster: lab.NewCluster}
-	lab.NewCluster = false // a Restart founds nothing
+	lab.NewCluster = false // a Restart must not create a cluster
 	if spec := b.k.settings.member.controller; spec != nil {
 		at := &bound{spec: *spec, name: spec.Name, addr: spec.Addr, place: b.place}
 		l, err := at.bind()
@@ -141,7 +144,7 @@ func (b *broker) bindMember(open *bindings) (*bindings, error) {
 			open.close()
 			return nil, err
 		}
-		if strings.HasSuffix(spec.Addr, ":0") { // the port is known now, and stays
+		if strings.HasSuffix(spec.Addr, ":0") { // keep the chosen port for restarts
 			const key = "controller.quorum.bootstrap.servers"
 			if b.layers[key] == spec.Addr {
 				b.layers[key] = at.advertised

@@ -10,17 +10,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// Kill ends the named brokers, or all, as kill -9 does. Connections break. A broker may have applied requests that it never answers. Data
-// that was written remains, also in memory, and Restart starts the brokers again. Kill does nothing for brokers that are stopped. It also
-// ends those that are still stopping.
+// Kill ends the named brokers, or all, as kill -9 does. Connections break, and a broker may have applied requests
+// without responding. Written data remains, also in memory, and Restart starts the brokers again. Kill does nothing to
+// stopped brokers, and ends those that are still stopping.
 //
-// Other brokers notice it when heartbeats stay out. Then the partitions of the killed one get new leaders: with Apache Kafka's settings
-// after 9 s (broker.session.timeout.ms). Until then clients cannot use these partitions.
+// The controller notices the missing heartbeats after broker.session.timeout.ms, by default 9 s, and elects new
+// leaders. Until then clients cannot use the partitions that the killed broker led.
 func (k *Cluster) Kill(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error { return k.kill(ctx, all, ErrStopped) })
 }
 
-// kill is Kill. The life slots are held.
+// kill implements Kill. The caller must hold the brokers' life locks.
 func (k *Cluster) kill(ctx context.Context, all []*broker, why error) error {
 	for _, b := range all {
 		b.mu.Lock()
@@ -31,12 +31,12 @@ func (k *Cluster) kill(ctx context.Context, all []*broker, why error) error {
 		}
 		if n != nil {
 			b.killed.Store(true)
-			b.wakeDisk() // else nothing of it could end
+			b.wakeDisk() // a paused disk would block the kill
 			b.process.Kill(n.Cut)
-			k.net.pause(b.id, false) // only now: it must not read what came during a Pause
+			k.net.pause(b.id, false) // only now, so that it reads nothing that was sent during a Pause
 			k.disk.kill(b.id)
 			if d := n.Metadata(); d != nil {
-				d.EndsWithAll() // it cannot say goodbye
+				d.EndsWithAll() // it cannot hand over the leadership
 			}
 			if k.settings.several() {
 				n.Metadata().Quorum().GiveUp() // a Stop may wait for the next controller
@@ -47,7 +47,7 @@ func (k *Cluster) kill(ctx context.Context, all []*broker, why error) error {
 	return k.stop(ctx, all, why)
 }
 
-// halt kills a broker that cannot go on, as Apache Kafka does itself. It does not wait.
+// halt kills a broker after a fatal error, as Apache Kafka halts itself. It does not wait.
 func (b *broker) halt(p *vfs.Process, why error) {
 	go func() { // ends with the broker
 		all := []*broker{b}
@@ -59,7 +59,7 @@ func (b *broker) halt(p *vfs.Process, why error) {
 	}()
 }
 
-// haltError is ErrStopped of a broker that could not go on.
+// haltError is ErrStopped with the fatal error that stopped the broker.
 type haltError struct{ why error }
 
 func (e haltError) Error() string {
@@ -67,7 +67,7 @@ func (e haltError) Error() string {
 }
 func (e haltError) Unwrap() []error { return []error{ErrStopped, e.why} }
 
-// muzzled is a log handler that can be silenced.
+// mutableHandler is a log handler that drops all records while off is set.
 type muzzled struct {
 	slog.Handler
 	off *atomic.Bool

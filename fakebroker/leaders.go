@@ -28,15 +28,15 @@ func (k *Cluster) Controller() (id int32) {
 		if n == nil {
 			continue
 		}
-		if l := n.Metadata().Quorum().Leader(); l.LeaderID == b.id && l.Epoch > newest { // an older one does not know yet that it was replaced
+		if l := n.Metadata().Quorum().Leader(); l.LeaderID == b.id && l.Epoch > newest { // a replaced controller may not know it yet
 			id, newest = b.id, l.Epoch
 		}
 	}
 	return id
 }
 
-// AwaitController waits until there is an active controller, and returns its broker. After the last one was killed that takes a few seconds
-// (controller.quorum.fetch.timeout.ms).
+// AwaitController waits until there is an active controller, and returns its broker. After a controller was killed, the
+// election takes a few seconds (controller.quorum.fetch.timeout.ms).
 func (k *Cluster) AwaitController(ctx context.Context) (id int32, err error) {
 	err = k.await(ctx, func() bool { id = k.Controller(); return id != 0 })
 	if err != nil {
@@ -62,7 +62,7 @@ func (k *Cluster) AwaitLeader(ctx context.Context, topic string, partition int32
 	return id, nil
 }
 
-// readyLeader is Leader, but 0 until that broker knows it, too.
+// readyLeader is like Leader, but returns 0 until that broker has applied its leadership.
 func (k *Cluster) readyLeader(topic string, partition int32) int32 {
 	b := k.leaderOf(topic, partition)
 	if b == nil {
@@ -71,7 +71,7 @@ func (k *Cluster) readyLeader(topic string, partition int32) int32 {
 	if s, err := b.running(); err == nil {
 		t := s.Image().Topic(topic)
 		if p := t.Partition(partition); p != nil && p.Leader == b.id {
-			// The epoch tells this leadership from an earlier one of the same broker.
+			// The epoch distinguishes this leadership from an earlier one of the same broker.
 			if now := k.newest().TopicByID(t.ID).Partition(partition); now != nil && now.LeaderEpoch == p.LeaderEpoch {
 				return b.id
 			}
@@ -80,7 +80,7 @@ func (k *Cluster) readyLeader(topic string, partition int32) int32 {
 	return 0
 }
 
-// InSync returns the brokers whose replicas of a partition are in sync, the leader included.
+// InSync returns the in-sync replicas (ISR) of a partition, including the leader.
 func (k *Cluster) InSync(topic string, partition int32) (brokers []int32) {
 	if p := k.newest().Topic(topic).Partition(partition); p != nil {
 		brokers = slices.Sorted(slices.Values(p.ISR))
@@ -88,8 +88,8 @@ func (k *Cluster) InSync(topic string, partition int32) (brokers []int32) {
 	return brokers
 }
 
-// AwaitISR waits until exactly these brokers have replicas of a partition that are in sync. Without brokers it waits for all replicas, as
-// after a Restart.
+// AwaitISR waits until the in-sync replicas of a partition are exactly these brokers. Without brokers it waits for all
+// replicas, as after a Restart.
 func (k *Cluster) AwaitISR(ctx context.Context, topic string, partition int32, brokers ...int32) error {
 	err := k.await(ctx, func() bool {
 		p := k.newest().Topic(topic).Partition(partition)
@@ -108,8 +108,8 @@ func (k *Cluster) AwaitISR(ctx context.Context, topic string, partition int32, b
 	return nil
 }
 
-// Reassign gives a partition these replicas, the first one as its preferred leader, and waits until they are in sync and the others are gone.
-// The leader stays if it has still a replica; see MoveLeader.
+// Reassign moves a partition to these replicas, with the first as its preferred leader. It waits until the reassignment
+// is complete. The leader stays if it is still a replica; see MoveLeader.
 func (k *Cluster) Reassign(ctx context.Context, topic string, partition int32, brokers ...int32) error {
 	req := message.NewAlterPartitionReassignmentsRequest()
 	req.Topics = []message.ReassignableTopic{{Name: topic, Partitions: []message.ReassignablePartition{{PartitionIndex: partition, Replicas: brokers}}}}
@@ -137,8 +137,8 @@ func (k *Cluster) Reassign(ctx context.Context, topic string, partition int32, b
 	return nil
 }
 
-// MoveLeader makes a broker with a replica in sync the leader of a partition, and the first one of its replicas. Clients get
-// NOT_LEADER_OR_FOLLOWER from the old leader and go on at the new one.
+// MoveLeader makes an in-sync replica the leader and the preferred leader of a partition. Clients get
+// NOT_LEADER_OR_FOLLOWER from the old leader and continue at the new one.
 func (k *Cluster) MoveLeader(ctx context.Context, topic string, partition, broker int32) error {
 	p := k.newest().Topic(topic).Partition(partition)
 	if p == nil {
@@ -176,7 +176,7 @@ func (k *Cluster) MoveLeader(ctx context.Context, topic string, partition, broke
 	return nil
 }
 
-// coded returns the error of a row, with the controller's text.
+// coded returns the error for a code, with the controller's message.
 func coded(code int16, text *string) error {
 	err := errcode.Code(code).Err()
 	if err != nil && text != nil {

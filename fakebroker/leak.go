@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// When CheckLeaks takes a goroutine for forgotten. Time alone would not do: on a busy machine a second may pass without a
-// step of this process, and then what is only about to end would be reported.
+// These limits decide when CheckLeaks reports a goroutine. Time alone is not enough: on a busy machine the process may
+// not run for a second, and goroutines that are about to end would be reported.
 const (
-	leakPatience = time.Second // nothing has moved for so long,
-	leakLooks    = 100         // and over so many looks;
-	leakLimit    = time.Minute // or it still moves after so long
+	leakPatience = time.Second // no stack has changed for this long,
+	leakLooks    = 100         // and in this many samples;
+	leakLimit    = time.Minute // or stacks still change after this long
 )
 
 // CheckLeaks fails the test if goroutines are left when the test ends. Use it to find producers, consumers and clients that
@@ -48,14 +48,15 @@ func CheckLeaks(tb TB) {
 	})
 }
 
-// leakJudge decides, from look to look, whether what is left has been forgotten.
+// leakDetector decides from successive samples whether the remaining goroutines have leaked.
 type leakJudge struct {
-	began, since time.Time // of the first look, and of the last at which something had moved
-	all, looks   int       // looks since then
+	began, since time.Time // times of the first sample, and of the last that saw activity
+	all, looks   int       // samples since each of those times
 	last         map[string]string
 }
 
-// forgotten takes a look: the goroutines that are left with what they are at, and whether anything is at work.
+// leaked takes one sample: the stacks of the remaining goroutines, and whether any goroutine can run. It reports
+// whether they have leaked.
 func (j *leakJudge) forgotten(now time.Time, left map[string]string, busy bool) bool {
 	if busy || !maps.Equal(left, j.last) {
 		j.last, j.since, j.looks = left, now, 0
@@ -68,11 +69,11 @@ func (j *leakJudge) forgotten(now time.Time, left map[string]string, busy bool) 
 	return now.Sub(j.since) >= leakPatience && j.looks >= leakLooks
 }
 
-// atWork are the states of goroutines that wait for nothing but a processor.
+// activeStates are the states of goroutines that run or wait only for a processor.
 var atWork = []string{"running", "runnable", "preempted"}
 
-// leftovers are the goroutines that were not there before, by their ids, and whether one of them, or one that was there,
-// has something to do: then the others may be waiting for it.
+// leftovers returns the stacks of the goroutines that are not in before, by id. busy reports whether any goroutine can
+// run, in which case the others may be waiting for it.
 func leftovers(now []goroutine, before map[string]bool) (left map[string]string, busy bool) {
 	left = make(map[string]string)
 	for _, g := range now {
@@ -99,7 +100,7 @@ func leakReport(left map[string]string) string {
 	return fmt.Sprintf("fakebroker.CheckLeaks: %s:%s\n\n%s", head, hint, strings.Join(stacks, "\n\n"))
 }
 
-// A goroutine at one moment.
+// A goroutine is one entry of a stack dump.
 type goroutine struct {
 	id    string // "goroutine 17": never used again
 	state string // as runtime.Stack has it: "select", "runnable"
@@ -126,7 +127,7 @@ func goroutines() []goroutine {
 		head, frames, _ := strings.Cut(string(stack), "\n")
 		id, more, _ := strings.Cut(head, " [")
 		state := strings.TrimSpace(more[:max(strings.IndexAny(more, ",(]"), 0)])
-		// How long it has been waiting is left out: that is no move.
+		// Drop the wait time, which would look like a change.
 		g := goroutine{id: id, state: state, stack: fmt.Sprintf("%s [%s]:\n%s", id, state, frames)}
 		all = append(all, g)
 	}

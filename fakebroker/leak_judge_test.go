@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A look of a story: how long after the one before, how often, at what.
+// One step of a test script: its delay, its number of samples, and what they show.
 type look struct {
 	after time.Duration
 	times int

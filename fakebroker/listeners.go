@@ -48,7 +48,7 @@ func (l *bound) protocol() string {
 	return "PLAINTEXT"
 }
 
-// plan names the listeners of a broker and decides how each is secured. Those of the second broker have the next ports.
+// plan names the listeners of a broker and decides how each is secured. Each further broker uses the next port.
 func plan(s *Settings, b *broker) []*bound {
 	if s.member != nil && !s.member.broker {
 		return nil
@@ -154,8 +154,8 @@ func (l *bound) bind() (server.Listener, error) {
 	return out, nil
 }
 
-// ownHost chooses the host of a listener that has no advertised one, and reports whether it listens on all addresses. Then other nodes
-// know it by the name of the machine, and programs here by loopback.
+// ownHost chooses the host of a listener that has no advertised one, and reports whether it listens on all addresses.
+// In that case other nodes get the machine's name, and local programs get loopback.
 func (l *bound) ownHost(port string) (anywhere bool) {
 	host, _, _ := net.SplitHostPort(l.addr)
 	l.host = host
@@ -168,7 +168,8 @@ func (l *bound) ownHost(port string) (anywhere bool) {
 	return anywhere
 }
 
-// Addrs returns the address of each broker, at its first listener, for client.Seeds.
+// Addrs returns the bootstrap servers: the address of each broker's first listener. Pass them to client.Seeds or to
+// another client.
 func (k *Cluster) Addrs() (all []string) {
 	if m := k.settings.member; m != nil && !m.broker {
 		return nil
@@ -197,7 +198,7 @@ func (b *broker) addr(wanted func(*bound) bool) string {
 	return ""
 }
 
-// memoryAddr returns where a listener in memory is that clients know by this address; empty if there is none.
+// memoryAddr returns the in-memory listener's address for an address that clients know, or "".
 func (b *broker) memoryAddr(addr string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -209,8 +210,9 @@ func (b *broker) memoryAddr(addr string) string {
 	return ""
 }
 
-// DialContext connects to an address of the cluster, in memory or over TCP. client.New(client.Cluster(k)) uses it. The
-// caller does TLS and the login. If the broker is stopped, DialContext fails.
+// DialContext connects to an address of the cluster, in memory or over TCP. client.New(client.Cluster(k)) uses it, and
+// other clients can take it as their dial function. The caller does TLS and SASL. If the broker is stopped, DialContext
+// fails.
 func (k *Cluster) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	if err := begun(ctx); err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// codes produces to each partition of a topic and returns the answers.
+// codes produces to each partition of a topic and returns the error codes.
 func codes(t *testing.T, c *rawClient, topic string, partitions int32) (all []errcode.Code) {
 	for p := range partitions {
 		all = append(all, errcode.Code(produce(c, topic, p, batch(t, fmt.Sprint("p", p))).ErrorCode))

@@ -2,11 +2,11 @@ package fakebroker
 
 import "github.com/ottla-kafka/ottla/fakebroker/internal/server"
 
-// ExpireLogins ends the logins of all clients at once. As with Apache Kafka after connections.max.reauth.ms, the broker closes a connection
-// at its next request, and the client has to log in again. So a test sees whether an application survives that, and whether it
-// notices new passwords and tokens.
+// ExpireLogins expires the SASL sessions of all clients at once, as connections.max.reauth.ms does. The broker closes
+// each connection at its next request, and the client must authenticate again. Use it to test that an application
+// survives this and picks up new passwords or tokens.
 //
-// Connections of listeners without a login stay open. ExpireLogins does nothing if the broker is stopped.
+// Connections without SASL stay open. ExpireLogins does nothing if the broker is stopped.
 func (k *Cluster) ExpireLogins() {
 	k.each(nil, func(b *server.Broker) { b.ExpireLogins() })
 }

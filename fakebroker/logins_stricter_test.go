@@ -12,11 +12,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// withUnknownUsers are the stories in which Apache Kafka refuses the first message of SCRAM, because the user has no password.
+// withUnknownUsers lists the recordings in which Apache Kafka rejects the first SCRAM message, because the user has no
+// credential.
 var withUnknownUsers = []string{"SCRAM-SHA-256 unknown user", "SCRAM-SHA-512 unknown user", "user name with =2C and =3D", "token id without tokenauth",
 	"carol: made, logs in, gets another password, logs in again, is removed"}
 
-// stricter changes a recorded story where this broker is stricter than Apache Kafka. DIFFERENCES.md lists the cases.
+// stricter adjusts a recording where this broker is stricter than Apache Kafka. DIFFERENCES.md lists the cases.
 func (s *story) stricter() {
 	answer := func(code float64, text, bytes string) map[string]any {
 		return map[string]any{"errorCode": code, "errorMessage": text, "authBytes": bytes, "sessionLifetimeMs": 0.0}

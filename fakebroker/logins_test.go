@@ -33,7 +33,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wirejson"
 )
 
-// A story is a connection to Apache Kafka 4.4.0, told frame by frame.
+// A recording holds the frames of one connection to Apache Kafka 4.4.0.
 type story struct {
 	Part, Case, Listener string
 	Frames               []storyFrame
@@ -47,7 +47,7 @@ type storyFrame struct {
 	Token      *string
 	TokenBytes string
 	Answer     map[string]any
-	End        string // "closed": there was no answer
+	End        string // "closed": there was no response
 	BareToken  *string
 	BareAnswer string
 	Note       string
@@ -84,7 +84,7 @@ func stories(t testing.TB) (all []story) {
 	return all
 }
 
-// provider signs the tokens of the stories again: its keys are not those of the recording.
+// provider signs the recorded tokens again, because its keys differ from those of the recording.
 type provider struct {
 	rsa *rsa.PrivateKey
 	ec  *ecdsa.PrivateKey
@@ -136,14 +136,15 @@ func (p provider) again(t testing.TB, name, token string) string {
 	return parts[0] + "." + parts[1] + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
-// TestLoginsEndAsAtApacheKafka replays the recorded connections: each answer, and whether the connection stays open.
+// TestLoginsEndAsAtApacheKafka replays the recorded connections. It compares each response, and whether the connection
+// stays open.
 func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 	keys, file := newProvider(t)
 	address := "file://" + path.Join("/", filepath.ToSlash(file))
 	all := stories(t)
 	const plain = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Unix(1_797_513_500, 0))) // when the stories were recorded
+		time.Sleep(time.Until(time.Unix(1_797_513_500, 0))) // the time of the recording
 		k := fakebroker.Start(t, fakebroker.User("alice", "alice-pw"), fakebroker.AddListener(fakebroker.Listener{Name: "PLAIN", Plain: true}),
 			fakebroker.AddListener(fakebroker.Listener{Name: "SASL"}), fakebroker.AddListener(fakebroker.Listener{Name: "OIDC"}), fakebroker.AddListener(fakebroker.Listener{Name: "REAUTH"}),
 			fakebroker.Properties(map[string]string{
@@ -171,7 +172,7 @@ func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 	})
 }
 
-// telling is one story told to this broker.
+// playback is the replay of one recording against this broker.
 type telling struct {
 	t           testing.TB
 	k           *fakebroker.Cluster
@@ -243,7 +244,7 @@ func (s *telling) bare(f *storyFrame, where string) (closed bool) {
 	return err != nil
 }
 
-// exchange sends a request and compares the answer.
+// exchange sends a request and compares the response.
 func (s *telling) exchange(f *storyFrame, where string) (closed bool) {
 	var req message.Request
 	for k := range wire.Keys {
@@ -326,7 +327,7 @@ func (s *telling) today(recorded []byte) []byte {
 	return recorded
 }
 
-// compareTokens compares an answer about delegation tokens. Times are compared with the time of the issue.
+// compareTokens compares a response about delegation tokens. Times are compared relative to the issue time.
 func (s *telling) compareTokens(f *storyFrame, resp message.Response, where string) {
 	got := asTree(s.t.(*testing.T), resp, f.Version)
 	if id, _ := f.Answer["tokenId"].(string); id != "" {

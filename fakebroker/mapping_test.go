@@ -18,8 +18,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wirejson"
 )
 
-// madeUp is the written list of the fields whose values differ between two runs of a broker, and how they are compared.
-// Every other field of every answer has to be equal.
+// madeUp lists the fields whose values differ between two runs of a broker, and how they are compared. All other fields
+// must be equal.
 var madeUp = map[string]func(m *mapping, want, got any) bool{
 	"topicId":                (*mapping).sameTopic,        // random: ours stands for theirs from the first time on; zero is none
 	"producerId":             (*mapping).sameProducer,     // from blocks; -1 is none
@@ -42,13 +42,13 @@ var madeUp = map[string]func(m *mapping, want, got any) bool{
 	"statusDetail":           (*mapping).sameWords,        // names topics in the order of a Java hash map
 }
 
-// timing are answers of the recording that tell a client to come back later: Apache Kafka 4.4 fetches its first block of
-// producer ids, makes an internal topic, or writes markers meanwhile. We answer when we are ready instead.
+// timing lists recorded responses that make a client retry, while Apache Kafka 4.4 fetches its first block of producer
+// ids, creates an internal topic, or writes markers. This broker waits and responds when it is ready.
 var timing = map[string]bool{"14": true, "15": true, "51": true}
 
-// orderedBy names the fields that tell the elements of an array apart. Apache Kafka answers topics, partitions, configs
-// and features in the order of a Java hash map, so arrays are compared in the order of these fields. Elements without
-// any of them (topics named by id) are compared in the order they came.
+// orderedBy names the fields that identify array elements. Apache Kafka returns topics, partitions, configs and
+// features in the order of a Java hash map, so arrays are sorted by these fields first. Elements without any of them,
+// such as topics named by id, keep their order.
 var orderedBy = []string{"apiKey", "name", "topicName", "topic", "resourceType", "resourceName", "partitionIndex", "index", "partition", "nodeId", "brokerId", "groupId", "memberId"}
 
 // mapping knows which of our made-up values stands for which of the recording's.
@@ -65,7 +65,7 @@ func (m *mapping) sameTopic(want, got any) bool {
 }
 func (m *mapping) sameSession(want, got any) bool { return m.same("sessionId", "0", want, got) }
 
-// sameProducer takes 0 on both sides for none, too: it is what an answer about an unknown transactional id has.
+// sameProducer also accepts 0 on both sides, which is the value for an unknown transactional id.
 func (m *mapping) sameProducer(want, got any) bool {
 	return fmt.Sprint(want) == "0" && fmt.Sprint(got) == "0" || m.same("producerId", "-1", want, got)
 }
@@ -252,7 +252,7 @@ func (m *mapping) replaceProducer(text string) string {
 	return base64.StdEncoding.EncodeToString(b)
 }
 
-// compare walks two answers and returns where they differ.
+// compare returns the differences between two responses.
 func (m *mapping) compare(key wire.Key, want, got map[string]any) []string {
 	if key == wire.KeyApiVersions {
 		if len(want["apiKeys"].([]any)) < len(got["apiKeys"].([]any)) {
@@ -351,7 +351,7 @@ func (m *mapping) byTopic(w, g []any) (_, _ []any) {
 	return w, ordered
 }
 
-// sorted orders two arrays of objects by the fields that tell their elements apart.
+// sorted orders two arrays of objects by their identifying fields.
 func sorted(a, b []any) (_, _ []any) { return sortedOne(a), sortedOne(b) }
 
 func sortedOne(a []any) []any {

@@ -6,11 +6,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// MemoryLimit sets how many bytes the brokers of a cluster in memory may hold together, replicas included. At the limit they act like a
-// full disk: producers get KAFKA_STORAGE_ERROR and retry, and reads go on. Deleting a topic makes room at once.
+// MemoryLimit sets how many bytes the brokers of an in-memory cluster may hold together, replicas included. The limit
+// acts like a full disk: producers get KAFKA_STORAGE_ERROR and retry, and reads continue. Deleting a topic frees its
+// memory at once.
 //
-// Without this option, all clusters of the process share a third of the memory that the process may use. That is the lowest of
-// GOMEMLIMIT, ulimit -d, ulimit -v, the limit of a container, and the physical memory. A cluster with a Dir has no such limit.
+// Without this option, all clusters of the process share a third of the memory that the process may use. That is the
+// lowest of GOMEMLIMIT, ulimit -d, ulimit -v, the limit of a container, and the physical memory. A cluster with a Dir
+// has no such limit.
 func MemoryLimit(bytes int64) Option {
 	return func(s *Settings) { s.MemoryLimit = bytes }
 }
@@ -32,14 +34,14 @@ func (s *Settings) quota() *vfs.Quota {
 	return vfs.NewQuota(s.MemoryLimit)
 }
 
-// charge has a quota count the data of a broker in memory; nil ends that.
+// charge makes q count the in-memory data of a broker; nil stops the counting.
 func (b *broker) charge(q *vfs.Quota) {
 	if disk, ok := b.fs.(*vfs.MemFS); ok && b.k.settings.lab.Disk == nil {
 		disk.Charge(q)
 	}
 }
 
-// discharge gives the memory of a cluster that has ended to the other clusters of the process.
+// discharge returns a closed cluster's share of the memory limit to the process.
 func (k *Cluster) discharge() {
 	for _, b := range k.brokers {
 		b.charge(nil)

@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// series is a line of Prometheus' text format, with what tells series apart.
+// series matches a line of Prometheus' text format, with its name and labels.
 var series = regexp.MustCompile(`^([a-zA-Z_][a-zA-Z0-9_]*(?:\{(?:[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\["\\n])*",?)+\})?) (\S+)$`)
 
 // metricsOf reads the page as Prometheus does: by series, which may come once.

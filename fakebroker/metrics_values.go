@@ -17,11 +17,11 @@ type Metrics struct {
 	Partitions, UnderReplicated, Offline int
 	// These count Events since the cluster started.
 	ControllerElections, LeaderElections, ISRShrinks, ISRExpansions int64
-	// Voters are the controllers as the active one sees them. It is empty if that one does not answer.
+	// Voters are the controllers as the active one sees them. It is empty if that one does not respond.
 	Voters []VoterMetrics
 	// Brokers are those that run.
 	Brokers []BrokerMetrics
-	// Requests has an entry for each kind of request that these brokers have answered since they started.
+	// Requests has an entry for each API that these brokers have served since they started.
 	Requests []APIMetrics
 }
 
@@ -38,7 +38,7 @@ type BrokerMetrics struct {
 	Uptime time.Duration
 	// HandlerIdle is the share of the time that the num.io.threads handlers had nothing to do, from 0 to 1.
 	HandlerIdle float64
-	// NetworkIdle is the same for writing answers, as if num.network.threads did that.
+	// NetworkIdle is the same for writing responses, as if num.network.threads threads did that.
 	NetworkIdle float64
 	// RequestQueue is the number of requests that wait for a handler. ControllerQueue is the number that wait for the controller.
 	RequestQueue, ControllerQueue int

@@ -10,26 +10,26 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 )
 
-// Clients stands for all clients in the methods of Net, beside the ids of brokers.
+// Clients stands for all clients where a method of Net takes a broker id.
 const Clients int32 = -1
 
-// Net is the network of a Cluster: between its brokers, and between clients and brokers. Its methods disturb it, until the NetFault that they
-// return is healed, or Heal is called. Several faults add up.
+// Net injects network faults, such as network partitions and latency, between brokers and between clients and brokers.
+// A fault lasts until its NetFault is healed or Heal is called. Several faults add up.
 //
-// Nothing gets lost for good: like TCP the network sends again what has not arrived, so it comes when the fault has ended, unless one side has
-// given up by then.
+// As with TCP, data is delayed rather than lost. It arrives when the fault ends, unless one side has closed the
+// connection by then.
 type Net struct {
 	k *Cluster
 
 	mu     sync.Mutex
 	faults []*NetFault
-	paused []int32 // brokers that hear and say nothing; see Pause
+	paused []int32 // brokers that Pause has cut off
 }
 
 // Net returns the network of the cluster.
 func (k *Cluster) Net() *Net { return &k.net }
 
-// clients is where clients stand in the network.
+// clients returns the clients' place in the mesh.
 func (k *Cluster) clients() network.Place { return network.Place{Mesh: k.mesh, Node: Clients} }
 
 // NetFault is a fault of the network. It prints as the Go code that makes it.
@@ -50,13 +50,13 @@ func (f *NetFault) Heal() {
 	f.net.set()
 }
 
-// Split cuts the network into two sides: the named brokers, and all others. Clients reach both sides, unless Clients are named, too: then
-// they are on that side.
+// Split creates a network partition between the named brokers and all others. Clients reach both sides. If Clients is
+// named too, they reach only the named side.
 //
-//	k.Net().Split(1)                        // broker 1 is alone, and clients do not notice at first
-//	k.Net().Split(2, 3, fakebroker.Clients) // nobody reaches broker 1
+//	k.Net().Split(1)                        // broker 1 is isolated, and clients do not notice at first
+//	k.Net().Split(2, 3, fakebroker.Clients) // neither brokers nor clients reach broker 1
 //
-// If a side has no majority of the controllers, its brokers lose their partitions to the other side, after broker.session.timeout.ms.
+// Brokers on a side without a majority of the controllers lose their leaderships after broker.session.timeout.ms.
 func (n *Net) Split(side ...int32) *NetFault {
 	withClients := slices.Contains(side, Clients)
 	return n.add("Split", side, func(from, to int32) network.Condition {
@@ -67,20 +67,20 @@ func (n *Net) Split(side ...int32) *NetFault {
 	})
 }
 
-// Drop loses everything between two brokers, or between a broker and Clients, in both directions.
+// Drop blocks all traffic between two brokers, or between a broker and Clients, in both directions.
 func (n *Net) Drop(a, b int32) *NetFault {
 	return n.add("Drop", []int32{a, b}, func(from, to int32) network.Condition {
 		return network.Condition{Cut: from == a && to == b || from == b && to == a}
 	})
 }
 
-// OneWay loses what from sends to to. The other direction works.
+// OneWay blocks the traffic from one broker, or Clients, to another. The other direction works.
 func (n *Net) OneWay(from, to int32) *NetFault {
 	return n.add("OneWay", []int32{from, to}, func(a, b int32) network.Condition { return network.Condition{Cut: a == from && b == to} })
 }
 
-// Delay makes everything that the named brokers or Clients send or get arrive later, by d in each direction. Without names the whole network
-// is slow. A request and its answer take 2*d.
+// Delay adds the latency d in each direction to all traffic of the named brokers or Clients. Without names it applies
+// to the whole network. A request and its response take 2*d.
 func (n *Net) Delay(d time.Duration, of ...int32) *NetFault {
 	return n.add("Delay", of, func(from, to int32) network.Condition {
 		if len(of) > 0 && !slices.Contains(of, from) && !slices.Contains(of, to) {
@@ -98,7 +98,7 @@ func (n *Net) Heal() {
 	n.set()
 }
 
-// add begins a fault. Its code has the arguments first, and then the nodes.
+// add starts a fault. Its printed call has args first, then the nodes.
 func (n *Net) add(method string, nodes []int32, does func(from, to int32) network.Condition, args ...string) *NetFault {
 	for _, id := range nodes {
 		if name := fmt.Sprint(id); id != Clients {
@@ -116,7 +116,7 @@ func (n *Net) add(method string, nodes []int32, does func(from, to int32) networ
 	return f
 }
 
-// set puts the faults into force. mu is held.
+// set applies the current faults to the mesh. n.mu must be held.
 func (n *Net) set() {
 	faults, paused := slices.Clone(n.faults), slices.Clone(n.paused)
 	n.k.mesh.Judge(func(from, to int32) (all network.Condition) {

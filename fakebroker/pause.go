@@ -8,9 +8,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// Pause stops the named brokers, or all, where they are, as SIGSTOP does, or a long garbage collection. Connections stay open, and nobody gets
-// an answer. Writes to the disk wait, too. After broker.session.timeout.ms others take over, and the paused broker does not know it when
-// Resume wakes it. The clocks of a paused broker go on. Pause does nothing for brokers that are stopped or paused.
+// Pause freezes the named brokers, or all, like SIGSTOP or a long garbage collection. Connections stay open, but there
+// are no responses and no disk writes. After broker.session.timeout.ms other brokers take over, which the paused broker
+// does not know when it resumes. Its clock keeps running. Pause does nothing to brokers that are stopped or paused.
 func (k *Cluster) Pause(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error {
 		for _, b := range all {
@@ -21,9 +21,9 @@ func (k *Cluster) Pause(ctx context.Context, brokers ...int32) error {
 			k.net.pause(b.id, true)
 			asleep, stands := make(chan struct{}), make(chan struct{})
 			b.asleep = asleep
-			go func(p *vfs.Process) { // ends by wake
+			go func(p *vfs.Process) { // ends at wake
 				for log := range s.Storage().Logs() {
-					log.LogEndOffset() // opens it, which may write: later a test could not look at it
+					log.LogEndOffset() // opening may write, so do it now: tests read logs during the pause
 				}
 				p.Pause(func() { close(stands); <-asleep })
 			}(b.process)
@@ -38,7 +38,7 @@ func (k *Cluster) Pause(ctx context.Context, brokers ...int32) error {
 	})
 }
 
-// Resume lets the named brokers, or all, go on after a Pause. What was sent to them arrives now.
+// Resume ends the Pause of the named brokers, or of all. What was sent to them arrives now.
 func (k *Cluster) Resume(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error {
 		for _, b := range all {
@@ -48,7 +48,7 @@ func (k *Cluster) Resume(ctx context.Context, brokers ...int32) error {
 	})
 }
 
-// wake ends a Pause. The life slot is held.
+// wake ends a Pause. The caller must hold b.life.
 func (b *broker) wake() {
 	if b.asleep != nil {
 		b.wakeDisk()
@@ -56,7 +56,7 @@ func (b *broker) wake() {
 	}
 }
 
-// wakeDisk is the first half of wake.
+// wakeDisk unblocks the disk of a paused broker, but not its network.
 func (b *broker) wakeDisk() {
 	if b.asleep != nil {
 		close(b.asleep)
@@ -64,7 +64,7 @@ func (b *broker) wakeDisk() {
 	}
 }
 
-// pause makes a broker deaf and dumb, or ends that.
+// pause cuts a broker off from the network, or reconnects it.
 func (n *Net) pause(broker int32, yes bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

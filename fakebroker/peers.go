@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
-// labPeers is the way to the other nodes of a lab, each of which is a Cluster of its own; see door.Lab. It is nil if there is none. The
-// controller listens where the voters say.
+// labPeers returns the settings for reaching other nodes when each is its own Cluster on a shared mesh (hooks.Lab), or
+// nil. The controller listens at its address in the voter list.
 func (b *broker) labPeers() *node.Peers {
 	lab := &b.k.settings.lab
 	if lab.Mesh == nil {

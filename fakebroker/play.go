@@ -11,15 +11,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Play carries out a schedule while the test continues. It returns when the outages with At 0 have begun. wait returns when all
-// are over and their brokers run again:
+// Play runs a schedule while the test continues. It returns when the outages with At 0 have started. wait returns when
+// all are over and their brokers run again:
 //
 //	wait := k.Play(ctx, fakebroker.Schedule{{At: time.Second, For: time.Minute, Broker: 1, Is: fakebroker.Killed}})
 //	runShop(t, k)
 //	require.NoError(t, wait())
 //
-// Outages may overlap. One that ends or pauses a broker begins only when the broker is back from the last such one. If ctx ends,
-// so do the outages, but no broker is restarted. If the schedule does not fit the cluster, nothing happens, and wait says why.
+// Outages may overlap, but those that stop or pause the same broker run one after the other. If ctx ends, the outages
+// end and no broker is restarted. If the schedule is invalid for the cluster, nothing happens and wait returns the
+// reason.
 func (k *Cluster) Play(ctx context.Context, s Schedule) (wait func() error) {
 	err := begun(ctx)
 	for _, o := range s {
@@ -45,7 +46,7 @@ func (k *Cluster) Play(ctx context.Context, s Schedule) (wait func() error) {
 	return func() error { all.Wait(); return errors.Join(errs...) }
 }
 
-// fits returns why an outage cannot happen in this cluster.
+// validateOutage returns an error if an outage cannot happen in this cluster.
 func (k *Cluster) fits(o Outage) error {
 	ids := []int32{o.Broker}
 	switch {
@@ -64,7 +65,7 @@ func (k *Cluster) fits(o Outage) error {
 	return err
 }
 
-// suffer takes the broker through an outage.
+// scheduleOutage waits for the outage's start time and runs it.
 func (b *broker) suffer(ctx context.Context, o Outage, began func()) error {
 	if err := sleep(ctx, o.At); err != nil {
 		return err
@@ -80,7 +81,7 @@ func (t Trouble) ends() bool {
 	return t == Killed || t == Stopped || t == PoweredOff || t == BrokenDisk
 }
 
-// endure is an outage from its beginning to its end.
+// runOutage starts an outage, waits for its duration, and repairs the broker.
 func (b *broker) endure(ctx context.Context, o Outage, began func()) error {
 	heal, err := b.strike(ctx, o)
 	if err != nil {
@@ -105,7 +106,7 @@ func (b *broker) endure(ctx context.Context, o Outage, began func()) error {
 	return nil
 }
 
-// alone calls f when no other outage has ended or paused the broker.
+// withOutageLock calls f once no other outage has the broker stopped or paused.
 func (b *broker) alone(ctx context.Context, f func() error) error {
 	select {
 	case b.outage <- struct{}{}:
@@ -116,7 +117,7 @@ func (b *broker) alone(ctx context.Context, f func() error) error {
 	}
 }
 
-// strike begins an outage.
+// startOutage starts an outage and returns the function that ends it.
 func (b *broker) strike(ctx context.Context, o Outage) (heal func(), err error) {
 	k, heal := b.k, func() {}
 	disk := func(delay time.Duration, err error) func() {
@@ -126,7 +127,7 @@ func (b *broker) strike(ctx context.Context, o Outage) (heal func(), err error) 
 	case Killed:
 		err = k.Kill(ctx, b.id)
 	case Stopped:
-		_ = k.Stop(ctx, b.id) // other outages may keep it from stopping in good order
+		_ = k.Stop(ctx, b.id) // other outages may prevent a clean shutdown
 	case PoweredOff:
 		err = k.PowerOff(ctx, b.id)
 	case Paused:
@@ -153,7 +154,8 @@ func (b *broker) strike(ctx context.Context, o Outage) (heal func(), err error) 
 	return heal, err
 }
 
-// revive restarts the broker as a supervisor does: each second, while a bad disk or missing controllers prevent it.
+// revive restarts the broker like a supervisor. It retries each second while a bad disk or a missing quorum prevents
+// the start.
 func (b *broker) revive(ctx context.Context) error {
 	for {
 		passes := !b.k.disk.healthy()

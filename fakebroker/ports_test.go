@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// TestClientsAtTheWrongPort sends what clients say first to listeners that want something else: TLS to a plain one, HTTP, and so on. The
-// answers are of the kind that Apache Kafka 4.4.0 gave.
+// TestClientsAtTheWrongPort sends the first bytes of other protocols to a listener: TLS to a plain one, HTTP, and so
+// on. The reactions must be of the same kind as Apache Kafka 4.4.0's.
 func TestClientsAtTheWrongPort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ca := fakebroker.NewAuthority()
@@ -50,7 +50,7 @@ func TestClientsAtTheWrongPort(t *testing.T) {
 				require.Equal(t, want[0], got[0], what)
 			}
 			if s.OpenAfter != nil {
-				for err == nil { // the rest of the answer
+				for err == nil { // the rest of the response
 					_, err = conn.Read(make([]byte, 1000))
 				}
 				require.Equal(t, *s.OpenAfter, os.IsTimeout(err), "%s: open after it: %v", what, err)

@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 )
 
-// Tests print what they have, and CI keeps it. So nothing here prints a password, whatever the verb of package fmt.
+// Tests print these values, and CI keeps the output. So no method here prints a password, for any verb of package fmt.
 
 // String returns the settings on one line, without secrets.
 func (s Settings) String() string {
@@ -26,14 +26,14 @@ func (s Settings) String() string {
 		where, len(s.Listeners), s.TLS != nil, len(s.Users), len(s.Topics), shown)
 }
 
-// GoString returns the same.
+// GoString returns the same as String.
 func (s Settings) GoString() string { return s.String() }
 
-// MarshalText returns the same, for JSON.
+// MarshalText returns the same as String, for JSON.
 func (s Settings) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// String returns where clients connect to.
+// String returns the addresses that clients connect to.
 func (k *Cluster) String() string { return "fakebroker at " + strings.Join(k.Addrs(), ",") }
 
-// GoString returns the same.
+// GoString returns the same as String.
 func (k *Cluster) GoString() string { return k.String() }

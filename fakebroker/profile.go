@@ -5,19 +5,19 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 )
 
-// Profile makes the cluster behave like an older release of Apache Kafka, or like a hosted service. Use it to test your program
-// against what you run in production. The names are:
+// Profile makes the cluster behave like an older release of Apache Kafka, or like a hosted service. Use it to test your
+// program against what you run in production. The names are:
 //
 //	"2.1" to "4.4"                    the requests, versions and features of that release
 //	"eventhubs", "eventhubs-premium"  Azure Event Hubs: Standard has no transactions and no compression
-//	"msk", "msk-serverless"           Amazon MSK, which limits the rate of logins
+//	"msk", "msk-serverless"           Amazon MSK, which limits the rate of authentications
 //	"confluent-cloud", "redpanda", "warpstream"
 //
-// New returns an error for any other name. The profile of a service follows its documentation, and was not compared with the
-// service. The file docs/profiles.md lists what each one imitates.
+// New returns an error for any other name. The profile of a service follows its documentation, and was not compared
+// with the service. The file docs/profiles.md lists what each one imitates.
 //
-// Only clients see the profile. The methods of Cluster and the traffic between brokers work as without one. Config and Feature
-// override its defaults. A fork has the same profile; a Dir or a Snapshot does not store it.
+// Only clients see the profile. The methods of Cluster and the traffic between brokers work as without one. Config and
+// Feature override its defaults. A fork has the same profile; a Dir or a Snapshot does not store it.
 func Profile(name string) Option {
 	return func(s *Settings) { s.profileName = name }
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// QuotaSpec is a quota: how much a client may do per second. A rate of zero is no limit.
+// QuotaSpec is a client quota, as rates per second. A rate of zero means no limit.
 //
-// A client above its quota is slowed down, not refused: the broker answers, and then reads nothing from the connection for a while. The
-// client learns the time from the answer. Only changes of topics above ControllerMutationRate are refused, with
+// A client above its quota is throttled: the broker responds with a throttle time, and reads nothing from the
+// connection for that long. Only topic changes above ControllerMutationRate are rejected, with
 // THROTTLING_QUOTA_EXCEEDED.
 type QuotaSpec struct {
-	User     string // the user that it is for; needs a login
-	ClientID string // the client.id that it is for. With neither, it is for every client.id without a quota of its own.
+	User     string // the user that it applies to; needs authentication
+	ClientID string // the client.id that it applies to. If both are empty, it is the default client.id quota.
 
 	ProducerByteRate       float64 // bytes written
 	ConsumerByteRate       float64 // bytes read
@@ -26,15 +26,15 @@ type QuotaSpec struct {
 	ControllerMutationRate float64 // partitions created and deleted
 }
 
-// Quota limits clients from the start. Clients can change quotas later. Quotas count over the last eleven seconds, so that short peaks are
-// allowed: quota.window.num and quota.window.size.seconds.
+// Quota sets a client quota at the start. Admin clients can change it later. Rates are measured over the last eleven
+// seconds, which allows short bursts (quota.window.num and quota.window.size.seconds).
 //
 //	fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "billing", ProducerByteRate: 10_000})
 func Quota(q QuotaSpec) Option {
 	return func(s *Settings) { s.Quotas = append(s.Quotas, q) }
 }
 
-// String returns for whom the quota is.
+// String returns the user and client id that the quota applies to.
 func (q QuotaSpec) String() string {
 	switch {
 	case q.User != "" && q.ClientID != "":

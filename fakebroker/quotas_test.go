@@ -33,7 +33,7 @@ func took(f func()) time.Duration {
 	return time.Since(start)
 }
 
-// The answer comes at once, and the next request of the connection waits for the throttle time of the answer before.
+// The response comes at once, and the connection's next request waits for its throttle time.
 func TestAProducerOverItsQuotaIsSilentForTheTimeThatItIsTold(t *testing.T) {
 	limited(t, "producer_byte_rate", 10_000, func(t *testing.T, k *fakebroker.Cluster, c *rawClient) {
 		write := func(acks int16) (ms int32) {

@@ -16,8 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// rawClient speaks frames to a broker: the tests of this package use no client code of ours, so that a client's mistake
-// cannot hide a broker's.
+// rawClient sends frames to a broker without this module's client, so that a client bug cannot hide a broker bug.
 type rawClient struct {
 	t    testing.TB
 	conn net.Conn
@@ -50,7 +49,7 @@ func (c *rawClient) send(version int16, req message.Request) {
 	require.NoError(c.t, err)
 }
 
-// receive reads the answer to the last request into resp.
+// receive reads the response to the last request into resp.
 func (c *rawClient) receive(version int16, resp message.Response) {
 	c.t.Helper()
 	b, err := c.frame()
@@ -74,7 +73,7 @@ func (c *rawClient) frame() ([]byte, error) {
 	return b, err
 }
 
-// call sends a request and returns its answer.
+// call sends a request and returns its response.
 func call[R message.Response](c *rawClient, version int16, req message.Request) R {
 	c.t.Helper()
 	c.send(version, req)
@@ -115,14 +114,14 @@ func produceRequest(topic string, partition int32, acks int16, records []byte) *
 	}}}
 }
 
-// produce appends one batch with acks=all and returns the partition's answer.
+// produce appends one batch with acks=all and returns the partition's response.
 func produce(c *rawClient, topic string, partition int32, records []byte) message.PartitionProduceResponse {
 	c.t.Helper()
 	resp := call[*message.ProduceResponse](c, 12, produceRequest(topic, partition, -1, records))
 	return resp.Responses[0].PartitionResponses[0]
 }
 
-// fetchRequest asks for one partition outside any session.
+// fetchRequest builds a Fetch for one partition, without a session.
 func fetchRequest(topic string, partition int32, offset int64) *message.FetchRequest {
 	req := message.NewFetchRequest()
 	req.MaxWaitMs, req.MinBytes, req.MaxBytes = 500, 1, 1<<20
@@ -133,7 +132,7 @@ func fetchRequest(topic string, partition int32, offset int64) *message.FetchReq
 	return req
 }
 
-// values takes the records of an answer apart.
+// values returns the record values of a response.
 func values(t testing.TB, raw []byte) []string {
 	t.Helper()
 	var all []string

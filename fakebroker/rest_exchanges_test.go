@@ -34,8 +34,9 @@ var restProperties = map[string]string{
 	"group.streams.topology.description.plugin.class": "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin",
 }
 
-// The test replays what one Apache Kafka 4.4.0 answered about share groups, streams groups, metrics of clients and loggers. Each request
-// comes at the recorded time, because locks and sessions end. The answers have to be the same, and so do the coordinators' records.
+// The test replays a recording of Apache Kafka 4.4.0 for share groups, streams groups, client metrics and loggers. Each
+// request is sent at its recorded time, because locks and sessions expire. The responses and the coordinators' records
+// must be the same.
 func TestShareStreamsAndTelemetryExchangesOfApacheKafka(t *testing.T) {
 	all := readExchanges(t, "testdata/rest_exchanges.jsonl.gz")
 	require.Len(t, all, 948)
@@ -114,7 +115,7 @@ func explained(m *mapping, want, got any) bool {
 	return want == nil || want == "" || m.present(want, got)
 }
 
-// shareMadeUp are fields that need not be equal in answers about share groups.
+// shareMadeUp lists the fields that may differ in responses about share groups.
 var shareMadeUp = map[string]func(m *mapping, want, got any) bool{
 	// Ours say why where Apache Kafka's have only a code.
 	"errorMessage":            explained,
@@ -160,9 +161,9 @@ func sameButTimes(want, got any) bool {
 	return len(w) == 0 && len(g) == 0
 }
 
-// restDifferences are the exchanges that Apache Kafka answers in another way, on purpose; "" for those that are not replayed.
+// restDifferences lists the exchanges in which this broker differs on purpose; "" marks those that are not replayed.
 var restDifferences = map[int]string{
-	1: "", 3: "", 5: "", 412: "", // Apache Kafka was not ready yet, and was asked again
+	1: "", 3: "", 5: "", 412: "", // Apache Kafka was not ready yet, and the request was retried
 
 	454: "after the log start has moved, the first fetch has records already",
 	455: "the same; and records below the log start are not given out",
@@ -176,7 +177,7 @@ var restDifferences = map[int]string{
 	728: "a filter by the state NotReady finds nothing at Apache Kafka",
 }
 
-// expectDifference wants an answer that is not Apache Kafka's, so that the list does not grow old.
+// expectDifference requires a response that differs from Apache Kafka's, so that the list stays current.
 func (r *replay) expectDifference(e *exchange, why string) {
 	n := 0
 	r.expected = &n

@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// Trouble is what happens to a broker in an Outage.
+// Trouble is the kind of fault in an Outage.
 type Trouble uint8
 
-// Kinds of trouble.
+// The kinds of faults.
 const (
 	Killed      Trouble = iota + 1 // Cluster.Kill, and a restart at the end
 	Stopped                        // Cluster.Stop, and a restart
 	PoweredOff                     // Cluster.PowerOff, and a restart; it needs the option PowerCuts
 	Paused                         // Cluster.Pause
-	SplitOff                       // other brokers do not reach it; clients do
-	Unreachable                    // nobody reaches it
+	SplitOff                       // a network partition from the other brokers; clients still reach it
+	Unreachable                    // neither brokers nor clients reach it
 	Unheard                        // what it sends to the broker Other does not arrive
-	SlowNetwork                    // all that it sends and gets is late, by By
+	SlowNetwork                    // all its traffic is delayed by By
 	SlowDisk                       // each write takes By
 	FullDisk                       // writes fail with ENOSPC
 	BrokenDisk                     // writes fail with EIO, and the broker restarts at the end
@@ -37,7 +37,7 @@ func (t Trouble) String() string {
 		"FullDisk", "BrokenDisk", "WrongClock"}[t-Killed]
 }
 
-// Outage is trouble of one broker for some time.
+// Outage is a fault of one broker for some time.
 type Outage struct {
 	At     time.Duration // when it begins, after the call of Play
 	For    time.Duration // how long it lasts
@@ -59,7 +59,7 @@ func (o Outage) String() string {
 	return s + "}"
 }
 
-// Schedule says what goes wrong in a cluster, and when. Write one, or draw one with RandomSchedule. Cluster.Play carries it out.
+// Schedule is a list of outages. Write one, or generate one with RandomSchedule. Cluster.Play runs it.
 type Schedule []Outage
 
 // String returns the schedule as Go code that you can copy into a test.
@@ -71,9 +71,9 @@ func (s Schedule) String() string {
 	return "fakebroker.Schedule{\n" + b.String() + "}"
 }
 
-// RandomSchedule returns three to eight outages of the brokers 1 to n that begin within a time, and last for up to half of it. The same
-// arguments give the same schedule. It draws from the named kinds. Without any it draws from all but PoweredOff, so no acknowledged
-// record gets lost. Without brokers or time the schedule is empty.
+// RandomSchedule returns three to eight outages of the brokers 1 to n. They start within the given time and last up to
+// half of it. The same arguments give the same schedule. It picks from the named kinds, or by default from all but
+// PoweredOff, so that no acknowledged record is lost. The schedule is empty if n or within is not positive.
 func RandomSchedule(seed uint64, n int, within time.Duration, kinds ...Trouble) (s Schedule) {
 	if n < 1 || within <= 0 {
 		return nil
@@ -103,8 +103,8 @@ func RandomSchedule(seed uint64, n int, within time.Duration, kinds ...Trouble) 
 	return s
 }
 
-// Shrink returns a smaller schedule with which a test still fails. It leaves out each outage that is not necessary, and halves the
-// others as long as they last for two seconds. fails runs the test with a schedule, on a new cluster or a Fork.
+// Shrink returns a smaller schedule with which a test still fails. It drops each outage that is not needed, and halves
+// the others while they last two seconds or more. fails must run the test with a schedule, on a new cluster or a Fork.
 func (s Schedule) Shrink(fails func(Schedule) bool) Schedule {
 	for i := 0; i < len(s); i++ {
 		if fewer := slices.Delete(slices.Clone(s), i, i+1); fails(fewer) {

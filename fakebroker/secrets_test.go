@@ -47,7 +47,7 @@ func (h *heard) say(values ...any) {
 	}
 }
 
-// tells prints every event of a client.
+// eventPrinter prints every event of a client.
 type tells struct {
 	client.NopObserver
 	heard *heard
@@ -138,7 +138,7 @@ func TestNoSecretIsPrinted(t *testing.T) {
 	for _, cfg := range []any{producer.DefaultConfig(), consumer.DefaultConfig(), txn.DefaultConfig()} {
 		h.say(cfg)
 	}
-	c, trusting := rawConnect(t, k), ca.Trust() // a broker may repeat what it cannot read, in its log or in an answer
+	c, trusting := rawConnect(t, k), ca.Trust() // a broker may echo unreadable input in its log or in a response
 	trusting.ServerName = "localhost"
 	c.conn = tls.Client(c.conn, trusting)
 	hello := call[*message.SaslHandshakeResponse](c, 1, &message.SaslHandshakeRequest{Mechanism: "PLAIN"})

@@ -136,7 +136,7 @@ func TestIdempotentProducerOverRestart(t *testing.T) {
 	c := connect(t, k)
 	init := func() *message.InitProducerIdResponse {
 		req := message.NewInitProducerIdRequest()
-		req.TransactionalId = nil // the default is the empty id, which nobody may use
+		req.TransactionalId = nil // the default is the empty id, which is invalid
 		return call[*message.InitProducerIdResponse](c, 4, req)
 	}
 	first := init()

@@ -31,7 +31,8 @@ func Properties(all map[string]string) Option {
 // listenerKeys are the properties that become Settings.Listeners.
 var listenerKeys = []string{"listeners", "advertised.listeners", "listener.security.protocol.map", "controller.listener.names"}
 
-// adopt turns the properties that are settings, too, into these: listeners and log dirs. What it leaves, validate refuses.
+// adopt moves listeners and log dirs from the properties into the settings. validate rejects reserved properties that
+// remain.
 func (s *Settings) adopt() error {
 	if roles, ok := s.Properties["process.roles"]; ok {
 		all := config.SplitList(roles)
@@ -111,7 +112,8 @@ func (s *Settings) adoptListeners() error {
 	return errors.Join(errs...)
 }
 
-// secure decides how a listener is secured: by its properties, or by the settings. Mechanisms of its own make clients log in, too.
+// secure decides from its properties or the settings whether a listener uses TLS and SASL. A listener with its own
+// sasl.enabled.mechanisms requires SASL.
 func (l *bound) secure(s *Settings) {
 	l.tls = l.spec.TLS
 	_, mechanisms := s.Properties["listener.name."+strings.ToLower(l.spec.Name)+".sasl.enabled.mechanisms"]

@@ -30,8 +30,8 @@ type ShareGroup struct {
 // SharePartition is one partition as a share group sees it.
 type SharePartition struct {
 	TopicPartition
-	Start   int64         // all records below it are accepted or given up; -1 until a member fetches
-	Records []ShareRecord // from Start to the last record that was handed out
+	Start   int64         // all records below it are finished; -1 until a member fetches
+	Records []ShareRecord // from Start to the last delivered record
 }
 
 // ShareRecord is the state of one record in a share group.
@@ -99,7 +99,7 @@ func (k *Cluster) ShareGroup(ctx context.Context, id string) (*ShareGroup, error
 	return g, nil
 }
 
-// sharePartition asks the leader, and the share coordinator if no member reads from the leader.
+// sharePartition reads the state from the partition leader or, if that has not loaded it, from the share coordinator.
 func (k *Cluster) sharePartition(ctx context.Context, topic string, key share.Key) (SharePartition, error) {
 	p := SharePartition{TopicPartition: TopicPartition{topic, key.Partition}}
 	var ranges []sharepartition.Range
@@ -119,7 +119,7 @@ func (k *Cluster) sharePartition(ctx context.Context, topic string, key share.Ke
 	return p, err
 }
 
-// awaitShare waits until check says so of what the share coordinator has stored.
+// awaitShare waits until check is true for the state in the share coordinator.
 func (k *Cluster) awaitShare(ctx context.Context, key share.Key, check func(*sharepartition.Partition) bool) error {
 	if err := k.AwaitTopic(ctx, sharesTopic); err != nil {
 		return err
@@ -127,8 +127,8 @@ func (k *Cluster) awaitShare(ctx context.Context, key share.Key, check func(*sha
 	return k.atCoordinator(ctx, sharesTopic, key.String(), func(ctx context.Context, b *server.Broker) error { return b.AwaitShare(ctx, key, check) })
 }
 
-// ExpireLocks ends all locks of a share group now, as if share.record.lock.duration.ms had passed. The records go to the next member
-// that fetches. The holders learn it when they answer or renew.
+// ExpireLocks expires all acquisition locks of a share group now, as if share.record.lock.duration.ms had passed. The
+// records go to the next member that fetches. The previous holders get an error when they acknowledge or renew them.
 func (k *Cluster) ExpireLocks(ctx context.Context, group string) error {
 	return k.all(ctx, func(_ context.Context, b *server.Broker) error {
 		b.ExpireLocks(group)
@@ -148,7 +148,7 @@ func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error 
 		for left, open := "no member has joined", false; left != ""; {
 			err := k.awaitShare(ctx, share.Key{Group: group, Topic: t.ID, Partition: index}, func(s *sharepartition.Partition) bool {
 				why, isOpen := k.unfinished(ctx, s, topic, index)
-				if ctx.Err() != nil { // it may have cut the look short
+				if ctx.Err() != nil { // the check may have been interrupted
 					return false
 				}
 				left, open = why, isOpen
@@ -165,8 +165,8 @@ func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error 
 	return nil
 }
 
-// unfinished names the first record that a share group has not finished, if there is one. open means that something else is missing,
-// which is no event of the group: a leader, or the end of a transaction.
+// unfinished describes the first record that a share group has not finished, or returns "". open means that only
+// something outside the group is pending: a leader, replication, or the end of a transaction.
 func (k *Cluster) unfinished(ctx context.Context, s *sharepartition.Partition, topic string, index int32) (left string, open bool) {
 	log, err := k.log(topic, index)
 	if err != nil {

@@ -54,7 +54,7 @@ func (b *borrower) fetch(n int32) []message.AcquiredRecords {
 	return call[*message.ShareFetchResponse](b.rawClient, 2, b.fetching(n)).Responses[0].Partitions[0].AcquiredRecords
 }
 
-// The answers of a borrower.
+// The acknowledge types.
 const accept, release, reject int8 = 1, 2, 3
 
 func (b *borrower) answering(first int64, kinds ...int8) *message.ShareAcknowledgeRequest {
@@ -68,7 +68,7 @@ func (b *borrower) answer(first int64, kinds ...int8) error {
 	return errcode.Code(call[*message.ShareAcknowledgeResponse](b.rawClient, 2, b.answering(first, kinds...)).Responses[0].Partitions[0].ErrorCode).Err()
 }
 
-// A commit is answered before its markers are written. Until then its records look like those of an open transaction.
+// EndTxn responds before its markers are written. Until then the records look like those of an open transaction.
 func TestAwaitAcceptedWaitsForTheEndOfATransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, ann := startQueue(t)

@@ -15,18 +15,19 @@ import (
 type Snapshot struct {
 	brokers []*brokerData
 
-	// A copy for a single fork of a cluster with a Dir is in folders: Dir and MoreDirs of the fork.
+	// dirs is set instead of in-memory data when one fork copies a cluster with a Dir. They become its Dir and
+	// MoreDirs.
 	folders []string
-	scrap   bool // the folders go with the test
+	scrap   bool // dirs are removed when the test ends
 }
 
 // brokerData is one broker's part of a Snapshot.
 type brokerData struct {
-	of      checkpoint.MetaProperties // whose data it is
-	disk    *vfs.MemFS                // the data is in memoryDir; nil if it is in folders
+	of      checkpoint.MetaProperties // its cluster id and node id
+	disk    *vfs.MemFS                // the data, under memoryDir; nil if it is in Snapshot.dirs
 	more    []string                  // the log dirs besides the first
-	single  bool                      // it is for a single fork, which may write to it
-	running bool                      // the broker ran among others, and the copy takes its place
+	single  bool                      // only one fork uses it, so it needs no further clone
+	running bool                      // copied from a running broker in a cluster of several
 }
 
 // Snapshot returns the data of all brokers at one moment, with everything that was acknowledged before the call. The cluster
@@ -54,7 +55,7 @@ func (k *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
 // dirs returns the log dirs in memory.
 func (d *brokerData) dirs() []string { return append([]string{memoryDir}, d.more...) }
 
-// beside returns names for n log dirs beside the first.
+// siblingDirs returns names for n further log dirs next to first.
 func beside(first string, n int) (dirs []string) {
 	for i := range n {
 		dirs = append(dirs, fmt.Sprintf("%s-%d", first, i+2))
@@ -62,7 +63,7 @@ func beside(first string, n int) (dirs []string) {
 	return dirs
 }
 
-// remove removes a copy that is in folders.
+// remove deletes the directories of a copy on disk.
 func (s *Snapshot) remove() (err error) {
 	for _, dir := range s.folders {
 		err = errors.Join(err, os.RemoveAll(dir))
@@ -70,7 +71,7 @@ func (s *Snapshot) remove() (err error) {
 	return err
 }
 
-// begin puts copied data where a new broker has its own.
+// loadCopy gives a new broker the copied data.
 func (b *broker) begin(d *brokerData) error {
 	b.copied, b.resumes = true, d.running
 	switch s := b.k.settings; {
@@ -94,13 +95,15 @@ func (b *broker) begin(d *brokerData) error {
 	return nil
 }
 
-// From makes Start and New begin with the data of a Snapshot, as many clusters as you like, also at the same time:
+// From makes Start and New begin with the data of a Snapshot. Any number of clusters can use one Snapshot, also at the
+// same time:
 //
 //	k := fakebroker.Start(t, fakebroker.From(seeded))
 //
-// A Snapshot has no settings such as User or Config: give them again. Topic leaves a topic that exists as it is. The brokers, their ids, the
-// cluster id and feature levels come with the data: New returns an error if Brokers, NodeID or ClusterID differ, or if there is a
-// Feature. With a Dir the data is copied to that folder, which must be empty or new; further log dirs are beside it.
+// A Snapshot holds no settings such as User or Config: pass them again. Topic leaves an existing topic unchanged. The
+// brokers, their ids, the cluster id and the feature levels come with the data. New returns an error if Brokers, NodeID
+// or ClusterID differ, or if Feature is used. With a Dir the data is copied to that directory, which must be empty or
+// new; further log dirs are beside it.
 func From(s *Snapshot) Option {
 	if s == nil {
 		s = &Snapshot{}
@@ -108,7 +111,7 @@ func From(s *Snapshot) Option {
 	return func(t *Settings) { t.from = s }
 }
 
-// misfits returns what the settings want otherwise than the data has it.
+// conflicts returns an error for each setting that contradicts the copied data.
 func (s *Snapshot) misfits(want *Settings) (errs []error) {
 	if len(s.brokers) == 0 {
 		return []error{errors.New("From has no Snapshot: check the error of the call that returns it")}

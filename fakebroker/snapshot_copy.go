@@ -12,7 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// copy returns the data for a single cluster. That of a cluster with a Dir is copied to dir, or to a new folder beside it.
+// copy returns the data for one new cluster. Data on disk is copied to dir or, if that is empty, to a new directory
+// beside the original.
 func (k *Cluster) copy(ctx context.Context, dir string) (*Snapshot, error) {
 	s := new(Snapshot)
 	return s, k.exclusive(ctx, nil, func(all []*broker) (err error) {
@@ -41,7 +42,8 @@ func (k *Cluster) copy(ctx context.Context, dir string) (*Snapshot, error) {
 	})
 }
 
-// atOneMoment calls f while none of the brokers writes to its disk. Else a follower's copy could have records that its leader's lacks.
+// withWritesPaused calls f while no broker writes to its disk. Otherwise a follower's copy could have records that its
+// leader's lacks.
 func atOneMoment(all []*broker, f func()) {
 	switch {
 	case len(all) == 0:
@@ -53,7 +55,8 @@ func atOneMoment(all []*broker, f func()) {
 	}
 }
 
-// beforeCopy calls f for each broker that can write to its disk now. The copies of the others start as after a crash.
+// beforeCopy calls f for each broker that can write to its disk now. The copies of the others start with crash
+// recovery.
 func (k *Cluster) beforeCopy(f func(*server.Broker)) {
 	for _, b := range k.brokers {
 		if running, err := b.running(); err == nil && b.asleep == nil && k.disk.healthy() {
@@ -64,7 +67,7 @@ func (k *Cluster) beforeCopy(f func(*server.Broker)) {
 
 func (k *Cluster) copyMemory(s *Snapshot) (err error) {
 	k.beforeCopy((*server.Broker).Settle)
-	atOneMoment(k.brokers[1:], func() { // a clone is of one moment by itself, so one broker need not wait
+	atOneMoment(k.brokers[1:], func() { // Clone is atomic, so the first broker need not pause
 		for i, b := range k.brokers {
 			s.brokers[i].disk = b.fs.(*vfs.MemFS).Clone()
 		}
@@ -81,7 +84,7 @@ func (k *Cluster) copyFolders(s *Snapshot, dir string) (err error) {
 	own := k.settings.dirs()
 	if s.scrap = dir == ""; s.scrap {
 		if dir, err = os.MkdirTemp(filepath.Dir(own[0]), filepath.Base(own[0])+"-fork-"); err != nil {
-			dir, err = os.MkdirTemp("", "ottla-fork-") // perhaps on another disk: all is copied then
+			dir, err = os.MkdirTemp("", "ottla-fork-") // if this is another disk, nothing can be hard-linked
 		}
 		if err != nil {
 			return err
@@ -118,7 +121,7 @@ func copyDirs(from, to []string, pause func(func())) (err error) {
 	return errors.Join(first, err)
 }
 
-// vacant returns an error if a folder has files.
+// vacant returns an error unless dir is empty or missing.
 func vacant(dir string) error {
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) || err == nil && len(files) == 0 {

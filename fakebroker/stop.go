@@ -11,9 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 )
 
-// Stop stops the named brokers, or all, as SIGTERM does: other brokers take over their partitions, the connections close, and everything
-// is written to disk. Addresses and data remain, also in memory, and Restart starts the brokers again. Stop does nothing for brokers that
-// are stopped. If ctx ends first, they continue to stop, and the next Stop, Restart or Close waits for them.
+// Stop shuts down the named brokers, or all, as SIGTERM does. Other brokers take over their partitions, connections
+// close, and all data is written to disk. Addresses and data remain, also in memory, and Restart starts the brokers
+// again. Stop does nothing to stopped brokers. If ctx ends first, the shutdown continues, and the next Stop, Restart or
+// Close waits for it.
 func (k *Cluster) Stop(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error { return k.stop(ctx, all, ErrStopped) })
 }
@@ -30,14 +31,14 @@ func (k *Cluster) Restart(ctx context.Context, brokers ...int32) error {
 		if err := k.stop(ctx, all, ErrStopped); slices.ContainsFunc(all, func(b *broker) bool { return b.ending != nil }) {
 			return err
 		}
-		if err := k.start(ctx, all); err != nil { // whatever the last brokers could not write
+		if err := k.start(ctx, all); err != nil { // even if the shutdown could not write everything
 			return fmt.Errorf("fakebroker: %w", err)
 		}
 		return nil
 	})
 }
 
-// exclusive calls f when nothing else starts or stops these brokers.
+// exclusive calls f while it holds the life locks of these brokers.
 func (k *Cluster) exclusive(ctx context.Context, brokers []int32, f func([]*broker) error) error {
 	if err := begun(ctx); err != nil {
 		return err
@@ -70,7 +71,7 @@ func (k *Cluster) named(ids []int32) (all []*broker, err error) {
 	return all, nil
 }
 
-// lacks returns an error if one of the ids is not that of a broker.
+// checkIDs returns an error if an id belongs to no broker.
 func (k *Cluster) lacks(ids []int32) error {
 	for _, id := range ids {
 		if first, last := k.brokers[0].id, k.brokers[len(k.brokers)-1].id; id < first || id > last {
@@ -80,15 +81,16 @@ func (k *Cluster) lacks(ids []int32) error {
 	return nil
 }
 
-// mustHave is lacks for methods without an error. A fault of no broker would do nothing, and a test would pass without it.
+// mustHave panics if an id belongs to no broker. A fault for such an id would do nothing, and the test would pass by
+// accident.
 func (k *Cluster) mustHave(method string, ids ...int32) {
 	if err := k.lacks(ids); err != nil {
 		panic(fmt.Sprintf("fakebroker: %s: %v", method, err))
 	}
 }
 
-// hold lets one of Stop, Kill, Restart and Shutdown at a time use a broker. If it need not wait, it succeeds even if ctx has ended. All
-// take the brokers in the same order.
+// hold takes the life locks of the brokers, always in the same order. If it need not wait, it succeeds even if ctx has
+// ended.
 func hold(ctx context.Context, all []*broker) (release func(), err error) {
 	held := 0
 	release = func() {
@@ -114,7 +116,7 @@ func hold(ctx context.Context, all []*broker) (release func(), err error) {
 	return release, nil
 }
 
-// stop returns when the brokers have ended, or when ctx ends; then they continue to stop. Their life slots are held.
+// stop shuts brokers down and waits until they have closed or ctx ends. The caller must hold their life locks.
 func (k *Cluster) stop(ctx context.Context, all []*broker, why error) error {
 	lost := k.settings.several() && !k.quorate(nil)
 	var nodes []*node.Node
@@ -172,8 +174,8 @@ func (b *broker) end(why error) *node.Node {
 	return n
 }
 
-// endSession tells the active controller that the last process of the broker has ended. Else it would wait for its heartbeats before
-// it lets a new process take the id.
+// endSession notifies the active controller that the broker's previous process has ended. Otherwise a new process could
+// register only after the old session had timed out.
 func (b *broker) endSession() {
 	if !b.k.settings.several() {
 		return
@@ -185,7 +187,7 @@ func (b *broker) endSession() {
 	}
 }
 
-// quorate reports whether enough controllers run to elect one of them, when these brokers start, too.
+// quorate reports whether a majority of the controllers runs, counting those in starting.
 func (k *Cluster) quorate(starting []*broker) bool {
 	n, most := 0, k.settings.controllers()
 	for _, b := range k.brokers[:most] {
@@ -196,7 +198,7 @@ func (k *Cluster) quorate(starting []*broker) bool {
 	return n > most/2
 }
 
-// start starts brokers that are stopped, at the same time. After an error none of them runs. Their life slots are held.
+// start starts stopped brokers concurrently. After an error none of them runs. The caller must hold their life locks.
 func (k *Cluster) start(ctx context.Context, all []*broker) error {
 	if most := k.settings.controllers(); !k.quorate(all) {
 		return fmt.Errorf("too few controllers would run: at least %d of the brokers 1 to %d have to start, or run already: start them with one call of Restart", most/2+1, most)
@@ -204,10 +206,10 @@ func (k *Cluster) start(ctx context.Context, all []*broker) error {
 	return k.launch(ctx, all)
 }
 
-// launch is start, also if the brokers have to wait for other controllers.
+// launch is start without the check for a quorum.
 func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 	open := make([]*bindings, len(all))
-	for i, b := range all { // all listeners are there before anybody looks for one
+	for i, b := range all { // open all listeners before any broker dials
 		var err error
 		if open[i], err = b.bind(); err != nil {
 			for _, o := range open[:i] {
@@ -244,12 +246,12 @@ func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 	return first
 }
 
-// stopPatience is how long Close waits for the next step of a stop.
+// stopStallTimeout is how long Close waits for the next step of a shutdown.
 const stopPatience = 30 * time.Second
 
 func (k *Cluster) noteProgress() { k.progress.Add(1) }
 
-// whileProgressing returns a context that ends when a whole stopPatience has passed without a step of a stop.
+// whileProgressing returns a context that ends when a whole stopStallTimeout passes without a shutdown step.
 func (k *Cluster) whileProgressing() (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	var look func(seen int64)

@@ -6,13 +6,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
-// Compact compacts a topic now. The broker also does it by itself, but only when a topic has grown. Of the committed records with the
-// same key, the last one stays. Offsets do not change, so consumers see gaps.
+// Compact compacts a topic now. The broker also does it by itself, but only when a topic has grown. Of the committed
+// records with the same key, the last one stays. Offsets do not change, so consumers see gaps. The topic needs
+// cleanup.policy=compact. Use it to test that a program can rebuild its state from a compacted topic.
 //
-// A record without a value deletes its key. It stays for delete.retention.ms after the first compaction, and the next one after that
-// removes it, unless a follower is still about to copy it. The topic needs cleanup.policy=compact. Use it to test that a program can rebuild its state from a compacted topic.
+// A record without a value is a tombstone, which deletes its key. It stays for delete.retention.ms after the first
+// compaction. The next compaction after that removes it, unless a follower is still about to copy it.
 //
-// Among several brokers, Compact, Roll and ApplyRetention leave out those that are stopped or paused.
+// With several brokers, Compact, Roll and ApplyRetention skip those that are stopped or paused.
 func (k *Cluster) Compact(ctx context.Context, topic string) error {
 	return k.tend(ctx, "compact topic", topic, (*server.Broker).Compact)
 }
@@ -28,7 +29,7 @@ func (k *Cluster) ApplyRetention(ctx context.Context, topic string) error {
 	return k.tend(ctx, "apply retention to topic", topic, (*server.Broker).ApplyRetention)
 }
 
-// tend has each broker work on its logs of a topic. Among several, paused ones are left out, as stopped ones are.
+// maintain runs work for a topic at each running broker. With several brokers it skips the paused ones.
 func (k *Cluster) tend(ctx context.Context, what, topic string, work func(*server.Broker, context.Context, string) error) error {
 	var paused []int32
 	if k.settings.several() {

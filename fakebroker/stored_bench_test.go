@@ -129,8 +129,8 @@ func readStored(job string) error {
 	return nil
 }
 
-// fetchStored sends one request and throws the answer away. It looks at nothing but what the next request needs: how many bytes came,
-// and how many whole records, which are alone in their batches and all of one size.
+// fetchStored sends one Fetch and discards the response. It decodes only what the next request needs: the bytes and the
+// number of whole records. All records have one size and their own batch.
 func fetchStored(w io.Writer, r *bufio.Reader, offset int64, maxBytes int) (size int, records int64, err error) {
 	req := fetchRequest("orders", 0, offset)
 	req.MaxWaitMs, req.MaxBytes = 0, int32(maxBytes)

@@ -54,7 +54,7 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 	for i := range created.Topics {
 		t := &created.Topics[i]
 		code := errcode.Code(t.ErrorCode)
-		ours := attempts > 1 && before.Topic(t.Name) == nil // the last controller has made it, and did not answer
+		ours := attempts > 1 && before.Topic(t.Name) == nil // the previous controller created it but did not respond
 		if code == errcode.None || code == errcode.TopicAlreadyExists && (mayExist || ours) {
 			continue
 		}
@@ -64,7 +64,7 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 		}
 		errs = append(errs, fmt.Errorf("create topic %q: %w%s", t.Name, code, text))
 	}
-	if len(errs) == 0 && k.settings.several() { // clients may ask any broker
+	if len(errs) == 0 && k.settings.several() { // clients may contact any broker
 		for _, t := range topics {
 			errs = append(errs, k.AwaitTopic(ctx, t.Name))
 		}
@@ -72,7 +72,7 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 	return errors.Join(errs...)
 }
 
-// oneRequest is how many of the topics the controller takes at once, at least one.
+// oneRequest returns how many of the topics fit into one CreateTopics request, at least one.
 func oneRequest(topics []TopicSpec) int {
 	records := 0
 	for i, t := range topics {

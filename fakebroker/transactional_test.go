@@ -82,7 +82,7 @@ func TestVerificationCanBeTurnedOff(t *testing.T) {
 	})
 }
 
-// The next transaction begins as soon as EndTxn is answered, when the markers of the last one are still on their way.
+// The next transaction starts right after the EndTxn response, while the previous markers are still in flight.
 func TestTransactionsFollowEachOtherAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
@@ -199,7 +199,7 @@ func (p *transactional) commit(version int16, offset int64) errcode.Code {
 	return errcode.Code(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// offset returns what the group has committed, and may be told if it asks for what is stable.
+// offset fetches the group's committed offset, optionally with RequireStable.
 func (p *transactional) offset(stable bool) (int64, errcode.Code) {
 	p.t.Helper()
 	req := message.NewOffsetFetchRequest()
@@ -253,7 +253,7 @@ func TestOffsetsWaitForTheEndOfTheirTransaction(t *testing.T) {
 	}
 }
 
-// Whoever may write markers can name any partition. One in the coordinator's own log is nothing to it.
+// WriteTxnMarkers can name any partition. A marker in the transaction coordinator's own log is ignored.
 func TestAMarkerInTheCoordinatorsLogDoesNotStopIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Config("transaction.state.log.num.partitions", "1"))

@@ -52,7 +52,7 @@ func ExampleOn() {
 	// any request: drop connection
 }
 
-// The broker asks its Set about each request.
+// The broker matches each request against its Set.
 func ExampleSet() {
 	var s fault.Set
 	s.Add(fault.Produce().Topic("orders").Error(errcode.NotLeaderOrFollower).Nth(2))

@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Kill a worker after the broker has applied its third request, and before it answers.
+// Kill a worker after the broker has applied its third request, and before it responds.
 func ExampleRule_OnAnswer() {
 	worker := fault.Any().Client("worker-1").Except(wire.KeyApiVersions, wire.KeyMetadata)
 	var s fault.Set

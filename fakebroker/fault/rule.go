@@ -19,9 +19,9 @@ type Rule struct {
 	groups []string
 	txns   []string
 	client string
-	broker int32 // 0 = each
+	broker int32 // 0 = every broker
 	after  int   // matching requests to let pass first
-	times  int   // requests to strike then; 0 = all
+	times  int   // requests to affect after those; 0 = all
 
 	delay     time.Duration
 	arrived   func(Point)
@@ -48,7 +48,7 @@ func Produce() Rule { return On(wire.KeyProduce) }
 // Fetch selects the requests that read records.
 func Fetch() Rule { return On(wire.KeyFetch) }
 
-// Share selects the requests with which members of a share group get records and answer for them. A fetch carries answers, too.
+// Share selects ShareFetch and ShareAcknowledge, the requests of share consumers. Both can carry acknowledgements.
 func Share() Rule { return On(wire.KeyShareFetch, wire.KeyShareAcknowledge) }
 
 // Metadata selects the requests for topics and leaders.
@@ -69,10 +69,12 @@ func (r Rule) Except(keys ...wire.Key) Rule {
 	return r
 }
 
-// Topic selects requests that name one of the topics. With Error, other topics in the same request are served if the answer
-// has an error code for each partition, as for Produce, Fetch, ListOffsets, DeleteRecords and OffsetForLeaderEpoch.
+// Topic selects requests that name one of the topics. With Error, other topics in the same request are still served if
+// the response has an error code for each partition, as for Produce, Fetch, ListOffsets, DeleteRecords and
+// OffsetForLeaderEpoch.
 //
-// Fetch requests and heartbeats need not repeat their topics, and then do not match. JoinGroup requests never match.
+// Incremental Fetch requests and heartbeats may omit their topics, and then do not match. JoinGroup requests never
+// match.
 func (r Rule) Topic(names ...string) Rule {
 	r.topics = append(slices.Clip(r.topics), names...)
 	return r
@@ -120,7 +122,7 @@ func (r Rule) Times(n int) Rule {
 // Nth applies the rule only to the n-th matching request. The first is 1.
 func (r Rule) Nth(n int) Rule { return r.After(n - 1).Times(1) }
 
-// Error answers with an error code. The broker does not apply the request.
+// Error responds with an error code. The broker does not apply the request.
 func (r Rule) Error(code errcode.Code) Rule {
 	r.code = code
 	return r
@@ -132,22 +134,22 @@ func (r Rule) DropConnection() Rule {
 	return r
 }
 
-// LoseResponse applies the request, and closes the connection instead of answering. The client cannot know whether its
+// LoseResponse applies the request, and closes the connection instead of responding. The client cannot know whether its
 // request succeeded.
 func (r Rule) LoseResponse() Rule {
 	r.lose = true
 	return r
 }
 
-// Late closes the connection now and applies the request after d. So a request arrives after the client has connected again
-// and continued. If the broker stops before, the request is lost.
+// Late closes the connection now and applies the request after d. That simulates a request that arrives after the
+// client has reconnected and moved on. If the broker stops first, the request is lost.
 func (r Rule) Late(d time.Duration) Rule {
 	r.late, r.lateBy = true, d
 	return r
 }
 
-// LateAfter is Late by requests instead of time: the broker applies the request after it has answered n more requests of the
-// same client. The requests that open a connection do not count.
+// LateAfter is like Late, but counts requests instead of time. The broker applies the request after it has responded to
+// n more requests of the same client. The requests that open a connection do not count.
 func (r Rule) LateAfter(n int) Rule {
 	r.late, r.lateAfter = true, n
 	return r
@@ -160,8 +162,8 @@ func (r Rule) OnArrival(f func(Point)) Rule {
 	return r
 }
 
-// OnAnswer calls f after the broker has applied the request and before it answers. The answer waits until f returns. f may
-// do anything, as with OnArrival.
+// OnAnswer calls f after the broker has applied the request and before it sends the response. The response waits until
+// f returns. f may do anything, as with OnArrival.
 func (r Rule) OnAnswer(f func(Point)) Rule {
 	r.answered = f
 	return r
@@ -173,7 +175,7 @@ func (r Rule) Delay(d time.Duration) Rule {
 	return r
 }
 
-// Hang never answers. The broker does not apply the request. The connection stays open.
+// Hang never responds. The broker does not apply the request. The connection stays open.
 func (r Rule) Hang() Rule {
 	r.hang = true
 	return r
@@ -254,7 +256,7 @@ func (r *Rule) matches(p *Point) bool {
 	return oneOf(r.topics, p.Topics) && oneOf(r.groups, p.Groups) && oneOf(r.txns, p.TransactionalIDs)
 }
 
-// oneOf reports whether a request names one of those that are wanted; nobody is asked when none is.
+// oneOf reports whether a request names one of wanted. If wanted is empty, it returns true without calling named.
 func oneOf(wanted []string, named func() []string) bool {
 	if len(wanted) == 0 {
 		return true

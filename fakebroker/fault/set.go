@@ -12,11 +12,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Point is one request, as functions of OnArrival and OnAnswer see it.
+// Point describes one request to the functions of OnArrival and OnAnswer.
 type Point struct {
 	Key      wire.Key
 	ClientID string
-	Broker   int32 // that the request came to
+	Broker   int32 // the broker that received the request
 	// These return the names in the request. Call them only until your function returns. Nil means that there are none.
 	Topics, Groups, TransactionalIDs func() []string
 }
@@ -24,12 +24,12 @@ type Point struct {
 // Outcome is what happens to one request. The broker uses it; tests use the methods of Rule.
 type Outcome struct {
 	Delay     time.Duration
-	Arrived   func()        // call it before anything else but the delay, and wait for it
-	Answered  func()        // call it before the answer leaves, and wait for it
-	Code      errcode.Code  // answer with it, unless None
+	Arrived   func()        // call it after the delay and before anything else
+	Answered  func()        // call it before the response is sent
+	Code      errcode.Code  // respond with it, unless it is None
 	Drop      bool          // close the connection, apply nothing
 	Lose      bool          // apply, then close the connection
-	Hang      bool          // never answer
+	Hang      bool          // never respond
 	Late      bool          // close the connection, and apply later:
 	LateBy    time.Duration // after this time
 	LateAfter int           // or, if positive, after so many further requests of the client
@@ -64,7 +64,7 @@ type Injection struct {
 	rule Rule
 
 	seen    int           // matching requests
-	hits    int           // of those, struck
+	hits    int           // those that the rule has applied to
 	changed chan struct{} // closed and renewed at each hit
 }
 

@@ -1,5 +1,5 @@
-// Package gssapi lets clients of a broker log in by Kerberos. Import it for its effect, if a listener has GSSAPI among its
-// sasl.enabled.mechanisms:
+// Package gssapi adds Kerberos authentication (SASL/GSSAPI) to the broker. Import it for its side effect if a listener
+// has GSSAPI among its sasl.enabled.mechanisms:
 //
 //	import _ "github.com/ottla-kafka/ottla/fakebroker/gssapi"
 //
@@ -9,8 +9,8 @@
 //	listener.name.x.gssapi.sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true \
 //	    keyTab="/etc/kafka.keytab" principal="kafka/broker.example@REALM";
 //
-// It is a package of its own because Kerberos is large. The command ottla has it. The broker needs no krb5.conf, and never talks to the
-// realm.
+// It is a separate package because Kerberos is large. The command ottla includes it. The broker needs no krb5.conf and
+// never contacts the KDC.
 package gssapi
 
 import (

@@ -29,7 +29,7 @@ func TestHistoryNamesTheCauseOfARebalance(t *testing.T) {
 				run(t, way, 4, func(f *fleet) {
 					cause := c.cause
 					if cause == fakebroker.CausePollIntervalExceeded && way.name == "KIP-848" {
-						cause = fakebroker.CauseMemberLeft // that protocol's heartbeat has no room for a reason; the client says it
+						cause = fakebroker.CauseMemberLeft // this protocol's heartbeat has no reason field; the client reports it
 					}
 					var slow func(context.Context, consumer.Record) error
 					if c.cause == fakebroker.CausePollIntervalExceeded {

@@ -14,17 +14,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// copies makes copies of a cluster, each in a bubble of virtual time.
+// copies starts copies of a cluster, each in its own testing/synctest bubble.
 type copies struct {
 	like  fakebroker.Settings
 	first moment
 }
 
-// moment is the state of a cluster at a time.
+// moment is a snapshot of a cluster with its virtual time.
 type moment struct {
 	data  *fakebroker.Snapshot
 	now   time.Time
-	story string // the crashes before
+	story string // describes the crashes that led here
 }
 
 func copiesOf(t *testing.T, k *fakebroker.Cluster) (c copies) {
@@ -44,16 +44,16 @@ func (c *copies) run(t *testing.T, from moment, f func(ctx context.Context, k *f
 		time.Sleep(time.Until(from.now)) // the clock of a bubble starts in the year 2000
 		k := fakebroker.Start(t, c.settings, fakebroker.From(from.data))
 		f(t.Context(), k)
-		_ = k.Kill(context.Background()) // nobody needs its data, so this is enough
+		_ = k.Kill(context.Background()) // faster than a clean stop, and the data is not needed
 	})
 }
 
-// settings is an Option: those of the first cluster, with a single listener in memory.
+// settings is an Option that copies the original cluster's settings, with one in-memory listener.
 func (c *copies) settings(s *fakebroker.Settings) {
 	*s = c.like
 	s.Properties, s.Users = maps.Clone(s.Properties), maps.Clone(s.Users)
 	for name, value := range map[string]string{
-		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", // a start opens them all
+		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", // fewer partitions start faster
 		"group.initial.rebalance.delay.ms": "0",
 	} {
 		if _, set := s.Properties[name]; !set {
@@ -62,7 +62,7 @@ func (c *copies) settings(s *fakebroker.Settings) {
 	}
 }
 
-// sideBySide calls f for 0 to n-1, on all processors. When the test has failed, it leaves out the rest.
+// runParallel calls f for 0 to n-1, on all processors. It skips the rest once the test has failed.
 func sideBySide(t *testing.T, n int, f func(i int)) {
 	var next atomic.Int64
 	var workers sync.WaitGroup

@@ -162,7 +162,7 @@ func enablePointsBug(t *testing.T) {
 	t.Cleanup(mutants.Enable(t, m.planted))
 }
 
-// powerCut ends the broker and loses what was not on its disk.
+// powerCut ends the broker and drops its unsynced data.
 func (pl *pipeline) powerCut() {
 	pl.dark = true
 	pl.restart(true)
@@ -256,7 +256,7 @@ func (pl *pipeline) epilogue() {
 	pl.exactlyOnce()
 }
 
-// accompany makes every answer slow, so that more is under way at the same time, and tells of all requests if it is to.
+// accompany delays every response, so that more requests overlap, and logs all requests if that is enabled.
 func (pl *pipeline) accompany(slow bool) {
 	if *pointsLog {
 		start := time.Now()

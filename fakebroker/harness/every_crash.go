@@ -12,28 +12,28 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// EveryCrash fails the test unless a pipeline processes each record exactly once, wherever it crashes. It runs the pipeline on
-// copies of a cluster, again and again, and each time something else goes wrong:
+// EveryCrash fails the test unless a pipeline processes each record exactly once, wherever it crashes. It runs the
+// pipeline many times on copies of a cluster, with one fault in each run:
 //
-//   - the worker is killed before or after the broker applies a request, and its successor continues;
-//   - the answer to a request is lost;
-//   - a request arrives late, after the worker has connected again and continued;
-//   - the broker is killed before or after it applies a request, and starts again. With several brokers, others take over its
-//     partitions, groups and transactions.
+//	worker killed    before or after the broker applies a request; a new worker continues
+//	response lost    the broker applies the request and closes the connection
+//	request late     it arrives after the worker has reconnected and moved on
+//	broker killed    before or after it applies a request; it restarts, and other brokers take over meanwhile
 //
-// This happens at each request that the pipeline sends. The documentation of the package has an example.
+// It tries each fault at each request that the pipeline sends. The package comment has an example.
 //
-// CheckExactlyOnce judges each run; opts are its options. Group is necessary: a run ends when the group has committed all records
-// of in. For a queue, use ShareGroup.
+// CheckExactlyOnce checks each run; opts are its options. Group is required: a run ends when the group has committed
+// all records of in. For a queue, use ShareGroup.
 //
-// run is one worker from its start to its end. It must use the cluster that it gets, return when ctx ends, and leave no goroutine
-// behind. If it returns earlier, it starts again after 100 ms, as a supervisor would do it.
+// run is one worker from its start to its end. It must use the cluster that it gets, return when ctx ends, and leave no
+// goroutine running. If it returns earlier, it is restarted after 100 ms, as by a supervisor.
 //
-// Each run has virtual time, as in testing/synctest, so waiting costs nothing. For that, clients must connect in memory: with
-// client.Cluster(k), or with k.DialContext as the dialer of another client. Do not call EveryCrash inside synctest.Test.
+// Each run uses virtual time, as in testing/synctest, so waiting costs nothing. Clients must therefore connect in
+// memory: with client.Cluster(k), or with k.DialContext as the dialer of another client. Do not call EveryCrash inside
+// synctest.Test.
 //
-// Each crash is a subtest, and some run at the same time. One that fails prints the command that repeats it, and no others start.
-// Points sets how many crashes to try.
+// Each crash is a subtest, and some run in parallel. The first failure prints the command that repeats it, and no
+// further subtests start. Points sets how many crashes to try.
 func EveryCrash(t *testing.T, k *fakebroker.Cluster, run func(ctx context.Context, k *fakebroker.Cluster) error, in, out string, opts ...Option) {
 	t.Helper()
 	c := &crashTest{worker: run, in: in, out: out, opts: options(append([]Option{Within(5 * time.Minute)}, opts...)), covered: coverage{}}
@@ -56,9 +56,8 @@ func EveryCrash(t *testing.T, k *fakebroker.Cluster, run func(ctx context.Contex
 	}
 }
 
-// Points makes EveryCrash try n crashes. Fewer than there are: they are spread over the kinds of crashes and the requests. More
-// than there are: EveryCrash continues with pairs, where something also goes wrong for the successor of a killed worker. The
-// default is each crash once, and no pairs.
+// Points makes EveryCrash try n crashes. By default it tries each possible crash once. A smaller n samples them evenly
+// over faults and requests. A larger n adds pairs, in which a second fault hits the worker that replaced a killed one.
 func Points(n int) Option { return func(s *settings) { s.points = n } }
 
 // crashTest is one call of EveryCrash.
@@ -68,13 +67,13 @@ type crashTest struct {
 	in, out string
 	opts    *settings
 
-	turn    int // of spread
+	turn    int // varies the choice of spread
 	mu      sync.Mutex
 	covered coverage
 }
 
-// explore runs the pipeline from a moment on, and then with each crash that this run can have. The budget is how many to try; 0
-// means each once.
+// explore runs the pipeline from a moment without faults, and then once with each crash that is possible in that run.
+// budget is how many crashes to try; 0 means each once.
 func (c *crashTest) explore(t *testing.T, from moment, budget int) {
 	first := c.live(t, from, nil)
 	points := first.points()
@@ -107,7 +106,7 @@ func (c *crashTest) explore(t *testing.T, from moment, budget int) {
 	}
 }
 
-// fewest is how many crashes to try at least after another one, because finding the requests takes a run.
+// minSecondCrashes is the fewest second crashes to try after a first one, because finding their requests costs a run.
 const fewest = 20
 
 // try runs the pipeline with one crash.
@@ -127,7 +126,8 @@ func (c *crashTest) try(t *testing.T, from moment, p *point) {
 	}
 }
 
-// asked returns how many levels of subtests below a test the flag -run selects. If there are any, all points are candidates.
+// selectedDepth returns how many levels of subtests below t the flag -run selects. If there are any, no point is
+// skipped by sampling.
 func asked(t *testing.T) int {
 	f := flag.Lookup("test.run")
 	if f == nil {
@@ -136,7 +136,7 @@ func asked(t *testing.T) int {
 	return max(0, strings.Count(f.Value.String(), "/")-strings.Count(t.Name(), "/"))
 }
 
-// spread returns n of the points at equal distances, each time others.
+// spread returns n evenly spaced points, and different ones on each call.
 func (c *crashTest) spread(points []*point, n int) (some []*point) {
 	c.turn++
 	for i, p := range points {

@@ -10,15 +10,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// step is a request of a pipeline that nothing has happened to.
+// step is one request of a pipeline's run without faults.
 type step struct {
 	key           wire.Key
-	nth           int // of its kind
+	nth           int // among the requests of its API
 	about         string
-	before, after moment // the cluster before the broker applies it, and when the answer is ready
+	before, after moment // the cluster before the request is applied, and when its response is ready
 }
 
-// about says what a request is about.
+// describeTarget names the transactional ids, groups or topics of a request.
 func about(p fault.Point) string {
 	for _, what := range []struct {
 		name string
@@ -37,8 +37,9 @@ func about(p fault.Point) string {
 // crashKind is one thing that can go wrong at a step.
 type crashKind struct {
 	name string
-	text string // with the step
-	// start is where the successor of a killed worker starts. Nil: the worker survives, and rule says what happens to it.
+	text string // a format with one %s for the step
+	// start returns the state from which the replacement of a killed worker starts. If it is nil, the worker survives
+	// and rule injects the fault.
 	start func(*step) moment
 	rule  func(k *fakebroker.Cluster, at fault.Rule) fault.Rule
 }
@@ -60,7 +61,7 @@ var crashKinds = []crashKind{
 	}},
 }
 
-// crash kills a broker and starts it again. If there are others, they take over. An error means that the run is over, and the cluster closed.
+// crash kills a broker and restarts it. It ignores errors, which mean that the run is over and the cluster closed.
 func crash(k *fakebroker.Cluster, broker int32) {
 	if k.Kill(context.Background(), broker) == nil {
 		_ = k.Restart(context.Background(), broker)
@@ -71,7 +72,7 @@ func crash(k *fakebroker.Cluster, broker int32) {
 type point struct {
 	*step
 	kind *crashKind
-	at   moment // where a successor starts
+	at   moment // where the replacement worker starts
 }
 
 // points returns all crashes that a run can have, by kind.
@@ -82,7 +83,7 @@ func (l *life) points() (all []*point) {
 			p := &point{step: s, kind: kind}
 			if kind.start != nil {
 				if p.at = kind.start(s); p.at.data == nil {
-					continue // the run was over before the answer
+					continue // the run ended before the response
 				}
 			}
 			all = append(all, p)

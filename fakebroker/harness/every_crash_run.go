@@ -15,20 +15,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// life is one run of a pipeline, until it has processed all records.
+// pipelineRun is one run of a pipeline, until it has processed all records.
 type life struct {
 	mu    sync.Mutex
-	steps []*step  // nil if something was made to go wrong
-	ends  []string // the errors of workers that nobody told to end
-	hit   bool     // what was to go wrong did so
-	err   error    // why this is not exactly once
+	steps []*step  // only recorded in a run without faults
+	ends  []string // the errors of workers that returned before their ctx ended
+	hit   bool     // the fault was injected
+	err   error    // why the run failed
 }
 
-// live runs the pipeline on a copy of a cluster, in virtual time. If nothing is to go wrong, it takes notes of each step.
+// runPipeline runs the pipeline on a copy of a cluster, in virtual time. If p is nil, it injects nothing and records
+// each step.
 func (c *crashTest) live(t *testing.T, from moment, p *point) *life {
 	l := &life{}
 	c.run(t, from, func(ctx context.Context, k *fakebroker.Cluster) {
-		rule := fault.Any() // counts
+		rule := fault.Any() // only counts requests
 		switch {
 		case p == nil:
 			rule = l.watch(k)
@@ -49,7 +50,7 @@ func (c *crashTest) live(t *testing.T, from moment, p *point) *life {
 	return l
 }
 
-// work has workers, one after the other, until the group has committed all records.
+// work runs workers, one after the other, until the group has committed all records.
 func (c *crashTest) work(ctx context.Context, k *fakebroker.Cluster, l *life) error {
 	running, end := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -75,11 +76,11 @@ func (c *crashTest) work(ctx context.Context, k *fakebroker.Cluster, l *life) er
 	}
 	err := await(limited, group, c.in)
 	for errors.Is(err, fakebroker.ErrStopped) && limited.Err() == nil {
-		time.Sleep(time.Millisecond) // it starts again
+		time.Sleep(time.Millisecond) // the broker is restarting
 		err = await(limited, group, c.in)
 	}
 	if err == nil {
-		time.Sleep(time.Second) // for a worker that does too much
+		time.Sleep(time.Second) // give a faulty worker time to write duplicates
 	}
 	end()
 	select {
@@ -90,7 +91,7 @@ func (c *crashTest) work(ctx context.Context, k *fakebroker.Cluster, l *life) er
 	return err
 }
 
-// judge compares the topics.
+// checkTopics compares the input and the output topic.
 func (c *crashTest) judge(ctx context.Context, k *fakebroker.Cluster) error {
 	cl, err := client.New(append([]client.Option{client.Cluster(k)}, c.opts.client...)...)
 	if err != nil {
@@ -104,8 +105,8 @@ func (c *crashTest) judge(ctx context.Context, k *fakebroker.Cluster) error {
 	return r.Err()
 }
 
-// watch returns a rule that notes each request, and the state of the cluster before and after it. Requests that open a
-// connection are no steps.
+// watch returns a rule that records each request, with snapshots of the cluster before and after it. It skips
+// ApiVersions.
 func (l *life) watch(k *fakebroker.Cluster) fault.Rule {
 	count := map[wire.Key]int{}
 	now := func() moment {

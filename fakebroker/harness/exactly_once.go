@@ -121,12 +121,12 @@ func Within(d time.Duration) Option { return func(s *settings) { s.within = d } 
 // AnyOrder accepts results in any order.
 func AnyOrder() Option { return func(s *settings) { s.ordered = false } }
 
-// Client adds options for the client that reads the topics, such as TLS and logins.
+// Client adds options for the client that reads the topics, such as TLS and authentication.
 func Client(opts ...client.Option) Option {
 	return func(s *settings) { s.client = append(s.client, opts...) }
 }
 
-// Seeds returns a running cluster, for CheckExactlyOnce. Addresses are host:port.
+// Seeds names a running cluster by its bootstrap servers (host:port), for CheckExactlyOnce.
 func Seeds(addrs ...string) client.ClusterSource { return seeds(addrs) }
 
 type seeds []string
@@ -180,7 +180,7 @@ func (r *Result) String() string {
 	return b.String()
 }
 
-// finding counts one of its kind and describes the first ones.
+// finding increments count, and describes the first few findings of that kind.
 func (r *Result) finding(count *int, format string, args ...any) {
 	if *count++; *count <= maxFindings {
 		r.findings = append(r.findings, fmt.Sprintf(format, args...))

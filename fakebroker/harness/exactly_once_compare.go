@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// place is where a record lies.
+// place is the position of a record in a topic.
 type place struct {
 	partition int32
 	offset    int64
@@ -21,12 +21,12 @@ type place struct {
 type want struct {
 	times int     // how often
 	from  place   // of the first input record that leads to it
-	key   string  // of that
+	key   string  // of that record
 	keyed bool    // whether it has a key
 	got   []place // where it is in out
 }
 
-// inputs is what is in the input topic. It holds an entry of some hundred bytes for each identity, never the records.
+// inputs summarizes the input topic. It keeps a few hundred bytes per identity, not the records.
 type inputs struct {
 	topic   string
 	wants   map[string]*want
@@ -67,7 +67,7 @@ func exactlyOnce(ctx context.Context, cl *client.Client, in, out string, s *sett
 	return r, nil
 }
 
-// add takes one input record.
+// add records one input record.
 func (in *inputs) add(r *Result, s *settings, rec consumer.Record) {
 	r.In++
 	in.offsets[rec.Partition] = append(in.offsets[rec.Partition], rec.Offset)
@@ -89,7 +89,7 @@ func (in *inputs) add(r *Result, s *settings, rec consumer.Record) {
 	}
 }
 
-// compare takes one output record.
+// compare matches one output record with its input.
 func (in *inputs) compare(r *Result, s *settings, rec consumer.Record, o *ordering) {
 	r.Out++
 	id := s.outID(rec)
@@ -104,7 +104,7 @@ func (in *inputs) compare(r *Result, s *settings, rec consumer.Record, o *orderi
 	}
 }
 
-// judge says what is missing and what is there too often, in the order of the input.
+// reportCounts reports missing and duplicate results, in the order of the input.
 func (in *inputs) judge(r *Result, out string) {
 	for _, id := range in.order {
 		w := in.wants[id]
@@ -121,7 +121,7 @@ func (in *inputs) judge(r *Result, out string) {
 	}
 }
 
-// left counts the records that lie at committed offsets or above.
+// left counts the records at or after the committed offsets.
 func (in *inputs) left(committed map[int32]int64) (n int64) {
 	for p, offsets := range in.offsets {
 		i, _ := slices.BinarySearch(offsets, max(committed[p], 0))
@@ -132,7 +132,7 @@ func (in *inputs) left(committed map[int32]int64) (n int64) {
 
 func (in *inputs) partitions() []int32 { return slices.Sorted(maps.Keys(in.last)) }
 
-// ordering is the order of results: those of input records with one key from one partition, in one partition of out.
+// ordering checks the order of results for each key, input partition and output partition.
 type ordering struct{ last map[line]placed }
 
 type line struct {
@@ -140,7 +140,7 @@ type line struct {
 	in, out int32
 }
 
-// placed is the result that lies highest so far.
+// placed is the latest result so far for one key.
 type placed struct {
 	id       string
 	from, to place

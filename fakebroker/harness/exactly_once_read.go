@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// settle is how often a cluster is asked again for what is awaited.
+// pollInterval is the pause between two checks while waiting for the cluster.
 const settle = 50 * time.Millisecond
 
 // topicReader reads all partitions of a topic.
@@ -21,8 +21,8 @@ type topicReader struct {
 	parts []consumer.TopicPartition
 }
 
-// newTopicReader asks for the topic. One that is not there is an error: it is not made, as a client's first use would have
-// it, for then a misspelt name would be a topic without records, of which nothing is lost.
+// newTopicReader looks up a topic, and fails if it does not exist. It must not create the topic: a misspelt name would
+// then pass the check as an empty topic.
 func newTopicReader(ctx context.Context, cl *client.Client, topic string) (*topicReader, error) {
 	rows, err := admin.New(cl).DescribeTopics(ctx, topic)
 	if err != nil {
@@ -48,9 +48,9 @@ func (t *topicReader) ends(ctx context.Context, spec admin.Where) (map[consumer.
 	return ends, nil
 }
 
-// read hands out everything that read_committed readers see now, in the order of each partition.
+// read calls each for every record that a read_committed consumer can see now, in order within each partition.
 func (t *topicReader) read(ctx context.Context, each func(consumer.Record)) error {
-	// Nobody waits for more than there is, so a fetch need not either.
+	// It reads only existing records, so a fetch need not wait.
 	c, err := consumer.New(t.cl, consumer.Topics(t.topic), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted),
 		consumer.UntilEnd(), consumer.FailFast(), consumer.MaxWait(10*time.Millisecond))
 	if err != nil {
@@ -94,7 +94,7 @@ func (t *topicReader) checkOpen(ctx context.Context, r *Result, deadline time.Ti
 	}
 }
 
-// openedBy says which producers have transactions open in a partition, where the cluster can say that (2.8 and later).
+// openedBy names the producers with open transactions in a partition. That needs Kafka 2.8 or later.
 func (t *topicReader) openedBy(ctx context.Context, tp consumer.TopicPartition) string {
 	rows, err := admin.New(t.cl).DescribeProducers(ctx, tp)
 	if err != nil || len(rows) == 0 {
@@ -112,8 +112,7 @@ func (t *topicReader) openedBy(ctx context.Context, tp consumer.TopicPartition) 
 	return ": " + strings.Join(names, ", ")
 }
 
-// checkGroup waits until the group has committed everything, and says what is left. last has the last record of each
-// partition.
+// checkGroup waits until the group has committed all records in seen, and reports the partitions where it has not.
 func (t *topicReader) checkGroup(ctx context.Context, r *Result, group string, seen *inputs, deadline time.Time) error {
 	for {
 		rows, err := admin.New(t.cl).ListGroupOffsetsNow(ctx, group, t.parts...)

@@ -159,7 +159,7 @@ func TestCheckExactlyOnceFailsTheTest(t *testing.T) {
 	require.Equal(t, "CheckExactlyOnce: in → out: in 1 · out 1 · duplicates 0 · lost 0", f.logged)
 }
 
-// A misspelt topic is not a topic of which nothing is lost; nor is it made by asking.
+// A misspelt topic must fail the check, and must not be created.
 func TestExactlyOnceWantsItsTopics(t *testing.T) {
 	c := newCopied(t)
 	for wrong, topics := range map[string][2]string{"inn": {"inn", "out"}, "outt": {"in", "outt"}} {

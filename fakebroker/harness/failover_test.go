@@ -193,7 +193,7 @@ func TestFailoverInRealTime(t *testing.T) {
 	r.close()
 }
 
-// TestAFollowerLosesALogDir: its replicas there leave the in-sync replicas, the others stay, and nobody waits for it.
+// TestAFollowerLosesALogDir: the replicas in that log dir leave the ISR, the others stay, and no write waits for them.
 func TestAFollowerLosesALogDir(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplicated(t, fakebroker.AddLogDir("second"))

@@ -203,7 +203,7 @@ func (f *fleet) unsettled(partitions int) string {
 	return ""
 }
 
-// ledger notes what was processed.
+// tracker records what was processed.
 type ledger struct {
 	mu       sync.Mutex
 	times    map[consumer.TopicPartition]map[int64]int
@@ -235,7 +235,7 @@ func (l *ledger) counts() (distinct, repeats int) {
 	return l.distinct, l.repeats
 }
 
-// committedIsProcessed checks that no committed offset has passed a record that nobody has processed.
+// committedIsProcessed checks that no committed offset has passed an unprocessed record.
 func (f *fleet) committedIsProcessed() {
 	f.Helper()
 	g, err := f.k.Group(context.Background(), "g")

@@ -22,7 +22,7 @@ var (
 	onlyMutant = flag.String("mutant", "", "the only mistakes that TestMutantsAreFound tries: a part of their names; with OTTLA_SEED, the one that TestTrials makes, whole or the only one that has this part")
 )
 
-// named are the mistakes of the bank that -mutant names: those that have it in their names, or the one that is called so.
+// named returns the mutants that -mutant selects: the one with that name, or all that contain it.
 func named(text string) (list []mutant, err error) {
 	var all strings.Builder
 	for _, m := range bank {
@@ -40,7 +40,7 @@ func named(text string) (list []mutant, err error) {
 	return list, nil
 }
 
-// theOne is the mistake that a flag names; there must be only one.
+// theOne returns the single mutant that a flag names.
 func theOne(text string) (mutant, error) {
 	list, err := named(text)
 	if err == nil && len(list) > 1 {
@@ -56,31 +56,31 @@ func theOne(text string) (mutant, error) {
 	return list[0], nil
 }
 
-// mutant is a mistake, of the broker or in how a client is written.
+// mutant is a planted bug, in the broker or in the way a client is used.
 type mutant struct {
 	name    string
-	planted string // its name in package mutants; empty for a mistake of a client
+	planted string // its name in package mutants; empty for a client bug
 	style   style
-	// several: the trial has several brokers.
+	// several means that the run needs several brokers.
 	several bool
-	// near is a seed that has found it: where the short run begins. The schedule is the runtime's, so the next run may need
-	// another. rare mistakes need too many seeds for it.
+	// near is a seed that has found it, where the short run starts. The runtime decides the schedule, so a later run
+	// may need another seed. rare mutants need too many seeds for the short run.
 	near uint64
 	rare bool
 }
 
-// broken is a broker with one mistake.
+// broken describes a mutant of a single broker.
 func broken(name string, near uint64) mutant {
 	return mutant{name: name, planted: name, near: near, rare: near == rarely}
 }
 
-// brokenCluster is several brokers with one mistake.
+// brokenCluster describes a mutant that needs several brokers.
 func brokenCluster(name string) mutant {
 	return mutant{name: "cluster: " + name, planted: name, several: true, rare: true}
 }
 
-// brokenReplicas is the same with a mistake of replicas. Package sim/replication has all of those; here they show that the real
-// brokers are watched as closely.
+// brokenReplicas describes a mutant of replication. Package sim/replication covers all of those; here they show that
+// real brokers are checked as closely.
 func brokenReplicas(name string) mutant {
 	return mutant{name: "cluster: " + name, planted: "replica: " + name, several: true, rare: true}
 }
@@ -88,9 +88,9 @@ func brokenReplicas(name string) mutant {
 // rarely stands for a seed where it takes dozens of them.
 const rarely = math.MaxUint64
 
-// bank has every mistake that the checkers have to find. One that is known to be out of reach is not in it: leaders that do
-// not verify transactions (KIP-890). This SDK takes a new epoch after each answer that it lost, so that the late batches
-// which verification is for come under an old one and are refused anyway.
+// mutantTable lists every mutant that the checkers must find. It omits one that is known to be unreachable: leaders
+// that do not verify transactions (KIP-890). This SDK bumps its epoch after each lost response, so late batches carry
+// an old epoch and are rejected anyway.
 var bank = []mutant{
 	broken("stable offset too far", 0),
 	broken("stable offset ignored", 0),
@@ -158,7 +158,7 @@ var bank = []mutant{
 	brokenReplicas("cuts at the watermark"),
 }
 
-// Every mistake that the broker can make is in the bank, once: one that nobody looks for proves nothing.
+// Every mutant of the broker must be in mutantTable exactly once. One that no test looks for proves nothing.
 func TestTheBankHasEveryMistake(t *testing.T) {
 	count := map[string]int{}
 	names := map[string]bool{}
@@ -200,8 +200,8 @@ func TestAFlagThatNamesNoMistakeSaysWhichThereAre(t *testing.T) {
 	require.Equal(t, "marker twice", one.name)
 }
 
-// TestMutantsAreFound runs each mistake until a seed finds it. A seed that finds something without the mistake too does
-// not count. -v prints the table. Add the -overlay of package mutants to each command:
+// TestMutantsAreFound runs each mutant until a seed finds it. A seed that also fails without the mutant does not count.
+// -v prints the table. Add the -overlay of package mutants to each command:
 //
 //	go test ./fakebroker/harness -run Mutants -v                            some of those that are found soon
 //	go test ./fakebroker/harness -run Mutants -v -every 1                   all of them
@@ -244,14 +244,14 @@ func TestMutantsAreFound(t *testing.T) {
 	t.Logf("\n%s", table.String())
 }
 
-// mostSeeds is within how many seeds each mistake has to be found.
+// mostSeeds is the number of seeds within which each mutant must be found.
 const mostSeeds = 500
 
-// TestTrials runs the same without any mistake: nothing may be found.
+// TestTrials does the seeded runs without a mutant. They must find nothing.
 //
-//	ottla test --seeds 500 ./fakebroker/harness -run TestTrials                               many, each in a schedule of its own
-//	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v                              one again, and what happens in it
-//	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v -- -mutant "marker twice"    with a mutant; see package mutants
+//	ottla test --seeds 500 ./fakebroker/harness -run TestTrials                 many, each with its own schedule
+//	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v                one again, with its trace
+//	ottla test --seed 17 ./fakebroker/harness -run TestTrials -v -- -mutant "marker twice"    see package mutants
 func TestTrials(t *testing.T) {
 	if seed, ok := oneSeed(t); ok {
 		m := mutant{style: right}
@@ -278,7 +278,7 @@ func TestTrials(t *testing.T) {
 	t.Logf("%d seeds in %s", n, time.Since(began).Round(time.Millisecond))
 }
 
-// print says everything about a trial.
+// print logs the trace and the findings of a run.
 func (tr *trial) print() {
 	fmt.Fprintf(os.Stderr, "seed %d, transaction.version %d, classic %t, %d entries in the log\n", tr.seed, tr.level, tr.classic, tr.log.Len())
 	for _, line := range tr.story {

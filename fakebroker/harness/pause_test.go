@@ -78,7 +78,7 @@ func measure(f *fleet) pause {
 			}
 			s.last, s.by = now, me
 			mu.Unlock()
-			if r.Partition == 0 { // a slow one: whoever waits for its owner waits so long
+			if r.Partition == 0 { // a slow partition, which delays a rebalance that waits for its owner
 				time.Sleep(500 * time.Millisecond)
 			} else {
 				time.Sleep(20 * time.Millisecond)

@@ -54,7 +54,7 @@ type pipeline struct {
 	mu      sync.Mutex
 	worker  *worker // at work, or being born
 	born    int
-	ends    []string // how workers ended that nobody killed
+	ends    []string // the errors of workers that ended by themselves
 }
 
 // worker is a process of the pipeline.
@@ -191,7 +191,7 @@ func send(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 	return tx.Submit(ctx, out.To(int32(r.Value[len(r.Value)-1]>>1&1)), nil)
 }
 
-// halt ends the worker in good order and lets nobody succeed it.
+// halt stops the worker cleanly, without a replacement.
 func (pl *pipeline) halt() {
 	pl.stop()
 	pl.workers.Wait()

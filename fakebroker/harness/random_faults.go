@@ -16,10 +16,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// RandomFaults runs a test n times, with other faults each time. Each run has up to eight of them: lost requests and answers,
-// delays, late requests, crashes of the broker, and a disk that is slow or full for a moment. With several brokers, one may also
-// be killed, stopped, paused or cut off for 20 s, so that the others take over. If the test returns an error,
-// RandomFaults finds out which of the faults are necessary, and prints them as code that you can copy into a test.
+// RandomFaults runs a test n times, with different random faults each time. Each run has up to eight: lost requests and
+// responses, delays, late requests, broker crashes, and a briefly slow or full disk. With several brokers, one may also
+// be killed, stopped, paused or partitioned for 20 s, so that the others take over. If the test returns an error,
+// RandomFaults finds the faults that are needed for it, and prints them as code that you can copy into a test.
 //
 //	func TestCheckout(t *testing.T) {
 //		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
@@ -35,11 +35,11 @@ import (
 //		})
 //	}
 //
-// Each run gets a copy of the cluster, and virtual time. As with EveryCrash, clients must connect in memory, and the test must leave
-// no goroutine behind. Its ctx ends after ten minutes.
+// Each run gets a copy of the cluster, and virtual time. As with EveryCrash, clients must connect in memory, and the
+// test must leave no goroutine running. Its ctx ends after ten minutes.
 //
-// The seeds are 1 to n, so go test draws the same faults each time. Each seed is a subtest. When one fails, no
-// others start.
+// The seeds are 1 to n, so go test picks the same faults each time. Each seed is a subtest. When one fails, no others
+// start.
 func RandomFaults(t *testing.T, k *fakebroker.Cluster, n int, test func(ctx context.Context, k *fakebroker.Cluster) error) {
 	t.Helper()
 	f := &faultTest{copies: copiesOf(t, k), test: test, kinds: slices.Concat(faultKinds, faultsOfOne)}
@@ -74,10 +74,10 @@ type faultTest struct {
 	steps []step // the requests of a run without faults
 }
 
-// patience is the virtual time that a test may take.
+// runTimeout is the virtual time that one run of a test may take.
 const patience = 10 * time.Minute
 
-// try runs the test with faults. Without any, it takes notes of the requests.
+// try runs the test with faults. With nil faults it records the requests.
 func (f *faultTest) try(t *testing.T, faults []plannedFault) (err error) {
 	f.run(t, f.first, func(ctx context.Context, k *fakebroker.Cluster) {
 		ctx, cancel := context.WithTimeout(ctx, patience)

@@ -33,7 +33,7 @@ var faultsOfOne = []faultKind{
 	atDisk("Op: fakebroker.DiskWrite, Err: syscall.ENOSPC, Times: 2", fakebroker.DiskFault{Op: fakebroker.DiskWrite, Err: syscall.ENOSPC, Times: 2}),
 }
 
-// faultsOfSeveral strike the broker that gets the request.
+// faultsOfSeveral are for a cluster of several brokers. They hit the broker that receives the request.
 var faultsOfSeveral = []faultKind{
 	outageAt("OnArrival", fault.Rule.OnArrival, fakebroker.Killed),
 	outageAt("OnAnswer", fault.Rule.OnAnswer, fakebroker.Killed),

@@ -26,7 +26,7 @@ type Recorder struct {
 
 	mu     sync.Mutex
 	polled map[consumer.TopicPartition]struct{} // partitions whose position may have to move back
-	last   *Tx                                  // whose outcome may come to be known later
+	last   *Tx                                  // the last transaction, whose outcome may become known later
 }
 
 // Record returns a recorder for one process.
@@ -55,7 +55,7 @@ func (r *Recorder) Send(ctx context.Context, p *producer.Producer, rec producer.
 	return ack, err
 }
 
-// submitted ends a call whose record was not even taken.
+// submitted fails a call if Submit did not accept its record.
 func submitted(call *history.SendCall, err error) error {
 	if err != nil {
 		call.Fail(err)
@@ -63,7 +63,7 @@ func submitted(call *history.SendCall, err error) error {
 	return err
 }
 
-// verdict ends a call with what the producer says of its record.
+// recordResult returns a callback that ends call with the producer's result, and then calls done.
 func verdict(call *history.SendCall, done func(producer.Ack, error)) func(producer.Ack, error) {
 	return func(ack producer.Ack, err error) {
 		switch {
@@ -100,7 +100,7 @@ func (r *Recorder) Consumer(group string, level consumer.IsolationLevel) []consu
 		consumer.OnLost(func(_ context.Context, parts []consumer.TopicPartition, _ error) { r.Lost(group, names(parts)...) }))
 }
 
-// took records one record that the consumer hands out.
+// recordDelivery records one record that the consumer delivers.
 func (r *Recorder) took(rec *consumer.Record, level consumer.IsolationLevel) {
 	r.mu.Lock()
 	r.polled[rec.TopicPartition()] = struct{}{}

@@ -16,8 +16,9 @@ type Tx struct {
 	tx     *txn.Tx
 	r      *Recorder
 	h      *history.Txn
-	commit *history.Call // since when the transaction may be committed; nil: it was not asked for
-	// done is behind what was processed, by group; commits are the commits of that, begun with the transaction's.
+	commit *history.Call // started when the commit became possible; nil before that
+	// done holds, by group, the offset after the last processed record. commits holds the matching offset commits,
+	// which start with the transaction's commit.
 	done    map[string]map[history.TopicPartition]int64
 	commits map[string]*history.Call
 }
@@ -40,7 +41,7 @@ func (r *Recorder) begun(tx *txn.Tx) *Tx {
 	return t
 }
 
-// settle records what became of a transaction that had been in doubt.
+// settle records the outcome of the previous transaction, if that was in doubt.
 func (r *Recorder) settle() {
 	r.mu.Lock()
 	t := r.last
@@ -91,7 +92,7 @@ func (r *Recorder) Pipe(ctx context.Context, s *txn.Session, c *consumer.Consume
 		t.Processed(group, rec)
 		err := handle(ctx, t, rec)
 		if err == nil {
-			t.committing() // from here on Pipe may do that at any time
+			t.committing() // from now on Pipe may commit at any time
 		}
 		return err
 	}, append(tell, opts...)...)
@@ -131,7 +132,7 @@ func (t *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Genera
 		list = append(list, history.Offset{TopicPartition: history.TopicPartition(tp), Offset: o.At})
 	}
 	call := t.h.CommitOffsets(group, list...)
-	delete(t.done, group) // said by this
+	delete(t.done, group) // the explicit offsets replace them
 	err := t.tx.SendOffsets(ctx, group, g, offsets)
 	if err != nil {
 		call.Info(err)
@@ -179,11 +180,11 @@ func (t *Tx) committing() {
 	t.commit = t.h.Commit()
 }
 
-// ended records how the transaction has ended, as far as the session knows by now. What it says of errors is held to: after
-// one of class Abortable or Fenced nothing of the transaction is or will be committed.
+// ended records the transaction's outcome as far as the session knows it. It trusts the error classes: after an
+// Abortable or Fenced error, the transaction must never be committed.
 func (t *Tx) ended(err error) {
 	now, cancel := context.WithCancel(context.Background())
-	cancel() // nothing is waited for
+	cancel() // do not wait for the outcome
 	committed, unknown := t.tx.Committed(now)
 	class, aborted := txn.Class(err), !committed && unknown == nil
 	switch {
@@ -196,7 +197,7 @@ func (t *Tx) ended(err error) {
 			t.h.Abort().OK()
 		}
 	case errors.Is(unknown, txn.ErrOpen) && err != nil && t.tx.Err() == nil:
-		// Its ctx has ended before the commit began: it is open as before, and what comes later says how it ends.
+		// ctx ended before the commit began. The transaction is still open, and a later call records its outcome.
 	case aborted, err != nil && class != txn.OutcomeUnknown:
 		t.offsets(errNotCommitted)
 		t.commit.Fail(errors.Join(errNotCommitted, err))
@@ -214,7 +215,7 @@ var (
 	errInDoubt      = errors.New("the transaction is in doubt")
 )
 
-// offsets ends the commits of offsets that need no SendOffsets: with an error nobody knows whether they were sent.
+// offsets ends the implicit offset commits. After an error their outcome is unknown.
 func (t *Tx) offsets(err error) {
 	for group, call := range t.commits {
 		var list []history.Offset

@@ -14,7 +14,7 @@ import (
 
 var realTime = flag.Bool("real-time", false, "TestTimesToRecovery runs outside of virtual time, for minutes")
 
-// Who does what when a story of TestTimesToRecovery begins. Each broker follows the others.
+// The brokers' roles at the start of each case of TestTimesToRecovery. Each broker follows the others.
 const (
 	theController, theLeader, theCoordinator int32 = 1, 2, 3
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// The error of a call that an ACL forbids names the operation and the resource to ask for.
+// The error of a denied call names the operation and the resource that need an ACL.
 func TestARefusalNamesThePermission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Topic("hidden", 1), fakebroker.Topic("open", 1), fakebroker.User("alice", "secret"), fakebroker.Logger(nil),

@@ -180,7 +180,7 @@ func TestDeletedRecordsStayDeletedAfterAPowerCut(t *testing.T) {
 		withPair(t, "delete", func(t *testing.T, c *pair) {
 			c.writeOneBatch(10)
 			c.deleteRecords(4)
-			require.NoError(t, c.k.PowerOff(c.ctx, 3-stays)) // the other replica has nobody to learn it from
+			require.NoError(t, c.k.PowerOff(c.ctx, 3-stays)) // the other replica now has no leader to learn it from
 			require.NoError(t, c.k.Reassign(c.ctx, table, 0, stays))
 			require.NoError(t, c.k.PowerOff(c.ctx, stays))
 			require.NoError(t, c.k.Restart(c.ctx, 1, 2))

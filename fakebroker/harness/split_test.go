@@ -16,7 +16,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// A broker behind a split goes on telling clients that it leads and coordinates. A client that has only ever asked it finds the others.
+// A partitioned broker still claims to be leader and coordinator. A client that has only contacted it must find the
+// others.
 func TestClientsLeaveABrokerThatIsSplitOff(t *testing.T) {
 	read := func(ctx context.Context, cl *client.Client) error {
 		c, err := consumer.New(cl, consumer.Topics("in"), consumer.From(consumer.Earliest))

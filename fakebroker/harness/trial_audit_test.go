@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// fetched is one answer to a Fetch of one partition.
+// fetched is the Fetch response for one partition.
 type fetched struct {
 	records []byte
 	aborted []message.AbortedTransaction
@@ -22,7 +22,7 @@ type fetched struct {
 	high    int64
 }
 
-// fetchRaw asks for what lies at an offset.
+// fetchRaw fetches from an offset with a single request.
 func fetchRaw(ctx context.Context, cl *client.Client, topic string, partition int32, offset int64, maxBytes int32, committed bool) (*fetched, error) {
 	top, err := cl.AwaitTopics(ctx, topic)
 	if err != nil {
@@ -55,8 +55,8 @@ func fetchRaw(ctx context.Context, cl *client.Client, topic string, partition in
 	return &fetched{d.Records, d.AbortedTransactions, d.LastStableOffset, d.HighWatermark}, errcode.Code(d.ErrorCode).Err()
 }
 
-// audit reads a log as it lies there and checks what holds whatever clients did: a producer's sequences go on without a gap
-// in each epoch, its epochs only grow, no transaction is open at the end, and what is aborted is said in the answers.
+// audit reads a raw log and checks what must hold whatever clients did. A producer's sequences have no gap within an
+// epoch, its epochs only grow, no transaction is open at the end, and Fetch lists all aborted transactions.
 func (tr *trial) audit(ctx context.Context, topic string, partition int32) {
 	type producerState struct {
 		epoch int16
@@ -115,15 +115,15 @@ func (tr *trial) audit(ctx context.Context, topic string, partition int32) {
 	}
 }
 
-// filter is what read_committed consumers do with an answer: they leave out what belongs to aborted transactions, from the
-// offset that the answer says until that producer's abort marker, and markers. Its fields are mistakes in that.
+// filter does what read_committed consumers do with a Fetch response. It drops markers, and a producer's records from
+// the first offset of an aborted transaction to its abort marker. Its fields switch on bugs.
 type filter struct {
 	ignoresList  bool // leaves nothing out
-	atOnce       bool // leaves a producer's records out from the beginning of the answer on, until any marker of its
+	atOnce       bool // drops a producer's records from the start of the response to its next marker
 	handsMarkers bool // hands markers out
 }
 
-// visible returns the records of an answer that an application gets, from an offset on, and where to go on.
+// visible returns the records of a response that an application gets from an offset on, and the next offset to fetch.
 func (fl filter) visible(f *fetched, from int64) (list []record.Record, next int64, err error) {
 	// They come in the order of their markers.
 	aborted, left := slices.SortedFunc(slices.Values(f.aborted), func(a, b message.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) }), map[int64]bool{}
@@ -187,7 +187,7 @@ func (tr *trial) visibleFrom(topic string, partition int32, offset int64) (bool,
 		if err != nil {
 			return false, err
 		}
-		if o, err := tr.k.Offsets(topic, partition); err != nil || f.stable < o.LastStable { // a former leader answers as a follower
+		if o, err := tr.k.Offsets(topic, partition); err != nil || f.stable < o.LastStable { // a former leader responds as a follower
 			return false, errors.Join(err, fmt.Errorf("the broker that was asked has %s-%d up to %d, its leader up to %d", topic, partition, f.stable, o.LastStable))
 		}
 		list, next, err := filter{}.visible(f, offset)

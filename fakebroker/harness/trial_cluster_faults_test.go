@@ -78,7 +78,8 @@ func (c *several) move(tr *trial, r *rand.Rand) {
 	}
 }
 
-// scratch is a topic that loses records on purpose. So no ledger watches it, but its replicas have to agree at the end.
+// scratch is a topic that loses records on purpose. No invariant checker watches it, but its replicas must agree at the
+// end.
 const scratch = "scratch"
 
 // janitor writes to scratch, compacts it, deletes its records, deletes it and makes it again. Any of that may fail.

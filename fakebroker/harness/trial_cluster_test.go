@@ -20,7 +20,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 )
 
-// A budget says how much a trial may lose. Brokers acknowledge records before they sync them, so promises depend on it.
+// A budget says how much data a run may lose. Brokers acknowledge records before they sync them, so the guarantees
+// depend on it.
 type budget int
 
 const (
@@ -31,7 +32,7 @@ const (
 
 func (b budget) String() string { return "budget " + "ABC"[b:b+1] }
 
-// several is what a trial has more with several brokers: outages of brokers, and an observer inside them.
+// several holds the extra parts of a run with several brokers: outages, and an observer inside the brokers.
 type several struct {
 	tr       *trial
 	brokers  int
@@ -67,7 +68,7 @@ func drawCluster(tr *trial) *several {
 	return c
 }
 
-// settings is an Option. Times are short, so that more happens in a trial.
+// settings is an Option. Its timeouts are short, so that more happens in a run.
 func (c *several) settings(s *fakebroker.Settings) {
 	if c == nil {
 		return
@@ -85,7 +86,7 @@ func (c *several) settings(s *fakebroker.Settings) {
 	c.keeper.settings(s)
 }
 
-// run is the trial from the start of the clients on. stop ends them.
+// run drives a seeded run once its clients have started. stop ends them.
 func (c *several) run(stop func()) {
 	tr := c.tr
 	tr.tell("%s, %d brokers", c.budget, c.brokers)
@@ -127,7 +128,7 @@ func (c *several) run(stop func()) {
 	for _, o := range c.schedule {
 		c.reach(o.Is.String())
 	}
-	_ = tr.k.Kill(context.Background()) // nobody needs the data
+	_ = tr.k.Kill(context.Background()) // the data is not needed
 }
 
 var trialTopics = []string{"in", "out", "ledger", "__consumer_offsets", "__transaction_state", scratch}
@@ -196,7 +197,7 @@ func TestClusterTrials(t *testing.T) {
 	}
 }
 
-// reachPoints are situations without which the trials prove little. A few seeds reach the first two.
+// reachPoints lists situations that the runs must reach to prove much. A few seeds reach the first two.
 var reachPoints = []string{"another leader", "a replica is in sync again", "another controller", "no leader", "an eligible replica leads",
 	"the last known leader leads", "too few replicas in sync", "a replica has moved", "a log is truncated", "a log has lost records",
 	"the metadata log is truncated", "a snapshot of the metadata is fetched", "a log dir fails", "a broker stops by itself",

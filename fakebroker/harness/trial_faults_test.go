@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// misfortune is something that goes wrong in a trial.
+// misfortune is one kind of fault in a seeded run.
 type misfortune struct {
 	name string
 	do   func(tr *trial, r *rand.Rand)
@@ -61,7 +61,7 @@ var all = []misfortune{
 		})
 	}},
 	{"the network blinks", func(tr *trial, r *rand.Rand) {
-		// Just when some answers are on their way, if the process's network lags.
+		// While responses are in flight, if the process's network lags.
 		name := []string{"shop", "shop", "shop", "ledger", "w0", "w1"}[r.IntN(6)]
 		tr.inject(fault.On(wire.KeyProduce, wire.KeyTxnOffsetCommit).Client(name).After(r.IntN(6)).Times(1).OnAnswer(func(p fault.Point) {
 			time.AfterFunc(10*time.Millisecond, func() {
@@ -91,7 +91,7 @@ var all = []misfortune{
 	{"time a transaction out", func(tr *trial, r *rand.Rand) { _ = tr.k.ExpireTransaction(context.Background(), mortals[r.IntN(3)]) }},
 	{"expire a session", func(tr *trial, r *rand.Rand) { tr.expireSession(r) }},
 	{"a member is gone while it commits", func(tr *trial, r *rand.Rand) {
-		// The answer to its offsets, or the request to end its transaction, is held until another has its partitions.
+		// Hold its TxnOffsetCommit response, or its EndTxn request, until another member has its partitions.
 		key := []wire.Key{wire.KeyTxnOffsetCommit, wire.KeyEndTxn}[r.IntN(2)]
 		tr.inject(fault.On(key).Client(mortals[r.IntN(2)]).Times(1).Delay(time.Duration(500+r.IntN(3000)) * time.Millisecond).OnArrival(func(p fault.Point) {
 			tr.tell("%s: %s is held", p.ClientID, p.Key)

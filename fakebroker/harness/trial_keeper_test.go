@@ -27,14 +27,14 @@ var (
 	coordinatorTopics = []string{"__consumer_offsets", "__transaction_state"}
 )
 
-// A keeper has logs lose records on purpose while replicas are away, in every second seed of a cluster:
+// A keeper makes logs drop records while replicas are offline, in every second seed of a cluster:
 //
-//	clerk     writes, overwrites and deletes keys; deletes records; commits and deletes offsets
-//	teller    writes transactions, and aborts some
-//	absences  end or split off a broker for much longer than delete.retention.ms
-//	moves     begin reassignments, replace them and cancel them
+//	clerk      writes, overwrites and deletes keys; deletes records; commits and deletes offsets
+//	txnWriter  writes transactions, and aborts some
+//	absences   stop or partition a broker for much longer than delete.retention.ms
+//	moves      start, replace and cancel reassignments
 //
-// A key is used only for a short time, so a later record does not cover what a replica has missed. The checks are in
+// A key is used only for a short time, so that no later record hides what a replica has missed. The checks are in
 // trial_replicas_test.go. All methods of a nil keeper do nothing.
 type keeper struct {
 	*several
@@ -76,7 +76,7 @@ func (k *keeper) settings(s *fakebroker.Settings) {
 		"log.retention.check.interval.ms": "2000", "replica.fetch.max.bytes": []string{"300", "1048576"}[r.IntN(2)]})
 }
 
-// start starts everybody. Outages end with ctx.
+// start starts all roles. Outages end with ctx.
 func (k *keeper) start(ctx context.Context) {
 	if k == nil {
 		return
@@ -166,7 +166,7 @@ func (k *keeper) compactCoordinators(ctx context.Context, adm *admin.Admin) bool
 	return err == nil
 }
 
-// abortedValue is that of all records that the teller aborts.
+// abortedValue is the value of all records that txnWriter aborts.
 const abortedValue = "aborted"
 
 func (k *keeper) teller(l *life) error {

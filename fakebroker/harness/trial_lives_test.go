@@ -11,17 +11,17 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// life is a process of a trial, from its start to its end or death. Its network is its own: cut off, nothing that it still
-// does is heard of, as after kill -9.
+// life is one process of a seeded run, from its start to its end. It has its own network: once that is cut off, nothing
+// that it does is visible, as after kill -9.
 type life struct {
 	tr   *trial
 	name string // of the role; id numbers its lives
 	id   string
-	ctx  context.Context // ends when the trial is done or the process is killed
+	ctx  context.Context // ends when the run is done or the process is killed
 	end  context.CancelCauseFunc
 	over bool // its work is done
 
-	lag time.Duration // how long answers are on their way
+	lag time.Duration // the delay of responses
 
 	mu    sync.Mutex
 	cut   bool
@@ -109,7 +109,7 @@ func (tr *trial) kill(name string) {
 	l := tr.lives[name]
 	tr.mu.Unlock()
 	if l == nil {
-		return // this trial has no such role
+		return // this run has no such role
 	}
 	tr.tell("kill %s", l.id)
 	tr.log.Process(l.id).Crashed()

@@ -18,15 +18,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 )
 
-// observer looks into all brokers of a trial. It tells the ledgers of the simulations each step, so that the real brokers are held to
-// the same promises: R1 to R10 of the quorum, and those of replication about logs, leaders and watermarks. What clients were told is in
-// the history.
+// observer feeds each step of all brokers to the simulations' invariant checkers. Real brokers must thus keep the same
+// invariants: R1 to R10 of the quorum, and those of replication for logs, leaders and high watermarks. The history
+// covers what clients saw.
 type observer struct {
 	tr       *trial
 	quorum   *raftinvariants.Ledger
 	replicas *replicainvariants.Ledger
 
-	// lossy are topics that lose records on purpose, so no ledger watches them. Set before the brokers start.
+	// lossy lists topics that lose records on purpose, so no checker watches them. Set it before the brokers start.
 	lossy []string
 
 	mu      sync.Mutex
@@ -95,7 +95,7 @@ func (w *watched) Stepped(who raftmachine.Replica, m *raftmachine.Machine, ev ra
 	}
 }
 
-// metadata takes an image. The first broker that has it tells what the controller has decided.
+// metadata checks an image. The first broker that has it reports the controller's decisions.
 func (w *watched) metadata(img *image.Image) {
 	offset, _ := img.Offset()
 	hash, err := img.Hash()

@@ -7,8 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/history"
 )
 
-// rawReader is a read_committed consumer made of single Fetch requests and the filter of the trial's style: what programs
-// have that do without a client.
+// rawReader is a read_committed consumer built from single Fetch requests and the filter of the run's style.
 func (tr *trial) rawReader() func(*life) error {
 	return func(l *life) error {
 		r := tr.random(l.id)

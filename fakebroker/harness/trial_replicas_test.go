@@ -16,7 +16,7 @@ import (
 
 // leads looks at a new leader: it must not serve records whose deletion was confirmed.
 func (k *keeper) leads(p *replica.Partition, broker int32) {
-	// A full disk has no room for the checkpoint, and DeleteRecords works all the same.
+	// DeleteRecords works even if a full disk rejects the checkpoint.
 	if k == nil || p.Topic != trimmed || k.budget == anyPowerCut ||
 		slices.ContainsFunc(k.schedule, func(o fakebroker.Outage) bool { return o.Is == fakebroker.FullDisk }) {
 		return
@@ -31,7 +31,7 @@ func (k *keeper) leads(p *replica.Partition, broker int32) {
 	}
 }
 
-// unequal names a reassignment that has not ended, or a replica that consumers could tell from its leader.
+// unequal names an unfinished reassignment, or a replica that looks different from its leader to consumers.
 func (k *keeper) unequal() string {
 	if k == nil {
 		return ""

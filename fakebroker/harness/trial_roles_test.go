@@ -43,7 +43,7 @@ func result(r consumer.Record) producer.Record {
 	return out.To(k / 2 % 2)
 }
 
-// shop writes in. It is never killed: nobody could say where its successor has to go on.
+// shop writes the topic in. It is never killed, because a replacement could not know where to continue.
 func (tr *trial) shop() func(*life) error {
 	next := 0
 	if tr.random("shop style").IntN(2) == 0 {
@@ -68,7 +68,7 @@ func (l *life) plainShop(next *int) error {
 		}
 		for range 3 {
 			l.burst(r, rec, p, next)
-			if blinks { // the answers to several batches are on their way, so all of them are sent again
+			if blinks { // several batches are in flight, so all of them are resent
 				l.sleep(l.lag / 2)
 				l.cutOff(true)
 				l.cutOff(false)
@@ -115,7 +115,7 @@ func (l *life) transactionalShop(next *int) error {
 		commit = r.IntN(4) > 0
 		for i := range size {
 			out := input(*next + i)
-			if !commit { // so that nobody takes it for what is written later
+			if !commit { // so that it cannot be confused with a later record
 				out.Value = fmt.Appendf(out.Value, " aborted by %s at %s", l.id, time.Now().Format("04:05.000"))
 			}
 			_ = tx.Submit(l.ctx, out, func(ack producer.Ack, err error) {
@@ -149,7 +149,7 @@ func (l *life) isThere(ack producer.Ack) bool {
 	return false
 }
 
-// ledger writes transactions to a topic of its own.
+// ledger writes transactions to its own topic, like an accounting service.
 func (tr *trial) ledger() func(*life) error {
 	left, n := trialLedger, 0
 	return func(l *life) error {
@@ -170,8 +170,8 @@ func (tr *trial) ledger() func(*life) error {
 	}
 }
 
-// transactions makes transactions until over says so. fill says whether to commit, committed is told what was, or may have
-// been and nobody will ever say.
+// transactions runs transactions until over returns true. fill returns whether to commit. committed is called for each
+// transaction that was committed, or whose outcome stays unknown.
 func (l *life) transactions(id string, fill func(*rand.Rand, *harness.Tx) (commit bool, size int), committed func(size int, certain bool) (over bool)) error {
 	r, rec := l.tr.random(l.id), harness.Record(l.tr.log, l.id)
 	cl, done, err := l.client()
@@ -195,7 +195,7 @@ func (l *life) transactions(id string, fill func(*rand.Rand, *harness.Tx) (commi
 		}
 		commit, size := fill(r, tx)
 		if r.IntN(20) == 0 && !l.tr.isCalm() {
-			l.sleep(trialTimeout + 2*time.Second) // the coordinator loses its patience
+			l.sleep(trialTimeout + 2*time.Second) // the coordinator times the transaction out
 		}
 		if !commit {
 			err = tx.Abort(l.ctx)
@@ -215,7 +215,7 @@ func (l *life) transactions(id string, fill func(*rand.Rand, *harness.Tx) (commi
 	}
 }
 
-// commit commits, and asks until the outcome is known; what cannot be committed is aborted.
+// commit retries until the outcome is known. It aborts a transaction that cannot be committed.
 func (l *life) commit(tx *harness.Tx) error {
 	for {
 		err := tx.Commit(l.ctx)

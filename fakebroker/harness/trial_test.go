@@ -24,22 +24,22 @@ import (
 
 const (
 	trialRecords = 48               // that the pipeline has to carry
-	trialLedger  = 30               // transactions of the ledger's writer
+	trialLedger  = 30               // transactions of the role ledger
 	trialTimeout = 6 * time.Second  // transaction.timeout.ms
 	trialSession = 5 * time.Second  // of group members
 	trialLimit   = 90 * time.Second // for everything to be done, once nothing goes wrong any more
 )
 
-// A trial is one run of a workload on a broker, in virtual time, under the faults of one seed:
+// A seededRun is one run of a workload in virtual time, with the faults of one seed. Its roles:
 //
-//	shop    writes in, idempotently, or in transactions some of which it aborts
-//	w0 w1   carry in to out, in transactions; members of group g; they are killed and started again
-//	ledger  writes transactions to a topic of its own, and aborts some
-//	tail    reads everything as read_committed all the time, in small fetches; late begins somewhere in between
-//	raw     does so without a consumer, by single requests
+//	shop    writes the topic in, idempotently or in transactions, some of which it aborts
+//	w0 w1   members of group g that copy in to out in transactions; they are killed and restarted
+//	ledger  writes transactions to its own topic, and aborts some
+//	tail    reads everything with read_committed, in small fetches; late starts somewhere in between
+//	raw     does the same with single requests instead of a consumer
 //
-// Everything they do is in a history.Log. When the faults are over and everything is done, or nothing moves any more, the
-// logs are read to their ends, and everybody who can find something wrong is asked.
+// A history.Log records all they do. When the faults are over and the work is done or stalled, the topics are read to
+// their ends and all checkers run.
 type trial struct {
 	seed    uint64
 	mutated bool     // the broker has a mutant
@@ -75,7 +75,7 @@ func (tr *trial) random(stream string) *rand.Rand {
 	return rand.New(rand.NewPCG(tr.seed, h))
 }
 
-// tell notes what happened, for who reads a failure.
+// note adds a line to the trace that a failure prints.
 func (tr *trial) tell(format string, args ...any) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
@@ -90,7 +90,7 @@ func (tr *trial) find(format string, args ...any) {
 	tr.findings = append(tr.findings, fmt.Sprintf(format, args...))
 }
 
-// runTrial runs a trial and returns it with its findings.
+// runSeed does one seeded run and returns it with its findings.
 func runTrial(t *testing.T, seed uint64, m mutant) *trial {
 	t.Helper()
 	defer mutants.Enable(t, m.planted)()
@@ -149,7 +149,7 @@ func (tr *trial) run(t *testing.T, r *rand.Rand) {
 	tr.judge()
 }
 
-// start starts everybody.
+// start starts all roles.
 func (tr *trial) start() {
 	tr.keep("shop", tr.shop())
 	tr.keep("ledger", tr.ledger())
@@ -158,7 +158,7 @@ func (tr *trial) start() {
 	}
 	tr.keep("tail", tr.reader(0))
 	if tr.several != nil {
-		return // more readers would cost much, and find mistakes that a single broker has, too
+		return // more readers would be costly, and only find bugs that a single broker shows too
 	}
 	tr.keep("raw", tr.rawReader())
 	tr.keep("late", tr.reader(time.Duration(2+tr.random("late").IntN(15))*time.Second))
@@ -241,7 +241,7 @@ func (tr *trial) undone() string {
 	return ""
 }
 
-// judge asks everybody who can find something wrong.
+// runChecks runs all checkers.
 func (tr *trial) judge() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

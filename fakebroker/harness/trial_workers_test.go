@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// style is how a pipeline is written. Right is right; each other field is a mistake that programs make.
+// style is the way a pipeline is written. Its fields switch on bugs that real programs have.
 type style struct {
 	pollsOn         bool // aborts on any error and polls on: the textbook loop
 	offsetsApart    bool // commits offsets beside the transaction, once it is committed
@@ -24,7 +24,7 @@ type style struct {
 	producesApart   bool // sends results with a producer of its own
 	offByOne        bool // commits the offset of the last record instead of the one behind it
 	uncommitted     bool // reads read_uncommitted
-	noGeneration    bool // commits offsets without saying who it is, under a new transactional id each time: nobody is fenced
+	noGeneration    bool // commits offsets without member and generation, under a new transactional id each time: no fencing
 	forgetsOffsets  bool // commits no offsets
 	ignoresFailures bool // takes a commit that failed for done
 
@@ -33,7 +33,7 @@ type style struct {
 
 var right style
 
-// worker carries records from in to out until the trial is done.
+// worker copies records from in to out until the run is done.
 func (tr *trial) worker(id string) func(*life) error {
 	return func(l *life) error {
 		cl, done, err := l.client()
@@ -178,8 +178,8 @@ func (w *carrier) poll() ([]consumer.Record, error) {
 	return records, nil
 }
 
-// byHand is the loop that programs have which do without Consume, with the mistake of the trial's style. Without one it puts
-// the positions back itself and is right.
+// manualLoop is a hand-written consume loop, with the bug of the run's style. Without a bug it rewinds after an abort,
+// which is correct.
 func (w *carrier) byHand() error {
 	apart, err := producer.New(w.cl, eager...)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 // CheckOption is an option of Check.
 type CheckOption func(*facts)
 
-// Drained says that consumers have read these topics from the start to the end, after all writes. Check then also finds
-// records that nobody has read. Use read_committed consumers if there are transactions.
+// Drained declares that consumers have read these topics from the start to the end, after all writes. Check then also
+// finds records that were never read. Use read_committed consumers if there are transactions.
 func Drained(topics ...string) CheckOption {
 	return func(f *facts) {
 		for _, t := range topics {
@@ -18,7 +18,7 @@ func Drained(topics ...string) CheckOption {
 	}
 }
 
-// Check looks for mistakes in the log. It may run while clients still write to the log.
+// Check looks for anomalies in the log. It may run while clients still write to the log.
 func Check(l *Log, opts ...CheckOption) (*Report, error) {
 	l.mu.Lock()
 	full, ops, txns := l.full, l.copied(), l.txns
@@ -36,25 +36,24 @@ func Check(l *Log, opts ...CheckOption) (*Report, error) {
 	f.checkOffsets()   // likewise
 	f.count()          // their outcomes are settled now
 	f.checkWrites()    // lost, unseen, torn
-	f.checkPolls()     // order as readers saw it
-	f.checkSends()     // order as writers meant it
-	f.checkProcessed() // groups: what was committed and done
+	f.checkPolls()     // order of reads
+	f.checkSends()     // order of writes
+	f.checkProcessed() // groups: committed offsets against processed records
 	f.checkOwners()
 	f.checkCircles()
 	return f.report, nil
 }
 
-// facts is what the log says, by who is asked about it. Everything is filled by gather and completed by the checks in the
-// order of Check.
+// facts holds indexes of the log. gather builds them, and the checks complete them in the order of Check.
 type facts struct {
 	report  *Report
 	ops     []Op
 	txns    []txnFacts                  // by number
 	sends   map[string]map[string][]*Op // topic, value -> every time it was sent
 	logs    map[TopicPartition]*logFacts
-	read    map[string]map[string]bool // topic, value: whether anybody has read it
+	read    map[string]map[string]bool // topic, value: whether it was read
 	drained map[string]bool
-	resets  map[string][]*Op // group -> every ResetOffsets that may have been done
+	resets  map[string][]*Op // group -> every ResetOffsets that may have succeeded
 	process map[string][]*Op // each process's operations, in order
 }
 
@@ -71,17 +70,17 @@ type txnFacts struct {
 type status uint8
 
 const (
-	open      status = iota // told to commit, and nobody knows
-	committed               // or seen to be
-	aborted                 // or never told to commit
+	open      status = iota // Commit was called, with an unknown outcome
+	committed               // or a read has shown that
+	aborted                 // or Commit was never called
 )
 
 // logFacts is one partition.
 type logFacts struct {
 	at map[int64]*slot
-	// offsets are the keys of at, in order: those that read_committed readers can see, and all.
+	// visible and all are sorted keys of at: those that read_committed consumers can see, and all.
 	visible, all []int64
-	first, last  int64 // the lowest and the highest offset that readers reached, also by beginning there
+	first, last  int64 // the lowest and highest offset that a consumer read or started at
 }
 
 // slot is one offset.
@@ -132,13 +131,14 @@ func (f *facts) gather() {
 	}
 	for i := range f.txns {
 		if t := &f.txns[i]; t.asked == nil {
-			t.status = aborted // whoever died before commit has not committed
+			t.status = aborted // a transaction without a Commit call cannot have committed
 		}
 	}
 	f.place()
 }
 
-// ended takes one end of a transaction; a later one knows more, and OK knows best.
+// ended records a Commit or Abort of the transaction. A later known outcome overrides an earlier one, but a successful
+// Commit is final.
 func (t *txnFacts) ended(o *Op) {
 	if o.Kind == KindCommit && t.asked == nil {
 		t.asked = o
@@ -153,7 +153,7 @@ func (t *txnFacts) ended(o *Op) {
 	}
 }
 
-// place lays out the partitions: what acknowledgements and reads say of each offset.
+// place records what acknowledgements and reads show for each offset.
 func (f *facts) place() {
 	for i := range f.ops {
 		o := &f.ops[i]
@@ -218,7 +218,7 @@ func (f *facts) sorted() {
 	}
 }
 
-// settled is the fate of what an operation did: that of its transaction, or its own.
+// settled returns the status of an operation's effect: that of its transaction, or else its own.
 func (f *facts) settled(o *Op) status {
 	switch {
 	case o.Outcome == OutcomeFail:
@@ -245,7 +245,7 @@ func (f *facts) count() {
 	f.sorted()
 }
 
-// partitions lists the partitions in order, so that reports do not depend on that of a map.
+// partitions returns the partitions sorted, so that reports do not depend on map order.
 func (f *facts) partitions() []TopicPartition {
 	var list []TopicPartition
 	for tp := range f.logs {

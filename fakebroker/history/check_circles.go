@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// checkCircles looks for transactions that read each other's records, in a circle (G1c). Only reads make arrows:
-// Kafka's transactions interleave their writes (G0), which is allowed. Tarjan's algorithm, without recursion.
+// checkCircles looks for a cycle of transactions that read each other's records (G1c). Only reads make edges, because
+// Kafka allows transactions to interleave their writes (G0). It uses Tarjan's algorithm, without recursion.
 func (f *facts) checkCircles() {
 	after := make([][]int, len(f.txns)) // writer -> readers
 	for i := range f.ops {

@@ -8,12 +8,12 @@ import (
 
 // progress is what a group has done with one partition.
 type progress struct {
-	done  map[int64]*Op // by offset: the first that counts
+	done  map[int64]*Op // by offset: the first operation that processed it
 	start int64         // the lowest offset at which a member began
 }
 
-// checkProcessed holds what groups committed against what they did: below a committed offset every record that there is to
-// see has been processed, by a transaction that was not aborted where transactions are used, and by one only.
+// checkProcessed compares committed offsets with processed records. Every visible record below a committed offset must
+// have been processed. With transactions, exactly one committed transaction must have processed it.
 func (f *facts) checkProcessed() {
 	groups := f.progress()
 	all, order := f.registers()
@@ -24,7 +24,8 @@ func (f *facts) checkProcessed() {
 	}
 }
 
-// progress collects it. A group that says what it processed is taken at its word; of the others everything polled counts.
+// progress collects the processed records of each group and partition. For a group without Processed calls, every
+// polled record counts.
 func (f *facts) progress() map[groupPartition]*progress {
 	groups := map[groupPartition]*progress{}
 	at := func(g groupPartition) *progress {
@@ -41,7 +42,7 @@ func (f *facts) progress() map[groupPartition]*progress {
 			explicit[o.Group] = true
 		}
 	}
-	member := map[string]map[TopicPartition]string{} // process: which group each of its partitions is of
+	member := map[string]map[TopicPartition]string{} // process -> partition -> group
 	for i := range f.ops {
 		switch o := &f.ops[i]; o.Kind {
 		case KindProcessed:
@@ -73,7 +74,7 @@ func (f *facts) progress() map[groupPartition]*progress {
 	return groups
 }
 
-// note takes one record as processed.
+// note records one record as processed, and reports if two committed transactions processed it.
 func (f *facts) note(g groupPartition, p *progress, offset int64, o *Op) {
 	if f.settled(o) == aborted {
 		return
@@ -88,8 +89,7 @@ func (f *facts) note(g groupPartition, p *progress, offset int64, o *Op) {
 	}
 }
 
-// checkBeyond goes up the partition with the commits that lie above: the first of them to take effect is what each record
-// must have been processed before.
+// checkBeyond checks that each record was processed before the first commit of a higher offset took effect.
 func (f *facts) checkBeyond(g groupPartition, p *progress, r *register) {
 	type mark struct {
 		offset int64
@@ -103,7 +103,7 @@ func (f *facts) checkBeyond(g groupPartition, p *progress, r *register) {
 		}
 	}
 	slices.SortFunc(commits, func(a, b mark) int { return int(a.offset - b.offset) })
-	for i := len(commits) - 2; i >= 0; i-- { // each becomes the earliest of those that lie as high
+	for i := len(commits) - 2; i >= 0; i-- { // give each the earliest time of all commits at or above it
 		if next := commits[i+1]; next.at < commits[i].at {
 			commits[i].at, commits[i].op = next.at, next.op
 		}
@@ -132,13 +132,13 @@ func (f *facts) checkBeyond(g groupPartition, p *progress, r *register) {
 	}
 }
 
-// checkOwners looks for processes that could commit offsets of a partition when another one of their group had been given
-// it. That two believe at the same time that they have it is no anomaly: a member that was dropped hears of it late, and
-// may even think that it gives up in good order. But the group must know better.
+// checkOwners looks for a member whose commit succeeded after the group had assigned the partition to another member.
+// Two members may believe that they own a partition, because a fenced member learns of it late. But the group must
+// reject the old owner's commits.
 func (f *facts) checkOwners() {
-	owners := map[groupPartition]*Op{}            // who was given it last, and perhaps not in vain
-	newest := map[groupPartition]string{}         // who was given it last
-	holds := map[groupPartition]map[string]bool{} // who has ever been, and whether it thinks that it still has it
+	owners := map[groupPartition]*Op{}            // the last assignment that counts; see unconfirmed
+	newest := map[groupPartition]string{}         // the process that was assigned it last
+	holds := map[groupPartition]map[string]bool{} // every past assignee, and whether it still believes that it owns it
 	for i := range f.ops {
 		o := &f.ops[i]
 		for _, p := range o.Offsets {
@@ -162,7 +162,7 @@ func (f *facts) checkOwners() {
 					continue // others, such as tools, commit without being members
 				}
 				if newest[g] == o.Process && !holds[g][owner.Process] {
-					continue // its assignment was not in vain after all: the other one has given the partition up
+					continue // its assignment was valid after all: the other member has given the partition up
 				}
 				if regained(o, g, f.ops[i+1:]) {
 					continue
@@ -173,8 +173,8 @@ func (f *facts) checkOwners() {
 	}
 }
 
-// inVain tells whether a process gives an assignment up before the group has taken any commit of it. Then the assignment may have
-// been a late answer about an older generation, and proves nothing against a process that holds the partition.
+// unconfirmed reports whether a process gave up an assignment before any of its commits for it succeeded. Such an
+// assignment may be a late response for an older generation, and proves nothing against the current owner.
 func inVain(assigned *Op, g groupPartition, later []Op) bool {
 	for i := range later {
 		o := &later[i]
@@ -188,7 +188,8 @@ func inVain(assigned *Op, g groupPartition, later []Op) bool {
 	return false
 }
 
-// regained tells whether a process was given a partition while its commit was under way. The commit may have taken effect after that.
+// regained reports whether a process was assigned a partition while its commit was in flight. The commit may have taken
+// effect after that.
 func regained(commit *Op, g groupPartition, later []Op) bool {
 	for i := 0; i < len(later) && later[i].invoked < commit.completed; i++ {
 		o := &later[i]

@@ -54,8 +54,8 @@ func (f *facts) registers() (map[groupPartition]*register, []groupPartition) {
 	return all, order
 }
 
-// checkOffsets holds the committed offsets that processes have seen against those that were committed. It assumes that
-// offsets only grow, but for resets that are in the log.
+// checkOffsets compares the committed offsets that processes have fetched with those that were committed. It assumes
+// that offsets only grow, except for resets in the log.
 func (f *facts) checkOffsets() {
 	all, order := f.registers()
 	for _, g := range order {
@@ -65,7 +65,8 @@ func (f *facts) checkOffsets() {
 	}
 }
 
-// begins is when a write can have had an effect at the earliest: when it, or its transaction's commit, was asked for.
+// begins returns the earliest time at which a write can have taken effect: when it, or its transaction's commit, was
+// invoked.
 func (f *facts) begins(o *Op) (int, bool) {
 	if f.settled(o) == aborted {
 		return 0, false
@@ -76,13 +77,13 @@ func (f *facts) begins(o *Op) (int, bool) {
 	return o.invoked, true
 }
 
-// ends is when a write has certainly had its effect.
+// ends returns the time by which a write has certainly taken effect.
 func (f *facts) ends(o *Op) (int, bool) {
 	if f.settled(o) != committed || o.Outcome != OutcomeOK {
 		return 0, false
 	}
 	if o.Txn > 0 {
-		// A commit that was seen to be done, but not answered, has no such time.
+		// A commit that only a read has confirmed has no such time.
 		end := f.txns[o.Txn].end
 		if end == nil {
 			return 0, false
@@ -92,13 +93,13 @@ func (f *facts) ends(o *Op) (int, bool) {
 	return o.completed, true
 }
 
-// checkSource asks who can have committed what was seen.
+// checkSource checks that each fetched offset can come from a commit that was not aborted and had already started.
 func (f *facts) checkSource(g groupPartition, r *register) {
 	type source struct {
-		begins int // of the first that may count
-		may    *Op // it
-		only   *Op // one that may not
-		others int // how many may count
+		begins int // of the earliest write that may have taken effect
+		may    *Op // that write
+		only   *Op // a write that cannot have taken effect
+		others int // number of writes that may have taken effect
 	}
 	by := map[int64]*source{}
 	for _, w := range r.writes {
@@ -136,8 +137,7 @@ func (f *facts) checkSource(g groupPartition, r *register) {
 	}
 }
 
-// checkBack asks whether what was seen is as high as what had been committed by then. Reads and completed writes are merged
-// by time.
+// checkBack checks that no fetched offset is lower than one that was committed before the fetch.
 func (f *facts) checkBack(g groupPartition, r *register) {
 	type done struct {
 		at int
@@ -166,7 +166,7 @@ func (f *facts) checkBack(g groupPartition, r *register) {
 	}
 }
 
-// resetSince reports whether a reset may have come between.
+// resetSince reports whether a reset may have happened between two operations.
 func (f *facts) resetSince(g groupPartition, since, until *Op) bool {
 	for _, o := range f.resets[g.group] {
 		if o.invoked < until.completed && (o.completed == 0 || o.completed > since.completed) {

@@ -2,8 +2,8 @@ package history
 
 import "slices"
 
-// checkPolls goes through what each process polled of each partition: upwards, and nothing left out that it could see.
-// Being assigned a partition anew, losing it, or moving its position begins a new run, before which nothing is compared.
+// checkPolls checks that each process polled each partition in order and skipped no visible record. An assignment, a
+// revocation, a seek or a crash starts a new sequence.
 func (f *facts) checkPolls() {
 	rank := map[TopicPartition]*ranks{}
 	for _, tp := range f.partitions() {
@@ -38,7 +38,7 @@ type position struct {
 	poll   *Op
 }
 
-// ranks are the places of offsets among those that are known: two are neighbours if nothing is known between them.
+// ranks maps each known offset to its index. Two offsets are adjacent if no offset between them is known.
 type ranks struct {
 	visible, all map[int64]int
 }
@@ -89,8 +89,8 @@ func (f *facts) names() []string {
 	return list
 }
 
-// checkSends compares the order in which records were sent with that in which they lie: within a process by the calls of
-// Send, between processes where one was acknowledged before the other was sent.
+// checkSends compares the order of sends with the order of their offsets. Within a process the calls of Send define the
+// order. Between processes, a send follows those acknowledged before it.
 func (f *facts) checkSends() {
 	for _, name := range f.names() {
 		last := map[TopicPartition]*Op{} // the highest offset so far
@@ -113,8 +113,8 @@ func (f *facts) checkSends() {
 	f.checkRealTime()
 }
 
-// checkRealTime goes through the acknowledged sends by time: each must lie behind everything that was acknowledged before
-// it was sent. Sends of one process are left to the check before.
+// checkRealTime checks that each record has a higher offset than all that were acknowledged before it was sent.
+// checkSends covers records of the same process.
 func (f *facts) checkRealTime() {
 	var sent []*Op
 	for i := range f.ops {

@@ -10,8 +10,8 @@ func compare(a, b TopicPartition) int {
 	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// checkReads asks of everything that was read who wrote it, and whether it was to be seen. A record of a transaction whose
-// outcome is open shows that it was committed; the other records of that transaction are then held to it.
+// checkReads checks that each record that was read had been sent and was visible. Reading a record of a transaction
+// with an unknown outcome proves that it committed, so its other records must be readable too.
 func (f *facts) checkReads() {
 	type seen struct {
 		tp     TopicPartition
@@ -46,8 +46,8 @@ func (f *facts) checkReads() {
 	}
 }
 
-// checkRead judges one offset; it reports whether its record is there for good: read by somebody who sees only that, or
-// acknowledged outside of transactions.
+// checkRead checks one offset. It reports whether the record counts as committed: a read_committed consumer read it, or
+// it was not sent in a transaction.
 func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool) {
 	at := place(tp.Topic, tp.Partition, offset)
 	sent, all := f.sends[tp.Topic], []*Op(nil)
@@ -58,14 +58,14 @@ func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool
 	}
 	reader := s.read
 	if reader == nil {
-		// read_uncommitted sees aborted transactions; what failed outside of them it must not see.
+		// read_uncommitted may see aborted transactions, but not failed sends.
 		if s.dirty != nil && len(sent) > 0 {
 			f.judgeUncommitted(at, s, sent[s.value], all)
 		}
 		return !slices.ContainsFunc(sent[s.value], func(o *Op) bool { return o.Txn > 0 })
 	}
 	if len(sent) == 0 {
-		return true // nobody who writes to this topic is in the log
+		return true // the log has no producer of this topic
 	}
 	possible, why := []*Op(nil), (*Op)(nil)
 	for _, o := range all {
@@ -78,7 +78,7 @@ func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool
 	switch {
 	case len(all) == 0 && len(sent[s.value]) == 0:
 		f.report.find(Phantom, []*Op{reader}, "%q at %s was read, but nobody sent it", s.value, at)
-	case len(all) == 0: // sent, and acknowledged elsewhere: a duplicate, which is seen by its other place
+	case len(all) == 0: // acknowledged at another offset: checkReads reports the duplicate
 	case len(possible) == 0:
 		f.report.find(AbortedRead, []*Op{why, f.decided(why), reader}, "%q at %s was read, %s", s.value, at, f.because(why))
 	case len(possible) == 1:
@@ -87,7 +87,7 @@ func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool
 	return true
 }
 
-// mayLieAt are the sends whose record could be in a partition although no acknowledgement says so.
+// mayLieAt returns the sends that may have written to a partition without an acknowledged offset.
 func mayLieAt(sends []*Op, partition int32) []*Op {
 	var may []*Op
 	for _, o := range sends {
@@ -98,8 +98,8 @@ func mayLieAt(sends []*Op, partition int32) []*Op {
 	return may
 }
 
-// judgeUncommitted looks at a record that only read_uncommitted has read: sent is who sent its value, may who can have
-// written it there.
+// checkUncommitted checks a record that only read_uncommitted has read. sent holds all sends of its value, and may
+// those that can have written it there.
 func (f *facts) judgeUncommitted(at string, s *slot, sent, may []*Op) {
 	failed := func(o *Op) bool { return o.Outcome == OutcomeFail }
 	switch {
@@ -110,7 +110,7 @@ func (f *facts) judgeUncommitted(at string, s *slot, sent, may []*Op) {
 	}
 }
 
-// judgeDirty looks at a record that was read and at the transaction that wrote it.
+// checkDirty checks that a record was not read before its transaction began to commit.
 func (f *facts) judgeDirty(at string, s *slot, sent *Op) {
 	if sent.Txn == 0 {
 		return
@@ -132,7 +132,7 @@ func (t *txnFacts) seen(by *Op) {
 	}
 }
 
-// decided is the operation that decided what became of another.
+// decided returns the operation that decided o's outcome: its transaction's end, or o itself.
 func (f *facts) decided(o *Op) *Op {
 	if o.Txn == 0 {
 		return o
@@ -153,7 +153,7 @@ func (f *facts) because(o *Op) string {
 	return "its transaction was aborted"
 }
 
-// checkWrites asks of everything that was acknowledged whether it was read.
+// checkWrites checks that every acknowledged and committed record was read.
 func (f *facts) checkWrites() {
 	for i := range f.ops {
 		o := &f.ops[i]
@@ -183,7 +183,7 @@ func (f *facts) checkWrites() {
 	}
 }
 
-// checkUnplaced judges an acknowledgement that named no offset: only who has read everything can tell.
+// checkUnplaced checks an acknowledgement without an offset. That is only possible for a drained topic.
 func (f *facts) checkUnplaced(o *Op) {
 	if !f.drained[o.Topic] {
 		return
@@ -197,7 +197,7 @@ func (f *facts) checkUnplaced(o *Op) {
 // partlySeen reports whether readers have seen something of a transaction.
 func (t *txnFacts) partlySeen() bool { return t.witness != nil }
 
-// next is a read behind an offset.
+// next returns the read of the first record after an offset.
 func (f *facts) next(l *logFacts, offset int64) *Op {
 	i, _ := slices.BinarySearch(l.visible, offset+1)
 	for ; i < len(l.visible); i++ {

@@ -1,6 +1,6 @@
-// Package history records what Kafka clients do and finds mistakes in the record: lost, repeated or reordered records, reads of aborted
-// transactions, transactions that took effect only in part, offsets committed too early, partitions with two owners. It works with
-// any client and any cluster.
+// Package history records what Kafka clients do, and checks that history for anomalies. It finds lost, duplicated and
+// reordered records, reads of aborted transactions, partly applied transactions, offsets that were committed too early,
+// and partitions with two owners. It works with any client and any cluster.
 //
 //	log := history.New()
 //	w := log.Process("worker-1")                        // one for each process or goroutine
@@ -12,7 +12,7 @@
 //	w.Poll(history.ReadCommitted, reads...)             // the records that a consumer returned
 //
 //	report, err := history.Check(log, history.Drained("orders"))
-//	if err == nil { err = report.Err() }                // names each mistake, with the operations that prove it
+//	if err == nil { err = report.Err() }                // names each anomaly, with the operations that prove it
 //
 // For the clients of this module, package harness records all of this itself.
 //
@@ -28,23 +28,17 @@
 //
 // Give each record of a topic its own value. If a record is sent again, use the same value.
 //
-// End each operation with its outcome: OK if it succeeded, Fail if it certainly failed and will never succeed, Info if you do not know.
-// If in doubt, use Info. Check never reports a mistake that depends on an unknown outcome, so more OK and Fail find more mistakes.
+// End each operation with its outcome: OK if it succeeded, Fail if it certainly failed and will never succeed, and Info
+// if you do not know. If in doubt, use Info. Check never reports an anomaly that depends on an unknown outcome, so more
+// OK and Fail find more anomalies.
 //
-// # What is no mistake
+// # What is not an anomaly
 //
-// Gaps between offsets are normal: they come from transaction markers, aborted records and compaction. Outside of transactions a record
-// may be processed twice. A consumer may jump after a seek or a new assignment. Check does not look for losses in topics that are
-// compacted or that lose old records during the test.
-//
-// # For maintainers
-//
-//	op.go log.go process.go     operations, the log, and the recorders Process and Txn
-//	report.go check.go          the findings, and what the log says by partition and by transaction
-//	check_reads.go check_offsets.go check_order.go check_groups.go check_circles.go
-//	anomalies_test.go           the smallest history for each finding
-//	allowed_test.go             histories that look wrong and are right
-//
-// Kafka assigns offsets, so the order of all writes in a partition is known. Nothing has to be searched, and each check takes linear time
-// apart from sorting.
+// Gaps between offsets are normal: they come from transaction markers, aborted records and compaction. Outside of
+// transactions a record may be processed twice. A consumer may jump after a seek or a new assignment. Check does not
+// look for losses in topics that are compacted or that lose old records during the test.
 package history
+
+// For maintainers: Kafka assigns offsets, so the order of all writes in a partition is known. Nothing has to be
+// searched, and each check takes linear time apart from sorting. anomalies_test.go has the smallest history for each
+// finding, and allowed_test.go has histories that look wrong but are right.

@@ -13,8 +13,8 @@ var orders = history.TopicPartition{Topic: "orders", Partition: 0}
 // clock is a fixed clock, so that the examples print the same every time.
 func clock() time.Time { return time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC) }
 
-// A common mistake: a worker aborts its transaction and continues, instead of going back to the committed offset. So nobody
-// processes its first record, and the commit of the second one hides that.
+// A common bug: a worker aborts its transaction and continues, instead of rewinding to the committed offset. Its first
+// record is never processed, and the commit of the second one hides that.
 func Example() {
 	log := history.New(history.Clock(clock))
 	shop, worker := log.Process("shop"), log.Process("worker")
@@ -61,7 +61,7 @@ func ExampleProcess_Send() {
 	// [duplicate]
 }
 
-// With Drained, records that nobody has read are lost.
+// With Drained, records that were never read count as lost.
 func ExampleDrained() {
 	log := history.New(history.Clock(clock))
 	w := log.Process("worker")

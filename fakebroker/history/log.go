@@ -14,11 +14,10 @@ const DefaultLimit = 1_000_000
 // pageSize is how many operations are allocated at a time, so that a long log is never copied while clients wait.
 const pageSize = 1024
 
-// maxValue is the length in bytes up to which values are kept as they are; of longer ones the log keeps the beginning and a
-// hash.
+// maxValue is the longest value, in bytes, that the log stores whole. Of a longer one it stores a prefix and a hash.
 const maxValue = 80
 
-// ErrFull means that the log reached its limit. Later operations are missing, so Check cannot judge. Use a higher Limit.
+// ErrFull means that the log reached its limit. Later operations are missing, so Check cannot run. Use a higher Limit.
 var ErrFull = errors.New("history: the log was full, operations are missing: make it with a higher Limit")
 
 // Log holds what clients did. Its methods, and those of everything made from it, may be called from any goroutine.
@@ -82,7 +81,7 @@ func (l *Log) copied() []Op {
 // send at the same time need names of their own, because Check expects the records of one process in the order of its Sends.
 func (l *Log) Process(name string) *Process { return &Process{l, name} }
 
-// add takes an operation down; it returns its index, or -1 when the log is full.
+// add appends an operation. It returns its index, or -1 if the log is full.
 func (l *Log) add(o Op) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,7 +139,7 @@ func (c *Call) OK() { c.end(OutcomeOK, nil, nil) }
 // Fail means that the operation failed and will never succeed.
 func (c *Call) Fail(err error) { c.end(OutcomeFail, err, nil) }
 
-// Info means that nobody knows whether the operation succeeded.
+// Info means that the outcome of the operation is unknown.
 func (c *Call) Info(err error) { c.end(OutcomeInfo, err, nil) }
 
 // With sets the offsets of a CommitOffsets if they were not known at its start.

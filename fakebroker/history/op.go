@@ -19,7 +19,7 @@ const (
 	KindProcessed                 // a group processed a record
 	KindCommitOffsets             // a group committed offsets
 	KindFetchOffsets              // a process read the committed offsets of a group
-	KindResetOffsets              // somebody moved the offsets of a group on purpose
+	KindResetOffsets              // the offsets of a group were reset on purpose
 	KindAssigned                  // a process got partitions
 	KindRevoked                   // a process gave partitions back
 	KindLost                      // a process learned that others own its partitions now

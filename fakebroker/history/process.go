@@ -64,11 +64,11 @@ func (p *Process) CommitOffsets(group string, offsets ...Offset) *Call {
 	return p.begin(Op{Kind: KindCommitOffsets, Group: group, Offsets: offsets})
 }
 
-// FetchedOffsets records the committed offsets that a process received; Unknown means none. If you can, call Asking before
-// the request instead.
+// FetchedOffsets records the committed offsets that a process received; Unknown means none. If you can, call Asking
+// before the request instead.
 func (p *Process) FetchedOffsets(group string, offsets ...Offset) { p.Asking(group).OK(offsets...) }
 
-// Asking records that the process asks for the committed offsets of a group.
+// Asking records that the process requests the committed offsets of a group (OffsetFetch).
 func (p *Process) Asking(group string) *FetchCall {
 	return &FetchCall{*p.begin(Op{Kind: KindFetchOffsets, Group: group})}
 }
@@ -76,13 +76,12 @@ func (p *Process) Asking(group string) *FetchCall {
 // FetchCall is the Call of Asking.
 type FetchCall struct{ Call }
 
-// OK records the answer.
+// OK records the offsets in the response.
 func (c *FetchCall) OK(offsets ...Offset) {
 	c.end(OutcomeOK, nil, func(o *Op) { o.Offsets = append([]Offset(nil), offsets...) })
 }
 
-// ResetOffsets records that somebody moves the committed offsets of a group on purpose. After that, records may be processed
-// again.
+// ResetOffsets records a deliberate reset of a group's committed offsets. After that, records may be processed again.
 func (p *Process) ResetOffsets(group string, offsets ...Offset) *Call {
 	return p.begin(Op{Kind: KindResetOffsets, Group: group, Offsets: offsets})
 }

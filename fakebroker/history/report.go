@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// Finding is a kind of mistake.
+// Finding is a kind of anomaly.
 type Finding string
 
 // What Check can find. Names in brackets are the usual ones in papers about databases.
 const (
-	// LostWrite: nobody read an acknowledged record, but somebody read records before and after it.
+	// LostWrite: an acknowledged record was not read, although records before and after it were.
 	LostWrite Finding = "lost write"
-	// Unseen: nobody read an acknowledged record, although all records were read (Drained).
+	// Unseen: an acknowledged record was not read, although its topic was read to the end (Drained).
 	Unseen Finding = "unseen"
 	// Duplicate: the same value is at two offsets.
 	Duplicate Finding = "duplicate"
 	// InconsistentOffset: readers got different values for one offset.
 	InconsistentOffset Finding = "inconsistent offset"
-	// Phantom: somebody read a value that nobody sent.
+	// Phantom: a value was read that was never sent.
 	Phantom Finding = "phantom"
-	// AbortedRead: somebody read a record that failed or was aborted (G1a).
+	// AbortedRead: a record was read although its send failed or its transaction was aborted (G1a).
 	AbortedRead Finding = "aborted read"
-	// DirtyRead: somebody read a record before its transaction began to commit.
+	// DirtyRead: a record was read before its transaction began to commit.
 	DirtyRead Finding = "dirty read"
 	// Torn: only a part of a transaction took effect.
 	Torn Finding = "torn transaction"
@@ -44,7 +44,7 @@ const (
 	IntNonmonotonicSend Finding = "int nonmonotonic send"
 	// RealTimeOrder: a record is before another one that was acknowledged before it was sent.
 	RealTimeOrder Finding = "real-time order"
-	// BeyondProcessed: a group committed an offset after a record that nobody processed.
+	// BeyondProcessed: a group committed an offset after a record that was not processed.
 	BeyondProcessed Finding = "committed beyond processed"
 	// ProcessedTwice: two committed transactions processed the same record for the same group.
 	ProcessedTwice Finding = "processed twice"
@@ -52,21 +52,21 @@ const (
 	TwoOwners Finding = "two owners"
 	// OffsetsBack: a committed offset was lower than an earlier one.
 	OffsetsBack Finding = "offsets went back"
-	// AbortedOffsets: somebody read a committed offset that was never committed.
+	// AbortedOffsets: a process fetched a committed offset that was never committed.
 	AbortedOffsets Finding = "aborted offsets"
 )
 
 // maxShown is the most anomalies of one kind in a Report. Others are only counted.
 const maxShown = 5
 
-// Anomaly is one mistake, with the operations that prove it.
+// Anomaly is one violation, with the operations that prove it.
 type Anomaly struct {
 	Finding Finding
 	Text    string // what is wrong, and where
 	Ops     []Op
 }
 
-// String returns the mistake in a few lines.
+// String returns the anomaly in a few lines.
 func (a Anomaly) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s", a.Finding, a.Text)
@@ -84,10 +84,10 @@ type Report struct {
 	Ops, Sends, Reads, Committed, Aborted, Open int
 }
 
-// Has reports whether there is a mistake of this kind.
+// Has reports whether there is an anomaly of this kind.
 func (r *Report) Has(f Finding) bool { return r.Count[f] > 0 }
 
-// Err returns nil if Check found no mistake, otherwise an error with the text of String.
+// Err returns nil if Check found no anomaly, otherwise an error with the text of String.
 func (r *Report) Err() error {
 	if len(r.Anomalies) == 0 {
 		return nil

@@ -186,7 +186,7 @@ func (s *script) parts(words []string) (list []TopicPartition) {
 	return list
 }
 
-// story is a history and what Check is to say of it.
+// script is a history with the findings that Check must report.
 type story struct {
 	name    string
 	text    string
@@ -194,7 +194,7 @@ type story struct {
 	want    []Finding
 }
 
-// check plays the story and returns what the checker says of it. Each anomaly must show the operations it is about.
+// check plays the script and returns the report. Each anomaly must list its operations.
 func (st *story) check(t *testing.T) *Report {
 	t.Helper()
 	var opts []CheckOption

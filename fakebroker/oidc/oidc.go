@@ -1,9 +1,10 @@
-// Package oidc lets a broker read the keys of an identity provider from the web. Import it for its effect, if a listener has
-// sasl.oauthbearer.jwks.endpoint.url with an https address:
+// Package oidc lets the broker fetch an identity provider's signing keys (JWKS) for OAuth authentication. Import it for
+// its side effect if a listener has sasl.oauthbearer.jwks.endpoint.url with an https address:
 //
 //	import _ "github.com/ottla-kafka/ottla/fakebroker/oidc"
 //
-// It is a package of its own because net/http is large. Keys in a file (file:///path) need nothing. The command ottla has it.
+// It is a separate package because net/http is large. Keys in a file (file:///path) need no import. The command ottla
+// includes it.
 package oidc
 
 import (
@@ -18,10 +19,10 @@ import (
 
 func init() { security.FetchURL = fetch }
 
-// mostBytes is more than any key set has.
+// maxBytes limits the size of a key set.
 const mostBytes = 1 << 20
 
-// fetch reads an address. It follows redirects to the same host only.
+// fetch downloads a URL. It follows redirects to the same host only.
 func fetch(ctx context.Context, address string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -29,7 +30,7 @@ func fetch(ctx context.Context, address string) ([]byte, error) {
 	}
 	host := req.URL.Host
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	defer transport.CloseIdleConnections() // nothing stays behind for the next hour
+	defer transport.CloseIdleConnections() // the next refresh is far away
 	c := http.Client{Transport: transport, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if next.URL.Host != host || next.URL.Scheme != req.URL.Scheme || len(via) > 3 {
 			return fmt.Errorf("it redirects to %s: set that address", next.URL.Redacted())

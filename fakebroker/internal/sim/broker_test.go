@@ -110,7 +110,7 @@ func (b *brokers) load(d time.Duration) {
 	})
 }
 
-// drop ends the shard. What was promised and not committed is lost with truncate. silent: nobody is told.
+// drop unloads the shard. With truncate, uncommitted records are lost. With silent, waiting requests get no response.
 func (b *brokers) drop(truncate, silent bool) {
 	if b.shard == nil {
 		b.life++
@@ -170,7 +170,7 @@ func (b *brokers) crash(id int32, away time.Duration, takeover bool) {
 	})
 }
 
-// environment tells the shard of new metadata.
+// environment passes new metadata to the shard.
 func (b *brokers) environment(e group.Environment) {
 	b.env = group.Environment{Image: e.Image, Config: e.Config}
 	if b.shard != nil {
@@ -178,7 +178,7 @@ func (b *brokers) environment(e group.Environment) {
 	}
 }
 
-// ask hands a request to the shard.
+// submit passes a request to the shard.
 func (b *brokers) ask(body any, version int16, done func(any, errcode.Code)) {
 	b.ticket++
 	b.waiting[b.ticket] = done
@@ -188,14 +188,14 @@ func (b *brokers) ask(body any, version int16, done func(any, errcode.Code)) {
 	b.arm()
 }
 
-// peek asks for something that changes nothing.
+// peek runs a read-only request.
 func (b *brokers) peek(m *group.Machine, body any, version int16) (response any) {
 	var out coordinator.Result
 	m.Handle(b.w.Now, coordinator.Request{Ticket: 1, Body: body, Version: version}, &out)
 	return out.Replies[0].Response
 }
 
-// handle answers a request that has arrived at a broker.
+// handle serves a request that has arrived at a broker.
 func (b *brokers) handle(c *call, req message.Request, version int16, reply func(message.Response)) {
 	switch {
 	case c.to != b.leader:
@@ -314,7 +314,7 @@ func (b *brokers) commit() {
 	b.w.After(lag, release)
 }
 
-// answer ends a ticket.
+// respond completes a ticket.
 func (b *brokers) answer(r coordinator.Reply) {
 	done, ok := b.waiting[r.Ticket]
 	if !ok {
@@ -356,7 +356,7 @@ func (b *brokers) arm() {
 	})
 }
 
-// refused is the answer of a broker that cannot ask the machine.
+// refused builds the response of a broker that cannot reach the machine.
 func refused(req message.Request, version int16, code errcode.Code) message.Response {
 	c := int16(code)
 	switch req := req.(type) {

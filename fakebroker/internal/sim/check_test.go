@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// ledger knows what was processed and committed, and holds the run to it.
+// checker records what was processed and committed, and checks the invariants.
 type ledger struct {
 	w         *world
 	times     map[part]map[int64]int // how often each record was processed
@@ -22,7 +22,7 @@ type ledger struct {
 	committed map[part]int64
 	bad       map[part]bool // a claim on it ended badly: its records may be repeated
 	repeats   map[part]int64
-	lives     map[part]bool // read by somebody who was not given it, because its topic was replaced
+	lives     map[part]bool // read without being assigned, because its topic was replaced
 	late      bool          // what is being handled was given up by its sender
 
 	groupEpoch int32            // of the last record; -1 after the group's end
@@ -34,7 +34,7 @@ type ledger struct {
 	looks      int
 }
 
-// told is the generation that a node was in.
+// seenGeneration is a generation that a node has been in.
 type told struct {
 	id   int32
 	ends int
@@ -67,9 +67,9 @@ func (l *ledger) badly(p part, why string) {
 	l.w.Sometimes("claim ended badly: " + why)
 }
 
-// exact tells whether every record of this seed is processed exactly once: nothing crashed. A coordinator that goes away
-// forgets a generation that is not in the log yet, which costs cooperative members their partitions, and classic ones in
-// the downgrade of a group; those of Apache Kafka too.
+// exact reports whether every record of this seed must be processed exactly once, because nothing crashed. A
+// coordinator that goes away forgets a generation that is not in the log yet. Cooperative members then lose their
+// partitions, as do classic ones during a downgrade. Apache Kafka behaves the same.
 func (w *world) exact() bool {
 	coordinator := w.menu.moves || w.menu.brokers
 	return w.menu.clean && w.fleet.name != "mixed" && !(coordinator && (w.fleet.name == "cooperative" || w.fleet.name == "rolling"))
@@ -121,7 +121,7 @@ func (l *ledger) claimed(n *node, c *claim) {
 	}
 }
 
-// counted tells whether the coordinator has a member in the group.
+// counted reports whether the coordinator has a member in the group.
 func (w *world) counted(member string) bool {
 	b := w.brokers
 	if b.shard == nil {
@@ -142,7 +142,7 @@ func (w *world) counted(member string) bool {
 	return false
 }
 
-// generation checks G4 for what a member was told.
+// generation checks G4 for a generation that a member has received.
 func (l *ledger) generation(n *node, before, now machine.Generation) {
 	if now.ID == machine.NoGeneration || now.ID == before.ID && now.MemberID == before.MemberID {
 		return
@@ -153,7 +153,7 @@ func (l *ledger) generation(n *node, before, now machine.Generation) {
 	if last, ok := l.told[n.name]; ok && last.ends == l.ends && now.ID < last.id {
 		l.w.Fail("G4: %s was in generation %d and is in %d", n.name, last.id, now.ID)
 	}
-	if now.Protocol == machine.Consumer && now.ID > l.peak { // the answer may be older than the group's present life
+	if now.Protocol == machine.Consumer && now.ID > l.peak { // the response may predate the group's re-creation
 		l.w.Fail("G4: %s is in epoch %d, the group was never in more than %d", n.name, now.ID, l.peak)
 	}
 	l.told[n.name] = told{now.ID, l.ends}
@@ -235,7 +235,7 @@ func (l *ledger) commit(p part, offset int64) {
 	l.committed[p] = offset
 }
 
-// truncated: the log has lost its end, which nobody was told of.
+// truncated records that the log has lost its unacknowledged end.
 func (l *ledger) truncated(b *brokers) {
 	w := l.w
 	told, ends := l.told, l.ends
@@ -288,7 +288,7 @@ func (w *world) replayed() {
 	}
 }
 
-// snapshot is what a machine answers about the group, and the durable state of a consumer group as it is in memory.
+// snapshot returns a machine's description of the group, and the durable state of a consumer group.
 func (b *brokers) snapshot(m *group.Machine) string {
 	offsets := b.peek(m, group.FetchOffsets{Group: message.OffsetFetchRequestGroup{GroupId: groupID, MemberEpoch: -1}}, 9).(message.OffsetFetchResponseGroup)
 	tail := ""
@@ -356,7 +356,8 @@ func dump(v reflect.Value) string {
 	return fmt.Sprint(v)
 }
 
-// settled tells why the group is not at rest: each partition has exactly one owner, and all members are stable.
+// settled returns why the group is not stable yet. In a stable group each partition has one owner and all members are
+// stable.
 func (w *world) settled() error {
 	want, have := map[machine.TopicPartition]bool{}, map[machine.TopicPartition]string{}
 	for name, n := range w.topics.counts() {

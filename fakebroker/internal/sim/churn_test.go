@@ -69,7 +69,7 @@ type outcome struct {
 	err     string
 }
 
-// scenario is one seed: two minutes of faults, then peace, then everybody leaves.
+// scenario runs one seed: two minutes of faults, a quiet period, and then all members leave.
 func scenario(seed uint64, f fleet, log func(string, ...any)) (out outcome) {
 	w := newWorld(seed, f, log)
 	defer func() {
@@ -135,9 +135,9 @@ var found = []struct {
 	{"cooperative", 265}, // a leader that left waited for a commit that waited for its assignment
 	{"consumer", 40},     // a session that ended while the log took nothing was forgotten
 	{"mixed", 44},        // a member that was taken out gave up when the group had become classic
-	{"mixed", 85},        // patience with a dead static member ended before its session
+	{"mixed", 85},        // the wait for a dead static member ended before its session
 	{"mixed", 161},       // an upgrade gave away what a cooperative member still held
-	{"mixed", 318},       // an upgrade that was not written answered who waited twice
+	{"mixed", 318},       // an upgrade that was not written responded twice to waiting requests
 	{"mixed", 443},       // a group that was not written was there all the same
 	{"mixed", 319},       // an upgrade that was refused forgot who waited
 }

@@ -20,7 +20,7 @@ type menu struct {
 	cut     bool // members lose the network, perhaps in one direction only
 	pause   bool // processes stand still
 	stall   bool // owners do not process in time
-	loss    bool // single requests and answers are lost
+	loss    bool // single requests and responses are lost
 	late    bool // given up requests arrive all the same
 	slow    bool // packets take seconds
 	lag     bool // records are committed some time after they were appended
@@ -183,7 +183,7 @@ func (w *world) misfortune() {
 	}
 }
 
-// instance draws an instance id: none, a new one, one of a member that is gone, or, rarely, one that somebody has.
+// instance picks an instance id: none, a new one, that of a departed member or, rarely, one that is in use.
 func (w *world) instance() string {
 	if !w.menu.static || clockwork.Chance(w.fault, 2) {
 		return ""
@@ -224,7 +224,7 @@ func (w *world) instance() string {
 	return fmt.Sprintf("static-%d", w.made)
 }
 
-// twins lets whoever has that id be fenced, those to come included.
+// twins allows every member with that id to be fenced, including future ones.
 func (w *world) twins(instance string) {
 	w.After(0, func() {
 		for _, n := range w.nodes {

@@ -19,7 +19,7 @@ var (
 
 // lane is one connection of a node: bytes keep their order on it, in both directions.
 type lane struct {
-	out, in time.Time // when the last request, the last answer arrives
+	out, in time.Time // arrival times of the last request and the last response
 	calls   []*call   // without an outcome
 }
 
@@ -66,7 +66,7 @@ func (w *world) arrival(last *time.Time) time.Duration {
 	return at.Sub(w.Now)
 }
 
-// send carries a request to a broker as bytes, and its answer back; done runs once.
+// send carries a request to a broker as bytes, and its response back. done runs once.
 func (n *node) send(l *lane, to int32, key wire.Key, appendTo func([]byte, int16) ([]byte, error), timeout time.Duration, done func(message.Response, error)) {
 	w := n.w
 	version := n.version(key)

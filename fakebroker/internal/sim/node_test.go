@@ -24,7 +24,7 @@ type node struct {
 	wakeAt   time.Time
 	over     bool // the member has ended
 	ended    error
-	twin     bool // somebody else has, or had, its instance id: it may be fenced
+	twin     bool // another node has or had its instance id, so it may be fenced
 	leaving  bool
 
 	dead       bool // crashed: does nothing any more
@@ -157,7 +157,7 @@ func (n *node) look() {
 	n.adopt()
 }
 
-// findCoordinator asks any broker. The answer may be out of date.
+// findCoordinator sends FindCoordinator to any broker. The response may be stale.
 func (n *node) findCoordinator() {
 	w := n.w
 	n.after(w.delay(), func() {

@@ -57,7 +57,7 @@ type giving struct {
 
 type commit struct {
 	offsets map[*claim]int64
-	parts   map[*claim]part // as it was when the commit was asked for: its offset means nothing in another life of the topic
+	parts   map[*claim]part // at the time of the commit request; offsets do not carry over to a re-created topic
 	done    func(ok bool)
 	began   time.Time
 }
@@ -100,7 +100,7 @@ func (o *owner) assigned(a *machine.Assignment) {
 	}
 }
 
-// start looks up where a claim begins, until it works or nobody wants to know.
+// start fetches the start offset of a claim, and retries while the claim is wanted.
 func (o *owner) start(c *claim) {
 	n := o.n
 	again := func() { n.after(retryAfter, func() { o.start(c) }) }
@@ -198,7 +198,7 @@ func (o *owner) process(c *claim, work *cm.Work[int64], job cm.Job[int64]) {
 	o.n.after(d, func() {
 		if c.ended() || c.final >= 0 || work != c.work {
 			w.ledger.processed(p, job.Item, true)
-			return // too late: whoever has the partition now does it again
+			return // too late: the new owner processes it again
 		}
 		w.ledger.processed(p, job.Item, false)
 		work.Finish(job.Seq)
@@ -232,7 +232,7 @@ func (o *owner) revoked(r *machine.Revocation) {
 		g.claims = append(g.claims, c)
 	}
 	o.n.after(drain, func() { o.overdue(g) })
-	o.n.after(0, func() { o.drained(g) }) // not within the step that asks for it
+	o.n.after(0, func() { o.drained(g) }) // not within the step that requested it
 }
 
 // pumpDraining starts what has to be finished for the frontier to cover all that was started.
@@ -288,7 +288,7 @@ func (o *owner) release(g *giving, ev cm.ClaimEvent) {
 	o.commit(offsets, func(bool) { o.confirm(g) })
 }
 
-// confirm tells the member when no commit of the partitions is under way any more.
+// confirm notifies the member once no commit for the partitions is in flight.
 func (o *owner) confirm(g *giving) {
 	for _, c := range g.claims {
 		if c.commits > 0 && !c.ended() {
@@ -370,7 +370,7 @@ func (o *owner) next() {
 	o.attempt(o.commits[0], maps.Clone(o.commits[0].offsets))
 }
 
-// attempt asks the coordinator once, under the generation of this moment, for what is still held.
+// attempt sends one commit for the partitions that are still held, with the current generation.
 func (o *owner) attempt(x *commit, rest map[*claim]int64) {
 	n := o.n
 	for c := range rest {
@@ -454,7 +454,7 @@ func (o *owner) attempt(x *commit, rest map[*claim]int64) {
 	})
 }
 
-// find is the claim that an answer is about.
+// find returns the claim that a response refers to.
 func find(asked map[*claim]part, t message.OffsetCommitResponseTopic, partition int32) *claim {
 	for c, p := range asked {
 		if p.index == partition && (t.Name != "" && t.Name == c.tp.Topic || t.Name == "" && t.TopicId == p.id) {

@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A leader drives a share partition as the server does. Beside it, it notes what it has told to members.
+// A leader drives a share partition as the server does. It also records what it has delivered to members.
 type leader struct {
 	w      *world
 	epoch  int32

@@ -36,7 +36,7 @@ func (m *member) hangUp() {
 	m.leader, m.loans = m.w.leader(), machine.Loans[struct{}]{}
 }
 
-// act answers for some records, and sends the next request.
+// act acknowledges some records, and sends the next request.
 func (m *member) act() {
 	w := m.w
 	if w.now.Before(m.stalled) {

@@ -44,7 +44,7 @@ func TestQueues(t *testing.T) {
 	}
 }
 
-// TestMistakesAreFound plants one mistake for each check in the drivers.
+// TestMistakesAreFound plants one bug in the drivers for each check.
 func TestMistakesAreFound(t *testing.T) {
 	env := environment(t)
 	for mistake, check := range map[string]string{"early timer": "S1", "counts are not loaded": "S2", "states are not loaded": "S3",
@@ -189,7 +189,7 @@ func (w *world) run(f func(*coordinator.Result)) (out coordinator.Result) {
 	return out
 }
 
-// ask has the coordinator handle a request, and checks the start that it has then.
+// submit has the coordinator handle a request, and checks its start offset afterwards.
 func (w *world) ask(body any) any {
 	handle := func(body any) any {
 		return w.run(func(out *coordinator.Result) {

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// checkSafety compares the logs with what the program was told. All clients are closed.
+// checkSafety compares the logs with the results that the program received. All clients are closed.
 func (w *world) checkSafety() {
 	output := w.readOutput()
 	w.readRetries()

@@ -119,7 +119,7 @@ func (w *world) disturbanceNames() string {
 	return strings.Join(slices.Compact(names), ", ")
 }
 
-// watchLag checks that the lag includes each record that the consumer could have asked the leader about for lagLimit.
+// watchLag checks that the lag includes each record that has been visible at the leader for lagLimit.
 func (w *world) watchLag(r *reader, states []consumer.PartitionState) {
 	for _, state := range states {
 		log := w.input.logs[state.Partition]

@@ -73,7 +73,7 @@ func (w *world) closeConsumer(r *reader, how string) {
 	if !able {
 		return
 	}
-	// k.Group would wait for a broker that is frozen, so the operator asks the coordinator.
+	// k.Group would block on a paused broker, so this uses the admin client.
 	var groups []admin.Group
 	err := w.asOperator(apiTimeout, func(ctx context.Context, cl *client.Client) (err error) {
 		groups, err = admin.New(cl).DescribeGroups(ctx, r.sub.group)

@@ -89,7 +89,7 @@ func (r *reader) enter(s step, rec consumer.Record) (in *input, leave func()) {
 	return in, func() { w.locked(func() { r.handlers, r.active = r.handlers-1, time.Now() }) }
 }
 
-// work takes the time of a handler, and fails if a step has asked for that.
+// work simulates a handler's duration, and fails if a step has requested that.
 func (r *reader) work(ctx context.Context, s step) (err error) {
 	var d time.Duration
 	r.w.locked(func() {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMistakesAreFound plants one mistake for each kind of check. The same program has to pass without it.
+// TestMistakesAreFound plants one bug for each kind of check. The same program must pass without it.
 func TestMistakesAreFound(t *testing.T) {
 	p := program{Setup: setup{Committed: true, DeadLetter: true}, Steps: []step{
 		{Do: "write", N: 5},

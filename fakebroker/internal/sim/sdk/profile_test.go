@@ -63,7 +63,7 @@ func (s setup) supported(st step) (_ step, ok bool) {
 		return st, s.transacts() || !slices.Contains([]string{"commit", "abort", "journal.Do"}, st.How)
 	case "quota":
 		return st, s.serves(wire.KeyAlterClientQuotas, 0)
-	case "recreate": // where requests name a topic without its id, no consumer can tell the new topic from the old one
+	case "recreate": // without topic ids in requests, no consumer can distinguish the new topic from the old one
 		return st, st.Output || s.serves(wire.KeyFetch, 13) && (!s.commits() || s.serves(wire.KeyOffsetCommit, 10))
 	}
 	return st, true

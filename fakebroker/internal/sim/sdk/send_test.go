@@ -16,7 +16,7 @@ import (
 
 var sendWays = []string{"Send", "Send", "Submit", "Submit", "TrySubmit", "commit", "abort", "journal.Do"}
 
-// outcome is what the program was told about a record.
+// outcome is the result that the program received for a record.
 type outcome int
 
 const (
@@ -63,7 +63,7 @@ func (w *world) newRecord(how string, partition int32) (*sent, producer.Record) 
 func (s setup) producerLimits(c *producer.Config) {
 	c.RequestTimeout, c.DeliveryTimeout, c.MaxBlock = requestTimeout, deliveryTimeout, apiTimeout
 	if s.Budget > 0 {
-		c.BatchSize = smallBatch // a budget that is below one batch is a mistake of the program
+		c.BatchSize = smallBatch // a budget below one batch is a bug of the program
 	}
 }
 

@@ -28,7 +28,7 @@ type subscription struct {
 	told      int  // the life of the input when the program last heard of a replaced topic
 }
 
-// skip is a jump of the position that the program did not ask for.
+// skip is a jump of the position that the program did not request.
 type skip struct {
 	p     *process
 	at    time.Time

@@ -35,7 +35,7 @@ const (
 // finding is a check that failed.
 type finding struct {
 	check  string // such as "progress: stalled"
-	cause  string // tells findings of one check apart; it has no numbers
+	cause  string // distinguishes findings of one check; contains no numbers
 	detail string
 }
 
