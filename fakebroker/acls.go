@@ -82,7 +82,7 @@ func (k *Cluster) createACLs(ctx context.Context) error {
 		req.Creations = append(req.Creations, message.AclCreation{ResourceType: int8(a.Type), ResourceName: a.Name, ResourcePatternType: int8(a.Pattern),
 			Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), PermissionType: int8(a.Permission)})
 	}
-	return k.any(ctx, func(ctx context.Context, b *server.Broker) error {
+	return k.atAny(ctx, func(ctx context.Context, b *server.Broker) error {
 		resp, err := b.Propose(ctx, req)
 		if err != nil {
 			return fmt.Errorf("create ACLs: %w", err)
@@ -98,15 +98,15 @@ func (k *Cluster) createACLs(ctx context.Context) error {
 }
 
 // aclAudit records the authorizer's decisions. It survives restarts of the brokers.
-type questions struct {
-	mu     sync.Mutex
-	ledger authorizer.Ledger
+type aclAudit struct {
+	mu  sync.Mutex
+	log authorizer.Ledger
 }
 
-func (q *questions) add(k wire.Key, question authorizer.Question, d authorizer.Decision, need authorizer.Need) {
+func (q *aclAudit) add(k wire.Key, question authorizer.Question, d authorizer.Decision, need authorizer.Need) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.ledger.Add(k.String(), question, d, need)
+	q.log.Add(k.String(), question, d, need)
 }
 
 // Denial is a permission that a client did not have.
@@ -128,10 +128,10 @@ func (d Denial) String() string {
 // Denied returns the denied actions since New or Start, in order. With AuditACLs it returns those that would have been
 // denied.
 func (k *Cluster) Denied() []Denial {
-	k.asked.mu.Lock()
-	defer k.asked.mu.Unlock()
+	k.audit.mu.Lock()
+	defer k.audit.mu.Unlock()
 	var all []Denial
-	for _, e := range k.asked.ledger.Denied() {
+	for _, e := range k.audit.log.Denied() {
 		r := acl.Resource{Type: e.Type, Name: e.Name, Pattern: acl.Literal}
 		if e.Need == authorizer.AnyTopic {
 			r.Name = "(any)"
@@ -147,7 +147,7 @@ func (k *Cluster) Denied() []Denial {
 // Run the test with AuditACLs to get the complete set. Otherwise the application stops at the first denial and never
 // tries its later actions.
 func (k *Cluster) Needed() acl.Rules {
-	k.asked.mu.Lock()
-	defer k.asked.mu.Unlock()
-	return k.asked.ledger.Needed()
+	k.audit.mu.Lock()
+	defer k.audit.mu.Unlock()
+	return k.audit.log.Needed()
 }

@@ -78,7 +78,7 @@ func meddle(t *testing.T, seed uint64) {
 	running.Wait()
 	s.stop()
 	require.NoError(t, cl.Close())
-	judge := func(k *fakebroker.Cluster, acknowledged int) {
+	detector := func(k *fakebroker.Cluster, acknowledged int) {
 		if awaitHealth(t, k, n); !lossy {
 			s.check(t, k, acknowledged)
 		}
@@ -89,14 +89,14 @@ func meddle(t *testing.T, seed uint64) {
 		if stopped := k.Stopped(); len(stopped) > 0 {
 			require.NoError(t, k.Restart(t.Context(), stopped...))
 		}
-		judge(k, s.count())
+		detector(k, s.count())
 	}
 	require.NoError(t, k.Close())
 	for _, m := range all {
 		for snapshot, acknowledged := range m.copies {
 			t.Log("a copy starts")
 			copied := fakebroker.Start(t, fakebroker.From(snapshot))
-			judge(copied, acknowledged)
+			detector(copied, acknowledged)
 			require.NoError(t, copied.Close())
 		}
 	}

@@ -15,9 +15,9 @@ import (
 // TestBrokerListsTheAPIsOfApacheKafka holds ApiVersions against the 79 APIs, with their versions, that Apache Kafka 4.4.0 lists when it
 // has a plug-in for the metrics of clients.
 func TestBrokerListsTheAPIsOfApacheKafka(t *testing.T) {
-	ranges := func(answer []byte) map[string]string {
+	ranges := func(response []byte) map[string]string {
 		var resp message.ApiVersionsResponse
-		require.NoError(t, resp.ReadFrom(wire.NewReader(answer[4:]), 0)) // behind the correlation id
+		require.NoError(t, resp.ReadFrom(wire.NewReader(response[4:]), 0)) // behind the correlation id
 		all := make(map[string]string)
 		for _, a := range resp.ApiKeys {
 			all[wire.Key(a.ApiKey).String()] = fmt.Sprint(a.MinVersion, " to ", a.MaxVersion)
@@ -38,12 +38,12 @@ func TestBrokerListsTheAPIsOfApacheKafka(t *testing.T) {
 		defer conn.Close()
 		_, err = conn.Write(request)
 		require.NoError(t, err)
-		answer, err := readAnswer(conn)
+		response, err := readResponse(conn)
 		require.NoError(t, err)
 
 		want := ranges(recorded[4:])
 		require.Len(t, want, 79)
-		require.Equal(t, want, ranges(answer))
+		require.Equal(t, want, ranges(response))
 		return
 	}
 	t.Fatal("the recording has no ApiVersions")

@@ -25,12 +25,12 @@ import (
 
 // changeSignal wakes goroutines that wait for a change in the cluster: new metadata, a new controller, or a broker that
 // starts or stops.
-type news struct {
+type changeSignal struct {
 	mu      sync.Mutex
 	changed chan struct{} // closed by notify; nil while no goroutine waits
 }
 
-func (n *news) tell() {
+func (n *changeSignal) notify() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.changed != nil {
@@ -39,7 +39,7 @@ func (n *news) tell() {
 	}
 }
 
-func (n *news) next() <-chan struct{} {
+func (n *changeSignal) next() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.changed == nil {
@@ -50,14 +50,14 @@ func (n *news) next() <-chan struct{} {
 
 // await blocks until check returns true. It calls check after each change, and fails when no broker is running.
 func (k *Cluster) await(ctx context.Context, check func() bool) error {
-	if err := begun(ctx); err != nil {
+	if err := checkContext(ctx); err != nil {
 		return err
 	}
 	if !k.settings.several() { // a single broker does not use k.changes
 		return k.brokers[0].with(ctx, func(ctx context.Context, s *server.Broker) error { return s.AwaitMetadata(ctx, check) })
 	}
 	for {
-		next := k.news.next()
+		next := k.changes.next()
 		if check() {
 			return nil
 		}
@@ -114,7 +114,7 @@ func (k *Cluster) newest() *image.Image {
 
 // awaitMetadataSync waits until all running brokers have the newest metadata that any of them has now. Before that, a
 // fork would send clients to the ports of its original.
-func (k *Cluster) agree(ctx context.Context) error {
+func (k *Cluster) awaitMetadataSync(ctx context.Context) error {
 	if !k.settings.several() {
 		return nil
 	}
@@ -128,13 +128,13 @@ func (k *Cluster) agree(ctx context.Context) error {
 
 // atAny runs f at one running broker. That broker may be paused or partitioned, so f runs again at a newly elected
 // controller.
-func (k *Cluster) any(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
+func (k *Cluster) atAny(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
 	return k.atLeader(ctx, func() *broker { b, _ := k.running(); return b }, f)
 }
 
 // atAll runs f at each running broker in turn, except those in but.
-func (k *Cluster) all(ctx context.Context, f func(ctx context.Context, s *server.Broker) error, but ...int32) error {
-	if err := begun(ctx); err != nil {
+func (k *Cluster) atAll(ctx context.Context, f func(ctx context.Context, s *server.Broker) error, but ...int32) error {
+	if err := checkContext(ctx); err != nil {
 		return err
 	}
 	if _, err := k.running(); err != nil {

@@ -15,7 +15,7 @@ import (
 )
 
 // requestWith sends one request from a client with these options.
-func asksWith(t *testing.T, k *fakebroker.Cluster, opts ...client.Option) error {
+func requestWith(t *testing.T, k *fakebroker.Cluster, opts ...client.Option) error {
 	t.Helper()
 	cl, err := client.New(append([]client.Option{client.Cluster(k), client.Logger(nil)}, opts...)...)
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestCertificatesOfAnAuthority(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			k := fakebroker.Start(t, fakebroker.TLS(c.server), fakebroker.Listen("127.0.0.1:0"))
-			if err := asksWith(t, k, client.TLS(ca.Trust())); c.says == "" {
+			if err := requestWith(t, k, client.TLS(ca.Trust())); c.says == "" {
 				require.NoError(t, err)
 			} else {
 				require.ErrorIs(t, err, client.ErrTLS)
@@ -54,12 +54,12 @@ func TestClientCertificatesOfAnAuthority(t *testing.T) {
 	server := ca.Server()
 	server.ClientAuth = tls.RequireAndVerifyClientCert
 	k := fakebroker.Start(t, fakebroker.TLS(server))
-	require.NoError(t, asksWith(t, k, client.TLS(ca.Client("alice"))))
-	require.ErrorContains(t, asksWith(t, k, client.TLS(ca.Trust())), "the broker wants a client certificate")
-	require.ErrorContains(t, asksWith(t, k, client.TLS(ca.Client("alice", fakebroker.Expired))), "the client certificate CN=alice (tls.Config) ended on")
+	require.NoError(t, requestWith(t, k, client.TLS(ca.Client("alice"))))
+	require.ErrorContains(t, requestWith(t, k, client.TLS(ca.Trust())), "the broker wants a client certificate")
+	require.ErrorContains(t, requestWith(t, k, client.TLS(ca.Client("alice", fakebroker.Expired))), "the client certificate CN=alice (tls.Config) ended on")
 	stranger := fakebroker.NewAuthority().Client("eve")
 	stranger.RootCAs = ca.Trust().RootCAs
-	require.ErrorContains(t, asksWith(t, k, client.TLS(stranger)), "does not accept the client certificate CN=eve")
+	require.ErrorContains(t, requestWith(t, k, client.TLS(stranger)), "does not accept the client certificate CN=eve")
 }
 
 // A certificate that ends is a matter of milliseconds in virtual time. The authority may be from outside.
@@ -67,9 +67,9 @@ func TestCertificatesEndInVirtualTime(t *testing.T) {
 	ca := fakebroker.NewAuthority()
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.TLS(ca.Server(fakebroker.ValidFor(time.Hour))))
-		require.NoError(t, asksWith(t, k, client.TLS(ca.Trust())))
+		require.NoError(t, requestWith(t, k, client.TLS(ca.Trust())))
 		time.Sleep(90 * time.Minute)
-		require.ErrorContains(t, asksWith(t, k, client.TLS(ca.Trust())), "ended on 2000-01-01 01:00 UTC, 30m0s ago")
+		require.ErrorContains(t, requestWith(t, k, client.TLS(ca.Trust())), "ended on 2000-01-01 01:00 UTC, 30m0s ago")
 		require.NoError(t, k.Close())
 	})
 }

@@ -39,7 +39,7 @@ func (k *Cluster) knownEverywhere(topic string) bool {
 // AwaitStopped waits until the named brokers, or all, are stopped. A broker stops by itself when its metadata disk or
 // all its disks fail; the error then says why. Restart starts it again.
 func (k *Cluster) AwaitStopped(ctx context.Context, brokers ...int32) error {
-	if err := begun(ctx); err != nil {
+	if err := checkContext(ctx); err != nil {
 		return err
 	}
 	all, err := k.named(brokers)
@@ -80,7 +80,7 @@ func (k *Cluster) AwaitRequests(ctx context.Context, key wire.Key, n int64) erro
 			seen[b] = b.Metrics().API(key).Requests
 			total += seen[b]
 		})
-		if err := begun(ctx); total >= n || err != nil {
+		if err := checkContext(ctx); total >= n || err != nil {
 			return err
 		}
 		err := k.race(ctx, func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, seen[b]+1) })

@@ -80,7 +80,7 @@ func newBroker(k *Cluster, id int32) (*broker, error) {
 		return nil, err
 	}
 	if s.from != nil {
-		if err := b.begin(s.from.brokers[len(k.brokers)]); err != nil {
+		if err := b.loadCopy(s.from.brokers[len(k.brokers)]); err != nil {
 			return nil, err
 		}
 	}
@@ -181,7 +181,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	b.charge(b.k.memory)
 	process := vfs.NewProcess(b.fs)
 	b.process, b.killed = process, new(atomic.Bool)
-	log := slog.New(muzzled{s.Logger.Handler(), b.killed})
+	log := slog.New(mutableHandler{s.Logger.Handler(), b.killed})
 	if s.several() {
 		log = log.With("broker", b.id)
 	}
@@ -222,7 +222,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		Skew:            func() time.Duration { return time.Duration(b.skew.Load()) },
 		ReplicaObserver: watch.Replicas,
 		Profile:         s.profile,
-		Audit:           &server.Audit{Asked: b.k.asked.add, Lenient: s.AuditACLs},
+		Audit:           &server.Audit{Asked: b.k.audit.add, Lenient: s.AuditACLs},
 		FailedAuthDelay: time.Duration(layers.Int("connection.failed.authentication.delay.ms")) * time.Millisecond,
 	}})
 	if err != nil {
@@ -238,8 +238,8 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	if open.peers == nil || n.Metadata() == nil {
 		return nil
 	}
-	b.k.news.tell()
-	return n.Metadata().Follow(func(*image.Image, *image.Delta) { b.k.news.tell() })
+	b.k.changes.notify()
+	return n.Metadata().Follow(func(*image.Image, *image.Delta) { b.k.changes.notify() })
 }
 
 // rackOf returns broker.rack, or nil.
@@ -297,7 +297,7 @@ func (b *broker) whyStopped() error {
 
 // with runs f on the running broker. The context of f ends with ctx, or with ErrStopped when the broker stops.
 func (b *broker) with(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
-	if err := begun(ctx); err != nil {
+	if err := checkContext(ctx); err != nil {
 		return err
 	}
 	s, err := b.running()

@@ -177,11 +177,11 @@ func (s *Settings) validateBrokers() (errs []error) {
 }
 
 // dirsIn returns this broker's log dirs within the cluster's data directories.
-func (b *broker) dirsIn(folders []string) (dirs []string) {
+func (b *broker) dirsIn(dataDirs []string) (dirs []string) {
 	if !b.k.settings.several() {
-		return folders
+		return dataDirs
 	}
-	for _, dir := range folders {
+	for _, dir := range dataDirs {
 		dirs = append(dirs, node.DirOf(dir, b.id))
 	}
 	return dirs

@@ -33,8 +33,8 @@ type Cluster struct {
 	net       Net
 	faults    fault.Set
 	disk      disk
-	asked     questions // the authorizer's decisions
-	news      news
+	audit     aclAudit // the authorizer's decisions
+	changes   changeSignal
 	journal   journal
 	memory    *vfs.Quota   // counts the data in memory
 	progress  atomic.Int64 // counts shutdown steps; see whileProgressing
@@ -81,7 +81,7 @@ func open(ctx context.Context, s *Settings) (*Cluster, error) {
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
 	k.awaitControllers(ctx)
-	if err := errors.Join(k.agree(ctx), k.createACLs(ctx), k.createQuotas(ctx), k.createFirstTopics(ctx), k.configureGroups(ctx)); err != nil {
+	if err := errors.Join(k.awaitMetadataSync(ctx), k.createACLs(ctx), k.createQuotas(ctx), k.createFirstTopics(ctx), k.configureGroups(ctx)); err != nil {
 		return nil, errors.Join(fmt.Errorf("fakebroker: %w", err), k.Shutdown(context.Background()))
 	}
 	k.journal.begin()
@@ -104,7 +104,7 @@ func newCluster(s *Settings) (*Cluster, error) {
 	}
 	if s.from != nil {
 		if s.MoreDirs = s.from.brokers[0].more; s.Dir != "" {
-			s.MoreDirs = beside(s.Dir, len(s.MoreDirs))
+			s.MoreDirs = siblingDirs(s.Dir, len(s.MoreDirs))
 		}
 	}
 	k := &Cluster{settings: s, mesh: new(network.Mesh), memory: s.quota()}
@@ -144,7 +144,7 @@ func (s *Settings) located(err error) error {
 var ErrStopped = errors.New("fakebroker: the broker is stopped")
 
 // checkContext returns an error if ctx has ended.
-func begun(ctx context.Context) error {
+func checkContext(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("fakebroker: nothing was done: %w", context.Cause(ctx))
 	}
@@ -152,7 +152,7 @@ func begun(ctx context.Context) error {
 }
 
 // annotate prefixes an error with the kind and the id of its subject. It returns nil for nil.
-func about(what, id string, err error) error {
+func annotate(what, id string, err error) error {
 	if err != nil {
 		return fmt.Errorf("fakebroker: %s %s: %w", what, id, err)
 	}

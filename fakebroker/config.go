@@ -244,7 +244,7 @@ func (s *Settings) validate() error {
 		}
 	}
 	if s.from != nil {
-		errs = append(errs, s.from.misfits(s)...)
+		errs = append(errs, s.from.conflicts(s)...)
 	}
 	errs = append(append(append(errs, s.validateMemory()), s.validateBrokers()...), s.validateACLs()...)
 	for _, q := range s.Quotas {

@@ -91,7 +91,7 @@ func BenchmarkCostOfLeaving(b *testing.B) {
 	for _, n := range sizes {
 		k := fakebroker.Start(b, fakebroker.Brokers(3), fakebroker.Topic("orders", n))
 		var c *rawClient
-		beat := func(member int, epoch int32) int16 {
+		heartbeat := func(member int, epoch int32) int16 {
 			req := message.NewConsumerGroupHeartbeatRequest()
 			req.GroupId, req.MemberId, req.MemberEpoch = group, fmt.Sprint("member-", member), epoch
 			if epoch == 0 {
@@ -106,15 +106,15 @@ func BenchmarkCostOfLeaving(b *testing.B) {
 				return false
 			}
 			c = connectTo(b, k, k.Addrs()[found.NodeId-1])
-			return beat(0, 0) == 0
+			return heartbeat(0, 0) == 0
 		}, time.Minute, 100*time.Millisecond)
 		time.Sleep(3 * time.Second)
 		for range rounds {
 			for i := range n {
-				require.Zero(b, beat(i, 0))
+				require.Zero(b, heartbeat(i, 0))
 			}
 			runtime.GC()
-			costs[n] += cpuOf(n, func(i int) { require.Zero(b, beat(i, -1)) }) * time.Duration(n) / rounds
+			costs[n] += cpuOf(n, func(i int) { require.Zero(b, heartbeat(i, -1)) }) * time.Duration(n) / rounds
 		}
 		require.NoError(b, k.Close())
 	}

@@ -181,12 +181,12 @@ func (d *disk) set() {
 			continue
 		}
 		killed := one.killed
-		one.fs.Set(func(op vfs.Op) error { return d.strike(id, op, killed) })
+		one.fs.Set(func(op vfs.Op) error { return d.applyFault(id, op, killed) })
 	}
 }
 
 // applyFault applies the first matching fault to one call.
-func (d *disk) strike(broker int32, op vfs.Op, killed <-chan struct{}) error {
+func (d *disk) applyFault(broker int32, op vfs.Op, killed <-chan struct{}) error {
 	in := d.match(broker, op)
 	if in == nil {
 		return nil

@@ -83,11 +83,11 @@ func (j *journal) begin() {
 func (j *journal) add(e Event) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.note(e)
+	j.addLocked(e)
 }
 
 // addLocked is add with j.mu held.
-func (j *journal) note(e Event) {
+func (j *journal) addLocked(e Event) {
 	if !j.begun {
 		return
 	}
@@ -101,7 +101,7 @@ func (j *journal) note(e Event) {
 
 // newController is called when the broker learns of a new active controller.
 func (b *broker) newController() {
-	defer b.k.news.tell()
+	defer b.k.changes.notify()
 	d, j := b.metadata.Load(), &b.k.journal
 	if d == nil {
 		return
@@ -111,7 +111,7 @@ func (b *broker) newController() {
 	defer j.mu.Unlock()
 	if l.LeaderID >= 0 && l.Epoch > j.epoch {
 		j.epoch = l.Epoch
-		j.note(Event{Kind: ControllerElected, Broker: l.LeaderID})
+		j.addLocked(Event{Kind: ControllerElected, Broker: l.LeaderID})
 	}
 }
 
@@ -132,9 +132,9 @@ func (j *journal) metadata(img *image.Image, delta *image.Delta) {
 	for _, id := range delta.Brokers() {
 		switch was, is := takesPart(old, id), takesPart(img, id); {
 		case was && !is:
-			j.note(Event{Kind: BrokerFenced, Broker: id})
+			j.addLocked(Event{Kind: BrokerFenced, Broker: id})
 		case is && !was:
-			j.note(Event{Kind: BrokerUnfenced, Broker: id})
+			j.addLocked(Event{Kind: BrokerUnfenced, Broker: id})
 		}
 	}
 	for _, t := range delta.Topics() {
@@ -148,7 +148,7 @@ func (j *journal) metadata(img *image.Image, delta *image.Delta) {
 
 func (j *journal) partition(topic string, was, is *image.Partition) {
 	note := func(kind EventKind, broker int32) {
-		j.note(Event{Kind: kind, Broker: broker, Topic: topic, Partition: is.ID})
+		j.addLocked(Event{Kind: kind, Broker: broker, Topic: topic, Partition: is.ID})
 	}
 	for _, id := range was.ISR {
 		if !slices.Contains(is.ISR, id) {

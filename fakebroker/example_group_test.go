@@ -32,11 +32,11 @@ func exchangeOnce(k *fakebroker.Cluster, version int16, req message.Request) (me
 	if _, err := io.ReadFull(conn, size[:]); err != nil {
 		return nil, err
 	}
-	answer := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(conn, answer); err != nil {
+	response := make([]byte, binary.BigEndian.Uint32(size[:]))
+	if _, err := io.ReadFull(conn, response); err != nil {
 		return nil, err
 	}
-	r := wire.NewReader(answer)
+	r := wire.NewReader(response)
 	if _, err := wire.ReadResponseHeader(r, req.Key(), version); err != nil {
 		return nil, err
 	}

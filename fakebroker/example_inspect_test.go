@@ -45,11 +45,11 @@ func send(k *fakebroker.Cluster, topic string, partition int32, values ...string
 	if _, err := io.ReadFull(nc, size[:]); err != nil {
 		return err
 	}
-	answer := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(nc, answer); err != nil {
+	response := make([]byte, binary.BigEndian.Uint32(size[:]))
+	if _, err := io.ReadFull(nc, response); err != nil {
 		return err
 	}
-	r := wire.NewReader(answer)
+	r := wire.NewReader(response)
 	if _, err := wire.ReadResponseHeader(r, wire.KeyProduce, 12); err != nil {
 		return err
 	}

@@ -133,24 +133,24 @@ func (r *replay) one(e *exchange) {
 		return
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(6 * time.Second))
-	answer, err := readAnswer(conn)
+	response, err := readResponse(conn)
 	var timeout net.Error
 	switch {
 	case e.Closed && err == nil:
-		r.differs(e, "Kafka closed the connection, we answered %x", answer)
+		r.differs(e, "Kafka closed the connection, we answered %x", response)
 	case e.Closed:
 		if err != io.EOF {
 			r.differs(e, "Kafka closed the connection, we: %v", err)
 		}
 	case e.Timeout:
 		if !asNet(err, &timeout) {
-			r.differs(e, "Kafka did not answer, we: %x %v", answer, err)
+			r.differs(e, "Kafka did not answer, we: %x %v", response, err)
 		}
 	case err != nil:
 		r.differs(e, "Kafka answered, we: %v", err)
 		delete(r.conns, e.Conn)
 	default:
-		r.compare(e, key, version, answer)
+		r.compare(e, key, version, response)
 	}
 }
 
@@ -160,7 +160,7 @@ func asNet(err error, to *net.Error) bool {
 	return ok && ne.Timeout()
 }
 
-func readAnswer(c net.Conn) ([]byte, error) {
+func readResponse(c net.Conn) ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(c, size[:]); err != nil {
 		return nil, err
@@ -187,14 +187,14 @@ func parseRequest(raw []byte) (wire.Key, int16, message.Request) {
 	return h.Key, h.Version, req
 }
 
-func (r *replay) compare(e *exchange, key wire.Key, version int16, answer []byte) {
+func (r *replay) compare(e *exchange, key wire.Key, version int16, response []byte) {
 	recorded, err := hex.DecodeString(e.ResponseHex)
 	require.NoError(r.t, err)
 	if low, high, _ := wire.Versions(key); version < low || version > high {
 		version = 0 // ApiVersions from the future
 	}
 	want := r.tree(e, key, version, recorded[4:])
-	got := r.tree(e, key, version, answer)
+	got := r.tree(e, key, version, response)
 	if want == nil || got == nil {
 		return
 	}

@@ -39,11 +39,11 @@ func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 		tb.Fatalf("fakebroker.Fork: %v", err)
 		return nil
 	}
-	if copied.scrap {
+	if copied.temporary {
 		tb.Cleanup(func() { _ = copied.remove() }) // after the fork has closed
 	}
-	if s.from = copied; copied.folders != nil {
-		s.Dir = copied.folders[0]
+	if s.from = copied; copied.dirs != nil {
+		s.Dir = copied.dirs[0]
 	}
 	return Start(tb, func(start *Settings) { *start = *s })
 }

@@ -134,9 +134,9 @@ func TestAForkDoesNotWaitForTheClientsOfTheFirstCluster(t *testing.T) {
 		_, err = fork.AwaitGroup(ctx, "modern", fakebroker.GroupHas(1)) // its own members survive
 		require.NoError(t, err)
 
-		beat := &message.HeartbeatRequest{GroupId: "classic", MemberId: member, GenerationId: generation}
-		require.Zero(t, call[*message.HeartbeatResponse](c, 3, beat).ErrorCode)
-		require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerBeat("modern", "A", 2)).ErrorCode)
+		heartbeat := &message.HeartbeatRequest{GroupId: "classic", MemberId: member, GenerationId: generation}
+		require.Zero(t, call[*message.HeartbeatResponse](c, 3, heartbeat).ErrorCode)
+		require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerHeartbeat("modern", "A", 2)).ErrorCode)
 		require.Equal(t, errcode.None, p.end(5, true))
 		_, err = k.AwaitTransaction(ctx, "shop", fakebroker.TransactionIs(fakebroker.TransactionCompleteCommit))
 		require.NoError(t, err)

@@ -159,14 +159,14 @@ func (k *Cluster) Group(ctx context.Context, id string) (g *Group, err error) {
 	err = k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		v, err := b.Group(ctx, id)
 		g = groupOf(v)
-		return about("group", id, err)
+		return annotate("group", id, err)
 	})
 	return g, err
 }
 
 // Groups returns the ids of all groups, sorted.
 func (k *Cluster) Groups(ctx context.Context) (ids []string, err error) {
-	err = k.all(ctx, func(ctx context.Context, b *server.Broker) error {
+	err = k.atAll(ctx, func(ctx context.Context, b *server.Broker) error {
 		some, err := b.Groups(ctx)
 		ids = append(ids, some...)
 		return err
@@ -215,7 +215,7 @@ func (k *Cluster) ExpireSession(ctx context.Context, id, member string) error {
 
 func (k *Cluster) commandGroup(ctx context.Context, id string, body any) error {
 	return k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
-		return about("group", id, b.CommandGroup(ctx, id, body))
+		return annotate("group", id, b.CommandGroup(ctx, id, body))
 	})
 }
 

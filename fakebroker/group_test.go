@@ -29,7 +29,7 @@ func consumerJoin(group, member string, topics ...string) *message.ConsumerGroup
 	return r
 }
 
-func consumerBeat(group, member string, epoch int32) *message.ConsumerGroupHeartbeatRequest {
+func consumerHeartbeat(group, member string, epoch int32) *message.ConsumerGroupHeartbeatRequest {
 	r := message.NewConsumerGroupHeartbeatRequest()
 	r.GroupId, r.MemberId, r.MemberEpoch = group, member, epoch
 	return r
@@ -84,9 +84,9 @@ func TestGroupsAndOffsetsSurviveARestartAndAReload(t *testing.T) {
 			require.NoError(t, err)
 			after.History, before.History = nil, nil
 			require.Equal(t, before, after, name)
-			require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerBeat("modern", "A", 2)).ErrorCode)
-			beat := &message.HeartbeatRequest{GroupId: "classic", MemberId: member, GenerationId: generation}
-			require.Zero(t, call[*message.HeartbeatResponse](c, 3, beat).ErrorCode, name)
+			require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerHeartbeat("modern", "A", 2)).ErrorCode)
+			heartbeat := &message.HeartbeatRequest{GroupId: "classic", MemberId: member, GenerationId: generation}
+			require.Zero(t, call[*message.HeartbeatResponse](c, 3, heartbeat).ErrorCode, name)
 		}
 		groups, err := k.Groups(ctx)
 		require.NoError(t, err)
@@ -115,7 +115,7 @@ func TestAwaitGroupSeesEachStepAndItsCause(t *testing.T) {
 		_, err := k.AwaitGroup(ctx, "g", fakebroker.GroupSaw(fakebroker.CauseForced))
 		require.NoError(t, err)
 		require.NoError(t, k.FenceMember(ctx, "g", "A"))
-		code := call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerBeat("g", "A", 2)).ErrorCode
+		code := call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerHeartbeat("g", "A", 2)).ErrorCode
 		require.Equal(t, errcode.UnknownMemberId, errcode.Code(code))
 		require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerJoin("g", "A", "orders")).ErrorCode)
 		require.NoError(t, k.ExpireSession(ctx, "g", "A"))
@@ -180,7 +180,7 @@ func BenchmarkHeartbeats(b *testing.B) {
 	call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerJoin("g", "A", "orders"))
 	b.ResetTimer()
 	for b.Loop() {
-		call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerBeat("g", "A", 2))
+		call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerHeartbeat("g", "A", 2))
 	}
 }
 
@@ -210,7 +210,7 @@ func TestAGroupsOwnConfigsReachItsMembers(t *testing.T) {
 			ResourceType: groupResource, ResourceName: "g", Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{
 				{Name: "consumer.heartbeat.interval.ms", Value: new("9000")}, {Name: "consumer.session.timeout.ms", Value: new("50000")}}}}})
 		require.Zero(t, altered.Responses[0].ErrorCode)
-		require.Equal(t, int32(9000), call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerBeat("g", "A", 2)).HeartbeatIntervalMs)
+		require.Equal(t, int32(9000), call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerHeartbeat("g", "A", 2)).HeartbeatIntervalMs)
 		time.Sleep(49 * time.Second)
 		g, err := k.Group(t.Context(), "g")
 		require.NoError(t, err)

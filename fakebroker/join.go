@@ -162,7 +162,7 @@ func (k *Cluster) createFirstTopics(ctx context.Context) error {
 		return k.createTopics(ctx, k.settings.Topics, true)
 	}
 	for _, t := range k.settings.Topics {
-		err := k.any(ctx, func(ctx context.Context, s *server.Broker) error {
+		err := k.atAny(ctx, func(ctx context.Context, s *server.Broker) error {
 			t.Replicas = cmp.Or(t.Replicas, int(s.Config().Int("default.replication.factor")))
 			return s.AwaitMetadata(ctx, func() bool { return s.Image().Topic(t.Name) != nil || len(s.Image().Brokers()) >= t.Replicas })
 		})

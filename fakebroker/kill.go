@@ -68,18 +68,18 @@ func (e haltError) Error() string {
 func (e haltError) Unwrap() []error { return []error{ErrStopped, e.why} }
 
 // mutableHandler is a log handler that drops all records while off is set.
-type muzzled struct {
+type mutableHandler struct {
 	slog.Handler
 	off *atomic.Bool
 }
 
 // Enabled implements slog.Handler.
-func (m muzzled) Enabled(ctx context.Context, l slog.Level) bool {
+func (m mutableHandler) Enabled(ctx context.Context, l slog.Level) bool {
 	return !m.off.Load() && m.Handler.Enabled(ctx, l)
 }
 
 // Handle implements slog.Handler.
-func (m muzzled) Handle(ctx context.Context, r slog.Record) error {
+func (m mutableHandler) Handle(ctx context.Context, r slog.Record) error {
 	if m.off.Load() {
 		return nil
 	}
@@ -87,11 +87,11 @@ func (m muzzled) Handle(ctx context.Context, r slog.Record) error {
 }
 
 // WithAttrs implements slog.Handler.
-func (m muzzled) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return muzzled{m.Handler.WithAttrs(attrs), m.off}
+func (m mutableHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return mutableHandler{m.Handler.WithAttrs(attrs), m.off}
 }
 
 // WithGroup implements slog.Handler.
-func (m muzzled) WithGroup(name string) slog.Handler {
-	return muzzled{m.Handler.WithGroup(name), m.off}
+func (m mutableHandler) WithGroup(name string) slog.Handler {
+	return mutableHandler{m.Handler.WithGroup(name), m.off}
 }

@@ -113,16 +113,16 @@ func (k *Cluster) AwaitISR(ctx context.Context, topic string, partition int32, b
 func (k *Cluster) Reassign(ctx context.Context, topic string, partition int32, brokers ...int32) error {
 	req := message.NewAlterPartitionReassignmentsRequest()
 	req.Topics = []message.ReassignableTopic{{Name: topic, Partitions: []message.ReassignablePartition{{PartitionIndex: partition, Replicas: brokers}}}}
-	err := k.any(ctx, func(ctx context.Context, s *server.Broker) error {
+	err := k.atAny(ctx, func(ctx context.Context, s *server.Broker) error {
 		resp, err := s.Propose(ctx, req)
 		if err != nil {
 			return err
 		}
-		answer := resp.(*message.AlterPartitionReassignmentsResponse)
-		if answer.ErrorCode != 0 {
-			return coded(answer.ErrorCode, answer.ErrorMessage)
+		response := resp.(*message.AlterPartitionReassignmentsResponse)
+		if response.ErrorCode != 0 {
+			return coded(response.ErrorCode, response.ErrorMessage)
 		}
-		row := answer.Responses[0].Partitions[0]
+		row := response.Responses[0].Partitions[0]
 		return coded(row.ErrorCode, row.ErrorMessage)
 	})
 	if err == nil {
@@ -152,16 +152,16 @@ func (k *Cluster) MoveLeader(ctx context.Context, topic string, partition, broke
 	}
 	req := message.NewElectLeadersRequest()
 	req.TopicPartitions = []message.ElectLeadersRequestTopicPartitions{{Topic: topic, Partitions: []int32{partition}}}
-	err := k.any(ctx, func(ctx context.Context, s *server.Broker) error {
+	err := k.atAny(ctx, func(ctx context.Context, s *server.Broker) error {
 		resp, err := s.Propose(ctx, req)
 		if err != nil {
 			return err
 		}
-		answer := resp.(*message.ElectLeadersResponse)
-		if answer.ErrorCode != 0 {
-			return errcode.Code(answer.ErrorCode)
+		response := resp.(*message.ElectLeadersResponse)
+		if response.ErrorCode != 0 {
+			return errcode.Code(response.ErrorCode)
 		}
-		row := answer.ReplicaElectionResults[0].PartitionResult[0]
+		row := response.ReplicaElectionResults[0].PartitionResult[0]
 		if err := coded(row.ErrorCode, row.ErrorMessage); err != nil && !errors.Is(err, errcode.ElectionNotNeeded) {
 			return err
 		}

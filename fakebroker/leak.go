@@ -13,9 +13,9 @@ import (
 // These limits decide when CheckLeaks reports a goroutine. Time alone is not enough: on a busy machine the process may
 // not run for a second, and goroutines that are about to end would be reported.
 const (
-	leakPatience = time.Second // no stack has changed for this long,
-	leakLooks    = 100         // and in this many samples;
-	leakLimit    = time.Minute // or stacks still change after this long
+	leakQuietTime = time.Second // no stack has changed for this long,
+	leakSamples   = 100         // and in this many samples;
+	leakLimit     = time.Minute // or stacks still change after this long
 )
 
 // CheckLeaks fails the test if goroutines are left when the test ends. Use it to find producers, consumers and clients that
@@ -34,13 +34,13 @@ func CheckLeaks(tb TB) {
 	}
 	tb.Cleanup(func() {
 		tb.Helper()
-		judge := leakJudge{began: time.Now()}
+		detector := leakDetector{began: time.Now()}
 		for ; ; time.Sleep(time.Millisecond) {
 			left, busy := leftovers(goroutines(), before)
 			if len(left) == 0 {
 				return
 			}
-			if judge.forgotten(time.Now(), left, busy) {
+			if detector.leaked(time.Now(), left, busy) {
 				tb.Fatalf("%s", leakReport(left))
 				return
 			}
@@ -49,7 +49,7 @@ func CheckLeaks(tb TB) {
 }
 
 // leakDetector decides from successive samples whether the remaining goroutines have leaked.
-type leakJudge struct {
+type leakDetector struct {
 	began, since time.Time // times of the first sample, and of the last that saw activity
 	all, looks   int       // samples since each of those times
 	last         map[string]string
@@ -57,27 +57,27 @@ type leakJudge struct {
 
 // leaked takes one sample: the stacks of the remaining goroutines, and whether any goroutine can run. It reports
 // whether they have leaked.
-func (j *leakJudge) forgotten(now time.Time, left map[string]string, busy bool) bool {
+func (j *leakDetector) leaked(now time.Time, left map[string]string, busy bool) bool {
 	if busy || !maps.Equal(left, j.last) {
 		j.last, j.since, j.looks = left, now, 0
 	}
 	j.all++
 	j.looks++
-	if now.Sub(j.began) >= leakLimit && j.all >= leakLooks {
+	if now.Sub(j.began) >= leakLimit && j.all >= leakSamples {
 		return true
 	}
-	return now.Sub(j.since) >= leakPatience && j.looks >= leakLooks
+	return now.Sub(j.since) >= leakQuietTime && j.looks >= leakSamples
 }
 
 // activeStates are the states of goroutines that run or wait only for a processor.
-var atWork = []string{"running", "runnable", "preempted"}
+var activeStates = []string{"running", "runnable", "preempted"}
 
 // leftovers returns the stacks of the goroutines that are not in before, by id. busy reports whether any goroutine can
 // run, in which case the others may be waiting for it.
 func leftovers(now []goroutine, before map[string]bool) (left map[string]string, busy bool) {
 	left = make(map[string]string)
 	for _, g := range now {
-		busy = busy || slices.Contains(atWork, g.state)
+		busy = busy || slices.Contains(activeStates, g.state)
 		if before[g.id] || strings.Contains(g.stack, "os/signal.loop(") { // the runtime's, from the first Notify on
 			continue
 		}

@@ -32,14 +32,14 @@ func TestWhatIsLeftIsForgottenOnceNothingMoves(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			now := time.Unix(0, 0)
-			judge, n := leakJudge{began: now}, 0
+			detector, n := leakDetector{began: now}, 0
 			for _, l := range c.looks {
 				for range l.times {
 					n++
 					if n > 1 {
 						now = now.Add(l.after)
 					}
-					if judge.forgotten(now, map[string]string{"goroutine 1": l.left}, l.busy) {
+					if detector.leaked(now, map[string]string{"goroutine 1": l.left}, l.busy) {
 						require.Equal(t, c.want, n)
 						return
 					}

@@ -38,7 +38,7 @@ func TestCheckLeaksNamesWhatIsLeft(t *testing.T) {
 	leaky := &recorder{TB: t}
 	fakebroker.CheckLeaks(leaky)
 	stop := make(chan struct{})
-	go forgotten(stop)
+	go leaked(stop)
 	leaky.end()
 	require.Contains(t, leaky.failed, "1 goroutine of the test is left")
 	require.Contains(t, leaky.failed, "forgotten")
@@ -72,4 +72,4 @@ func TestCheckLeaksWaitsForWhatIsAboutToEnd(t *testing.T) {
 	<-done
 }
 
-func forgotten(stop chan struct{}) { <-stop }
+func leaked(stop chan struct{}) { <-stop }

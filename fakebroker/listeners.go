@@ -214,7 +214,7 @@ func (b *broker) memoryAddr(addr string) string {
 // other clients can take it as their dial function. The caller does TLS and SASL. If the broker is stopped, DialContext
 // fails.
 func (k *Cluster) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
-	if err := begun(ctx); err != nil {
+	if err := checkContext(ctx); err != nil {
 		return nil, err
 	}
 	for _, b := range k.brokers {

@@ -18,29 +18,29 @@ var withUnknownUsers = []string{"SCRAM-SHA-256 unknown user", "SCRAM-SHA-512 unk
 	"carol: made, logs in, gets another password, logs in again, is removed"}
 
 // stricter adjusts a recording where this broker is stricter than Apache Kafka. DIFFERENCES.md lists the cases.
-func (s *story) stricter() {
-	answer := func(code float64, text, bytes string) map[string]any {
+func (s *recording) stricter() {
+	response := func(code float64, text, bytes string) map[string]any {
 		return map[string]any{"errorCode": code, "errorMessage": text, "authBytes": bytes, "sessionLifetimeMs": 0.0}
 	}
 	switch {
 	case slices.Contains(withUnknownUsers, s.Case):
-		var frames []storyFrame
+		var frames []recordedFrame
 		for _, f := range s.Frames {
 			if f.Token != nil && strings.HasPrefix(*f.Token, "n,,") && f.Answer["errorCode"] == 58.0 {
 				first := f
-				first.Answer, f.Token = answer(0, "", "r="), new("c=biws,")
+				first.Answer, f.Token = response(0, "", "r="), new("c=biws,")
 				frames = append(frames, first)
 			}
 			frames = append(frames, f)
 		}
 		s.Frames = frames
 	case s.Case == "c= does not repeat the header":
-		s.Frames[2].Answer = answer(58, "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256", "")
+		s.Frames[2].Answer = response(58, "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256", "")
 		s.OpenAfter = new(false)
 	case strings.Contains(s.Case, "expired within the allowed skew"):
 		const invalid = `{"status":"invalid_token"}`
-		s.Frames[1].Answer = answer(0, "", invalid)
-		s.Frames = append(s.Frames[:2], storyFrame{API: "SaslAuthenticate", Version: 2, Token: new("\x01"), Answer: answer(58, invalid, "")})
+		s.Frames[1].Answer = response(0, "", invalid)
+		s.Frames = append(s.Frames[:2], recordedFrame{API: "SaslAuthenticate", Version: 2, Token: new("\x01"), Answer: response(58, invalid, "")})
 		s.OpenAfter = new(false)
 	}
 }

@@ -34,13 +34,13 @@ import (
 )
 
 // A recording holds the frames of one connection to Apache Kafka 4.4.0.
-type story struct {
+type recording struct {
 	Part, Case, Listener string
-	Frames               []storyFrame
+	Frames               []recordedFrame
 	OpenAfter            *bool
 }
 
-type storyFrame struct {
+type recordedFrame struct {
 	API        string
 	Version    int16
 	Request    json.RawMessage
@@ -68,7 +68,7 @@ var pauses = map[string]map[int]time.Duration{
 	"create, describe, renew, expire":                                                {6: 500 * time.Millisecond},
 }
 
-func stories(t testing.TB) (all []story) {
+func recordings(t testing.TB) (all []recording) {
 	f, err := os.Open("testdata/logins.jsonl.gz")
 	require.NoError(t, err)
 	defer f.Close()
@@ -76,7 +76,7 @@ func stories(t testing.TB) (all []story) {
 	require.NoError(t, err)
 	lines := bufio.NewScanner(z)
 	for lines.Buffer(nil, 1<<20); lines.Scan(); {
-		var s story
+		var s recording
 		require.NoError(t, json.Unmarshal(lines.Bytes(), &s))
 		all = append(all, s)
 	}
@@ -141,7 +141,7 @@ func (p provider) again(t testing.TB, name, token string) string {
 func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 	keys, file := newProvider(t)
 	address := "file://" + path.Join("/", filepath.ToSlash(file))
-	all := stories(t)
+	all := recordings(t)
 	const plain = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Unix(1_797_513_500, 0))) // the time of the recording
@@ -166,17 +166,17 @@ func TestLoginsEndAsAtApacheKafka(t *testing.T) {
 			}
 			told++
 			s.stricter()
-			(&telling{t: t, k: k, story: s, keys: keys, passwords: passwords, tokens: tokens}).tell()
+			(&playback{t: t, k: k, recording: s, keys: keys, passwords: passwords, tokens: tokens}).play()
 		}
 		t.Logf("%d stories", told)
 	})
 }
 
 // playback is the replay of one recording against this broker.
-type telling struct {
+type playback struct {
 	t           testing.TB
 	k           *fakebroker.Cluster
-	story       *story
+	recording   *recording
 	keys        provider
 	conn, first *rawClient
 
@@ -188,20 +188,20 @@ type telling struct {
 	serverFirst string
 }
 
-func (s *telling) dial(listener string) *rawClient {
+func (s *playback) dial(listener string) *rawClient {
 	conn, err := s.k.DialContext(s.t.Context(), "tcp", s.k.ListenerAddr(listener))
 	require.NoError(s.t, err)
 	return &rawClient{t: s.t, conn: conn}
 }
 
-func (s *telling) tell() {
-	s.conn = s.dial(s.story.Listener)
+func (s *playback) play() {
+	s.conn = s.dial(s.recording.Listener)
 	s.first = s.conn
 	closed := false
-	for i := range s.story.Frames {
-		time.Sleep(pauses[s.story.Case][i])
-		f := &s.story.Frames[i]
-		where := fmt.Sprintf("%s, %q, frame %d", s.story.Part, s.story.Case, i)
+	for i := range s.recording.Frames {
+		time.Sleep(pauses[s.recording.Case][i])
+		f := &s.recording.Frames[i]
+		where := fmt.Sprintf("%s, %q, frame %d", s.recording.Part, s.recording.Case, i)
 		switch {
 		case f.Note == "on the first connection":
 			s.conn = s.first
@@ -219,33 +219,33 @@ func (s *telling) tell() {
 			closed = s.exchange(f, where)
 		}
 	}
-	if s.story.OpenAfter != nil && !closed {
+	if s.recording.OpenAfter != nil && !closed {
 		_ = s.first.conn.SetReadDeadline(time.Now().Add(time.Millisecond))
 		_, err := s.first.conn.Read(make([]byte, 1))
-		require.Equal(s.t, *s.story.OpenAfter, os.IsTimeout(err), "%s, %q: open after the story: %v", s.story.Part, s.story.Case, err)
+		require.Equal(s.t, *s.recording.OpenAfter, os.IsTimeout(err), "%s, %q: open after the story: %v", s.recording.Part, s.recording.Case, err)
 	}
 	_ = s.first.conn.Close()
 	_ = s.conn.conn.Close()
 	synctest.Wait()
 }
 
-func (s *telling) bare(f *storyFrame, where string) (closed bool) {
+func (s *playback) bare(f *recordedFrame, where string) (closed bool) {
 	token := []byte(*f.BareToken)
 	if text, ok := strings.CutPrefix(*f.BareToken, "hex:"); ok {
 		token, _ = hex.DecodeString(text)
 	}
 	_, err := s.conn.conn.Write(append([]byte{0, 0, 0, byte(len(token))}, token...))
 	require.NoError(s.t, err)
-	answer, err := s.conn.frame()
+	response, err := s.conn.frame()
 	require.Equal(s.t, f.BareAnswer == "closed", err != nil, where)
 	if err == nil {
-		require.Equal(s.t, f.BareAnswer, string(answer), where)
+		require.Equal(s.t, f.BareAnswer, string(response), where)
 	}
 	return err != nil
 }
 
 // exchange sends a request and compares the response.
-func (s *telling) exchange(f *storyFrame, where string) (closed bool) {
+func (s *playback) exchange(f *recordedFrame, where string) (closed bool) {
 	var req message.Request
 	for k := range wire.Keys {
 		if k.String() == f.API {
@@ -279,7 +279,7 @@ func (s *telling) exchange(f *storyFrame, where string) (closed bool) {
 	return false
 }
 
-func (s *telling) compare(f *storyFrame, resp message.Response, where string) {
+func (s *playback) compare(f *recordedFrame, resp message.Response, where string) {
 	switch r := resp.(type) {
 	case *message.SaslHandshakeResponse:
 		require.EqualValues(s.t, f.Answer["errorCode"], r.ErrorCode, where)
@@ -296,7 +296,7 @@ func (s *telling) compare(f *storyFrame, resp message.Response, where string) {
 		require.EqualValues(s.t, f.Answer["errorCode"], r.ErrorCode, where)
 		require.Equal(s.t, f.Answer["errorMessage"], *r.ErrorMessage, where)
 		off := 1.0
-		if s.story.Part == "tokens" { // the rest of a minute
+		if s.recording.Part == "tokens" { // the rest of a minute
 			off = 5000
 		}
 		require.InDelta(s.t, f.Answer["sessionLifetimeMs"], r.SessionLifetimeMs, off, where)
@@ -320,7 +320,7 @@ func (s *telling) compare(f *storyFrame, resp message.Response, where string) {
 }
 
 // today replaces what the recording made up.
-func (s *telling) today(recorded []byte) []byte {
+func (s *playback) today(recorded []byte) []byte {
 	for was, is := range s.tokens {
 		recorded = bytes.ReplaceAll(recorded, []byte(was), []byte(is))
 	}
@@ -328,7 +328,7 @@ func (s *telling) today(recorded []byte) []byte {
 }
 
 // compareTokens compares a response about delegation tokens. Times are compared relative to the issue time.
-func (s *telling) compareTokens(f *storyFrame, resp message.Response, where string) {
+func (s *playback) compareTokens(f *recordedFrame, resp message.Response, where string) {
 	got := asTree(s.t.(*testing.T), resp, f.Version)
 	if id, _ := f.Answer["tokenId"].(string); id != "" {
 		s.tokens[id], s.tokens[f.Answer["hmac"].(string)] = got["tokenId"].(string), got["hmac"].(string)
@@ -369,7 +369,7 @@ func list(v any) []any {
 }
 
 // token is what the client says, with today's keys and nonces.
-func (s *telling) token(f *storyFrame, where string) []byte {
+func (s *playback) token(f *recordedFrame, where string) []byte {
 	if f.Token == nil {
 		return nil
 	}
@@ -378,11 +378,11 @@ func (s *telling) token(f *storyFrame, where string) []byte {
 	if ok {
 		bearer, rest, _ := strings.Cut(bearer, "\x01")
 		s.awaitLife(bearer, f.Answer["sessionLifetimeMs"].(float64))
-		return []byte(before + "auth=Bearer " + s.keys.again(s.t, s.story.Case, bearer) + "\x01" + rest)
+		return []byte(before + "auth=Bearer " + s.keys.again(s.t, s.recording.Case, bearer) + "\x01" + rest)
 	}
 	if _, bare, ok := strings.Cut(text, ",n="); ok && !strings.HasPrefix(text, "c=") {
 		s.mechanism = scram.SHA256
-		if strings.Contains(string(s.story.Frames[0].Request), "512") {
+		if strings.Contains(string(s.recording.Frames[0].Request), "512") {
 			s.mechanism = scram.SHA512
 		}
 		s.user, _, _ = strings.Cut(bare, ",")
@@ -395,7 +395,7 @@ func (s *telling) token(f *storyFrame, where string) []byte {
 }
 
 // awaitLife lets time pass until a token has as long to live as in the recording.
-func (s *telling) awaitLife(token string, lifeMs float64) {
+func (s *playback) awaitLife(token string, lifeMs float64) {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 || lifeMs == 0 {
 		return
@@ -412,7 +412,7 @@ func (s *telling) awaitLife(token string, lifeMs float64) {
 }
 
 // proof makes the last message of SCRAM for this broker's nonce and salt, right or wrong as it was.
-func (s *telling) proof(recorded string, right bool) []byte {
+func (s *playback) proof(recorded string, right bool) []byte {
 	fields := strings.SplitN(s.serverFirst, ",", 3)
 	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])
 	require.NoError(s.t, err)

@@ -56,7 +56,7 @@ func (k *Cluster) Metrics(ctx context.Context, brokers ...int32) (Metrics, error
 		return Metrics{}, err
 	}
 	h := k.journal.counted()
-	err := k.any(ctx, func(ctx context.Context, s *server.Broker) error {
+	err := k.atAny(ctx, func(ctx context.Context, s *server.Broker) error {
 		h.Voters = nil
 		for _, v := range s.Voters(ctx) {
 			h.Voters = append(h.Voters, VoterMetrics(v))

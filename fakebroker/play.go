@@ -22,9 +22,9 @@ import (
 // end and no broker is restarted. If the schedule is invalid for the cluster, nothing happens and wait returns the
 // reason.
 func (k *Cluster) Play(ctx context.Context, s Schedule) (wait func() error) {
-	err := begun(ctx)
+	err := checkContext(ctx)
 	for _, o := range s {
-		err = errors.Join(err, about("outage", o.String(), k.fits(o)))
+		err = errors.Join(err, annotate("outage", o.String(), k.validateOutage(o)))
 	}
 	if err != nil {
 		return func() error { return err }
@@ -39,7 +39,7 @@ func (k *Cluster) Play(ctx context.Context, s Schedule) (wait func() error) {
 		}
 		all.Go(func() { // ends with the outage, or with ctx
 			defer began()
-			errs[i] = about("outage", o.String(), k.brokers[o.Broker-k.brokers[0].id].suffer(ctx, o, began))
+			errs[i] = annotate("outage", o.String(), k.brokers[o.Broker-k.brokers[0].id].scheduleOutage(ctx, o, began))
 		})
 	}
 	first.Wait()
@@ -47,7 +47,7 @@ func (k *Cluster) Play(ctx context.Context, s Schedule) (wait func() error) {
 }
 
 // validateOutage returns an error if an outage cannot happen in this cluster.
-func (k *Cluster) fits(o Outage) error {
+func (k *Cluster) validateOutage(o Outage) error {
 	ids := []int32{o.Broker}
 	switch {
 	case o.Is < Killed || o.Is > WrongClock:
@@ -66,14 +66,14 @@ func (k *Cluster) fits(o Outage) error {
 }
 
 // scheduleOutage waits for the outage's start time and runs it.
-func (b *broker) suffer(ctx context.Context, o Outage, began func()) error {
+func (b *broker) scheduleOutage(ctx context.Context, o Outage, began func()) error {
 	if err := sleep(ctx, o.At); err != nil {
 		return err
 	}
 	if o.Is.ends() || o.Is == Paused {
-		return b.alone(ctx, func() error { return b.endure(ctx, o, began) })
+		return b.withOutageLock(ctx, func() error { return b.runOutage(ctx, o, began) })
 	}
-	return b.endure(ctx, o, began)
+	return b.runOutage(ctx, o, began)
 }
 
 // ends reports whether the broker has to start again afterwards.
@@ -82,8 +82,8 @@ func (t Trouble) ends() bool {
 }
 
 // runOutage starts an outage, waits for its duration, and repairs the broker.
-func (b *broker) endure(ctx context.Context, o Outage, began func()) error {
-	heal, err := b.strike(ctx, o)
+func (b *broker) runOutage(ctx context.Context, o Outage, began func()) error {
+	heal, err := b.startOutage(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (b *broker) endure(ctx context.Context, o Outage, began func()) error {
 	case o.Is.ends():
 		return b.revive(ctx)
 	case o.Is == FullDisk: // a controller stops by itself if it cannot write its vote
-		return b.alone(ctx, func() error {
+		return b.withOutageLock(ctx, func() error {
 			if _, err := b.running(); errors.Is(err, syscall.ENOSPC) {
 				return b.revive(ctx)
 			}
@@ -107,7 +107,7 @@ func (b *broker) endure(ctx context.Context, o Outage, began func()) error {
 }
 
 // withOutageLock calls f once no other outage has the broker stopped or paused.
-func (b *broker) alone(ctx context.Context, f func() error) error {
+func (b *broker) withOutageLock(ctx context.Context, f func() error) error {
 	select {
 	case b.outage <- struct{}{}:
 		defer func() { <-b.outage }()
@@ -118,7 +118,7 @@ func (b *broker) alone(ctx context.Context, f func() error) error {
 }
 
 // startOutage starts an outage and returns the function that ends it.
-func (b *broker) strike(ctx context.Context, o Outage) (heal func(), err error) {
+func (b *broker) startOutage(ctx context.Context, o Outage) (heal func(), err error) {
 	k, heal := b.k, func() {}
 	disk := func(delay time.Duration, err error) func() {
 		return k.InjectDisk(DiskFault{Broker: b.id, Op: DiskWrite, Delay: delay, Err: err}).Heal

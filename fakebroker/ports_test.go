@@ -21,7 +21,7 @@ func TestClientsAtTheWrongPort(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.User("alice", "alice-pw"), fakebroker.AddListener(fakebroker.Listener{Name: "PLAIN", Plain: true}),
 			fakebroker.AddListener(fakebroker.Listener{Name: "SASL"}), fakebroker.AddListener(fakebroker.Listener{Name: "MTLS", TLS: ca.Server()}))
 		told := 0
-		for _, s := range stories(t) {
+		for _, s := range recordings(t) {
 			if s.Part != "ports" {
 				continue
 			}

@@ -51,8 +51,8 @@ func TestAProducerOverItsQuotaIsSilentForTheTimeThatItIsTold(t *testing.T) {
 		require.Zero(t, took(func() { ms = write(1) }), "five times 20 kB and their headers are a bit more than ten seconds may have")
 		require.InDelta(t, 50, ms, 50)
 		require.NotZero(t, ms)
-		silence := time.Duration(ms) * time.Millisecond
-		require.Equal(t, silence, took(func() { ms = write(1) }))
+		throttle := time.Duration(ms) * time.Millisecond
+		require.Equal(t, throttle, took(func() { ms = write(1) }))
 		require.InDelta(t, 2000, ms, 100)
 		require.Zero(t, took(func() { call[*message.MetadataResponse](connect(t, k), 12, message.NewMetadataRequest()) }), "another connection")
 		require.Equal(t, time.Duration(ms)*time.Millisecond, took(func() { call[*message.MetadataResponse](c, 12, message.NewMetadataRequest()) }))

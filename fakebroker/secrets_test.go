@@ -48,15 +48,15 @@ func (h *heard) say(values ...any) {
 }
 
 // eventPrinter prints every event of a client.
-type tells struct {
+type eventPrinter struct {
 	client.NopObserver
 	heard *heard
 }
 
-func (o *tells) Connected(e client.ConnectEvent)       { o.heard.say(e, e.Err) }
-func (o *tells) Disconnected(e client.DisconnectEvent) { o.heard.say(e, e.Err) }
-func (o *tells) Requested(e client.RequestEvent)       { o.heard.say(e, e.Err) }
-func (o *tells) Note(e client.NoteEvent)               { o.heard.say(e) }
+func (o *eventPrinter) Connected(e client.ConnectEvent)       { o.heard.say(e, e.Err) }
+func (o *eventPrinter) Disconnected(e client.DisconnectEvent) { o.heard.say(e, e.Err) }
+func (o *eventPrinter) Requested(e client.RequestEvent)       { o.heard.say(e, e.Err) }
+func (o *eventPrinter) Note(e client.NoteEvent)               { o.heard.say(e) }
 
 // silent fails for each line with a secret.
 func (h *heard) silent(t *testing.T) {
@@ -89,7 +89,7 @@ func TestNoSecretIsPrinted(t *testing.T) {
 	var tap wiretest.Tap
 	rawConnect := connect
 	connect := func(m sasl.Mechanism, opts ...client.Option) *client.Client {
-		cl, err := client.New(append([]client.Option{client.Cluster(k), client.SASL(m), client.Logger(log), client.Observe(&tells{heard: &h})}, opts...)...)
+		cl, err := client.New(append([]client.Option{client.Cluster(k), client.SASL(m), client.Logger(log), client.Observe(&eventPrinter{heard: &h})}, opts...)...)
 		require.NoError(t, err)
 		t.Cleanup(func() { cl.Close() })
 		h.say(m, cl.Config(), cl)
@@ -142,8 +142,8 @@ func TestNoSecretIsPrinted(t *testing.T) {
 	trusting.ServerName = "localhost"
 	c.conn = tls.Client(c.conn, trusting)
 	hello := call[*message.SaslHandshakeResponse](c, 1, &message.SaslHandshakeRequest{Mechanism: "PLAIN"})
-	answer := call[*message.SaslAuthenticateResponse](c, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte(canary)})
-	h.say(hello, answer, *answer.ErrorMessage)
+	response := call[*message.SaslAuthenticateResponse](c, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte(canary)})
+	h.say(hello, response, *response.ErrorMessage)
 	require.NoError(t, k.Restart(t.Context()))
 	require.NotEmpty(t, tap.Frames())
 	for _, f := range tap.Frames() {

@@ -57,7 +57,7 @@ type GroupSetting struct{ Group, Key, Value string }
 func (k *Cluster) configureGroups(ctx context.Context) error {
 	var errs []error
 	for _, g := range k.settings.GroupConfigs {
-		errs = append(errs, k.any(ctx, func(ctx context.Context, b *server.Broker) error {
+		errs = append(errs, k.atAny(ctx, func(ctx context.Context, b *server.Broker) error {
 			resp, err := b.Propose(ctx, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{{
 				ResourceType: int8(config.GroupResource), ResourceName: g.Group, Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: g.Key, Value: &g.Value}}}}})
 			if err != nil {
@@ -67,7 +67,7 @@ func (k *Cluster) configureGroups(ctx context.Context) error {
 				return fmt.Errorf("config %s of group %s: %w: %s", g.Key, g.Group, errcode.Code(row.ErrorCode), *cmp.Or(row.ErrorMessage, new("")))
 			}
 			return nil
-		}), k.agree(ctx))
+		}), k.awaitMetadataSync(ctx))
 	}
 	return errors.Join(errs...)
 }
@@ -77,7 +77,7 @@ func (k *Cluster) ShareGroup(ctx context.Context, id string) (*ShareGroup, error
 	var topics map[wire.UUID][]int32
 	err := k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) (err error) {
 		topics, err = b.SharedTopics(ctx, id)
-		return about("group", id, err)
+		return annotate("group", id, err)
 	})
 	if err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (k *Cluster) awaitShare(ctx context.Context, key share.Key, check func(*sha
 // ExpireLocks expires all acquisition locks of a share group now, as if share.record.lock.duration.ms had passed. The
 // records go to the next member that fetches. The previous holders get an error when they acknowledge or renew them.
 func (k *Cluster) ExpireLocks(ctx context.Context, group string) error {
-	return k.all(ctx, func(_ context.Context, b *server.Broker) error {
+	return k.atAll(ctx, func(_ context.Context, b *server.Broker) error {
 		b.ExpireLocks(group)
 		return nil
 	})

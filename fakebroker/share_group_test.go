@@ -64,7 +64,7 @@ func (b *borrower) answering(first int64, kinds ...int8) *message.ShareAcknowled
 			{FirstOffset: first, LastOffset: first + int64(len(kinds)) - 1, AcknowledgeTypes: kinds}}}}}}}
 }
 
-func (b *borrower) answer(first int64, kinds ...int8) error {
+func (b *borrower) response(first int64, kinds ...int8) error {
 	return errcode.Code(call[*message.ShareAcknowledgeResponse](b.rawClient, 2, b.answering(first, kinds...)).Responses[0].Partitions[0].ErrorCode).Err()
 }
 
@@ -73,7 +73,7 @@ func TestAwaitAcceptedWaitsForTheEndOfATransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, ann := startQueue(t)
 		require.Len(t, ann.fetch(6), 1)
-		require.NoError(t, ann.answer(0, accept, accept, accept, accept, accept, accept))
+		require.NoError(t, ann.response(0, accept, accept, accept, accept, accept, accept))
 		require.NoError(t, k.AwaitAccepted(t.Context(), "q", "jobs"))
 		_, err := k.HangTransaction(t.Context(), "jobs", 0, time.Now())
 		require.NoError(t, err)
@@ -93,11 +93,11 @@ func TestShareGroupTellsOfEachRecord(t *testing.T) {
 		ann.fetch(4)
 		want := []fakebroker.ShareRecord{{Offset: 1, State: "available", Count: 1}, {Offset: 2, State: "archived", Count: 1},
 			{Offset: 3, State: "acquired", Count: 1, Holder: "ann", Until: time.Now().Add(30 * time.Second)}}
-		require.NoError(t, ann.answer(0, accept, release, reject))
+		require.NoError(t, ann.response(0, accept, release, reject))
 		require.Equal(t, want, states(k))
 
 		require.NoError(t, k.ExpireLocks(t.Context(), "q"))
-		require.ErrorIs(t, ann.answer(3, accept), errcode.InvalidRecordState)
+		require.ErrorIs(t, ann.response(3, accept), errcode.InvalidRecordState)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		require.ErrorContains(t, k.AwaitAccepted(ctx, "q", "jobs"), "offset 1 of jobs-0 is not finished")
@@ -107,7 +107,7 @@ func TestShareGroupTellsOfEachRecord(t *testing.T) {
 		require.Equal(t, want, states(fork))
 		bob := ann.other(fork)
 		bob.fetch(10)
-		require.NoError(t, errors.Join(bob.answer(1, accept), bob.answer(3, accept, accept, accept)))
+		require.NoError(t, errors.Join(bob.response(1, accept), bob.response(3, accept, accept, accept)))
 		require.NoError(t, fork.AwaitAccepted(t.Context(), "q", "jobs"))
 		require.Equal(t, want, states(k))
 	})
@@ -122,7 +122,7 @@ func TestAFetchOfAMemberThatIsGoneGetsNothing(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, bob.conn.Close())
 		synctest.Wait()
-		require.NoError(t, ann.answer(0, release))
+		require.NoError(t, ann.response(0, release))
 		synctest.Wait()
 		require.Len(t, ann.fetch(6), 1)
 	})
@@ -136,7 +136,7 @@ func TestDeadLettersThatCannotBeWrittenAreTold(t *testing.T) {
 			synctest.Wait()
 			require.Contains(t, strings.ReplaceAll(log.String(), `\`, ""), want)
 			ann.fetch(6)
-			require.NoError(t, ann.answer(0, accept, reject, reject, accept, accept, accept))
+			require.NoError(t, ann.response(0, accept, reject, reject, accept, accept, accept))
 			require.NoError(t, k.AwaitAccepted(t.Context(), "q", "jobs"))
 			_, err := k.DeadLetters(t.Context(), "q")
 			require.Regexp(t, "offsets 1 to 2 of jobs-0 .*"+want, err)
@@ -174,7 +174,7 @@ func FuzzShareRequests(f *testing.F) {
 			require.NoError(t, k.ExpireLocks(t.Context(), "q"))
 			bob := ann.other(k)
 			for _, a := range bob.fetch(10) {
-				require.NoError(t, bob.answer(a.FirstOffset, slices.Repeat([]int8{accept}, int(a.LastOffset-a.FirstOffset+1))...))
+				require.NoError(t, bob.response(a.FirstOffset, slices.Repeat([]int8{accept}, int(a.LastOffset-a.FirstOffset+1))...))
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()

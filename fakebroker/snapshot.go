@@ -17,8 +17,8 @@ type Snapshot struct {
 
 	// dirs is set instead of in-memory data when one fork copies a cluster with a Dir. They become its Dir and
 	// MoreDirs.
-	folders []string
-	scrap   bool // dirs are removed when the test ends
+	dirs      []string
+	temporary bool // dirs are removed when the test ends
 }
 
 // brokerData is one broker's part of a Snapshot.
@@ -41,8 +41,8 @@ func (k *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
 		if d.single = false; d.disk != nil {
 			continue
 		}
-		d.disk, d.more = vfs.NewMem(), beside(memoryDir, len(d.more))
-		for j, dir := range k.brokers[i].dirsIn(s.folders) {
+		d.disk, d.more = vfs.NewMem(), siblingDirs(memoryDir, len(d.more))
+		for j, dir := range k.brokers[i].dirsIn(s.dirs) {
 			err = errors.Join(err, vfs.CopyTree(d.disk, d.dirs()[j], vfs.OSFS{}, dir))
 		}
 	}
@@ -56,7 +56,7 @@ func (k *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
 func (d *brokerData) dirs() []string { return append([]string{memoryDir}, d.more...) }
 
 // siblingDirs returns names for n further log dirs next to first.
-func beside(first string, n int) (dirs []string) {
+func siblingDirs(first string, n int) (dirs []string) {
 	for i := range n {
 		dirs = append(dirs, fmt.Sprintf("%s-%d", first, i+2))
 	}
@@ -65,14 +65,14 @@ func beside(first string, n int) (dirs []string) {
 
 // remove deletes the directories of a copy on disk.
 func (s *Snapshot) remove() (err error) {
-	for _, dir := range s.folders {
+	for _, dir := range s.dirs {
 		err = errors.Join(err, os.RemoveAll(dir))
 	}
 	return err
 }
 
 // loadCopy gives a new broker the copied data.
-func (b *broker) begin(d *brokerData) error {
+func (b *broker) loadCopy(d *brokerData) error {
 	b.copied, b.resumes = true, d.running
 	switch s := b.k.settings; {
 	case d.disk == nil: // it is in Dir
@@ -112,7 +112,7 @@ func From(s *Snapshot) Option {
 }
 
 // conflicts returns an error for each setting that contradicts the copied data.
-func (s *Snapshot) misfits(want *Settings) (errs []error) {
+func (s *Snapshot) conflicts(want *Settings) (errs []error) {
 	if len(s.brokers) == 0 {
 		return []error{errors.New("From has no Snapshot: check the error of the call that returns it")}
 	}

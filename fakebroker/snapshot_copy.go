@@ -28,14 +28,14 @@ func (k *Cluster) copy(ctx context.Context, dir string) (*Snapshot, error) {
 		case *vfs.MemFS:
 			err = k.copyMemory(s)
 		case vfs.OSFS:
-			err = k.copyFolders(s, dir)
+			err = k.copyDataDirs(s, dir)
 		default:
 			err = fmt.Errorf("it is on a %T", disk)
 		}
 		if err == nil {
 			return nil
 		}
-		if s.scrap {
+		if s.temporary {
 			err = errors.Join(err, s.remove())
 		}
 		return fmt.Errorf("fakebroker: the data cannot be copied: %w", err)
@@ -44,14 +44,14 @@ func (k *Cluster) copy(ctx context.Context, dir string) (*Snapshot, error) {
 
 // withWritesPaused calls f while no broker writes to its disk. Otherwise a follower's copy could have records that its
 // leader's lacks.
-func atOneMoment(all []*broker, f func()) {
+func withWritesPaused(all []*broker, f func()) {
 	switch {
 	case len(all) == 0:
 		f()
 	case all[0].asleep != nil:
-		atOneMoment(all[1:], f)
+		withWritesPaused(all[1:], f)
 	default:
-		all[0].process.Pause(func() { atOneMoment(all[1:], f) })
+		all[0].process.Pause(func() { withWritesPaused(all[1:], f) })
 	}
 }
 
@@ -67,7 +67,7 @@ func (k *Cluster) beforeCopy(f func(*server.Broker)) {
 
 func (k *Cluster) copyMemory(s *Snapshot) (err error) {
 	k.beforeCopy((*server.Broker).Settle)
-	atOneMoment(k.brokers[1:], func() { // Clone is atomic, so the first broker need not pause
+	withWritesPaused(k.brokers[1:], func() { // Clone is atomic, so the first broker need not pause
 		for i, b := range k.brokers {
 			s.brokers[i].disk = b.fs.(*vfs.MemFS).Clone()
 		}
@@ -80,9 +80,9 @@ func (k *Cluster) copyMemory(s *Snapshot) (err error) {
 	return err
 }
 
-func (k *Cluster) copyFolders(s *Snapshot, dir string) (err error) {
+func (k *Cluster) copyDataDirs(s *Snapshot, dir string) (err error) {
 	own := k.settings.dirs()
-	if s.scrap = dir == ""; s.scrap {
+	if s.temporary = dir == ""; s.temporary {
 		if dir, err = os.MkdirTemp(filepath.Dir(own[0]), filepath.Base(own[0])+"-fork-"); err != nil {
 			dir, err = os.MkdirTemp("", "ottla-fork-") // if this is another disk, nothing can be hard-linked
 		}
@@ -90,18 +90,18 @@ func (k *Cluster) copyFolders(s *Snapshot, dir string) (err error) {
 			return err
 		}
 	}
-	for _, folder := range append([]string{dir}, beside(dir, len(own)-1)...) {
+	for _, folder := range append([]string{dir}, siblingDirs(dir, len(own)-1)...) {
 		if err := vacant(folder); err != nil {
 			return err
 		}
-		s.folders = append(s.folders, folder)
+		s.dirs = append(s.dirs, folder)
 	}
 	var from, to []string
 	for _, b := range k.brokers {
-		from, to = append(from, b.dirs...), append(to, b.dirsIn(s.folders)...)
+		from, to = append(from, b.dirs...), append(to, b.dirsIn(s.dirs)...)
 	}
 	k.beforeCopy((*server.Broker).Checkpoint)
-	err = copyDirs(from, to, func(f func()) { atOneMoment(k.brokers, f) })
+	err = copyDirs(from, to, func(f func()) { withWritesPaused(k.brokers, f) })
 	for i := 0; i < len(s.brokers) && err == nil; i++ {
 		s.brokers[i].of, err = storage.ReadMetaProperties(vfs.OSFS{}, to[i*len(own)])
 	}

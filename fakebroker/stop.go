@@ -40,7 +40,7 @@ func (k *Cluster) Restart(ctx context.Context, brokers ...int32) error {
 
 // exclusive calls f while it holds the life locks of these brokers.
 func (k *Cluster) exclusive(ctx context.Context, brokers []int32, f func([]*broker) error) error {
-	if err := begun(ctx); err != nil {
+	if err := checkContext(ctx); err != nil {
 		return err
 	}
 	all, err := k.named(brokers)
@@ -60,7 +60,7 @@ func (k *Cluster) named(ids []int32) (all []*broker, err error) {
 	if len(ids) == 0 {
 		return k.brokers, nil
 	}
-	if err := k.lacks(ids); err != nil {
+	if err := k.checkIDs(ids); err != nil {
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
 	for _, b := range k.brokers {
@@ -72,7 +72,7 @@ func (k *Cluster) named(ids []int32) (all []*broker, err error) {
 }
 
 // checkIDs returns an error if an id belongs to no broker.
-func (k *Cluster) lacks(ids []int32) error {
+func (k *Cluster) checkIDs(ids []int32) error {
 	for _, id := range ids {
 		if first, last := k.brokers[0].id, k.brokers[len(k.brokers)-1].id; id < first || id > last {
 			return fmt.Errorf("there is no broker %d: the brokers are %d to %d", id, first, last)
@@ -84,7 +84,7 @@ func (k *Cluster) lacks(ids []int32) error {
 // mustHave panics if an id belongs to no broker. A fault for such an id would do nothing, and the test would pass by
 // accident.
 func (k *Cluster) mustHave(method string, ids ...int32) {
-	if err := k.lacks(ids); err != nil {
+	if err := k.checkIDs(ids); err != nil {
 		panic(fmt.Sprintf("fakebroker: %s: %v", method, err))
 	}
 }
@@ -130,7 +130,7 @@ func (k *Cluster) stop(ctx context.Context, all []*broker, why error) error {
 	}
 	if len(nodes) > 0 {
 		done := k.settings.several() && !k.quorate(nil)
-		k.news.tell()
+		k.changes.notify()
 		go func() { // ends with the nodes
 			for i, err := range node.CloseTogether(nodes, done, lost) {
 				endings[i].err = err
@@ -247,7 +247,7 @@ func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 }
 
 // stopStallTimeout is how long Close waits for the next step of a shutdown.
-const stopPatience = 30 * time.Second
+const stopStallTimeout = 30 * time.Second
 
 func (k *Cluster) noteProgress() { k.progress.Add(1) }
 
@@ -257,12 +257,12 @@ func (k *Cluster) whileProgressing() (context.Context, context.CancelFunc) {
 	var look func(seen int64)
 	var timer atomic.Pointer[time.Timer]
 	look = func(seen int64) {
-		timer.Store(time.AfterFunc(stopPatience, func() {
+		timer.Store(time.AfterFunc(stopStallTimeout, func() {
 			if steps := k.progress.Load(); steps != seen && ctx.Err() == nil {
 				look(steps)
 				return
 			}
-			cancel(fmt.Errorf("no progress for %s: %w", stopPatience, context.DeadlineExceeded))
+			cancel(fmt.Errorf("no progress for %s: %w", stopStallTimeout, context.DeadlineExceeded))
 		}))
 	}
 	look(k.progress.Load())

@@ -15,28 +15,28 @@ import (
 //
 // With several brokers, Compact, Roll and ApplyRetention skip those that are stopped or paused.
 func (k *Cluster) Compact(ctx context.Context, topic string) error {
-	return k.tend(ctx, "compact topic", topic, (*server.Broker).Compact)
+	return k.maintain(ctx, "compact topic", topic, (*server.Broker).Compact)
 }
 
 // Roll starts a new segment in each partition of a topic. The broker compacts only finished segments.
 func (k *Cluster) Roll(ctx context.Context, topic string) error {
-	return k.tend(ctx, "roll topic", topic, (*server.Broker).Roll)
+	return k.maintain(ctx, "roll topic", topic, (*server.Broker).Roll)
 }
 
 // ApplyRetention deletes old records of a topic now, as retention.ms and retention.bytes say. The broker also does it every five
 // minutes (log.retention.check.interval.ms). It deletes whole segments: call Roll where newer records must stay.
 func (k *Cluster) ApplyRetention(ctx context.Context, topic string) error {
-	return k.tend(ctx, "apply retention to topic", topic, (*server.Broker).ApplyRetention)
+	return k.maintain(ctx, "apply retention to topic", topic, (*server.Broker).ApplyRetention)
 }
 
 // maintain runs work for a topic at each running broker. With several brokers it skips the paused ones.
-func (k *Cluster) tend(ctx context.Context, what, topic string, work func(*server.Broker, context.Context, string) error) error {
+func (k *Cluster) maintain(ctx context.Context, what, topic string, work func(*server.Broker, context.Context, string) error) error {
 	var paused []int32
 	if k.settings.several() {
 		paused = k.Paused()
 	}
-	return k.all(ctx, func(ctx context.Context, b *server.Broker) error {
+	return k.atAll(ctx, func(ctx context.Context, b *server.Broker) error {
 		_, err := fromDisk(ctx, func() (struct{}, error) { return struct{}{}, work(b, ctx, topic) })
-		return about(what, topic, err)
+		return annotate(what, topic, err)
 	}, paused...)
 }

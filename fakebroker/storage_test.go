@@ -29,8 +29,8 @@ func TestCoordinatorsLoadWhatCompactionLeaves(t *testing.T) {
 		for _, member := range []string{"A", "B"} {
 			require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerJoin("modern", member, "orders")).ErrorCode)
 		}
-		require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerBeat("modern", "B", -1)).ErrorCode, "it leaves")
-		require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerBeat("modern", "A", 2)).ErrorCode)
+		require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerHeartbeat("modern", "B", -1)).ErrorCode, "it leaves")
+		require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerHeartbeat("modern", "A", 2)).ErrorCode)
 		joinClassic(c, "classic")
 		member, _ := joinClassic(c, "gone")
 		require.Zero(t, call[*message.LeaveGroupResponse](c, 1, &message.LeaveGroupRequest{GroupId: "gone", MemberId: member}).ErrorCode)

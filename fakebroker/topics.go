@@ -38,7 +38,7 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 	}
 	var resp message.Response
 	before, attempts := k.newest(), 0
-	err := k.any(ctx, func(ctx context.Context, b *server.Broker) (err error) {
+	err := k.atAny(ctx, func(ctx context.Context, b *server.Broker) (err error) {
 		attempts++
 		resp, err = b.Propose(ctx, req)
 		return err

@@ -112,16 +112,16 @@ func TestAReaderOfCommittedRecordsSleepsUntilTheMarker(t *testing.T) {
 		reader := connect(t, k)
 		req := fetchRequest("orders", 0, 0)
 		req.IsolationLevel, req.MaxWaitMs, req.MinBytes = 1, 30_000, 60
-		answered := make(chan *message.FetchResponse)
+		responded := make(chan *message.FetchResponse)
 		began := time.Now()
-		go func() { answered <- call[*message.FetchResponse](reader, 12, req) }()
+		go func() { responded <- call[*message.FetchResponse](reader, 12, req) }()
 		for seq := range int32(5) {
 			time.Sleep(time.Second)
 			synctest.Wait()
 			require.Equal(t, errcode.None, codeOf(p.produce(12, 0, p.batchOf(seq+1, "more"))))
 		}
 		require.Equal(t, errcode.None, p.end(5, false))
-		got := (<-answered).Responses[0].Partitions[0]
+		got := (<-responded).Responses[0].Partitions[0]
 		require.Equal(t, 5*time.Second, time.Since(began))
 		require.EqualValues(t, 7, got.LastStableOffset)
 		require.Equal(t, []message.AbortedTransaction{{ProducerId: p.pid, FirstOffset: 0}}, got.AbortedTransactions)

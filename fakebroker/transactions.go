@@ -90,14 +90,14 @@ func (k *Cluster) Transaction(ctx context.Context, id string) (t *Transaction, e
 	err = k.atCoordinator(ctx, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		v, err := b.Transaction(ctx, id)
 		t = transactionOf(v)
-		return about("transaction", id, err)
+		return annotate("transaction", id, err)
 	})
 	return t, err
 }
 
 // Transactions returns all transactional ids, sorted by id.
 func (k *Cluster) Transactions(ctx context.Context) (all []*Transaction, err error) {
-	err = k.all(ctx, func(ctx context.Context, b *server.Broker) error {
+	err = k.atAll(ctx, func(ctx context.Context, b *server.Broker) error {
 		views, err := b.Transactions(ctx)
 		if err != nil {
 			return fmt.Errorf("fakebroker: transactions: %w", err)
@@ -135,7 +135,7 @@ func (k *Cluster) AwaitTransaction(ctx context.Context, id string, checks ...Tra
 // errcode.InvalidTxnState.
 func (k *Cluster) ExpireTransaction(ctx context.Context, id string) error {
 	return k.atCoordinator(ctx, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
-		return about("expire the transaction of", id, b.TimeOutTransaction(ctx, id))
+		return annotate("expire the transaction of", id, b.TimeOutTransaction(ctx, id))
 	})
 }
 

@@ -23,16 +23,16 @@ type Rule struct {
 	after  int   // matching requests to let pass first
 	times  int   // requests to affect after those; 0 = all
 
-	delay     time.Duration
-	arrived   func(Point)
-	answered  func(Point)
-	code      errcode.Code
-	drop      bool
-	lose      bool
-	hang      bool
-	late      bool
-	lateBy    time.Duration
-	lateAfter int
+	delay      time.Duration
+	onArrival  func(Point)
+	onResponse func(Point)
+	code       errcode.Code
+	drop       bool
+	lose       bool
+	hang       bool
+	late       bool
+	lateBy     time.Duration
+	lateAfter  int
 }
 
 // On selects requests of these kinds, such as wire.KeyEndTxn. They share one count. Without arguments it selects all
@@ -158,14 +158,14 @@ func (r Rule) LateAfter(n int) Rule {
 // OnArrival calls f before the broker applies the request. The request waits until f returns. f runs on its own goroutine
 // and may do anything: close the client, crash the cluster, inject another rule.
 func (r Rule) OnArrival(f func(Point)) Rule {
-	r.arrived = f
+	r.onArrival = f
 	return r
 }
 
 // OnAnswer calls f after the broker has applied the request and before it sends the response. The response waits until
 // f returns. f may do anything, as with OnArrival.
 func (r Rule) OnAnswer(f func(Point)) Rule {
-	r.answered = f
+	r.onResponse = f
 	return r
 }
 
@@ -215,10 +215,10 @@ func (r Rule) String() string {
 	if r.delay > 0 {
 		fmt.Fprintf(&b, " delay %v", r.delay)
 	}
-	if r.arrived != nil {
+	if r.onArrival != nil {
 		b.WriteString(" call on arrival")
 	}
-	if r.answered != nil {
+	if r.onResponse != nil {
 		b.WriteString(" call on answer")
 	}
 	switch {

@@ -103,10 +103,10 @@ func (s *Set) Match(p Point) Outcome {
 
 func (r *Rule) outcome(p Point) Outcome {
 	o := Outcome{Delay: r.delay, Code: r.code, Drop: r.drop, Lose: r.lose, Hang: r.hang, Late: r.late, LateBy: r.lateBy, LateAfter: r.lateAfter, topics: r.topics}
-	if f := r.arrived; f != nil {
+	if f := r.onArrival; f != nil {
 		o.Arrived = func() { f(p) }
 	}
-	if f := r.answered; f != nil {
+	if f := r.onResponse; f != nil {
 		o.Answered = func() { f(p) }
 	}
 	return o

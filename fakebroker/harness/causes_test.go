@@ -88,7 +88,7 @@ func TestClientsLiveThroughAMinuteWithoutBrokerAndThroughReloads(t *testing.T) {
 				}
 				f.settled(4, 2*(session+rebalance))
 				time.Sleep(5 * time.Second)
-				distinct, again := f.ledger.counts()
+				distinct, again := f.tracker.counts()
 				require.Equal(t, f.written, distinct)
 				t.Logf("%d records, %d of them again after the minute without a broker", distinct, again)
 				f.committedIsProcessed()

@@ -85,7 +85,7 @@ func TestChurn(t *testing.T) {
 					}
 				})
 				churn(f, rand.New(rand.NewPCG(seed, 11)), clean)
-				distinct, again := f.ledger.counts()
+				distinct, again := f.tracker.counts()
 				records, repeats = records+distinct, repeats+again
 			})
 		})
@@ -113,14 +113,14 @@ func churn(f *fleet, r *rand.Rand, clean bool) {
 	}
 	f.settled(4, 2*(session+rebalance))
 	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		if distinct, _ := f.ledger.counts(); distinct == f.written {
+		if distinct, _ := f.tracker.counts(); distinct == f.written {
 			break
 		} else if time.Now().After(end) {
 			require.Equal(f, f.written, distinct, "records processed")
 		}
 	}
 	f.committedIsProcessed()
-	if _, again := f.ledger.counts(); clean {
+	if _, again := f.tracker.counts(); clean {
 		require.Zero(f, again, "records processed again, and nothing crashed")
 	}
 }

@@ -24,7 +24,7 @@ type copies struct {
 type moment struct {
 	data  *fakebroker.Snapshot
 	now   time.Time
-	story string // describes the crashes that led here
+	trace string // describes the crashes that led here
 }
 
 func copiesOf(t *testing.T, k *fakebroker.Cluster) (c copies) {
@@ -63,7 +63,7 @@ func (c *copies) settings(s *fakebroker.Settings) {
 }
 
 // runParallel calls f for 0 to n-1, on all processors. It skips the rest once the test has failed.
-func sideBySide(t *testing.T, n int, f func(i int)) {
+func runParallel(t *testing.T, n int, f func(i int)) {
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {

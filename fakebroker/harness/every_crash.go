@@ -75,25 +75,25 @@ type crashTest struct {
 // explore runs the pipeline from a moment without faults, and then once with each crash that is possible in that run.
 // budget is how many crashes to try; 0 means each once.
 func (c *crashTest) explore(t *testing.T, from moment, budget int) {
-	first := c.live(t, from, nil)
+	first := c.runPipeline(t, from, nil)
 	points := first.points()
 	switch {
 	case len(points) == 0:
 		t.Fatalf("EveryCrash: no request has arrived: connect with client.Cluster(k) or k.DialContext, where k is the argument of run: %v", first.err)
 	case first.err != nil:
-		t.Fatalf("%snothing else went wrong: %v", from.story, first.err)
+		t.Fatalf("%snothing else went wrong: %v", from.trace, first.err)
 	}
 	chosen := points
-	if budget > 0 && asked(t) == 0 {
+	if budget > 0 && selectedDepth(t) == 0 {
 		chosen = c.spread(points, budget)
 	}
-	sideBySide(t, len(chosen), func(i int) {
+	runParallel(t, len(chosen), func(i int) {
 		t.Run(chosen[i].name(), func(t *testing.T) { c.try(t, from, chosen[i]) })
 	})
 	left := max(budget-len(points), 0)
 	points = slices.DeleteFunc(points, func(p *point) bool { return !p.successor() })
-	if asked(t) < 2 {
-		points = c.spread(points, (left+fewest-1)/fewest)
+	if selectedDepth(t) < 2 {
+		points = c.spread(points, (left+minSecondCrashes-1)/minSecondCrashes)
 	}
 	for i, p := range points {
 		if t.Failed() {
@@ -101,23 +101,23 @@ func (c *crashTest) explore(t *testing.T, from moment, budget int) {
 		}
 		share := left / (len(points) - i)
 		left -= share
-		p.at.story = from.story + p.String() + "; then "
+		p.at.trace = from.trace + p.String() + "; then "
 		t.Run(p.name()+",_then", func(t *testing.T) { c.explore(t, p.at, share) })
 	}
 }
 
 // minSecondCrashes is the fewest second crashes to try after a first one, because finding their requests costs a run.
-const fewest = 20
+const minSecondCrashes = 20
 
 // try runs the pipeline with one crash.
 func (c *crashTest) try(t *testing.T, from moment, p *point) {
-	story := from.story + p.String()
+	trace := from.trace + p.String()
 	if p.successor() {
 		from = p.at
 	}
-	l := c.live(t, from, p)
+	l := c.runPipeline(t, from, p)
 	if l.err != nil {
-		t.Fatalf("%s: %v\n%s", story, l.err, repeat(t))
+		t.Fatalf("%s: %v\n%s", trace, l.err, repeat(t))
 	}
 	if l.hit {
 		c.mu.Lock()
@@ -128,7 +128,7 @@ func (c *crashTest) try(t *testing.T, from moment, p *point) {
 
 // selectedDepth returns how many levels of subtests below t the flag -run selects. If there are any, no point is
 // skipped by sampling.
-func asked(t *testing.T) int {
+func selectedDepth(t *testing.T) int {
 	f := flag.Lookup("test.run")
 	if f == nil {
 		return 0

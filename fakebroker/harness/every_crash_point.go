@@ -19,7 +19,7 @@ type step struct {
 }
 
 // describeTarget names the transactional ids, groups or topics of a request.
-func about(p fault.Point) string {
+func describeTarget(p fault.Point) string {
 	for _, what := range []struct {
 		name string
 		ids  func() []string
@@ -76,7 +76,7 @@ type point struct {
 }
 
 // points returns all crashes that a run can have, by kind.
-func (l *life) points() (all []*point) {
+func (l *pipelineRun) points() (all []*point) {
 	for i := range crashKinds {
 		kind := &crashKinds[i]
 		for _, s := range l.steps {

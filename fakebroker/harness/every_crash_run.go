@@ -16,7 +16,7 @@ import (
 )
 
 // pipelineRun is one run of a pipeline, until it has processed all records.
-type life struct {
+type pipelineRun struct {
 	mu    sync.Mutex
 	steps []*step  // only recorded in a run without faults
 	ends  []string // the errors of workers that returned before their ctx ended
@@ -26,8 +26,8 @@ type life struct {
 
 // runPipeline runs the pipeline on a copy of a cluster, in virtual time. If p is nil, it injects nothing and records
 // each step.
-func (c *crashTest) live(t *testing.T, from moment, p *point) *life {
-	l := &life{}
+func (c *crashTest) runPipeline(t *testing.T, from moment, p *point) *pipelineRun {
+	l := &pipelineRun{}
 	c.run(t, from, func(ctx context.Context, k *fakebroker.Cluster) {
 		rule := fault.Any() // only counts requests
 		switch {
@@ -41,7 +41,7 @@ func (c *crashTest) live(t *testing.T, from moment, p *point) *life {
 		l.hit = injected.Hits() > 0
 		injected.Remove()
 		if l.err == nil {
-			l.err = c.judge(ctx, k)
+			l.err = c.checkTopics(ctx, k)
 		}
 		if n := len(l.ends); l.err != nil && n > 0 {
 			l.err = fmt.Errorf("%w\nworkers that returned too early: %d, the last one with: %s", l.err, n, l.ends[n-1])
@@ -51,7 +51,7 @@ func (c *crashTest) live(t *testing.T, from moment, p *point) *life {
 }
 
 // work runs workers, one after the other, until the group has committed all records.
-func (c *crashTest) work(ctx context.Context, k *fakebroker.Cluster, l *life) error {
+func (c *crashTest) work(ctx context.Context, k *fakebroker.Cluster, l *pipelineRun) error {
 	running, end := context.WithCancel(ctx)
 	ended := make(chan struct{})
 	go func() { // ends with running
@@ -92,7 +92,7 @@ func (c *crashTest) work(ctx context.Context, k *fakebroker.Cluster, l *life) er
 }
 
 // checkTopics compares the input and the output topic.
-func (c *crashTest) judge(ctx context.Context, k *fakebroker.Cluster) error {
+func (c *crashTest) checkTopics(ctx context.Context, k *fakebroker.Cluster) error {
 	cl, err := client.New(append([]client.Option{client.Cluster(k)}, c.opts.client...)...)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (c *crashTest) judge(ctx context.Context, k *fakebroker.Cluster) error {
 
 // watch returns a rule that records each request, with snapshots of the cluster before and after it. It skips
 // ApiVersions.
-func (l *life) watch(k *fakebroker.Cluster) fault.Rule {
+func (l *pipelineRun) watch(k *fakebroker.Cluster) fault.Rule {
 	count := map[wire.Key]int{}
 	now := func() moment {
 		data, err := k.Snapshot(context.Background())
@@ -121,14 +121,14 @@ func (l *life) watch(k *fakebroker.Cluster) fault.Rule {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		count[p.Key]++
-		l.steps = append(l.steps, &step{key: p.Key, nth: count[p.Key], about: about(p), before: before})
+		l.steps = append(l.steps, &step{key: p.Key, nth: count[p.Key], about: describeTarget(p), before: before})
 	}
-	answered := func(p fault.Point) {
+	responded := func(p fault.Point) {
 		after := now()
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		i := slices.IndexFunc(l.steps, func(s *step) bool { return s.key == p.Key && s.after.data == nil })
 		l.steps[i].after = after
 	}
-	return fault.Any().Except(wire.KeyApiVersions).OnArrival(arrived).OnAnswer(answered)
+	return fault.Any().Except(wire.KeyApiVersions).OnArrival(arrived).OnAnswer(responded)
 }

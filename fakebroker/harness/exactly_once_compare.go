@@ -63,7 +63,7 @@ func exactlyOnce(ctx context.Context, cl *client.Client, in, out string, s *sett
 	if err := to.read(ctx, func(rec consumer.Record) { seen.compare(r, s, rec, order) }); err != nil {
 		return nil, err
 	}
-	seen.judge(r, out)
+	seen.reportCounts(r, out)
 	return r, nil
 }
 
@@ -105,7 +105,7 @@ func (in *inputs) compare(r *Result, s *settings, rec consumer.Record, o *orderi
 }
 
 // reportCounts reports missing and duplicate results, in the order of the input.
-func (in *inputs) judge(r *Result, out string) {
+func (in *inputs) reportCounts(r *Result, out string) {
 	for _, id := range in.order {
 		w := in.wants[id]
 		switch n := len(w.got); {

@@ -12,7 +12,7 @@ import (
 )
 
 // pollInterval is the pause between two checks while waiting for the cluster.
-const settle = 50 * time.Millisecond
+const pollInterval = 50 * time.Millisecond
 
 // topicReader reads all partitions of a topic.
 type topicReader struct {
@@ -84,7 +84,7 @@ func (t *topicReader) checkOpen(ctx context.Context, r *Result, deadline time.Ti
 			}
 		}
 		if len(open) > 0 && time.Now().Before(deadline) {
-			time.Sleep(settle)
+			time.Sleep(pollInterval)
 			continue
 		}
 		for _, tp := range open {
@@ -125,7 +125,7 @@ func (t *topicReader) checkGroup(ctx context.Context, r *Result, group string, s
 		}
 		r.Left = seen.left(committed)
 		if r.Left > 0 && time.Now().Before(deadline) {
-			time.Sleep(settle)
+			time.Sleep(pollInterval)
 			continue
 		}
 		for _, p := range seen.partitions() {

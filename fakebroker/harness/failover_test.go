@@ -33,9 +33,9 @@ func (r *replicated) killEach() {
 // TestFailover: brokers end and come back while a producer and a group work. Nothing is lost or doubled, the group reads everything,
 // and all replicas have the same bytes at the end.
 func TestFailover(t *testing.T) {
-	for _, story := range []struct {
+	for _, trace := range []struct {
 		name string
-		tell func(r *replicated)
+		note func(r *replicated)
 	}{
 		{"one after the other is killed", func(r *replicated) { r.killEach() }},
 		{"one after the other is cut off, and takes itself for the leader", func(r *replicated) {
@@ -47,13 +47,13 @@ func TestFailover(t *testing.T) {
 			}
 		}},
 	} {
-		t.Run(story.name, func(t *testing.T) {
+		t.Run(trace.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newReplicated(t)
 				r.create("orders")
 				w := r.work("orders")
 				time.Sleep(time.Second)
-				story.tell(r)
+				trace.note(r)
 				time.Sleep(5 * time.Second)
 				w.end()
 				r.same("orders")

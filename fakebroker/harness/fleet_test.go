@@ -48,7 +48,7 @@ type fleet struct {
 	written int
 	rough   bool // requests may hang: Close cannot always commit
 	faults  []*fault.Injection
-	ledger  ledger
+	tracker tracker
 }
 
 // member is a process with one consumer.
@@ -96,7 +96,7 @@ func (f *fleet) start(handle func(context.Context, consumer.Record) error, opts 
 		handle = func(ctx context.Context, r consumer.Record) error {
 			time.Sleep(time.Millisecond)
 			if ctx.Err() == nil {
-				f.ledger.add(r)
+				f.tracker.add(r)
 			}
 			return ctx.Err()
 		}
@@ -204,14 +204,14 @@ func (f *fleet) unsettled(partitions int) string {
 }
 
 // tracker records what was processed.
-type ledger struct {
+type tracker struct {
 	mu       sync.Mutex
 	times    map[consumer.TopicPartition]map[int64]int
 	distinct int
 	repeats  int
 }
 
-func (l *ledger) add(r consumer.Record) {
+func (l *tracker) add(r consumer.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.times == nil {
@@ -229,7 +229,7 @@ func (l *ledger) add(r consumer.Record) {
 	}
 }
 
-func (l *ledger) counts() (distinct, repeats int) {
+func (l *tracker) counts() (distinct, repeats int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.distinct, l.repeats
@@ -242,12 +242,12 @@ func (f *fleet) committedIsProcessed() {
 	if err != nil {
 		return // the broker is away, or loads
 	}
-	f.ledger.mu.Lock()
-	defer f.ledger.mu.Unlock()
+	f.tracker.mu.Lock()
+	defer f.tracker.mu.Unlock()
 	for _, o := range g.Offsets {
 		tp := consumer.TopicPartition{Topic: o.Topic, Partition: o.Partition}
 		for i := range o.Offset {
-			require.Positive(f, f.ledger.times[tp][i], "offset %d of %s is committed, %d was not processed", o.Offset, tp, i)
+			require.Positive(f, f.tracker.times[tp][i], "offset %d of %s is committed, %d was not processed", o.Offset, tp, i)
 		}
 	}
 }

@@ -25,7 +25,7 @@ var (
 // named returns the mutants that -mutant selects: the one with that name, or all that contain it.
 func named(text string) (list []mutant, err error) {
 	var all strings.Builder
-	for _, m := range bank {
+	for _, m := range mutantTable {
 		if m.name == text {
 			return []mutant{m}, nil
 		}
@@ -91,7 +91,7 @@ const rarely = math.MaxUint64
 // mutantTable lists every mutant that the checkers must find. It omits one that is known to be unreachable: leaders
 // that do not verify transactions (KIP-890). This SDK bumps its epoch after each lost response, so late batches carry
 // an old epoch and are rejected anyway.
-var bank = []mutant{
+var mutantTable = []mutant{
 	broken("stable offset too far", 0),
 	broken("stable offset ignored", 0),
 	broken("aborted list empty", 0),
@@ -162,7 +162,7 @@ var bank = []mutant{
 func TestTheBankHasEveryMistake(t *testing.T) {
 	count := map[string]int{}
 	names := map[string]bool{}
-	for _, m := range bank {
+	for _, m := range mutantTable {
 		require.False(t, names[m.name], "%q is there twice", m.name)
 		names[m.name] = true
 		if m.planted != "" {
@@ -181,7 +181,7 @@ func TestTheBankHasEveryMistake(t *testing.T) {
 func TestAFlagThatNamesNoMistakeSaysWhichThereAre(t *testing.T) {
 	_, err := named("no such thing")
 	require.ErrorContains(t, err, `no mistake "no such thing"`)
-	for _, m := range bank {
+	for _, m := range mutantTable {
 		require.ErrorContains(t, err, "\n  "+m.name)
 		one, err := theOne(m.name)
 		require.NoError(t, err)
@@ -189,7 +189,7 @@ func TestAFlagThatNamesNoMistakeSaysWhichThereAre(t *testing.T) {
 	}
 	all, err := named("")
 	require.NoError(t, err)
-	require.Equal(t, bank, all)
+	require.Equal(t, mutantTable, all)
 	some, err := named("marker ")
 	require.NoError(t, err)
 	require.Len(t, some, 5)
@@ -230,8 +230,8 @@ func TestMutantsAreFound(t *testing.T) {
 				first = 0
 			}
 			for i := range n {
-				tr := runTrial(t, first+i, m)
-				if len(tr.findings) == 0 || *trialSeeds > 0 && len(runTrial(t, first+i, mutant{several: m.several}).findings) > 0 {
+				tr := runSeed(t, first+i, m)
+				if len(tr.findings) == 0 || *trialSeeds > 0 && len(runSeed(t, first+i, mutant{several: m.several}).findings) > 0 {
 					continue
 				}
 				fmt.Fprintf(&table, "%-64s seed %3d after %3d  %s\n", m.name, tr.seed, i+1, tr.summary())
@@ -260,7 +260,7 @@ func TestTrials(t *testing.T) {
 			m, err = theOne(*onlyMutant)
 			require.NoError(t, err)
 		}
-		tr := runTrial(t, seed, m)
+		tr := runSeed(t, seed, m)
 		tr.print()
 		require.Empty(t, tr.findings)
 		return
@@ -269,7 +269,7 @@ func TestTrials(t *testing.T) {
 	began := time.Now()
 	for seed := range n {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			tr := runTrial(t, seed, mutant{})
+			tr := runSeed(t, seed, mutant{})
 			if len(tr.findings) > 0 {
 				t.Errorf("replay: ottla test --seed %d ./fakebroker/harness -run TestTrials -v\ntransaction.version %d\n%s", seed, tr.level, strings.Join(tr.findings, "\n"))
 			}
@@ -279,9 +279,9 @@ func TestTrials(t *testing.T) {
 }
 
 // print logs the trace and the findings of a run.
-func (tr *trial) print() {
+func (tr *seededRun) print() {
 	fmt.Fprintf(os.Stderr, "seed %d, transaction.version %d, classic %t, %d entries in the log\n", tr.seed, tr.level, tr.classic, tr.log.Len())
-	for _, line := range tr.story {
+	for _, line := range tr.trace {
 		fmt.Fprintln(os.Stderr, line)
 	}
 	tr.logged.Load().print()

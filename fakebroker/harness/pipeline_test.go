@@ -27,7 +27,7 @@ const (
 	transactions   = 3
 	txnTimeout     = 8 * time.Second
 	abortCheck     = time.Second     // transaction.abort.timed.out.transaction.cleanup.interval.ms
-	patience       = 2 * time.Minute // for 3 transactions of which a broker and a worker died once
+	waitLimit      = 2 * time.Minute // for 3 transactions of which a broker and a worker died once
 )
 
 // setup is one way to have an exactly-once pipeline.
@@ -93,7 +93,7 @@ func runPipeline(t *testing.T, s *setup, seed uint64, f func(*pipeline)) {
 // write writes n records, over the partitions in turn.
 func (pl *pipeline) write(n int) {
 	pl.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
 	for range n {
 		r := producer.Record{Topic: "in", Value: fmt.Appendf(nil, "record-%02d", pl.written)}
@@ -201,7 +201,7 @@ func (pl *pipeline) halt() {
 func (pl *pipeline) carried() {
 	pl.Helper()
 	why := ""
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(waitLimit); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		g, err := pl.k.Group(ctx, "g")
 		cancel()
@@ -220,7 +220,7 @@ func (pl *pipeline) carried() {
 	}
 	pl.mu.Lock()
 	defer pl.mu.Unlock()
-	require.FailNow(pl, "the pipeline stands still", "%d records after %s: %s\nworkers that ended: %q", pl.written, patience, why, pl.ends)
+	require.FailNow(pl, "the pipeline stands still", "%d records after %s: %s\nworkers that ended: %q", pl.written, waitLimit, why, pl.ends)
 }
 
 // exactlyOnce looks at what came out: of each record one result, no transaction open, the group at the end.

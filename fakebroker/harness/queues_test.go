@@ -23,9 +23,9 @@ import (
 // TestQueuesSurviveFailover: three workers share a queue while the brokers that lend its records, remember what is done, and coordinate
 // the group end or are cut off. Every record is done, and only few are done again: those that a worker had when its broker ended.
 func TestQueuesSurviveFailover(t *testing.T) {
-	for _, story := range []struct {
+	for _, trace := range []struct {
 		name string
-		tell func(r *replicated)
+		note func(r *replicated)
 	}{
 		{"one is killed", func(r *replicated) {
 			require.NoError(r.t, r.k.Kill(r.t.Context(), 1))
@@ -40,7 +40,7 @@ func TestQueuesSurviveFailover(t *testing.T) {
 			time.Sleep(3 * time.Second)
 		}},
 	} {
-		t.Run(story.name, func(t *testing.T) {
+		t.Run(trace.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newReplicated(t, fakebroker.Config("share.coordinator.state.topic.replication.factor", "3"),
 					fakebroker.Config("share.coordinator.state.topic.min.isr", "2"), fakebroker.Config("share.coordinator.state.topic.num.partitions", "3"))
@@ -51,7 +51,7 @@ func TestQueuesSurviveFailover(t *testing.T) {
 				w := r.work("jobs")
 				q := r.share("jobs", "workers")
 				time.Sleep(time.Second)
-				story.tell(r)
+				trace.note(r)
 				w.end()
 				q.end(len(w.sent))
 				t.Log("fetches:", r.k.Requests(wire.KeyShareFetch))

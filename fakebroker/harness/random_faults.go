@@ -55,7 +55,7 @@ func RandomFaults(t *testing.T, k *fakebroker.Cluster, n int, test func(ctx cont
 	slices.SortFunc(f.steps, func(a, b step) int { // requests of two connections come in any order
 		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.nth, b.nth))
 	})
-	sideBySide(t, n, func(i int) {
+	runParallel(t, n, func(i int) {
 		t.Run(fmt.Sprintf("seed=%d", i+1), func(t *testing.T) {
 			faults := f.draw(rand.New(rand.NewPCG(uint64(i+1), 0)))
 			if err := f.try(t, faults); err != nil {
@@ -75,12 +75,12 @@ type faultTest struct {
 }
 
 // runTimeout is the virtual time that one run of a test may take.
-const patience = 10 * time.Minute
+const runTimeout = 10 * time.Minute
 
 // try runs the test with faults. With nil faults it records the requests.
 func (f *faultTest) try(t *testing.T, faults []plannedFault) (err error) {
 	f.run(t, f.first, func(ctx context.Context, k *fakebroker.Cluster) {
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := context.WithTimeout(ctx, runTimeout)
 		defer cancel() // ends the outages
 		for _, p := range faults {
 			k.Inject(p.do(ctx, k, fault.On(p.key).Nth(p.nth)))

@@ -44,14 +44,14 @@ func (r *Recorder) value(v []byte) string {
 // Submit calls p.Submit and records it.
 func (r *Recorder) Submit(ctx context.Context, p *producer.Producer, rec producer.Record, done func(producer.Ack, error)) error {
 	call := r.Process.Send(rec.Topic, r.value(rec.Value))
-	return submitted(call, p.Submit(ctx, rec, verdict(call, done)))
+	return submitted(call, p.Submit(ctx, rec, recordResult(call, done)))
 }
 
 // Send calls p.Send and records it.
 func (r *Recorder) Send(ctx context.Context, p *producer.Producer, rec producer.Record) (producer.Ack, error) {
 	call := r.Process.Send(rec.Topic, r.value(rec.Value))
 	ack, err := p.Send(ctx, rec)
-	verdict(call, nil)(ack, err)
+	recordResult(call, nil)(ack, err)
 	return ack, err
 }
 
@@ -64,7 +64,7 @@ func submitted(call *history.SendCall, err error) error {
 }
 
 // recordResult returns a callback that ends call with the producer's result, and then calls done.
-func verdict(call *history.SendCall, done func(producer.Ack, error)) func(producer.Ack, error) {
+func recordResult(call *history.SendCall, done func(producer.Ack, error)) func(producer.Ack, error) {
 	return func(ack producer.Ack, err error) {
 		switch {
 		case err == nil:
@@ -84,7 +84,7 @@ func verdict(call *history.SendCall, done func(producer.Ack, error)) func(produc
 // without a group. The options set OnAssigned, OnRevoked and OnLost. If you need these yourself, put yours after them and
 // call Assigned, Revoked and Lost.
 func (r *Recorder) Consumer(group string, level consumer.IsolationLevel) []consumer.Option {
-	opts := []consumer.Option{consumer.Isolation(level), consumer.Intercept(func(rec *consumer.Record) { r.took(rec, level) })}
+	opts := []consumer.Option{consumer.Isolation(level), consumer.Intercept(func(rec *consumer.Record) { r.recordDelivery(rec, level) })}
 	if group == "" {
 		return opts
 	}
@@ -101,7 +101,7 @@ func (r *Recorder) Consumer(group string, level consumer.IsolationLevel) []consu
 }
 
 // recordDelivery records one record that the consumer delivers.
-func (r *Recorder) took(rec *consumer.Record, level consumer.IsolationLevel) {
+func (r *Recorder) recordDelivery(rec *consumer.Record, level consumer.IsolationLevel) {
 	r.mu.Lock()
 	r.polled[rec.TopicPartition()] = struct{}{}
 	r.mu.Unlock()

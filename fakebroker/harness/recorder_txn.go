@@ -79,7 +79,7 @@ func (r *Recorder) Pipe(ctx context.Context, s *txn.Session, c *consumer.Consume
 			t = nil
 		}
 	}
-	tell := []txn.PipeOption{ // before the caller's own
+	hooks := []txn.PipeOption{ // before the caller's own
 		txn.OnCommit(func(int) { over(nil) }),
 		txn.OnAbort(func(cause error) { over(cause); r.rewound() }),
 	}
@@ -95,7 +95,7 @@ func (r *Recorder) Pipe(ctx context.Context, s *txn.Session, c *consumer.Consume
 			t.committing() // from now on Pipe may commit at any time
 		}
 		return err
-	}, append(tell, opts...)...)
+	}, append(hooks, opts...)...)
 	over(err)
 	r.rewound()
 	return err
@@ -114,14 +114,14 @@ func (t *Tx) Processed(group string, rec consumer.Record) {
 // Submit is txn.Tx.Submit.
 func (t *Tx) Submit(ctx context.Context, rec producer.Record, done func(producer.Ack, error)) error {
 	call := t.h.Send(rec.Topic, t.r.value(rec.Value))
-	return submitted(call, t.tx.Submit(ctx, rec, verdict(call, done)))
+	return submitted(call, t.tx.Submit(ctx, rec, recordResult(call, done)))
 }
 
 // Send is txn.Tx.Send.
 func (t *Tx) Send(ctx context.Context, rec producer.Record) (producer.Ack, error) {
 	call := t.h.Send(rec.Topic, t.r.value(rec.Value))
 	ack, err := t.tx.Send(ctx, rec)
-	verdict(call, nil)(ack, err)
+	recordResult(call, nil)(ack, err)
 	return ack, err
 }
 

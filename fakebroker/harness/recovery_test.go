@@ -30,7 +30,7 @@ func lasting(d time.Duration, is fakebroker.Trouble, brokers ...int32) (s fakebr
 // default timeouts. Nothing is lost or doubled. -v prints how long the slowest record took.
 func TestTimesToRecovery(t *testing.T) {
 	const s = time.Second
-	for _, story := range []struct {
+	for _, trace := range []struct {
 		name        string
 		coordinator int32
 		outages     fakebroker.Schedule
@@ -46,16 +46,16 @@ func TestTimesToRecovery(t *testing.T) {
 		{"rolling restart", theCoordinator, fakebroker.Schedule{{For: s, Broker: 1, Is: fakebroker.Stopped},
 			{At: 4 * s, For: s, Broker: 2, Is: fakebroker.Stopped}, {At: 8 * s, For: s, Broker: 3, Is: fakebroker.Stopped}}, 0, 2 * s},
 	} {
-		t.Run(story.name, func(t *testing.T) {
+		t.Run(trace.name, func(t *testing.T) {
 			if *realTime {
 				t.Parallel()
-				recovery(t, story.coordinator, story.outages)
+				recovery(t, trace.coordinator, trace.outages)
 				return
 			}
 			synctest.Test(t, func(t *testing.T) {
-				took := recovery(t, story.coordinator, story.outages)
-				require.GreaterOrEqual(t, took, story.least, "nothing is acknowledged while a replica in sync lacks it")
-				require.Less(t, took, story.most)
+				recordDelivery := recovery(t, trace.coordinator, trace.outages)
+				require.GreaterOrEqual(t, recordDelivery, trace.least, "nothing is acknowledged while a replica in sync lacks it")
+				require.Less(t, recordDelivery, trace.most)
 			})
 		})
 	}

@@ -57,7 +57,7 @@ func fetchRaw(ctx context.Context, cl *client.Client, topic string, partition in
 
 // audit reads a raw log and checks what must hold whatever clients did. A producer's sequences have no gap within an
 // epoch, its epochs only grow, no transaction is open at the end, and Fetch lists all aborted transactions.
-func (tr *trial) audit(ctx context.Context, topic string, partition int32) {
+func (tr *seededRun) audit(ctx context.Context, topic string, partition int32) {
 	type producerState struct {
 		epoch int16
 		next  int32
@@ -167,7 +167,7 @@ func (fl filter) visible(f *fetched, from int64) (list []record.Record, next int
 }
 
 // visibleAt reports whether read_committed readers can see the record at an offset.
-func (tr *trial) visibleAt(topic string, partition int32, offset int64) (bool, error) {
+func (tr *seededRun) visibleAt(topic string, partition int32, offset int64) (bool, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	f, err := fetchRaw(ctx, tr.cl, topic, partition, offset, 1<<20, true)
@@ -179,7 +179,7 @@ func (tr *trial) visibleAt(topic string, partition int32, offset int64) (bool, e
 }
 
 // visibleFrom reports whether read_committed readers can see anything of a partition from an offset on.
-func (tr *trial) visibleFrom(topic string, partition int32, offset int64) (bool, error) {
+func (tr *seededRun) visibleFrom(topic string, partition int32, offset int64) (bool, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	for {

@@ -21,10 +21,10 @@ func (c *several) misfortunes(ctx context.Context) []misfortune {
 	})
 	for range 3 {
 		list = append(list, misfortune{"move a partition", c.move},
-			misfortune{"an outage at a request", func(_ *trial, r *rand.Rand) { c.atRequest(ctx, r) }})
+			misfortune{"an outage at a request", func(_ *seededRun, r *rand.Rand) { c.atRequest(ctx, r) }})
 	}
 	if c.budget == processes {
-		list = append(list, misfortune{"a log dir fails", func(_ *trial, r *rand.Rand) { c.loseDir(ctx, r) }})
+		list = append(list, misfortune{"a log dir fails", func(_ *seededRun, r *rand.Rand) { c.loseDir(ctx, r) }})
 	}
 	return list
 }
@@ -34,7 +34,7 @@ func (c *several) play(ctx context.Context, s ...fakebroker.Outage) {
 	if c.tr.isCalm() {
 		return
 	}
-	c.tr.tell("%s", fakebroker.Schedule(s))
+	c.tr.note("%s", fakebroker.Schedule(s))
 	c.outages.Add(1)
 	wait := c.tr.k.Play(ctx, s)
 	go func() { // ends with the outages
@@ -69,7 +69,7 @@ func (c *several) loseDir(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-func (c *several) move(tr *trial, r *rand.Rand) {
+func (c *several) move(tr *seededRun, r *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	topic, p, to := trialTopics[r.IntN(len(trialTopics))], r.Int32N(2), r.Perm(c.brokers)

@@ -34,7 +34,7 @@ func (b budget) String() string { return "budget " + "ABC"[b:b+1] }
 
 // several holds the extra parts of a run with several brokers: outages, and an observer inside the brokers.
 type several struct {
-	tr       *trial
+	tr       *seededRun
 	brokers  int
 	budget   budget
 	schedule fakebroker.Schedule
@@ -43,7 +43,7 @@ type several struct {
 	*observer
 }
 
-func drawCluster(tr *trial) *several {
+func drawCluster(tr *seededRun) *several {
 	r := tr.random("cluster")
 	c := &several{tr: tr, brokers: []int{3, 3, 3, 4, 5}[r.IntN(5)], budget: budget(tr.seed % 4 % 3)}
 	c.observer = newObserver(tr, c.budget == anyPowerCut)
@@ -89,7 +89,7 @@ func (c *several) settings(s *fakebroker.Settings) {
 // run drives a seeded run once its clients have started. stop ends them.
 func (c *several) run(stop func()) {
 	tr := c.tr
-	tr.tell("%s, %d brokers", c.budget, c.brokers)
+	tr.note("%s, %d brokers", c.budget, c.brokers)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	// Without any delay, nothing would be on its way when an outage begins.
@@ -121,7 +121,7 @@ func (c *several) run(stop func()) {
 		}
 	}
 	if c.budget != anyPowerCut {
-		tr.judge()
+		tr.runChecks()
 		c.sameAfterReload()
 	}
 	c.reach(c.budget.String())
@@ -168,7 +168,7 @@ func (c *several) sameAfterReload() {
 //	ottla test --seed 17 ./fakebroker/harness -run TestClusterTrials -v -- -log
 func TestClusterTrials(t *testing.T) {
 	if seed, ok := oneSeed(t); ok {
-		tr := runTrial(t, seed, mutant{several: true})
+		tr := runSeed(t, seed, mutant{several: true})
 		tr.print()
 		require.Empty(t, tr.findings)
 		return
@@ -176,9 +176,9 @@ func TestClusterTrials(t *testing.T) {
 	reached := map[string]int{}
 	n := cmp.Or(*trialSeeds, effort[uint64](1, 3))
 	for seed := range n {
-		tr := runTrial(t, seed, mutant{several: true})
+		tr := runSeed(t, seed, mutant{several: true})
 		if len(tr.findings) > 0 {
-			t.Errorf("replay: ottla test --seed %d ./fakebroker/harness -run TestClusterTrials -v\n%s", seed, strings.Join(tr.story, "\n"))
+			t.Errorf("replay: ottla test --seed %d ./fakebroker/harness -run TestClusterTrials -v\n%s", seed, strings.Join(tr.trace, "\n"))
 		}
 		for point := range tr.several.reached {
 			reached[point]++

@@ -82,7 +82,7 @@ func (k *keeper) start(ctx context.Context) {
 		return
 	}
 	k.tr.keep("clerk", k.clerk)
-	k.tr.keep("teller", k.teller)
+	k.tr.keep("teller", k.txnWriter)
 	k.tr.keep("absences", func(l *life) error { return k.absences(ctx, l) })
 	k.tr.keep("moves", k.moves)
 }
@@ -145,7 +145,7 @@ func (k *keeper) deleteRecords(ctx context.Context, adm *admin.Admin, r *rand.Ra
 	if err != nil {
 		return
 	}
-	k.tr.tell("%s", rows[0])
+	k.tr.note("%s", rows[0])
 	k.reach("a deletion is confirmed")
 	k.book.Lock()
 	defer k.book.Unlock()
@@ -169,7 +169,7 @@ func (k *keeper) compactCoordinators(ctx context.Context, adm *admin.Admin) bool
 // abortedValue is the value of all records that txnWriter aborts.
 const abortedValue = "aborted"
 
-func (k *keeper) teller(l *life) error {
+func (k *keeper) txnWriter(l *life) error {
 	cl, done, err := l.client()
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 // life is one process of a seeded run, from its start to its end. It has its own network: once that is cut off, nothing
 // that it does is visible, as after kill -9.
 type life struct {
-	tr   *trial
+	tr   *seededRun
 	name string // of the role; id numbers its lives
 	id   string
 	ctx  context.Context // ends when the run is done or the process is killed
@@ -61,9 +61,9 @@ func (c *lagging) Close() error {
 var errKilled = errors.New("killed")
 
 // keep has a process of a role live; when it ends with an error or is killed, the next one does, until one is done.
-func (tr *trial) keep(name string, live func(*life) error) { tr.spawn(name, 1, live) }
+func (tr *seededRun) keep(name string, live func(*life) error) { tr.spawn(name, 1, live) }
 
-func (tr *trial) spawn(name string, n int, live func(*life) error) {
+func (tr *seededRun) spawn(name string, n int, live func(*life) error) {
 	if tr.load.Err() != nil {
 		return
 	}
@@ -86,9 +86,9 @@ func (tr *trial) spawn(name string, n int, live func(*life) error) {
 			tr.mu.Lock()
 			l.over = true
 			tr.mu.Unlock()
-			tr.tell("%s is done", l.id)
+			tr.note("%s is done", l.id)
 		} else if context.Cause(l.ctx) == nil {
-			tr.tell("%s ended: %v", l.id, err)
+			tr.note("%s ended: %v", l.id, err)
 			time.Sleep(100 * time.Millisecond) // what a supervisor would do
 			next()
 		}
@@ -97,21 +97,21 @@ func (tr *trial) spawn(name string, n int, live func(*life) error) {
 }
 
 // isOver reports whether a role's work is done.
-func (tr *trial) isOver(name string) bool {
+func (tr *seededRun) isOver(name string) bool {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	return tr.lives[name].over
 }
 
 // kill kills the process that has a role.
-func (tr *trial) kill(name string) {
+func (tr *seededRun) kill(name string) {
 	tr.mu.Lock()
 	l := tr.lives[name]
 	tr.mu.Unlock()
 	if l == nil {
 		return // this run has no such role
 	}
-	tr.tell("kill %s", l.id)
+	tr.note("kill %s", l.id)
 	tr.log.Process(l.id).Crashed()
 	l.cutOff(true)
 	l.end(errKilled)

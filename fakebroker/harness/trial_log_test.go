@@ -12,7 +12,7 @@ import (
 
 var trialLog = flag.Bool("log", false, "trials show the logs of brokers and clients")
 
-func (tr *trial) logger() *slog.Logger { return slog.New(notebook{last: &tr.logged}) }
+func (tr *seededRun) logger() *slog.Logger { return slog.New(notebook{last: &tr.logged}) }
 
 // notebook is a log handler that only keeps records. A lock, or formatting, would change the order of goroutines: a seed would take
 // another course with -log.

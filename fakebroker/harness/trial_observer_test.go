@@ -22,7 +22,7 @@ import (
 // invariants: R1 to R10 of the quorum, and those of replication for logs, leaders and high watermarks. The history
 // covers what clients saw.
 type observer struct {
-	tr       *trial
+	tr       *seededRun
 	quorum   *raftinvariants.Ledger
 	replicas *replicainvariants.Ledger
 
@@ -41,7 +41,7 @@ type replicaAt struct {
 	broker int32
 }
 
-func newObserver(tr *trial, lossy bool) *observer {
+func newObserver(tr *seededRun, lossy bool) *observer {
 	var first sync.Once // one broken promise breaks many more
 	o := &observer{tr: tr, lossy: []string{scratch}, image: image.Empty(), logs: map[replicaAt]*replica.Partition{}, reached: map[string]bool{},
 		quorum:   raftinvariants.New(func(p raftinvariants.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) }),
@@ -90,7 +90,7 @@ func (w *watched) Stepped(who raftmachine.Replica, m *raftmachine.Machine, ev ra
 		w.reach("the metadata log is truncated")
 	}
 	if e.Election != nil && e.Election.Leader == who.ID && e.Election.Epoch > 1 {
-		w.tr.tell("controller %d in epoch %d", who.ID, e.Election.Epoch)
+		w.tr.note("controller %d in epoch %d", who.ID, e.Election.Epoch)
 		w.reach("another controller")
 	}
 }
@@ -112,7 +112,7 @@ func (w *watched) metadata(img *image.Image) {
 	w.image = img
 	for _, t := range image.Between(old, img).Topics() {
 		if t.New == nil {
-			w.tr.tell("%s is deleted", t.Name())
+			w.tr.note("%s is deleted", t.Name())
 			continue
 		}
 		for _, i := range t.Partitions() {
@@ -130,7 +130,7 @@ func (o *observer) changed(t *image.Topic, was, is *image.Partition) {
 		return
 	}
 	key, name := machine.Key{Topic: t.ID, Index: is.ID}, fmt.Sprint(t.Name, "-", is.ID)
-	o.tr.tell("%s: leader %d in epoch %d, replicas %v, in sync %v, eligible %v", name, is.Leader, is.LeaderEpoch, is.Replicas, is.ISR, is.ELR)
+	o.tr.note("%s: leader %d in epoch %d, replicas %v, in sync %v, eligible %v", name, is.Leader, is.LeaderEpoch, is.Replicas, is.ISR, is.ELR)
 	o.replicas.Name(key, name)
 	for epoch := was.PartitionEpoch; epoch < is.PartitionEpoch; epoch++ { // an image may have several changes
 		o.replicas.Decided(key, epoch, machine.Registration{Leader: is.Leader, LeaderEpoch: is.LeaderEpoch, PartitionEpoch: epoch + 1, Replicas: is.Replicas, ISR: is.ISR})

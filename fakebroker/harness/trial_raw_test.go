@@ -8,7 +8,7 @@ import (
 )
 
 // rawReader is a read_committed consumer built from single Fetch requests and the filter of the run's style.
-func (tr *trial) rawReader() func(*life) error {
+func (tr *seededRun) rawReader() func(*life) error {
 	return func(l *life) error {
 		r := tr.random(l.id)
 		cl, done, err := l.client()

@@ -44,7 +44,7 @@ func result(r consumer.Record) producer.Record {
 }
 
 // shop writes the topic in. It is never killed, because a replacement could not know where to continue.
-func (tr *trial) shop() func(*life) error {
+func (tr *seededRun) shop() func(*life) error {
 	next := 0
 	if tr.random("shop style").IntN(2) == 0 {
 		return func(l *life) error { return l.plainShop(&next) }
@@ -150,7 +150,7 @@ func (l *life) isThere(ack producer.Ack) bool {
 }
 
 // ledger writes transactions to its own topic, like an accounting service.
-func (tr *trial) ledger() func(*life) error {
+func (tr *seededRun) ledger() func(*life) error {
 	left, n := trialLedger, 0
 	return func(l *life) error {
 		return l.transactions("ledger", func(r *rand.Rand, tx *harness.Tx) (bool, int) {
@@ -236,7 +236,7 @@ func inDoubtForGood(err error) bool {
 }
 
 // reader reads all topics as read_committed from the beginning, in small fetches, after a while.
-func (tr *trial) reader(wait time.Duration) func(*life) error {
+func (tr *seededRun) reader(wait time.Duration) func(*life) error {
 	return func(l *life) error {
 		l.sleep(wait)
 		rec := harness.Record(tr.log, l.id)

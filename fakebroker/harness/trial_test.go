@@ -40,7 +40,7 @@ const (
 //
 // A history.Log records all they do. When the faults are over and the work is done or stalled, the topics are read to
 // their ends and all checkers run.
-type trial struct {
+type seededRun struct {
 	seed    uint64
 	mutated bool     // the broker has a mutant
 	style   style    // how the pipeline is written
@@ -61,13 +61,13 @@ type trial struct {
 	findings []string
 	lives    map[string]*life
 	rules    []*fault.Injection
-	story    []string
+	trace    []string
 	absent   bool // the broker is away
 	calm     bool // nothing goes wrong any more
 }
 
 // random is one stream of the seed's chance: drawing from one leaves the others as they are.
-func (tr *trial) random(stream string) *rand.Rand {
+func (tr *seededRun) random(stream string) *rand.Rand {
 	h := uint64(14695981039346656037)
 	for _, c := range []byte(stream) {
 		h = (h ^ uint64(c)) * 1099511628211
@@ -76,25 +76,25 @@ func (tr *trial) random(stream string) *rand.Rand {
 }
 
 // note adds a line to the trace that a failure prints.
-func (tr *trial) tell(format string, args ...any) {
+func (tr *seededRun) note(format string, args ...any) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	tr.story = append(tr.story, time.Now().Format("04:05.000 ")+fmt.Sprintf(format, args...))
+	tr.trace = append(tr.trace, time.Now().Format("04:05.000 ")+fmt.Sprintf(format, args...))
 }
 
 // find notes something that must not happen.
-func (tr *trial) find(format string, args ...any) {
-	tr.tell("FOUND "+format, args...)
+func (tr *seededRun) find(format string, args ...any) {
+	tr.note("FOUND "+format, args...)
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	tr.findings = append(tr.findings, fmt.Sprintf(format, args...))
 }
 
 // runSeed does one seeded run and returns it with its findings.
-func runTrial(t *testing.T, seed uint64, m mutant) *trial {
+func runSeed(t *testing.T, seed uint64, m mutant) *seededRun {
 	t.Helper()
 	defer mutants.Enable(t, m.planted)()
-	tr := &trial{seed: seed, mutated: m.planted != "", style: m.style, log: history.New(), lives: map[string]*life{}}
+	tr := &seededRun{seed: seed, mutated: m.planted != "", style: m.style, log: history.New(), lives: map[string]*life{}}
 	if m.several {
 		tr.several = drawCluster(tr)
 	}
@@ -107,7 +107,7 @@ func runTrial(t *testing.T, seed uint64, m mutant) *trial {
 	return tr
 }
 
-func (tr *trial) run(t *testing.T, r *rand.Rand) {
+func (tr *seededRun) run(t *testing.T, r *rand.Rand) {
 	defer time.AfterFunc(10*time.Minute, func() { // brokers keep the clock going, so synctest sees no deadlock
 		tr.print()
 		debug.SetTraceback("all")
@@ -146,11 +146,11 @@ func (tr *trial) run(t *testing.T, r *rand.Rand) {
 	tr.awaitDone()
 	stop()
 	tr.running.Wait()
-	tr.judge()
+	tr.runChecks()
 }
 
 // start starts all roles.
-func (tr *trial) start() {
+func (tr *seededRun) start() {
 	tr.keep("shop", tr.shop())
 	tr.keep("ledger", tr.ledger())
 	for _, id := range []string{"w0", "w1"} {
@@ -165,7 +165,7 @@ func (tr *trial) start() {
 }
 
 // inject puts a rule to work, until heal.
-func (tr *trial) inject(r fault.Rule) {
+func (tr *seededRun) inject(r fault.Rule) {
 	i := tr.k.Inject(r)
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
@@ -173,8 +173,8 @@ func (tr *trial) inject(r fault.Rule) {
 }
 
 // heal ends everything that goes wrong.
-func (tr *trial) heal() {
-	tr.tell("heal")
+func (tr *seededRun) heal() {
+	tr.note("heal")
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	tr.calm = true
@@ -184,28 +184,28 @@ func (tr *trial) heal() {
 }
 
 // isCalm reports whether nothing goes wrong any more.
-func (tr *trial) isCalm() bool {
+func (tr *seededRun) isCalm() bool {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	return tr.calm
 }
 
 // awaitDone waits until the writers have written, the group has committed everything, and no transaction is open.
-func (tr *trial) awaitDone() { tr.await(tr.undone) }
+func (tr *seededRun) awaitDone() { tr.await(tr.undone) }
 
 // await waits until nothing is missing.
-func (tr *trial) await(missing func() string) {
+func (tr *seededRun) await(missing func() string) {
 	why := ""
 	for end := time.Now().Add(trialLimit); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
 		if why = missing(); why == "" {
-			tr.tell("done")
+			tr.note("done")
 			return
 		}
 	}
 	tr.find("stands still: %s", why)
 }
 
-func (tr *trial) undone() string {
+func (tr *seededRun) undone() string {
 	for _, name := range []string{"shop", "ledger"} {
 		if !tr.isOver(name) {
 			return name + " has not written everything"
@@ -242,7 +242,7 @@ func (tr *trial) undone() string {
 }
 
 // runChecks runs all checkers.
-func (tr *trial) judge() {
+func (tr *seededRun) runChecks() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	tr.drain(ctx)
@@ -271,7 +271,7 @@ func (tr *trial) judge() {
 }
 
 // drain reads everything once more, from the beginnings to the ends.
-func (tr *trial) drain(ctx context.Context) {
+func (tr *seededRun) drain(ctx context.Context) {
 	rec := harness.Record(tr.log, "drain")
 	var assign []consumer.Option
 	ends := map[consumer.TopicPartition]int64{}
@@ -302,7 +302,7 @@ func (tr *trial) drain(ctx context.Context) {
 }
 
 // summary is the findings in a line: their kinds.
-func (tr *trial) summary() string {
+func (tr *seededRun) summary() string {
 	var kinds []string
 	for _, f := range tr.findings {
 		kind, _, _ := strings.Cut(f, ":")

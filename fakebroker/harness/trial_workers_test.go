@@ -34,7 +34,7 @@ type style struct {
 var right style
 
 // worker copies records from in to out until the run is done.
-func (tr *trial) worker(id string) func(*life) error {
+func (tr *seededRun) worker(id string) func(*life) error {
 	return func(l *life) error {
 		cl, done, err := l.client()
 		if err != nil {
@@ -68,7 +68,7 @@ func (tr *trial) worker(id string) func(*life) error {
 		way := tr.random("way").IntN(3)
 		switch {
 		case tr.style.wrong() || way == 0:
-			return w.byHand()
+			return w.manualLoop()
 		case way == 1:
 			return w.pipe()
 		}
@@ -180,7 +180,7 @@ func (w *carrier) poll() ([]consumer.Record, error) {
 
 // manualLoop is a hand-written consume loop, with the bug of the run's style. Without a bug it rewinds after an abort,
 // which is correct.
-func (w *carrier) byHand() error {
+func (w *carrier) manualLoop() error {
 	apart, err := producer.New(w.cl, eager...)
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 
 // TestWhatKafkaAllowsPasses has histories that look odd and are right.
 func TestWhatKafkaAllowsPasses(t *testing.T) {
-	for _, s := range []story{
+	for _, s := range []scriptCase{
 		{name: "an ordinary pipeline", drained: true, text: `
 			w: send a = 0@0
 			w: send b = 0@1

@@ -8,7 +8,7 @@ import (
 
 // TestAnomaliesAreFound has for each anomaly the smallest history that shows it.
 func TestAnomaliesAreFound(t *testing.T) {
-	for _, s := range []story{
+	for _, s := range []scriptCase{
 		{name: "an acknowledged record is passed over", want: []Finding{LostWrite}, text: `
 			w: send a = 0@0
 			w: send b = 0@1

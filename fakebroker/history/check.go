@@ -60,7 +60,7 @@ type facts struct {
 // txnFacts is one transaction.
 type txnFacts struct {
 	status  status
-	asked   *Op // its first Commit
+	commit  *Op // its first Commit
 	end     *Op // the Commit or Abort that decided
 	witness *Op // a read that shows that it was committed
 	sends   []*Op
@@ -130,7 +130,7 @@ func (f *facts) gather() {
 		}
 	}
 	for i := range f.txns {
-		if t := &f.txns[i]; t.asked == nil {
+		if t := &f.txns[i]; t.commit == nil {
 			t.status = aborted // a transaction without a Commit call cannot have committed
 		}
 	}
@@ -140,8 +140,8 @@ func (f *facts) gather() {
 // ended records a Commit or Abort of the transaction. A later known outcome overrides an earlier one, but a successful
 // Commit is final.
 func (t *txnFacts) ended(o *Op) {
-	if o.Kind == KindCommit && t.asked == nil {
-		t.asked = o
+	if o.Kind == KindCommit && t.commit == nil {
+		t.commit = o
 	}
 	switch {
 	case t.status == committed, o.Outcome != OutcomeOK && o.Outcome != OutcomeFail, o.Kind == KindAbort && o.Outcome == OutcomeFail:

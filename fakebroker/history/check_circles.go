@@ -30,7 +30,7 @@ func (f *facts) checkCircles() {
 		var ops []*Op
 		for _, n := range circle {
 			names = append(names, "T"+strconv.Itoa(n))
-			ops = append(ops, f.txns[n].asked, f.txns[n].end)
+			ops = append(ops, f.txns[n].commit, f.txns[n].end)
 		}
 		f.report.find(Circular, ops, "transactions %s read each other's records", strings.Join(names, ", "))
 	}

@@ -145,7 +145,7 @@ func (f *facts) checkOwners() {
 			g := groupPartition{o.Group, p.TopicPartition}
 			switch o.Kind {
 			case KindAssigned:
-				if owners[g] == nil || !holds[g][owners[g].Process] || !inVain(o, g, f.ops[i+1:]) {
+				if owners[g] == nil || !holds[g][owners[g].Process] || !unconfirmed(o, g, f.ops[i+1:]) {
 					owners[g] = o
 				}
 				if holds[g] == nil {
@@ -175,7 +175,7 @@ func (f *facts) checkOwners() {
 
 // unconfirmed reports whether a process gave up an assignment before any of its commits for it succeeded. Such an
 // assignment may be a late response for an older generation, and proves nothing against the current owner.
-func inVain(assigned *Op, g groupPartition, later []Op) bool {
+func unconfirmed(assigned *Op, g groupPartition, later []Op) bool {
 	for i := range later {
 		o := &later[i]
 		if o.Process != assigned.Process || o.Group != g.group || !slices.ContainsFunc(o.Offsets, func(p Offset) bool { return p.TopicPartition == g.TopicPartition }) {

@@ -72,7 +72,7 @@ func (f *facts) begins(o *Op) (int, bool) {
 		return 0, false
 	}
 	if o.Txn > 0 {
-		return f.txns[o.Txn].asked.invoked, true
+		return f.txns[o.Txn].commit.invoked, true
 	}
 	return o.invoked, true
 }

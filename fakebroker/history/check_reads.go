@@ -60,7 +60,7 @@ func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool
 	if reader == nil {
 		// read_uncommitted may see aborted transactions, but not failed sends.
 		if s.dirty != nil && len(sent) > 0 {
-			f.judgeUncommitted(at, s, sent[s.value], all)
+			f.checkUncommitted(at, s, sent[s.value], all)
 		}
 		return !slices.ContainsFunc(sent[s.value], func(o *Op) bool { return o.Txn > 0 })
 	}
@@ -82,7 +82,7 @@ func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool
 	case len(possible) == 0:
 		f.report.find(AbortedRead, []*Op{why, f.decided(why), reader}, "%q at %s was read, %s", s.value, at, f.because(why))
 	case len(possible) == 1:
-		f.judgeDirty(at, s, possible[0])
+		f.checkDirty(at, s, possible[0])
 	}
 	return true
 }
@@ -100,7 +100,7 @@ func mayLieAt(sends []*Op, partition int32) []*Op {
 
 // checkUncommitted checks a record that only read_uncommitted has read. sent holds all sends of its value, and may
 // those that can have written it there.
-func (f *facts) judgeUncommitted(at string, s *slot, sent, may []*Op) {
+func (f *facts) checkUncommitted(at string, s *slot, sent, may []*Op) {
 	failed := func(o *Op) bool { return o.Outcome == OutcomeFail }
 	switch {
 	case len(sent) == 0:
@@ -111,13 +111,13 @@ func (f *facts) judgeUncommitted(at string, s *slot, sent, may []*Op) {
 }
 
 // checkDirty checks that a record was not read before its transaction began to commit.
-func (f *facts) judgeDirty(at string, s *slot, sent *Op) {
+func (f *facts) checkDirty(at string, s *slot, sent *Op) {
 	if sent.Txn == 0 {
 		return
 	}
 	t := &f.txns[sent.Txn]
-	if t.asked.invoked > s.read.completed {
-		f.report.find(DirtyRead, []*Op{sent, s.read, t.asked}, "%q at %s was read before T%d began to commit", s.value, at, sent.Txn)
+	if t.commit.invoked > s.read.completed {
+		f.report.find(DirtyRead, []*Op{sent, s.read, t.commit}, "%q at %s was read before T%d began to commit", s.value, at, sent.Txn)
 	}
 	t.seen(s.read)
 }

@@ -186,8 +186,8 @@ func (s *script) parts(words []string) (list []TopicPartition) {
 	return list
 }
 
-// script is a history with the findings that Check must report.
-type story struct {
+// scriptCase is a history with the findings that Check must report.
+type scriptCase struct {
 	name    string
 	text    string
 	drained bool
@@ -195,7 +195,7 @@ type story struct {
 }
 
 // check plays the script and returns the report. Each anomaly must list its operations.
-func (st *story) check(t *testing.T) *Report {
+func (st *scriptCase) check(t *testing.T) *Report {
 	t.Helper()
 	var opts []CheckOption
 	if st.drained {

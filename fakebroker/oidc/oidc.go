@@ -20,7 +20,7 @@ import (
 func init() { security.FetchURL = fetch }
 
 // maxBytes limits the size of a key set.
-const mostBytes = 1 << 20
+const maxBytes = 1 << 20
 
 // fetch downloads a URL. It follows redirects to the same host only.
 func fetch(ctx context.Context, address string) ([]byte, error) {
@@ -45,8 +45,8 @@ func fetch(ctx context.Context, address string) ([]byte, error) {
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s answers %s", address, resp.Status)
 	}
-	text, err := io.ReadAll(io.LimitReader(resp.Body, mostBytes+1))
-	if len(text) > mostBytes {
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxBytes+1))
+	if len(text) > maxBytes {
 		return nil, errors.New("the answer has more than 1 MiB")
 	}
 	return text, err

@@ -16,7 +16,7 @@ func TestAddressesAreReadWithinLimits(t *testing.T) {
 	mux.HandleFunc("/keys", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("keys")) })
 	mux.Handle("/moved", http.RedirectHandler("/keys", http.StatusFound))
 	mux.Handle("/away", http.RedirectHandler(other.URL, http.StatusFound))
-	mux.HandleFunc("/large", func(w http.ResponseWriter, _ *http.Request) { w.Write(bytes.Repeat([]byte("x"), mostBytes+1)) })
+	mux.HandleFunc("/large", func(w http.ResponseWriter, _ *http.Request) { w.Write(bytes.Repeat([]byte("x"), maxBytes+1)) })
 	s := httptest.NewServer(mux)
 	defer s.Close()
 	for path, want := range map[string]string{"/keys": "keys", "/moved": "keys"} {

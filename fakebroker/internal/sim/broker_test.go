@@ -119,7 +119,7 @@ func (b *brokers) drop(truncate, silent bool) {
 	if truncate && b.committed < len(b.log) {
 		b.w.Sometimes("uncommitted records cut off")
 		b.log = b.log[:b.committed]
-		b.w.ledger.truncated(b)
+		b.w.checker.truncated(b)
 	}
 	var out coordinator.Result
 	b.shard.Drop(errcode.NotCoordinator, &out)
@@ -132,10 +132,10 @@ func (b *brokers) drop(truncate, silent bool) {
 		return
 	}
 	for _, h := range held {
-		b.answer(coordinator.Reply{Ticket: h.reply.Ticket, Code: errcode.NotCoordinator})
+		b.respond(coordinator.Reply{Ticket: h.reply.Ticket, Code: errcode.NotCoordinator})
 	}
 	for _, r := range out.Replies {
-		b.answer(r)
+		b.respond(r)
 	}
 	if len(b.waiting) > 0 {
 		b.w.Fail("%d requests are forgotten when the coordinator goes", len(b.waiting))
@@ -174,12 +174,12 @@ func (b *brokers) crash(id int32, away time.Duration, takeover bool) {
 func (b *brokers) environment(e group.Environment) {
 	b.env = group.Environment{Image: e.Image, Config: e.Config}
 	if b.shard != nil {
-		b.ask(e, 0, func(any, errcode.Code) {})
+		b.submit(e, 0, func(any, errcode.Code) {})
 	}
 }
 
 // submit passes a request to the shard.
-func (b *brokers) ask(body any, version int16, done func(any, errcode.Code)) {
+func (b *brokers) submit(body any, version int16, done func(any, errcode.Code)) {
 	b.ticket++
 	b.waiting[b.ticket] = done
 	var out coordinator.Result
@@ -207,13 +207,13 @@ func (b *brokers) handle(c *call, req message.Request, version int16, reply func
 		reply(refused(req, version, errcode.CoordinatorLoadInProgress))
 		return
 	}
-	b.w.ledger.late = c.late
-	defer func() { b.w.ledger.late = false }()
+	b.w.checker.late = c.late
+	defer func() { b.w.checker.late = false }()
 	var body any = req
 	if fetch, ok := req.(*message.OffsetFetchRequest); ok {
 		body = group.FetchOffsets{Group: fetch.Groups[0]}
 	}
-	b.ask(body, version, func(response any, code errcode.Code) {
+	b.submit(body, version, func(response any, code errcode.Code) {
 		switch r := response.(type) {
 		case message.OffsetFetchResponseGroup:
 			resp := message.NewOffsetFetchResponse()
@@ -285,7 +285,7 @@ func (b *brokers) append(records []coordinator.Record) {
 		if err := b.shard.Replay(int64(len(b.log)-1), r.Key, r.Value); err != nil {
 			b.w.Fail("the machine does not take its own record: %v", err)
 		}
-		b.w.ledger.written(r.Key, r.Value)
+		b.w.checker.written(r.Key, r.Value)
 	}
 }
 
@@ -304,7 +304,7 @@ func (b *brokers) commit() {
 		for len(b.held) > 0 && b.held[0].offset <= b.committed {
 			r := b.held[0].reply
 			b.held = b.held[1:]
-			b.answer(r)
+			b.respond(r)
 		}
 	}
 	if lag == 0 {
@@ -315,7 +315,7 @@ func (b *brokers) commit() {
 }
 
 // respond completes a ticket.
-func (b *brokers) answer(r coordinator.Reply) {
+func (b *brokers) respond(r coordinator.Reply) {
 	done, ok := b.waiting[r.Ticket]
 	if !ok {
 		b.w.Fail("a request is answered twice")

@@ -15,7 +15,7 @@ import (
 )
 
 // checker records what was processed and committed, and checks the invariants.
-type ledger struct {
+type checker struct {
 	w         *world
 	times     map[part]map[int64]int // how often each record was processed
 	frontier  map[part]int64         // everything below was processed
@@ -29,20 +29,20 @@ type ledger struct {
 	peak       int32            // the highest there ever was
 	members    map[string]int32 // member epochs
 	ends       int              // of the group: numbers begin anew
-	told       map[string]told
+	told       map[string]seenGeneration
 	dirty      bool // the log has grown since the last look
 	looks      int
 }
 
 // seenGeneration is a generation that a node has been in.
-type told struct {
+type seenGeneration struct {
 	id   int32
 	ends int
 }
 
-func (l *ledger) init(w *world) {
-	*l = ledger{w: w, times: map[part]map[int64]int{}, frontier: map[part]int64{}, committed: map[part]int64{}, bad: map[part]bool{},
-		repeats: map[part]int64{}, lives: map[part]bool{}, groupEpoch: -1, members: map[string]int32{}, told: map[string]told{}}
+func (l *checker) init(w *world) {
+	*l = checker{w: w, times: map[part]map[int64]int{}, frontier: map[part]int64{}, committed: map[part]int64{}, bad: map[part]bool{},
+		repeats: map[part]int64{}, lives: map[part]bool{}, groupEpoch: -1, members: map[string]int32{}, told: map[string]seenGeneration{}}
 }
 
 // Why a record may be processed again.
@@ -56,7 +56,7 @@ const (
 )
 
 // badly notes that a claim on a partition did not end well. In a clean seed none may, but for topics that were replaced.
-func (l *ledger) badly(p part, why string) {
+func (l *checker) badly(p part, why string) {
 	if why != replaced && l.w.exact() {
 		if _, there := l.w.topics.nameOf(p.id); there {
 			l.w.Fail("nothing crashed, and partition %d (topic %s) is %s", p.index, p.id, why)
@@ -76,7 +76,7 @@ func (w *world) exact() bool {
 }
 
 // processed notes a record; late means that it does not count, because its claim is over.
-func (l *ledger) processed(p part, offset int64, late bool) {
+func (l *checker) processed(p part, offset int64, late bool) {
 	if late {
 		l.bad[p] = true
 		return
@@ -96,7 +96,7 @@ func (l *ledger) processed(p part, offset int64, late bool) {
 }
 
 // claimed checks G1 when a node is given a partition.
-func (l *ledger) claimed(n *node, c *claim) {
+func (l *checker) claimed(n *node, c *claim) {
 	w := l.w
 	if n.paused || n.mute || n.deaf {
 		l.badly(c.part, crashed)
@@ -143,7 +143,7 @@ func (w *world) counted(member string) bool {
 }
 
 // generation checks G4 for a generation that a member has received.
-func (l *ledger) generation(n *node, before, now machine.Generation) {
+func (l *checker) generation(n *node, before, now machine.Generation) {
 	if now.ID == machine.NoGeneration || now.ID == before.ID && now.MemberID == before.MemberID {
 		return
 	}
@@ -156,11 +156,11 @@ func (l *ledger) generation(n *node, before, now machine.Generation) {
 	if now.Protocol == machine.Consumer && now.ID > l.peak { // the response may predate the group's re-creation
 		l.w.Fail("G4: %s is in epoch %d, the group was never in more than %d", n.name, now.ID, l.peak)
 	}
-	l.told[n.name] = told{now.ID, l.ends}
+	l.told[n.name] = seenGeneration{now.ID, l.ends}
 }
 
 // written checks what a coordinator writes.
-func (l *ledger) written(key, value logrecord.Record) {
+func (l *checker) written(key, value logrecord.Record) {
 	l.dirty = true
 	switch k := key.(type) {
 	case *logrecord.OffsetCommitKey:
@@ -203,21 +203,21 @@ func (l *ledger) written(key, value logrecord.Record) {
 
 // grow takes the group's number. The end of one kind of group and the start of another are one batch, so what was the
 // last number stays in force until then.
-func (l *ledger) grow(id int32) {
+func (l *checker) grow(id int32) {
 	if id < l.groupEpoch {
 		l.w.Fail("G4: the group goes from %d to %d", l.groupEpoch, id)
 	}
 	l.groupEpoch, l.peak = id, max(l.peak, id)
 }
 
-func (l *ledger) end() {
+func (l *checker) end() {
 	l.groupEpoch = -1
 	l.ends++
 	clear(l.members)
 }
 
 // commit checks G2.
-func (l *ledger) commit(p part, offset int64) {
+func (l *checker) commit(p part, offset int64) {
 	w := l.w
 	if _, there := w.topics.nameOf(p.id); !there {
 		return
@@ -236,7 +236,7 @@ func (l *ledger) commit(p part, offset int64) {
 }
 
 // truncated records that the log has lost its unacknowledged end.
-func (l *ledger) truncated(b *brokers) {
+func (l *checker) truncated(b *brokers) {
 	w := l.w
 	told, ends := l.told, l.ends
 	l.groupEpoch = -1
@@ -260,7 +260,7 @@ func (l *ledger) truncated(b *brokers) {
 
 // check is called after every event; what costs more than a little is looked at now and then.
 func (w *world) check() {
-	l := &w.ledger
+	l := &w.checker
 	if l.dirty && w.Steps%97 == 0 {
 		l.dirty = false
 		w.replayed()
@@ -273,7 +273,7 @@ func (w *world) replayed() {
 	if b.shard == nil {
 		return
 	}
-	w.ledger.looks++
+	w.checker.looks++
 	fresh := b.fresh(b.log)
 	live := b.snapshot(b.shard)
 	if strings.HasPrefix(live, "classic PreparingRebalance") || strings.HasPrefix(live, "classic CompletingRebalance") {
@@ -387,7 +387,7 @@ func (w *world) settled() error {
 
 // complete checks at the end that everything was processed and committed, and repeated only where it may be.
 func (w *world) complete() {
-	l := &w.ledger
+	l := &w.checker
 	for _, p := range w.topics.parts() {
 		if end := w.topics.end[p]; l.frontier[p] < end {
 			w.Fail("record %d of %d of partition %d (topic %s) was never processed", l.frontier[p], end, p.index, p.id)

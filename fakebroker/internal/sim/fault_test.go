@@ -238,7 +238,7 @@ func (w *world) twins(instance string) {
 // spoil says that what the node holds may be done again by others.
 func (n *node) spoil() {
 	for _, c := range n.sorted() {
-		n.w.ledger.badly(c.part, crashed)
+		n.w.checker.badly(c.part, crashed)
 	}
 }
 

@@ -73,7 +73,7 @@ func (n *node) step(ev machine.Event) {
 	w := n.w
 	before := n.m.Generation()
 	eff := n.m.Step(w.Now, ev)
-	w.ledger.generation(n, before, n.m.Generation())
+	w.checker.generation(n, before, n.m.Generation())
 	for _, t := range eff.Transitions {
 		w.Note("%s %s -> %s: %s", n.name, t.From, t.To, t.Reason)
 	}

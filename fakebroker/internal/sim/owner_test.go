@@ -92,7 +92,7 @@ func (o *owner) assigned(a *machine.Assignment) {
 		}
 		c := &claim{tp: tp, part: part{o.idOf(tp.Topic), tp.Partition}, final: -1}
 		o.claims[tp] = c
-		w.ledger.claimed(o.n, c)
+		w.checker.claimed(o.n, c)
 		o.start(c)
 	}
 	if len(o.claims) != len(a.All) {
@@ -165,7 +165,7 @@ func (o *owner) adopt() {
 // replace has a claim go on in the next life of its topic. The coordinator may have given that to another.
 func (o *owner) replace(c *claim, id wire.UUID) {
 	c.part.id, c.adopted = id, true
-	o.n.w.ledger.badly(c.part, replaced)
+	o.n.w.checker.badly(c.part, replaced)
 }
 
 // pump reads on and starts what may be started.
@@ -197,10 +197,10 @@ func (o *owner) process(c *claim, work *cm.Work[int64], job cm.Job[int64]) {
 	p := c.part
 	o.n.after(d, func() {
 		if c.ended() || c.final >= 0 || work != c.work {
-			w.ledger.processed(p, job.Item, true)
+			w.checker.processed(p, job.Item, true)
 			return // too late: the new owner processes it again
 		}
-		w.ledger.processed(p, job.Item, false)
+		w.checker.processed(p, job.Item, false)
 		work.Finish(job.Seq)
 		if c.giving != nil {
 			o.drained(c.giving)
@@ -266,7 +266,7 @@ func (o *owner) overdue(g *giving) {
 	for _, c := range g.claims {
 		if !c.ended() && c.work != nil && c.work.Len() > 0 {
 			c.final = c.work.Frontier().Offset
-			o.n.w.ledger.badly(c.part, undrained)
+			o.n.w.checker.badly(c.part, undrained)
 		}
 	}
 	o.release(g, cm.ClaimOverdue)
@@ -301,7 +301,7 @@ func (o *owner) confirm(g *giving) {
 		if c.state.State() == cm.ClaimCommitting {
 			c.state.Step(cm.ClaimCommitted)
 			if c.committed < c.done() {
-				o.n.w.ledger.badly(c.part, uncommitted)
+				o.n.w.checker.badly(c.part, uncommitted)
 			}
 			o.n.w.Note("%s gave up %s at %d", o.n.name, c.tp, c.committed)
 			delete(o.claims, c.tp)
@@ -322,7 +322,7 @@ func (o *owner) lost(l machine.Loss) {
 		}
 		c.state.Step(cm.ClaimLost)
 		delete(o.claims, tp)
-		w.ledger.badly(c.part, lost)
+		w.checker.badly(c.part, lost)
 	}
 	if len(o.claims) > 0 {
 		w.Fail("%s lost all and holds %d partitions", o.n.name, len(o.claims))

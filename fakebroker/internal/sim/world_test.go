@@ -32,7 +32,7 @@ type world struct {
 	brokers *brokers
 	nodes   []*node
 	made    int
-	ledger  ledger
+	checker checker
 }
 
 func newWorld(seed uint64, f fleet, log func(string, ...any)) *world {
@@ -40,7 +40,7 @@ func newWorld(seed uint64, f fleet, log func(string, ...any)) *world {
 	w := &world{Clock: clockwork.New(log), seed: seed, fleet: f, faulty: true,
 		net: stream("net"), work: stream("work"), fault: stream("fault"), ids: stream("ids")}
 	w.menu = drawMenu(w.fault)
-	w.ledger.init(w)
+	w.checker.init(w)
 	w.topics.init(w)
 	w.brokers = newBrokers(w)
 	return w

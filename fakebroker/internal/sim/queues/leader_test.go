@@ -37,7 +37,7 @@ func (w *world) moveLeader() {
 	l := &leader{w: w, epoch: int32(len(w.leaders) + 1)}
 	w.leaders = append(w.leaders, l)
 	w.send(func() {
-		s := w.ask(share.Read{Key: key, LeaderEpoch: l.epoch}).(share.State)
+		s := w.submit(share.Read{Key: key, LeaderEpoch: l.epoch}).(share.State)
 		if l.fenced = s.Code != errcode.None; !l.fenced {
 			l.load(s)
 		}
@@ -53,9 +53,9 @@ func (l *leader) load(s share.State) {
 		for o := b.First; o <= b.Last; o++ {
 			l.count[o] = b.Count
 		}
-		if w.mistake == "counts are not loaded" {
+		if w.plantedBug == "counts are not loaded" {
 			batches[i].Count = 0
-		} else if w.mistake == "states are not loaded" {
+		} else if w.plantedBug == "states are not loaded" {
 			batches[i].State = share.Available
 		}
 	}
@@ -93,12 +93,12 @@ func (l *leader) fetch(name string) []sharepartition.Acquisition {
 
 func (l *leader) acknowledge(name string, said []machine.Answer, done func(ok bool)) {
 	w := l.w
-	var answers []sharepartition.Answer
+	var acks []sharepartition.Answer
 	for _, a := range said {
-		answers = append(answers, sharepartition.Answer{Span: sharepartition.Span{First: a.First, Last: a.Last}, Kinds: []int8{int8(a.Kind)}})
+		acks = append(acks, sharepartition.Answer{Span: sharepartition.Span{First: a.First, Last: a.Last}, Kinds: []int8{int8(a.Kind)}})
 	}
-	w.check(sharepartition.Check(answers, said[0].Kind == machine.Renew) == errcode.None, "a member sends malformed answers", said[0].First)
-	write, code := l.p.Acknowledge(w.now, name, answers)
+	w.check(sharepartition.Check(acks, said[0].Kind == machine.Renew) == errcode.None, "a member sends malformed answers", said[0].First)
+	write, code := l.p.Acknowledge(w.now, name, acks)
 	if code != errcode.None {
 		w.reached["late answer"]++
 		done(false)
@@ -123,7 +123,7 @@ func (l *leader) acknowledge(name string, said []machine.Answer, done func(ok bo
 
 func (l *leader) expire() {
 	now := l.w.now
-	if l.w.mistake == "early timer" {
+	if l.w.plantedBug == "early timer" {
 		now = now.Add(time.Second)
 	}
 	if l.p != nil && !l.p.Deadline().IsZero() && !now.Before(l.p.Deadline()) {
@@ -151,10 +151,10 @@ func (l *leader) write(change *sharepartition.Write, done func(ok bool)) {
 	}
 	w.send(func() {
 		req := share.Write{Key: key, StateEpoch: l.era.epoch, LeaderEpoch: l.epoch, Start: change.Start, Complete: change.Complete, Batches: change.Batches}
-		if w.mistake == "writes borrow the newest epoch" {
+		if w.plantedBug == "writes borrow the newest epoch" {
 			req.LeaderEpoch = w.leader().epoch
 		}
-		code := w.ask(req).(share.Outcome).Code
+		code := w.submit(req).(share.Outcome).Code
 		w.check(code != errcode.None || l.era == w.era && l.epoch == w.era.leaderEpoch, "S5: an old leader may write", change.Start)
 		w.reached[code.Name()]++
 		reply(code)
@@ -188,7 +188,7 @@ func (l *leader) bury(dead []sharepartition.DeadLetter) {
 				return
 			}
 			for o := d.First; o <= d.Last; o++ {
-				l.era.lettered[o] = l.w.mistake != "dead letters are skipped"
+				l.era.lettered[o] = l.w.plantedBug != "dead letters are skipped"
 			}
 			l.w.reached["dead letter"]++
 			l.write(l.p.DeadLetterWritten(d), func(bool) {})

@@ -12,12 +12,12 @@ import (
 
 // A member has a session with one leader, and one request under way at a time.
 type member struct {
-	w       *world
-	name    string
-	leader  *leader
-	loans   machine.Loans[struct{}]
-	busy    bool
-	stalled time.Time
+	w        *world
+	name     string
+	leader   *leader
+	acquired machine.Loans[struct{}]
+	busy     bool
+	stalled  time.Time
 }
 
 func (w *world) newMember() *member {
@@ -33,7 +33,7 @@ func (m *member) hangUp() {
 			}
 		})
 	}
-	m.leader, m.loans = m.w.leader(), machine.Loans[struct{}]{}
+	m.leader, m.acquired = m.w.leader(), machine.Loans[struct{}]{}
 }
 
 // act acknowledges some records, and sends the next request.
@@ -42,13 +42,13 @@ func (m *member) act() {
 	if w.now.Before(m.stalled) {
 		return
 	}
-	for l := range m.loans.All {
+	for l := range m.acquired.All {
 		kind := machine.Accept
 		if w.trouble(2) {
 			kind = []machine.AnswerKind{machine.Release, machine.Release, machine.Renew, machine.Reject}[w.IntN(4)]
 		}
-		if w.IntN(3) == 0 && !m.loans.Answer(w.now, l, kind) {
-			m.loans.End(w.now, l)
+		if w.IntN(3) == 0 && !m.acquired.Answer(w.now, l, kind) {
+			m.acquired.End(w.now, l)
 		}
 	}
 	if m.busy {
@@ -57,9 +57,9 @@ func (m *member) act() {
 	if m.leader != w.leader() && w.IntN(4) == 0 {
 		m.hangUp()
 	}
-	said := m.loans.Renewals()
+	said := m.acquired.Renewals()
 	if len(said) == 0 {
-		said = m.loans.Answers()
+		said = m.acquired.Answers()
 	}
 	m.busy = true
 	w.send(func() { m.arrive(said) })
@@ -83,7 +83,7 @@ func (m *member) arrive(said []machine.Answer) {
 			if ok {
 				until = w.now.Add(w.settings.Lock)
 			}
-			reply(func() { m.loans.Renewed(until) })
+			reply(func() { m.acquired.Renewed(until) })
 		})
 	default:
 		got := l.fetch(m.name)
@@ -98,7 +98,7 @@ func (m *member) borrow(got []sharepartition.Acquisition) {
 			lot = append(lot, machine.Loan[struct{}]{Offset: o, Until: m.w.now.Add(m.w.settings.Lock)})
 		}
 	}
-	for _, stale := range m.loans.Add(lot) {
-		m.loans.End(m.w.now, stale)
+	for _, stale := range m.acquired.Add(lot) {
+		m.acquired.End(m.w.now, stale)
 	}
 }

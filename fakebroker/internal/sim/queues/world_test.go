@@ -47,13 +47,13 @@ func TestQueues(t *testing.T) {
 // TestMistakesAreFound plants one bug in the drivers for each check.
 func TestMistakesAreFound(t *testing.T) {
 	env := environment(t)
-	for mistake, check := range map[string]string{"early timer": "S1", "counts are not loaded": "S2", "states are not loaded": "S3",
+	for plantedBug, check := range map[string]string{"early timer": "S1", "counts are not loaded": "S2", "states are not loaded": "S3",
 		"the log loses its tail": "S4", "writes borrow the newest epoch": "S5", "dead letters are skipped": "S6"} {
 		found := false
 		for seed := 0; seed < 200 && !found; seed++ {
-			found = strings.HasPrefix(simulate(env, seed, mistake, map[string]int{}), check)
+			found = strings.HasPrefix(simulate(env, seed, plantedBug, map[string]int{}), check)
 		}
-		require.True(t, found, "%s does not find: %s", check, mistake)
+		require.True(t, found, "%s does not find: %s", check, plantedBug)
 	}
 }
 
@@ -83,14 +83,14 @@ type era struct {
 
 type world struct {
 	*rand.Rand
-	env      share.Environment
-	settings sharepartition.Settings
-	mistake  string
-	reached  map[string]int
-	failure  string
-	now      time.Time
-	calm     bool
-	flying   []func() // messages
+	env        share.Environment
+	settings   sharepartition.Settings
+	plantedBug string
+	reached    map[string]int
+	failure    string
+	now        time.Time
+	calm       bool
+	flying     []func() // messages
 
 	coordinator *share.Machine
 	log         []coordinator.Record
@@ -101,8 +101,8 @@ type world struct {
 }
 
 // simulate returns the first check that fails, or nothing.
-func simulate(env share.Environment, seed int, mistake string, reached map[string]int) string {
-	w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 932)), env: env, mistake: mistake, reached: reached, now: time.Unix(1000, 0), era: &era{}}
+func simulate(env share.Environment, seed int, plantedBug string, reached map[string]int) string {
+	w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 932)), env: env, plantedBug: plantedBug, reached: reached, now: time.Unix(1000, 0), era: &era{}}
 	w.settings = sharepartition.Settings{Lock: 3 * time.Second, Limit: int16(2 + w.IntN(5)), MaxLocks: 8 + w.Int64N(40), Renewal: w.IntN(4) > 0, DeadLetters: w.IntN(2) == 0}
 	w.restartCoordinator()
 	w.moveStart(0)
@@ -163,11 +163,11 @@ func (w *world) step() {
 
 func (w *world) moveStart(to int64) {
 	w.era = &era{epoch: w.era.epoch + 1, start: to}
-	w.ask(share.Initialize{Key: key, StateEpoch: w.era.epoch, Start: to})
+	w.submit(share.Initialize{Key: key, StateEpoch: w.era.epoch, Start: to})
 }
 
 func (w *world) restartCoordinator() {
-	if w.mistake == "the log loses its tail" && len(w.log) > int(w.logStart)+1 {
+	if w.plantedBug == "the log loses its tail" && len(w.log) > int(w.logStart)+1 {
 		w.log = w.log[:len(w.log)-1]
 	}
 	w.coordinator = share.New(share.Options{Environment: w.env, Prune: func(before int64) { w.logStart = before; w.reached["pruned log"]++ }})
@@ -190,7 +190,7 @@ func (w *world) run(f func(*coordinator.Result)) (out coordinator.Result) {
 }
 
 // submit has the coordinator handle a request, and checks its start offset afterwards.
-func (w *world) ask(body any) any {
+func (w *world) submit(body any) any {
 	handle := func(body any) any {
 		return w.run(func(out *coordinator.Result) {
 			w.coordinator.Handle(w.now, coordinator.Request{Ticket: 1, Body: body}, out)
