@@ -173,7 +173,7 @@
 //	disturbed.go                                  which brokers and connections are disturbed now
 //	brokers.go             several brokers: who is a controller, how they find each other, and their folders
 //	join.go                one node of a cluster of processes
-//	ask.go leaders.go      which broker a method asks; leaders, controllers and replicas
+//	route.go leaders.go    which broker a method asks; leaders, controllers and replicas
 //	disk.go net.go clock.go   faults of disks, of the network and of clocks
 //	schedule.go play.go    outages as values, and how they are carried out
 //	events.go metrics_values.go   what has changed, and the cluster in numbers
