@@ -41,7 +41,7 @@ func TestCheckLeaksNamesWhatIsLeft(t *testing.T) {
 	go leaked(stop)
 	leaky.end()
 	require.Contains(t, leaky.failed, "1 goroutine of the test is left")
-	require.Contains(t, leaky.failed, "forgotten")
+	require.Contains(t, leaky.failed, "leaked")
 	require.NotContains(t, leaky.failed, "A broker is among them")
 	close(stop)
 
