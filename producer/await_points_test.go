@@ -133,8 +133,8 @@ func TestEndedCtxStartsNothingInATransaction(t *testing.T) {
 	})
 }
 
-// Wherever a call waits, the end of its ctx ends it at that moment, and the error has ctx's cause in it; a record that
-// ended so is not told to be acknowledged.
+// Wherever a call waits, it returns as soon as ctx ends, with ctx's cause in the error. Its record is not reported as
+// acknowledged.
 func TestCtxEndsEveryCallAtEveryAwaitPoint(t *testing.T) {
 	const connect wire.Key = -1
 	stuckAt := map[string]wire.Key{"connect": connect, "hello": wire.KeyApiVersions, "metadata": wire.KeyMetadata,

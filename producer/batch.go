@@ -10,44 +10,45 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// batch is a batch in the making, and later on its way. While it is open it belongs to its part and that one's lock;
-// once gathered, to the runner of the loop.
+// batch is a record batch that is being filled or sent. While it is open, its partition's lock guards it. Once the loop
+// has gathered it, only the loop uses it.
 //
-//	open -> sealed (size, or gathered when due) -> [compressed] -> carried by requests -> verdict -> recycled
+//	open -> sealed (full, or due) -> [compressed] -> in flight -> completed -> recycled
 //
-// What every record touches stands first, for the sake of the cache: with a thousand partitions each record finds
-// another batch.
+// The fields that every record touches come first, to share a cache line. With a thousand partitions, each record goes
+// to a different batch.
 type batch struct {
-	b   record.Builder // writes into chunk; the bytes on the wire unless packed is set
-	cap int            // room of the builder's chunk
-	// entries has the callback and timestamp of each record, in order. One slice for the whole batch: nothing is
-	// allocated for a record.
+	b   record.Builder // holds the bytes to send, unless encoded is set
+	cap int            // capacity of the builder's chunk
+	// entries has the callback and timestamp of each record, in order. One slice per batch avoids an allocation per
+	// record.
 	entries []entry
-	async   int // entries that have a callback of the user's
+	async   int // entries with a callback from Submit
 	clock   clock
 
 	part   *part
 	m      machine.Batch
 	opened time.Time
-	// packed is the sealed batch when it is not the builder's: compressed, split or rebuilt.
+	// encoded replaces the builder's bytes after the batch was compressed, split or rebuilt.
 	packed  []byte
-	waiters []*waiter  // those in Send
+	waiters []*waiter  // calls of Send that wait for this batch
 	watched []*watched // one for each entry, if there are interceptors
-	flushes []*flush   // to be told when the verdict has been handed out
+	flushes []*flush   // flushes that wait for this batch's callbacks
 
-	// holds counts what keeps the batch from being recycled: its buffer and its entries.
+	// refs starts at 2, for the buffer and the entries. The batch is recycled when both are released.
 	holds atomic.Int32
 	over  conclusion
-	// judged: the verdict is in the teller's hands. late: the teller gives the buffer back, after the callbacks.
+	// completed is set once the batch has its final result. With releaseLate, its buffer is freed only after the
+	// callbacks have run.
 	judged, late bool
 }
 
 type entry struct {
-	done func(Ack, error) // nil: nobody wants to know
+	done func(Ack, error) // nil if the record has no callback
 	ts   int64            // milliseconds
 }
 
-// newBatch takes one from the pool; the chunk becomes its.
+// newBatch takes a batch from the pool. The batch takes ownership of chunk.
 func (p *Producer) newBatch(pt *part, chunk []byte) *batch {
 	b := p.batches.get()
 	b.m.Reset()
@@ -62,20 +63,21 @@ func (p *Producer) newBatch(pt *part, chunk []byte) *batch {
 	return b
 }
 
-// clock gives records that have none their timestamp. Reading the time costs as much as encoding a small record, so as
-// long as the milliseconds do not move it is read for fewer and fewer records, at most for one in 32. A stamp is late
-// by no more than the batch lingers, which is why only short lingering may use it.
+// clock supplies timestamps for records that have none. Reading the time costs as much as encoding a small record. So
+// while the millisecond does not change, the clock is read less and less often, down to once in 32 records. A timestamp
+// can be stale by up to linger.ms, so readings are skipped only if that is short.
 type clock struct {
 	ms     int64 // of the last reading
 	openMs int64 // when the batch was opened
-	skip   uint8 // records to go without reading
+	skip   uint8 // records left before the next reading
 	pace   uint8
 }
 
-// coarse is the longest lingering with which the clock is not read for every record.
+// coarseClockLinger is the largest linger.ms with which records may share a reading of the clock.
 const coarse = 20 * time.Millisecond
 
-// now is the batch's wall clock time plus what the monotonic clock says since, which costs half of time.Now.
+// now returns a timestamp in milliseconds. It adds monotonic time to the batch's creation time, which costs half of
+// time.Now.
 func (b *batch) now(linger time.Duration) int64 {
 	c := &b.clock
 	if c.skip > 0 {
@@ -92,7 +94,7 @@ func (b *batch) now(linger time.Duration) int64 {
 	return ms
 }
 
-// size is what the batch takes on the wire as it is.
+// size returns the batch's current size on the wire.
 func (b *batch) size() int {
 	if b.packed != nil {
 		return len(b.packed)
@@ -100,8 +102,8 @@ func (b *batch) size() int {
 	return b.b.Size()
 }
 
-// bytes stamps the batch for the request that carries it now. Nobody else reads the bytes at that time: a batch is in
-// at most one request, and is not in any while it waits for the next.
+// bytes writes the producer id, epoch, sequence and CRC into the batch and returns it. That needs no lock, because a
+// batch is in at most one request at a time.
 func (b *batch) bytes(transactional bool) []byte {
 	s := record.Stamp{
 		ProducerID: b.m.ProducerID, ProducerEpoch: b.m.Epoch, BaseSequence: b.m.BaseSequence,
@@ -114,7 +116,7 @@ func (b *batch) bytes(transactional bool) []byte {
 	return b.b.Seal(s)
 }
 
-// plain is the batch as it is, for reading it back.
+// plain returns the encoded batch, for reading its records back.
 func (b *batch) plain() []byte {
 	if b.packed != nil {
 		return b.packed
@@ -122,7 +124,7 @@ func (b *batch) plain() []byte {
 	return b.b.Seal(record.NoProducer())
 }
 
-// dropBuffer gives the memory back. No request may carry the batch.
+// dropBuffer frees the batch's memory. The batch must not be in flight.
 func (b *batch) dropBuffer(mem *buffer.Memory) {
 	if b.packed != nil {
 		mem.Put(b.packed)
@@ -132,7 +134,7 @@ func (b *batch) dropBuffer(mem *buffer.Memory) {
 	mem.Put(b.b.Release())
 }
 
-// let drops one hold and recycles the batch with the last.
+// unref drops one reference to the batch, and recycles it after the last.
 func (p *Producer) let(b *batch) {
 	if b.holds.Add(-1) > 0 {
 		return
@@ -147,14 +149,14 @@ func (p *Producer) let(b *batch) {
 	p.batches.put(b)
 }
 
-// shelf keeps batches for reuse. Unlike a sync.Pool it survives garbage collections: the entries of a batch have
-// grown to what its kind of partition needs.
+// batchPool keeps batches for reuse. Unlike a sync.Pool it survives garbage collections, so the entries slices need not
+// grow again.
 type shelf struct {
 	mu   sync.Mutex
 	free []*batch
 }
 
-// shelved is how many batches are kept at most, and shelvedEntries how large the entries of one may be.
+// The pool keeps at most maxPooledBatches batches, each with capacity for at most maxPooledEntries records.
 const (
 	shelved        = 4096
 	shelvedEntries = 1 << 16

@@ -12,12 +12,12 @@ import (
 // errAbandoned is why records failed after Abandon.
 var errAbandoned = errors.New("the producer was abandoned")
 
-// Close sends every record that was submitted, waits for the answers and callbacks, and ends the producer. It does so also
-// when all contexts of the program have ended, and takes at most client.CloseTimeout (30 s). Closing the client closes the
-// producer first.
+// Close sends every record that was submitted, waits for the acknowledgements and callbacks, and stops the producer. It
+// does so even if all contexts of the program have ended. It takes at most client.CloseTimeout (30 s). Closing the
+// client closes the producer first.
 //
-// If records were lost, the error is a *LostError that counts them. Calling Close again, or from several goroutines, is fine:
-// each call returns when the first one is done, with the same error. A callback must not call Close.
+// If records were lost, the error is a *LostError that counts them. Close may be called again, and from several
+// goroutines: each call returns the same error when the first one is done. A callback must not call Close.
 func (p *Producer) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), p.cl.Config().CloseTimeout)
 	defer cancel()
@@ -52,7 +52,7 @@ func (p *Producer) Abandon() {
 	_ = p.Shutdown(p.abandoned)
 }
 
-// grace is how long callbacks may take after the time limit of Shutdown.
+// callbackGrace is how long Shutdown waits for callbacks after its context has ended.
 const grace = 100 * time.Millisecond
 
 func (p *Producer) shutDown(ctx context.Context) error {
@@ -67,7 +67,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	if flushed != nil {
 		done := make(chan struct{})
 		p.loop.control(func() { p.loop.abort(context.Cause(ctx)); close(done) })
-		<-done // at once: the runner does not block
+		<-done // short: the loop never blocks
 	}
 	p.stopTopology()
 	p.wantNothing()
@@ -75,7 +75,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	close(p.loop.stop)
 	p.packer.stop()
 	p.teller.stop()
-	p.life.Wait() // at once: nothing that is counted there blocks
+	p.life.Wait() // short: none of these goroutines blocks
 	silent := p.awaitCallbacks(ctx)
 	p.detached()
 	if err := p.losses.end(); err != nil {
@@ -87,7 +87,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	return nil
 }
 
-// refuseRecords makes every later Submit and those that still wait for memory or metadata fail.
+// refuseRecords fails all later calls of Send and Submit, and those that wait for memory or metadata.
 func (p *Producer) refuseRecords() {
 	p.topicsMu.Lock() // no topic is added from here on
 	topics := *p.topics.Load()
@@ -103,8 +103,8 @@ func (p *Producer) refuseRecords() {
 	p.refuse()
 }
 
-// awaitCallbacks waits for callbacks that run or have yet to run, for as long as ctx allows and a little more. It returns
-// whether one is still running.
+// awaitCallbacks waits for the remaining callbacks until callbackGrace after ctx ends. It reports whether one is still
+// running.
 func (p *Producer) awaitCallbacks(ctx context.Context) bool {
 	select {
 	case <-p.teller.gone:
@@ -121,8 +121,9 @@ func (p *Producer) awaitCallbacks(ctx context.Context) bool {
 	}
 }
 
-// Flush sends all buffered records at once, and waits until each has its result and its callback has run. Records that fail are no
-// error of Flush. If ctx ends first, Flush returns its cause; no record is lost. If ctx has already ended, Flush does nothing.
+// Flush sends all buffered records at once, and waits until each has its result and its callback has run. Flush does
+// not report failed records; their callbacks do. If ctx ends first, Flush returns its cause, and the records are still
+// sent. If ctx has already ended, Flush does nothing.
 func (p *Producer) Flush(ctx context.Context) error {
 	if err := context.Cause(ctx); err != nil {
 		return fmt.Errorf("flush: %w", err)
@@ -133,7 +134,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 	default:
 	}
 	f := &flush{done: make(chan struct{})}
-	f.left.Store(1) // kept while the batches are counted
+	f.left.Store(1) // keeps the flush from finishing while its batches are being counted
 	p.loop.control(func() { p.loop.flush(f) })
 	select {
 	case <-f.done:
@@ -142,7 +143,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 	}
 	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Relaxed}) })
 	select {
-	case <-f.done: // perhaps at the same moment as another
+	case <-f.done: // success wins if ctx ended at the same moment
 		return nil
 	default:
 	}

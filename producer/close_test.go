@@ -95,7 +95,7 @@ func TestClosingDeliversWhatCanBeDelivered(t *testing.T) {
 	}
 }
 
-// A broker that does not answer holds up Close for its limit and no longer. The error counts the records and has the cause.
+// A broker that does not respond delays Close only up to its timeout. The error counts the records and has the cause.
 func TestCloseIsBounded(t *testing.T) {
 	for how, x := range map[string]struct {
 		limit time.Duration
@@ -174,7 +174,7 @@ func TestCallbackThatHangsDoesNotHoldUpClose(t *testing.T) {
 	})
 }
 
-// Failed records that nobody hears of are one line for each burst.
+// Failed records without a callback are logged with one line per burst.
 func TestLostRecordsWithoutACallbackAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, out := newLogs(t, "orders", "other"), &logged{}

@@ -21,22 +21,22 @@ const (
 
 var codecs = []Codec{None, Gzip, Snappy, LZ4, Zstd}
 
-// wire returns the codec's number in a batch. It is None for a codec that is not valid; Validate has refused that one.
+// wire returns the codec's number in a batch header. An invalid codec, which Validate rejects, maps to None.
 func (c Codec) wire() compress.Codec { return compress.Codec(max(0, slices.Index(codecs, c))) }
 
-// checkLevel reports a level that the codec does not have.
+// checkLevel returns an error if the codec does not support the level.
 func (c Codec) checkLevel(level int) error {
 	lo, hi, _ := c.wire().Levels()
 	switch {
 	case c == Gzip && (level < lo || level == 0 || level > hi):
 		return fmt.Errorf("must be between 1 and %d, or %d", hi, lo)
-	case lo <= hi && (level < lo || level > hi): // the others have no levels
+	case lo <= hi && (level < lo || level > hi): // lo > hi for a codec without levels
 		return fmt.Errorf("must be between %d and %d", lo, hi)
 	}
 	return nil
 }
 
-// compressor makes the compressor of a configuration. Level zero is the codec's own default.
+// compressor returns a compressor for the codec. Level zero is the codec's default.
 func (c Codec) compressor(level int) (*compress.Compressor, error) {
 	if level == 0 {
 		level = compress.DefaultLevel

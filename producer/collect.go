@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// collector counts the verdicts of SendAll.
+// collector counts the results of the records of SendAll.
 type collector struct {
 	mu     sync.Mutex
 	ok     int
@@ -31,7 +31,7 @@ func (c *collector) done(_ Ack, err error) {
 	}
 }
 
-// result sums up n submitted records; other is what went wrong beside them.
+// result returns what SendAll returns for n submitted records. other is an error that belongs to no record.
 func (c *collector) result(n int, other error) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -42,7 +42,7 @@ func (c *collector) result(n int, other error) (int, error) {
 	return c.ok, errors.Join(errs...)
 }
 
-// exactSize is what a record takes as the only one of its batch, header included, which is what Kafka compares with
+// exactSize returns the size of a batch that holds only r, header included. Kafka compares that size with
 // max.request.size.
 func exactSize(r *Record) int {
 	var b record.Builder

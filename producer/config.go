@@ -13,7 +13,7 @@ type RequiredAcks int16
 // The values of acks.
 const (
 	AcksAll    RequiredAcks = -1 // all in-sync replicas
-	AcksNone   RequiredAcks = 0  // none: the broker does not answer, so offsets are -1 and lost records go unnoticed
+	AcksNone   RequiredAcks = 0  // none: the broker sends no response, so offsets are -1 and lost records go unnoticed
 	AcksLeader RequiredAcks = 1  // the leader alone
 )
 
@@ -35,14 +35,15 @@ func (a RequiredAcks) String() string {
 type Config struct {
 	// Acks is how many replicas must have a record (acks, all).
 	Acks RequiredAcks
-	// Idempotence numbers the batches, so that a retry neither duplicates nor reorders records (enable.idempotence, true). As in
-	// Kafka, it turns itself off if Acks, Retries or MaxInFlight rule it out. With Idempotent(true) that is an error instead.
+	// Idempotence numbers the batches, so that a retry neither duplicates nor reorders records (enable.idempotence,
+	// true). As in Kafka, it turns itself off if Acks, Retries or MaxInFlight conflict with it. With Idempotent(true)
+	// that is an error instead.
 	Idempotence bool
 	// Retries limits how often a record is sent again (retries, no limit). DeliveryTimeout is the better limit.
 	Retries int
-	// MaxInFlight is how many requests to one broker may wait for their answers
-	// (max.in.flight.requests.per.connection, 5). Without Idempotence, each partition has one batch on its way at a time, so
-	// that retries keep the order. Kafka's own producer would change it.
+	// MaxInFlight is how many requests to one broker may wait for a response (max.in.flight.requests.per.connection,
+	// 5). Without Idempotence, each partition has only one batch in flight, so retries keep the order. The Java
+	// producer can reorder records in that case.
 	MaxInFlight int
 
 	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait.
@@ -56,8 +57,8 @@ type Config struct {
 	// MemoryBudget limits them too.
 	BufferMemory int64
 
-	// MaxBlock is how long Send and Submit wait for room in the buffer and for the topic (max.block.ms, 60 s). The end of ctx
-	// ends the wait sooner.
+	// MaxBlock is how long Send and Submit wait for buffer space and for the topic's metadata (max.block.ms, 60 s). The
+	// wait also ends with ctx.
 	MaxBlock time.Duration
 	// DeliveryTimeout is how long the producer tries to send a record (delivery.timeout.ms, 120 s). The default grows to
 	// Linger + RequestTimeout if that is more.
@@ -93,8 +94,8 @@ type Config struct {
 
 	keyFormat, valueFormat format // of Any (key.serializer, value.serializer)
 	idempotenceAsked       bool
-	levels                 map[Codec]int // from properties, which have one for each codec
-	problems               []error       // what options could not do
+	levels                 map[Codec]int // from Properties, which has a key for each codec
+	problems               []error       // errors of options, for Validate to report
 }
 
 // DefaultConfig returns the settings that New starts with.

@@ -12,44 +12,43 @@
 //	defer p.Close() // sends what is still buffered
 //	ack, err := p.Send(ctx, producer.Record{Topic: "orders", Key: []byte("42"), Value: []byte("book")})
 //
-// Send waits until the record is in Kafka. Submit returns at once and calls a function with the result later. SendAll sends a
-// sequence of records.
+// Send waits until the record is in Kafka. Submit is asynchronous: it calls a function with the result later. SendAll
+// sends a sequence of records. One producer serves the whole program, and all its methods are safe for concurrent use.
 //
-// # What to know
+// # Guarantees
 //
-//   - An error says whether the record is in Kafka: ErrNotWritten means no, so sending it again is safe. ErrOutcomeUnknown
-//     means perhaps, so sending it again may duplicate it. Test for them with errors.Is.
-//   - The producer retries by itself, for up to two minutes (DeliveryTimeout). Retries neither duplicate records nor change
-//     their order.
-//   - Records with the same key go to the same partition and keep their order. Record.To chooses a partition by number.
-//   - If a topic is deleted and created again, the producer goes on with the new one.
-//   - Submitted records wait up to 5 ms (Linger) to share a request. LowLatency and HighThroughput are other balances.
-//   - Close sends everything that was submitted, also when all contexts of the program have ended. Its error counts the
-//     records that were lost.
-//   - One producer serves the whole program. All its methods are safe for concurrent use.
+// By default the producer is idempotent and uses acks=all. It retries for up to two minutes (DeliveryTimeout), and
+// retries neither duplicate nor reorder records. Records with the same key go to the same partition. When the buffer is
+// full, Send and Submit wait (backpressure).
 //
-// # Where to go on
+// An error says whether the record is in Kafka. ErrNotWritten means no, so sending it again is safe. ErrOutcomeUnknown
+// means perhaps, so sending it again may duplicate it. Test for them with errors.Is.
 //
-// NewTyped sends Go values, for example as JSON. Properties takes the settings of a Java producer. Package txn sends records in
-// transactions. Package partition has other ways to choose partitions.
+// Close sends everything that was submitted, even if all contexts of the program have ended. Its error counts the
+// records that were lost.
+//
+// # See also
+//
+// NewTyped sends Go values, for example as JSON. Properties takes the settings of a Java producer. Package txn sends
+// records in transactions. Package partition has other partitioners. The manual covers batching, tombstones and large
+// records: https://github.com/ottla-kafka/ottla/blob/main/client/docs/producing.md
 package producer
 
-// For maintainers: the way of a record.
+// For maintainers: the path of a record.
 //
-//	Submit          topic.go     finds the topic and chooses the partition
-//	part.add        part.go      encodes the record into the partition's open batch, under that partition's lock
-//	loop            loop.go      one runner at a time drives the machine, which decides what is sent when
-//	packer          pack.go      compresses sealed batches
-//	request         request.go   writes batches from where they are, and reads the answer
-//	teller          verdict.go   calls the callbacks
+//	Submit           finds the topic and chooses the partition
+//	part.add         encodes the record into the partition's open batch, under that partition's lock
+//	loop             drives the state machine in package machine, which decides what is sent when
+//	compressPool     compresses sealed batches
+//	request          writes the batches without copying them, and decodes the response
+//	callbackQueue    runs the callbacks
 //
-// transactional.go does the same for records of transactions. Package txn uses it through package seam. Package machine decides
-// about sequences, retries, leaders and time, and has no goroutine. Package internal/buffer has the memory.
+// Records of transactions take the same path. Package txn enters it through package seam.
 //
-// Who owns a batch: an open batch belongs to its partition's lock. Once gathered, it belongs to the runner of the loop. One
-// connection at a time reads its bytes, between Issue and the call's Done. The bytes go back to the pool when the machine says
-// Release: after the verdict, and after the Done of every request that carried them. The callbacks belong to the teller from the
-// verdict on.
+// Ownership: an open batch is guarded by its partition's lock. Once gathered, it belongs to the goroutine that runs the
+// loop. One connection at a time reads its bytes, between Issue and the call's Done. The bytes return to the pool at
+// the machine's Release effect: after the batch has completed and every request that contained it has ended. The
+// entries of a completed batch belong to the callbackQueue.
 //
-// Goroutines: the loop's and the teller's, from New to Close; one for each batch that is being compressed, at most one for each
-// processor; one while a producer id is asked for.
+// Goroutines: one for the loop and one for callbacks, from New to Close; up to GOMAXPROCS for compression; one for each
+// InitProducerId request.

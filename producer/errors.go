@@ -13,10 +13,10 @@ var (
 	ErrNotWritten = errors.New("not written")
 	// ErrOutcomeUnknown means that the record may be in the log. Sending it again may duplicate it.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
-	// ErrBufferFull means that the buffer had no room for the record. TrySubmit returns it at once, Send and Submit after
-	// max.block.ms or when ctx ends.
+	// ErrBufferFull means that the buffer had no space for the record. TrySubmit returns it at once. Send and Submit
+	// return it after max.block.ms or when ctx ends.
 	ErrBufferFull = errors.New("producer buffer is full")
-	// ErrTopicPending means that TrySubmit does not know the topic yet. Warm waits until the producer does.
+	// ErrTopicPending means that TrySubmit has no metadata for the topic yet. Call Warm first to wait for it.
 	ErrTopicPending = errors.New("metadata of the topic is being fetched")
 	// ErrRecordTooLarge means that the record is larger than max.request.size or buffer.memory.
 	ErrRecordTooLarge = errors.New("record is too large")
@@ -26,10 +26,10 @@ var (
 	ErrClosed = errors.New("producer is closed")
 )
 
-// notWritten says that the record is certainly not in the log.
+// notWritten wraps cause in ErrNotWritten.
 func notWritten(cause error) error { return fmt.Errorf("%w: %w", ErrNotWritten, cause) }
 
-// failed says whether the record may be in the log.
+// failed wraps cause in ErrNotWritten or ErrOutcomeUnknown, depending on o.
 func failed(o machine.Outcome, cause error) error {
 	if o == machine.NotWritten {
 		return notWritten(cause)

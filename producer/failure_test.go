@@ -20,8 +20,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// TestFaultsNeitherDoubleNorReorder sends while connections break, answers get lost and errors come, and compares the
-// log with what was told.
+// TestFaultsNeitherDoubleNorReorder sends while connections break, responses are lost and brokers return errors. It
+// compares the log with the results of the callbacks.
 func TestFaultsNeitherDoubleNorReorder(t *testing.T) {
 	for seed := range uint64(12) {
 		synctest.Test(t, func(t *testing.T) {
@@ -89,7 +89,7 @@ func TestFaultsNeitherDoubleNorReorder(t *testing.T) {
 	}
 }
 
-// stalling is a connection whose writes wait for the gate, piece by piece.
+// stalling is a connection whose writes block until the test releases them, piece by piece.
 type stalling struct {
 	net.Conn
 	gate func()
@@ -172,7 +172,7 @@ func TestSendEndedByItsContext(t *testing.T) {
 			_, err := p.Send(context.Background(), text("orders", "first").To(0))
 			require.NoError(t, err)
 
-			// In the air: nobody knows.
+			// In flight: the outcome is unknown.
 			l.setFault(func(int, *message.ProduceRequest) misdeed { return misdeed{delay: time.Second} })
 			ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 			began := time.Now()

@@ -12,9 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// The rest of what the runner does: it follows the topology, gets producer ids, flushes and aborts.
+// This file has the loop's work beside sending: metadata updates, producer ids, flushes and aborts.
 
-// follow takes over a new topology.
+// applyTopology updates all topics from the client's latest metadata.
 func (l *loop) follow() {
 	for _, t := range *l.p.topics.Load() {
 		l.learn(t)
@@ -22,7 +22,7 @@ func (l *loop) follow() {
 	l.forgetIdle()
 }
 
-// refresh asks for new metadata. Topics that are gone may be created again if records wait for them.
+// refresh requests new metadata. If records wait for a deleted topic, the request lets the broker auto-create it.
 func (l *loop) refresh() {
 	top := l.p.cl.Topology()
 	for name, t := range *l.p.topics.Load() {
@@ -33,13 +33,13 @@ func (l *loop) refresh() {
 	l.p.cl.RefreshMetadata()
 }
 
-// learn brings one topic up to date and tells the machine of leaders that changed. It reads the newest topology
-// itself: an older one would look like a replaced topic.
+// updateTopic applies the latest metadata to one topic, and reports changed leaders to the machine. It reads the
+// topology itself, because a stale one would look like a recreated topic.
 func (l *loop) learn(t *topic) {
 	top := l.p.cl.Topology()
 	known := top.Topic(t.name)
 	if known == nil || len(known.Partitions) == 0 {
-		for _, pt := range *t.parts.Load() { // deleted, or nobody knows at present
+		for _, pt := range *t.parts.Load() { // the topic is deleted, or missing from the metadata
 			l.lead(pt, -1, -1)
 		}
 		return
@@ -61,7 +61,7 @@ func (l *loop) learn(t *topic) {
 	}
 	for _, pt := range parts {
 		if !pt.known {
-			l.lead(pt, -1, -1) // metadata left it out
+			l.lead(pt, -1, -1) // the metadata does not list this partition
 		}
 	}
 	if s := t.sticky.Load(); s != nil && s.leader < 0 {
@@ -77,7 +77,7 @@ func (l *loop) lead(pt *part, leader, epoch int32) {
 	l.event(machine.Event{Kind: machine.LeaderChanged, Partition: pt.m, Leader: leader, LeaderEpoch: epoch})
 }
 
-// askProducerID gets one on a goroutine that ends with the producer.
+// requestProducerID sends InitProducerId on a new goroutine, which stops when the producer does.
 func (l *loop) askProducerID() {
 	p := l.p
 	p.life.Add(1)
@@ -100,7 +100,8 @@ func (l *loop) askProducerID() {
 	}()
 }
 
-// noteBumps reports partitions that begin a new epoch, which happens when records before the next ones were lost.
+// noteBumps reports the partitions whose producer epoch was bumped. That happens after a batch failed or a topic was
+// recreated.
 func (l *loop) noteBumps(bumped []*machine.Partition) {
 	for _, mp := range bumped {
 		pt := mp.Owner.(*part)
@@ -118,7 +119,7 @@ func (l *loop) noteBumps(bumped []*machine.Partition) {
 	}
 }
 
-// flush counts the batches that are there and makes nobody linger; see Producer.Flush.
+// flush makes f wait for all current batches, and suspends linger.ms. See Producer.Flush.
 func (l *loop) flush(f *flush) {
 	l.event(machine.Event{Kind: machine.Hurried})
 	note := func(b *batch) {
@@ -139,11 +140,11 @@ func (l *loop) flush(f *flush) {
 			l.gather(pt, false, &l.events)
 		}
 	}
-	// Callbacks that are due already come before this in the teller's line.
+	// f also waits for the callbacks that are already queued.
 	l.p.teller.addFlush(f)
 }
 
-// abort gives up every record, because of cause.
+// abort fails every record with cause.
 func (l *loop) abort(cause error) {
 	for _, r := range slices.Clone(l.flying) {
 		l.revoke(r)
@@ -155,5 +156,5 @@ func (l *loop) abort(cause error) {
 		}
 	}
 	l.event(machine.Event{Kind: machine.Aborted, Err: fmt.Errorf("%w: %w", ErrClosed, cause)})
-	l.now() // every verdict is in the teller's line then
+	l.now() // after this step, every batch is in the callback queue
 }

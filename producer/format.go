@@ -55,7 +55,7 @@ func (f format) encoder() Encoder[any] {
 	return formats[f]
 }
 
-// dynamic makes an encoder of any out of one for T.
+// dynamic wraps an encoder for T so that it accepts any value and checks its type.
 func dynamic[T any](encode Encoder[T]) Encoder[any] {
 	return func(dst []byte, v any) ([]byte, bool, error) {
 		switch x := v.(type) {

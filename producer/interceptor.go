@@ -23,14 +23,15 @@ type Interceptor interface {
 	OnEnd(ctx context.Context, r *Record, ack Ack, err error)
 }
 
-// watched is a record that interceptors have seen. A producer without interceptors makes none.
+// interceptedRecord keeps a record and its contexts from OnSend to OnEnd. A producer without interceptors allocates
+// none.
 type watched struct {
 	record   Record
 	contexts []context.Context // one for each interceptor whose OnSend has run
 	room     [1]context.Context
 }
 
-// intercepted lets the interceptors see the record, and then puts it into the buffer.
+// intercept runs each interceptor's OnSend, and then adds the record to the buffer.
 func (p *Producer) intercepted(ctx context.Context, r Record, done func(Ack, error), w *waiter, wait bool, txn uint64) (*watched, error) {
 	x := &watched{record: r}
 	x.record.Headers = slices.Clip(r.Headers) // an append must not write to the caller's array
@@ -51,7 +52,7 @@ func (p *Producer) intercepted(ctx context.Context, r Record, done func(Ack, err
 	return x, nil
 }
 
-// refused tells the interceptors of a record that is in no batch.
+// notifyRejected calls the interceptors' OnEnd for a record that failed outside a batch. It returns err.
 func (p *Producer) refused(x *watched, err error) error {
 	part, _ := x.record.Partition()
 	p.tellInterceptors(x, Ack{Topic: x.record.Topic, Partition: part, Offset: -1, Timestamp: x.record.Timestamp}, err)

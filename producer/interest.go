@@ -9,19 +9,20 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// idleTopic is how long a topic may go without records before the producer forgets it, as in Java (metadata.max.idle.ms).
-// Every metadata request names all topics that a client keeps track of, and makes a broker create those that were deleted.
+// idleTopic is how long a topic may go without records before the producer stops requesting its metadata
+// (metadata.max.idle.ms in Java). Metadata requests name all tracked topics, and can make a broker auto-create a
+// deleted one.
 const idleTopic = 5 * time.Minute
 
-// interest is why the client keeps track of a topic for a producer.
+// interest holds the reasons why the producer needs a topic's metadata.
 type interest struct {
-	calls int       // that wait for the topic
-	used  bool      // it had records lately
-	asked time.Time // by TrySubmit, which does not wait
+	calls int       // calls that wait for the metadata
+	used  bool      // the topic had records recently
+	asked time.Time // last TrySubmit that found no metadata
 }
 
-// want makes the client keep track of a topic. Each call that waits for the topic ends with unwant. want returns false if the
-// producer is closed.
+// want makes the client track a topic's metadata. A caller that sets wait must call unwant afterwards. want returns
+// false if the producer is closed.
 func (p *Producer) want(name string, wait bool) bool {
 	p.topicsMu.Lock()
 	defer p.topicsMu.Unlock()
@@ -46,7 +47,8 @@ func (p *Producer) unwant(name string) {
 	}
 }
 
-// interestIn finds or begins the interest in a topic. topicsMu is held, and the producer not closed.
+// interestIn returns the entry of a topic, and starts tracking the topic if it is new. The caller holds topicsMu, and
+// the producer is not closed.
 func (p *Producer) interestIn(name string) *interest {
 	it := p.wanted[name]
 	if it == nil {
@@ -57,7 +59,7 @@ func (p *Producer) interestIn(name string) *interest {
 	return it
 }
 
-// dropUnwanted ends an interest that has no reason left. topicsMu is held.
+// dropUnwanted stops tracking a topic that is no longer needed. The caller holds topicsMu.
 func (p *Producer) dropUnwanted(name string, it *interest) {
 	if it.calls == 0 && !it.used && time.Since(it.asked) >= idleTopic {
 		delete(p.wanted, name)
@@ -65,7 +67,7 @@ func (p *Producer) dropUnwanted(name string, it *interest) {
 	}
 }
 
-// wantNothing ends all interests, when the producer closes.
+// wantNothing stops tracking all topics when the producer closes.
 func (p *Producer) wantNothing() {
 	p.topicsMu.Lock()
 	defer p.topicsMu.Unlock()
@@ -73,7 +75,7 @@ func (p *Producer) wantNothing() {
 	p.wanted = nil
 }
 
-// forgetIdle ends the interest in topics that have had no record for a while. It runs after each metadata answer.
+// forgetIdle stops tracking topics that have had no record for idleTopic. It runs after each metadata update.
 func (l *loop) forgetIdle() {
 	p := l.p
 	p.topicsMu.Lock()
@@ -91,7 +93,7 @@ func (l *loop) forgetIdle() {
 	}
 }
 
-// busy returns whether the topic has records without a verdict.
+// busy reports whether the topic has records that have not completed.
 func (t *topic) busy() bool {
 	for _, pt := range *t.parts.Load() {
 		pt.mu.Lock()
@@ -104,8 +106,8 @@ func (t *topic) busy() bool {
 	return false
 }
 
-// noteUse notes when a topic had its last record. A forgotten topic is wanted again: its record came by TrySubmit, or while the
-// topic was being forgotten.
+// noteUse records the time of a topic's latest record. It resumes tracking a topic that was dropped as idle. Such a
+// topic gets records from TrySubmit, or from a call that raced with forgetIdle.
 func (l *loop) noteUse(t *topic, e *machine.Event) {
 	if n := len(e.Batches); n > 0 {
 		t.used = e.Batches[n-1].Created
@@ -117,7 +119,7 @@ func (l *loop) noteUse(t *topic, e *machine.Event) {
 	}
 }
 
-// remember begins the interest in a forgotten topic again.
+// remember resumes tracking the metadata of a topic that was dropped as idle.
 func (l *loop) remember(t *topic) {
 	p := l.p
 	p.topicsMu.Lock()
@@ -128,7 +130,7 @@ func (l *loop) remember(t *topic) {
 	}
 }
 
-// relearn brings a forgotten topic up to date. Other submitters may use it then.
+// relearn updates a topic that was dropped as idle, and then makes it usable again.
 func (l *loop) relearn(t *topic) {
 	t.used = time.Now()
 	l.learn(t)

@@ -17,8 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A metadata request makes a broker create the topics that it names. So a producer must not ask for ever for a topic that it
-// used once.
+// A metadata request can make a broker create the topics that it names. So a producer must stop requesting a topic that
+// it no longer uses.
 func TestDeletedTopicStaysDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, p := start(t, []fakebroker.Option{fakebroker.Topic("orders", 3)})
@@ -37,7 +37,7 @@ func TestDeletedTopicStaysDeleted(t *testing.T) {
 	})
 }
 
-// A topic without records for long is asked for again with the next one. Its records go on in order, once.
+// The metadata of an idle topic is requested again with its next record. Records are still written once and in order.
 func TestIdleTopicIsForgottenAndRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLogs(t, "orders")
@@ -58,7 +58,7 @@ func TestIdleTopicIsForgottenAndRemembered(t *testing.T) {
 	})
 }
 
-// Nobody asks for a topic that does not exist once the last call for it has failed.
+// The client stops requesting a missing topic once the last call for it has failed.
 func TestFailedSendLeavesNoRequestsBehind(t *testing.T) {
 	for name, send := range map[string]func(p *producer.Producer) error{
 		"Send": func(p *producer.Producer) error {

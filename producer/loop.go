@@ -9,40 +9,41 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// loop drives the machine. It has an inbox, and whoever finds nobody at work may become the runner: the producer's
-// own goroutine (wake-ups from Submit, timers), a Send that waits anyway, a connection's reader that has an answer.
-// There is one runner at a time, so the machine has one owner, and a waiting Send costs no goroutine switch on its way
-// out. Nothing the runner does blocks.
+// loop drives the state machine. Other goroutines put work into its inbox.
+//
+// At most one goroutine runs the loop at a time, so the machine needs no lock. Any goroutine may take over an idle
+// loop: the producer's own (for Submit and timers), a caller of Send, a connection's reader with a response, or a
+// compressor. This saves Send a goroutine switch in each direction. Code that runs in the loop never blocks.
 type loop struct {
 	p *Producer
-	m *machine.Machine // the runner's
+	m *machine.Machine // only for the goroutine that runs the loop
 
 	mu       sync.Mutex
 	running  bool
 	controls []func()
-	news     []*part // have something to gather
+	news     []*part // partitions with a newly opened or sealed batch
 	replies  []*request
-	packed   []*batch // compressed
+	packed   []*batch // batches whose compression has finished
 	deadline time.Time
-	asleep   time.Time // until when the goroutine sleeps
+	asleep   time.Time // when the producer's goroutine will wake up by itself
 
-	begun atomic.Pointer[machine.Event] // a transaction that takes records, and that the machine does not know yet
+	begun atomic.Pointer[machine.Event] // a transaction that has begun, until the machine is told
 
-	wake chan struct{} // to the goroutine, capacity 1
+	wake chan struct{} // wakes the producer's goroutine; capacity 1
 	stop chan struct{} // closed by Close
 
-	// the runner's scratch
+	// Only for the goroutine that runs the loop.
 	doing    inbox
 	events   []machine.Event
 	gathered []*machine.Batch
 	extra    []machine.Event    // from effects, for the next step
-	flying   []*request         // issued, not answered
-	over     []*machine.Request // revoked, to be recycled after the step
-	implicit bool               // the open transaction's; see transactional.go
+	flying   []*request         // issued and without a response
+	over     []*machine.Request // cancelled requests, to be recycled after the step
+	implicit bool               // leaders add partitions to the open transaction (KIP-890)
 	response response
 }
 
-// inbox is what a runner takes at once.
+// inbox is the work of one iteration of the loop.
 type inbox struct {
 	controls []func()
 	news     []*part
@@ -85,7 +86,8 @@ func (l *loop) main() {
 	}
 }
 
-// runAsGoroutine takes a turn even with an empty inbox, because time may have passed.
+// runAsGoroutine runs the loop on the producer's goroutine. It runs once even with an empty inbox, because a deadline
+// may have passed.
 func (l *loop) runAsGoroutine() {
 	l.mu.Lock()
 	if l.running {
@@ -97,7 +99,7 @@ func (l *loop) runAsGoroutine() {
 	l.run(true)
 }
 
-// runInline makes the caller the runner unless there is one.
+// runInline runs the loop on the caller's goroutine, unless it is already running.
 func (l *loop) runInline() {
 	l.mu.Lock()
 	if l.running {
@@ -109,10 +111,10 @@ func (l *loop) runInline() {
 	l.run(false)
 }
 
-// turns bounds how long a goroutine that has other work stays the runner.
+// maxInlineTurns limits how many iterations runInline does before it leaves the rest to the producer's goroutine.
 const turns = 32
 
-// run works until the inbox is empty. running is set and is ours.
+// run processes the inbox until it is empty. The caller has set l.running. own is true on the producer's goroutine.
 func (l *loop) run(own bool) {
 	for n := 0; ; n++ {
 		l.mu.Lock()
@@ -139,7 +141,7 @@ func (l *loop) empty() bool {
 	return len(l.controls)+len(l.news)+len(l.replies)+len(l.packed) == 0
 }
 
-// turn does what is in l.doing. Controls come first: they make partitions known.
+// processInbox handles l.doing. Control functions run first, because they introduce new partitions to the machine.
 func (l *loop) turn() {
 	l.events = l.events[:0]
 	for i, f := range l.doing.controls {
@@ -159,7 +161,8 @@ func (l *loop) turn() {
 		b.m.Size = b.size()
 		l.events = append(l.events, machine.Event{Kind: machine.Prepared, Batch: &b.m})
 	}
-	// One that failed unwritten may have been called back since. The machine knows of its end, and may use r.m for another request.
+	// Skip requests that were revoked after they failed unwritten. The machine already knows that they ended, and may
+	// have reused r.m.
 	l.doing.replies = slices.DeleteFunc(l.doing.replies, func(r *request) bool { return r.written.Load() == revoked })
 	for _, r := range l.doing.replies {
 		l.landed(r)
@@ -175,8 +178,8 @@ func (l *loop) turn() {
 	l.recycle()
 }
 
-// gather adds the news of a part to events, and returns that event. Its records may be those of a transaction that has begun during
-// this turn, so the machine hears of that first.
+// gather appends a partition's Gathered event to events and returns it. The records may belong to a transaction that
+// began during this iteration, so a pending Begun event goes first.
 func (l *loop) gather(pt *part, seal bool, events *[]machine.Event) *machine.Event {
 	e := pt.gather(seal, &l.gathered)
 	l.takeBegun(events)
@@ -184,14 +187,14 @@ func (l *loop) gather(pt *part, seal bool, events *[]machine.Event) *machine.Eve
 	return &(*events)[len(*events)-1]
 }
 
-// now makes a step of its own of what has happened in this turn, for those who cannot go on before it.
+// stepNow passes the events collected so far to the machine, for callers that depend on the result.
 func (l *loop) now() {
 	l.step()
 	l.events = l.events[:0]
 	l.recycle()
 }
 
-// recycle hands back the requests that were revoked before the last step.
+// recycle returns the requests that were revoked before the last step to the machine's pool.
 func (l *loop) recycle() {
 	for i, m := range l.over {
 		l.m.Recycle(m)
@@ -200,7 +203,7 @@ func (l *loop) recycle() {
 	l.over = l.over[:0]
 }
 
-// step lets the machine decide about l.events and does what it says, until it says nothing more.
+// step passes l.events to the machine and carries out the effects. It repeats while the effects produce new events.
 func (l *loop) step() {
 	now := time.Now()
 	if !now.Before(l.m.ExpireAt()) {
@@ -227,7 +230,7 @@ func (l *loop) step() {
 			l.discard(mb.Owner.(*batch))
 		}
 		if l.p.txnID != nil {
-			l.tellSession(eff) // before the verdicts: a flush that waits for those must not come back first
+			l.tellSession(eff) // before the callbacks, so that a flush cannot return before a failure is known
 		}
 		for i := range eff.Verdicts {
 			l.conclude(&eff.Verdicts[i])
@@ -249,8 +252,8 @@ func (l *loop) step() {
 	}
 }
 
-// release frees a batch's memory; its callbacks may still have to be called. When they are far behind, the memory is kept
-// until they have been called: that bounds the teller's line.
+// release frees a batch's memory, possibly before its callbacks have run. If the callback queue is over its limit, the
+// memory stays in use until they have run. That backpressure bounds the queue.
 func (l *loop) release(b *batch) {
 	if !b.judged && l.p.teller.behind() {
 		b.late = true
@@ -260,7 +263,7 @@ func (l *loop) release(b *batch) {
 	l.p.let(b)
 }
 
-// discard ends a batch that comes to no verdict.
+// discard frees a batch that has no callbacks to run, because it was split or emptied.
 func (l *loop) discard(b *batch) {
 	for _, f := range b.flushes {
 		f.less()
@@ -270,7 +273,8 @@ func (l *loop) discard(b *batch) {
 	l.p.let(b)
 }
 
-// tell puts a part into the inbox. Submitters call it when add said so.
+// notify reports a changed partition to the loop. It wakes the loop if wake is set, or if a new batch is due before the
+// loop's timer.
 func (l *loop) tell(pt *part, wake bool, opened time.Time, fresh bool) {
 	l.mu.Lock()
 	if fresh {
@@ -282,7 +286,7 @@ func (l *loop) tell(pt *part, wake bool, opened time.Time, fresh bool) {
 	l.mu.Unlock()
 }
 
-// signal wakes the goroutine.
+// signal wakes the producer's goroutine.
 func (l *loop) signal() {
 	select {
 	case l.wake <- struct{}{}:
@@ -290,7 +294,7 @@ func (l *loop) signal() {
 	}
 }
 
-// control makes the runner call f.
+// control schedules f to run in the loop.
 func (l *loop) control(f func()) {
 	l.mu.Lock()
 	l.controls = append(l.controls, f)
@@ -300,10 +304,10 @@ func (l *loop) control(f func()) {
 	l.mu.Unlock()
 }
 
-// event is control for a machine event; only for callers that run on the runner's side already.
+// event queues an event for the machine's next step. Only code that runs in the loop may call it.
 func (l *loop) event(e machine.Event) { l.events = append(l.events, e) }
 
-// replied puts an answered request into the inbox and works on it, on the connection's goroutine.
+// replied adds a finished request to the inbox, and runs the loop on the connection's goroutine if it is idle.
 func (l *loop) replied(r *request) {
 	l.mu.Lock()
 	l.replies = append(l.replies, r)
@@ -311,7 +315,7 @@ func (l *loop) replied(r *request) {
 	l.runInline()
 }
 
-// prepared puts a compressed batch into the inbox and works on it, on the packer's goroutine.
+// prepared adds a compressed batch to the inbox, and runs the loop on the compressor's goroutine if it is idle.
 func (l *loop) prepared(b *batch) {
 	l.mu.Lock()
 	l.packed = append(l.packed, b)

@@ -29,7 +29,7 @@ func (e *LostError) Error() string {
 // Unwrap returns why the first record failed.
 func (e *LostError) Unwrap() error { return e.Err }
 
-// count is "5 records of orders (2 of them may be in the log)".
+// count returns a text such as "5 records of orders (2 perhaps written)".
 func (e *LostError) count() string {
 	n := e.NotWritten + e.Unknown
 	text := fmt.Sprintf("%d records of %s", n, listed(e.Topics))
@@ -68,27 +68,28 @@ func (e *LostError) add(n int, o machine.Outcome, topic string, err error) {
 	}
 }
 
-// losses counts failed records that nobody else may hear about: those without a callback, and those that Close gives up,
-// because the error of a deferred Close is often ignored. It writes them to the log, one line for each burst.
+// losses counts failed records that could go unnoticed, for the error of Close: those without a callback, and those
+// that fail during Close. It also logs the former, one line per burst, because programs often ignore the error of a
+// deferred Close.
 type losses struct {
 	p *Producer
 
 	mu     sync.Mutex
 	all    LostError   // for the error of Close
-	burst  LostError   // not in the log yet
-	timer  *time.Timer // writes the burst; nil while there is none
-	quiet  time.Time   // the next line comes no sooner
+	burst  LostError   // not logged yet
+	timer  *time.Timer // logs the burst; nil while there is none
+	quiet  time.Time   // earliest time of the next log line
 	closed bool
 }
 
 const (
 	// burstTime is how long failures are collected before the first line.
 	burstTime = time.Second
-	// burstPause lies between two lines.
+	// burstPause is the least time between two log lines.
 	burstPause = time.Minute
 )
 
-// note takes the records of a batch that failed. It runs on the loop.
+// note counts the records of a failed batch. It runs in the loop.
 func (s *losses) note(b *batch, o machine.Outcome) {
 	unheard := s.p.unheard(b)
 	lost := unheard
@@ -111,8 +112,8 @@ func (s *losses) note(b *batch, o machine.Outcome) {
 	}
 }
 
-// unheard counts the records of a failed batch whose error reaches nobody: they have no callback, or their Send has returned
-// before. The owner of a transaction hears of all.
+// unreported counts the records of a failed batch whose error reaches no caller: they have no callback, or their Send
+// has already returned. In a transaction it is zero, because package txn sees every failure.
 func (p *Producer) unheard(b *batch) int {
 	if p.txnID != nil {
 		return 0
@@ -126,11 +127,11 @@ func (p *Producer) unheard(b *batch) int {
 	return n
 }
 
-// cause is why a batch failed, without the words for the outcome.
+// cause returns why a batch failed, without the ErrNotWritten or ErrOutcomeUnknown wrapper.
 func (c *conclusion) cause() error {
 	err := c.err
 	for _, one := range c.refused {
-		err = one // says more than the error of the other records
+		err = one // more specific than the error of the other records
 		break
 	}
 	var op *client.OpError
@@ -140,7 +141,7 @@ func (c *conclusion) cause() error {
 	return err
 }
 
-// write puts the burst into the log.
+// write logs the failures since the last line.
 func (s *losses) write() {
 	s.mu.Lock()
 	burst := s.burst

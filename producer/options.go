@@ -11,7 +11,7 @@ import (
 //	producer.New(cl, func(c *producer.Config) { c.MaxBlock = time.Second })
 type Option func(*Config)
 
-// apply lets options change the configuration; nil ones do nothing.
+// apply runs the options in order, skipping nil ones.
 func (c *Config) apply(opts []Option) {
 	for _, o := range opts {
 		if o != nil {
@@ -23,8 +23,8 @@ func (c *Config) apply(opts []Option) {
 // Acks sets how many replicas must have a record before it counts as written (acks). The default is AcksAll.
 func Acks(a RequiredAcks) Option { return func(c *Config) { c.Acks = a } }
 
-// Idempotent sets whether retries are free of duplicates (enable.idempotence). That is the default. Idempotent(true) makes New
-// report settings that rule it out.
+// Idempotent sets whether retries are free of duplicates (enable.idempotence). It is on by default, unless another
+// setting conflicts with it. With Idempotent(true), New returns an error for such a conflict.
 func Idempotent(on bool) Option {
 	return func(c *Config) { c.Idempotence, c.idempotenceAsked = on, on }
 }
@@ -35,8 +35,8 @@ func Linger(d time.Duration) Option { return func(c *Config) { c.Linger = d } }
 // BatchSize sets the size in bytes at which a batch is full (batch.size). The default is 16384.
 func BatchSize(bytes int) Option { return func(c *Config) { c.BatchSize = bytes } }
 
-// BufferMemory sets how many bytes of records may wait for their acknowledgement (buffer.memory). The default is 32 MiB. When the
-// buffer is full, Send and Submit wait.
+// BufferMemory sets how many bytes of records may wait for their acknowledgement (buffer.memory). The default is 32
+// MiB. When the buffer is full, Send and Submit wait (backpressure).
 func BufferMemory(bytes int64) Option { return func(c *Config) { c.BufferMemory = bytes } }
 
 // MaxRequestSize sets the largest request, and so the largest record, in bytes (max.request.size). The default is 1 MiB. The

@@ -24,7 +24,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// numbered submits records with the numbers [from, to) and reports any verdict but success.
+// numbered submits records with the numbers [from, to), and fails the test if one of them fails.
 func numbered(t *testing.T, p *producer.Producer, from, to int) {
 	t.Helper()
 	for i := from; i < to; i++ {
@@ -47,7 +47,7 @@ func inOrder(t *testing.T, k *fakebroker.Cluster, n int) {
 	}
 }
 
-// A broker that dies while it has a request of any kind in hand stops nobody for good.
+// The producer recovers when a broker dies while it handles a request of any kind.
 func TestBrokerIsKilledAtEachStep(t *testing.T) {
 	for _, key := range []wire.Key{wire.KeyApiVersions, wire.KeyMetadata, wire.KeyInitProducerId, wire.KeyProduce} {
 		for nth := 1; nth <= 2; nth++ {
@@ -78,7 +78,7 @@ func TestBrokerIsKilledAtEachStep(t *testing.T) {
 	}
 }
 
-// A peer that answers garbage for a while costs time, and neither records nor order.
+// Malformed responses delay records, but do not lose or reorder them.
 func TestGarbageAnswersNeitherLoseNorDouble(t *testing.T) {
 	for name, garbage := range map[string][]byte{
 		"huge length":  {0x7f, 0xff, 0xff, 0xff, 1, 2, 3},
@@ -91,7 +91,7 @@ func TestGarbageAnswersNeitherLoseNorDouble(t *testing.T) {
 				var n atomic.Int32
 				l.Peer = wiretest.NewCluster(1, func(r *wiretest.Request) message.Response {
 					answer := l.answer(r)
-					if r.Key == wire.KeyProduce && n.Add(1)%3 == 1 { // applied, and answered with garbage
+					if r.Key == wire.KeyProduce && n.Add(1)%3 == 1 { // the batch is written, and the response is malformed
 						return wiretest.Bytes(garbage)
 					}
 					return answer

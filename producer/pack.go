@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// packer compresses sealed batches, off the submitters' goroutines and off the loop. Its goroutines come when there
-// is work and go when there is none; at most as many as there are processors.
+// compressPool compresses sealed batches, so that neither Submit nor the loop has to. It starts up to GOMAXPROCS
+// goroutines on demand, and they exit when the queue is empty.
 type packer struct {
 	p    *Producer
 	c    *compress.Compressor
@@ -18,7 +18,7 @@ type packer struct {
 	mu      sync.Mutex
 	queue   []*batch
 	busy    int
-	scratch [][]byte // of those who are not at work, one each at most
+	scratch [][]byte // output buffers left by workers that have exited
 }
 
 func newPacker(p *Producer) (*packer, error) {
@@ -68,7 +68,7 @@ func (k *packer) work() {
 	}
 }
 
-// pack compresses b by way of scratch, so that the memory b holds afterwards is no more than it needs.
+// compress compresses b into scratch and then copies the result, so that b keeps only the memory that it needs.
 func (k *packer) pack(b *batch, scratch []byte) []byte {
 	if n := b.b.Size() / 2; cap(scratch) < n {
 		scratch = make([]byte, 0, n)
@@ -79,7 +79,7 @@ func (k *packer) pack(b *batch, scratch []byte) []byte {
 	return scratch
 }
 
-// stop drops what is queued: nobody waits for it any more.
+// stop drops the queued batches. They have already failed.
 func (k *packer) stop() {
 	k.mu.Lock()
 	defer k.mu.Unlock()

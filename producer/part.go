@@ -10,39 +10,39 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// part is one partition. Its lock is the only one that submitters of a record take, and it is held for the time of
-// encoding one record; nothing blocks under it.
+// part is the producer's buffer for one partition. Appending a record to an open batch takes only this lock, for as
+// long as it takes to encode the record. Nothing blocks while it is held.
 type part struct {
 	mu     sync.Mutex
 	open   *batch // records are appended to it
 	p      *Producer
-	news   bool // the loop has been told that there is something to gather
-	urgent bool // somebody waits for the open batch
+	news   bool // the partition is in the loop's inbox
+	urgent bool // a Send waits for the open batch
 	closed bool
-	hint   int      // bytes the last batch came to: the room the next one starts with
-	filled int      // bytes since the sticky partitioner came here
-	sealed []*batch // closed by submitters, not yet seen by the loop
+	hint   int      // size of the previous batch, as the initial capacity of the next
+	filled int      // bytes since the sticky partitioner chose this partition
+	sealed []*batch // sealed, and not yet gathered by the loop
 
 	topic *topic
 	index int32
 
-	queued  atomic.Int32 // batches without a verdict, for adaptive partitioning
-	blocked atomic.Int64 // since when (Unix ns) the oldest of them waits untaken; 0: none
+	queued  atomic.Int32 // batches that have not completed, for adaptive partitioning
+	blocked atomic.Int64 // since when (Unix ns) a batch has waited to be sent; 0 if none does
 	rack    atomic.Pointer[string]
 
-	// the loop's own
+	// Only the loop uses these.
 	m      *machine.Partition
-	slot   int  // index in the request whose answer is being decoded
-	known  bool // the machine has been told a leader
+	slot   int  // index in the request whose response is being decoded
+	known  bool // the machine has had a LeaderChanged event for this partition
 	leader int32
 	epoch  int32
 }
 
-// overhead bounds what a record takes beside key, value and headers: seven varints of 5 bytes at most, the timestamp
-// delta of 10, attributes.
+// overhead is the most bytes that a record needs beside its key, value and headers: five varints of 5 bytes, 10 for the
+// timestamp delta, and 1 for the attributes.
 const overhead = 5 + 1 + 10 + 5 + 5 + 5 + 5
 
-// bound is an upper bound of a record's size in a batch.
+// maxSize returns an upper bound of a record's size in a batch.
 func bound(r *Record) int {
 	n := overhead + len(r.Key) + len(r.Value)
 	for i := range r.Headers {
@@ -51,22 +51,23 @@ func bound(r *Record) int {
 	return n
 }
 
-// added says what became of part.add.
+// addResult is the result of part.add.
 type added struct {
 	need   int       // bytes of memory that are missing; nothing was added
 	closed bool      // the producer is closed; nothing was added
-	over   bool      // the record's transaction takes no more; nothing was added
-	wake   bool      // the loop should look now
-	opened time.Time // a batch was opened; the loop should look when it has lingered
-	fresh  bool      // the loop does not know yet that there is anything to look at here
+	over   bool      // the record's transaction takes no more records; nothing was added
+	wake   bool      // the loop should run now
+	opened time.Time // if not zero, a batch was opened, and the loop should run after linger.ms
+	fresh  bool      // the partition must be put into the loop's inbox
 }
 
-// add appends a record to the open batch: the whole hot path. size is bound(r). chunk is memory that was waited for
-// after an earlier call returned need, or nil; it is used or put back. txn is the number of the record's transaction.
+// add appends a record to the open batch. This is the hot path. size is maxSize(r), and txn is the number of the
+// record's transaction. chunk is nil, or memory that the caller has waited for after an earlier call set need. add uses
+// or frees it.
 func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *watched, chunk []byte, txn uint64) (res added) {
 	p := pt.p
 	pt.mu.Lock()
-	if pt.closed || p.gate.Load() != txn { // under the lock: whoever takes it after the gate was closed sees all records
+	if pt.closed || p.gate.Load() != txn { // checked under the lock, so that no record can slip in after a flush
 		res.closed, res.over = pt.closed, !pt.closed
 		pt.mu.Unlock()
 		p.mem.Put(chunk)
@@ -96,7 +97,8 @@ func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *wa
 		}
 		before := b.b.Size()
 		if b.b.TryAppend(limit, ts, r.Key, r.Value, r.Headers.wire()) {
-			// Full when another record like this one would not fit: waiting for it to try costs only time.
+			// Seal the batch now if another record of this size would not fit. Waiting for that record would only add
+			// latency.
 			if n := b.b.Size(); n+n-before > p.cfg.BatchSize {
 				pt.seal(b)
 				res.wake = true
@@ -136,7 +138,7 @@ func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *wa
 	return res
 }
 
-// announce notes whether the loop has to be told to come here. The lock is held.
+// announce marks the partition as changed, and sets res.fresh if it was not. The caller holds the lock.
 func (pt *part) announce(res *added) {
 	if res.wake || !res.opened.IsZero() {
 		res.fresh = !pt.news
@@ -144,7 +146,7 @@ func (pt *part) announce(res *added) {
 	}
 }
 
-// lacking ends an add that needs n bytes of memory first. A batch may have been sealed on the way.
+// needMemory unlocks the partition and returns a result that asks for n bytes. add may already have sealed a batch.
 func (pt *part) lacking(res added, n int) added {
 	res.need = n
 	pt.announce(&res)
@@ -152,8 +154,8 @@ func (pt *part) lacking(res added, n int) added {
 	return res
 }
 
-// room is how much a new batch starts with: as much as the last one took, so that a busy partition does not copy and
-// an idle one does not hold memory.
+// initialCapacity returns the capacity for a new batch: the size of the previous one. So a busy partition avoids
+// copies, and a quiet one holds little memory.
 func (pt *part) room(size int) int {
 	return max(min(pt.hint, pt.p.cfg.BatchSize), record.HeaderSize+size)
 }
@@ -171,8 +173,8 @@ func (pt *part) seal(b *batch) {
 	}
 }
 
-// gather hands the loop what it has not seen: sealed batches in order, and since when the open one is open. With
-// close the open one is sealed first.
+// gather moves the newly sealed batches into a Gathered event, which also has the age of the open batch. With close it
+// seals the open batch first.
 func (pt *part) gather(close bool, into *[]*machine.Batch) (e machine.Event) {
 	pt.mu.Lock()
 	defer pt.mu.Unlock()
@@ -196,14 +198,13 @@ func (pt *part) gather(close bool, into *[]*machine.Batch) (e machine.Event) {
 	return e
 }
 
-// stalled: the oldest batch has waited for its broker for longer than d.
+// stalled reports whether a batch has waited longer than d to be sent.
 func (pt *part) stalled(d time.Duration) bool {
 	since := pt.blocked.Load()
 	return since != 0 && time.Since(time.Unix(0, since)) > d
 }
 
-// chunk gives memory for n bytes: the one at hand if it is large enough, else one from the account, nil if that is
-// empty.
+// chunk returns have if it can hold n bytes, or else a new chunk. It returns nil if buffer.memory is exhausted.
 func (p *Producer) chunk(have []byte, n int) []byte {
 	if have != nil {
 		if cap(have) >= n {

@@ -19,7 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// logs is a broker made of a scripted peer: it checks and keeps what is produced, idempotently, and misbehaves when told.
+// logs is a scripted broker. It validates and stores produced batches idempotently, and injects faults on demand.
 type logs struct {
 	t *testing.T
 	*wiretest.Peer
@@ -28,7 +28,7 @@ type logs struct {
 	parts  map[string]*logPart // "topic-partition"
 	nextID int64
 	count  int // produce requests so far
-	// fault, when set, is asked about each produce request, by number from 1.
+	// fault, if set, is called for each Produce request. They are numbered from 1.
 	fault func(n int, r *message.ProduceRequest) misdeed
 }
 
@@ -56,9 +56,9 @@ type seqRange struct {
 
 // misdeed is what happens to one produce request; the zero value is nothing.
 type misdeed struct {
-	code     errcode.Code // answer this
+	code     errcode.Code // respond with this error
 	apply    bool         // but append first
-	hangUp   bool         // close the connection instead of an answer
+	hangUp   bool         // close the connection instead of responding
 	delay    time.Duration
 	message  string
 	perIndex []message.BatchIndexAndErrorMessage

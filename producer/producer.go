@@ -31,38 +31,38 @@ type Producer struct {
 	unpacker *compress.Decompressor // for splitting and rebuilding batches
 
 	topicsMu  sync.Mutex           // for adding; reading needs none
-	wanted    map[string]*interest // in topics; under topicsMu
-	missing   map[string]bool      // topics that the log has called missing; under topicsMu
+	wanted    map[string]*interest // topics whose metadata is tracked; under topicsMu
+	missing   map[string]bool      // topics already logged as missing; under topicsMu
 	topics    atomic.Pointer[map[string]*topic]
-	lastTopic atomic.Pointer[topic] // the one sent to last: saves a look-up in a map
+	lastTopic atomic.Pointer[topic] // the last topic used, to save a map lookup
 
-	// Of transactions; see transactional.go. The gate is the number of the transaction that takes records, zero when
-	// none does and in a producer without transactions, whose records have the number zero.
+	// openTxn is the number of the transaction that accepts records, or zero. A producer without transactions keeps it
+	// at zero, and its records have the number zero.
 	gate  atomic.Uint64
 	txnID *string
 	hooks door.Hooks
 
-	rack string // for the sticky partitioner, empty when it does not care
+	rack string // client.rack for the sticky partitioner; empty unless RackAware
 
-	// Of closing; see close.go.
-	closed       atomic.Bool     // by the first Close
-	dead         chan struct{}   // closed when that one is through
-	closeErr     error           // of that one, once dead is closed
+	// Shutdown state.
+	closed       atomic.Bool     // set by the first Close
+	dead         chan struct{}   // closed when the first Close has finished
+	closeErr     error           // its result; valid once closeDone is closed
 	refusing     context.Context // ends when Close begins
 	refuse       context.CancelFunc
 	abandoned    context.Context // ends with Abandon
 	abandon      context.CancelCauseFunc
-	quit         context.Context // ends with the producer; for requests of its own
+	quit         context.Context // ends with the producer; for InitProducerId
 	quitNow      context.CancelFunc
-	life         sync.WaitGroup // goroutines that call nobody's code
+	life         sync.WaitGroup // all but the callback goroutine, which user code can block
 	losses       losses
 	stopTopology func()
 	detachMu     sync.Mutex
-	detach       func() // from the client; nil in a producer for transactions
+	detach       func() // unregisters from the client; nil in a transactional producer
 }
 
-// New makes a producer on a client. It does not connect: the first record does. The error lists all mistakes in the options, each as
-// a *client.FieldError. Call Close at the end; closing the client does it too.
+// New creates a producer on a client. It does not connect until the first record. The error lists all invalid options,
+// each as a *client.FieldError. Call Close at the end; closing the client does that too.
 func New(cl *client.Client, opts ...Option) (*Producer, error) {
 	cfg := DefaultConfig()
 	base := cl.Config()
@@ -82,7 +82,7 @@ func New(cl *client.Client, opts ...Option) (*Producer, error) {
 	return p, nil
 }
 
-// detached takes the producer off its client.
+// detachFromClient removes the producer from the list that Client.Close closes.
 func (p *Producer) detached() {
 	p.detachMu.Lock()
 	defer p.detachMu.Unlock()
@@ -147,7 +147,8 @@ func (p *Producer) Config() Config { return p.cfg }
 // Client returns the client that the producer uses.
 func (p *Producer) Client() *client.Client { return p.cl }
 
-// Warm looks up topics before the first record needs them. Then Send and Submit do not wait for that, and TrySubmit works at once.
+// Warm fetches the metadata of topics before their first record. Then Send and Submit do not wait for it, and TrySubmit
+// works at once.
 func (p *Producer) Warm(ctx context.Context, topics ...string) error {
 	if err := context.Cause(ctx); err != nil {
 		return notWritten(fmt.Errorf("warm: %w", err))
@@ -161,7 +162,7 @@ func (p *Producer) Warm(ctx context.Context, topics ...string) error {
 	return errors.Join(errs...)
 }
 
-// Partitions returns the number of partitions of a topic. It may have to ask a broker first.
+// Partitions returns the number of partitions of a topic. It waits for metadata if the topic is new to the producer.
 func (p *Producer) Partitions(ctx context.Context, name string) (int32, error) {
 	if err := context.Cause(ctx); err != nil {
 		return 0, notWritten(fmt.Errorf("partitions of %s: %w", name, err))

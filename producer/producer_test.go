@@ -266,8 +266,8 @@ func TestCloseTwiceAtOnce(t *testing.T) {
 	})
 }
 
-// Producers on one client ask for a topic at the same time: when one is closed, the client goes on to keep track of the
-// topic for the other.
+// Two producers on one client wait for the same topic. When one is closed, the client still tracks the topic for the
+// other.
 func TestClosedProducerTakesNoTopicFromAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLogs(t, "orders")

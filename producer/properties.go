@@ -99,7 +99,7 @@ func applyCodec(c *Config, v string) error {
 	return nil
 }
 
-// applyLevel keeps the level of one codec. Which of them holds is known when all keys have been read; see chooseLevel.
+// applyLevel stores the level of one codec. chooseLevel picks among them when all keys have been read.
 func applyLevel(codec Codec) func(*Config, string) error {
 	return func(c *Config, v string) error {
 		n, err := strconv.Atoi(v)
@@ -117,7 +117,7 @@ func applyLevel(codec Codec) func(*Config, string) error {
 	}
 }
 
-// chooseLevel takes over the level that the properties gave for the codec in use.
+// chooseLevel sets CompressionLevel from the property for the codec in use.
 func (c *Config) chooseLevel() {
 	if level, ok := c.levels[c.Compression]; ok {
 		c.CompressionLevel = level
@@ -136,7 +136,7 @@ func applyIdempotence(c *Config, v string) error {
 
 const clientsPackage = "org.apache.kafka.clients.producer."
 
-// applyPartitioner takes Kafka's class names and our own names.
+// applyPartitioner accepts the class names of Kafka's partitioners, and short names such as "random".
 func applyPartitioner(c *Config, v string) error {
 	name := strings.TrimPrefix(v, "class ")
 	switch strings.TrimPrefix(strings.TrimPrefix(name, clientsPackage), "internals.") {
@@ -156,7 +156,7 @@ func applyPartitioner(c *Config, v string) error {
 	return nil
 }
 
-// serializers are Kafka's own classes.
+// serializers maps the class names of Kafka's serializers to formats.
 var serializers = map[string]format{
 	"ByteArraySerializer": "bytes", "ByteBufferSerializer": "bytes", "BytesSerializer": "bytes",
 	"StringSerializer": "string", "ShortSerializer": "int16", "IntegerSerializer": "int32", "LongSerializer": "int64",
@@ -166,7 +166,7 @@ var serializers = map[string]format{
 
 const serializationPackage = "org.apache.kafka.common.serialization."
 
-// applyFormat takes Kafka's class names and our formats.
+// applyFormat accepts the class names of Kafka's serializers, and the keys of formats.
 func applyFormat(field func(*Config) *format) func(*Config, string) error {
 	return func(c *Config, v string) error {
 		name := strings.TrimPrefix(strings.TrimPrefix(v, "class "), serializationPackage)

@@ -7,11 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// What happens to batches that cannot go as they are: too large for the broker, or with a record taken back. Both are
-// rare, so the batch is simply read and written again.
+// This file rebuilds batches that are too large for the broker, or that lose a record because its Send was cancelled.
+// Both are rare, so the batch is simply decoded and encoded again.
 
-// divide cuts a batch in two of about the same size, for a broker that found it too large. The pieces take over the
-// callbacks.
+// divide splits a batch that the broker rejected as too large into two with half of the records each. The pieces take
+// over the callbacks.
 func (l *loop) divide(b *batch) machine.Event {
 	half := int(b.m.Count) / 2
 	e := machine.Event{Kind: machine.Divided, Batch: &b.m}
@@ -29,21 +29,22 @@ func (l *loop) divide(b *batch) machine.Event {
 		}
 		x.async = -len(x.waiters)
 		for _, entry := range x.entries {
-			if entry.done != nil { // the loss of the others is for the log
+			if entry.done != nil { // records without a callback are counted by losses
 				x.async++
 			}
 		}
 		e.Batches = append(e.Batches, &x.m)
 	}
 	last := e.Batches[1].Owner.(*batch)
-	for _, f := range b.flushes { // both tell, whatever becomes of the two
+	for _, f := range b.flushes { // the second piece completes last, so flushes wait for that one
 		f.left.Add(1)
 		last.flushes = append(last.flushes, f)
 	}
 	return e
 }
 
-// rewrite makes a batch of those records of b that keep says. Entries and waiters are the caller's.
+// rewrite returns a new batch with the records of b for which keep returns true. The caller sets its entries and
+// waiters.
 func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 	p := l.p
 	it, err := record.Open(b.plain(), record.ReadOptions{Decompressor: p.unpacker, Limit: 1 << 30})
@@ -71,17 +72,18 @@ func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 	} else {
 		packed = x.b.Seal(record.NoProducer())
 	}
-	// From here on the batch is just bytes, in memory that is charged.
+	// Copy the bytes into memory that counts against buffer.memory, and drop the builder.
 	x.packed = append(p.mem.Force(len(packed))[:0], packed...)
 	x.b.Release()
 	x.m.Count, x.m.Size = int32(n), len(packed)
 	return x
 }
 
-// withdraw takes a waiting record back if no request has carried it yet, and answers the waiter in any case.
+// withdraw handles a Send whose context has ended. It removes the record if it cannot have reached a broker, and wakes
+// the Send in any case.
 func (l *loop) withdraw(w *waiter) {
 	l.mu.Lock()
-	if w.over { // the verdict was faster
+	if w.over { // the record has already completed
 		l.mu.Unlock()
 		return
 	}
@@ -95,13 +97,13 @@ func (l *loop) takeBack(w *waiter) machine.Outcome {
 	b := w.batch
 	pt := b.part
 	if r := l.carrier(&b.m); r != nil && l.revoke(r) {
-		l.now() // the batch waits again
+		l.now() // the machine puts the batch back into the queue
 	}
 	pt.mu.Lock()
-	ours := pt.open == b || slices.Contains(pt.sealed, b) // not the machine's yet
+	ours := pt.open == b || slices.Contains(pt.sealed, b) // not yet passed to the machine
 	if !ours && !b.m.Withdrawable() {
 		pt.mu.Unlock()
-		return machine.Unknown // in the air or in doubt, or being compressed and about to leave
+		return machine.Unknown // in flight, possibly written, or being compressed for sending
 	}
 	l.strike(b, w)
 	empty := len(b.entries) == 0
@@ -123,7 +125,7 @@ func (l *loop) takeBack(w *waiter) machine.Outcome {
 	return machine.NotWritten
 }
 
-// strike takes w's record out of a batch. The part's lock is held.
+// removeRecord removes w's record from a batch. The caller holds the partition's lock.
 func (l *loop) strike(b *batch, w *waiter) {
 	at := w.at
 	if len(b.watched) > 0 {
@@ -135,7 +137,7 @@ func (l *loop) strike(b *batch, w *waiter) {
 		return
 	}
 	x := l.rewrite(b, func(i int) bool { return i != at })
-	// Keep the batch, exchange what is in it.
+	// The machine refers to b, so keep b and replace its contents.
 	if b.packed != nil {
 		b.dropBuffer(l.p.mem)
 		b.packed, x.packed = x.packed, nil
@@ -153,7 +155,7 @@ func (l *loop) strike(b *batch, w *waiter) {
 	l.p.let(x)
 }
 
-// refill writes the records of x, which has fewer, into the builder of b, which goes on.
+// refill replaces the records in b's builder with those of x, so that b can take more records.
 func (l *loop) refill(b, x *batch) {
 	chunk := b.b.Release()
 	b.b.Reset(chunk[:0])

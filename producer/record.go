@@ -27,7 +27,8 @@ func (h Headers) Get(key string) []byte {
 	return nil
 }
 
-// wire gives the headers to the encoder without a copy. The conversion below compiles only while both structs are the same.
+// wire converts the headers for the encoder without a copy. The declaration below stops compiling if the two structs
+// differ.
 func (h Headers) wire() []record.Header {
 	return *(*[]record.Header)(unsafe.Pointer(&h))
 }
@@ -38,14 +39,15 @@ var _ = record.Header(Header{})
 type Record struct {
 	// Topic is required.
 	Topic string
-	// Key and Value may be nil, which is null, or empty. In a compacted topic, a null value deletes the key.
+	// Key and Value may be nil, which is null, or empty. In a compacted topic, a null value is a tombstone: it deletes
+	// the key.
 	Key, Value []byte
 	// Headers are optional.
 	Headers Headers
 	// Timestamp has a precision of milliseconds. Zero means now.
 	Timestamp time.Time
 
-	partition int32 // one more than the partition asked for, so that zero is no partition
+	partition int32 // the partition from To, plus one; zero if none was set
 }
 
 // To returns the record with its partition set. Without it, the partitioner chooses one, by default from the key.
@@ -61,8 +63,8 @@ func (r Record) Partition() (partition int32, ok bool) { return r.partition - 1,
 type Ack struct {
 	Topic     string
 	Partition int32
-	// Offset is -1 if the broker did not say. That happens with AcksNone, and when a retry finds that the record was already
-	// written.
+	// Offset is -1 if the broker did not report it. That happens with AcksNone, and can happen when a retry finds that
+	// the record was already written.
 	Offset int64
 	// Timestamp is that of the record. If the topic has message.timestamp.type=LogAppendTime, it is the broker's.
 	Timestamp time.Time

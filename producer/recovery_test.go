@@ -16,8 +16,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Whatever a broker says of an idempotent producer's id, epoch or sequence, the producer goes on (KIP-360): with the
-// next epoch or a new id, every record has one verdict, and what is told to be acknowledged is there once, in order.
+// An idempotent producer recovers from any error about its id, epoch or sequence, with a new epoch or id (KIP-360).
+// Every record gets one result, and acknowledged records are in the log once and in order.
 func TestIdempotentProducerNeverDies(t *testing.T) {
 	for _, code := range []errcode.Code{errcode.OutOfOrderSequenceNumber, errcode.UnknownProducerId, errcode.InvalidProducerEpoch,
 		errcode.InvalidProducerIdMapping, errcode.ProducerFenced} {

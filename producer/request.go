@@ -14,23 +14,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// request carries a machine.Request over a connection. It is reused with it, so issuing does not allocate.
+// request sends a machine.Request over a connection. Both are reused together, so sending does not allocate.
 type request struct {
 	p     *Producer
 	m     *machine.Request
 	call  seam.Call
 	reply seam.Reply
-	// written tells whether the connection has begun to write it; until then it can be called back.
+	// written is issued, begun or revoked. A request can be revoked until the connection begins to write it.
 	written atomic.Int32
 }
 
 const (
-	issued  = iota // not looked at by the connection yet
-	begun          // the connection reads the batches
-	revoked        // called back: it will not be written, and its end does not matter any more
+	issued  = iota // queued on the connection
+	begun          // the connection has begun to read the batches
+	revoked        // cancelled: it will not be written, and its Done is ignored
 )
 
-// errRevoked ends the attempt of a request that was called back.
+// errRevoked is the error of a request that was cancelled before it was written.
 var errRevoked = errors.New("no connection to the broker in time")
 
 // The versions of Produce this package writes: 3 is the first with magic 2 batches, 7 the first that takes zstd, 13
@@ -43,7 +43,7 @@ const (
 	implicitVersion = 12
 )
 
-// send issues a request. Its batches are put in the order of their topics first, which the machine does not mind.
+// send issues a Produce request. It first groups the batches by topic; the machine does not depend on their order.
 func (l *loop) send(mr *machine.Request) {
 	r, _ := mr.Owner.(*request)
 	if r == nil {
@@ -86,12 +86,12 @@ func (l *loop) send(mr *machine.Request) {
 
 func topicOf(mb *machine.Batch) *topic { return mb.Owner.(*batch).part.topic }
 
-// appendTo writes the body of a ProduceRequest, with the batches where they are. It runs on the connection's
-// goroutine, and checksums the batches there.
+// appendTo encodes the body of a Produce request. It refers to the batches instead of copying them. It runs on the
+// connection's goroutine, and computes their checksums there.
 //
 //	transactional id, acks, timeout, [ name or id, [ partition, records ] ]
 //
-// Compact lengths and empty tag sections from version 9 on.
+// From version 9 on, lengths are compact and each struct ends with an empty list of tagged fields.
 func (r *request) appendTo(v *seam.Vec, version int16) error {
 	if !r.written.CompareAndSwap(issued, begun) {
 		return errRevoked
@@ -157,23 +157,23 @@ func appendLen(b []byte, flexible bool, n int) []byte {
 	return wire.AppendArrayLen(b, n)
 }
 
-// done is the call's end; see seam.Call.
+// done is the request's seam.Call.Done.
 func (r *request) done(reply seam.Reply) {
 	if r.written.Load() == revoked {
-		return // the machine was told, and r is used for nothing else
+		return // revoke has already reported it to the machine, and r is not reused
 	}
 	r.reply = reply
 	r.p.loop.replied(r)
 }
 
-// revoke calls a request back that no connection has begun to write, and tells the machine in the next step. Its
-// batches are free at once: the connection will find it revoked and not look at them.
+// revoke cancels a request, unless the connection has begun to write it. The machine is told in the next step. The
+// batches are free at once, because the connection does not read those of a revoked request.
 func (l *loop) revoke(r *request) bool {
 	if !r.written.CompareAndSwap(issued, revoked) {
 		return false
 	}
 	m := r.m
-	m.Owner = nil // r stays with the client until its call ends
+	m.Owner = nil // r cannot be reused: the client holds it until its call ends
 	m.Err, m.Recalled = errRevoked, true
 	l.landed(r)
 	l.over = append(l.over, m)
@@ -181,8 +181,8 @@ func (l *loop) revoke(r *request) bool {
 	return true
 }
 
-// revokeExpired calls back what was never written of requests with batches whose time is up, so that those end as not
-// written instead of unknown.
+// revokeExpired cancels unwritten requests that contain an expired batch. Those batches then fail with ErrNotWritten
+// instead of ErrOutcomeUnknown.
 func (l *loop) revokeExpired(now time.Time) {
 	for _, r := range slices.Clone(l.flying) {
 		for _, mb := range r.m.Batches {
@@ -194,7 +194,7 @@ func (l *loop) revokeExpired(now time.Time) {
 	}
 }
 
-// carrier is the request in the air that carries a batch, nil if none does.
+// requestOf returns the request in flight that contains a batch, or nil.
 func (l *loop) carrier(mb *machine.Batch) *request {
 	for _, r := range l.flying {
 		if slices.Contains(r.m.Batches, mb) {
@@ -210,14 +210,15 @@ func (l *loop) landed(r *request) {
 	}
 }
 
-// response is the decoder's scratch.
+// response is reusable memory for decoding Produce responses.
 type response struct {
 	msg    message.ProduceResponse
 	reader wire.Reader
 	hints  []seam.LeaderHint
 }
 
-// decode fills in what the machine wants to know, and passes hints of new leaders on to the client.
+// decode stores the results of the response in the machine's request. It passes new leaders (KIP-951) and the throttle
+// time on to the client.
 func (r *request) decode(s *response) {
 	m := r.m
 	m.Results = slices.Grow(m.Results[:0], len(m.Batches))[:len(m.Batches)]
@@ -246,7 +247,7 @@ func (r *request) decode(s *response) {
 		tr := &s.msg.Responses[i]
 		t := r.topic(tr)
 		if t == nil {
-			continue // a topic we did not ask about
+			continue // the request did not have this topic
 		}
 		parts := *t.parts.Load()
 		for j := range tr.PartitionResponses {
@@ -256,7 +257,7 @@ func (r *request) decode(s *response) {
 			}
 			at := parts[pr.Index].slot
 			if at >= len(m.Batches) || m.Batches[at].Owner.(*batch).part != parts[pr.Index] {
-				continue // a partition we did not ask about
+				continue // the request did not have this partition
 			}
 			m.Results[at] = resultOf(pr)
 			if now := pr.CurrentLeader; now.LeaderId >= 0 {
@@ -273,7 +274,7 @@ func (r *request) decode(s *response) {
 	}
 }
 
-// topic is the topic of the request that a part of the answer is about. Brokers do not keep the order of a request.
+// topic finds the request's topic that tr refers to, or returns nil. Brokers do not keep the order of the request.
 func (r *request) topic(tr *message.TopicProduceResponse) *topic {
 	var last *topic
 	for _, mb := range r.m.Batches {

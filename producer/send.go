@@ -37,8 +37,8 @@ func (p *Producer) submit(ctx context.Context, r Record, done func(Ack, error), 
 	return err
 }
 
-// TrySubmit is a Submit that never waits. It returns ErrBufferFull if there is no room, and ErrTopicPending if the topic is new to
-// the producer; Warm prevents the latter.
+// TrySubmit is a Submit that never waits. It returns ErrBufferFull if the buffer is full. It returns ErrTopicPending if
+// the topic's metadata is not known yet; call Warm first to prevent that.
 func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 	if len(p.cfg.Interceptors) > 0 {
 		_, err := p.intercepted(context.Background(), r, done, nil, false, 0)
@@ -48,11 +48,11 @@ func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 	return err
 }
 
-// Send sends a record and waits until it is acknowledged. It may wait for the buffer and for the topic first, as Submit does. Sends
-// from many goroutines share requests.
+// Send sends a record and waits until it is acknowledged. Like Submit, it may first wait for buffer space and for the
+// topic's metadata. Concurrent calls share requests.
 //
-// If ctx ends while the record is still in the buffer, Send takes it back and returns ErrNotWritten. If the record is already on
-// its way, Send returns ErrOutcomeUnknown.
+// If ctx ends while the record is still in the buffer, Send removes it and returns ErrNotWritten. If the record is
+// already in flight, Send returns ErrOutcomeUnknown.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) { return p.send(ctx, r, 0) }
 
 func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) {
@@ -78,22 +78,22 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 		return ack, err
 	case <-ctx.Done():
 	}
-	// The waiter is not reused from here on: its batch or the order to withdraw it may refer to it after Send has returned.
+	// The waiter does not return to the pool: its batch or the withdraw call may still refer to it after Send returns.
 	p.loop.control(func() { p.loop.withdraw(w) })
-	<-w.done // at once: the runner does not block, and answers in any case
+	<-w.done // short: the loop never blocks, and withdraw or the callback always signals
 	if !w.withdrawn {
 		return w.ack, w.err
 	}
 	err = failed(w.outcome, fmt.Errorf("send to %s: ctx ended: %w", r.Topic, context.Cause(ctx)))
-	if x != nil && w.outcome == machine.NotWritten { // otherwise its batch tells the interceptors
+	if x != nil && w.outcome == machine.NotWritten { // otherwise OnEnd runs when the batch completes
 		err = p.refused(x, err)
 	}
 	return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 }
 
-// SendAll sends every record of the sequence, waits for the results, and returns how many records were acknowledged. The error says
-// how many failed and has the first ten reasons. SendAll stops reading the sequence when a record cannot be submitted. If ctx
-// ends, records that are on their way are not counted.
+// SendAll sends every record of the sequence, waits for the results, and returns how many records were acknowledged.
+// The error says how many failed and has the first ten reasons. SendAll stops reading the sequence when a record cannot
+// be submitted. If ctx ends, records that are still in flight are not counted.
 func (p *Producer) SendAll(ctx context.Context, records iter.Seq[Record]) (acked int, err error) {
 	return p.sendAll(ctx, records, 0)
 }
@@ -117,25 +117,25 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 	return c.result(n, stop)
 }
 
-// ended is the error of a call whose ctx has ended before it.
+// checkContext returns an error if ctx has ended.
 func ended(ctx context.Context, r *Record) error {
-	if ctx.Err() == nil { // the quick look: Cause asks the chain of parents
+	if ctx.Err() == nil { // cheaper than Cause, which walks the parent contexts
 		return nil
 	}
 	return notWritten(fmt.Errorf("send to %s: %w", r.Topic, context.Cause(ctx)))
 }
 
-// waiter is a Send that waits. It is reused with its channel and its callback.
+// waiter is the state of one call of Send. It is pooled together with its channel and its callback.
 type waiter struct {
 	p    *Producer
-	call func(Ack, error) // w.told
+	call func(Ack, error) // w.complete, bound once
 	done chan struct{}    // one signal
 
-	batch     *batch // where the record is; its place moves when others are taken out
+	batch     *batch // batch and at locate the record; they change when the batch is rebuilt
 	at        int
 	ack       Ack
 	err       error
-	over      bool // told or withdrawn
+	over      bool // completed or withdrawn
 	withdrawn bool
 	outcome   machine.Outcome
 }
@@ -150,10 +150,10 @@ func (p *Producer) newWaiter() *waiter {
 	return w
 }
 
-// told is the record's callback.
+// complete is the record's callback. It wakes Send.
 func (w *waiter) told(a Ack, err error) {
 	w.p.loop.mu.Lock()
-	late := w.over // withdrawn before: nobody waits any more
+	late := w.over // withdrawn: Send has already returned
 	w.over = true
 	w.p.loop.mu.Unlock()
 	if late {
@@ -163,7 +163,7 @@ func (w *waiter) told(a Ack, err error) {
 	w.done <- struct{}{}
 }
 
-// enqueue finds the record's partition and adds it there, waiting for memory if it may.
+// enqueue chooses the record's partition and appends the record there. With wait, it blocks for metadata and memory.
 func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error), w *waiter, x *watched, wait bool, txn uint64) (*part, error) {
 	t, err := p.topic(ctx, r.Topic, wait)
 	if err != nil {
@@ -206,12 +206,13 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error)
 	}
 }
 
-// await waits for memory; meanwhile idle brokers get what there is for them.
+// waitForMemory blocks until need bytes are free, for at most max.block.ms. Meanwhile batches for idle brokers ignore
+// linger.ms.
 func (p *Producer) await(ctx context.Context, need int) ([]byte, error) {
 	began := time.Now()
 	bounded, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock, p.full(need))
 	defer cancel()
-	defer context.AfterFunc(p.refusing, cancel)() // the client's budget does not know when we close
+	defer context.AfterFunc(p.refusing, cancel)() // Close does not end a wait on the client's memory budget
 	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Pressed}) })
 	chunk, err := p.mem.Wait(bounded, need)
 	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Eased}) })
@@ -233,7 +234,8 @@ func (p *Producer) full(need int) error {
 		ErrBufferFull, used, limit, need, p.cfg.MaxBlock))
 }
 
-// tooLarge looks closer at a record whose upper bound exceeds a limit.
+// checkSize compares the exact size of a record with max.request.size and buffer.memory. It is called only if the upper
+// bound exceeds one of them.
 func (p *Producer) tooLarge(r *Record) error {
 	size := exactSize(r)
 	if size > p.cfg.MaxRequestSize {

@@ -14,8 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// topic is what the producer holds for a topic it has sent to. Submitters read it without a lock: everything that
-// changes is behind an atomic pointer, written by the runner of the loop (see loop.go) or under Producer.topicsMu.
+// topic is the producer's state for one topic. Send and Submit read it without a lock, through atomic pointers. Those
+// are written by the loop or under Producer.topicsMu.
 type topic struct {
 	name   string
 	number int // in order of first use; sorts the batches of a request
@@ -24,13 +24,13 @@ type topic struct {
 	view   atomic.Pointer[partition.Topic]
 	sticky atomic.Pointer[part]
 
-	// See topic_replaced.go; the loop's own.
-	fewer   int   // topologies in a row that had fewer partitions than view
+	// For detectReplacement. Only the loop uses them.
+	fewer   int   // consecutive topologies with fewer partitions than view
 	fewerAt int64 // the version of the last of them
 
-	// See interest.go.
-	used      time.Time   // when it had its last record, about; the loop's own
-	forgotten atomic.Bool // the client does not keep track of it for us
+	// For forgetIdle.
+	used      time.Time   // approximate time of the last record; only for the loop
+	forgotten atomic.Bool // dropped as idle, so its metadata may be stale
 }
 
 // topic finds a topic, and waits for its metadata the first time.
@@ -83,15 +83,16 @@ func (p *Producer) learnTopic(ctx context.Context, name string, wait bool) (*top
 	return p.addTopic(name, top)
 }
 
-// addTopic makes the topic, or brings a forgotten one up to date. The loop knows its leaders before any batch of it.
+// addTopic creates the topic's state, or updates one that was dropped as idle. The loop learns the leaders before it
+// sees a batch of the topic.
 func (p *Producer) addTopic(name string, top *client.Topology) (*topic, error) {
 	t, err := p.newTopic(name, top)
 	if err == nil && t.forgotten.Load() {
 		done := make(chan struct{})
 		p.loop.control(func() { p.loop.relearn(t); close(done) })
 		select {
-		case <-done: // at once: the runner does not block
-		case <-p.dead: // there is no runner any more
+		case <-done: // short: the loop never blocks
+		case <-p.dead: // the loop has stopped
 			return nil, notWritten(ErrClosed)
 		}
 	}
@@ -105,7 +106,7 @@ func (p *Producer) newTopic(name string, top *client.Topology) (*topic, error) {
 		return nil, notWritten(ErrClosed)
 	}
 	p.interestIn(name).used = true
-	delete(p.missing, name) // if it is deleted, that is worth another warning
+	delete(p.missing, name) // warn again if it is deleted later
 	old := *p.topics.Load()
 	if t := old[name]; t != nil {
 		return t, nil
@@ -122,8 +123,8 @@ func (p *Producer) newTopic(name string, top *client.Topology) (*topic, error) {
 	return t, nil
 }
 
-// grow makes room for partitions that metadata names and the topic does not have yet, and takes over its view. Only a
-// replaced topic can have fewer partitions than before.
+// grow adds the partitions that are new in the metadata, and publishes a new view for partitioners. The partition count
+// shrinks only if the topic was recreated.
 func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 	var parts []*part
 	if now := t.parts.Load(); now != nil {
@@ -133,7 +134,7 @@ func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 	if n > len(parts) {
 		parts = append([]*part(nil), parts...)
 		for len(parts) < n {
-			// leader and rack come with learn
+			// updateTopic sets the leader and the rack.
 			pt := &part{topic: t, index: int32(len(parts)), p: p, leader: -1, epoch: -1}
 			pt.m = machine.NewPartition(pt)
 			parts = append(parts, pt)
@@ -158,12 +159,13 @@ func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 	}
 }
 
-// partitionCount includes partitions that metadata left out. known has at least one.
+// partitionCount returns the highest partition id plus one, because metadata may omit partitions. known must have at
+// least one.
 func partitionCount(known *client.Topic) int32 {
 	return known.Partitions[len(known.Partitions)-1].ID + 1
 }
 
-// place chooses the partition of a record.
+// choosePartition returns the partition for a record.
 func (p *Producer) place(t *topic, r *Record) (*part, error) {
 	view := t.view.Load()
 	at := r.partition - 1
@@ -173,7 +175,7 @@ func (p *Producer) place(t *topic, r *Record) (*part, error) {
 		}
 	}
 	if at < 0 || at >= view.Partitions {
-		p.cl.RefreshMetadata() // it may have been added just now
+		p.cl.RefreshMetadata() // the partition may be new
 		who := "the partitioner chose"
 		if r.partition != 0 {
 			who = "Record.To named"
@@ -183,12 +185,12 @@ func (p *Producer) place(t *topic, r *Record) (*part, error) {
 	return (*t.parts.Load())[at], nil
 }
 
-// moveOn changes the sticky partition, unless somebody else already moved it from old.
+// nextSticky chooses a new sticky partition, unless another goroutine has already replaced old.
 func (t *topic) moveOn(p *Producer, old *part) {
 	if t.sticky.Load() != old {
 		return
 	}
-	view := t.view.Load() // before parts, which grow stores first
+	view := t.view.Load() // load view first: grow stores parts first, so parts is long enough
 	parts := (*t.parts.Load())[:view.Partitions]
 	if len(parts) == 1 {
 		t.sticky.CompareAndSwap(old, parts[0])

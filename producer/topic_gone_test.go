@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A topic that somebody deletes stays away, unless records are sent to it again.
+// A deleted topic is not auto-created again, unless new records are sent to it.
 func TestDeletedTopicComesBackOnlyForNewRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 3))

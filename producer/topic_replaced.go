@@ -5,28 +5,28 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// A topic may be deleted and created again between two refreshes of metadata. The producer keeps these by the topic's
-// name, and all of them start again then:
+// A topic may be deleted and created again between two metadata refreshes. The producer keeps this state by topic name,
+// and resets all of it then:
 //
 //	id and number of partitions               topic.grow
-//	leaders, and the sticky partition         loop.learn
+//	leaders, and the sticky partition         loop.updateTopic
 //	leader epochs, back-offs and sequences    machine.TopicReplaced
 //
-// Records that wait go to the new topic. If it lacks their partition, they fail after delivery.timeout.ms.
+// Buffered records go to the new topic. If it lacks their partition, they fail after delivery.timeout.ms.
 
-// fewerToBelieve is how many topologies in a row must show fewer partitions of a topic without an id. One may come from
-// a broker that does not know new partitions yet.
+// shrinkConfirmations is how many consecutive topologies must show fewer partitions before a topic without an id counts
+// as recreated. A single one may come from a broker that has not heard of new partitions yet.
 const fewerToBelieve = 3
 
-// detectReplacement reports whether known is another topic than the one that the producer has used under this name.
-// version is that of its topology.
+// detectReplacement reports whether the topic was deleted and created again. version is that of the topology that known
+// comes from.
 func (t *topic) detectReplacement(known *client.Topic, version int64) bool {
 	if old := *t.id.Load(); !known.ID.IsZero() && old != known.ID {
 		return true
 	}
 	parts := *t.parts.Load()
 	for i := range known.Partitions {
-		// The client lets an epoch go back only if it takes the higher one for that of a deleted topic.
+		// The client lowers a leader epoch only when it concludes that the topic was recreated.
 		if kp := &known.Partitions[i]; int(kp.ID) < len(parts) && kp.LeaderEpoch >= 0 && kp.LeaderEpoch < parts[kp.ID].epoch {
 			return true
 		}
@@ -40,7 +40,7 @@ func (t *topic) detectReplacement(known *client.Topic, version int64) bool {
 	return t.fewer >= fewerToBelieve
 }
 
-// restart drops what the partitions of a replaced topic know. The caller then names the leader of each.
+// restart resets the partitions of a recreated topic. The caller must then set the leader of each.
 func (l *loop) restart(t *topic) {
 	l.p.cl.Logger().Info("kafka: the topic seems to have been created again, and the producer goes on with the new one",
 		"topic", t.name)

@@ -31,12 +31,12 @@ func init() {
 
 func (t *transactional) Begin(txn uint64, id int64, epoch int16, implicit bool) {
 	l := t.p.loop
-	l.begun.Store(&machine.Event{Kind: machine.Begun, ID: id, Epoch: epoch, Implicit: implicit}) // before any record can come
+	l.begun.Store(&machine.Event{Kind: machine.Begun, ID: id, Epoch: epoch, Implicit: implicit}) // before openTxn admits records
 	l.control(func() { l.takeBegun(&l.events) })
 	t.p.gate.Store(txn)
 }
 
-// takeBegun adds the beginning of a transaction to events, if there is a new one.
+// takeBegun appends the Begun event of a new transaction to events, if one is pending.
 func (l *loop) takeBegun(events *[]machine.Event) {
 	if l.begun.Load() != nil {
 		e := l.begun.Swap(nil)
@@ -49,7 +49,7 @@ func (t *transactional) Enlisted(parts []client.TopicPartition) {
 	l.control(func() {
 		topics := *t.p.topics.Load()
 		for _, tp := range parts {
-			pt := (*topics[tp.Topic].parts.Load())[tp.Partition] // it came from us
+			pt := (*topics[tp.Topic].parts.Load())[tp.Partition] // exists: Hooks.Enlist named it
 			l.event(machine.Event{Kind: machine.Enlisted, Partition: pt.m})
 		}
 	})
@@ -105,7 +105,8 @@ func (t *transactional) Close(ctx context.Context) error {
 	return t.p.Shutdown(ctx)
 }
 
-// boundVersions keeps a request of a transaction to the versions whose leaders do with it what the coordinator expects.
+// boundVersions limits the Produce version to match the transaction protocol. From version 12 on, leaders add their
+// partitions to the transaction (KIP-890).
 func (l *loop) boundVersions(call *seam.Call) {
 	if l.implicit {
 		call.MinVersion = implicitVersion
@@ -114,7 +115,7 @@ func (l *loop) boundVersions(call *seam.Call) {
 	}
 }
 
-// tellSession calls the hooks.
+// callHooks reports new partitions and failed batches of the transaction to package txn.
 func (l *loop) tellSession(eff *machine.Effects) {
 	if len(eff.Enlist) > 0 {
 		parts := make([]client.TopicPartition, 0, len(eff.Enlist))

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer/internal/door"
 )
 
-// A flush comes back on another goroutine, so the next transaction may begin while the runner is still in a turn of the last one. Its
-// records failed with the error of that one, and nobody doomed their own transaction.
+// A flush finishes on another goroutine, so the next transaction may begin while the loop still handles the previous
+// one. The new records must not fail with the previous transaction's error.
 func TestRecordsOfTheNextTransactionAreNotDroppedWithTheLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cl, err := client.New(client.Cluster(fakebroker.Start(t, fakebroker.Topic("orders", 1))))

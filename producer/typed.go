@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Encoder turns a Go value into the key or value of a record. It appends the bytes to dst and returns the result. If it returns null,
-// the key or value is null.
+// Encoder is a serializer: it turns a Go value into the key or value of a record. It appends the bytes to dst and
+// returns the result. It sets null for a null key or value.
 type Encoder[T any] func(dst []byte, v T) (b []byte, null bool, err error)
 
 // String encodes text as UTF-8 (Java's StringSerializer).
@@ -103,7 +103,7 @@ func (t *Typed[K, V]) Record(key K, value V, headers ...Header) (Record, error) 
 	return r, nil
 }
 
-// notNil keeps an empty key or value apart from null.
+// notNil turns a nil slice into an empty one, so that it is not sent as null.
 func notNil(b []byte) []byte {
 	if b == nil {
 		return []byte{}

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// Validate returns all mistakes in the settings, each as a *client.FieldError. New calls it. As in Kafka, it turns Idempotence off
-// if another setting rules it out, and raises the default DeliveryTimeout if it is too short.
+// Validate returns all errors in the settings, each as a *client.FieldError. New calls it. As in Kafka, it turns
+// Idempotence off if another setting conflicts with it, and raises the default DeliveryTimeout if it is too short.
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
 	bad := func(key, value, format string, args ...any) {
@@ -37,8 +37,8 @@ func (c *Config) Validate() error {
 
 type complain func(key, value, format string, args ...any)
 
-// reconcile is Kafka's: what idempotence forbids is an error when idempotence was asked for, and otherwise
-// switches it off.
+// reconcile handles settings that conflict with idempotence, as Kafka does. They are errors if idempotence was enabled
+// explicitly. Otherwise they disable it.
 func (c *Config) reconcile(bad complain) {
 	switch c.Acks {
 	case AcksAll, AcksNone, AcksLeader:

@@ -13,16 +13,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// conclusion is what the records of a batch are told.
+// batchResult is the result that the callbacks of a batch receive.
 type conclusion struct {
-	base     int64 // offset of the first record, -1 unknown
-	appended int64 // LogAppendTime in ms, -1: the records' own
+	base     int64 // offset of the first record; -1 if unknown
+	appended int64 // LogAppendTime in ms; -1 if the records keep their timestamps
 	err      error
 	// refused has the errors of single records, by index (KIP-467); nil normally.
 	refused map[int32]error
 }
 
-// conclude turns the machine's verdict into what the records are told, counts it, and has the callbacks called.
+// completeBatch stores the final result in the batch, updates the metrics, and queues the callbacks.
 func (l *loop) conclude(v *machine.Verdict) {
 	b := v.Batch.Owner.(*batch)
 	p := l.p
@@ -45,7 +45,8 @@ func (l *loop) conclude(v *machine.Verdict) {
 	p.teller.add(b)
 }
 
-// explain makes the error of a whole batch, one value for all its records, and those of single ones.
+// buildErrors returns the errors for individual records that the broker named, and one error for all other records of
+// the batch.
 func (p *Producer) explain(b *batch, v *machine.Verdict) (single map[int32]error, whole error) {
 	cause := v.Err
 	said := v.Result.Complaint
@@ -75,7 +76,7 @@ func (p *Producer) explain(b *batch, v *machine.Verdict) (single map[int32]error
 		hint = "Azure Event Hubs says this when a producer was throttled for too long: send less, or raise the throughput of the namespace"
 	case v.Code == errcode.TopicAuthorizationFailed:
 		hint = "the principal needs Write on the topic"
-	case errors.Is(cause, errcode.ClusterAuthorizationFailed): // no producer id
+	case errors.Is(cause, errcode.ClusterAuthorizationFailed): // from InitProducerId
 		hint = "the principal needs Write on the topic, and with brokers before 2.8 IdempotentWrite on the cluster, or enable.idempotence=false"
 	}
 	wrap := func(err error) error {
@@ -98,36 +99,38 @@ func (p *Producer) explain(b *batch, v *machine.Verdict) (single map[int32]error
 	return single, wrap(&RecordError{Other: true, Message: said.Message, Err: v.Code})
 }
 
-// teller calls the callbacks, in the order of the verdicts, on a goroutine of its own, so that a slow callback holds up
-// neither a connection nor the loop. Buffer memory is free before the callback runs: a callback may Submit. Its line is
-// bounded: beyond most records, batches keep their memory until they have been told, so buffer.memory stops the
-// submitters (and a callback that submits then waits up to max.block.ms).
+// callbackQueue runs callbacks in the order in which batches complete. It has its own goroutine, so a slow callback
+// delays neither a connection nor the loop. A batch's memory is normally free before its callbacks run, so they may
+// call Submit.
+//
+// The queue is bounded by backpressure. Above limit records, batches keep their memory until their callbacks have run,
+// and buffer.memory blocks Submit. A callback that calls Submit may then wait for max.block.ms.
 type teller struct {
 	p      *Producer
 	most   int64
-	untold atomic.Int64 // records in line
+	untold atomic.Int64 // records in the queue
 
 	mu      sync.Mutex
 	queue   []told
-	busy    bool // the goroutine has taken something and is not through with it
+	busy    bool // the goroutine is running callbacks
 	wake    chan struct{}
 	stopped bool
 	gone    chan struct{} // closed when the goroutine ends
 }
 
-// maxUntold is how many records may be in line before their callbacks hold up the submitters.
+// maxPendingCallbacks is how many records may wait for their callbacks before they hold on to buffer memory.
 const maxUntold = 1 << 20
 
 func (t *teller) behind() bool { return t.untold.Load() > t.most }
 
-// told is a batch whose records are to be told, or a flush that came to this point of the line.
+// completion is an entry of the callbackQueue: a completed batch, or a flush that waits for the entries before it.
 type told struct {
 	b *batch
 	f *flush
 }
 
-// add puts a batch in line. One whose records are all waited for in Send is told at once, which takes no goroutine
-// switch, unless that would overtake others.
+// add queues the callbacks of a batch. If the batch has only to wake calls of Send and the queue is idle, add does that
+// itself, which saves a goroutine switch.
 func (t *teller) add(b *batch) {
 	t.mu.Lock()
 	if b.async == 0 && len(t.p.cfg.Interceptors) == 0 && len(t.queue) == 0 && !t.busy {
@@ -155,7 +158,7 @@ func (t *teller) signal() {
 	}
 }
 
-// main ends when it is stopped and everything in line has been told.
+// main runs callbacks until stop was called and the queue is empty.
 func (t *teller) main() {
 	defer close(t.gone)
 	var line []told
@@ -192,7 +195,7 @@ func (t *teller) stop() {
 	t.signal()
 }
 
-// tell gives every record of a batch its end.
+// runCallbacks calls the interceptors and the callback of each record, and then releases the batch.
 func (p *Producer) tell(b *batch) {
 	c := &b.over
 	ack := Ack{Topic: b.part.topic.name, Partition: b.part.index, Offset: -1}
@@ -230,11 +233,11 @@ func (p *Producer) tell(b *batch) {
 	p.let(b)
 }
 
-// flush waits for the batches that were there when it began.
+// flush counts down the batches that existed when it began.
 type flush struct {
 	left atomic.Int64
 	done chan struct{} // closed at the end
-	then func()        // called instead, must not block
+	then func()        // if set, called instead of closing done; must not block
 }
 
 func (f *flush) less() {

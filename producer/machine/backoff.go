@@ -2,7 +2,7 @@ package machine
 
 import "time"
 
-// random is splitmix64: small, seeded by the driver, the same on every run.
+// random is a splitmix64 generator. The driver seeds it, so a run can be repeated.
 type random uint64
 
 func (r *random) float() float64 {

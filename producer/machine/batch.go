@@ -6,15 +6,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// state of a batch in its partition's queue.
+// state is where a batch stands in its partition's queue.
 //
 //	preparing -> waiting            Prepared
 //	waiting   -> inFlight           Send
-//	inFlight  -> waiting            a retriable answer, a lost connection
+//	inFlight  -> waiting            a retriable error, a lost connection
 //	inFlight  -> splitting          MESSAGE_TOO_LARGE with more than one record
 //	splitting -> (replaced)         Divided
-//	any       -> resolved           a final answer, or time ran out
-//	resolved  -> (left the queue)   when it has come to the front
+//	any       -> resolved           a final response, or delivery.timeout.ms expired
+//	resolved  -> (left the queue)   when it is at the head of the queue
 type state uint8
 
 const (
@@ -25,15 +25,15 @@ const (
 	resolved
 )
 
-// Batch is a sealed batch. The driver fills the exported fields of the first
-// group and may read all; only the machine writes the others.
+// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size and Created, and
+// may read all exported fields. Only the machine writes the others.
 type Batch struct {
 	// Owner is the driver's own batch.
 	Owner any
 	// Count of records and Size in bytes on the wire.
 	Count int32
 	Size  int
-	// Created is when its first record came; delivery.timeout.ms counts from it.
+	// Created is when its first record was added. delivery.timeout.ms counts from then.
 	Created time.Time
 
 	// ProducerID, Epoch and BaseSequence to write into the header; -1 without idempotence.
@@ -44,33 +44,35 @@ type Batch struct {
 	Attempts int
 
 	part      *Partition
-	pinned    bool    // sequenced in a transaction: nothing may be taken out any more
-	pipe      *broker // of the newest attempt; while preparing, the one that waits for it
+	pinned    bool    // sent in a transaction, so no record may be withdrawn
+	pipe      *broker // of the latest attempt; during compression, the broker that waits for the batch
 	state     state
 	sequenced bool
-	// maybeWritten: some attempt may have reached the log without our knowing.
+	// maybeWritten is set when an attempt may have reached the log without an acknowledgement. The batch is then "in
+	// doubt".
 	maybeWritten bool
-	// chained: the broker knew the producer a moment before, so it takes no later batch without this one.
+	// chained is set if the broker acknowledged this producer shortly before the batch was created. The broker then
+	// accepts no later batch unless it has this one.
 	chained bool
-	// gone: the verdict was given. carriers: requests in the air that carry it.
-	// worked: it is being compressed or split. Both keep its bytes from release.
+	// completed is set when the batch has left the queue. Its buffer is released once it is not being compressed or
+	// split (rewriting), and no request in flight contains it (requestRefs).
 	gone     bool
 	worked   bool
 	carriers int
 	verdict  Verdict
 	lastCode errcode.Code
 	lastErr  error
-	lastText string // what the broker said beside lastCode
+	lastText string // the broker's error message for lastCode
 }
 
-// Partition is the queue the batch belongs to, nil before the machine saw it.
+// Partition returns the partition of the batch. It is nil until the batch is passed to the machine.
 func (b *Batch) Partition() *Partition { return b.part }
 
-// Withdrawable reports whether records may still be taken out of the batch:
-// no attempt is under way or in doubt.
+// Withdrawable reports whether records may still be removed from the batch: it is not in flight, and no earlier attempt
+// may have written it.
 func (b *Batch) Withdrawable() bool {
 	return b.state == waiting && !b.worked && !b.maybeWritten && b.carriers == 0 && !b.pinned
 }
 
-// Reset makes the batch new, keeping its Owner.
+// Reset clears the batch for reuse. It keeps Owner.
 func (b *Batch) Reset() { *b = Batch{Owner: b.Owner, ProducerID: -1, Epoch: -1, BaseSequence: -1} }

@@ -5,13 +5,13 @@ import "time"
 // broker is the pipeline of produce requests to one broker.
 type broker struct {
 	id       int32
-	inFlight int // requests without an answer
+	inFlight int // requests that wait for a response
 	// preparing counts batches of its partitions that are being compressed.
 	preparing int
-	active    []*Partition // with an open batch or a queue; order is rotated for fairness
-	start     int          // where the next request begins to look
-	dirty     bool         // something happened; look whether to send
-	wakeAt    time.Time    // when to look even if nothing happens
+	active    []*Partition // partitions with an open batch or queued batches
+	start     int          // index in active where the next request starts, for fairness
+	dirty     bool         // state has changed, so Step must call drain
+	wakeAt    time.Time    // when Step must call drain even without an event
 }
 
 // Request is one produce request: at most one batch for each partition, in the
@@ -21,14 +21,15 @@ type Request struct {
 	Batches []*Batch
 	Size    int // of the batches together
 
-	// Results has an answer for each batch when the broker answered.
+	// Results has the broker's result for each batch, if a response arrived.
 	Results []Result
-	// Err is why there is no answer; Written that it may have got through.
+	// Err is why there is no response. Written is set if the request may have reached the broker.
 	Err     error
 	Written bool
-	// Fatal: trying again will not help (login refused, client closed).
+	// Fatal means that a retry will not help: authentication failed, or the client is closed.
 	Fatal bool
-	// Recalled: nothing was sent. What went wrong with a batch before tells more than Err.
+	// Recalled means that the request was cancelled before it was written. A batch then keeps the error of its previous
+	// attempt, which is more useful than Err.
 	Recalled bool
 
 	// Owner is for the driver; it survives recycling.
@@ -66,7 +67,7 @@ func (b *broker) deactivate(p *Partition) {
 	b.remove(p.activeAt)
 }
 
-// remove takes active[i] out; the order of the others does not matter much.
+// remove deletes active[i]. It does not keep the order.
 func (b *broker) remove(i int) {
 	last := len(b.active) - 1
 	b.active[i] = b.active[last]
@@ -85,7 +86,7 @@ func (m *Machine) newRequest(pipe *broker) *Request {
 	return &Request{pipe: pipe, Broker: pipe.id}
 }
 
-// Recycle takes back a request that was brought as Replied, after that Step.
+// Recycle frees a request for reuse. Call it after the Step that got the request's Replied event.
 func (m *Machine) Recycle(r *Request) {
 	clear(r.Batches)
 	clear(r.Results)

@@ -2,31 +2,30 @@ package machine
 
 import "github.com/ottla-kafka/ottla/wire/errcode"
 
-// trait is what an error code in a produce answer tells.
+// trait is a set of facts that follow from an error code in a Produce response.
 type trait uint8
 
 const (
-	// again: the same batch may succeed later.
+	// retriable: the same batch may succeed later.
 	again trait = 1 << iota
-	// refused: the broker decided before appending, so this attempt is certainly not in
-	// the log. Without it the batch may be there: NOT_LEADER_OR_FOLLOWER for
-	// one also answers a batch that was appended and whose leader then changed.
+	// rejected: the broker failed the batch before the append, so this attempt is not in the log. Without this trait
+	// the batch may be there. For example, a broker also returns NOT_LEADER_OR_FOLLOWER if it loses leadership after
+	// the append.
 	refused
-	// stale: the metadata is out of date.
+	// staleMetadata: the client's metadata is out of date.
 	stale
-	// sequence: the broker did not expect this sequence, epoch or producer id.
+	// badSequence: the broker did not expect this sequence, epoch or producer id.
 	sequence
-	// newID: an epoch of ours is not enough, another producer id is needed.
+	// needsNewID: bumping the epoch is not enough; the producer needs a new producer id.
 	newID
-	// large: smaller pieces may pass.
+	// tooLarge: the batch may succeed if it is split.
 	large
 	// success: the batch is in the log.
 	success
 )
 
-// traits lists the codes that need more than the retriable column of Kafka's
-// error table. Any other code: again if that table says retriable, else final and
-// in doubt.
+// traits lists the codes for which the "retriable" column of Kafka's error table is not enough. Any other code is
+// retriable if that table says so, and leaves open whether the batch was written.
 var traits = map[errcode.Code]trait{
 	errcode.None:                               success,
 	errcode.DuplicateSequenceNumber:            success,

@@ -2,14 +2,15 @@ package machine
 
 import "time"
 
-// A broker is worth a request when it has a free place in flight and one of its
-// partitions is due: a sealed batch waits, someone waits for the open one and
-// nothing is in the air, or the open one has lingered. Then every other partition goes
-// along that has a sealed batch or has lingered for half of linger.ms, up to
-// max.request.size. (Kafka takes along whatever is there. With many partitions that halves the
-// records in a batch, and batches are what costs.)
+// A request goes to a broker when it is below max.in.flight.requests.per.connection and one of its partitions is due. A
+// partition is due if it has a sealed batch, if its open batch has waited for linger.ms, or if a caller waits for the
+// open batch and nothing is in flight.
+//
+// The request also takes every other partition that has a sealed batch or has waited for half of linger.ms, up to
+// max.request.size. The Java producer takes every batch, however young. With many partitions that halves the records
+// per batch, and most of the cost is per batch.
 
-// drain sends what may be sent to one broker.
+// drain builds all requests that may be sent to one broker now.
 func (m *Machine) drain(now time.Time, b *broker) {
 	b.dirty = false
 	if m.abort != nil {
@@ -18,19 +19,19 @@ func (m *Machine) drain(now time.Time, b *broker) {
 		return
 	}
 	if m.txn.doom != nil {
-		m.sealAll(b) // they end when they come; what is in doubt goes on below
+		m.sealAll(b) // onGathered fails them; batches in doubt are still retried below
 	}
 	for {
 		b.wakeAt = never
 		if b.inFlight >= m.cfg.MaxInFlight {
-			return // an answer will wake it
+			return // the next response calls drain again
 		}
 		due := m.survey(now, b)
 		if !due || m.needProducerID(now) {
 			return
 		}
 		if m.seal(now, b) {
-			return // goes on with Gathered
+			return // the Gathered events call drain again
 		}
 		if !m.assemble(now, b) {
 			return
@@ -38,9 +39,8 @@ func (m *Machine) drain(now time.Time, b *broker) {
 	}
 }
 
-// survey drops idle partitions from the active list, closes gaps that can be
-// closed, and tells whether any partition is due; if none is, wakeAt is when one
-// will be.
+// scanPartitions reports whether a partition of the broker is due to be sent. If none is, it sets wakeAt to the time
+// when one will be. It also removes idle partitions from the active list and closes sequence gaps where possible.
 func (m *Machine) survey(now time.Time, b *broker) (due bool) {
 	for i := 0; i < len(b.active); {
 		p := b.active[i]
@@ -61,8 +61,8 @@ func (m *Machine) survey(now time.Time, b *broker) (due bool) {
 	return due
 }
 
-// dueAt is from when on the partition is worth a request; never when something
-// else has to happen first.
+// dueAt returns the time from which the partition justifies a request. It returns never if the partition waits for an
+// event.
 func (m *Machine) dueAt(now time.Time, b *broker, p *Partition) time.Time {
 	if p.sealing || p.recovering || p.elsewhere() || !m.roomFor(p) {
 		return never
@@ -82,21 +82,21 @@ func (m *Machine) dueAt(now time.Time, b *broker, p *Partition) time.Time {
 	return p.opened.Add(m.cfg.Linger)
 }
 
-// impatient: the open batch is not to linger.
+// skipLinger reports whether the open batch should be sent without waiting for linger.ms.
 func (m *Machine) impatient(b *broker, p *Partition) bool {
 	return m.hurry > 0 || b.inFlight == 0 && (p.urgent || m.pressed > 0)
 }
 
-// roomFor: without idempotence one batch of a partition is in flight at a time,
-// since nothing at the broker would keep two in order; see also Partition.known.
+// mayAddInFlight reports whether the partition may have one more batch in flight. Without idempotence the limit is one,
+// because the broker would not keep two in order. See also Partition.known.
 func (m *Machine) roomFor(p *Partition) bool {
 	return (p.inFlight == 0 || m.cfg.Idempotent && p.known) && m.mayProduce(p)
 }
 
-// elsewhere: batches are in the air to a former leader.
+// inFlightToOldLeader reports whether batches are still in flight to a previous leader.
 func (p *Partition) elsewhere() bool { return p.inFlight > 0 && p.pipe != p.broker }
 
-// blocked: batches in the queue keep a newer one from being sent.
+// blocked reports whether queued batches prevent a new one from being sent.
 func (p *Partition) blocked() bool {
 	if p.gap || len(p.queue) >= remembered {
 		return true
@@ -109,8 +109,8 @@ func (p *Partition) blocked() bool {
 	return false
 }
 
-// seal asks for the open batches of all partitions that have nothing else to send and have
-// lingered for a while.
+// sealOpenBatches asks the driver to seal the open batch of each partition that has nothing else to send and has waited
+// long enough. It reports whether there was any.
 func (m *Machine) seal(now time.Time, b *broker) bool {
 	n := len(m.eff.Seal)
 	for _, p := range b.active {
@@ -127,7 +127,7 @@ func (m *Machine) seal(now time.Time, b *broker) bool {
 	return len(m.eff.Seal) > n
 }
 
-// sealAll asks for every open batch, to give it up.
+// sealAll asks the driver to seal every open batch of the broker, so that they can be failed.
 func (m *Machine) sealAll(b *broker) {
 	for _, p := range b.active {
 		if !p.opened.IsZero() && !p.sealing {
@@ -137,10 +137,10 @@ func (m *Machine) sealAll(b *broker) {
 	}
 }
 
-// assemble makes one request of the batches that wait, if it is worth it.
+// buildRequest puts waiting batches into one request. It returns false if there is nothing to send yet.
 func (m *Machine) assemble(now time.Time, b *broker) bool {
 	if b.preparing > 0 && b.inFlight > 0 && !m.full(now, b) {
-		return false // Prepared will come; together they make one request
+		return false // wait for the batches that are being compressed, to share one request
 	}
 	r := m.newRequest(b)
 	n := len(b.active)
@@ -151,7 +151,7 @@ func (m *Machine) assemble(now time.Time, b *broker) bool {
 			continue
 		}
 		if len(r.Batches) > 0 && r.Size+x.Size > m.cfg.MaxRequestSize {
-			b.start = (b.start + i) % n // it is first next time
+			b.start = (b.start + i) % n // the next request starts with this partition
 			break
 		}
 		m.launch(p, x, b)
@@ -167,7 +167,7 @@ func (m *Machine) assemble(now time.Time, b *broker) bool {
 	return true
 }
 
-// full reports whether the waiting batches fill a request.
+// fillsRequest reports whether the waiting batches reach max.request.size.
 func (m *Machine) full(now time.Time, b *broker) bool {
 	size := 0
 	for _, p := range b.active {
@@ -187,7 +187,7 @@ func (m *Machine) sendable(now time.Time, p *Partition) *Batch {
 	return p.next()
 }
 
-// launch puts a batch in flight.
+// markInFlight assigns a sequence to the batch if it has none, and counts the attempt.
 func (m *Machine) launch(p *Partition, x *Batch, b *broker) {
 	if m.cfg.Idempotent && !x.sequenced {
 		m.assign(p, x)
@@ -202,7 +202,7 @@ func (m *Machine) launch(p *Partition, x *Batch, b *broker) {
 	p.inFlight++
 }
 
-// drainHomeless asks for metadata as long as a partition with work has no leader.
+// drainLeaderless requests a metadata refresh at intervals while a partition has batches but no leader.
 func (m *Machine) drainHomeless(now time.Time) {
 	b := m.homeless
 	for i := 0; i < len(b.active); {

@@ -2,52 +2,51 @@ package machine
 
 import "github.com/ottla-kafka/ottla/wire/errcode"
 
-// Effects is what the driver must do after a Step, field by field in the order
-// in which they stand here. It belongs to the machine and is valid until the
-// next Step.
+// Effects is what the driver must do after a Step, in the order of the fields. It belongs to the machine and is valid
+// until the next Step.
 type Effects struct {
-	// Seal: close the open batch of each partition and bring it as Gathered.
-	// Nothing is sent from such a partition before that.
+	// Seal: close the open batch of each partition and report it in a Gathered event. Until then the partition sends
+	// nothing.
 	Seal []*Partition
-	// Prepare: compress each batch, then bring Prepared.
+	// Prepare: compress each batch, then report Prepared.
 	Prepare []*Batch
-	// Split: cut each batch into at least two, then bring Divided.
+	// Split: divide each batch into at least two, then report Divided.
 	Split []*Batch
-	// Release: the buffers of these batches are free; no request carries them.
-	// Before the verdicts, so that whoever hears one finds the memory free.
+	// Release: free the buffers of these batches; no request contains them. This precedes Verdicts so that a callback
+	// can use the memory.
 	Release []*Batch
-	// Discard: the same, for batches that come to no verdict of their own: replaced by
-	// their pieces, emptied, or pieces that came too late.
+	// Discard: free batches that get no Verdict. These are batches that were split or emptied, and the pieces of a
+	// batch that failed while it was being split.
 	Discard []*Batch
-	// Enlist: make each partition part of the open transaction and bring Enlisted; in an
-	// implicit one it is so already, and this says that something was sent there.
+	// Enlist: add each partition to the open transaction (AddPartitionsToTxn), then report Enlisted. In an implicit
+	// transaction the leader adds the partition, and this only reports that a batch was sent to it.
 	Enlist []*Partition
-	// Doomed: batches of the open transaction that were not acknowledged, so that it cannot be
-	// committed. After the first, what was not sent is given up as after Dropped. It comes before
-	// the verdicts, so that whoever waits for those knows.
+	// Doomed lists batches of the open transaction that failed, so it must be aborted. After the first, unsent batches
+	// fail as they do after Dropped. This precedes Verdicts so that the transaction's owner knows of the failure when a
+	// flush returns.
 	Doomed []Doom
-	// Verdicts: tell the owners of the records, in this order.
+	// Verdicts: run the callbacks of these batches, in this order.
 	Verdicts []Verdict
-	// Send: put the requests on the wire, in this order, and bring Replied for
-	// each of them exactly once. The sequences of its batches are set.
+	// Send: send the requests in this order, and report Replied exactly once for each. Their batches have their
+	// sequences.
 	Send []*Request
-	// InitProducerID: ask any broker for a producer id, bring ProducerIDReceived.
+	// InitProducerID: request a producer id from any broker, then report ProducerIDReceived.
 	InitProducerID bool
-	// Refresh: the metadata is not right any more.
+	// Refresh: request new metadata.
 	Refresh bool
-	// Bumped: these partitions have begun a new epoch, for whoever wants to know.
+	// Bumped lists the partitions that have begun a new epoch, for logs and metrics.
 	Bumped []*Partition
 }
 
-// Doom is the end of a batch that spoils its transaction.
+// Doom describes a failed batch that forces its transaction to abort (an abortable error).
 type Doom struct {
 	Partition *Partition
 	Outcome   Outcome
-	Code      errcode.Code // of the broker, None when it said nothing
-	Err       error        // why there was no answer, nil when there was
+	Code      errcode.Code // the broker's error code, or None
+	Err       error        // why there was no response; nil if there was one
 	Expired   bool
-	// Sequenced: a place in the partition's sequence was given away for it, so that the next
-	// transaction needs another epoch, or that place again (see Machine.renew).
+	// Sequenced is set if the batch had a sequence number. The next transaction then needs a new epoch, or must use
+	// that number again.
 	Sequenced bool
 }
 
@@ -69,12 +68,12 @@ func (e *Effects) reset() {
 	}
 }
 
-// Outcome says what is known about a record that came to its end.
+// Outcome says whether a completed batch is in the log.
 type Outcome uint8
 
-// The three outcomes. Acked is the zero value: no error, nothing in doubt.
+// The three outcomes. Acked is the zero value.
 const (
-	// Acked: in the log, as far as acks asks for.
+	// Acked: the batch is in the log, on as many replicas as acks requires.
 	Acked Outcome = iota
 	// NotWritten: not in the log and never will be; sending again is safe.
 	NotWritten
@@ -94,37 +93,37 @@ func (o Outcome) String() string {
 	}
 }
 
-// Verdict is the end of a batch. Each batch gets exactly one.
+// Verdict is the final result of a batch. Each batch gets exactly one.
 type Verdict struct {
 	Batch   *Batch
 	Outcome Outcome
-	// Expired: delivery.timeout.ms ran out; Code and Err are of the last attempt.
+	// Expired is set if delivery.timeout.ms ran out. Code and Err are then those of the last attempt.
 	Expired bool
-	// Code is the broker's error, None when there is none or the batch was never answered.
+	// Code is the broker's error code. It is None on success and when there was no response.
 	Code errcode.Code
-	// Err is the cause when no broker answered (connection, close, producer id).
+	// Err is the cause when there was no response: a connection failed, the producer closed, or it got no producer id.
 	Err error
-	// Result is the broker's answer; offsets are -1 when unknown (acks=0, duplicates).
+	// Result is the broker's result. Offsets are -1 if unknown (acks=0, duplicates).
 	Result Result
 }
 
-// Result is a broker's answer about one batch.
+// Result is the part of a Produce response for one batch.
 type Result struct {
 	// Missing: the response did not mention the partition.
 	Missing    bool
 	Code       errcode.Code
 	BaseOffset int64
-	AppendTime int64      // milliseconds; -1: the records' own timestamps stand
-	Complaint  *Complaint // what the broker has to say about an error, nil when nothing
+	AppendTime int64      // LogAppendTime in milliseconds; -1 if the records keep their own timestamps
+	Complaint  *Complaint // details of an error, or nil
 }
 
-// Complaint is what a broker says beside an error code (KIP-467).
+// Complaint has the error messages that come with an error code (KIP-467).
 type Complaint struct {
 	Message string
 	Records []RecordError
 }
 
-// RecordError is the broker's complaint about one record of a batch (KIP-467).
+// RecordError is the broker's error message for one record of a batch (KIP-467).
 type RecordError struct {
 	Index   int32
 	Message string

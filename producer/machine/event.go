@@ -7,42 +7,42 @@ type Kind uint8
 
 // The kinds of events.
 const (
-	// Tick: nothing happened but time; the driver sends it at Deadline.
+	// Tick: time has passed. The driver sends it at Deadline.
 	Tick Kind = iota
-	// Gathered: Partition has the sealed Batches (in order) that the machine has not seen
-	// yet, and an open batch since Opened (zero: none). Urgent: someone waits for it.
+	// Gathered: Partition has the newly sealed Batches, in order. Opened is when its open batch was created, or zero if
+	// it has none. Urgent is set if a caller waits for the open batch.
 	Gathered
 	// Prepared: Batch is compressed, Batch.Size is final.
 	Prepared
-	// Replied: Request is over, its Results or its Err are set.
+	// Replied: Request has ended, and its Results or its Err are set.
 	Replied
-	// LeaderChanged: Partition is led by Leader (-1: nobody) in LeaderEpoch.
+	// LeaderChanged: Partition is led by Leader in LeaderEpoch. Leader is -1 if there is none.
 	LeaderChanged
-	// ProducerIDReceived: ID and Epoch are ours, or Err says why not.
+	// ProducerIDReceived: InitProducerId returned ID and Epoch, or failed with Err.
 	ProducerIDReceived
-	// Divided: Batch was cut into Batches after an effect Split.
+	// Divided: Batch was split into Batches, as Effects.Split required.
 	Divided
 	// Withdrawn: records were taken out of Batch, whose Count and Size are new;
 	// Count 0 drops it. Allowed while Batch.Withdrawable.
 	Withdrawn
-	// Hurried: do not linger from now on (flush) until Relaxed.
+	// Hurried: a flush has begun. Batches ignore linger.ms until Relaxed.
 	Hurried
 	// Relaxed ends one Hurried.
 	Relaxed
-	// Pressed: somebody waits for memory. Until Eased, brokers with nothing in the air
-	// get what there is; an answer of the others frees memory anyway.
+	// Pressed: a caller waits for buffer memory. Until Eased, batches for a broker with no request in flight ignore
+	// linger.ms. The responses of the other brokers free memory anyway.
 	Pressed
 	// Eased ends one Pressed.
 	Eased
-	// Aborted: give every batch its verdict now, with Err, and every later one.
+	// Aborted: fail all batches with Err, now and from now on.
 	Aborted
-	// Begun: a transaction is open, under producer id ID and Epoch. Implicit: the leaders add
-	// their partitions to it, so that nothing has to wait for effect Enlist (KIP-890).
+	// Begun: a transaction has begun, with producer id ID and Epoch. With Implicit, the leaders add their partitions to
+	// it (KIP-890), so no batch waits for Enlisted.
 	Begun
-	// Enlisted: Partition is in the open transaction, batches may go.
+	// Enlisted: Partition was added to the open transaction, so its batches may be sent.
 	Enlisted
-	// Dropped: the transaction is given up because of Err: what was not sent ends as not
-	// written, what is on its way is waited for.
+	// Dropped: the transaction is being aborted because of Err. Unsent batches fail as NotWritten. Batches in flight
+	// wait for their responses.
 	Dropped
 	// TopicReplaced: the topic of Partition was deleted and created again. A LeaderChanged follows, with any epoch.
 	TopicReplaced
@@ -63,7 +63,7 @@ type Event struct {
 	ID          int64
 	Epoch       int16
 	Err         error
-	// Fatal: Err will not go away by trying again.
+	// Fatal means that a retry will not fix Err.
 	Fatal    bool
 	Implicit bool
 }

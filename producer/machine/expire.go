@@ -10,9 +10,8 @@ import (
 
 var errMissing = errors.New("the answer does not mention the partition")
 
-// expire gives up batches older than delivery.timeout.ms and finds out when the
-// next one is due. Batches of a partition are in order of age, so it looks at
-// the front of each queue only.
+// expire fails batches that are older than delivery.timeout.ms, and computes when the next one expires. A partition's
+// queue is ordered by age, so only its head is examined.
 func (m *Machine) expire(now time.Time) {
 	next := never
 	m.eachPartition(func(p *Partition) {
@@ -34,20 +33,20 @@ func (m *Machine) expire(now time.Time) {
 		if p.opened.IsZero() || p.sealing {
 			return
 		}
-		// A batch that nobody could take stays open; it expires like a sealed one.
+		// A batch that could not be sent stays open. It expires like a sealed one.
 		if at := p.opened.Add(m.cfg.DeliveryTimeout); now.Before(at) {
 			next = earlier(next, at)
 		} else {
 			p.sealing = true
 			m.eff.Seal = append(m.eff.Seal, p)
-			next = now // Gathered brings it, and the Step after that ends it
+			next = now // onGathered queues it, and the following Step expires it
 		}
 	})
 	m.expireAt = next
 }
 
-// giveUp ends a batch in whatever state it is. A batch in the air stays with its
-// request: only its verdict is given, the buffer is kept until Replied.
+// abandonBatch fails a batch in any state. A batch in flight completes at once, but its buffer is kept until the
+// request ends.
 func (m *Machine) giveUp(p *Partition, b *Batch, v Verdict) {
 	v.Outcome = NotWritten
 	if b.maybeWritten || b.state == inFlight {
@@ -65,8 +64,8 @@ func (m *Machine) giveUp(p *Partition, b *Batch, v Verdict) {
 	m.resolve(b, v)
 }
 
-// onWithdrawn takes note of records that were taken out of a waiting batch. The
-// sequences behind it are wrong now, which is a gap.
+// onWithdrawn handles the removal of records from a waiting batch. If the batch already had a sequence, the later
+// sequences are now wrong, which counts as a gap.
 func (m *Machine) onWithdrawn(now time.Time, e *Event) {
 	b := e.Batch
 	p := b.part
@@ -82,7 +81,7 @@ func (m *Machine) onWithdrawn(now time.Time, e *Event) {
 	}
 }
 
-// onAborted ends everything. Open batches are asked for and end when they come.
+// onAborted fails all queued batches. Open batches fail once the driver has sealed them.
 func (m *Machine) onAborted(now time.Time, e *Event) {
 	m.abort = e.Err
 	m.touchAll()
@@ -96,7 +95,7 @@ func (m *Machine) onAborted(now time.Time, e *Event) {
 	})
 }
 
-// lastResult has the broker's words for the error of the last attempt, such as why it cannot store records.
+// lastResult returns the broker's error message from the last attempt, such as why it cannot store records.
 func (b *Batch) lastResult() Result {
 	if b.lastCode == errcode.None || b.lastText == "" {
 		return Result{}
@@ -104,7 +103,7 @@ func (b *Batch) lastResult() Result {
 	return Result{Complaint: &Complaint{Message: b.lastText}}
 }
 
-// abortedBy is cause with what the last attempt said.
+// abortedBy returns cause together with the error of the last attempt.
 func (b *Batch) abortedBy(cause error) error {
 	last := b.lastErr
 	if b.lastCode != errcode.None {

@@ -12,10 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// The machine against a model of a broker, in virtual time, with faults at chosen requests. What must hold whatever
-// happens: every batch gets exactly one verdict, verdicts of a partition come in order, an acknowledged batch is in the
-// log once, a batch that was not written is not there, no batch is there twice, the log has no batch before one that
-// came earlier, and buffers are released only when nothing carries them.
+// These tests run the machine against a model broker in virtual time, with faults at chosen requests. The invariants:
+// every batch gets exactly one result, in order per partition. An acknowledged batch is in the log, and a NotWritten
+// one is not. The log has no duplicates and keeps the order. A buffer is released only when no request contains it.
 
 // fault is what happens to one request.
 type fault int
@@ -24,18 +23,18 @@ const (
 	fine         fault = iota
 	requestLost        // the connection ends before the broker saw it
 	responseLost       // the connection ends after the broker appended it
-	delayed            // the answer and everything behind it takes 300 ms
+	delayed            // this response and all later ones take 300 ms
 	arrivesLate        // the client gives up the connection; the request reaches the broker 250 ms later all the same
 	notLeader          // refused, and led by the other broker from now on
-	movesAfter         // appended, answered NOT_LEADER_OR_FOLLOWER, and led by the other broker, which has it
-	timedOut           // appended, answered REQUEST_TIMED_OUT
+	movesAfter         // appended and replicated, then NOT_LEADER_OR_FOLLOWER; the other broker leads
+	timedOut           // appended, then REQUEST_TIMED_OUT
 	fewReplicas        // refused with NOT_ENOUGH_REPLICAS
-	tooFew             // appended, answered NOT_ENOUGH_REPLICAS_AFTER_APPEND
+	tooFew             // appended, then NOT_ENOUGH_REPLICAS_AFTER_APPEND
 	tooLarge           // refused with MESSAGE_TOO_LARGE
 	forgotten          // the broker lost all producer state
 	denied             // refused for good
 	invalid            // refused with INVALID_RECORD
-	restarts           // it and all requests behind it are appended, unanswered; then the broker remembers only the last batch
+	restarts           // this and later requests are appended without a response; the broker remembers only the last batch
 	faults
 )
 
@@ -61,7 +60,7 @@ type timed struct {
 	do func()
 }
 
-// simConn is one connection: answers come in order, and when it ends all of them are lost.
+// simConn is one connection. Responses arrive in order, and pending ones are lost when it closes.
 type simConn struct {
 	epoch    int
 	pending  []*machine.Request

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Config is what the machine has to know; package producer validates it.
+// Config has the settings that the machine needs. Package producer validates them.
 type Config struct {
 	Linger          time.Duration // linger.ms
 	DeliveryTimeout time.Duration // delivery.timeout.ms
@@ -18,17 +18,17 @@ type Config struct {
 	Compressed      bool          // batches go through Prepare
 	NoAcks          bool          // acks=0
 	Transactional   bool          // batches belong to transactions; see transaction.go
-	Seed            uint64        // of the jitter
+	Seed            uint64        // for the jitter of back-offs
 }
 
-// Machine decides for one producer. It belongs to one goroutine at a time.
+// Machine is the state machine of one producer. Only one goroutine may use it at a time.
 type Machine struct {
 	cfg  Config
 	rand random
 
 	brokers []*broker // in order of first use, so that results do not depend on map order
-	// homeless is the pipeline of partitions without a leader: nothing is ever sent
-	// through it, but lingering, expiry and refreshing work as everywhere.
+	// leaderless is a placeholder broker for partitions without a leader. It sends nothing, but lets their batches
+	// expire and trigger metadata refreshes.
 	homeless *broker
 
 	producerID int64
@@ -38,8 +38,8 @@ type Machine struct {
 	idFailures int
 
 	txn       transaction
-	hurry     int   // Hurried minus Relaxed
-	pressed   int   // Pressed minus Eased
+	hurry     int   // Hurried minus Relaxed: flushes in progress
+	pressed   int   // Pressed minus Eased: callers that wait for memory
 	abort     error // set by Aborted
 	expireAt  time.Time
 	refreshAt time.Time
@@ -48,21 +48,21 @@ type Machine struct {
 	eff  Effects
 }
 
-// New returns a machine. Brokers and partitions come to it by LeaderChanged.
+// New returns a machine. It learns of brokers and partitions from LeaderChanged events.
 func New(cfg Config) *Machine {
 	m := &Machine{cfg: cfg, rand: random(cfg.Seed), producerID: -1, epoch: -1, expireAt: never, refreshAt: never}
 	m.homeless = &broker{id: -1, wakeAt: never}
 	return m
 }
 
-// never is a deadline that does not come.
+// never stands for "no deadline".
 var never = time.Unix(math.MaxInt32, 0)
 
-// Never reports whether a deadline is none.
+// Never reports whether t stands for "no deadline".
 func Never(t time.Time) bool { return !t.Before(never) }
 
-// handlers is the table of what each event does. An event touches at most the
-// brokers it names; Step then lets those send.
+// handlers has the function for each kind of event. A handler marks the brokers that it affects as dirty, and Step then
+// builds their requests.
 var handlers = [...]func(*Machine, time.Time, *Event){
 	Tick:               (*Machine).onTick,
 	Gathered:           (*Machine).onGathered,
@@ -83,8 +83,7 @@ var handlers = [...]func(*Machine, time.Time, *Event){
 	TopicReplaced:      (*Machine).onTopicReplaced,
 }
 
-// Step takes events in order and returns what to do about them. The effects are
-// to be carried out before the next Step.
+// Step applies the events in order and returns the effects. The driver must carry them out before the next Step.
 func (m *Machine) Step(now time.Time, events ...Event) *Effects {
 	m.eff.reset()
 	for i := range events {
@@ -103,7 +102,7 @@ func (m *Machine) Step(now time.Time, events ...Event) *Effects {
 	return &m.eff
 }
 
-// Deadline is when to bring a Tick if nothing else happens before.
+// Deadline returns when the driver must send a Tick, unless another event comes first.
 func (m *Machine) Deadline() time.Time {
 	d := earlier(m.expireAt, m.refreshAt)
 	for _, b := range m.brokers {
@@ -115,12 +114,12 @@ func (m *Machine) Deadline() time.Time {
 	return d
 }
 
-// ExpireAt is when Step will look for batches that are older than
-// delivery.timeout.ms. A driver that can call back requests that were never written
-// brings them as Replied before, so that their batches end as not written.
+// ExpireAt returns when Step will next look for batches that are older than delivery.timeout.ms. Before that Step, the
+// driver should cancel requests that it has not written and report them as Replied. Their batches then fail as
+// NotWritten instead of Unknown.
 func (m *Machine) ExpireAt() time.Time { return m.expireAt }
 
-// Idle reports whether no batch is without a verdict and no request in the air.
+// Idle reports whether all batches have completed and no request is in flight.
 func (m *Machine) Idle() bool {
 	if len(m.homeless.active) > 0 {
 		return false
@@ -142,7 +141,7 @@ func earlier(a, b time.Time) time.Time {
 
 func (m *Machine) onTick(time.Time, *Event) {}
 
-// onGathered takes over what the driver sealed, and notes the open batch.
+// onGathered queues the batches that the driver has sealed, and records the age of the open batch.
 func (m *Machine) onGathered(now time.Time, e *Event) {
 	p := e.Partition
 	p.sealing = false
@@ -169,7 +168,7 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 		return
 	}
 	p.broker.activate(p)
-	m.needProducerID(now) // early: it takes a round trip, and the batch may linger meanwhile
+	m.needProducerID(now) // now, so that the round trip overlaps with linger.ms
 	m.enlist(p)
 	if p.opened.IsZero() {
 		p.broker.dirty = true
@@ -180,11 +179,11 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 		p.broker.dirty = true
 		return
 	}
-	// Only a batch was opened, which is frequent: look when it has lingered, not now.
+	// The frequent case: a batch was opened and nothing else changed. Skip drain until linger.ms has passed.
 	p.broker.wakeAt = earlier(p.broker.wakeAt, p.opened.Add(m.cfg.Linger))
 }
 
-// onPrepared lets a compressed batch go.
+// onPrepared makes a compressed batch ready to send.
 func (m *Machine) onPrepared(now time.Time, e *Event) {
 	b := e.Batch
 	b.worked = false
@@ -198,7 +197,7 @@ func (m *Machine) onPrepared(now time.Time, e *Event) {
 	}
 }
 
-// onHurried and onRelaxed count the reasons not to linger.
+// onHurried and onRelaxed count the flushes in progress, which suspend linger.ms.
 func (m *Machine) onHurried(time.Time, *Event) {
 	m.hurry++
 	m.touchAll()
@@ -206,7 +205,7 @@ func (m *Machine) onHurried(time.Time, *Event) {
 
 func (m *Machine) onRelaxed(time.Time, *Event) { m.hurry-- }
 
-// onPressed and onEased count those who wait for memory.
+// onPressed and onEased count the callers that wait for buffer memory.
 func (m *Machine) onPressed(time.Time, *Event) {
 	m.pressed++
 	m.touchAll()
@@ -221,15 +220,15 @@ func (m *Machine) touchAll() {
 	m.homeless.dirty = true
 }
 
-// onLeaderChanged moves the partition to the pipeline of its new leader. What is
-// in the air to the old one stays there until it is answered or lost.
+// onLeaderChanged moves the partition to its new leader. Requests in flight to the old leader go on until they get a
+// response or fail.
 func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
 	p := e.Partition
 	if p.broker != nil && (e.LeaderEpoch >= 0 && e.LeaderEpoch < p.leaderEpoch) {
-		return // older than what a hint or a newer answer said
+		return // stale: a newer leader epoch is already known
 	}
 	if e.Leader != p.leader || e.LeaderEpoch > p.leaderEpoch {
-		p.retryAt = time.Time{} // another leader, or the same one again: no reason to wait
+		p.retryAt = time.Time{} // a new leader or leader epoch ends the back-off
 	}
 	if p.broker != nil {
 		p.broker.deactivate(p)
@@ -242,8 +241,8 @@ func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
 	p.broker.dirty = true
 }
 
-// onTopicReplaced forgets what held for the old log. The new one has its own leader epochs and knows no producer, so it
-// may take any sequence: an acknowledged batch says nothing about those before it.
+// onTopicReplaced resets the state that belonged to the deleted topic. The new log has its own leader epochs and no
+// producer state. It accepts any sequence, so an acknowledged batch proves nothing about earlier ones.
 func (m *Machine) onTopicReplaced(now time.Time, e *Event) {
 	p := e.Partition
 	p.leaderEpoch, p.failures, p.retryAt, p.ackedAt = -1, 0, time.Time{}, time.Time{}
@@ -253,7 +252,7 @@ func (m *Machine) onTopicReplaced(now time.Time, e *Event) {
 		sequenced = sequenced || b.sequenced
 	}
 	switch {
-	case m.cfg.Transactional: // the epoch is the session's. Batches in doubt need to go together; see forgotten.
+	case m.cfg.Transactional: // cannot bump the epoch; batches in doubt must be resent together (onBatchNotFound)
 		p.known = p.known && sequenced
 	case p.producerID >= 0:
 		p.gap = true

@@ -2,8 +2,8 @@ package machine
 
 import "time"
 
-// Partition is the machine's side of one partition: the queue of sealed batches
-// that have no verdict yet, and the sequence state.
+// Partition is the machine's state for one partition: the queue of sealed batches that have not completed, and the
+// sequence numbers.
 type Partition struct {
 	// Owner is the driver's own partition.
 	Owner any
@@ -12,41 +12,41 @@ type Partition struct {
 	leaderEpoch int32
 	broker      *broker
 	active      bool // is in broker.active
-	activeAt    int  // where
+	activeAt    int  // index in broker.active
 
 	queue    []*Batch
 	inFlight int
-	pipe     *broker // that the batches in flight went to
-	// recovering: an attempt failed; nothing is sent until all in flight are answered.
+	pipe     *broker // the broker that the batches in flight were sent to
+	// recovering is set after a failed attempt. Nothing is sent until all requests in flight have ended.
 	recovering bool
 	retryAt    time.Time
 	failures   int  // failed rounds since the last success, for the back-off
-	counted    bool // this round is in failures
+	counted    bool // failures already counts the current round
 
 	opened  time.Time // zero: no open batch
 	urgent  bool
-	sealing bool  // an effect Seal is being carried out
-	doomed  error // end what is sealed next with this (no producer id to be had)
+	sealing bool  // the driver is sealing the open batch
+	doomed  error // fail the batches of the next Gathered with this: InitProducerId failed
 
 	producerID int64
 	epoch      int16
 	sequence   int32 // of the next batch
-	// known: the broker has acknowledged a batch of this id and epoch. Before that one
-	// batch is in flight at a time, since a broker that does not know the id takes any
-	// sequence, and would take the second batch when the first one failed.
+	// known is set once the broker has acknowledged a batch with this producer id and epoch. Until then only one batch
+	// is in flight. A broker accepts any sequence from an unknown producer, so it would accept the second batch after
+	// the first had failed.
 	known   bool
 	ackedAt time.Time // of the last acknowledgement
-	gap     bool      // see the package comment
+	gap     bool      // an unacknowledged sequence was skipped, so the epoch must be bumped
 	renewID bool      // the gap needs a new producer id, a higher epoch is not enough
 
-	// Of transactions; see transaction.go.
-	asked, enlisted uint64 // the transaction that Enlist was said for, and the one it is in
-	numbered        uint64 // the one in which it last gave a batch its sequence
-	acked           int32  // the sequence behind the last acknowledged batch
-	restart         bool   // the gap needs nothing but sequences from 0 in the same epoch
+	// For transactions. The first three are values of transaction.serial.
+	asked, enlisted uint64 // the last one for which Enlist was requested, and confirmed
+	numbered        uint64 // the last one in which a batch got a sequence
+	acked           int32  // the sequence after the last acknowledged batch
+	restart         bool   // close the gap by restarting at sequence 0 in the same epoch
 }
 
-// NewPartition returns a partition without a leader; bring LeaderChanged.
+// NewPartition returns a partition without a leader. Send LeaderChanged for it before its first Gathered.
 func NewPartition(owner any) *Partition {
 	return &Partition{Owner: owner, leader: -1, leaderEpoch: -1, producerID: -1}
 }
@@ -62,10 +62,10 @@ func (p *Partition) Producer() (id int64, epoch int16) {
 	return p.producerID, p.epoch
 }
 
-// Queued is the number of sealed batches without a verdict.
+// Queued returns the number of sealed batches that have not completed.
 func (p *Partition) Queued() int { return len(p.queue) }
 
-// Each calls f for every batch without a verdict, in order.
+// Each calls f for every sealed batch that has not completed, in order.
 func (p *Partition) Each(f func(*Batch)) {
 	for _, b := range p.queue {
 		f(b)
@@ -74,14 +74,13 @@ func (p *Partition) Each(f func(*Batch)) {
 
 func (p *Partition) busy() bool { return len(p.queue) > 0 || !p.opened.IsZero() }
 
-// remembered is how many batches of a producer a broker remembers per partition. A
-// batch whose outcome is in doubt can only be asked about as long as no more than
-// these are written from it on, whether they are acknowledged or not.
+// rememberedBatches is how many batches a broker remembers per producer and partition, to detect duplicates. A retry of
+// a batch in doubt is recognized only within that window. So only this many batches from the head of the queue may be
+// sent, acknowledged ones included.
 const remembered = 5
 
-// next is the first batch that could be sent, nil when the queue has none. Only
-// an unbroken line may be in flight: a batch still being compressed or split
-// holds up those behind it.
+// next returns the first batch that can be sent, or nil. Batches go out in order, so one that is being compressed or
+// split blocks those after it.
 func (p *Partition) next() *Batch {
 	for i, b := range p.queue {
 		if i == remembered {
@@ -100,7 +99,7 @@ func (p *Partition) next() *Batch {
 	return nil
 }
 
-// first is the oldest batch without an answer.
+// first returns the oldest batch that has no final result.
 func (p *Partition) first() *Batch {
 	for _, b := range p.queue {
 		if b.state != resolved {
@@ -122,7 +121,7 @@ func (p *Partition) drop(b *Batch) {
 	}
 }
 
-// ending is why a batch sealed now has no future, nil normally.
+// rejection returns the error with which a newly sealed batch must fail at once. It is normally nil.
 func (p *Partition) ending(m *Machine) error {
 	if m.abort != nil {
 		return m.abort

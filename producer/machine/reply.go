@@ -7,14 +7,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// onReplied decides about every batch of a request that is over, in order.
+// onReplied handles the end of a request, for each of its batches in order.
 func (m *Machine) onReplied(now time.Time, e *Event) {
 	r := e.Request
 	r.pipe.inFlight--
 	r.pipe.dirty = true
 	for i, b := range r.Batches {
 		b.carriers--
-		if b.gone { // given up while it was in the air; now its buffer is free
+		if b.gone { // it failed while in flight, and only its buffer is left to free
 			m.release(b)
 			continue
 		}
@@ -36,12 +36,12 @@ func (m *Machine) onReplied(now time.Time, e *Event) {
 	}
 }
 
-// lost: the connection or the request's time ended without an answer.
+// onNoResponse handles a batch whose request timed out or lost its connection.
 func (m *Machine) lost(now time.Time, b *Batch, r *Request) {
 	if r.Written {
 		b.maybeWritten = true
 	}
-	final := r.Fatal || m.cfg.NoAcks && r.Written // with acks=0 nobody would notice a duplicate
+	final := r.Fatal || m.cfg.NoAcks && r.Written // with acks=0 a retry could write a duplicate unnoticed
 	if final {
 		m.fail(b, Verdict{Err: r.Err})
 		return
@@ -54,7 +54,7 @@ func (m *Machine) lost(now time.Time, b *Batch, r *Request) {
 	m.retry(now, b, errcode.None, r.Err)
 }
 
-// answered: the broker said something about this batch.
+// onResult handles the broker's result for one batch.
 func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
 	t := classify(res.Code)
 	p := b.part
@@ -70,7 +70,7 @@ func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
 	switch {
 	case t&success != 0:
 		if res.Code == errcode.DuplicateSequenceNumber {
-			// It was written by an earlier attempt so long ago that the broker forgot where.
+			// An earlier attempt wrote the batch, and the broker no longer knows its offset.
 			res.BaseOffset, res.AppendTime = -1, -1
 		}
 		p.failures = 0
@@ -96,8 +96,8 @@ func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
 	}
 }
 
-// witness returns a batch behind b that is in the log or may be there: one that is acknowledged, else one that can still be asked
-// about, else one that was given up. It is nil if there is none.
+// laterWrittenBatch returns a batch after b that is or may be in the log, or nil. It prefers an acknowledged batch,
+// then one that is still being retried, then one that failed with an unknown outcome.
 func (p *Partition) witness(b *Batch) (found *Batch) {
 	for _, x := range p.queue[slices.Index(p.queue, b)+1:] {
 		switch {
@@ -111,8 +111,8 @@ func (p *Partition) witness(b *Batch) (found *Batch) {
 	return found
 }
 
-// forgotten: the broker does not find a batch that is in doubt. That proves nothing while a later one may be in the log, because after a
-// restart a broker remembers only the last batch of a producer.
+// onBatchNotFound handles OUT_OF_ORDER_SEQUENCE_NUMBER for a batch in doubt when a later batch may be in the log. The
+// error proves nothing then, because a restarted broker remembers only the last batch of a producer.
 func (m *Machine) forgotten(now time.Time, b *Batch, res *Result) {
 	switch later := b.part.witness(b); {
 	case later.state != resolved:
@@ -124,11 +124,11 @@ func (m *Machine) forgotten(now time.Time, b *Batch, res *Result) {
 	}
 }
 
-// disordered: the broker did not expect the sequence, epoch or producer id.
-// Without a witness, OUT_OF_ORDER_SEQUENCE_NUMBER proves that neither this batch nor any behind it is in
-// the log: it would be the last one, which the broker always remembers. The other
-// codes prove nothing, since the broker had nothing to look in; sending a batch again
-// that an earlier attempt may have written could double it then.
+// onSequenceError handles an unexpected sequence, epoch or producer id outside a transaction.
+//
+// No later batch is in doubt here. So OUT_OF_ORDER_SEQUENCE_NUMBER proves that neither this batch nor a later one is in
+// the log: the broker always remembers the last batch. The other codes prove nothing, because the broker has no
+// producer state to check. After those a batch in doubt fails, since a retry could duplicate it.
 func (m *Machine) disordered(now time.Time, b *Batch, t trait, res *Result) {
 	p := b.part
 	if res.Code != errcode.OutOfOrderSequenceNumber {
@@ -141,12 +141,12 @@ func (m *Machine) disordered(now time.Time, b *Batch, t trait, res *Result) {
 		p.unwritten(b)
 	}
 	if p.first() == b {
-		p.gap = true // nothing before it could fill the hole
+		p.gap = true // no earlier batch is left to fill the gap
 	}
 	m.retry(now, b, res.Code, nil)
 }
 
-// unwritten: b and what is behind it in sequence are certainly not in the log.
+// markNotWritten records that b and the waiting batches after it are certainly not in the log.
 func (p *Partition) unwritten(b *Batch) {
 	behind := false
 	for _, x := range p.queue {
@@ -158,7 +158,7 @@ func (p *Partition) unwritten(b *Batch) {
 	b.maybeWritten = false
 }
 
-// retry puts a batch back into line, or fails it when retries are used up.
+// retry queues a batch for another attempt, or fails it if it has no retries left.
 func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	p := b.part
 	b.lastCode, b.lastErr = code, err
@@ -172,17 +172,17 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 		p.retryAt, p.recovering = now.Add(min(m.cfg.RetryBackoff, concurrentBackoff)), true
 		return
 	}
-	if !p.counted { // one round of answers is one failure, however many batches were in the air
+	if !p.counted { // batches that were in flight together count as one failure
 		p.counted = true
 		p.failures++
-		if b.pipe == p.broker { // else another leader is known already: try it at once
+		if b.pipe == p.broker { // no back-off if a new leader is already known
 			p.retryAt = now.Add(m.backoff(p.failures))
 		}
 	}
 	p.recovering = true
 }
 
-// fail ends a batch that was not acknowledged.
+// fail resolves a batch with an error.
 func (m *Machine) fail(b *Batch, v Verdict) {
 	v.Outcome = NotWritten
 	if b.maybeWritten {
@@ -200,13 +200,13 @@ func (m *Machine) fail(b *Batch, v Verdict) {
 	m.resolve(b, v)
 }
 
-// resolve notes the verdict; deliver hands it out when the batch is at the front.
+// resolve stores the final result of a batch. deliver reports it when the batch reaches the head of the queue.
 func (m *Machine) resolve(b *Batch, v Verdict) {
 	b.state = resolved
 	b.verdict = v
 }
 
-// deliver lets resolved batches leave the front of the queue.
+// deliver completes the resolved batches at the head of the queue.
 func (m *Machine) deliver(p *Partition) {
 	n := 0
 	for n < len(p.queue) && p.queue[n].state == resolved {
@@ -220,7 +220,7 @@ func (m *Machine) deliver(p *Partition) {
 	}
 }
 
-// end hands out the verdict of a batch that is not in a queue any more.
+// complete reports the final result of a batch that has left its queue.
 func (m *Machine) end(b *Batch, v Verdict) {
 	v.Batch = b
 	b.gone = true
@@ -229,18 +229,18 @@ func (m *Machine) end(b *Batch, v Verdict) {
 	m.release(b)
 }
 
-// release frees the buffer unless a request in the air or a compressor still reads it.
+// release frees the batch's buffer, unless a request in flight or the compressor still reads it.
 func (m *Machine) release(b *Batch) {
 	if b.carriers == 0 && !b.worked {
 		m.eff.Release = append(m.eff.Release, b)
 	}
 }
 
-// onDivided replaces a batch by its pieces, which share its place in the sequence.
+// onDivided replaces a batch by its pieces, which take over its range of sequence numbers.
 func (m *Machine) onDivided(now time.Time, e *Event) {
 	b, p := e.Batch, e.Batch.part
 	b.worked = false
-	if b.state != splitting { // given up meanwhile; its pieces were never ours
+	if b.state != splitting { // it failed while it was being split, so the pieces are not needed
 		if b.gone {
 			m.release(b)
 		}

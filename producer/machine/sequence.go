@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// idState is how far we are with a producer id.
+// idState is the progress of getting a producer id.
 //
-//	idNone    -> idAsked   effect InitProducerID
-//	idAsked   -> idReady   ProducerIDReceived
-//	idAsked   -> idNone    it failed; asked again after a pause
-//	idReady   -> idNone    a partition used up its epochs or was fenced
+//	idNone      -> idRequested   effect InitProducerID
+//	idRequested -> idReady       ProducerIDReceived
+//	idRequested -> idNone        the request failed; it is retried after a back-off
+//	idReady     -> idNone        a partition used up its epochs or was fenced
 type idState uint8
 
 const (
@@ -19,13 +19,13 @@ const (
 	idReady
 )
 
-// needProducerID reports whether nothing can be sent for want of an id, and asks for one.
+// needProducerID reports whether the producer still lacks a producer id, and requests one if so.
 func (m *Machine) needProducerID(now time.Time) bool {
 	if !m.cfg.Idempotent || m.idState == idReady {
 		return false
 	}
 	if m.cfg.Transactional {
-		return true // Begun brings it
+		return true // the Begun event supplies the id
 	}
 	if m.idState == idNone && !now.Before(m.idRetryAt) {
 		m.idState = idAsked
@@ -34,7 +34,7 @@ func (m *Machine) needProducerID(now time.Time) bool {
 	return true
 }
 
-// retryProducerID makes those who wait for an id look again once it is time to.
+// retryProducerID wakes all brokers when the back-off after a failed InitProducerId has passed.
 func (m *Machine) retryProducerID(now time.Time) {
 	if m.idState == idNone && !m.idRetryAt.IsZero() && !now.Before(m.idRetryAt) {
 		m.idRetryAt = time.Time{}
@@ -49,7 +49,7 @@ func (m *Machine) idRetryAtOrNever() time.Time {
 	return m.idRetryAt
 }
 
-// onProducerID takes the id, or fails what waits for it.
+// onProducerID stores the producer id. After a fatal error it fails the batches that wait for one.
 func (m *Machine) onProducerID(now time.Time, e *Event) {
 	m.touchAll()
 	if e.Err == nil {
@@ -63,8 +63,8 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 	if !e.Fatal {
 		return
 	}
-	// Without an id nothing can be sent, and asking again will not help those
-	// who wait; who comes later makes us ask again.
+	// Nothing can be sent without an id, and a retry will not help, so the waiting batches fail. The next record
+	// triggers a new request.
 	m.eachPartition(func(p *Partition) {
 		for _, b := range p.queue {
 			if b.state == waiting && !b.maybeWritten {
@@ -79,12 +79,12 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 	})
 }
 
-// stillKnown is how long after an acknowledgement a broker is trusted to know the producer. Brokers forget idle producers after a day
-// (producer.id.expiration.ms), and look for them every ten minutes.
+// producerStateTTL is how long after an acknowledgement a broker is assumed to keep the producer's state. Brokers
+// expire idle producers after a day (producer.id.expiration.ms), and check every ten minutes.
 const stillKnown = 10 * time.Minute
 
-// assign gives a batch its place in the partition's sequence. A partition keeps
-// its id until bump drops it, also when the machine has got another one since.
+// assign gives a batch its producer id, epoch and base sequence. A partition keeps its producer id until bumpEpoch
+// drops it, even if the machine has got a newer one.
 func (m *Machine) assign(p *Partition, b *Batch) {
 	if p.producerID < 0 {
 		p.producerID, p.epoch, p.sequence, p.known = m.producerID, m.epoch, 0, false
@@ -97,11 +97,11 @@ func (m *Machine) assign(p *Partition, b *Batch) {
 	p.sequence = addSequence(p.sequence, b.Count)
 }
 
-// addSequence: 2147483647 is followed by 0.
+// addSequence adds n to a sequence number, wrapping from 2147483647 to 0.
 func addSequence(s, n int32) int32 { return int32((uint32(s) + uint32(n)) & math.MaxInt32) }
 
-// settle ends a recovery once nothing is in flight, and closes a gap once no
-// batch in the queue may already be in the log.
+// finishRecovery lets a partition send again once it has nothing in flight. It also closes a sequence gap, once no
+// queued batch is in doubt.
 func (m *Machine) settle(p *Partition) {
 	if p.inFlight > 0 {
 		return
@@ -112,7 +112,7 @@ func (m *Machine) settle(p *Partition) {
 	}
 	for _, b := range p.queue {
 		if b.maybeWritten && b.state != resolved {
-			return // its fate must be known first: it is sent again under its old sequence
+			return // retry it under its old sequence first, to learn whether it was written
 		}
 		if b.state == splitting {
 			return
@@ -121,9 +121,8 @@ func (m *Machine) settle(p *Partition) {
 	m.bump(p)
 }
 
-// bump starts a new epoch for the partition, or drops its id when there is none
-// left. Sequences begin at 0, and a late request of the old epoch is refused by
-// the broker.
+// bumpEpoch starts a new epoch for the partition, or drops its producer id if the epochs are used up. Sequences restart
+// at 0, and the broker rejects late requests of the old epoch.
 func (m *Machine) bump(p *Partition) {
 	for _, b := range p.queue {
 		b.sequenced = false

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// broker answers one request as Kafka would.
+// broker handles one request as Kafka would.
 func (w *world) broker(id int32, f fault, frame []wire) []machine.Result {
 	var out []machine.Result
 	for _, x := range frame {
@@ -73,8 +73,8 @@ func (sp *simPart) settled() bool {
 	return true
 }
 
-// oldest: everything before these records has its verdict. A broker that takes any sequence from a producer it forgot
-// takes them in any order.
+// oldest reports whether all earlier records have their results. A broker that has expired a producer accepts any
+// sequence, and so any order.
 func (sp *simPart) oldest(recs []string) bool {
 	for _, sb := range sp.sent {
 		if sb.records[0] == recs[0] {

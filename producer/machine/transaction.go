@@ -7,32 +7,30 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// With Config.Transactional all batches belong to transactions, one after the other, and whoever owns those (package
-// txn) brings id and epoch. Then
+// transaction is the state of the current transaction. With Config.Transactional every batch belongs to one, and
+// package txn supplies the producer id and epoch. The rules:
 //
-//   - no batch is sent before its partition is in the transaction (Enlist, Enlisted), unless that is implicit;
+// A batch waits until its partition is in the transaction (Enlist, Enlisted), unless the transaction is implicit
+// (KIP-890). Sequences continue across transactions of one epoch, and start at 0 in a new epoch.
 //
-//   - sequences go on from one transaction to the next in the same epoch, and start at 0 in a new one;
+// A failed batch makes the transaction abortable (Doomed). The machine does not bump the epoch then. The next
+// transaction has a new epoch, or continues after the last acknowledged sequence.
 //
-//   - a batch that is not acknowledged dooms the transaction (Doomed), for a hole in it is as good as nothing. There
-//     is no gap to close then: the owner brings another epoch, or the same one, which takes up where the last
-//     acknowledgement left off;
+// After a failure or Dropped, no batch is sent for the first time. Batches in doubt are retried until their outcome is
+// known, so that no late request starts a hanging transaction. An implicit transaction needs no such retries, because
+// each one ends with a new epoch.
 //
-//   - after that, or after Dropped, nothing is sent that was not sent before. What is in doubt is sent again until it
-//     is not, so that no late request of it opens a transaction that nobody ends; in an implicit one that is needless,
-//     because there the end of every transaction brings a new epoch.
-//
-//     idle -> open      Begun
-//     open -> doomed    Dropped, or a batch failed
-//     open, doomed -> open   Begun: the owner has waited until the queues were empty
+//	idle            -> open        Begun
+//	open            -> abortable   Dropped, or a batch failed
+//	open, abortable -> open        Begun, after package txn has waited for the queues to empty
 type transaction struct {
-	serial   uint64 // of the open one, or the one that was open last; 0 before the first
+	serial   uint64 // counts transactions; 0 before the first
 	implicit bool
-	doom     error // why nothing more is sent, nil while it is
+	doom     error // why the transaction must abort; nil while it can commit
 }
 
-// concurrentBackoff is how long to wait at most when the markers of the last transaction are still being written:
-// that takes a round trip or two among the brokers.
+// concurrentBackoff is the longest back-off after CONCURRENT_TRANSACTIONS. It is short because the markers of the
+// previous transaction take only a round trip or two between brokers.
 const concurrentBackoff = 10 * time.Millisecond
 
 // onBegun opens a transaction.
@@ -42,7 +40,8 @@ func (m *Machine) onBegun(now time.Time, e *Event) {
 	m.touchAll()
 }
 
-// enlist asks for a partition with work to be made part of the transaction. It is early: the batch may linger meanwhile.
+// enlist requests that the partition be added to the transaction. It does so when the batch is opened, so that the
+// round trip overlaps with linger.ms.
 func (m *Machine) enlist(p *Partition) {
 	if !m.cfg.Transactional || m.txn.implicit || m.txn.doom != nil || p.asked == m.txn.serial {
 		return
@@ -58,12 +57,12 @@ func (m *Machine) onEnlisted(now time.Time, e *Event) {
 	}
 }
 
-// mayProduce: the transaction, if there is such a thing, lets the partition's batches go.
+// mayProduce returns false while the partition waits to be added to the transaction.
 func (m *Machine) mayProduce(p *Partition) bool {
 	return !m.cfg.Transactional || m.txn.implicit || p.enlisted == m.txn.serial
 }
 
-// join notes that the partition is written to in this transaction.
+// joinTransaction records that the current transaction writes to the partition.
 func (m *Machine) join(p *Partition, b *Batch) {
 	b.pinned = true
 	if p.enlisted == m.txn.serial {
@@ -73,9 +72,11 @@ func (m *Machine) join(p *Partition, b *Batch) {
 	m.eff.Enlist = append(m.eff.Enlist, p)
 }
 
-// renew takes over the transaction's id and epoch, or goes on behind what was acknowledged in the same epoch. A broker
-// that has acknowledged something under the id knows it in later epochs too, and takes a new epoch from its first
-// sequence only, so that several batches may be in flight at once.
+// adoptTxnEpoch gives the partition the transaction's producer id and epoch. In an unchanged epoch, a new transaction
+// continues after the last acknowledged sequence.
+//
+// A new epoch of the same id keeps Partition.known. The broker knows the id and accepts the new epoch only from
+// sequence 0, so several batches may be in flight at once.
 func (m *Machine) renew(p *Partition) {
 	if p.producerID != m.producerID || p.epoch != m.epoch {
 		p.known = p.known && p.producerID == m.producerID
@@ -86,17 +87,17 @@ func (m *Machine) renew(p *Partition) {
 	p.numbered = m.txn.serial
 }
 
-// advance notes an acknowledgement up to a sequence. It may be that of an earlier batch than the last one: an answer that
-// left a batch in doubt has it asked about again, and those behind it are acknowledged meanwhile.
+// advance records that the batches before sequence were acknowledged. It never moves backwards: the retry of a batch in
+// doubt may be acknowledged after later batches.
 func (p *Partition) advance(sequence int32) {
 	if ahead := (uint32(sequence) - uint32(p.acked)) & math.MaxInt32; ahead < 1<<30 {
 		p.acked = sequence
 	}
 }
 
-// unexpected: the broker did not expect the sequence, epoch or producer id of a batch in a transaction. What comes behind
-// a batch that is tried again is tried again; a broker that lost what it knew (retention took it, before 2.5) takes
-// sequences from 0. Anything else is the end of the transaction.
+// onTxnSequenceError handles an unexpected sequence, epoch or producer id in a transaction. A batch is retried if an
+// earlier one is being retried. If the broker has lost the producer's state (through retention, before Kafka 2.5),
+// sequences restart at 0. Any other case fails the transaction.
 func (m *Machine) unexpected(now time.Time, b *Batch, t trait, res *Result) {
 	p := b.part
 	first := p.first() == b
@@ -117,12 +118,12 @@ func (m *Machine) unexpected(now time.Time, b *Batch, t trait, res *Result) {
 	m.fail(b, Verdict{Code: res.Code, Result: *res})
 }
 
-// hopeless: the transaction is given up, and the batch is not worth another attempt.
+// retryIsPointless reports whether the transaction is aborting and does not need to know the batch's outcome.
 func (m *Machine) hopeless(b *Batch) bool {
 	return m.txn.doom != nil && (m.txn.implicit || !b.maybeWritten)
 }
 
-// doomed notes that a batch ends without an acknowledgement, and gives up the transaction with the first.
+// failTransaction reports a failed batch to the driver. The first failure makes the transaction abortable.
 func (m *Machine) doomed(b *Batch, v *Verdict) {
 	if m.abort != nil {
 		return
@@ -137,14 +138,15 @@ func (m *Machine) doomed(b *Batch, v *Verdict) {
 	}
 }
 
-// DoomedError is what records are told that were not sent because another one of their transaction failed.
+// DoomedError is the error of records that were not sent because another record of their transaction failed. The
+// transaction must be aborted.
 type DoomedError struct {
 	Code    errcode.Code
 	Err     error
 	Expired bool
 }
 
-// Error says why, as far as the batch that failed knew.
+// Error returns the reason why the other record failed.
 func (e *DoomedError) Error() string {
 	s := "another record of the transaction failed"
 	switch {
@@ -172,7 +174,7 @@ func (m *Machine) onDropped(now time.Time, e *Event) {
 	}
 }
 
-// giveUpTransaction ends what was not sent. Batches that are in the air or in doubt stay.
+// markAbortable fails the batches that were not sent. It keeps those that are in flight or in doubt.
 func (m *Machine) giveUpTransaction(cause error, failing *Batch) {
 	m.txn.doom = cause
 	m.touchAll()

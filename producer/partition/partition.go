@@ -1,8 +1,8 @@
-// Package partition has ways to choose the partition of a record. A producer takes one as an option:
+// Package partition has partitioners, which choose the partition of a record. A producer takes one as an option:
 //
 //	p, err := producer.New(cl, producer.Partitioner(partition.RoundRobin()))
 //
-// The default is that of Kafka's own clients: records with the same key go to the same partition, and records without a key
+// The default is that of Kafka's Java client. Records with the same key go to the same partition. Records without a key
 // fill a batch for one partition, then one for another. Func makes a partitioner from a function.
 package partition
 
@@ -14,8 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
 
-// Sticky is the answer of a Partitioner that leaves the choice to the producer. The producer fills a batch for one partition, then
-// one for another.
+// Sticky is the result of a Partitioner that leaves the choice to the producer's sticky partitioner. That fills a batch
+// for one partition, then one for another.
 const Sticky int32 = -1
 
 // Topic is what a Partitioner knows about a topic. Do not change it.
@@ -40,8 +40,8 @@ type Func func(t *Topic, key, value []byte) int32
 // Partition calls f.
 func (f Func) Partition(t *Topic, key, value []byte) int32 { return f(t, key, value) }
 
-// Default is the choice of Kafka's clients. The partition follows from a hash of the key (murmur2), also if it has no leader at the
-// moment. A record without a key is Sticky. An empty key is a key.
+// Default is the partitioner of Kafka's Java client. It chooses the partition from the murmur2 hash of the key, even if
+// that partition has no leader at the moment. A record with a nil key is Sticky. An empty key is hashed.
 var Default Partitioner = Func(func(t *Topic, key, _ []byte) int32 {
 	if key == nil {
 		return Sticky
@@ -72,7 +72,7 @@ func (r *roundRobin) Partition(t *Topic, _, _ []byte) int32 {
 	return pick(t, c.(*atomic.Uint32).Add(1)-1)
 }
 
-// pick takes one of the available partitions, or of all when none is.
+// pick maps n to a partition with a leader, or to any partition if none has one.
 func pick(t *Topic, n uint32) int32 {
 	if len(t.Available) == 0 {
 		return int32(n % uint32(t.Partitions))

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestKeysGoWhereKafkaPutsThem compares with what Apache Kafka's own partitioner answered.
+// TestKeysGoWhereKafkaPutsThem compares with recorded results of Apache Kafka's own partitioner.
 func TestKeysGoWhereKafkaPutsThem(t *testing.T) {
 	data, err := os.ReadFile("testdata/murmur2.tsv")
 	require.NoError(t, err)

@@ -1,5 +1,5 @@
-// Package seam is for package txn, which builds transactions on a producer. Programs do not use it: txn.Session is for
-// them. Nothing in it is promised.
+// Package seam is the producer's internal API, on which package txn builds transactions. Programs use txn.Session
+// instead.
 package seam
 
 import (
@@ -14,33 +14,35 @@ import (
 // ErrOver is the cause when the record's transaction takes no more records: it ends, has ended, or has failed.
 var ErrOver = door.ErrOver
 
-// Hooks and Doom are how the producer tells its owner; see package door.
+// Hooks are the callbacks from a transactional producer to its owner. Doom describes a failed batch, which forces the
+// transaction to abort.
 type (
 	Hooks = door.Hooks
 	Doom  = door.Doom
 )
 
-// Transactional is a producer whose records belong to transactions. A record is sent with the number of its transaction,
-// so that no other record can get in.
+// Transactional is a producer whose records belong to transactions. Each record carries the number of its transaction,
+// so that it cannot end up in a later one.
 //
-// The owner's duties, in order: Begin, when the last transaction has ended and a Flush has come back since its Seal or
-// Drop; Enlisted, for what Hooks.Enlist asked for, unless the transaction is implicit; Seal or Drop at the end; Flush.
+// For each transaction the owner calls Begin, then Enlisted for the partitions from Hooks.Enlist (unless the
+// transaction is implicit), then Seal or Drop, then Flush. It may call Begin again when that Flush has finished and the
+// transaction has ended.
 type Transactional interface {
-	// Begin opens transaction number txn, which must be above those before, under a producer id and epoch. Implicit says that
-	// the leaders add their partitions to it themselves (Produce from version 12 on, KIP-890). Records are taken when it
-	// returns.
+	// Begin starts transaction number txn with a producer id and epoch. The numbers must increase. With implicit, the
+	// leaders add their partitions to the transaction (Produce version 12 and later, KIP-890). Records are accepted
+	// once Begin returns.
 	Begin(txn uint64, id int64, epoch int16, implicit bool)
-	// Enlisted releases the records of partitions that are part of the open transaction now.
+	// Enlisted reports that the partitions were added to the open transaction, so their records may be sent.
 	Enlisted(parts []client.TopicPartition)
-	// Seal refuses further records. Those that are there go on.
+	// Seal rejects further records. Buffered records are still sent.
 	Seal()
 	// Unseal undoes Seal.
 	Unseal(txn uint64)
-	// Drop refuses further records and gives up those that no request has carried yet, because of cause. Records on their way
-	// get their verdict; see Flush.
+	// Drop rejects further records, and fails the unsent ones with cause. Records in flight still get their results;
+	// Flush waits for them.
 	Drop(cause error)
-	// Flush ends lingering, and calls then when every record submitted before has its verdict and its callback has run. then
-	// must not block.
+	// Flush sends buffered records without waiting for linger.ms. It calls then when the callbacks of all earlier
+	// records have run. then must not block.
 	Flush(then func())
 
 	// Submit, Send and SendAll are the producer's, for records of transaction txn.

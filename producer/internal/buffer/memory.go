@@ -1,9 +1,8 @@
-// Package buffer holds a producer's memory: the account behind buffer.memory, and the chunks that batches are
-// written into.
+// Package buffer enforces a producer's buffer.memory, and allocates the chunks that batches are written into.
 //
-// A chunk is charged from Get to Put. Whoever finds the account empty waits in line, so that a large record is
-// not starved by small ones. Chunks come in powers of two from 512 B to 1 MiB and are kept for reuse; larger ones
-// are made to measure and left to the garbage collector.
+// A chunk counts against the limit from Get to Put. Callers that wait for memory are served in order, so that small
+// records cannot starve a large one. Chunk sizes from 512 B to 1 MiB are powers of two, and those chunks are reused.
+// Larger ones are allocated as needed and left to the garbage collector.
 package buffer
 
 import (
@@ -22,28 +21,27 @@ const (
 // ErrClosed ends waits on a closed Memory.
 var ErrClosed = errors.New("buffer: closed")
 
-// Memory is one account. All methods may be called from any goroutine.
+// Memory is the buffer memory of one producer. It is safe for concurrent use.
 type Memory struct {
 	mu      sync.Mutex
 	limit   int
-	used    int // charged
-	idle    int // in free, not charged
+	used    int // bytes of chunks in use
+	idle    int // bytes of chunks in free
 	free    [maxBits - minBits + 1][][]byte
 	waiters []*waiter
 	closed  bool
 
-	// Poison overwrites chunks that come back, so that a test sees who still reads them.
+	// Poison overwrites freed chunks, so that tests detect a use after free.
 	Poison bool
-	// Shared, when set, is an account that others draw on too (the client's memory budget); chunks are charged there
-	// as well.
+	// Shared, if set, is the client's memory budget. Chunks count against it as well.
 	Shared Account
-	debt   int // charged here, but Shared had no room for it
+	debt   int // bytes that Force could not acquire from Shared
 
-	// Changed, when set, is told about every change of what is charged.
+	// Changed, if set, is called with each change of the bytes in use.
 	Changed func(delta int)
 }
 
-// Account is what seam.Budget offers.
+// Account is the part of seam.Budget that Memory uses.
 type Account interface {
 	TryAcquire(n int64) bool
 	Acquire(ctx context.Context, n int64) error
@@ -53,10 +51,10 @@ type Account interface {
 type waiter struct {
 	n     int
 	chunk []byte
-	ready chan struct{} // closed when chunk is set, or when the account is closed
+	ready chan struct{} // closed when chunk is set, or by Close
 }
 
-// New opens an account for limit bytes.
+// New returns a Memory with a limit in bytes.
 func New(limit int) *Memory { return &Memory{limit: limit} }
 
 // SizeFor is the size of the chunk that Get(n) gives.
@@ -78,7 +76,8 @@ func (m *Memory) Get(n int) []byte {
 	return m.take(n)
 }
 
-// Force gives a chunk even if the account is overdrawn by it. It is for bytes that replace others about to be put back.
+// Force returns a chunk even if that exceeds the limit. It is for data that replaces a chunk which is about to be
+// freed.
 func (m *Memory) Force(n int) []byte {
 	n = SizeFor(n)
 	m.mu.Lock()
@@ -89,7 +88,8 @@ func (m *Memory) Force(n int) []byte {
 	return m.take(n)
 }
 
-// Wait is Get that waits, until ctx ends: first for this account, then for the shared one.
+// Wait is like Get, but blocks until the memory is free or ctx ends. It waits first for the limit of m, then for
+// Shared.
 func (m *Memory) Wait(ctx context.Context, n int) ([]byte, error) {
 	n = SizeFor(n)
 	chunk, err := m.wait(ctx, n)
@@ -125,17 +125,17 @@ func (m *Memory) wait(ctx context.Context, n int) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if w.chunk != nil {
-		return w.chunk, nil // also when both happened
+		return w.chunk, nil // even if ctx has ended too
 	}
 	if i := slices.Index(m.waiters, w); i >= 0 {
 		m.waiters = slices.Delete(m.waiters, i, i+1)
-		m.serve() // the one behind may fit
+		m.serve() // the next waiter may fit
 		return nil, context.Cause(ctx)
 	}
 	return nil, ErrClosed
 }
 
-// Put takes a chunk back.
+// Put frees a chunk.
 func (m *Memory) Put(chunk []byte) {
 	if cap(chunk) == 0 {
 		return
@@ -169,14 +169,14 @@ func (m *Memory) putBack(chunk []byte) {
 	m.serve()
 }
 
-// Used is what is charged, and the limit.
+// Used returns the bytes in use and the limit.
 func (m *Memory) Used() (used, limit int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.used, m.limit
 }
 
-// Close ends all waits. Chunks may still come back.
+// Close ends all waits. Put may still be called.
 func (m *Memory) Close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -189,11 +189,13 @@ func (m *Memory) Close() {
 	m.idle = 0
 }
 
-// fits: a chunk larger than the whole account is given out when nothing else is, since it never could be otherwise.
+// fits reports whether n more bytes may be used. A chunk above the limit fits when nothing else is in use, or it would
+// wait for ever.
 func (m *Memory) fits(n int) bool { return m.used+n <= m.limit || m.used == 0 }
 
-// room: idle chunks fill what is not charged, and half of the limit in any case: batches that are compressed move
-// from large chunks to small ones, and under pressure neither kind would find one to reuse otherwise.
+// mayCache reports whether n more bytes of free chunks may be kept. Free chunks may fill the unused part of the limit,
+// and always half of it. Compression moves batches from large chunks to small ones, and with a full buffer neither size
+// would be reused otherwise.
 func (m *Memory) room(n int) bool {
 	return m.used+m.idle+n <= m.limit || m.idle+n <= m.limit/2
 }
@@ -205,7 +207,7 @@ func (m *Memory) charge(n int) {
 	}
 }
 
-// take charges n bytes, which is a chunk size, and finds or makes the chunk.
+// take counts n bytes as used, and reuses or allocates a chunk. n must be a result of SizeFor.
 func (m *Memory) take(n int) []byte {
 	m.charge(n)
 	if n <= 1<<maxBits {

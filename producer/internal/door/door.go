@@ -1,5 +1,5 @@
-// Package door leads from producer/seam into package producer. It lies below both: producer fills the variables when it
-// starts, and seam uses them. So what only package txn needs is not part of what users read.
+// Package hooks lets producer/seam call private code of package producer. Package producer sets the function variable
+// in init, and seam calls it. This keeps the API for package txn out of the producer's documentation.
 package door
 
 import (
@@ -15,27 +15,28 @@ var ErrOver = errors.New("transaction takes no more records")
 // NewTransactional makes a seam.Transactional. cfg is a producer.Config.
 var NewTransactional func(cl *client.Client, cfg any, id string, h Hooks) (any, error)
 
-// Hooks are how a transactional producer tells its owner. Both are required. They are called one at a time and must not
-// block. They may call the methods of Transactional that do not take a ctx.
+// Hooks are the callbacks from a transactional producer to its owner, package txn. Both are required. They are called
+// one at a time and must not block. They may call the methods of Transactional that do not take a ctx.
 type Hooks struct {
-	// Enlist is called when partitions have their first records of the open transaction. The records wait for
-	// Transactional.Enlisted. In an implicit transaction they do not wait, and the owner has nothing to do but to end the
-	// transaction.
+	// Enlist is called when partitions get their first records of the open transaction. The owner sends
+	// AddPartitionsToTxn, and the records wait for Transactional.Enlisted. In an implicit transaction (KIP-890) they do
+	// not wait, and the owner only has to end the transaction.
 	Enlist func(parts []client.TopicPartition)
-	// Doomed is called when a batch was not acknowledged. The transaction takes no more records and cannot be committed.
+	// Doomed is called when a batch has failed. The transaction takes no more records and must be aborted.
 	Doomed func(Doom)
 }
 
-// Doom is a batch without an acknowledgement.
+// Doom describes a failed batch of a transaction (an abortable error).
 type Doom struct {
 	client.TopicPartition
 	// InDoubt: the batch may be in the log. Otherwise it is certainly not.
 	InDoubt bool
-	// Code is the broker's error, or Err says why there was no answer. With Expired, which says that delivery.timeout.ms ran
-	// out, both are of the last attempt, if there was one.
+	// Code is the broker's error code, or Err says why there was no response. Expired is set if delivery.timeout.ms ran
+	// out. Code and Err are then those of the last attempt, if any.
 	Code    errcode.Code
 	Err     error
 	Expired bool
-	// Sequenced: the partition's sequence has a hole now. A next transaction in the same epoch fills it, unless InDoubt.
+	// Sequenced is set if the batch leaves a gap in the partition's sequence numbers. The next transaction in the same
+	// epoch can fill it, unless InDoubt.
 	Sequenced bool
 }

@@ -1,4 +1,5 @@
-// Package sticky chooses where a producer puts records without a key: a batch for one partition, then one for another.
+// Package sticky is the sticky partitioner for records without a key. It fills a batch for one partition, then chooses
+// another.
 package sticky
 
 // Load is what Next knows about a partition.
@@ -42,7 +43,7 @@ func Next(loads []Load, u float64, adaptive bool, rack string) int32 {
 	return loads[len(loads)-1].Partition
 }
 
-// narrow keeps those that fit, or all when none does.
+// narrow returns the loads for which fits is true, or all of them if there is none.
 func narrow(loads []Load, fits func(Load) bool) []Load {
 	n := 0
 	for i, l := range loads {
