@@ -148,7 +148,7 @@ func TestCtxEndsEveryCallAtEveryAwaitPoint(t *testing.T) {
 					if r.Key == key {
 						return wiretest.NoAnswer
 					}
-					return l.answer(r)
+					return l.respond(r)
 				})
 				peer.SetTopic("orders", 0, 1)
 				dial := func(ctx context.Context, network, addr string) (net.Conn, error) {

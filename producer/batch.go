@@ -30,17 +30,17 @@ type batch struct {
 	m      machine.Batch
 	opened time.Time
 	// encoded replaces the builder's bytes after the batch was compressed, split or rebuilt.
-	packed  []byte
-	waiters []*waiter  // calls of Send that wait for this batch
-	watched []*watched // one for each entry, if there are interceptors
-	flushes []*flush   // flushes that wait for this batch's callbacks
+	encoded     []byte
+	waiters     []*waiter            // calls of Send that wait for this batch
+	intercepted []*interceptedRecord // one for each entry, if there are interceptors
+	flushes     []*flush             // flushes that wait for this batch's callbacks
 
 	// refs starts at 2, for the buffer and the entries. The batch is recycled when both are released.
-	holds atomic.Int32
-	over  conclusion
+	refs   atomic.Int32
+	result batchResult
 	// completed is set once the batch has its final result. With releaseLate, its buffer is freed only after the
 	// callbacks have run.
-	judged, late bool
+	completed, releaseLate bool
 }
 
 type entry struct {
@@ -59,7 +59,7 @@ func (p *Producer) newBatch(pt *part, chunk []byte) *batch {
 	b.clock = clock{ms: b.opened.UnixMilli()}
 	b.clock.openMs = b.clock.ms
 	b.m.Created = b.opened
-	b.holds.Store(2)
+	b.refs.Store(2)
 	return b
 }
 
@@ -74,7 +74,7 @@ type clock struct {
 }
 
 // coarseClockLinger is the largest linger.ms with which records may share a reading of the clock.
-const coarse = 20 * time.Millisecond
+const coarseClockLinger = 20 * time.Millisecond
 
 // now returns a timestamp in milliseconds. It adds monotonic time to the batch's creation time, which costs half of
 // time.Now.
@@ -85,7 +85,7 @@ func (b *batch) now(linger time.Duration) int64 {
 		return c.ms
 	}
 	ms := c.openMs + int64(time.Since(b.opened)/time.Millisecond)
-	if ms == c.ms && linger <= coarse {
+	if ms == c.ms && linger <= coarseClockLinger {
 		c.pace = min(2*c.pace+1, 31)
 		c.skip = c.pace
 	} else {
@@ -96,8 +96,8 @@ func (b *batch) now(linger time.Duration) int64 {
 
 // size returns the batch's current size on the wire.
 func (b *batch) size() int {
-	if b.packed != nil {
-		return len(b.packed)
+	if b.encoded != nil {
+		return len(b.encoded)
 	}
 	return b.b.Size()
 }
@@ -109,60 +109,60 @@ func (b *batch) bytes(transactional bool) []byte {
 		ProducerID: b.m.ProducerID, ProducerEpoch: b.m.Epoch, BaseSequence: b.m.BaseSequence,
 		Transactional: transactional,
 	}
-	if b.packed != nil {
-		record.Reseal(b.packed, s)
-		return b.packed
+	if b.encoded != nil {
+		record.Reseal(b.encoded, s)
+		return b.encoded
 	}
 	return b.b.Seal(s)
 }
 
 // plain returns the encoded batch, for reading its records back.
 func (b *batch) plain() []byte {
-	if b.packed != nil {
-		return b.packed
+	if b.encoded != nil {
+		return b.encoded
 	}
 	return b.b.Seal(record.NoProducer())
 }
 
 // dropBuffer frees the batch's memory. The batch must not be in flight.
 func (b *batch) dropBuffer(mem *buffer.Memory) {
-	if b.packed != nil {
-		mem.Put(b.packed)
-		b.packed = nil
+	if b.encoded != nil {
+		mem.Put(b.encoded)
+		b.encoded = nil
 		return
 	}
 	mem.Put(b.b.Release())
 }
 
 // unref drops one reference to the batch, and recycles it after the last.
-func (p *Producer) let(b *batch) {
-	if b.holds.Add(-1) > 0 {
+func (p *Producer) unref(b *batch) {
+	if b.refs.Add(-1) > 0 {
 		return
 	}
 	clear(b.entries)
 	clear(b.waiters)
-	clear(b.watched)
-	b.watched = b.watched[:0]
+	clear(b.intercepted)
+	b.intercepted = b.intercepted[:0]
 	b.entries, b.waiters, b.flushes, b.async = b.entries[:0], b.waiters[:0], nil, 0
-	b.over, b.judged, b.late = conclusion{}, false, false
+	b.result, b.completed, b.releaseLate = batchResult{}, false, false
 	b.part = nil
 	p.batches.put(b)
 }
 
 // batchPool keeps batches for reuse. Unlike a sync.Pool it survives garbage collections, so the entries slices need not
 // grow again.
-type shelf struct {
+type batchPool struct {
 	mu   sync.Mutex
 	free []*batch
 }
 
 // The pool keeps at most maxPooledBatches batches, each with capacity for at most maxPooledEntries records.
 const (
-	shelved        = 4096
-	shelvedEntries = 1 << 16
+	maxPooledBatches = 4096
+	maxPooledEntries = 1 << 16
 )
 
-func (s *shelf) get() *batch {
+func (s *batchPool) get() *batch {
 	s.mu.Lock()
 	if n := len(s.free); n > 0 {
 		b := s.free[n-1]
@@ -176,12 +176,12 @@ func (s *shelf) get() *batch {
 	return b
 }
 
-func (s *shelf) put(b *batch) {
-	if cap(b.entries) > shelvedEntries {
+func (s *batchPool) put(b *batch) {
+	if cap(b.entries) > maxPooledEntries {
 		b.entries = make([]entry, 0, 8)
 	}
 	s.mu.Lock()
-	if len(s.free) < shelved {
+	if len(s.free) < maxPooledBatches {
 		s.free = append(s.free, b)
 	}
 	s.mu.Unlock()

@@ -24,11 +24,11 @@ func TestFullBuffer(t *testing.T) {
 		p := l.producer(producer.BufferMemory(64<<10), func(c *producer.Config) { c.MaxBlock, c.RequestTimeout = 5*time.Second, 100*time.Second })
 		require.NoError(t, p.Warm(context.Background(), "orders"))
 		value := strings.Repeat("x", 1000)
-		var told atomic.Int64
+		var called atomic.Int64
 		n := 0
 		var err error
 		for err == nil {
-			if err = p.TrySubmit(text("orders", value), func(producer.Ack, error) { told.Add(1) }); err == nil {
+			if err = p.TrySubmit(text("orders", value), func(producer.Ack, error) { called.Add(1) }); err == nil {
 				n++
 			}
 		}
@@ -53,7 +53,7 @@ func TestFullBuffer(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		require.NoError(t, p.Submit(context.Background(), text("orders", value), nil))
 		require.NoError(t, p.Flush(context.Background()))
-		require.Equal(t, int64(n), told.Load())
+		require.Equal(t, int64(n), called.Load())
 		require.Zero(t, producer.BufferUsed(p))
 	})
 }

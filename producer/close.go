@@ -29,19 +29,19 @@ func (p *Producer) Close() error {
 func (p *Producer) Shutdown(ctx context.Context) error {
 	if p.closed.Swap(true) {
 		select {
-		case <-p.dead:
+		case <-p.closeDone:
 			return p.closeErr
 		default:
 		}
 		select {
-		case <-p.dead:
+		case <-p.closeDone:
 			return p.closeErr
 		case <-ctx.Done():
 			return fmt.Errorf("another call is still closing the producer: %w", context.Cause(ctx))
 		}
 	}
 	p.closeErr = p.shutDown(ctx)
-	close(p.dead)
+	close(p.closeDone)
 	return p.closeErr
 }
 
@@ -53,7 +53,7 @@ func (p *Producer) Abandon() {
 }
 
 // callbackGrace is how long Shutdown waits for callbacks after its context has ended.
-const grace = 100 * time.Millisecond
+const callbackGrace = 100 * time.Millisecond
 
 func (p *Producer) shutDown(ctx context.Context) error {
 	if ctx != p.abandoned {
@@ -73,15 +73,15 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	p.wantNothing()
 	p.quitNow()
 	close(p.loop.stop)
-	p.packer.stop()
-	p.teller.stop()
-	p.life.Wait() // short: none of these goroutines blocks
-	silent := p.awaitCallbacks(ctx)
-	p.detached()
+	p.compressPool.stop()
+	p.callbacks.stop()
+	p.goroutines.Wait() // short: none of these goroutines blocks
+	stuck := p.awaitCallbacks(ctx)
+	p.detachFromClient()
 	if err := p.losses.end(); err != nil {
 		return err
 	}
-	if flushed != nil && silent {
+	if flushed != nil && stuck {
 		return fmt.Errorf("a callback has not returned: %w", context.Cause(ctx))
 	}
 	return nil
@@ -107,14 +107,14 @@ func (p *Producer) refuseRecords() {
 // running.
 func (p *Producer) awaitCallbacks(ctx context.Context) bool {
 	select {
-	case <-p.teller.gone:
+	case <-p.callbacks.gone:
 		return false
 	case <-ctx.Done():
 	}
-	late := time.NewTimer(grace)
+	late := time.NewTimer(callbackGrace)
 	defer late.Stop()
 	select {
-	case <-p.teller.gone:
+	case <-p.callbacks.gone:
 		return false
 	case <-late.C:
 		return true
@@ -129,7 +129,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 		return fmt.Errorf("flush: %w", err)
 	}
 	select {
-	case <-p.dead:
+	case <-p.closeDone:
 		return ErrClosed
 	default:
 	}
@@ -139,7 +139,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 	select {
 	case <-f.done:
 	case <-ctx.Done():
-	case <-p.dead:
+	case <-p.closeDone:
 	}
 	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Relaxed}) })
 	select {

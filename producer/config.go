@@ -93,7 +93,7 @@ type Config struct {
 	Interceptors []Interceptor
 
 	keyFormat, valueFormat format // of Any (key.serializer, value.serializer)
-	idempotenceAsked       bool
+	idempotenceExplicit    bool
 	levels                 map[Codec]int // from Properties, which has a key for each codec
 	problems               []error       // errors of options, for Validate to report
 }

@@ -56,7 +56,7 @@ func TestKafkasDefaultsAreOurs(t *testing.T) {
 		c, err := load(map[string]string{key: def})
 		require.NoError(t, err, key)
 		want := DefaultConfig()
-		want.idempotenceAsked = key == "enable.idempotence"
+		want.idempotenceExplicit = key == "enable.idempotence"
 		require.Equal(t, printed(want), printed(c), key)
 	}
 }

@@ -4,7 +4,7 @@ package producer
 func PoisonBuffers(p *Producer) { p.mem.Poison = true }
 
 // LimitPendingCallbacks sets how many records may wait for their callbacks. Call it before the first record.
-func LimitUntold(p *Producer, n int64) { p.teller.most = n }
+func LimitPendingCallbacks(p *Producer, n int64) { p.callbacks.limit = n }
 
 // BufferUsed is what is charged to buffer.memory.
 func BufferUsed(p *Producer) int {

@@ -92,13 +92,13 @@ func TestFaultsNeitherDoubleNorReorder(t *testing.T) {
 // stalling is a connection whose writes block until the test releases them, piece by piece.
 type stalling struct {
 	net.Conn
-	gate func()
+	release func()
 }
 
 func (s *stalling) Write(b []byte) (int, error) {
 	n := 0
 	for n < len(b) {
-		s.gate()
+		s.release()
 		w, err := s.Conn.Write(b[n:min(n+100, len(b))])
 		if n += w; err != nil {
 			return n, err
@@ -114,7 +114,7 @@ func TestExpiryDuringASlowWriteKeepsTheBuffer(t *testing.T) {
 		l := newLogs(t, "orders", "other")
 		var mu sync.Mutex
 		slow := false
-		gate := func() {
+		release := func() {
 			mu.Lock()
 			wait := slow
 			mu.Unlock()
@@ -127,7 +127,7 @@ func TestExpiryDuringASlowWriteKeepsTheBuffer(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			return &stalling{c, gate}, nil
+			return &stalling{c, release}, nil
 		}))
 		p, err := producer.New(cl, func(c *producer.Config) { c.RequestTimeout = 2 * time.Second }, producer.DeliveryTimeout(2100*time.Millisecond), func(c *producer.Config) { c.MaxInFlight = 1 },
 			producer.BufferMemory(40<<10), producer.BatchSize(8<<10), producer.Linger(0))
@@ -140,10 +140,10 @@ func TestExpiryDuringASlowWriteKeepsTheBuffer(t *testing.T) {
 		mu.Lock()
 		slow = true
 		mu.Unlock()
-		verdict := make(chan error, 1)
-		require.NoError(t, p.Submit(context.Background(), text("orders", strings.Repeat("a", 3000)).To(0), func(_ producer.Ack, err error) { verdict <- err }))
+		result := make(chan error, 1)
+		require.NoError(t, p.Submit(context.Background(), text("orders", strings.Repeat("a", 3000)).To(0), func(_ producer.Ack, err error) { result <- err }))
 		time.Sleep(2200 * time.Millisecond)
-		require.ErrorIs(t, <-verdict, producer.ErrDeliveryTimeout)
+		require.ErrorIs(t, <-result, producer.ErrDeliveryTimeout)
 		for range 20 {
 			_ = p.TrySubmit(text("other", strings.Repeat("b", 1500)).To(0), nil)
 		}

@@ -25,17 +25,17 @@ type Interceptor interface {
 
 // interceptedRecord keeps a record and its contexts from OnSend to OnEnd. A producer without interceptors allocates
 // none.
-type watched struct {
+type interceptedRecord struct {
 	record   Record
 	contexts []context.Context // one for each interceptor whose OnSend has run
-	room     [1]context.Context
+	inline   [1]context.Context
 }
 
 // intercept runs each interceptor's OnSend, and then adds the record to the buffer.
-func (p *Producer) intercepted(ctx context.Context, r Record, done func(Ack, error), w *waiter, wait bool, txn uint64) (*watched, error) {
-	x := &watched{record: r}
+func (p *Producer) intercept(ctx context.Context, r Record, done func(Ack, error), w *waiter, wait bool, txn uint64) (*interceptedRecord, error) {
+	x := &interceptedRecord{record: r}
 	x.record.Headers = slices.Clip(r.Headers) // an append must not write to the caller's array
-	x.contexts = x.room[:0]
+	x.contexts = x.inline[:0]
 	values := ctx
 	for _, in := range p.cfg.Interceptors {
 		next, err := in.OnSend(values, &x.record)
@@ -43,23 +43,23 @@ func (p *Producer) intercepted(ctx context.Context, r Record, done func(Ack, err
 			values = next
 		}
 		if x.contexts = append(x.contexts, values); err != nil {
-			return nil, p.refused(x, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
+			return nil, p.notifyRejected(x, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
 		}
 	}
 	if _, err := p.enqueue(ctx, &x.record, done, w, x, wait, txn); err != nil {
-		return nil, p.refused(x, err)
+		return nil, p.notifyRejected(x, err)
 	}
 	return x, nil
 }
 
 // notifyRejected calls the interceptors' OnEnd for a record that failed outside a batch. It returns err.
-func (p *Producer) refused(x *watched, err error) error {
+func (p *Producer) notifyRejected(x *interceptedRecord, err error) error {
 	part, _ := x.record.Partition()
-	p.tellInterceptors(x, Ack{Topic: x.record.Topic, Partition: part, Offset: -1, Timestamp: x.record.Timestamp}, err)
+	p.notifyInterceptors(x, Ack{Topic: x.record.Topic, Partition: part, Offset: -1, Timestamp: x.record.Timestamp}, err)
 	return err
 }
 
-func (p *Producer) tellInterceptors(x *watched, ack Ack, err error) {
+func (p *Producer) notifyInterceptors(x *interceptedRecord, ack Ack, err error) {
 	for i, ctx := range x.contexts {
 		p.cfg.Interceptors[i].OnEnd(ctx, &x.record, ack, err)
 	}

@@ -16,9 +16,9 @@ const idleTopic = 5 * time.Minute
 
 // interest holds the reasons why the producer needs a topic's metadata.
 type interest struct {
-	calls int       // calls that wait for the metadata
-	used  bool      // the topic had records recently
-	asked time.Time // last TrySubmit that found no metadata
+	calls   int       // calls that wait for the metadata
+	used    bool      // the topic had records recently
+	triedAt time.Time // last TrySubmit that found no metadata
 }
 
 // want makes the client track a topic's metadata. A caller that sets wait must call unwant afterwards. want returns
@@ -33,7 +33,7 @@ func (p *Producer) want(name string, wait bool) bool {
 	if wait {
 		it.calls++
 	} else {
-		it.asked = time.Now()
+		it.triedAt = time.Now()
 	}
 	return true
 }
@@ -61,7 +61,7 @@ func (p *Producer) interestIn(name string) *interest {
 
 // dropUnwanted stops tracking a topic that is no longer needed. The caller holds topicsMu.
 func (p *Producer) dropUnwanted(name string, it *interest) {
-	if it.calls == 0 && !it.used && time.Since(it.asked) >= idleTopic {
+	if it.calls == 0 && !it.used && time.Since(it.triedAt) >= idleTopic {
 		delete(p.wanted, name)
 		seam.RemoveTopics(p.cl, name)
 	}
@@ -133,6 +133,6 @@ func (l *loop) remember(t *topic) {
 // relearn updates a topic that was dropped as idle, and then makes it usable again.
 func (l *loop) relearn(t *topic) {
 	t.used = time.Now()
-	l.learn(t)
+	l.updateTopic(t)
 	t.forgotten.Store(false)
 }

@@ -36,7 +36,7 @@ func newLeaders(t *testing.T, brokers int) *leaders {
 		if req, ok := r.Body.(*message.ProduceRequest); ok {
 			return l.produce(r, req)
 		}
-		return l.answer(r)
+		return l.respond(r)
 	})
 	t.Cleanup(l.Close)
 	return l

@@ -18,14 +18,14 @@ type loop struct {
 	p *Producer
 	m *machine.Machine // only for the goroutine that runs the loop
 
-	mu       sync.Mutex
-	running  bool
-	controls []func()
-	news     []*part // partitions with a newly opened or sealed batch
-	replies  []*request
-	packed   []*batch // batches whose compression has finished
-	deadline time.Time
-	asleep   time.Time // when the producer's goroutine will wake up by itself
+	mu         sync.Mutex
+	running    bool
+	controls   []func()
+	changed    []*part // partitions with a newly opened or sealed batch
+	replies    []*request
+	compressed []*batch // batches whose compression has finished
+	deadline   time.Time
+	asleep     time.Time // when the producer's goroutine will wake up by itself
 
 	begun atomic.Pointer[machine.Event] // a transaction that has begun, until the machine is told
 
@@ -33,22 +33,22 @@ type loop struct {
 	stop chan struct{} // closed by Close
 
 	// Only for the goroutine that runs the loop.
-	doing    inbox
-	events   []machine.Event
-	gathered []*machine.Batch
-	extra    []machine.Event    // from effects, for the next step
-	flying   []*request         // issued and without a response
-	over     []*machine.Request // cancelled requests, to be recycled after the step
-	implicit bool               // leaders add partitions to the open transaction (KIP-890)
-	response response
+	doing     inbox
+	events    []machine.Event
+	gathered  []*machine.Batch
+	extra     []machine.Event    // from effects, for the next step
+	inFlight  []*request         // issued and without a response
+	cancelled []*machine.Request // cancelled requests, to be recycled after the step
+	implicit  bool               // leaders add partitions to the open transaction (KIP-890)
+	response  response
 }
 
 // inbox is the work of one iteration of the loop.
 type inbox struct {
-	controls []func()
-	news     []*part
-	replies  []*request
-	packed   []*batch
+	controls   []func()
+	changed    []*part
+	replies    []*request
+	compressed []*batch
 }
 
 func newLoop(p *Producer, m *machine.Machine) *loop {
@@ -59,7 +59,7 @@ var farAway = time.Unix(1<<40, 0)
 
 // main is the producer's goroutine; Close ends it.
 func (l *loop) main() {
-	defer l.p.life.Done()
+	defer l.p.goroutines.Done()
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
@@ -112,13 +112,13 @@ func (l *loop) runInline() {
 }
 
 // maxInlineTurns limits how many iterations runInline does before it leaves the rest to the producer's goroutine.
-const turns = 32
+const maxInlineTurns = 32
 
 // run processes the inbox until it is empty. The caller has set l.running. own is true on the producer's goroutine.
 func (l *loop) run(own bool) {
 	for n := 0; ; n++ {
 		l.mu.Lock()
-		if n > 0 && l.empty() || !own && n == turns {
+		if n > 0 && l.empty() || !own && n == maxInlineTurns {
 			l.running = false
 			again := !l.empty()
 			l.deadline = l.m.Deadline()
@@ -129,35 +129,35 @@ func (l *loop) run(own bool) {
 			return
 		}
 		l.doing.controls, l.controls = l.controls, l.doing.controls[:0]
-		l.doing.news, l.news = l.news, l.doing.news[:0]
+		l.doing.changed, l.changed = l.changed, l.doing.changed[:0]
 		l.doing.replies, l.replies = l.replies, l.doing.replies[:0]
-		l.doing.packed, l.packed = l.packed, l.doing.packed[:0]
+		l.doing.compressed, l.compressed = l.compressed, l.doing.compressed[:0]
 		l.mu.Unlock()
-		l.turn()
+		l.processInbox()
 	}
 }
 
 func (l *loop) empty() bool {
-	return len(l.controls)+len(l.news)+len(l.replies)+len(l.packed) == 0
+	return len(l.controls)+len(l.changed)+len(l.replies)+len(l.compressed) == 0
 }
 
 // processInbox handles l.doing. Control functions run first, because they introduce new partitions to the machine.
-func (l *loop) turn() {
+func (l *loop) processInbox() {
 	l.events = l.events[:0]
 	for i, f := range l.doing.controls {
 		f()
 		l.doing.controls[i] = nil
 	}
-	for i, pt := range l.doing.news {
+	for i, pt := range l.doing.changed {
 		e := l.gather(pt, false, &l.events)
 		if n := len(e.Batches); n > 0 {
 			pt.queued.Store(int32(pt.m.Queued() + n))
 			pt.blocked.CompareAndSwap(0, e.Batches[0].Created.UnixNano())
 		}
 		l.noteUse(pt.topic, e)
-		l.doing.news[i] = nil
+		l.doing.changed[i] = nil
 	}
-	for _, b := range l.doing.packed {
+	for _, b := range l.doing.compressed {
 		b.m.Size = b.size()
 		l.events = append(l.events, machine.Event{Kind: machine.Prepared, Batch: &b.m})
 	}
@@ -165,7 +165,7 @@ func (l *loop) turn() {
 	// have reused r.m.
 	l.doing.replies = slices.DeleteFunc(l.doing.replies, func(r *request) bool { return r.written.Load() == revoked })
 	for _, r := range l.doing.replies {
-		l.landed(r)
+		l.removeInFlight(r)
 		r.decode(&l.response)
 		l.events = append(l.events, machine.Event{Kind: machine.Replied, Request: r.m})
 	}
@@ -174,7 +174,7 @@ func (l *loop) turn() {
 		l.m.Recycle(r.m)
 		l.doing.replies[i] = nil
 	}
-	clear(l.doing.packed)
+	clear(l.doing.compressed)
 	l.recycle()
 }
 
@@ -188,7 +188,7 @@ func (l *loop) gather(pt *part, seal bool, events *[]machine.Event) *machine.Eve
 }
 
 // stepNow passes the events collected so far to the machine, for callers that depend on the result.
-func (l *loop) now() {
+func (l *loop) stepNow() {
 	l.step()
 	l.events = l.events[:0]
 	l.recycle()
@@ -196,11 +196,11 @@ func (l *loop) now() {
 
 // recycle returns the requests that were revoked before the last step to the machine's pool.
 func (l *loop) recycle() {
-	for i, m := range l.over {
+	for i, m := range l.cancelled {
 		l.m.Recycle(m)
-		l.over[i] = nil
+		l.cancelled[i] = nil
 	}
-	l.over = l.over[:0]
+	l.cancelled = l.cancelled[:0]
 }
 
 // step passes l.events to the machine and carries out the effects. It repeats while the effects produce new events.
@@ -218,7 +218,7 @@ func (l *loop) step() {
 			l.gather(mp.Owner.(*part), true, &l.extra)
 		}
 		for _, mb := range eff.Prepare {
-			l.p.packer.add(mb.Owner.(*batch))
+			l.p.compressPool.add(mb.Owner.(*batch))
 		}
 		for _, mb := range eff.Split {
 			l.extra = append(l.extra, l.divide(mb.Owner.(*batch)))
@@ -230,16 +230,16 @@ func (l *loop) step() {
 			l.discard(mb.Owner.(*batch))
 		}
 		if l.p.txnID != nil {
-			l.tellSession(eff) // before the callbacks, so that a flush cannot return before a failure is known
+			l.callHooks(eff) // before the callbacks, so that a flush cannot return before a failure is known
 		}
 		for i := range eff.Verdicts {
-			l.conclude(&eff.Verdicts[i])
+			l.completeBatch(&eff.Verdicts[i])
 		}
 		for _, r := range eff.Send {
 			l.send(r)
 		}
 		if eff.InitProducerID {
-			l.askProducerID()
+			l.requestProducerID()
 		}
 		if eff.Refresh {
 			l.refresh()
@@ -255,30 +255,30 @@ func (l *loop) step() {
 // release frees a batch's memory, possibly before its callbacks have run. If the callback queue is over its limit, the
 // memory stays in use until they have run. That backpressure bounds the queue.
 func (l *loop) release(b *batch) {
-	if !b.judged && l.p.teller.behind() {
-		b.late = true
+	if !b.completed && l.p.callbacks.overLimit() {
+		b.releaseLate = true
 		return
 	}
 	b.dropBuffer(l.p.mem)
-	l.p.let(b)
+	l.p.unref(b)
 }
 
 // discard frees a batch that has no callbacks to run, because it was split or emptied.
 func (l *loop) discard(b *batch) {
 	for _, f := range b.flushes {
-		f.less()
+		f.countDown()
 	}
-	b.judged = true
+	b.completed = true
 	l.release(b)
-	l.p.let(b)
+	l.p.unref(b)
 }
 
 // notify reports a changed partition to the loop. It wakes the loop if wake is set, or if a new batch is due before the
 // loop's timer.
-func (l *loop) tell(pt *part, wake bool, opened time.Time, fresh bool) {
+func (l *loop) notify(pt *part, wake bool, opened time.Time, fresh bool) {
 	l.mu.Lock()
 	if fresh {
-		l.news = append(l.news, pt)
+		l.changed = append(l.changed, pt)
 	}
 	if !l.running && (wake || opened.Add(l.p.cfg.Linger).Before(l.asleep)) {
 		l.signal()
@@ -318,7 +318,7 @@ func (l *loop) replied(r *request) {
 // prepared adds a compressed batch to the inbox, and runs the loop on the compressor's goroutine if it is idle.
 func (l *loop) prepared(b *batch) {
 	l.mu.Lock()
-	l.packed = append(l.packed, b)
+	l.compressed = append(l.compressed, b)
 	l.mu.Unlock()
 	l.runInline()
 }

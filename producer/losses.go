@@ -91,22 +91,22 @@ const (
 
 // note counts the records of a failed batch. It runs in the loop.
 func (s *losses) note(b *batch, o machine.Outcome) {
-	unheard := s.p.unheard(b)
-	lost := unheard
+	unreported := s.p.unreported(b)
+	lost := unreported
 	if s.p.closed.Load() {
 		lost = len(b.entries)
 	}
 	if lost == 0 {
 		return
 	}
-	topic, err := b.part.topic.name, b.over.cause()
+	topic, err := b.part.topic.name, b.result.cause()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all.add(lost, o, topic, err)
-	if unheard == 0 || s.closed {
+	if unreported == 0 || s.closed {
 		return
 	}
-	s.burst.add(unheard, o, topic, err)
+	s.burst.add(unreported, o, topic, err)
 	if s.timer == nil {
 		s.timer = time.AfterFunc(max(burstTime, time.Until(s.quiet)), s.write) // stopped by end
 	}
@@ -114,7 +114,7 @@ func (s *losses) note(b *batch, o machine.Outcome) {
 
 // unreported counts the records of a failed batch whose error reaches no caller: they have no callback, or their Send
 // has already returned. In a transaction it is zero, because package txn sees every failure.
-func (p *Producer) unheard(b *batch) int {
+func (p *Producer) unreported(b *batch) int {
 	if p.txnID != nil {
 		return 0
 	}
@@ -128,9 +128,9 @@ func (p *Producer) unheard(b *batch) int {
 }
 
 // cause returns why a batch failed, without the ErrNotWritten or ErrOutcomeUnknown wrapper.
-func (c *conclusion) cause() error {
+func (c *batchResult) cause() error {
 	err := c.err
-	for _, one := range c.refused {
+	for _, one := range c.recordErrs {
 		err = one // more specific than the error of the other records
 		break
 	}

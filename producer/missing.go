@@ -17,7 +17,7 @@ func (p *Producer) warnIfMissing(ctx context.Context, name string) (stop func())
 	done := make(chan struct{})
 	timer := time.AfterFunc(missingAfter, func() { // ends soon after ctx
 		defer close(done)
-		if t := p.cl.Topology().Topic(name); t == nil || t.Err != errcode.UnknownTopicOrPartition || !p.missesFirst(name) {
+		if t := p.cl.Topology().Topic(name); t == nil || t.Err != errcode.UnknownTopicOrPartition || !p.markMissing(name) {
 			return // there is no metadata yet, or the topic has another problem
 		}
 		text := "kafka: records wait for topic " + name + ", which does not exist"
@@ -34,7 +34,7 @@ func (p *Producer) warnIfMissing(ctx context.Context, name string) (stop func())
 }
 
 // markMissing records that a topic does not exist. It returns false if that was known.
-func (p *Producer) missesFirst(name string) bool {
+func (p *Producer) markMissing(name string) bool {
 	p.topicsMu.Lock()
 	defer p.topicsMu.Unlock()
 	known := p.missing[name]

@@ -90,11 +90,11 @@ func TestGarbageAnswersNeitherLoseNorDouble(t *testing.T) {
 				l := &logs{t: t, parts: map[string]*logPart{}}
 				var n atomic.Int32
 				l.Peer = wiretest.NewCluster(1, func(r *wiretest.Request) message.Response {
-					answer := l.answer(r)
+					response := l.respond(r)
 					if r.Key == wire.KeyProduce && n.Add(1)%3 == 1 { // the batch is written, and the response is malformed
 						return wiretest.Bytes(garbage)
 					}
-					return answer
+					return response
 				})
 				l.SetTopic("orders", 0, 1)
 				t.Cleanup(l.Close)

@@ -13,15 +13,15 @@ import (
 // part is the producer's buffer for one partition. Appending a record to an open batch takes only this lock, for as
 // long as it takes to encode the record. Nothing blocks while it is held.
 type part struct {
-	mu     sync.Mutex
-	open   *batch // records are appended to it
-	p      *Producer
-	news   bool // the partition is in the loop's inbox
-	urgent bool // a Send waits for the open batch
-	closed bool
-	hint   int      // size of the previous batch, as the initial capacity of the next
-	filled int      // bytes since the sticky partitioner chose this partition
-	sealed []*batch // sealed, and not yet gathered by the loop
+	mu      sync.Mutex
+	open    *batch // records are appended to it
+	p       *Producer
+	changed bool // the partition is in the loop's inbox
+	urgent  bool // a Send waits for the open batch
+	closed  bool
+	hint    int      // size of the previous batch, as the initial capacity of the next
+	filled  int      // bytes since the sticky partitioner chose this partition
+	sealed  []*batch // sealed, and not yet gathered by the loop
 
 	topic *topic
 	index int32
@@ -43,7 +43,7 @@ type part struct {
 const overhead = 5 + 1 + 10 + 5 + 5 + 5 + 5
 
 // maxSize returns an upper bound of a record's size in a batch.
-func bound(r *Record) int {
+func maxSize(r *Record) int {
 	n := overhead + len(r.Key) + len(r.Value)
 	for i := range r.Headers {
 		n += 10 + len(r.Headers[i].Key) + len(r.Headers[i].Value)
@@ -52,23 +52,23 @@ func bound(r *Record) int {
 }
 
 // addResult is the result of part.add.
-type added struct {
-	need   int       // bytes of memory that are missing; nothing was added
-	closed bool      // the producer is closed; nothing was added
-	over   bool      // the record's transaction takes no more records; nothing was added
-	wake   bool      // the loop should run now
-	opened time.Time // if not zero, a batch was opened, and the loop should run after linger.ms
-	fresh  bool      // the partition must be put into the loop's inbox
+type addResult struct {
+	need      int       // bytes of memory that are missing; nothing was added
+	closed    bool      // the producer is closed; nothing was added
+	txnClosed bool      // the record's transaction takes no more records; nothing was added
+	wake      bool      // the loop should run now
+	opened    time.Time // if not zero, a batch was opened, and the loop should run after linger.ms
+	fresh     bool      // the partition must be put into the loop's inbox
 }
 
 // add appends a record to the open batch. This is the hot path. size is maxSize(r), and txn is the number of the
 // record's transaction. chunk is nil, or memory that the caller has waited for after an earlier call set need. add uses
 // or frees it.
-func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *watched, chunk []byte, txn uint64) (res added) {
+func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *interceptedRecord, chunk []byte, txn uint64) (res addResult) {
 	p := pt.p
 	pt.mu.Lock()
-	if pt.closed || p.gate.Load() != txn { // checked under the lock, so that no record can slip in after a flush
-		res.closed, res.over = pt.closed, !pt.closed
+	if pt.closed || p.openTxn.Load() != txn { // checked under the lock, so that no record can slip in after a flush
+		res.closed, res.txnClosed = pt.closed, !pt.closed
 		pt.mu.Unlock()
 		p.mem.Put(chunk)
 		return res
@@ -77,9 +77,9 @@ func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *wa
 	var ts int64
 	for {
 		if b == nil {
-			room := pt.room(size)
-			if chunk = p.chunk(chunk, room); chunk == nil {
-				return pt.lacking(res, room)
+			capacity := pt.initialCapacity(size)
+			if chunk = p.chunk(chunk, capacity); chunk == nil {
+				return pt.needMemory(res, capacity)
 			}
 			b = p.newBatch(pt, chunk)
 			chunk = nil
@@ -108,7 +108,7 @@ func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *wa
 		if b.cap < p.cfg.BatchSize && before+size <= p.cfg.BatchSize {
 			bigger := max(min(4*b.cap, p.cfg.BatchSize), before+size)
 			if chunk = p.chunk(chunk, bigger); chunk == nil {
-				return pt.lacking(res, bigger)
+				return pt.needMemory(res, bigger)
 			}
 			b.move(p.mem, chunk)
 			chunk = nil
@@ -120,7 +120,7 @@ func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *wa
 	}
 	b.entries = append(b.entries, entry{done, ts})
 	if x != nil {
-		b.watched = append(b.watched, x)
+		b.intercepted = append(b.intercepted, x)
 	}
 	if w != nil {
 		w.batch, w.at = b, len(b.entries)-1
@@ -139,15 +139,15 @@ func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *wa
 }
 
 // announce marks the partition as changed, and sets res.fresh if it was not. The caller holds the lock.
-func (pt *part) announce(res *added) {
+func (pt *part) announce(res *addResult) {
 	if res.wake || !res.opened.IsZero() {
-		res.fresh = !pt.news
-		pt.news = true
+		res.fresh = !pt.changed
+		pt.changed = true
 	}
 }
 
 // needMemory unlocks the partition and returns a result that asks for n bytes. add may already have sealed a batch.
-func (pt *part) lacking(res added, n int) added {
+func (pt *part) needMemory(res addResult, n int) addResult {
 	res.need = n
 	pt.announce(&res)
 	pt.mu.Unlock()
@@ -156,7 +156,7 @@ func (pt *part) lacking(res added, n int) added {
 
 // initialCapacity returns the capacity for a new batch: the size of the previous one. So a busy partition avoids
 // copies, and a quiet one holds little memory.
-func (pt *part) room(size int) int {
+func (pt *part) initialCapacity(size int) int {
 	return max(min(pt.hint, pt.p.cfg.BatchSize), record.HeaderSize+size)
 }
 
@@ -169,7 +169,7 @@ func (pt *part) seal(b *batch) {
 	pt.sealed = append(pt.sealed, b)
 	if pt.filled += n; pt.filled >= pt.p.cfg.BatchSize && pt.topic.sticky.Load() == pt {
 		pt.filled = 0
-		pt.topic.moveOn(pt.p, pt)
+		pt.topic.nextSticky(pt.p, pt)
 	}
 }
 
@@ -178,7 +178,7 @@ func (pt *part) seal(b *batch) {
 func (pt *part) gather(close bool, into *[]*machine.Batch) (e machine.Event) {
 	pt.mu.Lock()
 	defer pt.mu.Unlock()
-	pt.news = false
+	pt.changed = false
 	e = machine.Event{Kind: machine.Gathered, Partition: pt.m, Urgent: pt.urgent}
 	if close && pt.open != nil {
 		pt.seal(pt.open)

@@ -67,7 +67,7 @@ type misdeed struct {
 
 func newLogs(t *testing.T, topics ...string) *logs {
 	l := &logs{t: t, parts: map[string]*logPart{}, nextID: 1000}
-	l.Peer = wiretest.NewCluster(1, l.answer)
+	l.Peer = wiretest.NewCluster(1, l.respond)
 	for _, name := range topics {
 		l.SetTopic(name, 0, 1, 1, 1)
 	}
@@ -75,7 +75,7 @@ func newLogs(t *testing.T, topics ...string) *logs {
 	return l
 }
 
-func (l *logs) answer(r *wiretest.Request) message.Response {
+func (l *logs) respond(r *wiretest.Request) message.Response {
 	switch req := r.Body.(type) {
 	case *message.InitProducerIdRequest:
 		l.mu.Lock()

@@ -19,16 +19,16 @@ import (
 
 // Producer sends records. One producer serves the whole program: all its methods may be called from any goroutine.
 type Producer struct {
-	cl       *client.Client
-	cfg      Config
-	meter    *seam.Meter
-	mem      *buffer.Memory
-	batches  shelf
-	waiters  sync.Pool // of *waiter
-	loop     *loop
-	teller   *teller
-	packer   *packer
-	unpacker *compress.Decompressor // for splitting and rebuilding batches
+	cl           *client.Client
+	cfg          Config
+	meter        *seam.Meter
+	mem          *buffer.Memory
+	batches      batchPool
+	waiters      sync.Pool // of *waiter
+	loop         *loop
+	callbacks    *callbackQueue
+	compressPool *compressPool
+	decompressor *compress.Decompressor // for splitting and rebuilding batches
 
 	topicsMu  sync.Mutex           // for adding; reading needs none
 	wanted    map[string]*interest // topics whose metadata is tracked; under topicsMu
@@ -38,15 +38,15 @@ type Producer struct {
 
 	// openTxn is the number of the transaction that accepts records, or zero. A producer without transactions keeps it
 	// at zero, and its records have the number zero.
-	gate  atomic.Uint64
-	txnID *string
-	hooks door.Hooks
+	openTxn atomic.Uint64
+	txnID   *string
+	hooks   door.Hooks
 
 	rack string // client.rack for the sticky partitioner; empty unless RackAware
 
 	// Shutdown state.
 	closed       atomic.Bool     // set by the first Close
-	dead         chan struct{}   // closed when the first Close has finished
+	closeDone    chan struct{}   // closed when the first Close has finished
 	closeErr     error           // its result; valid once closeDone is closed
 	refusing     context.Context // ends when Close begins
 	refuse       context.CancelFunc
@@ -54,7 +54,7 @@ type Producer struct {
 	abandon      context.CancelCauseFunc
 	quit         context.Context // ends with the producer; for InitProducerId
 	quitNow      context.CancelFunc
-	life         sync.WaitGroup // all but the callback goroutine, which user code can block
+	goroutines   sync.WaitGroup // all but the callback goroutine, which user code can block
 	losses       losses
 	stopTopology func()
 	detachMu     sync.Mutex
@@ -83,7 +83,7 @@ func New(cl *client.Client, opts ...Option) (*Producer, error) {
 }
 
 // detachFromClient removes the producer from the list that Client.Close closes.
-func (p *Producer) detached() {
+func (p *Producer) detachFromClient() {
 	p.detachMu.Lock()
 	defer p.detachMu.Unlock()
 	if p.detach != nil {
@@ -101,11 +101,11 @@ func start(cl *client.Client, cfg Config, txnID *string, hooks door.Hooks) (*Pro
 	}
 	p := &Producer{
 		cl: cl, cfg: cfg, meter: seam.MeterOf(cl), txnID: txnID, hooks: hooks,
-		mem:      buffer.New(int(cfg.BufferMemory)),
-		unpacker: compress.NewDecompressor(),
-		wanted:   make(map[string]*interest),
-		missing:  make(map[string]bool),
-		dead:     make(chan struct{}),
+		mem:          buffer.New(int(cfg.BufferMemory)),
+		decompressor: compress.NewDecompressor(),
+		wanted:       make(map[string]*interest),
+		missing:      make(map[string]bool),
+		closeDone:    make(chan struct{}),
 	}
 	if _, limit := seam.BudgetOf(cl).Used(); limit > 0 {
 		p.mem.Shared = seam.BudgetOf(cl)
@@ -123,7 +123,7 @@ func start(cl *client.Client, cfg Config, txnID *string, hooks door.Hooks) (*Pro
 		p.rack = cl.Config().Rack
 	}
 	var err error
-	if p.packer, err = newPacker(p); err != nil {
+	if p.compressPool, err = newCompressPool(p); err != nil {
 		return nil, err
 	}
 	p.loop = newLoop(p, machine.New(machine.Config{
@@ -133,11 +133,11 @@ func start(cl *client.Client, cfg Config, txnID *string, hooks door.Hooks) (*Pro
 		Idempotent: cfg.Idempotence, Compressed: cfg.Compression != None, NoAcks: cfg.Acks == AcksNone,
 		Transactional: txnID != nil, Seed: seed,
 	}))
-	p.teller = &teller{p: p, most: maxUntold, wake: make(chan struct{}, 1), gone: make(chan struct{})}
-	p.life.Add(1)
-	go p.loop.main()   // until Close
-	go p.teller.main() // until Close
-	p.stopTopology = seam.OnTopology(cl, func(*client.Topology) { p.loop.control(p.loop.follow) })
+	p.callbacks = &callbackQueue{p: p, limit: maxPendingCallbacks, wake: make(chan struct{}, 1), gone: make(chan struct{})}
+	p.goroutines.Add(1)
+	go p.loop.main()      // until Close
+	go p.callbacks.main() // until Close
+	p.stopTopology = seam.OnTopology(cl, func(*client.Topology) { p.loop.control(p.loop.applyTopology) })
 	return p, nil
 }
 

@@ -208,14 +208,14 @@ func TestCloseSaysWhatWasLost(t *testing.T) {
 		_, err := p.Send(context.Background(), text("orders", "first").To(0))
 		require.NoError(t, err)
 		l.setFault(func(int, *message.ProduceRequest) misdeed { return misdeed{delay: time.Minute} })
-		verdicts := make(chan error, 100)
+		results := make(chan error, 100)
 		for i := range 3 {
-			require.NoError(t, p.Submit(context.Background(), text("orders", "sent").To(int32(i)), func(_ producer.Ack, err error) { verdicts <- err }))
+			require.NoError(t, p.Submit(context.Background(), text("orders", "sent").To(int32(i)), func(_ producer.Ack, err error) { results <- err }))
 		}
 		time.Sleep(time.Second) // in the air
 		l.Stop(1)
 		for range 2 {
-			require.NoError(t, p.Submit(context.Background(), text("orders", "kept").To(1), func(_ producer.Ack, err error) { verdicts <- err }))
+			require.NoError(t, p.Submit(context.Background(), text("orders", "kept").To(1), func(_ producer.Ack, err error) { results <- err }))
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
@@ -228,10 +228,10 @@ func TestCloseSaysWhatWasLost(t *testing.T) {
 		require.Equal(t, 3, lost.Unknown)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		time.Sleep(time.Millisecond)
-		require.Len(t, verdicts, 5)
+		require.Len(t, results, 5)
 		unknown := 0
 		for range 5 {
-			err := <-verdicts
+			err := <-results
 			require.ErrorIs(t, err, producer.ErrClosed)
 			if errors.Is(err, producer.ErrOutcomeUnknown) {
 				unknown++
@@ -345,22 +345,22 @@ func TestSlowCallbacksStopTheSubmitters(t *testing.T) {
 		const most = 20_000
 		l := newLogs(t, "orders")
 		p := l.producer(producer.BufferMemory(64<<10), func(c *producer.Config) { c.MaxBlock = 50 * time.Millisecond })
-		producer.LimitUntold(p, most)
-		gate := make(chan struct{})
-		var told atomic.Int64
+		producer.LimitPendingCallbacks(p, most)
+		release := make(chan struct{})
+		var called atomic.Int64
 		n := int64(0)
 		var err error
 		for err == nil && n < 3*most {
-			if err = p.Submit(context.Background(), producer.Record{Topic: "orders"}, func(producer.Ack, error) { <-gate; told.Add(1) }); err == nil {
+			if err = p.Submit(context.Background(), producer.Record{Topic: "orders"}, func(producer.Ack, error) { <-release; called.Add(1) }); err == nil {
 				n++
 			}
 		}
 		require.ErrorIs(t, err, producer.ErrBufferFull)
 		require.Greater(t, n, int64(most), "as many untold records as may be")
 		require.Less(t, n, int64(2*most), "and what buffer.memory holds")
-		close(gate)
+		close(release)
 		require.NoError(t, p.Flush(context.Background()))
-		require.Equal(t, n, told.Load())
+		require.Equal(t, n, called.Load())
 		require.Zero(t, producer.BufferUsed(p))
 	})
 }

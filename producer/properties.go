@@ -130,7 +130,7 @@ func applyIdempotence(c *Config, v string) error {
 	if err != nil {
 		return fmt.Errorf("must be true or false")
 	}
-	c.Idempotence, c.idempotenceAsked = on, on
+	c.Idempotence, c.idempotenceExplicit = on, on
 	return nil
 }
 

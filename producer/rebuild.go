@@ -24,8 +24,8 @@ func (l *loop) divide(b *batch) machine.Event {
 				x.waiters = append(x.waiters, w)
 			}
 		}
-		if len(b.watched) > 0 {
-			x.watched = append(x.watched, b.watched[r[0]:r[1]]...)
+		if len(b.intercepted) > 0 {
+			x.intercepted = append(x.intercepted, b.intercepted[r[0]:r[1]]...)
 		}
 		x.async = -len(x.waiters)
 		for _, entry := range x.entries {
@@ -47,7 +47,7 @@ func (l *loop) divide(b *batch) machine.Event {
 // waiters.
 func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 	p := l.p
-	it, err := record.Open(b.plain(), record.ReadOptions{Decompressor: p.unpacker, Limit: 1 << 30})
+	it, err := record.Open(b.plain(), record.ReadOptions{Decompressor: p.decompressor, Limit: 1 << 30})
 	if err != nil {
 		panic("producer: a batch of ours cannot be read back: " + err.Error())
 	}
@@ -66,16 +66,16 @@ func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 			n++
 		}
 	}
-	var packed []byte
-	if b.packed != nil {
-		packed = x.b.SealCompressed(nil, record.NoProducer(), p.packer.c)
+	var encoded []byte
+	if b.encoded != nil {
+		encoded = x.b.SealCompressed(nil, record.NoProducer(), p.compressPool.c)
 	} else {
-		packed = x.b.Seal(record.NoProducer())
+		encoded = x.b.Seal(record.NoProducer())
 	}
 	// Copy the bytes into memory that counts against buffer.memory, and drop the builder.
-	x.packed = append(p.mem.Force(len(packed))[:0], packed...)
+	x.encoded = append(p.mem.Force(len(encoded))[:0], encoded...)
 	x.b.Release()
-	x.m.Count, x.m.Size = int32(n), len(packed)
+	x.m.Count, x.m.Size = int32(n), len(encoded)
 	return x
 }
 
@@ -83,21 +83,21 @@ func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 // the Send in any case.
 func (l *loop) withdraw(w *waiter) {
 	l.mu.Lock()
-	if w.over { // the record has already completed
+	if w.finished { // the record has already completed
 		l.mu.Unlock()
 		return
 	}
-	w.over, w.withdrawn = true, true
+	w.finished, w.withdrawn = true, true
 	l.mu.Unlock()
-	w.outcome = l.takeBack(w)
+	w.outcome = l.removeIfUnsent(w)
 	w.done <- struct{}{}
 }
 
-func (l *loop) takeBack(w *waiter) machine.Outcome {
+func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
 	b := w.batch
 	pt := b.part
-	if r := l.carrier(&b.m); r != nil && l.revoke(r) {
-		l.now() // the machine puts the batch back into the queue
+	if r := l.requestOf(&b.m); r != nil && l.revoke(r) {
+		l.stepNow() // the machine puts the batch back into the queue
 	}
 	pt.mu.Lock()
 	ours := pt.open == b || slices.Contains(pt.sealed, b) // not yet passed to the machine
@@ -105,7 +105,7 @@ func (l *loop) takeBack(w *waiter) machine.Outcome {
 		pt.mu.Unlock()
 		return machine.Unknown // in flight, possibly written, or being compressed for sending
 	}
-	l.strike(b, w)
+	l.removeRecord(b, w)
 	empty := len(b.entries) == 0
 	if ours && empty {
 		if pt.open == b {
@@ -126,10 +126,10 @@ func (l *loop) takeBack(w *waiter) machine.Outcome {
 }
 
 // removeRecord removes w's record from a batch. The caller holds the partition's lock.
-func (l *loop) strike(b *batch, w *waiter) {
+func (l *loop) removeRecord(b *batch, w *waiter) {
 	at := w.at
-	if len(b.watched) > 0 {
-		b.watched = slices.Delete(b.watched, at, at+1)
+	if len(b.intercepted) > 0 {
+		b.intercepted = slices.Delete(b.intercepted, at, at+1)
 	}
 	if len(b.entries) == 1 {
 		clear(b.entries)
@@ -138,9 +138,9 @@ func (l *loop) strike(b *batch, w *waiter) {
 	}
 	x := l.rewrite(b, func(i int) bool { return i != at })
 	// The machine refers to b, so keep b and replace its contents.
-	if b.packed != nil {
+	if b.encoded != nil {
 		b.dropBuffer(l.p.mem)
-		b.packed, x.packed = x.packed, nil
+		b.encoded, x.encoded = x.encoded, nil
 	} else {
 		l.refill(b, x)
 	}
@@ -151,15 +151,15 @@ func (l *loop) strike(b *batch, w *waiter) {
 			o.at--
 		}
 	}
-	l.p.let(x)
-	l.p.let(x)
+	l.p.unref(x)
+	l.p.unref(x)
 }
 
 // refill replaces the records in b's builder with those of x, so that b can take more records.
 func (l *loop) refill(b, x *batch) {
 	chunk := b.b.Release()
 	b.b.Reset(chunk[:0])
-	it, err := record.Open(x.packed, record.ReadOptions{})
+	it, err := record.Open(x.encoded, record.ReadOptions{})
 	if err != nil {
 		panic("producer: a batch of ours cannot be read back: " + err.Error())
 	}
@@ -172,6 +172,6 @@ func (l *loop) refill(b, x *batch) {
 		headers = r.Headers.AppendTo(headers[:0])
 		b.b.Append(r.Timestamp, r.Key, r.Value, headers)
 	}
-	l.p.mem.Put(x.packed)
-	x.packed = nil
+	l.p.mem.Put(x.encoded)
+	x.encoded = nil
 }

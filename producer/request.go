@@ -78,7 +78,7 @@ func (l *loop) send(mr *machine.Request) {
 		slices.SortStableFunc(mr.Batches, func(a, b *machine.Batch) int { return topicOf(a).number - topicOf(b).number })
 	}
 	r.written.Store(issued)
-	l.flying = append(l.flying, r)
+	l.inFlight = append(l.inFlight, r)
 	r.call.Timeout = p.cfg.RequestTimeout
 	r.call.NoResponse = p.cfg.Acks == AcksNone
 	seam.Issue(p.cl, mr.Broker, seam.Produce, &r.call)
@@ -175,8 +175,8 @@ func (l *loop) revoke(r *request) bool {
 	m := r.m
 	m.Owner = nil // r cannot be reused: the client holds it until its call ends
 	m.Err, m.Recalled = errRevoked, true
-	l.landed(r)
-	l.over = append(l.over, m)
+	l.removeInFlight(r)
+	l.cancelled = append(l.cancelled, m)
 	l.event(machine.Event{Kind: machine.Replied, Request: m})
 	return true
 }
@@ -184,7 +184,7 @@ func (l *loop) revoke(r *request) bool {
 // revokeExpired cancels unwritten requests that contain an expired batch. Those batches then fail with ErrNotWritten
 // instead of ErrOutcomeUnknown.
 func (l *loop) revokeExpired(now time.Time) {
-	for _, r := range slices.Clone(l.flying) {
+	for _, r := range slices.Clone(l.inFlight) {
 		for _, mb := range r.m.Batches {
 			if !now.Before(mb.Created.Add(l.p.cfg.DeliveryTimeout)) {
 				l.revoke(r)
@@ -195,8 +195,8 @@ func (l *loop) revokeExpired(now time.Time) {
 }
 
 // requestOf returns the request in flight that contains a batch, or nil.
-func (l *loop) carrier(mb *machine.Batch) *request {
-	for _, r := range l.flying {
+func (l *loop) requestOf(mb *machine.Batch) *request {
+	for _, r := range l.inFlight {
 		if slices.Contains(r.m.Batches, mb) {
 			return r
 		}
@@ -204,9 +204,9 @@ func (l *loop) carrier(mb *machine.Batch) *request {
 	return nil
 }
 
-func (l *loop) landed(r *request) {
-	if i := slices.Index(l.flying, r); i >= 0 {
-		l.flying = slices.Delete(l.flying, i, i+1)
+func (l *loop) removeInFlight(r *request) {
+	if i := slices.Index(l.inFlight, r); i >= 0 {
+		l.inFlight = slices.Delete(l.inFlight, i, i+1)
 	}
 }
 

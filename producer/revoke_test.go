@@ -32,12 +32,12 @@ func TestARequestThatFailedAndIsCalledBackEndsOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, p.Warm(t.Context(), "orders"))
 		holdNext.Store(true)
-		verdict, calledBack := make(chan error, 1), false
-		require.NoError(t, p.Submit(t.Context(), Record{Topic: "orders"}, func(_ Ack, err error) { verdict <- err }))
+		result, calledBack := make(chan error, 1), false
+		require.NoError(t, p.Submit(t.Context(), Record{Topic: "orders"}, func(_ Ack, err error) { result <- err }))
 		synctest.Wait()
 
 		l := p.loop
-		l.control(func() { <-goOn; calledBack = l.revoke(l.flying[0]) })
+		l.control(func() { <-goOn; calledBack = l.revoke(l.inFlight[0]) })
 		synctest.Wait()
 		close(refuse)
 		synctest.Wait()
@@ -45,7 +45,7 @@ func TestARequestThatFailedAndIsCalledBackEndsOnce(t *testing.T) {
 		waiting := len(l.replies)
 		l.mu.Unlock()
 		close(goOn)
-		require.NoError(t, <-verdict)
+		require.NoError(t, <-result)
 		require.True(t, calledBack)
 		require.Equal(t, 1, waiting)
 		stored, err := k.Records("orders", 0, 0)

@@ -26,11 +26,11 @@ func (p *Producer) Submit(ctx context.Context, r Record, done func(Ack, error)) 
 }
 
 func (p *Producer) submit(ctx context.Context, r Record, done func(Ack, error), txn uint64) error {
-	if err := ended(ctx, &r); err != nil {
+	if err := checkContext(ctx, &r); err != nil {
 		return err
 	}
 	if len(p.cfg.Interceptors) > 0 {
-		_, err := p.intercepted(ctx, r, done, nil, true, txn)
+		_, err := p.intercept(ctx, r, done, nil, true, txn)
 		return err
 	}
 	_, err := p.enqueue(ctx, &r, done, nil, nil, true, txn)
@@ -41,7 +41,7 @@ func (p *Producer) submit(ctx context.Context, r Record, done func(Ack, error), 
 // the topic's metadata is not known yet; call Warm first to prevent that.
 func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 	if len(p.cfg.Interceptors) > 0 {
-		_, err := p.intercepted(context.Background(), r, done, nil, false, 0)
+		_, err := p.intercept(context.Background(), r, done, nil, false, 0)
 		return err
 	}
 	_, err := p.enqueue(context.Background(), &r, done, nil, nil, false, 0)
@@ -56,14 +56,14 @@ func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) { return p.send(ctx, r, 0) }
 
 func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) {
-	err := ended(ctx, &r)
+	err := checkContext(ctx, &r)
 	if err != nil {
 		return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 	}
 	w := p.newWaiter()
-	var x *watched
+	var x *interceptedRecord
 	if len(p.cfg.Interceptors) > 0 {
-		x, err = p.intercepted(ctx, r, w.call, w, true, txn)
+		x, err = p.intercept(ctx, r, w.call, w, true, txn)
 	} else {
 		_, err = p.enqueue(ctx, &r, w.call, w, nil, true, txn)
 	}
@@ -86,7 +86,7 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 	}
 	err = failed(w.outcome, fmt.Errorf("send to %s: ctx ended: %w", r.Topic, context.Cause(ctx)))
 	if x != nil && w.outcome == machine.NotWritten { // otherwise OnEnd runs when the batch completes
-		err = p.refused(x, err)
+		err = p.notifyRejected(x, err)
 	}
 	return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 }
@@ -118,7 +118,7 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 }
 
 // checkContext returns an error if ctx has ended.
-func ended(ctx context.Context, r *Record) error {
+func checkContext(ctx context.Context, r *Record) error {
 	if ctx.Err() == nil { // cheaper than Cause, which walks the parent contexts
 		return nil
 	}
@@ -135,7 +135,7 @@ type waiter struct {
 	at        int
 	ack       Ack
 	err       error
-	over      bool // completed or withdrawn
+	finished  bool // completed or withdrawn
 	withdrawn bool
 	outcome   machine.Outcome
 }
@@ -144,17 +144,17 @@ func (p *Producer) newWaiter() *waiter {
 	w, _ := p.waiters.Get().(*waiter)
 	if w == nil {
 		w = &waiter{p: p, done: make(chan struct{}, 1)}
-		w.call = w.told
+		w.call = w.complete
 	}
-	w.batch, w.over, w.withdrawn, w.err = nil, false, false, nil
+	w.batch, w.finished, w.withdrawn, w.err = nil, false, false, nil
 	return w
 }
 
 // complete is the record's callback. It wakes Send.
-func (w *waiter) told(a Ack, err error) {
+func (w *waiter) complete(a Ack, err error) {
 	w.p.loop.mu.Lock()
-	late := w.over // withdrawn: Send has already returned
-	w.over = true
+	late := w.finished // withdrawn: Send has already returned
+	w.finished = true
 	w.p.loop.mu.Unlock()
 	if late {
 		return
@@ -164,20 +164,20 @@ func (w *waiter) told(a Ack, err error) {
 }
 
 // enqueue chooses the record's partition and appends the record there. With wait, it blocks for metadata and memory.
-func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error), w *waiter, x *watched, wait bool, txn uint64) (*part, error) {
+func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error), w *waiter, x *interceptedRecord, wait bool, txn uint64) (*part, error) {
 	t, err := p.topic(ctx, r.Topic, wait)
 	if err != nil {
 		return nil, err
 	}
-	size := bound(r)
+	size := maxSize(r)
 	if size > p.cfg.MaxRequestSize || int64(size) > p.cfg.BufferMemory {
-		if err := p.tooLarge(r); err != nil {
+		if err := p.checkSize(r); err != nil {
 			return nil, err
 		}
 	}
 	var chunk []byte
 	for {
-		pt, err := p.place(t, r)
+		pt, err := p.choosePartition(t, r)
 		if err != nil {
 			p.mem.Put(chunk)
 			return nil, err
@@ -185,7 +185,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error)
 		res := pt.add(r, size, done, w, x, chunk, txn)
 		chunk = nil
 		if res.fresh || res.wake {
-			p.loop.tell(pt, res.wake && w == nil, res.opened, res.fresh)
+			p.loop.notify(pt, res.wake && w == nil, res.opened, res.fresh)
 			if w != nil {
 				p.loop.runInline()
 			}
@@ -193,14 +193,14 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error)
 		switch {
 		case res.closed:
 			return nil, notWritten(ErrClosed)
-		case res.over:
+		case res.txnClosed:
 			return nil, notWritten(door.ErrOver)
 		case res.need == 0:
 			return pt, nil
 		case !wait:
-			return nil, p.full(res.need)
+			return nil, p.bufferFullError(res.need)
 		}
-		if chunk, err = p.await(ctx, res.need); err != nil {
+		if chunk, err = p.waitForMemory(ctx, res.need); err != nil {
 			return nil, err
 		}
 	}
@@ -208,9 +208,9 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error)
 
 // waitForMemory blocks until need bytes are free, for at most max.block.ms. Meanwhile batches for idle brokers ignore
 // linger.ms.
-func (p *Producer) await(ctx context.Context, need int) ([]byte, error) {
+func (p *Producer) waitForMemory(ctx context.Context, need int) ([]byte, error) {
 	began := time.Now()
-	bounded, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock, p.full(need))
+	bounded, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock, p.bufferFullError(need))
 	defer cancel()
 	defer context.AfterFunc(p.refusing, cancel)() // Close does not end a wait on the client's memory budget
 	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Pressed}) })
@@ -228,7 +228,7 @@ func (p *Producer) await(ctx context.Context, need int) ([]byte, error) {
 	return nil, notWritten(fmt.Errorf("%w: waited %s for %d bytes: %w", ErrBufferFull, time.Since(began).Round(time.Millisecond), need, err))
 }
 
-func (p *Producer) full(need int) error {
+func (p *Producer) bufferFullError(need int) error {
 	used, limit := p.mem.Used()
 	return notWritten(fmt.Errorf("%w: records that wait for their acknowledgement take %d of %d bytes (buffer.memory), and this one needs %d more (max.block.ms %s)",
 		ErrBufferFull, used, limit, need, p.cfg.MaxBlock))
@@ -236,7 +236,7 @@ func (p *Producer) full(need int) error {
 
 // checkSize compares the exact size of a record with max.request.size and buffer.memory. It is called only if the upper
 // bound exceeds one of them.
-func (p *Producer) tooLarge(r *Record) error {
+func (p *Producer) checkSize(r *Record) error {
 	size := exactSize(r)
 	if size > p.cfg.MaxRequestSize {
 		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds max.request.size %d; raise it, and max.message.bytes of the topic",

@@ -92,7 +92,7 @@ func (p *Producer) addTopic(name string, top *client.Topology) (*topic, error) {
 		p.loop.control(func() { p.loop.relearn(t); close(done) })
 		select {
 		case <-done: // short: the loop never blocks
-		case <-p.dead: // the loop has stopped
+		case <-p.closeDone: // the loop has stopped
 			return nil, notWritten(ErrClosed)
 		}
 	}
@@ -119,7 +119,7 @@ func (p *Producer) newTopic(name string, top *client.Topology) (*topic, error) {
 	}
 	topics[name] = t
 	p.topics.Store(&topics)
-	p.loop.control(func() { p.loop.learn(t) })
+	p.loop.control(func() { p.loop.updateTopic(t) })
 	return t, nil
 }
 
@@ -155,7 +155,7 @@ func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 	t.view.Store(view)
 	t.id.Store(&id)
 	if t.sticky.Load() == nil {
-		t.moveOn(p, nil)
+		t.nextSticky(p, nil)
 	}
 }
 
@@ -166,7 +166,7 @@ func partitionCount(known *client.Topic) int32 {
 }
 
 // choosePartition returns the partition for a record.
-func (p *Producer) place(t *topic, r *Record) (*part, error) {
+func (p *Producer) choosePartition(t *topic, r *Record) (*part, error) {
 	view := t.view.Load()
 	at := r.partition - 1
 	if r.partition == 0 {
@@ -186,7 +186,7 @@ func (p *Producer) place(t *topic, r *Record) (*part, error) {
 }
 
 // nextSticky chooses a new sticky partition, unless another goroutine has already replaced old.
-func (t *topic) moveOn(p *Producer, old *part) {
+func (t *topic) nextSticky(p *Producer, old *part) {
 	if t.sticky.Load() != old {
 		return
 	}

@@ -16,7 +16,7 @@ import (
 
 // shrinkConfirmations is how many consecutive topologies must show fewer partitions before a topic without an id counts
 // as recreated. A single one may come from a broker that has not heard of new partitions yet.
-const fewerToBelieve = 3
+const shrinkConfirmations = 3
 
 // detectReplacement reports whether the topic was deleted and created again. version is that of the topology that known
 // comes from.
@@ -37,7 +37,7 @@ func (t *topic) detectReplacement(known *client.Topic, version int64) bool {
 	case version != t.fewerAt:
 		t.fewer, t.fewerAt = t.fewer+1, version
 	}
-	return t.fewer >= fewerToBelieve
+	return t.fewer >= shrinkConfirmations
 }
 
 // restart resets the partitions of a recreated topic. The caller must then set the leader of each.

@@ -33,7 +33,7 @@ func (t *transactional) Begin(txn uint64, id int64, epoch int16, implicit bool) 
 	l := t.p.loop
 	l.begun.Store(&machine.Event{Kind: machine.Begun, ID: id, Epoch: epoch, Implicit: implicit}) // before openTxn admits records
 	l.control(func() { l.takeBegun(&l.events) })
-	t.p.gate.Store(txn)
+	t.p.openTxn.Store(txn)
 }
 
 // takeBegun appends the Begun event of a new transaction to events, if one is pending.
@@ -55,12 +55,12 @@ func (t *transactional) Enlisted(parts []client.TopicPartition) {
 	})
 }
 
-func (t *transactional) Seal() { t.p.gate.Store(0) }
+func (t *transactional) Seal() { t.p.openTxn.Store(0) }
 
-func (t *transactional) Unseal(txn uint64) { t.p.gate.Store(txn) }
+func (t *transactional) Unseal(txn uint64) { t.p.openTxn.Store(txn) }
 
 func (t *transactional) Drop(cause error) {
-	t.p.gate.Store(0)
+	t.p.openTxn.Store(0)
 	l := t.p.loop
 	l.control(func() { l.event(machine.Event{Kind: machine.Dropped, Err: cause}) })
 }
@@ -116,7 +116,7 @@ func (l *loop) boundVersions(call *seam.Call) {
 }
 
 // callHooks reports new partitions and failed batches of the transaction to package txn.
-func (l *loop) tellSession(eff *machine.Effects) {
+func (l *loop) callHooks(eff *machine.Effects) {
 	if len(eff.Enlist) > 0 {
 		parts := make([]client.TopicPartition, 0, len(eff.Enlist))
 		for _, mp := range eff.Enlist {
@@ -127,7 +127,7 @@ func (l *loop) tellSession(eff *machine.Effects) {
 	}
 	for i := range eff.Doomed {
 		d := &eff.Doomed[i]
-		l.p.gate.Store(0)
+		l.p.openTxn.Store(0)
 		pt := d.Partition.Owner.(*part)
 		l.p.hooks.Doomed(door.Doom{TopicPartition: client.TopicPartition{Topic: pt.topic.name, Partition: pt.index},
 			InDoubt: d.Outcome == machine.Unknown, Code: d.Code, Err: d.Err, Expired: d.Expired, Sequenced: d.Sequenced})

@@ -27,7 +27,7 @@ func TestRecordsOfTheNextTransactionAreNotDroppedWithTheLast(t *testing.T) {
 		tr.Begin(1, 7, 0, false)
 		tr.Drop(first)
 
-		goOn, verdict := make(chan struct{}), make(chan error, 1)
+		goOn, result := make(chan struct{}), make(chan error, 1)
 		p.loop.control(func() { // a turn that stalls, and then looks for records
 			<-goOn
 			f := &flush{then: func() {}}
@@ -36,10 +36,10 @@ func TestRecordsOfTheNextTransactionAreNotDroppedWithTheLast(t *testing.T) {
 		})
 		synctest.Wait()
 		tr.Begin(2, 7, 0, false)
-		require.NoError(t, tr.Submit(t.Context(), 2, Record{Topic: "orders"}, func(_ Ack, err error) { verdict <- err }))
+		require.NoError(t, tr.Submit(t.Context(), 2, Record{Topic: "orders"}, func(_ Ack, err error) { result <- err }))
 		close(goOn)
 		synctest.Wait()
 		tr.Drop(second)
-		require.ErrorIs(t, <-verdict, second)
+		require.ErrorIs(t, <-result, second)
 	})
 }

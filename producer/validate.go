@@ -35,18 +35,18 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-type complain func(key, value, format string, args ...any)
+type reportFunc func(key, value, format string, args ...any)
 
 // reconcile handles settings that conflict with idempotence, as Kafka does. They are errors if idempotence was enabled
 // explicitly. Otherwise they disable it.
-func (c *Config) reconcile(bad complain) {
+func (c *Config) reconcile(bad reportFunc) {
 	switch c.Acks {
 	case AcksAll, AcksNone, AcksLeader:
 	default:
 		bad("acks", strconv.Itoa(int(c.Acks)), "must be all (-1), 1 or 0")
 	}
 	conflict := func(key, value, need string) {
-		if c.idempotenceAsked {
+		if c.idempotenceExplicit {
 			bad(key, value, "idempotence needs %s; set it, or enable.idempotence=false", need)
 		} else {
 			c.Idempotence = false
@@ -66,7 +66,7 @@ func (c *Config) reconcile(bad complain) {
 	}
 }
 
-func (c *Config) validateSizes(bad complain) {
+func (c *Config) validateSizes(bad reportFunc) {
 	if c.Retries < 0 {
 		bad("retries", strconv.Itoa(c.Retries), "must not be negative")
 	}
@@ -84,7 +84,7 @@ func (c *Config) validateSizes(bad complain) {
 	}
 }
 
-func (c *Config) validateTimes(bad complain) {
+func (c *Config) validateTimes(bad reportFunc) {
 	for _, d := range []struct {
 		key     string
 		nanos   int64

@@ -45,7 +45,7 @@ type Batch struct {
 
 	part      *Partition
 	pinned    bool    // sent in a transaction, so no record may be withdrawn
-	pipe      *broker // of the latest attempt; during compression, the broker that waits for the batch
+	pipeline  *broker // of the latest attempt; during compression, the broker that waits for the batch
 	state     state
 	sequenced bool
 	// maybeWritten is set when an attempt may have reached the log without an acknowledgement. The batch is then "in
@@ -56,13 +56,13 @@ type Batch struct {
 	chained bool
 	// completed is set when the batch has left the queue. Its buffer is released once it is not being compressed or
 	// split (rewriting), and no request in flight contains it (requestRefs).
-	gone     bool
-	worked   bool
-	carriers int
-	verdict  Verdict
-	lastCode errcode.Code
-	lastErr  error
-	lastText string // the broker's error message for lastCode
+	completed   bool
+	rewriting   bool
+	requestRefs int
+	verdict     Verdict
+	lastCode    errcode.Code
+	lastErr     error
+	lastText    string // the broker's error message for lastCode
 }
 
 // Partition returns the partition of the batch. It is nil until the batch is passed to the machine.
@@ -71,7 +71,7 @@ func (b *Batch) Partition() *Partition { return b.part }
 // Withdrawable reports whether records may still be removed from the batch: it is not in flight, and no earlier attempt
 // may have written it.
 func (b *Batch) Withdrawable() bool {
-	return b.state == waiting && !b.worked && !b.maybeWritten && b.carriers == 0 && !b.pinned
+	return b.state == waiting && !b.rewriting && !b.maybeWritten && b.requestRefs == 0 && !b.pinned
 }
 
 // Reset clears the batch for reuse. It keeps Owner.

@@ -35,12 +35,12 @@ type Request struct {
 	// Owner is for the driver; it survives recycling.
 	Owner any
 
-	pipe *broker
+	pipeline *broker
 }
 
 func (m *Machine) broker(id int32) *broker {
 	if id < 0 {
-		return m.homeless
+		return m.leaderless
 	}
 	for _, b := range m.brokers {
 		if b.id == id {
@@ -76,14 +76,14 @@ func (b *broker) remove(i int) {
 	b.active = b.active[:last]
 }
 
-func (m *Machine) newRequest(pipe *broker) *Request {
+func (m *Machine) newRequest(pipeline *broker) *Request {
 	if n := len(m.free); n > 0 {
 		r := m.free[n-1]
 		m.free = m.free[:n-1]
-		r.pipe, r.Broker = pipe, pipe.id
+		r.pipeline, r.Broker = pipeline, pipeline.id
 		return r
 	}
-	return &Request{pipe: pipe, Broker: pipe.id}
+	return &Request{pipeline: pipeline, Broker: pipeline.id}
 }
 
 // Recycle frees a request for reuse. Call it after the Step that got the request's Replied event.

@@ -7,19 +7,19 @@ type trait uint8
 
 const (
 	// retriable: the same batch may succeed later.
-	again trait = 1 << iota
+	retriable trait = 1 << iota
 	// rejected: the broker failed the batch before the append, so this attempt is not in the log. Without this trait
 	// the batch may be there. For example, a broker also returns NOT_LEADER_OR_FOLLOWER if it loses leadership after
 	// the append.
-	refused
+	rejected
 	// staleMetadata: the client's metadata is out of date.
-	stale
+	staleMetadata
 	// badSequence: the broker did not expect this sequence, epoch or producer id.
-	sequence
+	badSequence
 	// needsNewID: bumping the epoch is not enough; the producer needs a new producer id.
-	newID
+	needsNewID
 	// tooLarge: the batch may succeed if it is split.
-	large
+	tooLarge
 	// success: the batch is in the log.
 	success
 )
@@ -29,40 +29,40 @@ const (
 var traits = map[errcode.Code]trait{
 	errcode.None:                               success,
 	errcode.DuplicateSequenceNumber:            success,
-	errcode.OutOfOrderSequenceNumber:           again | refused | sequence,
-	errcode.UnknownProducerId:                  again | refused | sequence,
-	errcode.InvalidProducerEpoch:               again | refused | sequence | newID,
-	errcode.ProducerFenced:                     again | refused | sequence | newID,
-	errcode.InvalidProducerIdMapping:           again | refused | sequence | newID,
-	errcode.MessageTooLarge:                    refused | large,
-	errcode.RecordListTooLarge:                 refused | large,
-	errcode.NotEnoughReplicas:                  again | refused,
-	errcode.CorruptMessage:                     again | refused,
-	errcode.LeaderNotAvailable:                 again | refused | stale,
-	errcode.UnknownTopicOrPartition:            again | refused | stale,
-	errcode.UnknownTopicId:                     again | refused | stale,
-	errcode.InconsistentTopicId:                again | refused | stale,
-	errcode.NotLeaderOrFollower:                again | stale,
-	errcode.FencedLeaderEpoch:                  again | stale,
-	errcode.UnknownLeaderEpoch:                 again | stale,
-	errcode.KafkaStorageError:                  again | stale,
-	errcode.ReplicaNotAvailable:                again | stale,
-	errcode.InvalidTopicException:              refused,
-	errcode.TopicAuthorizationFailed:           refused,
-	errcode.ClusterAuthorizationFailed:         refused,
-	errcode.InvalidRequiredAcks:                refused,
-	errcode.InvalidTimestamp:                   refused,
-	errcode.InvalidRecord:                      refused,
-	errcode.UnsupportedCompressionType:         refused,
-	errcode.UnsupportedForMessageFormat:        refused,
-	errcode.UnsupportedVersion:                 refused,
-	errcode.PolicyViolation:                    refused,
-	errcode.InvalidTxnState:                    refused,
-	errcode.InvalidRequest:                     refused,
-	errcode.ThrottlingQuotaExceeded:            again | refused,
-	errcode.ConcurrentTransactions:             again | refused,
-	errcode.TransactionAbortable:               refused,
-	errcode.TransactionalIdAuthorizationFailed: refused,
+	errcode.OutOfOrderSequenceNumber:           retriable | rejected | badSequence,
+	errcode.UnknownProducerId:                  retriable | rejected | badSequence,
+	errcode.InvalidProducerEpoch:               retriable | rejected | badSequence | needsNewID,
+	errcode.ProducerFenced:                     retriable | rejected | badSequence | needsNewID,
+	errcode.InvalidProducerIdMapping:           retriable | rejected | badSequence | needsNewID,
+	errcode.MessageTooLarge:                    rejected | tooLarge,
+	errcode.RecordListTooLarge:                 rejected | tooLarge,
+	errcode.NotEnoughReplicas:                  retriable | rejected,
+	errcode.CorruptMessage:                     retriable | rejected,
+	errcode.LeaderNotAvailable:                 retriable | rejected | staleMetadata,
+	errcode.UnknownTopicOrPartition:            retriable | rejected | staleMetadata,
+	errcode.UnknownTopicId:                     retriable | rejected | staleMetadata,
+	errcode.InconsistentTopicId:                retriable | rejected | staleMetadata,
+	errcode.NotLeaderOrFollower:                retriable | staleMetadata,
+	errcode.FencedLeaderEpoch:                  retriable | staleMetadata,
+	errcode.UnknownLeaderEpoch:                 retriable | staleMetadata,
+	errcode.KafkaStorageError:                  retriable | staleMetadata,
+	errcode.ReplicaNotAvailable:                retriable | staleMetadata,
+	errcode.InvalidTopicException:              rejected,
+	errcode.TopicAuthorizationFailed:           rejected,
+	errcode.ClusterAuthorizationFailed:         rejected,
+	errcode.InvalidRequiredAcks:                rejected,
+	errcode.InvalidTimestamp:                   rejected,
+	errcode.InvalidRecord:                      rejected,
+	errcode.UnsupportedCompressionType:         rejected,
+	errcode.UnsupportedForMessageFormat:        rejected,
+	errcode.UnsupportedVersion:                 rejected,
+	errcode.PolicyViolation:                    rejected,
+	errcode.InvalidTxnState:                    rejected,
+	errcode.InvalidRequest:                     rejected,
+	errcode.ThrottlingQuotaExceeded:            retriable | rejected,
+	errcode.ConcurrentTransactions:             retriable | rejected,
+	errcode.TransactionAbortable:               rejected,
+	errcode.TransactionalIdAuthorizationFailed: rejected,
 }
 
 func classify(c errcode.Code) trait {
@@ -70,7 +70,7 @@ func classify(c errcode.Code) trait {
 		return t
 	}
 	if c.Retriable() {
-		return again
+		return retriable
 	}
 	return 0
 }

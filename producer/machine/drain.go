@@ -18,7 +18,7 @@ func (m *Machine) drain(now time.Time, b *broker) {
 		m.sealAll(b)
 		return
 	}
-	if m.txn.doom != nil {
+	if m.txn.failure != nil {
 		m.sealAll(b) // onGathered fails them; batches in doubt are still retried below
 	}
 	for {
@@ -26,14 +26,14 @@ func (m *Machine) drain(now time.Time, b *broker) {
 		if b.inFlight >= m.cfg.MaxInFlight {
 			return // the next response calls drain again
 		}
-		due := m.survey(now, b)
+		due := m.scanPartitions(now, b)
 		if !due || m.needProducerID(now) {
 			return
 		}
-		if m.seal(now, b) {
+		if m.sealOpenBatches(now, b) {
 			return // the Gathered events call drain again
 		}
-		if !m.assemble(now, b) {
+		if !m.buildRequest(now, b) {
 			return
 		}
 	}
@@ -41,7 +41,7 @@ func (m *Machine) drain(now time.Time, b *broker) {
 
 // scanPartitions reports whether a partition of the broker is due to be sent. If none is, it sets wakeAt to the time
 // when one will be. It also removes idle partitions from the active list and closes sequence gaps where possible.
-func (m *Machine) survey(now time.Time, b *broker) (due bool) {
+func (m *Machine) scanPartitions(now time.Time, b *broker) (due bool) {
 	for i := 0; i < len(b.active); {
 		p := b.active[i]
 		if !p.busy() {
@@ -50,7 +50,7 @@ func (m *Machine) survey(now time.Time, b *broker) (due bool) {
 			continue
 		}
 		i++
-		m.settle(p)
+		m.finishRecovery(p)
 		at := m.dueAt(now, b, p)
 		if !now.Before(at) {
 			due = true
@@ -64,7 +64,7 @@ func (m *Machine) survey(now time.Time, b *broker) (due bool) {
 // dueAt returns the time from which the partition justifies a request. It returns never if the partition waits for an
 // event.
 func (m *Machine) dueAt(now time.Time, b *broker, p *Partition) time.Time {
-	if p.sealing || p.recovering || p.elsewhere() || !m.roomFor(p) {
+	if p.sealing || p.recovering || p.inFlightToOldLeader() || !m.mayAddInFlight(p) {
 		return never
 	}
 	if now.Before(p.retryAt) {
@@ -76,29 +76,29 @@ func (m *Machine) dueAt(now time.Time, b *broker, p *Partition) time.Time {
 	if p.opened.IsZero() || p.blocked() {
 		return never
 	}
-	if m.impatient(b, p) {
+	if m.skipLinger(b, p) {
 		return now
 	}
 	return p.opened.Add(m.cfg.Linger)
 }
 
 // skipLinger reports whether the open batch should be sent without waiting for linger.ms.
-func (m *Machine) impatient(b *broker, p *Partition) bool {
-	return m.hurry > 0 || b.inFlight == 0 && (p.urgent || m.pressed > 0)
+func (m *Machine) skipLinger(b *broker, p *Partition) bool {
+	return m.flushes > 0 || b.inFlight == 0 && (p.urgent || m.memoryWaiters > 0)
 }
 
 // mayAddInFlight reports whether the partition may have one more batch in flight. Without idempotence the limit is one,
 // because the broker would not keep two in order. See also Partition.known.
-func (m *Machine) roomFor(p *Partition) bool {
+func (m *Machine) mayAddInFlight(p *Partition) bool {
 	return (p.inFlight == 0 || m.cfg.Idempotent && p.known) && m.mayProduce(p)
 }
 
 // inFlightToOldLeader reports whether batches are still in flight to a previous leader.
-func (p *Partition) elsewhere() bool { return p.inFlight > 0 && p.pipe != p.broker }
+func (p *Partition) inFlightToOldLeader() bool { return p.inFlight > 0 && p.pipeline != p.broker }
 
 // blocked reports whether queued batches prevent a new one from being sent.
 func (p *Partition) blocked() bool {
-	if p.gap || len(p.queue) >= remembered {
+	if p.gap || len(p.queue) >= rememberedBatches {
 		return true
 	}
 	for _, b := range p.queue {
@@ -111,14 +111,14 @@ func (p *Partition) blocked() bool {
 
 // sealOpenBatches asks the driver to seal the open batch of each partition that has nothing else to send and has waited
 // long enough. It reports whether there was any.
-func (m *Machine) seal(now time.Time, b *broker) bool {
+func (m *Machine) sealOpenBatches(now time.Time, b *broker) bool {
 	n := len(m.eff.Seal)
 	for _, p := range b.active {
-		if p.opened.IsZero() || p.sealing || p.recovering || p.elsewhere() || !m.roomFor(p) ||
+		if p.opened.IsZero() || p.sealing || p.recovering || p.inFlightToOldLeader() || !m.mayAddInFlight(p) ||
 			now.Before(p.retryAt) || p.blocked() || p.next() != nil {
 			continue
 		}
-		if !p.urgent && !m.impatient(b, p) && now.Before(p.opened.Add(m.cfg.Linger/2)) {
+		if !p.urgent && !m.skipLinger(b, p) && now.Before(p.opened.Add(m.cfg.Linger/2)) {
 			continue
 		}
 		p.sealing = true
@@ -138,8 +138,8 @@ func (m *Machine) sealAll(b *broker) {
 }
 
 // buildRequest puts waiting batches into one request. It returns false if there is nothing to send yet.
-func (m *Machine) assemble(now time.Time, b *broker) bool {
-	if b.preparing > 0 && b.inFlight > 0 && !m.full(now, b) {
+func (m *Machine) buildRequest(now time.Time, b *broker) bool {
+	if b.preparing > 0 && b.inFlight > 0 && !m.fillsRequest(now, b) {
 		return false // wait for the batches that are being compressed, to share one request
 	}
 	r := m.newRequest(b)
@@ -154,7 +154,7 @@ func (m *Machine) assemble(now time.Time, b *broker) bool {
 			b.start = (b.start + i) % n // the next request starts with this partition
 			break
 		}
-		m.launch(p, x, b)
+		m.markInFlight(p, x, b)
 		r.Batches = append(r.Batches, x)
 		r.Size += x.Size
 	}
@@ -168,7 +168,7 @@ func (m *Machine) assemble(now time.Time, b *broker) bool {
 }
 
 // fillsRequest reports whether the waiting batches reach max.request.size.
-func (m *Machine) full(now time.Time, b *broker) bool {
+func (m *Machine) fillsRequest(now time.Time, b *broker) bool {
 	size := 0
 	for _, p := range b.active {
 		if x := m.sendable(now, p); x != nil {
@@ -181,30 +181,30 @@ func (m *Machine) full(now time.Time, b *broker) bool {
 }
 
 func (m *Machine) sendable(now time.Time, p *Partition) *Batch {
-	if p.sealing || p.recovering || !m.roomFor(p) || now.Before(p.retryAt) || p.elsewhere() {
+	if p.sealing || p.recovering || !m.mayAddInFlight(p) || now.Before(p.retryAt) || p.inFlightToOldLeader() {
 		return nil
 	}
 	return p.next()
 }
 
 // markInFlight assigns a sequence to the batch if it has none, and counts the attempt.
-func (m *Machine) launch(p *Partition, x *Batch, b *broker) {
+func (m *Machine) markInFlight(p *Partition, x *Batch, b *broker) {
 	if m.cfg.Idempotent && !x.sequenced {
 		m.assign(p, x)
 	}
 	if m.cfg.Transactional {
-		m.join(p, x)
+		m.joinTransaction(p, x)
 	}
 	x.state = inFlight
-	x.pipe, p.pipe = b, b
+	x.pipeline, p.pipeline = b, b
 	x.Attempts++
-	x.carriers++
+	x.requestRefs++
 	p.inFlight++
 }
 
 // drainLeaderless requests a metadata refresh at intervals while a partition has batches but no leader.
-func (m *Machine) drainHomeless(now time.Time) {
-	b := m.homeless
+func (m *Machine) drainLeaderless(now time.Time) {
+	b := m.leaderless
 	for i := 0; i < len(b.active); {
 		p := b.active[i]
 		if !p.busy() {
@@ -214,7 +214,7 @@ func (m *Machine) drainHomeless(now time.Time) {
 		}
 		i++
 	}
-	if m.abort != nil || m.txn.doom != nil {
+	if m.abort != nil || m.txn.failure != nil {
 		m.sealAll(b)
 	}
 	if len(b.active) == 0 {

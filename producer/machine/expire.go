@@ -24,7 +24,7 @@ func (m *Machine) expire(now time.Time) {
 				next = earlier(next, at)
 				break
 			}
-			m.giveUp(p, b, Verdict{Expired: true, Code: b.lastCode, Err: b.lastErr, Result: b.lastResult()})
+			m.abandonBatch(p, b, Verdict{Expired: true, Code: b.lastCode, Err: b.lastErr, Result: b.lastResult()})
 		}
 		m.deliver(p)
 		if len(m.eff.Verdicts) > n {
@@ -47,14 +47,14 @@ func (m *Machine) expire(now time.Time) {
 
 // abandonBatch fails a batch in any state. A batch in flight completes at once, but its buffer is kept until the
 // request ends.
-func (m *Machine) giveUp(p *Partition, b *Batch, v Verdict) {
+func (m *Machine) abandonBatch(p *Partition, b *Batch, v Verdict) {
 	v.Outcome = NotWritten
 	if b.maybeWritten || b.state == inFlight {
 		v.Outcome = Unknown
 	}
 	switch {
 	case m.cfg.Transactional:
-		m.doomed(b, &v)
+		m.failTransaction(b, &v)
 	case b.sequenced && m.cfg.Idempotent:
 		p.gap = true
 	}
@@ -75,7 +75,7 @@ func (m *Machine) onWithdrawn(now time.Time, e *Event) {
 	p.broker.dirty = true
 	if b.Count == 0 {
 		p.drop(b)
-		b.gone = true
+		b.completed = true
 		m.eff.Discard = append(m.eff.Discard, b)
 		m.deliver(p)
 	}
@@ -88,7 +88,7 @@ func (m *Machine) onAborted(now time.Time, e *Event) {
 	m.eachPartition(func(p *Partition) {
 		for _, b := range p.queue {
 			if b.state != resolved {
-				m.giveUp(p, b, Verdict{Err: b.abortedBy(e.Err)})
+				m.abandonBatch(p, b, Verdict{Err: b.abortedBy(e.Err)})
 			}
 		}
 		m.deliver(p)
@@ -109,8 +109,8 @@ func (b *Batch) abortedBy(cause error) error {
 	if b.lastCode != errcode.None {
 		last = b.lastCode
 	}
-	if said := b.lastResult().Complaint; said != nil {
-		last = fmt.Errorf("%w: %s", last, said.Message)
+	if details := b.lastResult().Complaint; details != nil {
+		last = fmt.Errorf("%w: %s", last, details.Message)
 	}
 	if last == nil {
 		return cause

@@ -93,7 +93,7 @@ type simBatch struct {
 	b       *machine.Batch
 	records []string
 	outcome machine.Outcome
-	told    bool
+	results bool
 }
 
 func newWorld(t *testing.T, parts int, cfg machine.Config, f func(int) fault) *world {
@@ -210,7 +210,7 @@ func (w *world) refresh() {
 func (w *world) divide(b *machine.Batch) machine.Event {
 	whole := b.Owner.(*simBatch)
 	sp := w.partOf(b)
-	if whole.told { // it expired in the same step
+	if whole.results { // it expired in the same step
 		sp = &simPart{sent: []*simBatch{whole}}
 	}
 	half := len(whole.records) / 2
@@ -227,10 +227,10 @@ func (w *world) partOf(b *machine.Batch) *simPart { return b.Partition().Owner.(
 func (w *world) verdict(v machine.Verdict) {
 	sb := v.Batch.Owner.(*simBatch)
 	sp := w.partOf(v.Batch)
-	require.False(w.t, sb.told, "second verdict for %v", sb.records)
-	sb.told, sb.outcome = true, v.Outcome
+	require.False(w.t, sb.results, "second verdict for %v", sb.records)
+	sb.results, sb.outcome = true, v.Outcome
 	for _, earlier := range sp.sent[:slices.Index(sp.sent, sb)] {
-		require.True(w.t, earlier.told, "verdict of %v before that of %v\n%v", sb.records, earlier.records, w.trace)
+		require.True(w.t, earlier.results, "verdict of %v before that of %v\n%v", sb.records, earlier.records, w.trace)
 	}
 	w.trace = append(w.trace, fmt.Sprintf("%v verdict %v %v %v", w.now.UnixMilli(), sb.records, v.Outcome, v.Code))
 }

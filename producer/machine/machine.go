@@ -29,7 +29,7 @@ type Machine struct {
 	brokers []*broker // in order of first use, so that results do not depend on map order
 	// leaderless is a placeholder broker for partitions without a leader. It sends nothing, but lets their batches
 	// expire and trigger metadata refreshes.
-	homeless *broker
+	leaderless *broker
 
 	producerID int64
 	epoch      int16
@@ -37,12 +37,12 @@ type Machine struct {
 	idRetryAt  time.Time
 	idFailures int
 
-	txn       transaction
-	hurry     int   // Hurried minus Relaxed: flushes in progress
-	pressed   int   // Pressed minus Eased: callers that wait for memory
-	abort     error // set by Aborted
-	expireAt  time.Time
-	refreshAt time.Time
+	txn           transaction
+	flushes       int   // Hurried minus Relaxed: flushes in progress
+	memoryWaiters int   // Pressed minus Eased: callers that wait for memory
+	abort         error // set by Aborted
+	expireAt      time.Time
+	refreshAt     time.Time
 
 	free []*Request // recycled by Recycle
 	eff  Effects
@@ -51,7 +51,7 @@ type Machine struct {
 // New returns a machine. It learns of brokers and partitions from LeaderChanged events.
 func New(cfg Config) *Machine {
 	m := &Machine{cfg: cfg, rand: random(cfg.Seed), producerID: -1, epoch: -1, expireAt: never, refreshAt: never}
-	m.homeless = &broker{id: -1, wakeAt: never}
+	m.leaderless = &broker{id: -1, wakeAt: never}
 	return m
 }
 
@@ -98,7 +98,7 @@ func (m *Machine) Step(now time.Time, events ...Event) *Effects {
 			m.drain(now, b)
 		}
 	}
-	m.drainHomeless(now)
+	m.drainLeaderless(now)
 	return &m.eff
 }
 
@@ -121,7 +121,7 @@ func (m *Machine) ExpireAt() time.Time { return m.expireAt }
 
 // Idle reports whether all batches have completed and no request is in flight.
 func (m *Machine) Idle() bool {
-	if len(m.homeless.active) > 0 {
+	if len(m.leaderless.active) > 0 {
 		return false
 	}
 	for _, b := range m.brokers {
@@ -149,21 +149,21 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 	p.urgent = e.Urgent && !e.Opened.IsZero()
 	for _, b := range e.Batches {
 		b.part = p
-		if err := p.ending(m); err != nil {
+		if err := p.rejection(m); err != nil {
 			b.state = resolved
-			m.end(b, Verdict{Outcome: NotWritten, Err: err})
+			m.complete(b, Verdict{Outcome: NotWritten, Err: err})
 			continue
 		}
 		p.queue = append(p.queue, b)
 		m.expireAt = earlier(m.expireAt, b.Created.Add(m.cfg.DeliveryTimeout))
 		b.state = waiting
 		if m.cfg.Compressed {
-			b.state, b.worked, b.pipe = preparing, true, p.broker
+			b.state, b.rewriting, b.pipeline = preparing, true, p.broker
 			p.broker.preparing++
 			m.eff.Prepare = append(m.eff.Prepare, b)
 		}
 	}
-	p.doomed = nil
+	p.failNext = nil
 	if !p.busy() {
 		return
 	}
@@ -175,7 +175,7 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 		return
 	}
 	m.expireAt = earlier(m.expireAt, p.opened.Add(m.cfg.DeliveryTimeout))
-	if len(e.Batches) > 0 || m.impatient(p.broker, p) || p.broker.id < 0 {
+	if len(e.Batches) > 0 || m.skipLinger(p.broker, p) || p.broker.id < 0 {
 		p.broker.dirty = true
 		return
 	}
@@ -186,11 +186,11 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 // onPrepared makes a compressed batch ready to send.
 func (m *Machine) onPrepared(now time.Time, e *Event) {
 	b := e.Batch
-	b.worked = false
-	b.pipe.preparing--
-	b.pipe.dirty, b.part.broker.dirty = true, true
+	b.rewriting = false
+	b.pipeline.preparing--
+	b.pipeline.dirty, b.part.broker.dirty = true, true
 	switch {
-	case b.gone:
+	case b.completed:
 		m.release(b)
 	case b.state == preparing:
 		b.state = waiting
@@ -199,25 +199,25 @@ func (m *Machine) onPrepared(now time.Time, e *Event) {
 
 // onHurried and onRelaxed count the flushes in progress, which suspend linger.ms.
 func (m *Machine) onHurried(time.Time, *Event) {
-	m.hurry++
+	m.flushes++
 	m.touchAll()
 }
 
-func (m *Machine) onRelaxed(time.Time, *Event) { m.hurry-- }
+func (m *Machine) onRelaxed(time.Time, *Event) { m.flushes-- }
 
 // onPressed and onEased count the callers that wait for buffer memory.
 func (m *Machine) onPressed(time.Time, *Event) {
-	m.pressed++
+	m.memoryWaiters++
 	m.touchAll()
 }
 
-func (m *Machine) onEased(time.Time, *Event) { m.pressed-- }
+func (m *Machine) onEased(time.Time, *Event) { m.memoryWaiters-- }
 
 func (m *Machine) touchAll() {
 	for _, b := range m.brokers {
 		b.dirty = true
 	}
-	m.homeless.dirty = true
+	m.leaderless.dirty = true
 }
 
 // onLeaderChanged moves the partition to its new leader. Requests in flight to the old leader go on until they get a

@@ -16,17 +16,17 @@ type Partition struct {
 
 	queue    []*Batch
 	inFlight int
-	pipe     *broker // the broker that the batches in flight were sent to
+	pipeline *broker // the broker that the batches in flight were sent to
 	// recovering is set after a failed attempt. Nothing is sent until all requests in flight have ended.
 	recovering bool
 	retryAt    time.Time
 	failures   int  // failed rounds since the last success, for the back-off
 	counted    bool // failures already counts the current round
 
-	opened  time.Time // zero: no open batch
-	urgent  bool
-	sealing bool  // the driver is sealing the open batch
-	doomed  error // fail the batches of the next Gathered with this: InitProducerId failed
+	opened   time.Time // zero: no open batch
+	urgent   bool
+	sealing  bool  // the driver is sealing the open batch
+	failNext error // fail the batches of the next Gathered with this: InitProducerId failed
 
 	producerID int64
 	epoch      int16
@@ -40,10 +40,10 @@ type Partition struct {
 	renewID bool      // the gap needs a new producer id, a higher epoch is not enough
 
 	// For transactions. The first three are values of transaction.serial.
-	asked, enlisted uint64 // the last one for which Enlist was requested, and confirmed
-	numbered        uint64 // the last one in which a batch got a sequence
-	acked           int32  // the sequence after the last acknowledged batch
-	restart         bool   // close the gap by restarting at sequence 0 in the same epoch
+	enlistRequested, enlisted uint64 // the last one for which Enlist was requested, and confirmed
+	numbered                  uint64 // the last one in which a batch got a sequence
+	acked                     int32  // the sequence after the last acknowledged batch
+	restart                   bool   // close the gap by restarting at sequence 0 in the same epoch
 }
 
 // NewPartition returns a partition without a leader. Send LeaderChanged for it before its first Gathered.
@@ -77,13 +77,13 @@ func (p *Partition) busy() bool { return len(p.queue) > 0 || !p.opened.IsZero() 
 // rememberedBatches is how many batches a broker remembers per producer and partition, to detect duplicates. A retry of
 // a batch in doubt is recognized only within that window. So only this many batches from the head of the queue may be
 // sent, acknowledged ones included.
-const remembered = 5
+const rememberedBatches = 5
 
 // next returns the first batch that can be sent, or nil. Batches go out in order, so one that is being compressed or
 // split blocks those after it.
 func (p *Partition) next() *Batch {
 	for i, b := range p.queue {
-		if i == remembered {
+		if i == rememberedBatches {
 			return nil
 		}
 		switch b.state {
@@ -122,12 +122,12 @@ func (p *Partition) drop(b *Batch) {
 }
 
 // rejection returns the error with which a newly sealed batch must fail at once. It is normally nil.
-func (p *Partition) ending(m *Machine) error {
+func (p *Partition) rejection(m *Machine) error {
 	if m.abort != nil {
 		return m.abort
 	}
-	if m.txn.doom != nil {
-		return m.txn.doom
+	if m.txn.failure != nil {
+		return m.txn.failure
 	}
-	return p.doomed
+	return p.failNext
 }

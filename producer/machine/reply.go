@@ -10,11 +10,11 @@ import (
 // onReplied handles the end of a request, for each of its batches in order.
 func (m *Machine) onReplied(now time.Time, e *Event) {
 	r := e.Request
-	r.pipe.inFlight--
-	r.pipe.dirty = true
+	r.pipeline.inFlight--
+	r.pipeline.dirty = true
 	for i, b := range r.Batches {
-		b.carriers--
-		if b.gone { // it failed while in flight, and only its buffer is left to free
+		b.requestRefs--
+		if b.completed { // it failed while in flight, and only its buffer is left to free
 			m.release(b)
 			continue
 		}
@@ -23,21 +23,21 @@ func (m *Machine) onReplied(now time.Time, e *Event) {
 		p.broker.dirty = true
 		switch {
 		case r.Err != nil:
-			m.lost(now, b, r)
+			m.onNoResponse(now, b, r)
 		case m.cfg.NoAcks:
 			m.resolve(b, Verdict{Result: Result{BaseOffset: -1, AppendTime: -1}})
 		case r.Results[i].Missing:
 			b.maybeWritten = true
 			m.retry(now, b, errcode.None, errMissing)
 		default:
-			m.answered(now, b, &r.Results[i])
+			m.onResult(now, b, &r.Results[i])
 		}
 		m.deliver(p)
 	}
 }
 
 // onNoResponse handles a batch whose request timed out or lost its connection.
-func (m *Machine) lost(now time.Time, b *Batch, r *Request) {
+func (m *Machine) onNoResponse(now time.Time, b *Batch, r *Request) {
 	if r.Written {
 		b.maybeWritten = true
 	}
@@ -55,16 +55,16 @@ func (m *Machine) lost(now time.Time, b *Batch, r *Request) {
 }
 
 // onResult handles the broker's result for one batch.
-func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
+func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 	t := classify(res.Code)
 	p := b.part
 	if b.lastText = ""; res.Complaint != nil {
 		b.lastText = res.Complaint.Message
 	}
-	if t&refused == 0 && t&success == 0 {
+	if t&rejected == 0 && t&success == 0 {
 		b.maybeWritten = true
 	}
-	if t&stale != 0 {
+	if t&staleMetadata != 0 {
 		m.eff.Refresh = true
 	}
 	switch {
@@ -79,17 +79,17 @@ func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
 			p.advance(addSequence(b.BaseSequence, b.Count))
 		}
 		m.resolve(b, Verdict{Result: *res})
-	case res.Code == errcode.OutOfOrderSequenceNumber && b.maybeWritten && p.witness(b) != nil:
-		m.forgotten(now, b, res)
-	case t&sequence != 0 && m.cfg.Transactional:
-		m.unexpected(now, b, t, res)
-	case t&sequence != 0 && m.cfg.Idempotent:
-		m.disordered(now, b, t, res)
-	case t&large != 0 && b.Count > 1 && !b.maybeWritten:
-		b.state, b.worked = splitting, true
+	case res.Code == errcode.OutOfOrderSequenceNumber && b.maybeWritten && p.laterWrittenBatch(b) != nil:
+		m.onBatchNotFound(now, b, res)
+	case t&badSequence != 0 && m.cfg.Transactional:
+		m.onTxnSequenceError(now, b, t, res)
+	case t&badSequence != 0 && m.cfg.Idempotent:
+		m.onSequenceError(now, b, t, res)
+	case t&tooLarge != 0 && b.Count > 1 && !b.maybeWritten:
+		b.state, b.rewriting = splitting, true
 		p.recovering = true
 		m.eff.Split = append(m.eff.Split, b)
-	case t&again != 0:
+	case t&retriable != 0:
 		m.retry(now, b, res.Code, nil)
 	default:
 		m.fail(b, Verdict{Code: res.Code, Result: *res})
@@ -98,7 +98,7 @@ func (m *Machine) answered(now time.Time, b *Batch, res *Result) {
 
 // laterWrittenBatch returns a batch after b that is or may be in the log, or nil. It prefers an acknowledged batch,
 // then one that is still being retried, then one that failed with an unknown outcome.
-func (p *Partition) witness(b *Batch) (found *Batch) {
+func (p *Partition) laterWrittenBatch(b *Batch) (found *Batch) {
 	for _, x := range p.queue[slices.Index(p.queue, b)+1:] {
 		switch {
 		case x.ProducerID != b.ProducerID || x.Epoch != b.Epoch:
@@ -113,8 +113,8 @@ func (p *Partition) witness(b *Batch) (found *Batch) {
 
 // onBatchNotFound handles OUT_OF_ORDER_SEQUENCE_NUMBER for a batch in doubt when a later batch may be in the log. The
 // error proves nothing then, because a restarted broker remembers only the last batch of a producer.
-func (m *Machine) forgotten(now time.Time, b *Batch, res *Result) {
-	switch later := b.part.witness(b); {
+func (m *Machine) onBatchNotFound(now time.Time, b *Batch, res *Result) {
+	switch later := b.part.laterWrittenBatch(b); {
 	case later.state != resolved:
 		m.retry(now, b, res.Code, nil)
 	case later.verdict.Outcome == Acked && b.chained:
@@ -129,16 +129,16 @@ func (m *Machine) forgotten(now time.Time, b *Batch, res *Result) {
 // No later batch is in doubt here. So OUT_OF_ORDER_SEQUENCE_NUMBER proves that neither this batch nor a later one is in
 // the log: the broker always remembers the last batch. The other codes prove nothing, because the broker has no
 // producer state to check. After those a batch in doubt fails, since a retry could duplicate it.
-func (m *Machine) disordered(now time.Time, b *Batch, t trait, res *Result) {
+func (m *Machine) onSequenceError(now time.Time, b *Batch, t trait, res *Result) {
 	p := b.part
 	if res.Code != errcode.OutOfOrderSequenceNumber {
 		if b.maybeWritten {
 			m.fail(b, Verdict{Code: res.Code, Result: *res})
 			return
 		}
-		p.renewID = p.renewID || t&newID != 0
+		p.renewID = p.renewID || t&needsNewID != 0
 	} else {
-		p.unwritten(b)
+		p.markNotWritten(b)
 	}
 	if p.first() == b {
 		p.gap = true // no earlier batch is left to fill the gap
@@ -147,11 +147,11 @@ func (m *Machine) disordered(now time.Time, b *Batch, t trait, res *Result) {
 }
 
 // markNotWritten records that b and the waiting batches after it are certainly not in the log.
-func (p *Partition) unwritten(b *Batch) {
-	behind := false
+func (p *Partition) markNotWritten(b *Batch) {
+	reached := false
 	for _, x := range p.queue {
-		behind = behind || x == b
-		if behind && x.state == waiting && x.sequenced {
+		reached = reached || x == b
+		if reached && x.state == waiting && x.sequenced {
 			x.maybeWritten = false
 		}
 	}
@@ -163,7 +163,7 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	p := b.part
 	b.lastCode, b.lastErr = code, err
 	concurrent := code == errcode.ConcurrentTransactions
-	if b.Attempts > m.cfg.Retries && !concurrent || m.hopeless(b) {
+	if b.Attempts > m.cfg.Retries && !concurrent || m.retryIsPointless(b) {
 		m.fail(b, Verdict{Code: code, Err: err, Result: b.lastResult()})
 		return
 	}
@@ -175,7 +175,7 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	if !p.counted { // batches that were in flight together count as one failure
 		p.counted = true
 		p.failures++
-		if b.pipe == p.broker { // no back-off if a new leader is already known
+		if b.pipeline == p.broker { // no back-off if a new leader is already known
 			p.retryAt = now.Add(m.backoff(p.failures))
 		}
 	}
@@ -192,7 +192,7 @@ func (m *Machine) fail(b *Batch, v Verdict) {
 	switch {
 	case m.cfg.Transactional:
 		p.recovering = true
-		m.doomed(b, &v)
+		m.failTransaction(b, &v)
 	case b.sequenced && m.cfg.Idempotent:
 		p.gap = true
 		p.recovering = true
@@ -210,7 +210,7 @@ func (m *Machine) resolve(b *Batch, v Verdict) {
 func (m *Machine) deliver(p *Partition) {
 	n := 0
 	for n < len(p.queue) && p.queue[n].state == resolved {
-		m.end(p.queue[n], p.queue[n].verdict)
+		m.complete(p.queue[n], p.queue[n].verdict)
 		n++
 	}
 	if n > 0 {
@@ -221,9 +221,9 @@ func (m *Machine) deliver(p *Partition) {
 }
 
 // complete reports the final result of a batch that has left its queue.
-func (m *Machine) end(b *Batch, v Verdict) {
+func (m *Machine) complete(b *Batch, v Verdict) {
 	v.Batch = b
-	b.gone = true
+	b.completed = true
 	b.verdict = Verdict{}
 	m.eff.Verdicts = append(m.eff.Verdicts, v)
 	m.release(b)
@@ -231,7 +231,7 @@ func (m *Machine) end(b *Batch, v Verdict) {
 
 // release frees the batch's buffer, unless a request in flight or the compressor still reads it.
 func (m *Machine) release(b *Batch) {
-	if b.carriers == 0 && !b.worked {
+	if b.requestRefs == 0 && !b.rewriting {
 		m.eff.Release = append(m.eff.Release, b)
 	}
 }
@@ -239,9 +239,9 @@ func (m *Machine) release(b *Batch) {
 // onDivided replaces a batch by its pieces, which take over its range of sequence numbers.
 func (m *Machine) onDivided(now time.Time, e *Event) {
 	b, p := e.Batch, e.Batch.part
-	b.worked = false
+	b.rewriting = false
 	if b.state != splitting { // it failed while it was being split, so the pieces are not needed
-		if b.gone {
+		if b.completed {
 			m.release(b)
 		}
 		m.eff.Discard = append(m.eff.Discard, e.Batches...)
@@ -262,7 +262,7 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 	}
 	rest := append(append([]*Batch(nil), e.Batches...), p.queue[at+1:]...)
 	p.queue = append(p.queue[:at], rest...)
-	b.state, b.gone = resolved, true
+	b.state, b.completed = resolved, true
 	m.eff.Discard = append(m.eff.Discard, b)
 	p.broker.dirty = true
 }

@@ -15,7 +15,7 @@ type idState uint8
 
 const (
 	idNone idState = iota
-	idAsked
+	idRequested
 	idReady
 )
 
@@ -28,7 +28,7 @@ func (m *Machine) needProducerID(now time.Time) bool {
 		return true // the Begun event supplies the id
 	}
 	if m.idState == idNone && !now.Before(m.idRetryAt) {
-		m.idState = idAsked
+		m.idState = idRequested
 		m.eff.InitProducerID = true
 	}
 	return true
@@ -73,7 +73,7 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 		}
 		m.deliver(p)
 		if !p.opened.IsZero() && !p.sealing {
-			p.sealing, p.doomed = true, e.Err
+			p.sealing, p.failNext = true, e.Err
 			m.eff.Seal = append(m.eff.Seal, p)
 		}
 	})
@@ -81,7 +81,7 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 
 // producerStateTTL is how long after an acknowledgement a broker is assumed to keep the producer's state. Brokers
 // expire idle producers after a day (producer.id.expiration.ms), and check every ten minutes.
-const stillKnown = 10 * time.Minute
+const producerStateTTL = 10 * time.Minute
 
 // assign gives a batch its producer id, epoch and base sequence. A partition keeps its producer id until bumpEpoch
 // drops it, even if the machine has got a newer one.
@@ -90,9 +90,9 @@ func (m *Machine) assign(p *Partition, b *Batch) {
 		p.producerID, p.epoch, p.sequence, p.known = m.producerID, m.epoch, 0, false
 		p.numbered = m.txn.serial
 	} else if m.cfg.Transactional {
-		m.renew(p)
+		m.adoptTxnEpoch(p)
 	}
-	b.sequenced, b.chained = true, p.known && b.Created.Sub(p.ackedAt) < stillKnown
+	b.sequenced, b.chained = true, p.known && b.Created.Sub(p.ackedAt) < producerStateTTL
 	b.ProducerID, b.Epoch, b.BaseSequence = p.producerID, p.epoch, p.sequence
 	p.sequence = addSequence(p.sequence, b.Count)
 }
@@ -102,7 +102,7 @@ func addSequence(s, n int32) int32 { return int32((uint32(s) + uint32(n)) & math
 
 // finishRecovery lets a partition send again once it has nothing in flight. It also closes a sequence gap, once no
 // queued batch is in doubt.
-func (m *Machine) settle(p *Partition) {
+func (m *Machine) finishRecovery(p *Partition) {
 	if p.inFlight > 0 {
 		return
 	}
@@ -118,12 +118,12 @@ func (m *Machine) settle(p *Partition) {
 			return
 		}
 	}
-	m.bump(p)
+	m.bumpEpoch(p)
 }
 
 // bumpEpoch starts a new epoch for the partition, or drops its producer id if the epochs are used up. Sequences restart
 // at 0, and the broker rejects late requests of the old epoch.
-func (m *Machine) bump(p *Partition) {
+func (m *Machine) bumpEpoch(p *Partition) {
 	for _, b := range p.queue {
 		b.sequenced = false
 	}
@@ -152,7 +152,7 @@ func (m *Machine) eachPartition(f func(*Partition)) {
 			f(p)
 		}
 	}
-	for _, p := range m.homeless.active {
+	for _, p := range m.leaderless.active {
 		f(p)
 	}
 }

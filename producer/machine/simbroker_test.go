@@ -66,7 +66,7 @@ func (w *world) move(sp *simPart) {
 // or an old request is on its way cannot but take it for new.
 func (sp *simPart) settled() bool {
 	for _, sb := range sp.sent {
-		if (!sb.told || sb.outcome != machine.Acked) && slices.Contains(sp.log, sb.records[0]) {
+		if (!sb.results || sb.outcome != machine.Acked) && slices.Contains(sp.log, sb.records[0]) {
 			return false
 		}
 	}
@@ -80,7 +80,7 @@ func (sp *simPart) oldest(recs []string) bool {
 		if sb.records[0] == recs[0] {
 			return true
 		}
-		if !sb.told {
+		if !sb.results {
 			return false
 		}
 	}
@@ -148,7 +148,7 @@ func (w *world) check() {
 		}
 		last := -1
 		for _, sb := range sp.sent {
-			if !sb.told {
+			if !sb.results {
 				fail("no verdict for %v", sb.records)
 			}
 			for _, r := range sb.records {

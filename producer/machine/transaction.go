@@ -26,7 +26,7 @@ import (
 type transaction struct {
 	serial   uint64 // counts transactions; 0 before the first
 	implicit bool
-	doom     error // why the transaction must abort; nil while it can commit
+	failure  error // why the transaction must abort; nil while it can commit
 }
 
 // concurrentBackoff is the longest back-off after CONCURRENT_TRANSACTIONS. It is short because the markers of the
@@ -43,10 +43,10 @@ func (m *Machine) onBegun(now time.Time, e *Event) {
 // enlist requests that the partition be added to the transaction. It does so when the batch is opened, so that the
 // round trip overlaps with linger.ms.
 func (m *Machine) enlist(p *Partition) {
-	if !m.cfg.Transactional || m.txn.implicit || m.txn.doom != nil || p.asked == m.txn.serial {
+	if !m.cfg.Transactional || m.txn.implicit || m.txn.failure != nil || p.enlistRequested == m.txn.serial {
 		return
 	}
-	p.asked = m.txn.serial
+	p.enlistRequested = m.txn.serial
 	m.eff.Enlist = append(m.eff.Enlist, p)
 }
 
@@ -63,7 +63,7 @@ func (m *Machine) mayProduce(p *Partition) bool {
 }
 
 // joinTransaction records that the current transaction writes to the partition.
-func (m *Machine) join(p *Partition, b *Batch) {
+func (m *Machine) joinTransaction(p *Partition, b *Batch) {
 	b.pinned = true
 	if p.enlisted == m.txn.serial {
 		return
@@ -77,7 +77,7 @@ func (m *Machine) join(p *Partition, b *Batch) {
 //
 // A new epoch of the same id keeps Partition.known. The broker knows the id and accepts the new epoch only from
 // sequence 0, so several batches may be in flight at once.
-func (m *Machine) renew(p *Partition) {
+func (m *Machine) adoptTxnEpoch(p *Partition) {
 	if p.producerID != m.producerID || p.epoch != m.epoch {
 		p.known = p.known && p.producerID == m.producerID
 		p.producerID, p.epoch, p.sequence, p.acked = m.producerID, m.epoch, 0, 0
@@ -98,12 +98,12 @@ func (p *Partition) advance(sequence int32) {
 // onTxnSequenceError handles an unexpected sequence, epoch or producer id in a transaction. A batch is retried if an
 // earlier one is being retried. If the broker has lost the producer's state (through retention, before Kafka 2.5),
 // sequences restart at 0. Any other case fails the transaction.
-func (m *Machine) unexpected(now time.Time, b *Batch, t trait, res *Result) {
+func (m *Machine) onTxnSequenceError(now time.Time, b *Batch, t trait, res *Result) {
 	p := b.part
 	first := p.first() == b
 	switch {
 	case res.Code == errcode.OutOfOrderSequenceNumber:
-		p.unwritten(b)
+		p.markNotWritten(b)
 		if !first {
 			m.retry(now, b, res.Code, nil)
 			return
@@ -119,22 +119,22 @@ func (m *Machine) unexpected(now time.Time, b *Batch, t trait, res *Result) {
 }
 
 // retryIsPointless reports whether the transaction is aborting and does not need to know the batch's outcome.
-func (m *Machine) hopeless(b *Batch) bool {
-	return m.txn.doom != nil && (m.txn.implicit || !b.maybeWritten)
+func (m *Machine) retryIsPointless(b *Batch) bool {
+	return m.txn.failure != nil && (m.txn.implicit || !b.maybeWritten)
 }
 
 // failTransaction reports a failed batch to the driver. The first failure makes the transaction abortable.
-func (m *Machine) doomed(b *Batch, v *Verdict) {
+func (m *Machine) failTransaction(b *Batch, v *Verdict) {
 	if m.abort != nil {
 		return
 	}
-	if v.Err == nil || v.Err != m.txn.doom {
+	if v.Err == nil || v.Err != m.txn.failure {
 		m.eff.Doomed = append(m.eff.Doomed, Doom{Partition: b.part, Outcome: v.Outcome, Code: v.Code, Err: v.Err, Expired: v.Expired, Sequenced: b.sequenced})
 	} else if b.sequenced {
 		m.eff.Doomed = append(m.eff.Doomed, Doom{Partition: b.part, Outcome: v.Outcome, Err: v.Err, Sequenced: true})
 	}
-	if m.txn.doom == nil {
-		m.giveUpTransaction(&DoomedError{Code: v.Code, Err: v.Err, Expired: v.Expired}, b)
+	if m.txn.failure == nil {
+		m.markAbortable(&DoomedError{Code: v.Code, Err: v.Err, Expired: v.Expired}, b)
 	}
 }
 
@@ -169,14 +169,14 @@ func (e *DoomedError) Unwrap() error {
 }
 
 func (m *Machine) onDropped(now time.Time, e *Event) {
-	if m.txn.doom == nil {
-		m.giveUpTransaction(e.Err, nil)
+	if m.txn.failure == nil {
+		m.markAbortable(e.Err, nil)
 	}
 }
 
 // markAbortable fails the batches that were not sent. It keeps those that are in flight or in doubt.
-func (m *Machine) giveUpTransaction(cause error, failing *Batch) {
-	m.txn.doom = cause
+func (m *Machine) markAbortable(cause error, failing *Batch) {
+	m.txn.failure = cause
 	m.touchAll()
 	m.eachPartition(func(p *Partition) {
 		for _, b := range p.queue {
@@ -184,7 +184,7 @@ func (m *Machine) giveUpTransaction(cause error, failing *Batch) {
 			case b == failing || b.state == resolved || b.state == inFlight:
 			case b.maybeWritten && !m.txn.implicit:
 			default:
-				m.giveUp(p, b, Verdict{Err: cause})
+				m.abandonBatch(p, b, Verdict{Err: cause})
 			}
 		}
 		m.deliver(p)

@@ -161,7 +161,7 @@ func (m *Memory) putBack(chunk []byte) {
 		}
 	}
 	m.charge(-n)
-	if n <= 1<<maxBits && !m.closed && m.room(n) {
+	if n <= 1<<maxBits && !m.closed && m.mayCache(n) {
 		c := bits.Len(uint(n)) - 1 - minBits
 		m.free[c] = append(m.free[c], chunk[:0])
 		m.idle += n
@@ -196,7 +196,7 @@ func (m *Memory) fits(n int) bool { return m.used+n <= m.limit || m.used == 0 }
 // mayCache reports whether n more bytes of free chunks may be kept. Free chunks may fill the unused part of the limit,
 // and always half of it. Compression moves batches from large chunks to small ones, and with a full buffer neither size
 // would be reused otherwise.
-func (m *Memory) room(n int) bool {
+func (m *Memory) mayCache(n int) bool {
 	return m.used+m.idle+n <= m.limit || m.idle+n <= m.limit/2
 }
 
@@ -219,7 +219,7 @@ func (m *Memory) take(n int) []byte {
 			return chunk
 		}
 	}
-	for c := len(m.free) - 1; c >= 0 && !m.room(0); {
+	for c := len(m.free) - 1; c >= 0 && !m.mayCache(0); {
 		if l := len(m.free[c]); l > 0 {
 			m.idle -= cap(m.free[c][l-1])
 			m.free[c][l-1] = nil

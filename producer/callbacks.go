@@ -14,49 +14,49 @@ import (
 )
 
 // batchResult is the result that the callbacks of a batch receive.
-type conclusion struct {
+type batchResult struct {
 	base     int64 // offset of the first record; -1 if unknown
 	appended int64 // LogAppendTime in ms; -1 if the records keep their timestamps
 	err      error
-	// refused has the errors of single records, by index (KIP-467); nil normally.
-	refused map[int32]error
+	// recordErrs has the errors of single records, by index (KIP-467); nil normally.
+	recordErrs map[int32]error
 }
 
 // completeBatch stores the final result in the batch, updates the metrics, and queues the callbacks.
-func (l *loop) conclude(v *machine.Verdict) {
+func (l *loop) completeBatch(v *machine.Verdict) {
 	b := v.Batch.Owner.(*batch)
 	p := l.p
-	b.judged = true
+	b.completed = true
 	b.part.queued.Store(int32(b.part.m.Queued()))
-	b.over = conclusion{base: v.Result.BaseOffset, appended: v.Result.AppendTime}
+	b.result = batchResult{base: v.Result.BaseOffset, appended: v.Result.AppendTime}
 	if v.Outcome == machine.Acked {
 		p.meter.SentRecords.Add(int64(len(b.entries)))
 		p.meter.SentBytes.Add(int64(v.Batch.Size))
 	} else {
 		p.meter.SendErrors.Add(int64(len(b.entries)))
-		b.over.refused, b.over.err = p.explain(b, v)
-		b.over.base, b.over.appended = -1, -1
+		b.result.recordErrs, b.result.err = p.buildErrors(b, v)
+		b.result.base, b.result.appended = -1, -1
 		p.losses.note(b, v.Outcome)
 		seam.Note(p.cl, client.NoteEvent{
 			Role: "producer", Kind: "batch-failed", Topic: b.part.topic.name, Partition: b.part.index,
-			Text: b.over.err.Error(), Err: v.Code,
+			Text: b.result.err.Error(), Err: v.Code,
 		})
 	}
-	p.teller.add(b)
+	p.callbacks.add(b)
 }
 
 // buildErrors returns the errors for individual records that the broker named, and one error for all other records of
 // the batch.
-func (p *Producer) explain(b *batch, v *machine.Verdict) (single map[int32]error, whole error) {
+func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]error, whole error) {
 	cause := v.Err
-	said := v.Result.Complaint
-	if said == nil {
-		said = &machine.Complaint{}
+	details := v.Result.Complaint
+	if details == nil {
+		details = &machine.Complaint{}
 	}
 	if v.Code != errcode.None {
 		cause = v.Code
-		if said.Message != "" {
-			cause = fmt.Errorf("%w: %s", v.Code, said.Message)
+		if details.Message != "" {
+			cause = fmt.Errorf("%w: %s", v.Code, details.Message)
 		}
 	}
 	hint := ""
@@ -89,14 +89,14 @@ func (p *Producer) explain(b *batch, v *machine.Verdict) (single map[int32]error
 		}
 		return failed(v.Outcome, op)
 	}
-	if len(said.Records) == 0 {
+	if len(details.Records) == 0 {
 		return nil, wrap(cause)
 	}
-	single = make(map[int32]error, len(said.Records))
-	for _, e := range said.Records {
+	single = make(map[int32]error, len(details.Records))
+	for _, e := range details.Records {
 		single[e.Index] = wrap(&RecordError{Message: e.Message, Err: v.Code})
 	}
-	return single, wrap(&RecordError{Other: true, Message: said.Message, Err: v.Code})
+	return single, wrap(&RecordError{Other: true, Message: details.Message, Err: v.Code})
 }
 
 // callbackQueue runs callbacks in the order in which batches complete. It has its own goroutine, so a slow callback
@@ -105,13 +105,13 @@ func (p *Producer) explain(b *batch, v *machine.Verdict) (single map[int32]error
 //
 // The queue is bounded by backpressure. Above limit records, batches keep their memory until their callbacks have run,
 // and buffer.memory blocks Submit. A callback that calls Submit may then wait for max.block.ms.
-type teller struct {
-	p      *Producer
-	most   int64
-	untold atomic.Int64 // records in the queue
+type callbackQueue struct {
+	p       *Producer
+	limit   int64
+	pending atomic.Int64 // records in the queue
 
 	mu      sync.Mutex
-	queue   []told
+	queue   []completion
 	busy    bool // the goroutine is running callbacks
 	wake    chan struct{}
 	stopped bool
@@ -119,39 +119,39 @@ type teller struct {
 }
 
 // maxPendingCallbacks is how many records may wait for their callbacks before they hold on to buffer memory.
-const maxUntold = 1 << 20
+const maxPendingCallbacks = 1 << 20
 
-func (t *teller) behind() bool { return t.untold.Load() > t.most }
+func (t *callbackQueue) overLimit() bool { return t.pending.Load() > t.limit }
 
 // completion is an entry of the callbackQueue: a completed batch, or a flush that waits for the entries before it.
-type told struct {
+type completion struct {
 	b *batch
 	f *flush
 }
 
 // add queues the callbacks of a batch. If the batch has only to wake calls of Send and the queue is idle, add does that
 // itself, which saves a goroutine switch.
-func (t *teller) add(b *batch) {
+func (t *callbackQueue) add(b *batch) {
 	t.mu.Lock()
 	if b.async == 0 && len(t.p.cfg.Interceptors) == 0 && len(t.queue) == 0 && !t.busy {
 		t.mu.Unlock()
-		t.p.tell(b)
+		t.p.runCallbacks(b)
 		return
 	}
-	t.queue = append(t.queue, told{b: b})
-	t.untold.Add(int64(len(b.entries)))
+	t.queue = append(t.queue, completion{b: b})
+	t.pending.Add(int64(len(b.entries)))
 	t.mu.Unlock()
 	t.signal()
 }
 
-func (t *teller) addFlush(f *flush) {
+func (t *callbackQueue) addFlush(f *flush) {
 	t.mu.Lock()
-	t.queue = append(t.queue, told{f: f})
+	t.queue = append(t.queue, completion{f: f})
 	t.mu.Unlock()
 	t.signal()
 }
 
-func (t *teller) signal() {
+func (t *callbackQueue) signal() {
 	select {
 	case t.wake <- struct{}{}:
 	default:
@@ -159,26 +159,26 @@ func (t *teller) signal() {
 }
 
 // main runs callbacks until stop was called and the queue is empty.
-func (t *teller) main() {
+func (t *callbackQueue) main() {
 	defer close(t.gone)
-	var line []told
+	var taken []completion
 	for {
 		t.mu.Lock()
-		line, t.queue = t.queue, line[:0]
-		t.busy = len(line) > 0
+		taken, t.queue = t.queue, taken[:0]
+		t.busy = len(taken) > 0
 		stopped := t.stopped
 		t.mu.Unlock()
-		for i, x := range line {
+		for i, x := range taken {
 			if x.f != nil {
-				x.f.less()
+				x.f.countDown()
 			} else {
 				n := len(x.b.entries)
-				t.p.tell(x.b)
-				t.untold.Add(int64(-n))
+				t.p.runCallbacks(x.b)
+				t.pending.Add(int64(-n))
 			}
-			line[i] = told{}
+			taken[i] = completion{}
 		}
-		if len(line) > 0 {
+		if len(taken) > 0 {
 			continue
 		}
 		if stopped {
@@ -188,7 +188,7 @@ func (t *teller) main() {
 	}
 }
 
-func (t *teller) stop() {
+func (t *callbackQueue) stop() {
 	t.mu.Lock()
 	t.stopped = true
 	t.mu.Unlock()
@@ -196,12 +196,12 @@ func (t *teller) stop() {
 }
 
 // runCallbacks calls the interceptors and the callback of each record, and then releases the batch.
-func (p *Producer) tell(b *batch) {
-	c := &b.over
+func (p *Producer) runCallbacks(b *batch) {
+	c := &b.result
 	ack := Ack{Topic: b.part.topic.name, Partition: b.part.index, Offset: -1}
 	for i := range b.entries {
 		e := &b.entries[i]
-		if e.done == nil && len(b.watched) == 0 {
+		if e.done == nil && len(b.intercepted) == 0 {
 			continue
 		}
 		if c.base >= 0 {
@@ -213,24 +213,24 @@ func (p *Producer) tell(b *batch) {
 			ack.Timestamp = time.UnixMilli(e.ts)
 		}
 		err := c.err
-		if one, ok := c.refused[int32(i)]; ok {
+		if one, ok := c.recordErrs[int32(i)]; ok {
 			err = one
 		}
-		if len(b.watched) > 0 {
-			p.tellInterceptors(b.watched[i], ack, err)
+		if len(b.intercepted) > 0 {
+			p.notifyInterceptors(b.intercepted[i], ack, err)
 		}
 		if e.done != nil {
 			e.done(ack, err)
 		}
 	}
-	if b.late {
+	if b.releaseLate {
 		b.dropBuffer(p.mem)
-		p.let(b)
+		p.unref(b)
 	}
 	for _, f := range b.flushes {
-		f.less()
+		f.countDown()
 	}
-	p.let(b)
+	p.unref(b)
 }
 
 // flush counts down the batches that existed when it began.
@@ -240,7 +240,7 @@ type flush struct {
 	then func()        // if set, called instead of closing done; must not block
 }
 
-func (f *flush) less() {
+func (f *flush) countDown() {
 	switch {
 	case f.left.Add(-1) > 0:
 	case f.then != nil:

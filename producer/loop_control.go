@@ -15,9 +15,9 @@ import (
 // This file has the loop's work beside sending: metadata updates, producer ids, flushes and aborts.
 
 // applyTopology updates all topics from the client's latest metadata.
-func (l *loop) follow() {
+func (l *loop) applyTopology() {
 	for _, t := range *l.p.topics.Load() {
-		l.learn(t)
+		l.updateTopic(t)
 	}
 	l.forgetIdle()
 }
@@ -35,12 +35,12 @@ func (l *loop) refresh() {
 
 // updateTopic applies the latest metadata to one topic, and reports changed leaders to the machine. It reads the
 // topology itself, because a stale one would look like a recreated topic.
-func (l *loop) learn(t *topic) {
+func (l *loop) updateTopic(t *topic) {
 	top := l.p.cl.Topology()
 	known := top.Topic(t.name)
 	if known == nil || len(known.Partitions) == 0 {
 		for _, pt := range *t.parts.Load() { // the topic is deleted, or missing from the metadata
-			l.lead(pt, -1, -1)
+			l.setLeader(pt, -1, -1)
 		}
 		return
 	}
@@ -57,19 +57,19 @@ func (l *loop) learn(t *topic) {
 			rack := top.Brokers[kp.Leader].Rack
 			pt.rack.Store(&rack)
 		}
-		l.lead(pt, kp.Leader, kp.LeaderEpoch)
+		l.setLeader(pt, kp.Leader, kp.LeaderEpoch)
 	}
 	for _, pt := range parts {
 		if !pt.known {
-			l.lead(pt, -1, -1) // the metadata does not list this partition
+			l.setLeader(pt, -1, -1) // the metadata does not list this partition
 		}
 	}
 	if s := t.sticky.Load(); s != nil && s.leader < 0 {
-		t.moveOn(l.p, s)
+		t.nextSticky(l.p, s)
 	}
 }
 
-func (l *loop) lead(pt *part, leader, epoch int32) {
+func (l *loop) setLeader(pt *part, leader, epoch int32) {
 	if pt.known && pt.leader == leader && pt.epoch == epoch {
 		return
 	}
@@ -78,11 +78,11 @@ func (l *loop) lead(pt *part, leader, epoch int32) {
 }
 
 // requestProducerID sends InitProducerId on a new goroutine, which stops when the producer does.
-func (l *loop) askProducerID() {
+func (l *loop) requestProducerID() {
 	p := l.p
-	p.life.Add(1)
+	p.goroutines.Add(1)
 	go func() {
-		defer p.life.Done()
+		defer p.goroutines.Done()
 		req := message.NewInitProducerIdRequest()
 		req.TransactionalId = nil // idempotence without transactions
 		req.TransactionTimeoutMs = math.MaxInt32
@@ -141,20 +141,20 @@ func (l *loop) flush(f *flush) {
 		}
 	}
 	// f also waits for the callbacks that are already queued.
-	l.p.teller.addFlush(f)
+	l.p.callbacks.addFlush(f)
 }
 
 // abort fails every record with cause.
 func (l *loop) abort(cause error) {
-	for _, r := range slices.Clone(l.flying) {
+	for _, r := range slices.Clone(l.inFlight) {
 		l.revoke(r)
 	}
-	l.now()
+	l.stepNow()
 	for _, t := range *l.p.topics.Load() {
 		for _, pt := range *t.parts.Load() {
 			l.gather(pt, false, &l.events)
 		}
 	}
 	l.event(machine.Event{Kind: machine.Aborted, Err: fmt.Errorf("%w: %w", ErrClosed, cause)})
-	l.now() // after this step, every batch is in the callback queue
+	l.stepNow() // after this step, every batch is in the callback queue
 }

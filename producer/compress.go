@@ -10,10 +10,10 @@ import (
 
 // compressPool compresses sealed batches, so that neither Submit nor the loop has to. It starts up to GOMAXPROCS
 // goroutines on demand, and they exit when the queue is empty.
-type packer struct {
-	p    *Producer
-	c    *compress.Compressor
-	most int
+type compressPool struct {
+	p          *Producer
+	c          *compress.Compressor
+	maxWorkers int
 
 	mu      sync.Mutex
 	queue   []*batch
@@ -21,21 +21,21 @@ type packer struct {
 	scratch [][]byte // output buffers left by workers that have exited
 }
 
-func newPacker(p *Producer) (*packer, error) {
+func newCompressPool(p *Producer) (*compressPool, error) {
 	c, err := p.cfg.Compression.compressor(p.cfg.CompressionLevel)
 	if err != nil {
 		return nil, err
 	}
-	return &packer{p: p, c: c, most: runtime.GOMAXPROCS(0)}, nil
+	return &compressPool{p: p, c: c, maxWorkers: runtime.GOMAXPROCS(0)}, nil
 }
 
-func (k *packer) add(b *batch) {
+func (k *compressPool) add(b *batch) {
 	k.mu.Lock()
 	k.queue = append(k.queue, b)
-	more := k.busy < k.most
+	more := k.busy < k.maxWorkers
 	if more {
 		k.busy++
-		k.p.life.Add(1)
+		k.p.goroutines.Add(1)
 	}
 	k.mu.Unlock()
 	if more {
@@ -43,8 +43,8 @@ func (k *packer) add(b *batch) {
 	}
 }
 
-func (k *packer) work() {
-	defer k.p.life.Done()
+func (k *compressPool) work() {
+	defer k.p.goroutines.Done()
 	var scratch []byte
 	for {
 		k.mu.Lock()
@@ -63,24 +63,24 @@ func (k *packer) work() {
 		b := k.queue[0]
 		k.queue = append(k.queue[:0], k.queue[1:]...)
 		k.mu.Unlock()
-		scratch = k.pack(b, scratch[:0])
+		scratch = k.compress(b, scratch[:0])
 		k.p.loop.prepared(b)
 	}
 }
 
 // compress compresses b into scratch and then copies the result, so that b keeps only the memory that it needs.
-func (k *packer) pack(b *batch, scratch []byte) []byte {
+func (k *compressPool) compress(b *batch, scratch []byte) []byte {
 	if n := b.b.Size() / 2; cap(scratch) < n {
 		scratch = make([]byte, 0, n)
 	}
 	scratch = b.b.SealCompressed(scratch, record.NoProducer(), k.c)
 	b.dropBuffer(k.p.mem)
-	b.packed = append(k.p.mem.Force(len(scratch))[:0], scratch...)
+	b.encoded = append(k.p.mem.Force(len(scratch))[:0], scratch...)
 	return scratch
 }
 
 // stop drops the queued batches. They have already failed.
-func (k *packer) stop() {
+func (k *compressPool) stop() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.queue = nil
