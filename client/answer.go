@@ -7,14 +7,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// stripHeader is the body of an answer: what follows the correlation id and, in flexible versions, the header's
+// stripHeader returns the body of a response: what follows the correlation id and, in flexible versions, the header's
 // tagged fields.
 func stripHeader(frame []byte, k wire.Key, version int16) ([]byte, error) {
 	_, header := wire.HeaderVersions(k, version)
 	if header == 0 {
 		return frame[4:], nil
 	}
-	if len(frame) > 4 && frame[4] == 0 { // no tags, as ever so far
+	if len(frame) > 4 && frame[4] == 0 { // no tagged fields; Kafka defines none so far
 		return frame[5:], nil
 	}
 	var r wire.Reader
@@ -25,8 +25,8 @@ func stripHeader(frame []byte, k wire.Key, version int16) ([]byte, error) {
 	return r.Rest(), nil
 }
 
-// throttleSince has, for every request, the version from which the answer begins with throttle_time_ms. Where it
-// has not in any version, the API is in notThrottleFirst.
+// throttleSince has the first version whose response begins with throttle_time_ms. An API that is listed neither here
+// nor in notThrottleFirst has the field first in all versions.
 var throttleSince = map[wire.Key]int16{
 	wire.KeyFetch: 1, wire.KeyListOffsets: 2, wire.KeyMetadata: 3, wire.KeyOffsetCommit: 3, wire.KeyOffsetFetch: 3,
 	wire.KeyFindCoordinator: 1, wire.KeyJoinGroup: 2, wire.KeyHeartbeat: 1, wire.KeyLeaveGroup: 1, wire.KeySyncGroup: 1,
@@ -45,7 +45,7 @@ var clientWaitsSince = map[wire.Key]int16{
 	wire.KeyDeleteGroups: 1,
 }
 
-// notThrottleFirst lists the answers that begin with something else: the field comes later or not at all.
+// notThrottleFirst lists the APIs whose response has throttle_time_ms later or not at all.
 var notThrottleFirst = map[wire.Key]bool{
 	wire.KeyProduce: true, wire.KeyApiVersions: true, wire.KeySaslHandshake: true, wire.KeySaslAuthenticate: true,
 	wire.KeyCreateDelegationToken: true, wire.KeyRenewDelegationToken: true, wire.KeyExpireDelegationToken: true,
@@ -56,10 +56,10 @@ var notThrottleFirst = map[wire.Key]bool{
 	wire.KeyDeleteShareGroupState: true, wire.KeyReadShareGroupStateSummary: true,
 }
 
-// throttleOf is how long an answer asks the client to wait (KIP-219), where the field comes first.
+// throttleOf returns the throttle time of a response (KIP-219), if that is its first field.
 func throttleOf(k wire.Key, version int16, body []byte) time.Duration {
 	if len(body) < 4 || body[0] != 0 || body[0]|body[1]|body[2]|body[3] == 0 {
-		return 0 // the usual case, without a look at the tables; a first byte set would be 4 hours and more
+		return 0 // not throttled, the usual case; a non-zero first byte would mean over 4 hours
 	}
 	if notThrottleFirst[k] || version < throttleSince[k] {
 		return 0

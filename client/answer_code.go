@@ -5,10 +5,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// answerCode is the error code of an answer that concerns the request as a whole: the one at its top, or one at its
-// items that says that the request went to the wrong broker. Codes of single items are the caller's business.
+// responseCode returns the error code that concerns a request as a whole. That is the top-level code, or a code of an
+// item that shows that the request went to the wrong broker. The caller handles other codes of items.
 //
-// Fetch and produce answers are left out: their codes are sorted out by consumer and producer.
+// Fetch and Produce are left out, because the consumer and the producer handle their codes.
 func answerCode(resp message.Response) errcode.Code {
 	if code := topCode(resp); code != errcode.None {
 		return code
@@ -110,8 +110,8 @@ func topCode(resp message.Response) errcode.Code {
 	return errcode.None
 }
 
-// misrouted finds a code at an item that says that another broker has to be asked, or this one later: then no item
-// was carried out, because a broker that is not the controller or coordinator refuses them all.
+// misrouted returns an item's code if it says that the broker is not, or not yet, the controller or coordinator. Such a
+// broker rejects all items, so the whole request can be retried.
 func misrouted(resp message.Response) errcode.Code {
 	var found errcode.Code
 	look := func(code int16) {

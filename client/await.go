@@ -11,13 +11,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// AwaitTopics waits until the client knows the topics and the leaders of their partitions, and returns what it knows. Without
-// names it waits for the list of brokers only. If some partitions have no leader, it waits for retry.backoff.max.ms and then
-// returns: one partition without a leader must not stop work on the others.
+// AwaitTopics waits until the client has metadata for the topics, with a leader for each partition, and returns the
+// topology. Without names it waits only for the list of brokers. If only some partitions have no leader, it returns
+// after retry.backoff.max.ms, so that work on the others can start.
 //
-// The wait ends when ctx does. Without a deadline in ctx it takes at most default.api.timeout.ms. The error is an *OpError with one
-// of the missing topics and the reason. If waiting cannot help, AwaitTopics returns at once: the topic's name is invalid, you may
-// not see the topic, or the login failed. If ctx has already ended, nothing is sent.
+// The wait ends with ctx. Without a deadline in ctx it takes at most default.api.timeout.ms. The error is an *OpError
+// that names one of the missing topics and the reason. AwaitTopics returns at once if waiting cannot help: a name is
+// invalid, or authorization or authentication failed. If ctx has already ended, nothing is sent.
 //
 // The client keeps the topics in its Topology for five minutes.
 func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, error) {
@@ -51,7 +51,7 @@ func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, e
 		if code == errcode.LeaderNotAvailable && time.Since(began) >= c.cfg.RetryBackoffMax {
 			missing, code, waitable = firstMissing(top, slices.DeleteFunc(slices.Clone(names), top.hasLeader))
 		}
-		if missing != "" && !waitable && (top != cached || code != errcode.TopicAuthorizationFailed) { // that may be granted by now
+		if missing != "" && !waitable && (top != cached || code != errcode.TopicAuthorizationFailed) { // a cached denial is checked again
 			return false, c.topicError(missing, code, 0, nil)
 		}
 		result = top
@@ -76,9 +76,11 @@ func firstMissing(top *Topology, names []string) (name string, code errcode.Code
 	return "", errcode.None, false
 }
 
-// awaitTopology waits until ready says so, ready fails, metadata fails for good, the client is closed or ctx
-// ends; the last case gives what late makes of the cause. before is how often metadata had failed when the caller made
-// his wish, before anybody could see to it: an older failure says nothing of now, a password may have been corrected.
+// awaitTopology waits until ready returns true or an error, metadata fails permanently, or the client is closed. If ctx
+// ends first, it returns the error that late builds.
+//
+// before is metadata.failed at the time when the caller requested the refresh. Earlier failures are ignored, because
+// their cause, such as a wrong password, may have been fixed.
 func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topology) (bool, error), late func(time.Duration, error) error) error {
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
@@ -105,7 +107,7 @@ func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topo
 		case <-changed:
 		case <-c.closing():
 		case <-ctx.Done():
-			if ok, err := ready(c.Topology()); ok || err != nil { // it came at the same moment
+			if ok, err := ready(c.Topology()); ok || err != nil { // metadata may have arrived at the same moment
 				return err
 			}
 			cause := context.Cause(ctx)
@@ -117,7 +119,7 @@ func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topo
 	}
 }
 
-// topicError words what is wrong with a topic. name is empty when the cluster did not answer at all.
+// topicError builds the error for a topic that is not usable. name is empty if no broker has responded.
 func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duration, cause error) error {
 	e := &OpError{Op: "Metadata", Topic: name, Partition: -1, Attempts: 1, Elapsed: elapsed}
 	answered := !c.Topology().At.IsZero()
@@ -151,7 +153,8 @@ func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duratio
 	return e
 }
 
-// await turns a wait of Client.Request for metadata into one with the last error in it.
+// awaitMetadata requests metadata and waits until ready returns true. what describes the missing information, for the
+// error.
 func (c *Client) awaitMetadata(ctx context.Context, ready func(*Topology) bool, what string) (*Topology, error) {
 	if top := c.Topology(); ready(top) {
 		return top, nil

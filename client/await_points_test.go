@@ -87,8 +87,8 @@ func TestCtxEndsEveryCallAtEveryAwaitPoint(t *testing.T) {
 	}
 }
 
-// A ctx that has ended before the call starts nothing, whether the answer is at hand or everything is still to be asked:
-// the error is its cause, and neither a connection nor a request follows. Close closes all the same.
+// A call whose ctx has already ended returns its cause, even if the result is cached, and causes no connection or
+// request. Close still closes.
 func TestEndedCtxStartsNothing(t *testing.T) {
 	enough := errors.New("enough")
 	ended, cancel := context.WithCancelCause(t.Context())

@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// quickPort answers every request after ApiVersions and Metadata with n bytes, as fast as it can.
+// quickPort responds to every request after ApiVersions and Metadata with n bytes, as fast as it can.
 func quickPort(b *testing.B, n int) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)
@@ -80,7 +80,7 @@ func benchClient(b *testing.B, answer int) *client.Client {
 	return c
 }
 
-// benchIssue keeps so many calls under way, each with so large a body and answer. Calls are used again, as a
+// benchIssue keeps a number of calls in flight, with the given sizes of request and response. It reuses the calls, as a
 // producer does.
 func benchIssue(b *testing.B, underWay, body, answer int) {
 	c := benchClient(b, answer)

@@ -37,7 +37,7 @@ func TestQueueIsBounded(t *testing.T) {
 	})
 }
 
-// A broker that metadata names at this very moment is either not known yet or asked: the client is not closed.
+// A call to a broker that metadata is just adding is either sent or fails as unknown. It never fails with ErrClosed.
 func TestBrokerThatBecomesKnownMeanwhile(t *testing.T) {
 	for range 20 {
 		synctest.Test(t, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestBrokerThatBecomesKnownMeanwhile(t *testing.T) {
 	}
 }
 
-// ending ends a ctx when its answer has come, before anybody has looked at that.
+// ending cancels a ctx after the response has arrived, and before the caller has seen it.
 type ending struct {
 	message.Request
 	end func()

@@ -21,8 +21,8 @@ import (
 // Secret is a password or key that never prints.
 type Secret = sasl.Secret
 
-// Client connects to one cluster. Any number of producers, consumers and other roles share it. Its methods are safe for
-// concurrent use.
+// Client connects to one cluster. Any number of producers, consumers and admin clients share it. Its methods are safe
+// for concurrent use.
 type Client struct {
 	cfg        *Config // a pointer: fmt does not follow it, and so prints no secret
 	log        *slog.Logger
@@ -45,13 +45,13 @@ type Client struct {
 	coords    coordinators
 	telemetry telemetry
 
-	features atomic.Pointer[machine.Features] // nil until a broker has told of any
-	loggedIn atomic.Bool                      // a broker has accepted a login
+	features atomic.Pointer[machine.Features] // nil until a broker has reported feature levels
+	loggedIn atomic.Bool                      // authentication has succeeded at least once
 
 	linksMu sync.RWMutex
 	links   map[linkKey]*link
-	working map[*link]int // see attend
-	lanes   atomic.Uint32 // made so far
+	working map[*link]int // links with a running goroutine; see countWorker
+	lanes   atomic.Uint32 // number of lanes created
 
 	randMu sync.Mutex
 	rand   machine.Rand
@@ -106,11 +106,13 @@ func (c *Client) Close() error {
 	return c.Shutdown(ctx)
 }
 
-// Shutdown closes the producers, consumers, group members and transactional sessions on the client, then its connections.
-// Consumers and members come first, then sessions, then producers, so that a consumer's handlers can still send.
-// Each kind has an equal share of the time that ctx leaves. Shutdown returns when every goroutine of the client has ended,
-// or with context.Cause(ctx) when ctx ends first; connections are closed then too. The error joins those of the roles,
-// which say what was lost. Calls under way end with ErrClosed. Shutdown may be called again, also at the same time.
+// Shutdown closes the producers, consumers, group members and transactional sessions on the client, then its
+// connections. Consumers and members come first, then sessions, then producers, so that a consumer's handlers can still
+// send. Each of these stages gets an equal share of the time left in ctx.
+//
+// Shutdown returns when every goroutine of the client has ended. If ctx ends first, it closes the connections and
+// returns context.Cause(ctx). The error includes those of the producers and consumers, which say what was lost. Calls
+// in progress fail with ErrClosed. Shutdown may be called again, also concurrently.
 func (c *Client) Shutdown(ctx context.Context) error {
 	lost := c.roles.shutDown(ctx)
 	c.telemetry.last(ctx)
@@ -121,14 +123,14 @@ func (c *Client) Shutdown(ctx context.Context) error {
 		}
 	}
 	late := c.life.wait(ctx)
-	if errors.Is(lost, late) { // it says already that the time is over
+	if errors.Is(lost, late) { // lost already reports the timeout
 		return lost
 	}
 	return errors.Join(lost, late)
 }
 
-// attend counts the goroutines of a link: one more when it begins, before it looks at c.ctx, one less when it ends. A
-// lane that was freed is at work until its last answer, and found here alone.
+// countWorker adds by to the number of goroutines of a link. A goroutine registers before it checks c.ctx, so Shutdown
+// cannot miss it. This is the only way to find the link of a freed lane that still waits for a response.
 func (c *Client) attend(l *link, by int) {
 	c.linksMu.Lock()
 	defer c.linksMu.Unlock()
@@ -143,7 +145,7 @@ func (c *Client) atWork() []*link {
 	return slices.Collect(maps.Keys(c.working))
 }
 
-// closing is closed when Close has been called.
+// closing returns a channel that is closed when the client closes.
 func (c *Client) closing() <-chan struct{} { return c.ctx.Done() }
 
 // Config returns a copy of the configuration.
@@ -157,13 +159,14 @@ func (c *Client) Logger() *slog.Logger { return c.log }
 func (c *Client) issue(broker int32, p door.Purpose, call *door.Call) {
 	l, err := c.link(broker, p)
 	if err != nil {
-		c.newLink(broker, p).refuse(call, err) // a link only to word the error
+		c.newLink(broker, p).refuse(call, err) // a temporary link, only to build the error
 		return
 	}
 	l.issue(call)
 }
 
-// link finds or makes the link; not when the broker is not known or the client is closed.
+// link returns the link for a broker and purpose, and creates it if needed. It fails if the broker is unknown or the
+// client is closed.
 func (c *Client) link(broker int32, p door.Purpose) (*link, error) {
 	key := linkKey{broker, p}
 	c.linksMu.RLock()
@@ -197,16 +200,16 @@ func (c *Client) allLinks() []*link {
 	return out
 }
 
-// existing is the link if there is one.
+// existing returns the link for a broker and purpose, or nil.
 func (c *Client) existing(broker int32, p door.Purpose) *link {
 	c.linksMu.RLock()
 	defer c.linksMu.RUnlock()
 	return c.links[linkKey{broker, p}]
 }
 
-// adoptSeeds gives the links to seeds the ids that metadata has for their addresses, so that there are not two
-// connections to one broker. A seed that is no broker's address (a load balancer, another name of a host) is
-// retired: from now on there are better addresses.
+// adoptSeeds gives the links to bootstrap servers the broker ids that metadata has for their addresses. That avoids a
+// second connection to the same broker. A link to any other address, such as a load balancer, is closed once it is
+// idle.
 func (c *Client) adoptSeeds(top *Topology) {
 	byAddr := make(map[string]int32, len(top.Brokers))
 	for id, n := range top.Brokers {
@@ -239,23 +242,23 @@ func (c *Client) adoptSeeds(top *Topology) {
 	}
 }
 
-// throttle mutes the connection of a broker and purpose for d, as an answer's throttle_time_ms asks (KIP-219).
-// The client does it by itself for answers that begin with that field, which are nearly all; a producer calls
-// it, because a produce answer has the field at its end.
+// throttle mutes the connection of a broker and purpose for d (KIP-219). The client does that by itself for responses
+// that begin with throttle_time_ms, which are nearly all. The producer calls this, because a Produce response has the
+// field at its end.
 func (c *Client) throttle(broker int32, p door.Purpose, key wire.Key, d time.Duration) {
 	if l := c.existing(broker, p); l != nil && d > 0 {
 		l.throttled(time.Now(), key, d)
 	}
 }
 
-// jittered draws a wait.
+// jittered returns the back-off after a number of failures, with jitter.
 func (c *Client) jittered(b machine.Backoff, failures int) time.Duration {
 	c.randMu.Lock()
 	defer c.randMu.Unlock()
 	return b.After(failures, &c.rand)
 }
 
-// varied draws a number from 0 to 1.
+// randomFraction returns a random number in [0, 1).
 func (c *Client) varied() float64 {
 	c.randMu.Lock()
 	defer c.randMu.Unlock()

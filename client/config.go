@@ -13,29 +13,29 @@ import (
 // Config is the configuration of a client. DefaultConfig fills it, options change it. Sizes are in bytes. Zero means zero, not
 // the default. Each comment names Java's key and the default.
 type Config struct {
-	// Seeds are host:port addresses to start from (bootstrap.servers). At least one is required.
+	// Seeds are the bootstrap servers, as host:port (bootstrap.servers). At least one is required.
 	Seeds []string
 	// ClientID is sent with every request and shows in the broker's logs, metrics and quotas (client.id).
 	ClientID string
 	// Rack is where this client runs, for fetching from the nearest replica (client.rack).
 	Rack string
-	// DNSLookup says how seed names become addresses (client.dns.lookup).
+	// DNSLookup says how the names of bootstrap servers are resolved (client.dns.lookup).
 	DNSLookup DNSLookup
-	// BootstrapResolveTimeout bounds the resolution of the seeds when the first connection is made; zero means
-	// one try for each (bootstrap.resolve.timeout.ms).
+	// BootstrapResolveTimeout is how long the client retries bootstrap servers whose names do not resolve. Zero means
+	// one attempt for each (bootstrap.resolve.timeout.ms).
 	BootstrapResolveTimeout time.Duration
 
 	// Dialer opens connections; nil means TCP by net.Dialer. It must honour ctx.
 	Dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	// Security names what runs on the connection (security.protocol). The TLS and SASL options set it.
+	// Security says whether connections use TLS and SASL (security.protocol). The options TLS and SASL set it.
 	Security Security
-	// TLS is used when Security says SSL. nil means a configuration built from SSL, and where that is empty the
-	// system's roots with the host name checked.
+	// TLS is used if Security includes SSL. If it is nil, the configuration is built from SSL. If that is empty too,
+	// the client trusts the system's roots and checks the host name.
 	TLS *tls.Config
 	// SSL holds what the ssl.* properties said; New builds TLS from it when TLS is nil.
 	SSL SSLConfig
-	// SASL is the way to log in when Security says SASL (sasl.mechanism, sasl.jaas.config).
+	// SASL is the authentication mechanism, used if Security includes SASL (sasl.mechanism, sasl.jaas.config).
 	SASL sasl.Mechanism
 
 	// RequestTimeout bounds one attempt, with connecting (request.timeout.ms, 30 s).
@@ -49,10 +49,11 @@ type Config struct {
 	// SetupTimeout and SetupTimeoutMax bound connecting, TLS and SASL included: the first attempt has
 	// SetupTimeout, and each failed one doubles it (socket.connection.setup.timeout.ms 10 s, .max.ms 30 s).
 	SetupTimeout, SetupTimeoutMax time.Duration
-	// ReconnectBackoff and its maximum space attempts to connect to one broker (reconnect.backoff.ms 50 ms,
-	// reconnect.backoff.max.ms 1 s).
+	// ReconnectBackoff and ReconnectBackoffMax are the first and the longest wait between attempts to connect to a
+	// broker (reconnect.backoff.ms 50 ms, reconnect.backoff.max.ms 1 s).
 	ReconnectBackoff, ReconnectBackoffMax time.Duration
-	// RetryBackoff and its maximum space attempts of one request (retry.backoff.ms 100 ms, .max.ms 1 s).
+	// RetryBackoff and RetryBackoffMax are the first and the longest wait between attempts of a request
+	// (retry.backoff.ms 100 ms, retry.backoff.max.ms 1 s).
 	RetryBackoff, RetryBackoffMax time.Duration
 	// MaxIdle is how long a connection may carry nothing before it is closed; zero or less keeps it
 	// (connections.max.idle.ms, 540 s; a Java admin client has 300 s).
@@ -61,13 +62,15 @@ type Config struct {
 	// sessions (30 s). Kafka has no such key; close() of its Java clients has 30 s too, as a parameter.
 	CloseTimeout time.Duration
 
-	// MetadataMaxAge is how old metadata may get without any error (metadata.max.age.ms, 300 s).
+	// MetadataMaxAge is the age at which metadata is refreshed even without an error (metadata.max.age.ms, 300 s).
 	MetadataMaxAge time.Duration
-	// Rebootstrap starts over from Seeds when no known broker answers (metadata.recovery.strategy=rebootstrap, on).
+	// Rebootstrap goes back to the bootstrap servers when no known broker responds
+	// (metadata.recovery.strategy=rebootstrap, on).
 	Rebootstrap bool
-	// RebootstrapTrigger is how long metadata may fail before that (metadata.recovery.rebootstrap.trigger.ms, 300 s).
+	// RebootstrapTrigger is how long metadata requests may fail before the client uses only the bootstrap servers
+	// (metadata.recovery.rebootstrap.trigger.ms, 300 s).
 	RebootstrapTrigger time.Duration
-	// CheckCluster pins the id of the first cluster that answered and refuses brokers of any other
+	// CheckCluster remembers the first cluster id that the client sees, and rejects brokers of any other cluster
 	// (metadata.cluster.check.enable, true).
 	CheckCluster bool
 	// AutoCreateTopics lets metadata requests create topics that do not exist, if the broker allows it too
@@ -77,28 +80,30 @@ type Config struct {
 	// SendBuffer and ReceiveBuffer are socket buffer sizes in bytes, -1 for the system's (send.buffer.bytes,
 	// receive.buffer.bytes; -1).
 	SendBuffer, ReceiveBuffer int
-	// MaxResponseBytes is the largest answer accepted, in bytes (256 MiB); a longer length word ends the connection.
-	// Kafka's Java clients have no limit.
+	// MaxResponseBytes is the largest response that is accepted, in bytes (256 MiB). A larger one closes the
+	// connection. Kafka's Java clients have no limit.
 	MaxResponseBytes int
-	// MaxQueued is how many calls one connection may hold, written or not (4096); one more fails with ErrQueueFull.
+	// MaxQueued is how many requests may be queued or in flight on one connection (4096). Further ones fail with
+	// ErrQueueFull.
 	MaxQueued int
-	// MemoryBudget bounds the bytes that producers and consumers of this client hold together; zero or less
-	// means no common bound beside buffer.memory and the fetch sizes (0). Fetching leaves a quarter of it to producers, so
+	// MemoryBudget limits the bytes that all producers and consumers of this client hold together. With zero, the
+	// default, only buffer.memory and the fetch sizes apply. Fetching leaves a quarter of the budget to producers, so
 	// that handlers can always send.
 	MemoryBudget int64
 
-	// PushMetrics lets the cluster ask for the metrics of this client, and pushes those to a broker (enable.metrics.push, true).
+	// PushMetrics lets the client push the metrics that the cluster subscribes to (KIP-714; enable.metrics.push, true).
 	PushMetrics bool
-	// Logger gets all lines that its own level lets through. nil means that slog.Default gets the warnings.
+	// Logger receives the client's log at the logger's own level. If it is nil, warnings go to slog.Default.
 	Logger *slog.Logger
-	// Observers are told about connections, requests and metadata.
+	// Observers are notified of connections, requests and metadata.
 	Observers []Observer
-	// Seed makes jitter repeatable; zero draws one.
+	// Seed is the random seed for back-off jitter, to make tests repeatable. Zero means a random one. For the bootstrap
+	// servers, see Seeds.
 	Seed uint64
 
-	problems []error // what options could not do; New reports them with the rest
+	problems []error // errors of options, for Validate to report
 	warnings []string
-	java     javaLogin // the login by Java's properties
+	java     javaLogin // authentication settings from Properties
 }
 
 // DefaultConfig returns the defaults of Apache Kafka 4.x. KEYS.md lists the few that differ, with the reason.
@@ -152,10 +157,10 @@ const (
 	SecuritySASLSSL       Security = "SASL_SSL"
 )
 
-// UsesTLS tells whether bytes are encrypted.
+// UsesTLS reports whether connections are encrypted.
 func (s Security) UsesTLS() bool { return s == SecuritySSL || s == SecuritySASLSSL }
 
-// UsesSASL tells whether the client logs in.
+// UsesSASL reports whether the client authenticates with SASL.
 func (s Security) UsesSASL() bool { return s == SecuritySASLPlaintext || s == SecuritySASLSSL }
 
 func security(tls, sasl bool) Security {

@@ -12,40 +12,40 @@ import (
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
-// conn is one connection that is up: negotiated and logged in. The link's goroutine writes, its own goroutine
-// reads. Both close the socket when they fail, which ends the other one; the link's goroutine cleans up after
-// both have stopped.
+// conn is a connection that has negotiated API versions and authenticated. The link's goroutine writes to it, and a
+// goroutine of its own reads. Either closes the socket when it fails, which stops the other. The link's goroutine
+// cleans up after both have stopped.
 type conn struct {
 	l        *link
 	nc       net.Conn
-	vectored bool // the socket takes many buffers in one system call
+	vectored bool // the socket supports writev
 	br       *bufio.Reader
 	addr     string
 	versions *machine.Versions
 	nextCorr int32
-	login    *login          // the last one
-	session  machine.Session // of that login
+	login    *login          // the latest authentication
+	session  machine.Session // when that authentication expires
 
 	readerGone chan struct{} // closed when the reading goroutine has stopped
 
 	// Guarded by link.mu.
 	readErr error  // why reading stopped; set before the link is woken
-	written uint64 // writes that the socket has taken completely
-	stopped bool   // the writer writes no more: all buffers are free
-	waiting bool   // the reader waits for one of the two
+	written uint64 // number of the last write that completed
+	stopped bool   // the writer has stopped, so it reads no more buffers
+	waiting bool   // the reader waits for written or stopped to change
 	answers int64
 	unasked unasked
-	again   *relogin // the next login, from its preparation to its end; nil otherwise
+	again   *relogin // the re-authentication in progress, or nil
 
-	progress chan struct{} // holds one token: look at written and stopped again
-	trusted  int           // largest frame that has come; the reader's own
+	progress chan struct{} // signals a change of written or stopped; capacity 1
+	trusted  int           // largest frame received so far; only for the reader
 
-	// The writer's: the write that failed, and how many of its bytes went out.
+	// Only for the writer: the number of the write that failed, and how many of its bytes were sent.
 	failedWrite uint64
 	failedAt    int64
 }
 
-// signalProgress makes a waiting reader look again.
+// signalProgress wakes the reader if it waits for a write to finish.
 func (c *conn) signalProgress() {
 	select {
 	case c.progress <- struct{}{}:
@@ -53,11 +53,11 @@ func (c *conn) signalProgress() {
 	}
 }
 
-// readBuffer is large enough for a first chunk, so that a frame of any size is allocated in one piece when its
-// beginning has arrived.
+// readBuffer holds the first chunk of a frame. So the frame's own buffer need not be allocated before that much has
+// arrived.
 const readBuffer = machine.FirstChunk
 
-// read is the reading goroutine: it takes answers off the socket and runs Done for each, in order.
+// read is the reader goroutine. It reads responses and calls Done for each, in order.
 func (c *conn) read() {
 	err := c.readAnswers()
 	c.l.mu.Lock()
@@ -92,8 +92,8 @@ func (c *conn) readAnswers() error {
 	}
 }
 
-// readFrame reads n bytes into memory that grows with what arrives (machine.NextSize). The usual cases allocate
-// once and exactly: the first chunk is waited for inside the read buffer.
+// readFrame reads a frame of n bytes. The buffer grows with the bytes that arrive, so a false length cannot exhaust
+// memory (machine.NextSize). Frames of an expected size get one exact allocation.
 func (c *conn) readFrame(n int) ([]byte, error) {
 	trusted := c.trusted
 	var memory func(int) []byte
@@ -130,7 +130,7 @@ func (c *conn) readFrame(n int) ([]byte, error) {
 	}
 }
 
-// expected is how large an answer the oldest request allowed, and who gives the memory for it.
+// expected returns Call.MaxResponse and Call.Memory of the oldest request in flight.
 func (c *conn) expected() (most int, memory func(n int) []byte) {
 	c.l.mu.Lock()
 	defer c.l.mu.Unlock()
@@ -140,7 +140,7 @@ func (c *conn) expected() (most int, memory func(n int) []byte) {
 	return 0, nil
 }
 
-// answer finds the call a frame belongs to and ends it.
+// handleResponse matches a frame with its call, and completes the call.
 func (c *conn) answer(frame []byte) error {
 	l, now := c.l, time.Now()
 	corr := int32(uint32(frame[0])<<24 | uint32(frame[1])<<16 | uint32(frame[2])<<8 | uint32(frame[3]))
@@ -165,7 +165,7 @@ func (c *conn) answer(frame []byte) error {
 	}
 	l.failures = 0
 	call := sent.Value
-	// The call's own buffers go back to the caller with Done: not before the socket has let go of them.
+	// Done returns the request's buffers to the caller, so wait until the socket no longer reads them.
 	var held time.Duration
 	for call.State.Refs && c.written < call.State.Write && !c.stopped {
 		c.waiting = true

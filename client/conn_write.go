@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// writeMost is how many bytes of requests go into one write, apart from a single request that is larger.
+// maxWriteBytes is the size at which no further request is added to a write.
 const writeMost = 1 << 20
 
 // keepBuffer is the largest encoding buffer that is kept for the next write.
@@ -23,7 +23,7 @@ type writer struct {
 	c       *conn
 	vec     door.Vec
 	batch   []*door.Call // in vec, in order; not to be touched after the write, when Done may have run
-	silent  []*door.Call // those of them that get no answer
+	silent  []*door.Call // the calls in batch with NoResponse
 	pieces  [][]byte
 	bufs    net.Buffers
 	writes  uint64
@@ -32,14 +32,15 @@ type writer struct {
 	armed   time.Time // when timer fires; zero when it does not
 }
 
-// errIdle and errExpired end a connection without anything being wrong.
+// These errors close a connection in the normal course of things.
 var (
 	errIdle    = errors.New("connection was idle for connections.max.idle.ms")
 	errExpired = errors.New("the session ended")
 	errRetired = errors.New("connection is not needed any more")
 )
 
-// serve uses a connection until it ends. cause says why; timedOut is the call that got no answer, if that is why.
+// serve writes requests to a connection until it ends, and returns the cause. If a request timed out, timedOut is its
+// call.
 func (l *link) serve(c *conn) (timedOut *door.Call, cause error) {
 	c.readerGone, c.progress = make(chan struct{}), make(chan struct{}, 1)
 	l.mu.Lock()
@@ -71,7 +72,7 @@ func (l *link) serve(c *conn) (timedOut *door.Call, cause error) {
 	}
 }
 
-// next waits for calls to write. It gives an error when the connection is to end.
+// next waits for calls to write. It returns a cause if the connection must be closed.
 func (w *writer) next() (queue []*door.Call, timedOut *door.Call, cause error) {
 	l, c := w.c.l, w.c
 	for {
@@ -101,7 +102,7 @@ func (w *writer) next() (queue []*door.Call, timedOut *door.Call, cause error) {
 		if cause != nil || queue != nil {
 			return queue, timedOut, cause
 		}
-		if held { // muted, moved, or there is a login: what waits may run out of time
+		if held { // held back by a throttle, a new address or re-authentication; they may expire
 			if next := l.expireQueued(now); !next.IsZero() && (wakeAt.IsZero() || next.Before(wakeAt)) {
 				wakeAt = next
 			}
@@ -110,13 +111,15 @@ func (w *writer) next() (queue []*door.Call, timedOut *door.Call, cause error) {
 	}
 }
 
-// late tells whether the oldest request is overdue; it is what a busy writer looks at. The link's lock is held.
+// oldestExpired reports whether the oldest request in flight has timed out. It is the cheap check for a busy writer.
+// The caller holds link.mu.
 func (w *writer) late(now time.Time) bool {
 	s, ok := w.c.l.inflight.Oldest()
 	return ok && s.Deadline.Before(now)
 }
 
-// overdue tells whether time alone ends the connection. The link's lock is held.
+// closeReason returns a cause if a request has timed out, or if the connection is idle and no longer needed. The caller
+// holds link.mu.
 func (w *writer) overdue(now time.Time) (timedOut *door.Call, cause error) {
 	l := w.c.l
 	if s, late := l.inflight.Expired(now); late {
@@ -136,7 +139,7 @@ func (w *writer) overdue(now time.Time) (timedOut *door.Call, cause error) {
 	return nil, nil
 }
 
-// wakeAt is when to look again without being woken. The link's lock is held.
+// wakeAt returns the writer's next deadline, or zero. The caller holds link.mu.
 func (w *writer) wakeAt(now time.Time) time.Time {
 	l := w.c.l
 	at := l.inflight.Deadline()
@@ -148,14 +151,14 @@ func (w *writer) wakeAt(now time.Time) time.Time {
 	if len(l.queue) > 0 {
 		earlier(l.muted)
 	}
-	if len(l.queue)+l.inflight.Len() > 0 { // an idle connection logs in when it is used
+	if len(l.queue)+l.inflight.Len() > 0 { // an idle connection re-authenticates at its next use
 		earlier(w.c.session.Deadline(now))
 	}
 	return at
 }
 
-// park waits for a signal or the time. The timer is set anew only when it would fire too late: deadlines mostly
-// grow, so that is seldom, and a needless wake-up costs one look.
+// park waits for a signal or for wakeAt. The timer is reset only if it would fire too late. Deadlines mostly move
+// forward, so that is rare, and an early wake-up is cheap.
 func (w *writer) park(now, wakeAt time.Time) {
 	if !wakeAt.IsZero() && (w.armed.IsZero() || wakeAt.Before(w.armed)) {
 		w.timer.Reset(wakeAt.Sub(now))
@@ -189,7 +192,7 @@ func (w *writer) writeAll(queue []*door.Call) error {
 	return nil
 }
 
-// requeue puts calls that were taken but not tried back in front.
+// requeue returns unwritten calls to the head of the queue.
 func (l *link) requeue(calls []*door.Call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -221,7 +224,7 @@ func (w *writer) encode(call *door.Call) {
 		return
 	}
 	start, refs, size := len(v.B), len(v.Refs), v.Size
-	call.State.Correlation = l.inflight.Correlation() // nobody but this goroutine takes them: no lock
+	call.State.Correlation = l.inflight.Correlation() // no lock: only this goroutine takes ids
 	v.B = append(v.B, 0, 0, 0, 0)
 	v.B = wire.AppendRequestHeader(v.B, call.Key, version, call.State.Correlation, &l.c.cfg.ClientID)
 	if call.AppendVec != nil {
@@ -247,13 +250,13 @@ func (w *writer) encode(call *door.Call) {
 	}
 }
 
-// flush writes what is encoded. Calls wait for their answers from before the write on, because the answer may be
-// faster than the return of the system call.
+// flush writes the encoded calls. It registers them as in flight first, because a response may arrive before the system
+// call returns.
 func (w *writer) flush() error {
 	l, c, now := w.c.l, w.c, time.Now()
 	w.writes++
 	l.mu.Lock()
-	excuse := l.throttleLeft(now) // a throttle may have come since the calls left the queue
+	excuse := l.throttleLeft(now) // a throttle may have begun since the calls left the queue
 	for _, call := range w.batch {
 		call.State.Write = w.writes
 		if call.NoResponse {
@@ -292,13 +295,14 @@ func (w *writer) flush() error {
 	return err
 }
 
-// reached tells whether any byte of a call went out: it did, unless the write failed before it.
+// reached reports whether any byte of a call may have been sent. That is so unless its write failed before the call's
+// first byte.
 func (c *conn) reached(call *door.Call) bool {
 	return call.State.Write != c.failedWrite || call.State.Start < c.failedAt
 }
 
-// limit sets the socket's write deadline, but not at every write: a deadline between one and two thirds of the
-// limit away is as good.
+// extendDeadline moves the socket's write deadline. To save work, it does so only when less than two thirds of the
+// write timeout is left.
 func (w *writer) limit(now time.Time) {
 	limit := w.c.l.c.writeLimit
 	if w.limitAt.Sub(now) < limit*2/3 {
@@ -307,8 +311,8 @@ func (w *writer) limit(now time.Time) {
 	}
 }
 
-// write hands the bytes to the socket: in one system call where it takes many buffers, in one copy where that
-// is cheap, else piece by piece.
+// write sends the encoded bytes. It uses writev if the socket supports it. Otherwise it copies small writes into one
+// buffer, and sends large ones piece by piece.
 func (w *writer) write() (int64, error) {
 	v := &w.vec
 	if len(v.Refs) == 0 {

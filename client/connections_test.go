@@ -29,7 +29,7 @@ func use(t *testing.T, c *client.Client, broker int32, p seam.Purpose) {
 	require.NoError(t, err)
 }
 
-// coordinated answers DescribeCluster, and broker 2 as the coordinator of everything.
+// coordinated serves DescribeCluster, and names broker 2 as the coordinator of every key.
 func coordinated(r *wiretest.Request) message.Response {
 	if req, ok := r.Body.(*message.FindCoordinatorRequest); ok {
 		return &message.FindCoordinatorResponse{Coordinators: []message.Coordinator{{Key: req.CoordinatorKeys[0], NodeId: 2, Host: "broker-2", Port: 9092}}}
@@ -162,7 +162,7 @@ func TestGoroutinesEndWithClose(t *testing.T) {
 	t.Fatalf("%d goroutines before, %d after", before, runtime.NumGoroutine())
 }
 
-// A lane that was freed with an answer outstanding is waited for by nobody but Close, and that ends it.
+// Close ends the connection of a freed lane that still waits for a response.
 func TestCloseEndsFreedLanes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peer, c := start(t, 1, func(r *wiretest.Request) message.Response {
@@ -229,7 +229,7 @@ func TestMetadataIsRefreshedWhenItIsOld(t *testing.T) {
 		c.RefreshMetadata()
 		c.RefreshMetadata()
 		time.Sleep(time.Second)
-		n := len(peer.Requests(wire.KeyMetadata)) // one more if the second wish came while the first was being asked for
+		n := len(peer.Requests(wire.KeyMetadata)) // one more if the second refresh was wanted during the first
 		require.True(t, n == 3 || n == 4, n)
 		seam.LearnLeader(c, wiretest.TopicID("orders"), 0, 1, 7, nil)
 		synctest.Wait()
@@ -334,7 +334,7 @@ func TestElectionThatIsNotOverSaysWhatEndedTheWait(t *testing.T) {
 
 func TestCoordinatorThatMovedIsLookedUpAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var at atomic.Int32 // the brokers answer side by side
+		var at atomic.Int32 // the brokers respond concurrently
 		at.Store(1)
 		peer, c := start(t, 2, func(r *wiretest.Request) message.Response {
 			switch req := r.Body.(type) {

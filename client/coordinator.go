@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// maxCoordinators bounds the cache; beyond it the cache starts anew, which costs one look-up for each key in use.
+// maxCoordinators bounds the cache. A full cache is cleared, which costs one lookup for each key in use.
 const maxCoordinators = 10_000
 
 type coordKey struct {
@@ -23,7 +23,7 @@ type coordKey struct {
 	key  string
 }
 
-// coordinators is what the client knows of coordinators.
+// coordinators caches the broker id of each coordinator.
 type coordinators struct {
 	mu    sync.Mutex
 	nodes map[coordKey]int32
@@ -45,7 +45,7 @@ func (k *coordinators) put(kind CoordinatorKind, key string, id int32) {
 	k.nodes[coordKey{kind, key}] = id
 }
 
-// forgetCoordinator drops what the client knows of a coordinator, after an answer that says it moved.
+// forgetCoordinator removes a coordinator from the cache, after a response showed that it moved.
 func (c *Client) forgetCoordinator(kind CoordinatorKind, key string) {
 	c.coords.mu.Lock()
 	_, known := c.coords.nodes[coordKey{kind, key}]
@@ -56,8 +56,8 @@ func (c *Client) forgetCoordinator(kind CoordinatorKind, key string) {
 	}
 }
 
-// coordinator is the broker id of one coordinator, from the cache or by one look-up. Its errors are retriable
-// while the coordinator is being elected or loads.
+// coordinator returns the broker id of a coordinator, from the cache or from one FindCoordinator request. Errors are
+// retriable while the coordinator is being elected or is loading.
 func (c *Client) coordinator(ctx context.Context, kind CoordinatorKind, key string) (int32, error) {
 	if id, ok := c.coords.get(kind, key); ok {
 		if _, err := c.addrOf(id); err == nil {
@@ -72,7 +72,7 @@ func (c *Client) coordinator(ctx context.Context, kind CoordinatorKind, key stri
 		return -1, err
 	}
 	id := nodes[key].ID
-	// The answer names an address too, but connections follow metadata alone: one place that says where a broker is.
+	// The response has an address too. It is ignored, so that metadata is the only source of addresses.
 	if _, err := c.addrOf(id); err != nil {
 		c.RefreshMetadata()
 		return -1, err
@@ -80,10 +80,12 @@ func (c *Client) coordinator(ctx context.Context, kind CoordinatorKind, key stri
 	return id, nil
 }
 
-// Coordinators finds the coordinators of several groups or transactional ids, with one request if the broker supports that (from
-// Kafka 3.0 on). nodes has the coordinator of each key, and errs the error of each key without one. err is not nil if nothing could
-// be asked. The wait for an election of a coordinator ends with ctx or after default.api.timeout.ms. If ctx has already ended,
-// nothing is sent.
+// Coordinators finds the coordinators of several groups or transactional ids. From Kafka 3.0 on that takes one request.
+// nodes has the coordinator of each key, and errs has the error of each key without one. err is set if the request as a
+// whole failed.
+//
+// Coordinators retries during an election, until ctx ends or default.api.timeout.ms has passed. If ctx has already
+// ended, nothing is sent.
 func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ...string) (nodes map[string]Node, errs map[string]error, err error) {
 	if err := c.refusal(ctx); err != nil {
 		return nil, nil, &OpError{Op: "FindCoordinator", Partition: -1, Err: err}
@@ -131,7 +133,7 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 	return nodes, errs, nil
 }
 
-// coordinatorsOnce asks once for each request that is needed.
+// coordinatorsOnce looks up all keys without retries. Old brokers need one request per key.
 func (c *Client) coordinatorsOnce(ctx context.Context, kind CoordinatorKind, keys []string) (nodes map[string]Node, errs map[string]error, err error) {
 	nodes, errs = make(map[string]Node, len(keys)), make(map[string]error)
 	for rest := keys; len(rest) > 0; {
@@ -175,8 +177,8 @@ func (c *Client) found(kind CoordinatorKind, key string, id int32, host string, 
 	c.coords.put(kind, key, id)
 }
 
-// findCoordinators asks any broker once. It is not Client.Request because the shape of the request depends on the
-// version, which is known only when it is written.
+// findCoordinators sends one FindCoordinator request to any broker. It cannot use Client.Request, because the fields
+// depend on the version, which is known only when the request is written.
 func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, keys []string) (*message.FindCoordinatorResponse, int16, error) {
 	broker, err := c.anyBroker(ctx)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// core has the methods for packages that build on this one. They reach it through package client/seam.
+// internalAPI implements hooks.Core: the private methods of a Client that package seam offers to the rest of the SDK.
 type core struct{ *Client }
 
 func init() {

@@ -17,27 +17,27 @@ import (
 // empty.
 type Diagnosis struct {
 	Addr    string        // host:port of the broker
-	Connect time.Duration // until the port took the connection
+	Connect time.Duration // time to open the TCP connection
 
 	TLS     *tls.ConnectionState // nil without TLS
-	Encrypt time.Duration        // for the TLS handshake
+	Encrypt time.Duration        // time of the TLS handshake
 
-	Release    string        // the newest Apache Kafka that the broker is like, such as "4.4"
-	Mechanisms []string      // SASL mechanisms of the listener; nil if the client does not log in
-	User       string        // who has logged in; empty if the mechanism does not tell
-	Lifetime   time.Duration // of the login; zero for ever
-	Login      time.Duration // for ApiVersions and the login
+	Release    string        // the release of Apache Kafka that matches the broker's features, such as "4.4"
+	Mechanisms []string      // SASL mechanisms of the listener; nil if the client does not use SASL
+	User       string        // the authenticated user; empty if the mechanism does not expose it
+	Lifetime   time.Duration // of the SASL session; zero if unlimited
+	Login      time.Duration // time of ApiVersions and authentication
 
 	ClusterID string
 	Brokers   []Node        // as the broker advertises them to clients of this listener, by id
-	Metadata  time.Duration // for the first request after the login
+	Metadata  time.Duration // time of the first request after authentication
 }
 
-// Diagnose connects to one broker as the client does for its own requests, asks for the brokers of the cluster, and closes the connection.
-// It shows what works and what does not, for a program that cannot connect. The command "ottla doctor" prints it.
+// Diagnose connects to one broker as the client normally does, requests the list of brokers, and closes the connection.
+// Use it to find the step at which connecting fails. The command "ottla doctor" prints the result.
 //
-// The broker is an id, or -1 for the first of Config.Seeds, -2 for the second, and so on. There is only one attempt, of at most
-// socket.connection.setup.timeout.ms. The error is an *OpError, and its Hint says what to change.
+// broker is an id, or -1 for the first of Config.Seeds, -2 for the second, and so on. There is only one attempt, of at
+// most socket.connection.setup.timeout.ms. The error is an *OpError, and its Hint says what to change.
 func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) {
 	var d Diagnosis
 	began := time.Now()
@@ -67,7 +67,7 @@ func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) 
 	return fail(c.explain(bounded, stage, d.Addr, broker, err))
 }
 
-// firstRequest is the stage of Diagnose after the login.
+// firstRequest is the stage of Diagnose after authentication.
 const firstRequest = "first request"
 
 func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *Diagnosis) (h *machine.Handshake, stage string, err error) {
@@ -109,7 +109,7 @@ func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *D
 	return h, "", nil
 }
 
-// askBrokers asks for metadata without topics, on a connection that nobody else uses.
+// requestBrokers requests metadata without topics. The caller must be the only user of the connection.
 func (c *conn) askBrokers() (*message.MetadataResponse, error) {
 	version, err := c.versions.Pick(wire.KeyMetadata, 1, 0)
 	if err != nil {
@@ -117,7 +117,7 @@ func (c *conn) askBrokers() (*message.MetadataResponse, error) {
 	}
 	frame := wire.AppendRequestHeader(make([]byte, 4), wire.KeyMetadata, version, c.nextCorr, &c.l.c.cfg.ClientID)
 	req := message.NewMetadataRequest()
-	req.Topics = []message.MetadataRequestTopic{} // none, not all
+	req.Topics = []message.MetadataRequestTopic{} // empty means no topics; nil would mean all
 	if frame, err = req.AppendTo(frame, version); err != nil {
 		return nil, err
 	}
@@ -140,13 +140,14 @@ func (c *conn) askBrokers() (*message.MetadataResponse, error) {
 	return resp, nil
 }
 
-// releases are the metadata versions with which releases of Apache Kafka begin. Brokers say which they support from 3.3 on.
+// releases has the first metadata.version level of each release of Apache Kafka. Brokers report their supported levels
+// from 3.3 on.
 var releases = []struct {
 	level int16
 	name  string
 }{{31, "4.4"}, {30, "4.3"}, {28, "4.2"}, {26, "4.1"}, {22, "4.0"}, {21, "3.9"}, {20, "3.8"}, {15, "3.7"}, {12, "3.6"}, {9, "3.5"}, {8, "3.4"}, {4, "3.3"}}
 
-// olderReleases are requests that came with releases before.
+// olderReleases identifies a release by an API version that it introduced, for brokers that report no metadata.version.
 var olderReleases = []struct {
 	key     wire.Key
 	version int16
@@ -155,7 +156,7 @@ var olderReleases = []struct {
 	{wire.KeyListTransactions, 0, "3.0"}, {wire.KeyDescribeProducers, 0, "2.8"}, {wire.KeyDescribeUserScramCredentials, 0, "2.7"},
 	{wire.KeyDescribeClientQuotas, 0, "2.6"}, {wire.KeyOffsetDelete, 0, "2.4"}, {wire.KeyIncrementalAlterConfigs, 0, "2.3"}}
 
-// releaseOf tells a broker's release by what it supports.
+// releaseOf infers a broker's release from its ApiVersions response.
 func releaseOf(h *machine.Handshake) string {
 	for _, r := range releases {
 		if h.Features().Supports("metadata.version") >= r.level {

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// diagnose makes a client and asks it for its first seed.
+// diagnose makes a client and diagnoses its first bootstrap server.
 func diagnose(t *testing.T, k client.ClusterSource, opts ...client.Option) (client.Diagnosis, *client.OpError) {
 	t.Helper()
 	c, err := client.New(append([]client.Option{client.Cluster(k), client.Logger(nil)}, opts...)...)

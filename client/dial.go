@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
-// dialError is an attempt to connect that failed: at which stage, where, why, and what that means.
+// dialError is a failed attempt to connect, with the stage that failed and a hint for the user.
 type dialError struct {
 	stage string // "connect", "TLS handshake", "handshake", "login", firstRequest
 	addr  string
@@ -33,13 +33,13 @@ func (e *dialError) Error() string {
 }
 func (e *dialError) Unwrap() error { return e.err }
 
-// Brokers count their connections by these two (KIP-511).
+// The client reports this name and version in ApiVersions. Brokers use them in their connection metrics (KIP-511).
 const (
 	SoftwareName    = "ottla-go"
 	SoftwareVersion = "0.1.0"
 )
 
-// addrOf is where a broker, or a seed, is at present.
+// addrOf returns the current address of a broker. A negative id is a bootstrap server.
 func (c *Client) addrOf(broker int32) (string, error) {
 	if broker < 0 {
 		if i := int(-1 - broker); i < len(c.cfg.Seeds) {
@@ -54,8 +54,8 @@ func (c *Client) addrOf(broker int32) (string, error) {
 	return n.Addr(), nil
 }
 
-// BrokerName returns the name of a broker in errors, such as "broker 1 (10.0.0.7:9092)". Negative ids are seeds: -1 is the first
-// of Config.Seeds.
+// BrokerName returns the name of a broker in errors, such as "broker 1 (10.0.0.7:9092)". Negative ids are bootstrap
+// servers: -1 is the first of Config.Seeds.
 func (c *Client) BrokerName(id int32) string {
 	addr, err := c.addrOf(id)
 	switch {
@@ -67,7 +67,7 @@ func (c *Client) BrokerName(id int32) string {
 	return fmt.Sprintf("broker %d (%s)", id, addr)
 }
 
-// dial opens a connection and brings it up, within ctx. It runs in a goroutine of its own.
+// dial connects, negotiates versions and authenticates, within ctx. It runs on its own goroutine.
 func (l *link) dial(ctx context.Context) (*conn, error) {
 	id := l.id()
 	addr, err := l.c.addrOf(id)
@@ -98,13 +98,13 @@ func (l *link) dial(ctx context.Context) (*conn, error) {
 	return c, nil
 }
 
-// explain adds the stage, the address and a hint. The end of the limit shows as what it is.
+// explain wraps err in a dialError with a hint. If ctx has ended, its cause replaces the I/O error that it provoked.
 func (c *Client) explain(ctx context.Context, stage, addr string, broker int32, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		if errors.Is(cause, context.Canceled) {
 			return ErrClosed
 		}
-		if missing := new(credentialsError); !errors.As(err, &missing) { // that one has the cause, and more
+		if missing := new(credentialsError); !errors.As(err, &missing) { // a credentialsError already includes the cause
 			err = cause
 		}
 	}
@@ -117,7 +117,7 @@ func (c *Client) explain(ctx context.Context, stage, addr string, broker int32, 
 	return e
 }
 
-// open connects and encrypts.
+// open connects, and does the TLS handshake if TLS is configured. stage names the step that failed.
 func (c *Client) open(ctx context.Context, addr string, seed bool) (nc net.Conn, stage string, err error) {
 	if nc, addr, err = c.openPlain(ctx, addr, seed); err != nil {
 		return nil, "connect", err
@@ -152,7 +152,7 @@ func (c *Client) encrypt(ctx context.Context, nc net.Conn, addr string) (*tls.Co
 	return secure, err
 }
 
-// openPlain connects, and says to which name in the end.
+// openPlain opens a TCP connection. It also returns the address that worked, which may be a canonical name of addr.
 func (c *Client) openPlain(ctx context.Context, addr string, seed bool) (net.Conn, string, error) {
 	dial := c.cfg.Dialer
 	if dial == nil {
@@ -176,7 +176,8 @@ func (c *Client) openPlain(ctx context.Context, addr string, seed bool) (net.Con
 	return nil, addr, errors.Join(errs...)
 }
 
-// setBuffers is done on a best effort: a system may cap sizes, a test's connection has none.
+// setBuffers sets the socket buffer sizes on a best-effort basis. The system may cap them, and in-memory connections
+// have none.
 func (c *Client) setBuffers(nc net.Conn) {
 	tcp, ok := nc.(*net.TCPConn)
 	if !ok {
@@ -190,7 +191,7 @@ func (c *Client) setBuffers(nc net.Conn) {
 	}
 }
 
-// canonicalNames resolves a seed to addresses and those back to names, as Kerberos principals need them.
+// canonicalNames resolves a bootstrap server to IP addresses and those back to names, as Kerberos principals need them.
 func canonicalNames(ctx context.Context, addr string) ([]string, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -214,7 +215,7 @@ func canonicalNames(ctx context.Context, addr string) ([]string, error) {
 	return out, nil
 }
 
-// hello is what the client tells a broker about itself.
+// hello returns what the client sends about itself in ApiVersions and SaslHandshake.
 func (c *Client) hello(broker int32) machine.Hello {
 	hello := machine.Hello{ClientID: c.cfg.ClientID, SoftwareName: SoftwareName, SoftwareVersion: SoftwareVersion, NodeID: broker}
 	if c.cfg.CheckCluster && broker >= 0 {
@@ -226,7 +227,7 @@ func (c *Client) hello(broker int32) machine.Hello {
 	return hello
 }
 
-// bringUp negotiates versions and logs in: it carries out what machine.Handshake says. version is that of ApiVersions.
+// handshake negotiates API versions and authenticates a new connection. version is the version of ApiVersions to try.
 func (c *conn) bringUp(ctx context.Context, broker int32, version int16) (h *machine.Handshake, stage string, err error) {
 	cl := c.l.c
 	if d, ok := ctx.Deadline(); ok {
@@ -259,8 +260,8 @@ func (c *conn) bringUp(ctx context.Context, broker int32, version int16) (h *mac
 	return h, "", nil
 }
 
-// shakeHands carries out what a machine.Handshake says. exchange writes a frame and reads the answer. sent is when the last frame
-// went out.
+// runHandshake carries out the effects of h until it succeeds or fails. exchange writes a frame and returns the
+// response. sent is when the last frame was written.
 func (c *conn) shakeHands(ctx context.Context, h *machine.Handshake, login *login, exchange func(frame []byte) ([]byte, error)) (stage string, sent time.Time, err error) {
 	stage = "handshake"
 	effects := h.Start()
@@ -308,10 +309,11 @@ func handshakeError(err error) error {
 	return err
 }
 
-// mostHandshake bounds an answer while it is not sure who the broker is, in bytes. Apache Kafka's have some hundred.
+// maxHandshakeBytes limits a response before the broker is authenticated. Those of Apache Kafka have a few hundred
+// bytes.
 const mostHandshake = 1 << 20
 
-// exchange writes a frame and reads one, while nobody else uses the connection.
+// exchange writes a frame and reads the response. The reader goroutine must not be running.
 func (c *conn) exchange(frame []byte) ([]byte, error) {
 	c.l.c.traffic.bytesOut.Add(int64(len(frame)))
 	if _, err := c.nc.Write(frame); err != nil {

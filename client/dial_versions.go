@@ -8,20 +8,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// A broker should refuse a version of ApiVersions that it does not know (KIP-511). Azure Event Hubs hangs up instead. So a
-// hang-up there is followed by a new connection with an older version.
+// A broker should respond with UNSUPPORTED_VERSION to a version of ApiVersions that it does not know (KIP-511). Azure
+// Event Hubs closes the connection instead. So if that happens, the client reconnects with an older version.
 
-// helloVersions are the versions of ApiVersions to try, in order.
+// apiVersionsFallbacks are the versions of ApiVersions to try, in order.
 var helloVersions = []int16{wire.LatestStable(wire.KeyApiVersions), 3, 0}
 
 const (
-	// helloAge is how long the result of a search is used. During this time a hang-up is only a failure.
+	// apiVersionsCacheAge is how long a version that worked is reused. During that time a closed connection causes no
+	// fallback.
 	helloAge = 10 * time.Minute
-	// mostHellos is how many results are kept.
+	// maxAPIVersionsCache is how many addresses are remembered.
 	mostHellos = 1000
 )
 
-// hellos remembers the version of ApiVersions that works, by address.
+// apiVersionsCache remembers the version of ApiVersions that works, by address.
 type hellos struct {
 	mu    sync.Mutex
 	found map[string]helloResult
@@ -32,7 +33,7 @@ type helloResult struct {
 	searched time.Time
 }
 
-// get returns the version for an address, unless a search is due.
+// get returns the cached version for an address, unless it is missing or too old.
 func (h *hellos) get(now time.Time, addr string) (version int16, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -40,7 +41,8 @@ func (h *hellos) get(now time.Time, addr string) (version int16, ok bool) {
 	return r.version, ok && now.Sub(r.searched) < helloAge
 }
 
-// put notes the end of a search. If no version has worked, the broker is down, and an earlier result stays.
+// put stores the result of trying the versions. If none worked, the broker is probably down, so an earlier result is
+// kept.
 func (h *hellos) put(now time.Time, addr string, version int16, worked bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -57,8 +59,9 @@ func (h *hellos) put(now time.Time, addr string, version int16, worked bool) {
 	h.found[addr] = helloResult{version, now}
 }
 
-// greet calls try until a connection has got past ApiVersions, or has failed for another reason than a hang-up there. It returns
-// the result of the last call. try opens a connection, after closing its previous one. Its handshake is nil if none began.
+// withVersionFallback calls try with ever older versions of ApiVersions, as long as the broker closes the connection at
+// that request. It returns the result of the last call. try must close its previous connection and open a new one. It
+// returns a nil handshake if it failed before ApiVersions.
 func (c *Client) greet(addr string, try func(version int16) (h *machine.Handshake, stage string, err error)) (stage string, err error) {
 	if version, ok := c.hellos.get(time.Now(), addr); ok {
 		_, stage, err = try(version)
@@ -74,8 +77,8 @@ func (c *Client) greet(addr string, try func(version int16) (h *machine.Handshak
 		if !worked && hangUp(err) && i+1 < len(helloVersions) {
 			continue
 		}
-		// If the broker lists a newer version, the hang-up was probably an accident. Older versions cost the cluster's features and
-		// the check of the broker's identity, so search once more.
+		// If the broker lists a newer version, the closed connection was probably an accident. Older versions lack the
+		// feature levels and the check of the broker's identity, so start over once.
 		if _, listed := h.Versions().Range(wire.KeyApiVersions); i > 0 && listed > version && !checked {
 			i, checked = -1, true
 			continue

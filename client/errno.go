@@ -23,8 +23,8 @@ func isErrno(err error, code syscall.Errno) bool {
 		slices.ContainsFunc(windowsCodes[code], func(same syscall.Errno) bool { return errors.Is(err, same) })
 }
 
-// watchedConn notes that a read or write has failed. crypto/tls returns such errors like its own, and a Dialer's
-// connection may fail with any error.
+// watchedConn remembers the errors of a connection, to tell them from TLS failures. crypto/tls does not mark them, and
+// a connection from a custom Dialer may fail with any error.
 type watchedConn struct {
 	net.Conn
 	readErr, writeErr error // the first of each; crypto/tls has one reader and one writer at a time

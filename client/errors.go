@@ -21,7 +21,7 @@ var (
 	ErrClosed = errors.New("kafka client is closed")
 	// ErrTimeout means that something took longer than its limit. The text names the limit, such as request.timeout.ms.
 	ErrTimeout = errors.New("no answer in time")
-	// ErrDisconnected means that a connection ended before the answer came.
+	// ErrDisconnected means that a connection closed before the response arrived.
 	ErrDisconnected = errors.New("connection ended")
 	// ErrQueueFull means that Config.MaxQueued requests wait for one connection already.
 	ErrQueueFull = errors.New("too many requests wait for this connection")
@@ -29,30 +29,31 @@ var (
 	ErrUnsupportedVersion = errors.New("no common version of this request")
 	// ErrUnknownTopic means that a topic does not exist.
 	ErrUnknownTopic = errors.New("unknown topic")
-	// ErrWrongCluster means that a broker belongs to another cluster than the first one that answered.
+	// ErrWrongCluster means that a broker has a different cluster id than the first broker that the client reached.
 	ErrWrongCluster = errors.New("broker belongs to another cluster")
 	// ErrUnknownBroker means that the cluster has no broker with this id.
 	ErrUnknownBroker = errors.New("broker is not in the metadata")
 	// ErrTLS means that the TLS handshake failed: a certificate, a name, a version, or a port without TLS.
 	ErrTLS = errors.New("TLS handshake failed")
-	// ErrAuth means that the login failed: wrong credentials, or a mechanism that the broker does not offer. Calls fail
-	// with it at once if no login of this client has worked yet. Later they retry within their time limit, and the client logs a
-	// warning. They always retry when a broker only limits the rate of logins.
+	// ErrAuth means that SASL authentication failed: the credentials are wrong, or the broker does not offer the
+	// mechanism. If this client has never authenticated successfully, calls fail with it at once. Otherwise they retry
+	// until their timeout, and the client logs a warning. They always retry if a broker only limits the rate of new
+	// connections.
 	ErrAuth = errors.New("login failed")
-	// ErrProtocol means that an answer is not a valid Kafka answer.
+	// ErrProtocol means that a response is not valid in the Kafka protocol.
 	ErrProtocol = errors.New("not the Kafka protocol")
 )
 
-// OpError is the error of an operation that talks to a cluster: what, where, how often, how long, why, and where
-// the client can tell, what to do about it. Unwrap gives the cause for errors.Is and errors.As.
+// OpError is the error of a request to a cluster. It has the cause and, if the client can tell, a hint what to do.
+// errors.Is and errors.As see the cause.
 type OpError struct {
 	Op        string // Kafka's name of the request
-	Broker    string // as Client.BrokerName has it: "broker 1 (10.0.0.7:9092)"; empty when none was asked
-	Topic     string // empty when the operation is about none
+	Broker    string // such as "broker 1 (10.0.0.7:9092)"; empty if no request was sent
+	Topic     string // empty if the operation concerns no topic
 	Partition int32  // meaningful with Topic; -1 when the operation is about no partition
 	Attempts  int    // zero when ctx had ended before the first
 	Elapsed   time.Duration
-	Hint      string // what it is and what to do, in a sentence
+	Hint      string // the likely reason and what to do; may be empty
 	Err       error
 }
 
@@ -77,7 +78,7 @@ func (e *OpError) Error() string {
 		fmt.Fprintf(&b, " (after %s)", e.Elapsed.Round(time.Millisecond))
 	}
 	text := fmt.Sprint(e.Err)
-	if e.Hint != "" { // an inner OpError may have brought it along: it is said once, at the end
+	if e.Hint != "" { // an inner OpError may have the same hint; print it once, at the end
 		text = strings.ReplaceAll(text, "; hint: "+e.Hint, "")
 	}
 	b.WriteString(": " + text)
@@ -90,8 +91,9 @@ func (e *OpError) Error() string {
 // Unwrap is the cause.
 func (e *OpError) Unwrap() error { return e.Err }
 
-// Retriable tells whether the same request may succeed later. That is so for a lost connection, a time-out of one attempt and
-// Kafka's retriable codes. It is not so for a closed client, the end of your ctx, and a refused first login (see ErrAuth).
+// Retriable reports whether the same request may succeed later. It is true for a lost connection, the timeout of one
+// attempt, and Kafka's retriable error codes. It is false for a closed client, the end of your ctx, and a failure of
+// the client's first authentication (see ErrAuth).
 func Retriable(err error) bool {
 	if err == nil {
 		return false
@@ -111,8 +113,8 @@ func Retriable(err error) bool {
 	if errors.As(err, &nobody) || errors.As(err, &unresolved) {
 		return false
 	}
-	// A port that speaks something else from the first word on will go on doing so; a broker that did speak Kafka on
-	// this connection may do so again (a proxy in between said that it lost it).
+	// A port that speaks another protocol from the start will keep doing so. Foreign bytes later on a connection are
+	// retriable: they may be a proxy's error message.
 	if errors.As(err, &stranger) && stranger.Stranger != machine.Unknown && errors.As(err, &dial) {
 		return false
 	}
@@ -132,7 +134,7 @@ func Retriable(err error) bool {
 		}
 	}
 	if errors.As(err, &dial) && dial.stage == "connect" {
-		return true // whatever the dial function says: a broker that cannot be reached may come back
+		return true // any error of a Dialer: an unreachable broker may come back
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return false
@@ -141,13 +143,13 @@ func Retriable(err error) bool {
 	return errors.As(err, &ne)
 }
 
-// noBrokerError is an id that the cluster has never had. It matches ErrUnknownBroker and is not worth a second try.
+// noBrokerError is a broker id that no metadata has ever listed. It matches ErrUnknownBroker and is not retriable.
 type noBrokerError struct {
 	id    int32
 	nodes []Node
 }
 
-// Error names the brokers there are, a few of many.
+// Error lists up to ten brokers that do exist.
 func (e *noBrokerError) Error() string {
 	const most = 10
 	var ids []string

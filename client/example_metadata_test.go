@@ -42,7 +42,7 @@ func ExampleClient_AwaitTopics() {
 	// true true
 }
 
-// Topology is a picture that does not change; a new answer makes a new one.
+// A Topology is an immutable snapshot. Each metadata update makes a new one.
 func ExampleClient_Topology() {
 	ctx, peer, c, end := connected(2, nil)
 	defer end()

@@ -68,7 +68,7 @@ func ExampleClient_Coordinators() {
 	// 1
 }
 
-// Retriable tells whether waiting may help.
+// Retriable reports whether a retry may help.
 func ExampleRetriable() {
 	for _, err := range []error{errcode.NotLeaderOrFollower, syscall.ECONNREFUSED, errcode.TopicAuthorizationFailed, client.ErrAuth, context.Canceled} {
 		fmt.Println(client.Retriable(err), err)

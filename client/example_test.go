@@ -65,7 +65,7 @@ func ExampleProperties() {
 	// ssl.engine.factory.class=com.example.Factory: names a Java class; pass a *tls.Config to client.TLS instead
 }
 
-// Request finds the broker and tries again until it is answered, ctx ends or default.api.timeout.ms has passed.
+// Request finds the broker, and retries until it has a response, ctx ends or default.api.timeout.ms has passed.
 func ExampleClient_Request() {
 	cluster := wiretest.New(func(req message.Request, version int16) message.Response {
 		if create, ok := req.(*message.CreateTopicsRequest); ok {

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Health is what a readiness probe asks: it always returns, and by ctx's end.
+// Health serves a readiness probe. It returns when ctx ends at the latest.
 func ExampleClient_Health() {
 	_, peer, c, end := connected(3, nil)
 	defer end()
@@ -45,7 +45,7 @@ func ExampleClient_Metrics() {
 	// true true true
 }
 
-// The cluster's operator can ask for a metric of the program, as for those of the client.
+// The cluster's operator can subscribe to a metric of the program, as to those of the client.
 func ExampleClient_RegisterMetric() {
 	_, _, c, end := connected(1, answerCluster)
 	defer end()

@@ -24,7 +24,7 @@ import (
 
 func clusterRequest() message.Request { return message.NewDescribeClusterRequest() }
 
-// answerCluster answers DescribeCluster and leaves the rest to the peer.
+// serveCluster handles DescribeCluster and leaves the rest to the peer.
 func answerCluster(r *wiretest.Request) message.Response {
 	if r.Key == wire.KeyDescribeCluster {
 		return new(message.DescribeClusterResponse)
@@ -121,7 +121,7 @@ func TestAllBrokersReplacedAreFoundThroughTheSeeds(t *testing.T) {
 		c, err := client.New(client.Cluster(peer), client.Jitter(1))
 		require.NoError(t, err)
 		defer c.Close()
-		for id, addr := range map[int32]string{1: "a:1", 2: "b:2"} { // the seeds stay, brokers answer at other names
+		for id, addr := range map[int32]string{1: "a:1", 2: "b:2"} { // the bootstrap servers stay, and the brokers get other names
 			peer.Move(id, addr)
 		}
 		seed := "broker-3:9092"

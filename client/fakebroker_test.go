@@ -129,7 +129,7 @@ func TestRealBrokerTakesEveryPassword(t *testing.T) {
 	})
 }
 
-// Nobody learns from an error which users there are.
+// An authentication error does not reveal whether the user exists.
 func TestWrongPasswordsAndUnknownUsersGetTheSameWords(t *testing.T) {
 	k := fakebroker.Start(t, fakebroker.Listen("127.0.0.1:0"), fakebroker.User("alice", "wonder"))
 	said := func(name string) string {

@@ -13,7 +13,7 @@ func (c *Client) Feature(name string) (level int16, epoch int64, ok bool) {
 	return f.Level(name), f.Epoch, true
 }
 
-// learnFeatures takes what a new connection was told.
+// learnFeatures stores the feature levels from a new connection, unless newer ones are known.
 func (c *Client) learnFeatures(news *machine.Features) {
 	if news == nil || news.Epoch < 0 {
 		return

@@ -41,7 +41,7 @@ func ExampleClient_Feature() {
 	// 1 true
 }
 
-// Brokers hear of a change one after the other: the newest picture counts, whoever was connected last.
+// Brokers learn of a change at different times. The highest epoch wins, whichever broker was connected last.
 func TestTheNewestPictureOfFeaturesCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c := start(t, 3, func(r *wiretest.Request) message.Response {

@@ -61,7 +61,7 @@ func FuzzFrameStream(f *testing.F) {
 			_, err = c.AwaitTopics(t.Context())
 			require.NoError(t, err)
 			replies := make(chan seam.Reply, n)
-			for i := range n { // a request that carries any bytes, and has them in its answer
+			for i := range n { // a request with arbitrary bytes, which its response echoes
 				req := &message.SaslAuthenticateRequest{AuthBytes: binary.BigEndian.AppendUint16(append([]byte(nil), body...), uint16(i))}
 				seam.Issue(c, 1, seam.Fetch, &seam.Call{Key: req.Key(), Append: req.AppendTo, Done: func(r seam.Reply) { replies <- r }})
 			}
@@ -76,9 +76,8 @@ func FuzzFrameStream(f *testing.F) {
 	})
 }
 
-// FuzzHostileBroker: whatever a broker answers, the client ends within its limits, with a typed error or a decoded
-// answer. The first byte says from which request on the fuzzer's bytes are sent, the second whether they get a frame
-// around them.
+// FuzzHostileBroker checks that any bytes from a broker give a typed error or a decoded response within the timeouts.
+// The first byte says from which request on the fuzzer's bytes are sent. The second says whether they are framed.
 func FuzzHostileBroker(f *testing.F) {
 	f.Add([]byte{0, 0, 0x15, 3, 3, 0, 2})
 	f.Add([]byte{0, 1, 0, 0, 0, 0, 0, 0})

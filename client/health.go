@@ -10,18 +10,18 @@ import (
 
 // Health is the state of a client, for a readiness probe.
 type Health struct {
-	OK          bool          // a broker answered now, metadata is not older than metadata.max.age.ms + default.api.timeout.ms, and there are no Problems
-	ClusterID   string        // empty before the first answer
+	OK          bool          // a broker responded, no Problems, and MetadataAge < metadata.max.age.ms + default.api.timeout.ms
+	ClusterID   string        // empty before the first metadata
 	Brokers     int           // in the metadata
 	Connected   []int32       // ids of brokers with at least one connection, sorted
 	Connections int           // up now, over all brokers and purposes
-	MetadataAge time.Duration // zero before the first answer
-	LastError   string        // of the newest attempt to get metadata; empty when it went well
+	MetadataAge time.Duration // zero before the first metadata
+	LastError   string        // of the latest metadata request; empty if it succeeded
 	Buffered    int64         // bytes held by producers
 	BudgetUsed  int64         // bytes of Config.MemoryBudget
 	TotalLag    int64         // over the partitions being consumed
-	RoundTrip   time.Duration // of the question asked now
-	Err         error         // of the question asked now
+	RoundTrip   time.Duration // of the request that Health sent
+	Err         error         // of the request that Health sent
 	Problems    []string      // what keeps consumers of this client from processing records; see consumer.Health
 }
 
@@ -30,14 +30,14 @@ type Health struct {
 func (c *Client) Health(ctx context.Context) Health {
 	began := time.Now()
 	req := message.NewMetadataRequest()
-	req.Topics = []message.MetadataRequestTopic{} // none, not all
+	req.Topics = []message.MetadataRequestTopic{} // empty means no topics; nil would mean all
 	_, err := c.Request(ctx, AnyBroker().Versions(1, 0), req)
 	now := time.Now()
 	h := Health{RoundTrip: now.Sub(began), Err: err}
 	for _, l := range c.allLinks() {
 		if up, _ := l.connected(); up {
 			h.Connections++
-			if id := l.id(); id >= 0 { // not a seed whose id is not known
+			if id := l.id(); id >= 0 { // skip bootstrap servers whose id is not known
 				h.Connected = append(h.Connected, id)
 			}
 		}
@@ -58,7 +58,7 @@ func (c *Client) Health(ctx context.Context) Health {
 		h.TotalLag += p.Lag
 	}
 	h.Problems = c.meter.Problems()
-	// An answer may be late by one refresh that is under way.
+	// APITimeout allows for a refresh that is in progress.
 	h.OK = err == nil && h.MetadataAge < c.cfg.MetadataMaxAge+c.cfg.APITimeout && len(h.Problems) == 0
 	return h
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// hintOf is the hint an error carries along, or one that needs nothing but the error.
+// hintOf returns the hint that err contains or implies, or "".
 func hintOf(err error) string {
 	var d *dialError
 	if errors.As(err, &d) && d.hint != "" {
@@ -48,7 +48,7 @@ func strangerHint(f *machine.FrameError) string {
 	return "this port does not speak Kafka: check host and port"
 }
 
-// wrongProtocol tells whether an attempt looks like TLS at a plaintext port, or the other way round.
+// wrongProtocol reports whether a failure looks like TLS to a plaintext port, or plaintext to a TLS port.
 func (c *Client) wrongProtocol(e *dialError) bool {
 	var record tls.RecordHeaderError
 	var frame *machine.FrameError
@@ -100,7 +100,8 @@ func (c *Client) dialHint(ctx context.Context, e *dialError, broker int32) strin
 // largeRequest is a size that every known service accepts, in bytes.
 const largeRequest = 1_000_000
 
-// sizeHint explains a hang-up while a large request was under way. A broker does not say that a request is too large.
+// sizeHint explains a connection that closed while a large request was in flight. Brokers close the connection without
+// an error if a request is too large.
 func sizeHint(calls []*door.Call, cause error) string {
 	size := 0
 	for _, call := range calls {
@@ -113,7 +114,8 @@ func sizeHint(calls []*door.Call, cause error) string {
 		"(socket.request.max.bytes; 1,046,528 at Azure Event Hubs): set producer.MaxRequestSize(1_000_000)", size)
 }
 
-// advertised says where an address came from. If that was metadata, the usual reason is the broker's configuration.
+// advertised returns the part of a hint that names the setting behind an address: bootstrap.servers or
+// advertised.listeners.
 func advertised(broker int32) string {
 	if broker < 0 {
 		return "; check bootstrap.servers"
@@ -131,8 +133,9 @@ func timeoutHint(stage string) string {
 	return "the port took the connection but does not answer as Kafka does: a stopped broker, a proxy without a broker, or another protocol"
 }
 
-// unmask finds out why the first answer takes long. An HTTP server waits for the end of a line, which Kafka's requests do not
-// have; if this is one, the connection ends. unmasked stops the search, and returns its result. It may be called again.
+// detectHTTP checks whether the port is an HTTP server, if the first response is slow. Such a server waits for a
+// newline, which Kafka requests lack. If it is one, reads on c fail. stopDetect ends the check and returns its result;
+// it may be called repeatedly.
 func (c *conn) unmask(ctx context.Context, seed bool) (unmasked func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	result := make(chan error, 1)
@@ -156,7 +159,7 @@ func (c *conn) unmask(ctx context.Context, seed bool) (unmasked func() error) {
 	return func() error { cancel(); return <-result }
 }
 
-// speaksHTTP sends an HTTP request on a new connection. It returns an error if the answer is HTTP.
+// speaksHTTP sends an HTTP request on a new connection. It returns an error if the response is HTTP.
 func (c *Client) speaksHTTP(ctx context.Context, addr string, seed bool) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

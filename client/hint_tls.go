@@ -38,7 +38,8 @@ func (c *Client) tlsHint(err error, now time.Time) string {
 	return ""
 }
 
-// refusedHint explains an alert of the broker. Brokers say little, so the client looks at its own certificate.
+// refusedHint explains a TLS alert from the broker. Alerts carry little detail, so the client examines its own
+// certificate.
 func (c *Client) refusedHint(alert string, now time.Time) string {
 	if strings.Contains(alert, "protocol version") || strings.Contains(alert, "handshake failure") {
 		return "broker and client have no version of TLS or no cipher suite in common (ssl.enabled.protocols, ssl.cipher.suites), or the broker wants a client certificate (ssl.keystore.*)"
@@ -69,7 +70,7 @@ func (c *Client) refusedHint(alert string, now time.Time) string {
 	return fmt.Sprintf("the broker does not accept the client certificate %s (%s): its trust store has to have the authority %s", subject(leaf), from, issuer(leaf))
 }
 
-// clock is added to the end of a certificate if that was not long ago: the clock may be wrong instead.
+// clockHint suggests checking the local clock if a certificate expired within the last day.
 func clock(end, now time.Time) string {
 	if now.Sub(end) > 24*time.Hour {
 		return ""
@@ -81,7 +82,7 @@ func thisClock(now time.Time) string {
 	return fmt.Sprintf("; this machine's clock says %s: is it right?", day(now))
 }
 
-// trusted says where the authorities come from.
+// trustSource names the setting that the trusted certificate authorities come from.
 func (c *Client) trusted() string {
 	switch {
 	case c.cfg.TLS != nil && c.cfg.TLS.RootCAs != nil:
@@ -94,7 +95,7 @@ func (c *Client) trusted() string {
 	return "those of this system"
 }
 
-// subject, issuer and namesOf are texts of a stranger: one line, not long.
+// subject, issuer and namesOf format untrusted fields of a certificate as one short line.
 func subject(cert *x509.Certificate) string {
 	if cert == nil {
 		return ""

@@ -74,8 +74,8 @@ func certificate(t *testing.T, host string) (cert tls.Certificate, certPEM, keyP
 	return cert, certPEM, keyPEM
 }
 
-// failure is the error of the first request to addr, which gives up at the second attempt: then what the first one said
-// is known to whoever waits.
+// failure returns the error of a request to addr. It stops at the second attempt, when the first one's error has
+// reached the caller.
 func failure(t *testing.T, addr string, opts ...client.Option) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -127,7 +127,7 @@ func TestPlaintextClientAtTLSPortSaysSo(t *testing.T) {
 	})
 }
 
-// Go's own server, among others, waits for a whole line before it answers.
+// Go's own HTTP server, among others, waits for a whole line before it responds.
 func TestPatientHTTPPortSaysSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		serve := func(nc net.Conn) {
@@ -167,7 +167,7 @@ func TestRefusedPortSaysSo(t *testing.T) {
 	held, err := net.Dial("tcp", listen(t, func(nc net.Conn) { io.Copy(io.Discard, nc) }))
 	require.NoError(t, err)
 	defer held.Close()
-	addr := held.LocalAddr().String() // nobody listens there, and nobody else can while the connection has it
+	addr := held.LocalAddr().String() // no listener is there, and the open connection keeps the port reserved
 	err = failure(t, addr)
 	require.ErrorContains(t, err, "nothing listens on that port")
 	require.ErrorContains(t, err, addr)
@@ -267,7 +267,7 @@ func TestTLSFromProperties(t *testing.T) {
 	require.ErrorContains(t, err, "client certificate")
 }
 
-// login answers SASL/PLAIN for one user.
+// login serves SASL/PLAIN for one user.
 func login(r *wiretest.Request) message.Response {
 	switch req := r.Body.(type) {
 	case *message.SaslHandshakeRequest:

@@ -8,40 +8,41 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// interest is why the client keeps metadata of a topic, and for how long. Requests may create a topic only while somebody
-// wants to use it: a deleted topic must not come back because a client once knew it.
+// interest holds the reasons why the client tracks a topic's metadata. A request may auto-create a topic only while a
+// caller needs it. Otherwise a deleted topic would come back because a client once used it.
 type interest struct {
 	holders int       // AddTopics without their RemoveTopics
-	waiting int       // AwaitTopics under way
-	until   time.Time // without holders: forgotten then
-	needed  time.Time // records wait for it, said a producer; holds until then
-	asked   time.Time // first answer about it; zero before
-	seen    bool      // it has existed
-	missing time.Time // since when it does not exist, lacks a leader or is denied; zero when it is complete
+	waiting int       // calls of AwaitTopics in progress
+	until   time.Time // when the topic is dropped, if it has no holders
+	needed  time.Time // until when records count as waiting for it (NeedTopics)
+	asked   time.Time // time of the first response about it; zero before
+	seen    bool      // it existed at some time
+	missing time.Time // since when it is absent, leaderless or unauthorized; zero if usable
 }
 
 const (
 	// idleTopic is how long a topic stays known after the last AwaitTopics (Kafka's metadata.max.idle.ms).
 	idleTopic = 5 * time.Minute
-	// creation is how long requests try to create a topic that somebody subscribed to.
+	// autoCreateWindow is how long requests try to auto-create a newly tracked topic.
 	creation = time.Minute
-	// needTime is how long NeedTopics holds. Producers repeat it.
+	// needTime is how long a call of NeedTopics lasts. Producers repeat the call.
 	needTime = 5 * time.Second
-	// urgent is how long a missing topic is asked for every second when nobody waits. Then the gaps grow.
+	// fastPollWindow is how long a missing topic is requested every second if no caller waits for it. After that the
+	// intervals grow.
 	urgent = 10 * time.Second
 )
 
-// mayCreate tells whether somebody wants to use the topic now, or has just subscribed to it.
+// mayCreate reports whether a caller needs the topic now, or has just begun to track it.
 func (i *interest) mayCreate(now time.Time) bool {
 	return i.waiting > 0 || now.Before(i.needed) || !i.seen && (i.asked.IsZero() || now.Sub(i.asked) < creation)
 }
 
-// hurry tells whether the client asks again soon while the topic is missing.
+// pollFast reports whether a missing topic should be requested again soon.
 func (i *interest) hurry(now time.Time) bool {
 	return i.waiting > 0 || now.Before(i.needed) || now.Sub(i.missing) < urgent
 }
 
-// interested returns the interest in a topic. A new one makes the client ask at once. The lock is held.
+// track returns the entry of a topic. A new entry triggers a refresh at once. The caller holds m.mu.
 func (m *metadata) interested(name string) *interest {
 	i := m.topics[name]
 	if i == nil {
@@ -52,7 +53,8 @@ func (m *metadata) interested(name string) *interest {
 	return i
 }
 
-// leave ends an interest that nobody shares any more. The lock is held.
+// untrack stops tracking a topic at until, or now if that is zero. It does nothing while the topic has holders or
+// waiters. The caller holds m.mu.
 func (m *metadata) leave(name string, until time.Time) {
 	if i := m.topics[name]; i != nil && i.holders <= 0 && i.waiting <= 0 {
 		if i.until = until; until.IsZero() {
@@ -61,13 +63,13 @@ func (m *metadata) leave(name string, until time.Time) {
 	}
 }
 
-// addTopics adds topics to those the client keeps track of and asks for them soon. It does not block. Names that are too
-// long to exist are left out.
+// addTopics makes the client track the metadata of topics, and requests it soon. It does not block. It ignores names
+// that are too long to be valid.
 func (c *Client) addTopics(names ...string) {
 	m := &c.meta
 	m.mu.Lock()
 	for _, name := range names {
-		if len(name) <= wire.MaxTopicName { // one longer name would spoil the request for all topics
+		if len(name) <= wire.MaxTopicName { // a longer name would make the whole request fail
 			m.interested(name).holders++
 		}
 	}
@@ -100,7 +102,7 @@ func (c *Client) needTopics(names ...string) {
 	}
 }
 
-// awaited begins or ends the interest of AwaitTopics. The lock is held.
+// beginWait tracks topics for a call of AwaitTopics. The caller holds m.mu, and calls end later without it.
 func (m *metadata) awaited(names []string) (end func(found bool)) {
 	for _, name := range names {
 		i := m.interested(name)
@@ -122,15 +124,15 @@ func (m *metadata) awaited(names []string) (end func(found bool)) {
 	}
 }
 
-// selection are the topics of one request.
+// selection is the list of topics for one Metadata request.
 type selection struct {
 	names   []string
-	partial bool // not all that the client keeps track of
+	partial bool // only some of the tracked topics
 	create  bool // the broker may create them
 }
 
-// choose picks the topics of the next request. A request that may create topics names only those that somebody wants to
-// use. The lock is held.
+// selectTopics picks the topics of the next Metadata request. A request that allows auto-creation names only the topics
+// that are needed now. The caller holds m.mu.
 func (m *metadata) choose(now time.Time, all bool) selection {
 	top := m.top.Load()
 	var known, missing, wanted []string
@@ -158,7 +160,8 @@ func (m *metadata) choose(now time.Time, all bool) selection {
 	return s
 }
 
-// judge notes what an answer says of the topics, and tells what is still to be asked. The lock is held.
+// recordResult updates the tracked topics after a response. It returns false if a missing topic should be requested
+// again soon. The caller holds m.mu.
 func (m *metadata) judge(now time.Time, top *Topology, s selection) (complete bool) {
 	for _, name := range s.names {
 		if i := m.topics[name]; i != nil && i.asked.IsZero() {
@@ -169,11 +172,11 @@ func (m *metadata) judge(now time.Time, top *Topology, s selection) (complete bo
 	for name, i := range m.topics {
 		t := top.Topic(name)
 		if i.seen = i.seen || t != nil && len(t.Partitions) > 0; i.asked.IsZero() {
-			continue // a request for it follows
+			continue // added during this request; the next one includes it
 		}
 		code, waitable := top.missing(name)
 		switch {
-		case code == errcode.None || !waitable && code != errcode.TopicAuthorizationFailed: // an operator may grant that
+		case code == errcode.None || !waitable && code != errcode.TopicAuthorizationFailed: // an ACL may be added later
 			i.missing = time.Time{}
 			continue
 		case i.missing.IsZero():
@@ -186,7 +189,7 @@ func (m *metadata) judge(now time.Time, top *Topology, s selection) (complete bo
 			}
 			continue
 		}
-		// Nobody waits: the gap is a tenth of the time that it has been missing.
+		// No caller waits, so poll at a tenth of the time for which the topic has been missing.
 		if next := now.Add(min(now.Sub(i.missing)/10, m.c.cfg.MetadataMaxAge)); m.again.IsZero() || next.Before(m.again) {
 			m.again = next
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// remove deletes a topic, and tells whether it is there an hour later.
+// remove deletes a topic, and reports whether it exists an hour later.
 func comesBack(t *testing.T, k *fakebroker.Cluster, topic string, meanwhile func()) bool {
 	other, err := client.New(client.Cluster(k), client.AutoCreateTopics(false))
 	require.NoError(t, err)
@@ -58,7 +58,7 @@ func TestMissingTopicIsAskedForEverMoreRarely(t *testing.T) {
 		time.Sleep(time.Hour)
 		require.LessOrEqual(t, len(peer.Requests(wire.KeyMetadata))-before, 13, "nobody is interested any more")
 
-		seam.AddTopics(c, "later") // by somebody who stays interested
+		seam.AddTopics(c, "later") // without RemoveTopics, so it stays tracked
 		before = len(peer.Requests(wire.KeyMetadata))
 		time.Sleep(time.Hour)
 		require.Less(t, len(peer.Requests(wire.KeyMetadata))-before, 100)

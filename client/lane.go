@@ -2,10 +2,9 @@ package client
 
 import "github.com/ottla-kafka/ottla/client/internal/door"
 
-// lane is a purpose of the caller's own: its calls share a connection with nobody else's. It is for requests that a
-// broker may hold back for long and that others must not wait behind, such as a group member's JoinGroup. base says what
-// it is like, for names and events. free closes the lane's connections when nothing is under way on them any more; calls
-// of a freed lane open new ones.
+// lane returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold for
+// long, such as JoinGroup, so that they delay no others. base names the lane in logs and events. free closes the lane's
+// connections once they are idle. A later call on the lane opens new ones.
 func (c *Client) lane(base door.Purpose) (lane door.Purpose, free func()) {
 	lane = door.Purpose(c.lanes.Add(1))<<door.LaneShift | base
 	return lane, func() {

@@ -10,7 +10,7 @@ type lifetime struct {
 	mu     sync.Mutex
 	n      int
 	closed bool
-	gone   chan struct{} // closed when closed and n is zero
+	gone   chan struct{} // closed when the last goroutine of a closed client ends
 }
 
 // start runs f in a goroutine, unless the client is closed.
@@ -38,7 +38,7 @@ func (l *lifetime) done() {
 	}
 }
 
-// close lets no further goroutine start. It tells whether this was the first call.
+// close prevents new goroutines from starting. It reports whether this was the first call.
 func (l *lifetime) close() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,14 +11,15 @@ import (
 )
 
 type linkKey struct {
-	broker  int32 // negative: a seed, see machine.SeedID
+	broker  int32 // negative for a bootstrap server; see machine.SeedID
 	purpose door.Purpose
 }
 
-// link is the way to one broker for one purpose. It outlives its connections: calls queue here while none is up,
-// and one goroutine (run) dials, writes and cleans up for as long as there is something to do. The goroutine
-// starts with a call that finds none and ends when the connection has gone and the queue is empty; Client.Close
-// ends it in any case. A second goroutine reads (conn.read) and ends with its connection.
+// link is the request queue for one broker and purpose. It outlives its connections: calls wait here while there is
+// none.
+//
+// One goroutine (run) connects, writes and cleans up. It starts with the first call, and ends when the connection has
+// closed and the queue is empty, or with Client.Close. Each connection has a second goroutine that reads (conn.read).
 //
 //	no goroutine --Issue--> connecting --up--> serving --idle, closed--> no goroutine
 //	                            |  ^               |
@@ -26,20 +27,20 @@ type linkKey struct {
 type link struct {
 	c       *Client
 	purpose door.Purpose
-	label   string // of purpose, for observers and the log
+	label   string // the purpose's name, for observers and the log
 	usage   atomic.Pointer[usage]
-	wake    chan struct{} // holds one token: "look again"
+	wake    chan struct{} // wakes the goroutine; capacity 1
 
 	mu       sync.Mutex
-	broker   int32 // changes once, when a seed's id becomes known
+	broker   int32 // changes once, when the id of a bootstrap server becomes known
 	queue    []*door.Call
 	spare    []*door.Call // the last queue, for reuse
 	inflight machine.Inflight[*door.Call]
 	conn     *conn // nil while none is up
 	running  bool  // the goroutine exists
 	closed   bool
-	retired  bool // to be closed when nothing is under way
-	moved    bool // conn leads to an address that the broker has left; it takes no more calls
+	retired  bool // close the connection once it is idle
+	moved    bool // the broker has a new address, so conn takes no more calls
 	muted    time.Time
 	retryAt  time.Time
 	failures int
@@ -52,7 +53,7 @@ func (c *Client) newLink(broker int32, p door.Purpose) *link {
 	return l
 }
 
-// signal makes the goroutine look again. It never blocks.
+// signal wakes the link's goroutine. It never blocks.
 func (l *link) signal() {
 	select {
 	case l.wake <- struct{}{}:
@@ -83,7 +84,7 @@ func (l *link) issue(call *door.Call) {
 	start := !l.running
 	if start {
 		l.running = l.c.life.start(l.run)
-		if !l.running { // closed between the two checks
+		if !l.running { // the client closed in the meantime
 			l.queue = l.queue[:len(l.queue)-1]
 		}
 	}
@@ -97,12 +98,12 @@ func (l *link) issue(call *door.Call) {
 	}
 }
 
-// refuse ends a call of which nothing was written.
+// refuse fails a call that was never written.
 func (l *link) refuse(call *door.Call, err error) {
 	l.finish(call, door.Reply{Err: l.callError(call, err, "")})
 }
 
-// finish runs Done and tells the observers. The link's lock is not held.
+// finish notifies the observers and calls Done. The caller must not hold l.mu.
 func (l *link) finish(call *door.Call, r door.Reply) {
 	if r.Err != nil {
 		l.c.traffic.requestErrors.Add(1)
@@ -124,7 +125,7 @@ func (l *link) id() int32 {
 	return l.broker
 }
 
-// callError is what the caller of one call gets to see.
+// callError wraps the error of a call in an OpError.
 func (l *link) callError(call *door.Call, err error, hint string) error {
 	return &OpError{Op: call.Key.String(), Broker: l.c.BrokerName(l.id()), Partition: -1, Attempts: 1, Hint: hint, Err: err}
 }
@@ -141,7 +142,7 @@ func (l *link) run() {
 	}
 }
 
-// hasWork tells the goroutine whether to go on; if not, it is already marked as gone.
+// hasWork reports whether the link's goroutine should continue. If not, it clears l.running and fails any queued calls.
 func (l *link) hasWork() bool {
 	l.mu.Lock()
 	if !l.closed && l.c.ctx.Err() == nil && len(l.queue) > 0 {
@@ -158,7 +159,7 @@ func (l *link) hasWork() bool {
 	return false
 }
 
-// expireQueued fails the queued calls whose time has come and gives the next deadline, zero for none.
+// expireQueued fails the queued calls that have timed out. It returns the next deadline, or zero.
 func (l *link) expireQueued(now time.Time) time.Time {
 	var next time.Time
 	var late []*door.Call
@@ -190,7 +191,7 @@ func (l *link) expireQueued(now time.Time) time.Time {
 	return next
 }
 
-// failQueued ends everything that waits, in order.
+// failQueued fails all queued calls, in order.
 func (l *link) failQueued(err error, hint string) {
 	l.mu.Lock()
 	calls := l.queue
@@ -201,16 +202,17 @@ func (l *link) failQueued(err error, hint string) {
 	}
 }
 
-// maxExcuse bounds how much longer a call may take because of one throttle.
+// maxThrottleExtension limits how much one throttle extends the timeout of a call.
 const maxExcuse = 5 * time.Minute
 
-// throttleLeft is the time that a call gets on top of its limit because the link is muted. The lock is held.
+// throttleLeft returns how long the link stays muted. Timeouts of calls are extended by that much. The caller holds
+// l.mu.
 func (l *link) throttleLeft(now time.Time) time.Duration {
 	return min(max(l.muted.Sub(now), 0), maxExcuse)
 }
 
-// mute holds writing back for d (KIP-219). The broker reads nothing meanwhile. So calls that wait, calls that are
-// written and a write that blocks all get as much more time.
+// mute stops writing for d (KIP-219). The broker reads nothing during that time, so the timeouts of queued calls, of
+// calls in flight and of a blocked write are all extended.
 func (l *link) mute(now time.Time, d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -231,7 +233,7 @@ func (l *link) mute(now time.Time, d time.Duration) {
 	l.signal()
 }
 
-// close ends the link for good; the goroutine sees to what is under way.
+// close closes the link permanently. Its goroutine fails the remaining calls.
 func (l *link) close() {
 	l.mu.Lock()
 	l.closed = true
@@ -243,7 +245,7 @@ func (l *link) close() {
 	l.signal()
 }
 
-// retire closes the connection as soon as nothing is under way; the link may be used again afterwards.
+// retire closes the connection as soon as it is idle. The link can still be used afterwards.
 func (l *link) retire() {
 	l.mu.Lock()
 	l.retired = true
@@ -251,14 +253,14 @@ func (l *link) retire() {
 	l.signal()
 }
 
-// connected tells whether a connection is up, and how many calls are under way.
+// connected reports whether the link has a connection, and how many calls are queued or in flight.
 func (l *link) connected() (up bool, load int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.conn != nil, len(l.queue) + l.inflight.Len()
 }
 
-// resting tells whether the link waits for its back-off after a failure.
+// inBackoff reports whether the link is waiting to reconnect after a failure.
 func (l *link) resting(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -53,7 +53,7 @@ func TestDialOfAnAddressThatTheBrokerHasLeftEnds(t *testing.T) {
 		var cluster atomic.Pointer[wiretest.Peer]
 		peer, c := start(t, 2, nil, client.Seeds("broker-1:9092"),
 			client.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
-				if addr == "broker-2:9092" { // nothing answers there
+				if addr == "broker-2:9092" { // this address never responds
 					<-ctx.Done()
 					return nil, ctx.Err()
 				}

@@ -15,8 +15,8 @@ type dialed struct {
 	err  error
 }
 
-// connect waits for the back-off, then dials, and keeps an eye on the deadlines of the calls that wait. It gives
-// nil when it failed (the queue has been failed too) or the client was closed.
+// connect waits for the reconnect back-off and then dials. Meanwhile it fails queued calls that time out. It returns
+// nil if the dial failed, which also fails the queue, if no call is left, or if the client closed.
 func (l *link) connect() *conn {
 	ctx, cancel := context.WithCancelCause(l.c.ctx)
 	defer cancel(nil)
@@ -24,7 +24,7 @@ func (l *link) connect() *conn {
 	defer timer.Stop()
 	var result chan dialed       // nil until dialling has begun
 	var target string            // the address that is being dialled
-	var began, overdue time.Time // overdue is when a dial without an outcome is worth a warning; zero when it had one
+	var began, overdue time.Time // overdue is when to warn of a slow dial; zero after the warning
 	for {
 		now := time.Now()
 		next := l.expireQueued(now)
@@ -33,7 +33,7 @@ func (l *link) connect() *conn {
 		l.mu.Unlock()
 		if result == nil {
 			if idle {
-				return nil // nobody waits any more: no reason to dial
+				return nil // all queued calls have expired
 			}
 			if !retryAt.After(now) {
 				began, overdue, result = now, now.Add(patience), make(chan dialed, 1)
@@ -63,12 +63,12 @@ func (l *link) connect() *conn {
 			switch addr, err := l.c.addrOf(l.id()); {
 			case result == nil:
 			case err != nil:
-				cancel(err) // the broker has left the cluster, and the calls that wait can go to others
+				cancel(err) // the broker has left the cluster; fail its calls so that they go to others
 			case addr != target:
 				cancel(errMoved)
 			}
 		case <-l.c.ctx.Done():
-			if result != nil { // the dial ends with ctx; its connection must not be left over
+			if result != nil { // ctx cancels the dial; close the connection if it succeeded anyway
 				if d := <-result; d.conn != nil {
 					d.conn.nc.Close()
 				}
@@ -78,7 +78,7 @@ func (l *link) connect() *conn {
 	}
 }
 
-// startDial dials in a goroutine of its own, which ends by its own limit or with ctx.
+// startDial dials on a new goroutine, which ends with ctx or after socket.connection.setup.timeout.ms.
 func (l *link) startDial(ctx context.Context, failures int, result chan<- dialed) {
 	setup := machine.Backoff{First: l.c.cfg.SetupTimeout, Most: l.c.cfg.SetupTimeoutMax}
 	limit := setup.Exact(failures + 1)
@@ -122,13 +122,13 @@ func (l *link) dialEnded(d dialed, began time.Time) *conn {
 	case errors.Is(d.err, errcode.RebootstrapRequired):
 		l.c.meta.restart()
 	case id >= 0:
-		l.c.RefreshMetadata() // it may be somewhere else by now
+		l.c.RefreshMetadata() // the broker may have a new address
 	}
 	l.failQueued(d.err, hint)
 	return nil
 }
 
-// errNoAnswer is the state of an attempt that takes long.
+// errStillConnecting stands in the warning about a slow dial.
 var errNoAnswer = fmt.Errorf("%w: no answer yet", ErrTimeout)
 
 func (l *link) cannotConnect(began time.Time, err error, hint string) {

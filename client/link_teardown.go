@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// tearDown ends a connection: it waits for both halves to stop, then fails what was under way, oldest first. Only
-// then are the calls' buffers free, because only then no socket can read them.
+// tearDown closes a connection, waits for its reader to stop, and then fails the calls in flight, oldest first. Only
+// then is it certain that the socket no longer reads their buffers.
 //
-// What was queued but not written is failed behind it, so that a caller who tries again sees his calls in their
-// order. When nothing was under way the queue stays: the next connection writes it, in order all the same.
+// Queued calls fail after them, so that a caller who retries keeps its order. After an orderly close with nothing in
+// flight, the queue is kept for the next connection.
 func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 	c.nc.Close()
 	l.mu.Lock()
@@ -34,7 +34,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 
 	l.mu.Lock()
 	if c.readErr != nil && errors.Is(cause, net.ErrClosed) {
-		cause = c.readErr // the reader closed the socket under the writer and knows why
+		cause = c.readErr // the write failed because the reader closed the socket; use the reader's error
 	}
 	l.conn = nil
 	var calls []*door.Call
@@ -58,7 +58,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 		cause = ErrClosed
 	}
 	hint := cmp.Or(sizeHint(calls, cause), l.endHint(c, cause))
-	if !normal && !closed && c.answers == 0 && hangUp(cause) { // connecting was of no use
+	if !normal && !closed && c.answers == 0 && hangUp(cause) { // no request succeeded, so count it as a failure to connect
 		l.cannotConnect(now, cause, hint)
 	}
 	for _, call := range calls {
@@ -74,7 +74,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 	}
 }
 
-// endError is the cause as one call sees it.
+// endError returns the error for one call of a connection that closed with cause.
 func endError(cause error, timedOut bool) error {
 	switch {
 	case errors.Is(cause, ErrClosed):
@@ -82,13 +82,13 @@ func endError(cause error, timedOut bool) error {
 	case timedOut:
 		return cause
 	case errors.Is(cause, ErrTimeout):
-		// Not this call's own time-out: the connection was given up for another's.
+		// Another call timed out, and that closed the connection.
 		return fmt.Errorf("%w because of another request: %v", ErrDisconnected, cause)
 	}
 	return fmt.Errorf("%w: %w", ErrDisconnected, cause)
 }
 
-// isOrderly tells whether we ended the connection, and for no fault of the broker's.
+// isOrderly reports whether the client closed the connection deliberately, without a failure.
 func isOrderly(err error) bool {
 	for _, orderly := range []error{errIdle, errExpired, errRetired, errMoved, ErrClosed} {
 		if errors.Is(err, orderly) {
@@ -98,7 +98,7 @@ func isOrderly(err error) bool {
 	return false
 }
 
-// hangUp tells whether the other side ended the connection, as brokers do with idle ones.
+// hangUp reports whether the peer closed the connection, as brokers do with idle ones.
 func hangUp(err error) bool {
 	for _, e := range []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe} {
 		if errors.Is(err, e) {
@@ -121,7 +121,7 @@ func (l *link) report(c *conn, broker int32, cause error, normal bool) {
 	}
 }
 
-// endHint explains the ends that a wrong configuration brings.
+// endHint returns a hint if the way in which a connection closed suggests a wrong configuration.
 func (l *link) endHint(c *conn, cause error) string {
 	if hint := hintOf(cause); hint != "" {
 		return hint
@@ -135,7 +135,8 @@ func (l *link) endHint(c *conn, cause error) string {
 	return ""
 }
 
-// hungUpHint explains the end of a connection at its first request. The mechanisms are those of the port, if they are known.
+// hungUpHint explains why a broker closed the connection at the first request. mechanisms are the SASL mechanisms of
+// the port, if known.
 func (c *Client) hungUpHint(mechanisms []string) string {
 	switch {
 	case !c.cfg.Security.UsesSASL():

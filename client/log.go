@@ -5,7 +5,7 @@ import (
 	"log/slog"
 )
 
-// warnings passes on what is at least a warning. It is used when no logger is set.
+// warnings is a log handler that drops records below the warning level. It is used when no logger is set.
 type warnings struct{ to slog.Handler }
 
 func (w warnings) Enabled(ctx context.Context, level slog.Level) bool {

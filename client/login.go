@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// login is one login on one connection: it asks the mechanism for what machine.Handshake sends.
+// login is one SASL authentication on one connection. It gets the tokens for machine.Handshake from the mechanism.
 type login struct {
 	mechanism sasl.Mechanism
 	peer      sasl.Peer
@@ -38,7 +38,7 @@ func (l *login) begin(ctx context.Context) (err error) {
 	return nil
 }
 
-// user is the name that the login is for; empty if the mechanism does not tell.
+// user returns the name of the authenticating user, or "" if the mechanism does not expose it.
 func (l *login) user() string {
 	if s, ok := l.session.(interface{ User() string }); ok {
 		return s.User()
@@ -46,7 +46,7 @@ func (l *login) user() string {
 	return ""
 }
 
-// next answers the broker. done means that the login is complete.
+// next returns the token that follows the broker's challenge. done means that authentication is complete.
 func (l *login) next(ctx context.Context, answer []byte) (token []byte, done bool, err error) {
 	if l.session == nil {
 		if err := l.begin(ctx); err != nil {
@@ -59,10 +59,11 @@ func (l *login) next(ctx context.Context, answer []byte) (token []byte, done boo
 	return token, done, nil
 }
 
-// refused makes the error of a login that the broker refused. Sessions of sasl.Bearer put the broker's text into words.
+// refused builds the error for an authentication that the broker rejected. A session may explain the broker's message,
+// as those of sasl.Bearer do.
 //
-// If a login of this client has worked before, the refusal is temporary: a new password may be on its way, or the broker may be
-// unable to reach its store of users.
+// If this client has authenticated before, the failure counts as temporary. A new password may be on its way, or the
+// broker may be unable to reach its credential store.
 func (l *login) refused(e *machine.LoginError, encrypted, workedBefore bool) error {
 	if strings.Contains(e.Text, tooManyConnects) {
 		e.Text = oneLine(e.Text, 300)
@@ -90,7 +91,8 @@ func (l *login) refused(e *machine.LoginError, encrypted, workedBefore bool) err
 	return &loginError{e, hint, workedBefore}
 }
 
-// tooManyConnects is in the refusal of Amazon MSK when logins come too fast. The error code is that of a wrong password.
+// tooManyConnects is in the error message of Amazon MSK when it limits the connection rate. The error code is the same
+// as for a wrong password.
 const tooManyConnects = "Too many connects"
 
 // oneLine makes a broker's text fit for a log: one line, no control characters, at most so many characters.
@@ -108,17 +110,18 @@ func oneLine(text string, most int) string {
 	return text
 }
 
-// loginError is a login that failed. It matches ErrAuth.
+// loginError is a failed authentication. It matches ErrAuth.
 type loginError struct {
 	err       error
 	hint      string // what to do; empty if err says it
-	temporary bool   // the next login may work
+	temporary bool   // a later attempt may succeed
 }
 
 func (e *loginError) Error() string   { return e.err.Error() }
 func (e *loginError) Unwrap() []error { return []error{ErrAuth, e.err} }
 
-// credentialsError is a login that did not begin: the program's function returned no credentials. It may the next time.
+// credentialsError means that the program's credentials function failed, so authentication did not start. It is
+// retriable.
 type credentialsError struct {
 	mechanism string
 	err       error
@@ -129,13 +132,13 @@ func (e *credentialsError) Error() string {
 }
 func (e *credentialsError) Unwrap() error { return e.err }
 
-// mechanisms are those of package sasl by Kafka's names.
+// mechanisms maps Kafka's names of SASL mechanisms to the Go functions, for hints.
 var mechanisms = []struct{ name, function string }{
 	{"PLAIN", "sasl.Plain"}, {"SCRAM-SHA-256", "sasl.SCRAM256"}, {"SCRAM-SHA-512", "sasl.SCRAM512"}, {"OAUTHBEARER", "sasl.Bearer"},
 	{"GSSAPI", "gssapi.New"},
 }
 
-// loginHint says what to do about a refusal.
+// loginHint says what to do about a rejected authentication.
 func loginHint(e *machine.LoginError, user string) string {
 	switch e.Code {
 	case errcode.UnsupportedSaslMechanism:

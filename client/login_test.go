@@ -98,7 +98,7 @@ func (d *doorman) answer(r *wiretest.Request) message.Response {
 	return answerCluster(r)
 }
 
-// login takes one token and gives the answer, and the end of a session if the mechanism knows one.
+// login handles one token. It returns the response, and the session's expiry if the mechanism has one.
 func (v *visitor) login(token string) (answer string, ends time.Time, err error) {
 	if v.mechanism == "OAUTHBEARER" {
 		if v.refused {

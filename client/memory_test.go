@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// TestCallGivesTheMemoryOfItsAnswer: it is asked for answers that are not small and not larger than it said.
+// Call.Memory is used only for responses that are large and within Call.MaxResponse.
 func TestCallGivesTheMemoryOfItsAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		size := 0

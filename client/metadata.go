@@ -9,27 +9,27 @@ import (
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
-// metadata keeps the topology up to date. Its goroutine is started by the first wish and stopped by Close; it
-// does what machine.Refresh says is due, one round at a time, and calls the subscribers.
+// metadata keeps the topology up to date. Its goroutine starts when metadata is first needed, and stops with Close. It
+// runs one round of requests at a time, when machine.Refresh says so, and calls the subscribers.
 type metadata struct {
 	c    *Client
 	top  atomic.Pointer[Topology]
-	wake chan struct{} // holds one token
+	wake chan struct{} // wakes the goroutine; capacity 1
 
 	mu      sync.Mutex
 	refresh machine.Refresh
 	topics  map[string]*interest
-	again   time.Time // when to ask again for topics that are missing and that nobody waits for; zero for never
-	full    bool      // the next attempt asks for all topics
+	again   time.Time // when to poll for missing topics that no caller waits for; zero for never
+	full    bool      // the next request names all tracked topics
 	running bool
 	subs    []*subscription
 	changed chan struct{}  // closed at the next change or failure
-	lastErr error          // of the newest attempt; nil after a good one
-	source  int32          // who gave the newest answer
-	failed  int            // attempts that failed so far
+	lastErr error          // of the latest round; nil if it succeeded
+	source  int32          // the broker that sent the latest response
+	failed  int            // number of failed rounds
 	cluster string         // the pinned cluster id
-	seen    map[int32]bool // ids of brokers that any answer has named
-	failing time.Time      // since when every seed's name fails to resolve
+	seen    map[int32]bool // ids of all brokers that metadata has ever listed
+	failing time.Time      // since when no bootstrap server's name has resolved
 }
 
 type subscription struct {
@@ -57,7 +57,7 @@ func (m *metadata) init(c *Client) {
 	}
 }
 
-// Topology returns the newest picture of the cluster. Before the first answer it is empty, not nil.
+// Topology returns the latest metadata of the cluster. Before the first response it is empty, not nil.
 func (c *Client) Topology() *Topology { return c.meta.top.Load() }
 
 // RefreshMetadata makes the client ask for new metadata soon. It does not block.
@@ -70,9 +70,8 @@ func (c *Client) RefreshMetadata() {
 	m.kick()
 }
 
-// onTopology calls f with the present topology if there is one and then after each change, in order, from one
-// goroutine; of changes that follow each other closely it may see only the newest. f must not block. stop ends
-// it; a call under way may still finish afterwards.
+// onTopology calls f with the current topology, if there is one, and then after each change. The calls come in order,
+// from one goroutine, and may skip versions. f must not block. A call in progress may finish after stop returns.
 func (c *Client) onTopology(f func(*Topology)) (stop func()) {
 	s := &subscription{f: f}
 	m := &c.meta
@@ -93,8 +92,8 @@ func (c *Client) onTopology(f func(*Topology)) (stop func()) {
 	}
 }
 
-// learnLeaders takes the hints of a produce or fetch response (KIP-951): leaders and epochs of partitions, and where
-// those leaders are. Older epochs than the known ones are ignored.
+// learnLeaders applies the new leaders that a Produce or Fetch response names (KIP-951). endpoints are their addresses.
+// It ignores leader epochs that are not newer than the known ones.
 func (c *Client) learnLeaders(hints []door.LeaderHint, endpoints []Node) {
 	m := &c.meta
 	m.mu.Lock()
@@ -111,14 +110,14 @@ func (c *Client) learnLeaders(hints []door.LeaderHint, endpoints []Node) {
 	}
 }
 
-// observe tells the observers of a topology. The lock is not held.
+// observe notifies the observers of a new topology. The caller must not hold m.mu.
 func (m *metadata) observe(e MetadataEvent) {
 	for _, o := range m.c.cfg.Observers {
 		o.MetadataChanged(e)
 	}
 }
 
-// restart gives up what is known of the cluster: a broker said REBOOTSTRAP_REQUIRED.
+// restart makes the client go back to the bootstrap servers, after REBOOTSTRAP_REQUIRED.
 func (m *metadata) restart() {
 	m.mu.Lock()
 	m.full = true
@@ -127,17 +126,17 @@ func (m *metadata) restart() {
 	m.kick()
 }
 
-// publish makes a topology the present one and wakes who waits. The lock is held.
+// publish stores a new topology and wakes the callers that wait for one. The caller holds m.mu.
 func (m *metadata) publish(top *Topology) {
 	m.top.Store(top)
 	m.remember(top)
 	m.announce()
 }
 
-// maxSeen bounds what is remembered of brokers; beyond it the memory starts anew.
+// maxSeen bounds metadata.seen, which is cleared when it is full.
 const maxSeen = 10_000
 
-// remember notes the brokers of a topology. The lock is held.
+// recordBrokers adds the brokers of a topology to m.seen. The caller holds m.mu.
 func (m *metadata) remember(top *Topology) {
 	if len(m.seen)+len(top.Brokers) > maxSeen {
 		clear(m.seen)
@@ -147,7 +146,7 @@ func (m *metadata) remember(top *Topology) {
 	}
 }
 
-// hasSeen tells whether any answer has named a broker.
+// hasSeen reports whether metadata has ever listed a broker.
 func (m *metadata) hasSeen(id int32) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -159,7 +158,7 @@ func (m *metadata) announce() {
 	m.changed = make(chan struct{})
 }
 
-// kick starts the goroutine or makes it look again.
+// kick starts or wakes the metadata goroutine.
 func (m *metadata) kick() {
 	m.mu.Lock()
 	start := !m.running
@@ -175,7 +174,7 @@ func (m *metadata) kick() {
 	}
 }
 
-// run is the goroutine. At most one round is under way.
+// run is the metadata goroutine. At most one round is in progress.
 func (m *metadata) run() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -191,7 +190,7 @@ func (m *metadata) run() {
 		if current == nil && m.refresh.IsDue(now) {
 			current = m.begin(now)
 		}
-		due := m.refresh.Due() // zero while a round is under way
+		due := m.refresh.Due() // zero while a round is in progress
 		if !m.again.IsZero() && m.again.Before(due) {
 			due = m.again
 		}
@@ -211,7 +210,7 @@ func (m *metadata) run() {
 			current = m.answered(current, a)
 		case <-m.c.closing():
 			m.mu.Lock()
-			m.announce() // whoever waits finds the client closed
+			m.announce() // wake the waiters, so that they see that the client is closed
 			m.mu.Unlock()
 			return
 		}

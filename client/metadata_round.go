@@ -14,19 +14,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// round is one attempt to get metadata: candidates are asked one after the other until one answers.
+// round is one attempt to get metadata. It tries one broker after the other until one responds.
 type round struct {
 	machine.Round
 	selection
-	answers chan metaAnswer // has room for all candidates
+	answers chan metaAnswer // buffered for all candidates, so Done never blocks
 	began   time.Time
 	errs    []error
 }
 
-// partialFrom is the number of topics from which a wish for new ones asks for those alone.
+// partialFrom is the number of tracked topics from which a refresh for new or missing topics requests only those.
 const partialFrom = 16
 
-// begin opens a round. The lock is held.
+// begin starts a round: it selects the topics and orders the brokers to try. The caller holds m.mu.
 func (m *metadata) begin(now time.Time) *round {
 	c := m.c
 	startOver := m.refresh.StartOver(now)
@@ -35,7 +35,7 @@ func (m *metadata) begin(now time.Time) *round {
 	}
 	r := &round{began: now}
 	if !m.refresh.Wanted() {
-		m.full = true // what is due by age is due for all topics
+		m.full = true // a refresh for metadata.max.age.ms covers all topics
 	}
 	r.selection = m.choose(now, m.full || startOver)
 	m.full = false
@@ -47,7 +47,8 @@ func (m *metadata) begin(now time.Time) *round {
 		at[n.Addr()] = true
 	}
 	for i, addr := range c.cfg.Seeds {
-		// A seed that is a known broker's address is that broker: it has been asked, and has its back-off.
+		// Skip a bootstrap server that has a known broker's address. That broker is already a candidate, with its own
+		// back-off.
 		if startOver || !at[addr] {
 			seeds = append(seeds, machine.SeedID(i))
 		}
@@ -55,7 +56,7 @@ func (m *metadata) begin(now time.Time) *round {
 	brokers := machine.Brokers{Known: known, Connected: c.metadataConnections(), Silent: c.silentBrokers(), Seeds: seeds}
 	if m.refresh.Doubts() {
 		brokers.Doubted = []int32{m.source}
-		if m.source < 0 { // a seed, whose connection has the broker's id by now
+		if m.source < 0 { // a bootstrap server, whose link has got the broker's id since
 			brokers.Doubted = brokers.Connected
 		}
 	}
@@ -65,7 +66,7 @@ func (m *metadata) begin(now time.Time) *round {
 	return r
 }
 
-// silentBrokers have a connection that has timed out and is not up again.
+// timedOutBrokers returns the brokers with a connection that timed out and has not been restored.
 func (c *Client) silentBrokers() (ids []int32) {
 	for _, l := range c.allLinks() {
 		l.mu.Lock()
@@ -77,7 +78,7 @@ func (c *Client) silentBrokers() (ids []int32) {
 	return ids
 }
 
-// metadataConnections are the brokers a metadata connection is open to, in order.
+// metadataConnections returns the sorted ids of the brokers with an open metadata connection.
 func (c *Client) metadataConnections() []int32 {
 	var out []int32
 	for _, l := range c.allLinks() {
@@ -92,7 +93,7 @@ func (c *Client) metadataConnections() []int32 {
 	return out
 }
 
-// ask sends the request to the next candidate, if that is due.
+// sendNext sends the Metadata request to the round's next candidate, if that is due.
 func (m *metadata) ask(now time.Time, r *round) {
 	broker, due := r.Next(now, func(id int32) bool {
 		l := m.c.existing(id, door.Metadata)
@@ -105,11 +106,11 @@ func (m *metadata) ask(now time.Time, r *round) {
 	call := &door.Call{Key: wire.KeyMetadata, MinVersion: 1}
 	call.Append = func(dst []byte, version int16) ([]byte, error) {
 		req := message.NewMetadataRequest()
-		req.Topics = make([]message.MetadataRequestTopic, len(topics)) // empty and not nil: no topics, not all
+		req.Topics = make([]message.MetadataRequestTopic, len(topics)) // not nil even if empty, because nil means all topics
 		for i := range topics {
 			req.Topics[i].Name = &topics[i]
 		}
-		// Before version 4 the broker creates topics as it likes, and there is no field to ask it not to.
+		// Before version 4 a request cannot forbid auto-creation.
 		req.AllowAutoTopicCreation = create || version < 4
 		return req.AppendTo(dst, version)
 	}
@@ -117,7 +118,8 @@ func (m *metadata) ask(now time.Time, r *round) {
 	m.c.issue(broker, door.Metadata, call)
 }
 
-// answered takes the answer of one candidate. It gives the round back if that goes on.
+// handleResult handles the response or failure of one candidate. It returns r if the round continues, and nil if it has
+// ended.
 func (m *metadata) answered(r *round, a metaAnswer) *round {
 	err := a.reply.Err
 	if err == nil {
@@ -136,7 +138,7 @@ func (m *metadata) answered(r *round, a metaAnswer) *round {
 	return r.endedBy(roundError(r.errs), m)
 }
 
-// endedBy closes a round that failed.
+// endedBy records that the round failed with err. It returns nil.
 func (r *round) endedBy(err error, m *metadata) *round {
 	now := time.Now()
 	m.mu.Lock()
@@ -149,8 +151,8 @@ func (r *round) endedBy(err error, m *metadata) *round {
 	return nil
 }
 
-// roundError is what a round is said to have failed with: a refused login, which the next broker will refuse too;
-// else what may pass, if anything may; else the first error.
+// roundError picks the error that represents a failed round. An authentication failure comes first, because the other
+// brokers will fail in the same way. Next is the last retriable error, and then the first error.
 func roundError(errs []error) error {
 	for _, err := range errs {
 		if errors.Is(err, ErrAuth) {
@@ -165,13 +167,15 @@ func roundError(errs []error) error {
 	return errs[0]
 }
 
-// errUnresolved makes a seed whose name does not exist final after bootstrap.resolve.timeout.ms.
+// errUnresolved is the non-retriable error for bootstrap servers whose names have not resolved within
+// bootstrap.resolve.timeout.ms.
 type errUnresolved struct{ err error }
 
 func (e *errUnresolved) Error() string { return e.err.Error() }
 func (e *errUnresolved) Unwrap() error { return e.err }
 
-// unresolved marks an error about names of seeds as final when it has lasted for too long. The lock is held.
+// unresolved wraps a DNS error in errUnresolved once it has lasted for bootstrap.resolve.timeout.ms. The caller holds
+// m.mu.
 func (m *metadata) unresolved(now time.Time, err error) error {
 	var dns *net.DNSError
 	if !errors.As(err, &dns) || !dns.IsNotFound || len(m.top.Load().Brokers) > 0 {
@@ -187,7 +191,7 @@ func (m *metadata) unresolved(now time.Time, err error) error {
 	return err
 }
 
-// take makes the topology that follows from an answer.
+// applyResponse decodes a Metadata response and publishes the new topology.
 func (m *metadata) take(r *round, a metaAnswer) error {
 	var resp message.MetadataResponse
 	if err := resp.ReadFrom(wire.NewReader(a.reply.Body), a.reply.Version); err != nil {
@@ -234,8 +238,8 @@ func (m *metadata) failure(broker int32, err error, hint string) error {
 	return &OpError{Op: "Metadata", Broker: m.c.BrokerName(broker), Partition: -1, Attempts: 1, Hint: hint, Err: err}
 }
 
-// checkCluster pins the first cluster id that is seen, and refuses any other: an address that was given to a
-// broker of another cluster must not lead records there. The lock is held.
+// checkCluster pins the first cluster id that it sees, and rejects any other. An address may be reassigned to a broker
+// of another cluster, and records must not go there. The caller holds m.mu.
 func (m *metadata) checkCluster(broker int32, id *string) error {
 	if !m.c.cfg.CheckCluster || id == nil {
 		return nil

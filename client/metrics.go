@@ -7,46 +7,47 @@ import (
 	"time"
 )
 
-// Metrics has the numbers of a client and of everything on it. The fields up to Blocked count since the client was made. Those
-// from Connections on are the present values. Latencies cover the whole life of the client.
+// Metrics has the metrics of a client and of its producers and consumers. The fields up to ThrottledBy are totals since
+// the client was created. Those from Connections on are current values. Latencies cover the whole life of the client.
 //
-// This package depends on no metrics library. The modules client/promkafka and client/otelkafka are adapters for Prometheus and
-// OpenTelemetry. With another library, read Metrics when it collects its values. These are OpenTelemetry's names:
+// This package depends on no metrics library. The modules client/promkafka and client/otelkafka are adapters for
+// Prometheus and OpenTelemetry. With another library, read Metrics when it collects its values. These are
+// OpenTelemetry's names:
 //
 //	messaging.client.sent.messages       SentRecords + SendErrors, the latter with error.type
 //	messaging.client.consumed.messages   FetchedRecords
 //	messaging.client.operation.duration  SendLatency, FetchLatency, CommitLatency
 type Metrics struct {
 	SentRecords int64        // acknowledged records
-	SentBytes   int64        // bytes of produce requests' batches, compressed, acknowledged
-	SendErrors  int64        // records whose final verdict was an error
-	SendRetries int64        // batches sent again
-	SendLatency LatencyStats // of produce requests, from the write to the answer
+	SentBytes   int64        // bytes of acknowledged batches, after compression
+	SendErrors  int64        // records that failed after all retries
+	SendRetries int64        // records sent again, counted for each retry
+	SendLatency LatencyStats // of Produce requests, from the write to the response
 
 	FetchedRecords int64
 	FetchedBytes   int64        // bytes of batches, compressed
-	FetchErrors    int64        // of partitions: what stopped one or had it asked again
+	FetchErrors    int64        // partition errors in Fetch responses, retriable or not
 	FetchLatency   LatencyStats // of fetch requests, the broker's wait for data included
 	RecordRetries  int64        // records that a handler of consumer.Run failed to process and got again
 	DeadLetters    int64        // records that consumer.Run wrote to a dead-letter topic
 
 	Rebalances         int64        // finished, of all group members on this client
 	RebalancesLastHour int64        // of them, within the last 60 minutes: the rate
-	RebalanceTime      LatencyStats // from the moment a member had to join (again) to its assignment
-	Commits            int64        // offset commits that the coordinator took
-	CommitErrors       int64        // offset commits whose final verdict was an error
+	RebalanceTime      LatencyStats // from the moment a member had to rejoin until it had its assignment
+	Commits            int64        // successful offset commits
+	CommitErrors       int64        // offset commits that failed after all retries
 	CommitLatency      LatencyStats // of commits that succeeded, retries included
 
 	Requests        int64         // written, every kind
-	RequestErrors   int64         // attempts that ended without an answer
+	RequestErrors   int64         // attempts that ended without a response
 	RequestRetries  int64         // further attempts by Client.Request
 	BytesOut        int64         // on all sockets, headers included
 	BytesIn         int64         // likewise
-	Dials           int64         // attempts to connect that ended
-	DialErrors      int64         // of them, failed: refused, late, not Kafka, not logged in
-	MetadataUpdates int64         // answers taken
-	Throttled       time.Duration // asked for by brokers, in all
-	Blocked         time.Duration // spent by submitters waiting for buffer memory
+	Dials           int64         // finished attempts to connect
+	DialErrors      int64         // of those, the failed ones, including TLS and authentication
+	MetadataUpdates int64         // Metadata responses that were applied
+	Throttled       time.Duration // total throttle time from brokers
+	Blocked         time.Duration // time that Send and Submit waited for buffer memory
 
 	// ThrottledBy is Throttled for each quota, such as "producer_byte_rate". See ThrottleEvent.Quota.
 	ThrottledBy map[string]time.Duration
@@ -75,7 +76,7 @@ type LatencyStats struct {
 	P50, P99, Max time.Duration
 }
 
-// traffic counts what the client itself does. Roles count on a door.Meter.
+// traffic has the counters of the client itself. Producers and consumers count in a core.Meter.
 type traffic struct {
 	requests, requestErrors, requestRetries atomic.Int64
 	bytesOut, bytesIn                       atomic.Int64

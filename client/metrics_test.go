@@ -46,7 +46,7 @@ func TestMetricsCountWhatHappens(t *testing.T) {
 	})
 }
 
-// Observers hear of a leader that a hint told of, as of answers.
+// Observers are notified of a leader hint, as of a Metadata response.
 func TestLeaderHintsAreObserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seen := new(events)
@@ -54,9 +54,9 @@ func TestLeaderHintsAreObserved(t *testing.T) {
 		peer.SetTopic("orders", 1, 1)
 		_, err := c.AwaitTopics(t.Context(), "orders")
 		require.NoError(t, err)
-		synctest.Wait() // until the observer has heard of the answer too
+		synctest.Wait() // until the observer has seen the response too
 		seam.LearnLeader(c, wiretest.TopicID("orders"), 0, 2, 2, nil)
-		seam.LearnLeader(c, wiretest.TopicID("orders"), 0, 1, 1, nil) // older: no news
+		seam.LearnLeader(c, wiretest.TopicID("orders"), 0, 1, 1, nil) // an older epoch, which is ignored
 		seen.mu.Lock()
 		defer seen.mu.Unlock()
 		require.Len(t, seen.topologies, 2)

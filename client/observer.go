@@ -13,28 +13,30 @@ import (
 //
 // Observers see requests, not records. For records use an interceptor of the producer or consumer.
 type Observer interface {
-	// Connected follows an attempt to connect, good or bad.
+	// Connected is called after an attempt to connect, successful or not.
 	Connected(ConnectEvent)
-	// Disconnected follows the end of a connection that was up.
+	// Disconnected is called after an established connection has closed.
 	Disconnected(DisconnectEvent)
-	// Requested follows the end of each request, answered or not. The hello and the login of a connection are part of
-	// Connected.
+	// Requested is called when a request ends, with or without a response. ApiVersions and SASL requests count as part
+	// of Connected.
 	Requested(RequestEvent)
-	// Throttled follows an answer that asks the client to wait (KIP-219).
+	// Throttled is called after a response with a throttle time (KIP-219).
 	Throttled(ThrottleEvent)
-	// MetadataChanged follows each answer of metadata that was taken, and each hint of a leader that was news.
+	// MetadataChanged is called after each accepted Metadata response, and when a Produce or Fetch response names a new
+	// leader.
 	MetadataChanged(MetadataEvent)
-	// Note follows an event of a producer, consumer, member or session, such as the reset of an offset.
+	// Note is called for an event of a producer, consumer, group member or transactional session, such as an offset
+	// reset.
 	Note(NoteEvent)
 }
 
 // ConnectEvent is an attempt to connect.
 type ConnectEvent struct {
-	Broker  int32  // negative for a seed whose id is not known
+	Broker  int32  // negative for a bootstrap server whose id is not known
 	Purpose string // "metadata", "produce", "fetch", "group" or "transactions"; a consumer or member adds a number, as in "fetch-3"
 	Addr    string
 	Took    time.Duration
-	Err     error // nil when the connection is up, negotiated and logged in
+	Err     error // nil if the connection is established and authenticated
 }
 
 // DisconnectEvent is the end of a connection.
@@ -42,22 +44,22 @@ type DisconnectEvent struct {
 	Broker  int32
 	Purpose string // "metadata", "produce", "fetch", "group" or "transactions"; a consumer or member adds a number, as in "fetch-3"
 	Addr    string
-	Err     error // nil for an idle close, ours or the broker's, and for Close
+	Err     error // nil if either side closed an idle connection, and for Close
 }
 
 // RequestEvent is the end of a request.
 type RequestEvent struct {
-	Broker        int32 // negative for a seed whose id is not known
+	Broker        int32 // negative for a bootstrap server whose id is not known
 	Purpose       string
 	Key           wire.Key
 	Version       int16 // zero when nothing was sent
 	RequestBytes  int
 	ResponseBytes int
-	Latency       time.Duration // from the write to the answer; zero without one
+	Latency       time.Duration // from the write to the response; zero without one
 	Err           error
 }
 
-// ThrottleEvent is an answer that asks the client to wait.
+// ThrottleEvent is a response with a throttle time: the client has exceeded a quota.
 type ThrottleEvent struct {
 	Broker   int32
 	Purpose  string
@@ -71,15 +73,15 @@ type ThrottleEvent struct {
 // MetadataEvent is a new topology. Events may come out of order: the topology with the higher Version is newer.
 type MetadataEvent struct {
 	Topology *Topology
-	Took     time.Duration // from the round's first request to the answer; zero when a leader hint changed it
+	Took     time.Duration // from the first Metadata request to the response; zero for a leader hint
 }
 
 // NoteEvent is an event of a producer, consumer, member or session. Kinds never change their name; new ones may come.
 type NoteEvent struct {
 	Role string // "producer", "consumer", "groupmember", "txn"
-	// Kind is what it is: of a producer epoch-bump, batch-failed; of a consumer offset-start, offset-reset, truncation,
-	// topic-replaced, partition-halted, fetch-retry, partition-assigned, partition-revoked, partition-lost,
-	// commit-failed and others that its Event lists.
+	// Kind names the event. A producer has epoch-bump and batch-failed. A consumer has offset-start, offset-reset,
+	// truncation, topic-replaced, partition-halted, fetch-retry, partition-assigned, partition-revoked, partition-lost,
+	// commit-failed, and others that consumer.Event lists.
 	Kind      string
 	Topic     string
 	Partition int32
@@ -108,7 +110,7 @@ func (NopObserver) MetadataChanged(MetadataEvent) {}
 // Note does nothing.
 func (NopObserver) Note(NoteEvent) {}
 
-// note hands a role's event to the observers and, at debug level, to the logger.
+// note passes an event to the observers, and logs it at debug level.
 func (c *Client) note(e NoteEvent) {
 	for _, o := range c.cfg.Observers {
 		o.Note(e)

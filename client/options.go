@@ -13,20 +13,20 @@ import (
 // Option changes a Config. Options run in order, so a later one wins.
 type Option func(*Config)
 
-// Seeds sets the host:port addresses to start from (bootstrap.servers).
+// Seeds sets the bootstrap servers, as host:port (bootstrap.servers). The client learns the other brokers from them.
 func Seeds(addrs ...string) Option {
 	return func(c *Config) { c.Seeds = append([]string(nil), addrs...) }
 }
 
 // ClusterSource is a cluster with its own way to connect: a broker in the same process, a proxy, a tunnel.
 type ClusterSource interface {
-	// Addrs are the seeds, host:port.
+	// Addrs returns the bootstrap servers, as host:port.
 	Addrs() []string
-	// DialContext opens a connection to one of them or to an address metadata gave.
+	// DialContext connects to a bootstrap server or to an address from metadata.
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Cluster takes both the seeds and the dial function from k.
+// Cluster takes both the bootstrap servers and the dial function from k.
 func Cluster(k ClusterSource) Option {
 	return func(c *Config) {
 		c.Seeds = k.Addrs()
@@ -57,8 +57,8 @@ func TLS(config *tls.Config) Option {
 	}
 }
 
-// SASL logs in on every connection. Package sasl has the mechanisms; client.SASL(sasl.SCRAM512(sasl.User(name, password))) is
-// the usual one.
+// SASL authenticates every connection. Package sasl has the mechanisms. The usual one is
+// client.SASL(sasl.SCRAM512(sasl.User(name, password))).
 func SASL(mechanism sasl.Mechanism) Option {
 	return func(c *Config) {
 		c.SASL, c.java = mechanism, javaLogin{}
@@ -102,11 +102,12 @@ func AutoCreateTopics(on bool) Option { return func(c *Config) { c.AutoCreateTop
 // MemoryBudget bounds what producers and consumers of this client hold together, in bytes.
 func MemoryBudget(bytes int64) Option { return func(c *Config) { c.MemoryBudget = bytes } }
 
-// PushMetrics lets the cluster ask for the metrics of this client (enable.metrics.push). It is on by default.
+// PushMetrics lets the client push the metrics that the cluster subscribes to (enable.metrics.push). It is on by
+// default.
 func PushMetrics(on bool) Option { return func(c *Config) { c.PushMetrics = on } }
 
-// Logger sets the logger of the client and of everything on it. nil means silence. Without this option, slog.Default gets
-// the warnings.
+// Logger sets the logger of the client and of everything on it. nil turns logging off. Without this option, warnings go
+// to slog.Default.
 func Logger(l *slog.Logger) Option {
 	if l == nil {
 		l = slog.New(slog.DiscardHandler)
@@ -123,5 +124,6 @@ func Observe(o Observer) Option {
 	}
 }
 
-// Jitter makes back-off repeatable: two clients with the same seed wait for the same times.
+// Jitter sets the random seed for back-offs. Two clients with the same seed wait for the same times, which makes tests
+// repeatable.
 func Jitter(seed uint64) Option { return func(c *Config) { c.Seed = seed } }

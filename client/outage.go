@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// An outage is warned about when it has lasted for patience, and then in gaps that double up to mostSilence.
+// The first warning about an outage comes after warnAfter. The intervals then double up to maxWarningGap.
 const (
 	patience    = 3 * time.Second
 	mostSilence = 10 * time.Minute
-	// calm ends an outage whose broker nobody tries to reach any more.
+	// outageReset is the time without a failed attempt after which an outage counts as over.
 	calm = time.Minute
 )
 
-// outages turns failed attempts to connect, which come every second and from each connection, into few warnings.
+// outages limits the rate of "cannot connect" warnings. Attempts fail about every second on each connection.
 type outages struct {
 	log *slog.Logger
 
@@ -28,7 +28,7 @@ type outages struct {
 	kind  string // of the last warning
 }
 
-// failed notes an attempt that began at began and failed, or that has no outcome yet.
+// failed records an attempt to connect that failed or is slow, and logs a warning if one is due.
 func (o *outages) failed(broker int32, addr string, began time.Time, err error, hint string) {
 	now := time.Now()
 	o.mu.Lock()
@@ -39,7 +39,7 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 	}
 	o.down[broker], o.last = true, now
 	kind := ""
-	if !Retriable(err) || errors.Is(err, ErrAuth) { // the next attempt will fail too, or an operator may have to act
+	if !Retriable(err) || errors.Is(err, ErrAuth) { // warn at once: a retry will not help, or an operator may have to act
 		kind = kindOf(err)
 	}
 	if now.Before(o.next) && (kind == "" || kind == o.kind) {
@@ -60,14 +60,14 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 	o.log.Warn("kafka: cannot connect", args...)
 }
 
-// connected notes that a broker answered.
+// connected records that a broker has responded.
 func (o *outages) connected(broker int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.down, broker)
 }
 
-// kindOf sorts the errors that waiting does not help.
+// kindOf classifies a non-retriable error. A change of class is logged at once.
 func kindOf(err error) string {
 	for kind, target := range map[string]error{"login": ErrAuth, "TLS": ErrTLS, "protocol": ErrProtocol, "cluster": ErrWrongCluster} {
 		if errors.Is(err, target) {

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// probeTime bounds the search for what a port speaks.
+	// probeTime limits how long portSpeaks takes.
 	probeTime = 2 * time.Second
-	// probeAge is how long the result serves: attempts to connect follow each other quickly.
+	// probeAge is how long a result is cached, since attempts to connect repeat quickly.
 	probeAge = time.Minute
-	// mostProbes is how many results are kept.
+	// maxProbes is how many results are cached.
 	mostProbes = 100
 )
 
-// probes keeps what was found out about ports, by address.
+// probes caches the results of portSpeaks by address.
 type probes struct {
 	mu    sync.Mutex
 	found map[string]probed
@@ -54,9 +54,9 @@ func (p *probes) put(addr string, r probed) {
 	p.found[addr] = r
 }
 
-// portSpeaks finds out the security protocol of a port where the client's failed, and the mechanisms that it takes. It opens two
-// connections at most. On them it believes nothing and sends no secret: it asks for a mechanism that no broker has, and the refusal
-// says it all. The protocol is empty if the port does not speak Kafka.
+// portSpeaks detects the security protocol and the SASL mechanisms of a port, for the hint after a failed connection.
+// It opens at most two connections, and sends no credentials. It requests a SASL mechanism that no broker has, and the
+// rejection shows what the port offers. s is empty if the port does not speak Kafka.
 func (c *Client) portSpeaks(ctx context.Context, addr string, seed bool) (s Security, mechanisms []string) {
 	if r, ok := c.probes.get(addr); ok {
 		return r.speaks, r.mechanisms
@@ -83,7 +83,7 @@ func (c *Client) portSpeaks(ctx context.Context, addr string, seed bool) (s Secu
 // probe tries one connection, with TLS or without.
 func (c *Client) probe(ctx context.Context, nc net.Conn, encrypted bool) (speaks, wantsLogin bool, mechanisms []string) {
 	if encrypted {
-		secure := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}) // nothing is believed on it
+		secure := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}) // safe: no secret is sent, and the result is only a hint
 		if err := secure.HandshakeContext(ctx); err != nil {
 			var alert tls.AlertError
 			return errors.As(err, &alert) || strings.Contains(err.Error(), "remote error: tls"), false, nil

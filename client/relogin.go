@@ -8,32 +8,34 @@ import (
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
-// relogin is a login on a connection that is in use, because the broker ends the session (KIP-368). It has a goroutine, which
+// relogin is the SASL re-authentication of a connection whose session expires (KIP-368). Its goroutine takes three
+// steps:
 //
-//	gets the credentials      requests are written until the session is nearly over
-//	waits for its turn        nothing is written, and the answers under way come in
-//	sends handshake and tokens, and reads the answers from the connection's reader
+//	get the credentials    requests are still written until the session is nearly over
+//	wait for its turn      nothing is written, and the responses in flight arrive
+//	authenticate           it writes the SASL requests, and the reader passes it the responses
 //
-// and ends with the login, or by cancel. The fields are guarded by link.mu.
+// It ends after that, or by cancel. The fields are guarded by link.mu.
 type relogin struct {
 	cancel  context.CancelFunc
-	ready   bool          // requests wait: the credentials are there, or will not be
-	hasTurn bool          // the connection is the login's alone
+	ready   bool          // the credentials are fetched or have failed; requests wait from now on
+	hasTurn bool          // nothing is in flight, so the SASL exchange may use the connection
 	turn    chan struct{} // closed with hasTurn
-	frames  chan []byte   // the broker's answers
+	frames  chan []byte   // the broker's responses
 	done    bool
 	err     error
-	login   *login // these three when done without an error
+	login   *login // login, session and next are the result if done and err is nil
 	session machine.Session
 	next    int32 // correlation id
 }
 
-// heldBack tells whether requests wait for a login. The link's lock is held.
+// heldBack reports whether requests must wait for re-authentication. The caller holds link.mu.
 func (c *conn) heldBack(now time.Time) bool {
 	return c.again != nil && c.again.ready || c.session.Shut(now)
 }
 
-// keepLoggedIn moves the next login on. It returns an error when the session ends without one. The link's lock is held.
+// keepLoggedIn starts or advances re-authentication when it is due. It returns an error if the connection must close
+// instead. The caller holds link.mu.
 func (c *conn) keepLoggedIn(now time.Time) error {
 	l, r := c.l, c.again
 	switch {
@@ -50,7 +52,7 @@ func (c *conn) keepLoggedIn(now time.Time) error {
 			return ErrClosed
 		}
 		c.again = r
-	case r.done && l.inflight.Len() > 0: // it failed early: the answers under way come in all the same
+	case r.done && l.inflight.Len() > 0: // it failed early; let the responses in flight arrive first
 	case r.done:
 		c.again = nil
 		r.cancel()
@@ -66,7 +68,7 @@ func (c *conn) keepLoggedIn(now time.Time) error {
 	return nil
 }
 
-// answer takes a frame that the reader got. The link's lock is held.
+// deliver passes a response from the reader to the re-authentication. The caller holds link.mu.
 func (r *relogin) answer(frame []byte) error {
 	select {
 	case r.frames <- frame:
@@ -76,7 +78,8 @@ func (r *relogin) answer(frame []byte) error {
 	}
 }
 
-// logInAgain is the goroutine of r. When it fails, the connection ends, and the next one logs in or says why it cannot.
+// logInAgain is the goroutine of r. If it fails, the connection closes, and the next connection authenticates or
+// reports the error.
 func (c *conn) logInAgain(ctx context.Context, r *relogin) {
 	login, session, next, err := c.renew(ctx, r)
 	l := c.l
@@ -98,13 +101,13 @@ func (c *conn) renew(ctx context.Context, r *relogin) (login *login, session mac
 		if err = login.begin(ctx); err == nil {
 			break
 		}
-		// The old session may have some time left, and it may be a short failure.
+		// Retry while the old session lasts: the failure may be brief.
 		wait := cl.jittered(machine.Backoff{First: cl.cfg.RetryBackoff, Most: cl.cfg.RetryBackoffMax}, tries)
 		if c.session.Shut(time.Now().Add(wait)) || time.Since(began) > cl.cfg.SetupTimeout || !sleep(ctx, wait) {
 			return nil, session, 0, err
 		}
 	}
-	if old, now := c.login.user(), login.user(); old != now { // a broker refuses that
+	if old, now := c.login.user(), login.user(); old != now { // brokers reject a change of principal
 		return nil, session, 0, fmt.Errorf("the login is for %s now, and was for %s", oneLine(now, 100), oneLine(old, 100))
 	}
 	l.mu.Lock()
@@ -124,7 +127,7 @@ func (c *conn) renew(ctx context.Context, r *relogin) (login *login, session mac
 	return login, machine.NewSession(sent, time.Now(), h.SessionLifetime(), true, cl.varied()), h.NextCorrelation(), err
 }
 
-// ask writes one frame of a login and waits for the answer.
+// exchangeSASL writes one request of a re-authentication and waits for the response.
 func (c *conn) ask(ctx context.Context, r *relogin, frame []byte) ([]byte, error) {
 	c.nc.SetWriteDeadline(time.Now().Add(c.l.c.writeLimit))
 	c.l.c.traffic.bytesOut.Add(int64(len(frame)))

@@ -13,12 +13,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Request sends one request of Kafka's protocol and returns the answer. It finds the broker that the target means. After a
-// temporary failure it tries again, until ctx ends or default.api.timeout.ms has passed. Such a failure may be a lost connection,
-// a broker that still starts, or a leader, coordinator or controller that has moved.
+// Request sends one request of the Kafka protocol to the target's broker and returns the response. It retries temporary
+// failures until ctx ends or default.api.timeout.ms has passed. These include a lost connection, a broker that is
+// starting, and a leader, coordinator or controller that has moved.
 //
-// If an error code remains for the whole answer, Request returns the answer together with the error. Check the codes of single
-// topics and partitions yourself. If ctx has already ended, nothing is sent.
+// If the response has an error code for the whole request, Request returns the response together with the error. Check
+// the codes of single topics and partitions yourself. If ctx has already ended, nothing is sent.
 func (c *Client) Request(ctx context.Context, to Target, req message.Request) (message.Response, error) {
 	if err := c.refusal(ctx); err != nil {
 		return nil, c.requestError(ctx, to, req, err, 0, 0)
@@ -52,16 +52,17 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 	}
 }
 
-// cutShort tells that an attempt has failed only because the time of its call is over. The attempt before it knows the better reason.
+// hitDeadline reports whether an attempt failed only because ctx ended. The error of the previous attempt is more
+// useful then.
 func cutShort(ctx context.Context, err error) bool {
 	timedOut := errors.Is(err, ErrTimeout)
 	if end, ok := ctx.Deadline(); ok && timedOut && !time.Now().Before(end) {
-		<-ctx.Done() // at once; the timer of the attempt was first
+		<-ctx.Done() // short: the attempt's timer fired just before that of ctx
 	}
 	return ctx.Err() != nil && (timedOut || errors.Is(err, context.Cause(ctx)))
 }
 
-// refusal is why a call is not begun at all: the client is closed, or ctx has ended before.
+// checkUsable returns an error if the client is closed or ctx has ended.
 func (c *Client) refusal(ctx context.Context) error {
 	if c.ctx.Err() != nil {
 		return ErrClosed
@@ -69,12 +70,12 @@ func (c *Client) refusal(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// within bounds a call by default.api.timeout.ms, or by as much as its target may take.
+// withAPITimeout returns a context that ends after bound, with a cause that names default.api.timeout.ms.
 func (c *Client) within(ctx context.Context, bound time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, bound, fmt.Errorf("%w within default.api.timeout.ms (%s)", ErrTimeout, bound))
 }
 
-// sleep waits unless ctx or the client ends first.
+// sleep waits for d. It returns false if ctx ends or the client closes first.
 func (c *Client) sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -87,8 +88,7 @@ func (c *Client) sleep(ctx context.Context, d time.Duration) bool {
 	return false
 }
 
-// requestError puts attempts and time into the error, and beside a cause that would have been tried again what ended the
-// attempts.
+// requestError builds the final error of Request. If err is retriable, it adds why the retries stopped.
 func (c *Client) requestError(ctx context.Context, to Target, req message.Request, err error, attempts int, elapsed time.Duration) error {
 	out := &OpError{Op: req.Key().String(), Topic: to.topic, Partition: -1, Attempts: attempts, Elapsed: elapsed, Err: err, Hint: hintOf(err)}
 	if to.kind == toLeader {
@@ -102,7 +102,7 @@ func (c *Client) requestError(ctx context.Context, to Target, req message.Reques
 		}
 	}
 	if !Retriable(err) {
-		return out // it says everything: what a broker decided stands, whatever ended meanwhile
+		return out // a final error stands, even if ctx or the client ended meanwhile
 	}
 	if c.ctx.Err() != nil {
 		out.Err = ErrClosed
@@ -112,7 +112,7 @@ func (c *Client) requestError(ctx context.Context, to Target, req message.Reques
 	return out
 }
 
-// endedBy puts what ended the attempts, nil for nothing, in front of what the last one said.
+// endedBy combines the cause that stopped the retries, which may be nil, with the error of the last attempt.
 func endedBy(cause, last error) error {
 	if cause == nil || errors.Is(last, cause) {
 		return last
@@ -120,7 +120,7 @@ func endedBy(cause, last error) error {
 	return fmt.Errorf("%w; the last attempt said: %w", cause, last)
 }
 
-// attempt is one try at one broker.
+// attempt sends a request to one broker once, and decodes the response.
 func (c *Client) attempt(ctx context.Context, broker int32, to Target, req message.Request) (message.Response, error) {
 	timeout := to.timeout
 	if timeout <= 0 {
@@ -144,7 +144,7 @@ func (c *Client) attempt(ctx context.Context, broker int32, to Target, req messa
 	return resp, nil
 }
 
-// ask is Issue that waits for the outcome, or for ctx to end: then the link drops the answer, if one comes.
+// issueAndWait issues a call and waits for its reply. If ctx ends first, a later response is dropped.
 func (c *Client) ask(ctx context.Context, broker int32, p door.Purpose, call *door.Call) (door.Reply, error) {
 	done := make(chan door.Reply, 1)
 	call.Done = func(r door.Reply) { done <- r }
@@ -155,14 +155,14 @@ func (c *Client) ask(ctx context.Context, broker int32, p door.Purpose, call *do
 	case <-ctx.Done():
 	}
 	select {
-	case r := <-done: // it was there
+	case r := <-done: // prefer a reply that arrived at the same moment
 		return r, r.Err
 	default:
 		return door.Reply{}, context.Cause(ctx)
 	}
 }
 
-// learnFrom gives up what an error shows to be out of date.
+// invalidate drops the cached coordinator or refreshes metadata, if err shows that they are stale.
 func (c *Client) learnFrom(to Target, broker int32, err error) {
 	var code errcode.Code
 	isCode := errors.As(err, &code)
@@ -174,7 +174,7 @@ func (c *Client) learnFrom(to Target, broker int32, err error) {
 	}
 }
 
-// resolve finds the broker a target stands for at present.
+// resolve returns the id of the broker that a target currently stands for.
 func (c *Client) resolve(ctx context.Context, to Target) (int32, error) {
 	switch to.kind {
 	case toController:
@@ -193,9 +193,8 @@ func (c *Client) resolve(ctx context.Context, to Target) (int32, error) {
 	return c.anyBroker(ctx)
 }
 
-// brokerByID waits for one new answer of metadata when the broker is not in the present one. A broker that answer
-// does not name either does not exist, and waiting longer would help nobody; one that was there before is down or
-// moving, and comes back.
+// brokerByID checks that a broker is in the metadata, and waits for one refresh if it is not. If it is still missing,
+// the error is retriable only if earlier metadata listed it. Such a broker is down or moving, and may come back.
 func (c *Client) brokerByID(ctx context.Context, id int32) (int32, error) {
 	before := c.Topology()
 	top, err := c.awaitMetadata(ctx, func(t *Topology) bool {
@@ -233,9 +232,11 @@ func (c *Client) leader(ctx context.Context, to Target) (int32, error) {
 	return leader, nil
 }
 
-// anyBroker prefers a known broker a metadata connection is open to, the one with the least under way, then any known
-// one that is not in its back-off. A seed is not among them: its link gets a broker's id, or is given up, with the first
-// answer of metadata, and a call issued behind that by the seed's id would open a second connection.
+// anyBroker chooses the least loaded broker with an open metadata connection, or else a random one that is not in
+// back-off.
+//
+// It never chooses a bootstrap server. The first Metadata response renames or closes that link, so a later call with
+// its id would open a second connection.
 func (c *Client) anyBroker(ctx context.Context) (int32, error) {
 	top, err := c.awaitMetadata(ctx, func(t *Topology) bool { return !t.At.IsZero() }, "no broker has answered")
 	if err != nil {

@@ -10,12 +10,12 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/door"
 )
 
-// roles are the producers, consumers, members and sessions on a client that are still open.
+// roles are the open producers, consumers, group members and transactional sessions of a client.
 type roles struct {
 	mu     sync.Mutex
 	open   [door.Orders][]*role
-	ever   [door.Orders]bool // there was one
-	closed bool              // the client has closed them all; nobody will look here again
+	ever   [door.Orders]bool // a role of this order was attached at some time
+	closed bool              // shutDown has finished and will not see new roles
 }
 
 type role struct{ shutdown func(context.Context) error }
@@ -26,7 +26,7 @@ func (c core) Attach(o door.Order, shutdown func(context.Context) error) (detach
 	added := &role{shutdown}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed { // nobody else would end the role's goroutines
+	if r.closed { // close the role now, or its goroutines would leak
 		go func() { // ends within CloseTimeout
 			ctx, cancel := context.WithTimeout(context.Background(), c.cfg.CloseTimeout)
 			defer cancel()
@@ -42,17 +42,18 @@ func (c core) Attach(o door.Order, shutdown func(context.Context) error) (detach
 	}
 }
 
-// kinds tells which kinds of roles there are or were: those that send records, and those that read them.
+// kinds reports whether the client has ever had a role that sends records, and one that reads them.
 func (r *roles) kinds() (producer, consumer bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.ever[door.OrderProducer] || r.ever[door.OrderSession], r.ever[door.OrderConsumer] || r.ever[door.OrderMember]
 }
 
-// shutDown closes all roles, order by order, those of one order at the same time. The error joins theirs.
+// shutDown closes all roles in stages, one for each Order. The roles of a stage close concurrently. It joins their
+// errors.
 func (r *roles) shutDown(ctx context.Context) error {
 	var errs []error
-	seen := map[*role]bool{} // one that has not ended by its ctx is still open
+	seen := map[*role]bool{} // a role whose shutdown timed out stays in r.open, so close each only once
 	for {
 		now, stages := r.next(seen)
 		if len(now) == 0 {
@@ -62,8 +63,8 @@ func (r *roles) shutDown(ctx context.Context) error {
 	}
 }
 
-// next returns the open roles of the first order that has any that were not seen, and the number of orders that have such
-// roles. It marks what it returns as seen. When nothing is left, no further role is taken.
+// next returns the unseen roles of the first Order that has any, and marks them as seen. stages is the number of orders
+// that had unseen roles. When none is left, next sets r.closed.
 func (r *roles) next(seen map[*role]bool) (now []*role, stages int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,8 +84,8 @@ func (r *roles) next(seen map[*role]bool) (now []*role, stages int) {
 	return now, stages
 }
 
-// closeTogether closes roles at the same time. Each stage has an equal share of the time that ctx leaves: a handler that
-// hangs in a consumer must not cost the producers their flush.
+// closeTogether closes roles concurrently, within one stage's share of the time left in ctx. So a consumer's handler
+// that hangs cannot use up the time that producers need to flush.
 func closeTogether(ctx context.Context, now []*role, stages int) []error {
 	if end, ok := ctx.Deadline(); ok && stages > 1 {
 		var cancel context.CancelFunc

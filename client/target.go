@@ -76,9 +76,9 @@ func Coordinator(kind CoordinatorKind, key string) Target {
 	return Target{kind: toCoordinator, purpose: purpose, coord: kind, key: key}
 }
 
-// Within returns the target with a limit for each attempt that replaces request.timeout.ms. Use it for requests that a broker
-// answers late, such as JoinGroup or CreateTopics. If the limit is longer than default.api.timeout.ms, it is also the limit for all
-// attempts together.
+// Within returns the target with a timeout for each attempt that replaces request.timeout.ms. Use it for requests that
+// a broker holds for long, such as JoinGroup or CreateTopics. If it is longer than default.api.timeout.ms, it is also
+// the timeout for all attempts together.
 func (t Target) Within(d time.Duration) Target { t.timeout = d; return t }
 
 // Versions returns the target with limits for the version of the request. If most is zero, it is the latest stable version.

@@ -21,7 +21,7 @@ import (
 
 type netConn = net.Conn
 
-// echoPort answers ApiVersions as a broker and every other request with its own body, from a loopback port.
+// echoPort is a loopback port that serves ApiVersions as a broker does, and echoes the body of every other request.
 func echoPort(t testing.TB, wrap func(net.Conn) net.Conn) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -187,8 +187,8 @@ func TestBuffersAreFreeOnlyWhenTheSocketIsDone(t *testing.T) {
 	require.NotContains(t, string(got[len(got)-1000:]), "\x00", "the socket read from a buffer that was given back")
 }
 
-// listenBehind is a port of a peer. The next connection after handOver was called is handed to handle once it is
-// negotiated.
+// listenFor opens a port for a peer. After handOver, the next connection goes to handle once it has negotiated
+// versions.
 func listenBehind(t *testing.T, handle func(net.Conn)) (addr string, handOver func()) {
 	peer := wiretest.NewCluster(1, nil)
 	t.Cleanup(peer.Close)

@@ -16,16 +16,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// telemetry pushes metrics to the cluster, as far as the cluster asks for them (KIP-714). Its goroutine begins with the first broker
-// that takes metrics and ends with the client, or when a broker refuses for good. It opens no connection.
+// telemetry pushes the metrics that the cluster subscribes to (KIP-714). Its goroutine starts at the first connection
+// to a broker that supports this. It ends with the client, or after a non-retriable error. It uses only existing
+// connections.
 type telemetry struct {
 	c        *Client
 	begun    atomic.Bool
-	wanted   atomic.Bool // a push is due some time, so Close has to think of it
+	wanted   atomic.Bool // there is a subscription, so Close must send a last push
 	instance atomic.Pointer[wire.UUID]
 	own      ownMetrics
 
-	turn    chan struct{} // one slot. Its holder asks or pushes, and has the fields below.
+	turn    chan struct{} // a lock that can be awaited with a context; guards the fields below
 	machine machine.Telemetry
 	ledger  ledger
 	packer  *compress.Compressor // of the last push
@@ -40,7 +41,7 @@ func (t *telemetry) init(c *Client) {
 	t.ledger = ledger{began: time.Now(), at: time.Now()}
 }
 
-// found hears of each new connection.
+// onConnect starts the goroutine if the new connection supports telemetry.
 func (t *telemetry) found(v *machine.Versions) {
 	if t.c.cfg.PushMetrics && takesMetrics(v) && t.begun.CompareAndSwap(false, true) {
 		t.c.life.start(t.run)
@@ -58,7 +59,7 @@ func (t *telemetry) run() {
 	t.machine.Begin(time.Now())
 	<-t.turn
 	for {
-		t.turn <- struct{}{} // free within a request's time, or a second at the end
+		t.turn <- struct{}{} // waits at most for one request, or for the last push
 		due := t.machine.Due()
 		if !due.IsZero() && !due.After(time.Now()) {
 			t.step(t.c.ctx, false)
@@ -72,7 +73,7 @@ func (t *telemetry) run() {
 	}
 }
 
-// last pushes the numbers since the last push, before the connections close.
+// pushLast sends the terminating push, before the connections close.
 func (t *telemetry) last(ctx context.Context) {
 	if !t.wanted.Load() || ctx.Err() != nil || t.c.ctx.Err() != nil {
 		return
@@ -91,7 +92,7 @@ func (t *telemetry) last(ctx context.Context) {
 	<-t.turn
 }
 
-// step sends the one request that is due. Its caller has the turn.
+// step sends the request that is due. The caller holds t.turn.
 func (t *telemetry) step(ctx context.Context, last bool) {
 	broker, to, ok := t.broker()
 	if !ok {
@@ -127,14 +128,15 @@ func (t *telemetry) push(ctx context.Context, broker int32, to Target, last bool
 	if err == nil {
 		err = failure(resp.(*message.PushTelemetryResponse).ErrorCode)
 	}
-	if !refused(err) { // an answer that was lost may have been a yes: better nothing twice
+	if !refused(err) { // without a response the push may have succeeded, so do not report its deltas twice
 		t.ledger = entry.ledger
 	}
 	t.machine.Pushed(time.Now(), err)
 	t.report("push", err)
 }
 
-// encode writes as many numbers as the broker takes. Those with labels, such as the lag of partitions, come last.
+// encode encodes as many points as fit into telemetry.max.bytes. Points with labels, such as partition lag, are dropped
+// first.
 func (t *telemetry) encode(e *entry, s *message.GetTelemetrySubscriptionsResponse, codec compress.Codec) []byte {
 	var about []otlp.Label
 	if rack := t.c.cfg.Rack; rack != "" {
@@ -159,12 +161,12 @@ func (t *telemetry) encode(e *entry, s *message.GetTelemetrySubscriptionsRespons
 		return plain
 	}
 	if t.packer == nil || t.packer.Codec() != codec {
-		t.packer, _ = compress.NewCompressor(codec, compress.DefaultLevel) // codecOf gives codecs that exist
+		t.packer, _ = compress.NewCompressor(codec, compress.DefaultLevel) // codecOf returns only valid codecs
 	}
 	return t.packer.Append(nil, plain)
 }
 
-// codecOf is the first codec of the broker's list that exists here.
+// codecOf returns the first of the broker's codecs that the client supports.
 func codecOf(accepted []int8) compress.Codec {
 	for _, c := range accepted {
 		if compress.Codec(c).Valid() {
@@ -174,8 +176,8 @@ func codecOf(accepted []int8) compress.Codec {
 	return compress.None
 }
 
-// broker finds a connection that is up and where no request is held back: those of consumers and members wait for records and for
-// other members.
+// broker finds an open connection for telemetry. It avoids fetch and group connections, where a broker may hold a
+// request for long.
 func (t *telemetry) broker() (broker int32, to Target, ok bool) {
 	best := linkKey{purpose: door.Purposes}
 	for _, l := range t.c.allLinks() {
@@ -197,7 +199,7 @@ func failure(code int16) error {
 	return errcode.Code(code)
 }
 
-// refused tells that a broker has answered, and did not take the metrics.
+// refused reports whether a broker responded with an error code.
 func refused(err error) bool {
 	var code errcode.Code
 	return errors.As(err, &code)
@@ -213,9 +215,9 @@ func (t *telemetry) report(what string, err error) {
 	}
 }
 
-// InstanceID is the id by which the cluster knows the metrics of this client (KIP-714): client_instance_id in a subscription. It is
-// zero until the client has asked for its subscription, about a second after the first connection. With PushMetrics(false), and on
-// clusters that take no metrics, it stays zero.
+// InstanceID returns the client instance id, by which the cluster identifies the metrics of this client (KIP-714). It
+// is zero until the client has its subscription, about a second after the first connection. It stays zero with
+// PushMetrics(false), and on clusters without client telemetry.
 func (c *Client) InstanceID() wire.UUID {
 	if id := c.telemetry.instance.Load(); id != nil {
 		return *id

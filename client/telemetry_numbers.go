@@ -8,13 +8,13 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/otlp"
 )
 
-// ledger has the sums as they were pushed last.
+// pushedTotals has the values of all counters at a push, so that the next push can compute deltas and rates.
 type ledger struct {
 	began, at time.Time
 	sums      map[string]float64 // by name and labels
 }
 
-// entry is the next push in the making.
+// pushBuilder collects the points of one push.
 type entry struct {
 	wants  func(name string) bool
 	delta  bool
@@ -24,7 +24,8 @@ type entry struct {
 	points []otlp.Point
 }
 
-// collect takes the numbers that the cluster wants, by Java's names where Java measures the same.
+// collect reads the metrics that the cluster subscribes to. They have the Java client's names where it measures the
+// same.
 func (t *telemetry) collect(now time.Time) *entry {
 	e := &entry{wants: t.machine.Wants, delta: t.machine.Subscription().DeltaTemporality, before: &t.ledger,
 		ledger: ledger{began: t.ledger.began, at: now, sums: make(map[string]float64)}}
@@ -82,8 +83,8 @@ func (e *entry) consumer(c *Client, m *Metrics) {
 	}
 }
 
-// connections has what Java counts for the connections of one client. Ours has producers and consumers: each kind has the purposes
-// that are its own, and both have the one for metadata.
+// connections adds the connection metrics of the given purposes. Java has separate clients for producing and consuming,
+// so each kind reports its own purposes. Both include the metadata connections.
 func (e *entry) connections(c *Client, prefix string, purposes ...door.Purpose) {
 	of := func(p door.Purpose) bool {
 		for _, x := range purposes {
@@ -137,7 +138,7 @@ func (e *entry) gauge(name string, v float64, labels ...otlp.Label) {
 	}
 }
 
-// since notes a sum, and returns what was added to it since the last push.
+// since records the value of a counter, and returns its increase since the last push.
 func (e *entry) since(name string, v float64, labels []otlp.Label) float64 {
 	for _, l := range labels {
 		name += "\x00" + l.Key + "=" + l.Value
@@ -156,7 +157,7 @@ func (e *entry) sum(name string, v float64, labels ...otlp.Label) {
 	}
 }
 
-// meter is a sum, and how fast it has grown since the last push, each second.
+// meter adds a counter (name.total) and its rate per second since the last push (name.rate).
 func (e *entry) meter(name string, v float64, labels ...otlp.Label) {
 	added := e.since(name+".total", v, labels)
 	e.sum(name+".total", v, labels...)
@@ -165,7 +166,7 @@ func (e *entry) meter(name string, v float64, labels ...otlp.Label) {
 	}
 }
 
-// latency is the mean and the longest of the durations since the last push, in milliseconds.
+// latency adds the mean and the maximum since the last push, in milliseconds.
 func (e *entry) latency(name string, l *door.Latency) {
 	count, total := l.Sum()
 	e.average(name, float64(count), milliseconds(total), milliseconds(l.Peak.Take()))

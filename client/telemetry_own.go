@@ -13,14 +13,14 @@ import (
 
 // PushedMetric is a metric of your program, for Client.RegisterMetric.
 type PushedMetric struct {
-	Name   string            // such as com.example.orders.open; a subscription asks for it by a prefix
-	Labels map[string]string // tell metrics of one name apart
-	Sum    bool              // the value only grows, such as a count since the program began
+	Name   string            // such as com.example.orders.open; subscriptions match it by prefix
+	Labels map[string]string // distinguish metrics that have the same name
+	Sum    bool              // the metric is a counter, which only grows, and not a gauge
 	// Read returns the value. The client calls it for each push, from a goroutine of its own. It must not block.
 	Read func() float64
 }
 
-// ownMetrics are those of the program.
+// ownMetrics are the metrics from RegisterMetric.
 type ownMetrics struct {
 	mu  sync.Mutex
 	all []*ownMetric
@@ -31,8 +31,8 @@ type ownMetric struct {
 	labels []otlp.Label // sorted
 }
 
-// RegisterMetric adds a metric of your program to those that the client pushes to the cluster (KIP-1076). It is pushed when a
-// subscription asks for its name. remove ends that.
+// RegisterMetric adds a metric of your program to those that the client pushes to the cluster (KIP-1076). It is pushed
+// if a subscription matches its name. remove unregisters it.
 func (c *Client) RegisterMetric(m PushedMetric) (remove func(), err error) {
 	own := &ownMetric{PushedMetric: m}
 	for _, key := range slices.Sorted(maps.Keys(m.Labels)) {
@@ -60,7 +60,7 @@ func (c *Client) RegisterMetric(m PushedMetric) (remove func(), err error) {
 	}, nil
 }
 
-// add reads what is wanted. The lock is not held meanwhile.
+// add reads the subscribed metrics into e. It calls Read without holding s.mu.
 func (s *ownMetrics) add(e *entry) {
 	s.mu.Lock()
 	all := slices.Clone(s.all)

@@ -19,7 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// subscribe asks all clients for metrics, every second.
+// subscribe subscribes to metrics of all clients, at an interval of one second.
 func subscribe(t *testing.T, k *fakebroker.Cluster, metrics string) {
 	c, err := client.New(client.Cluster(k), client.PushMetrics(false))
 	require.NoError(t, err)
@@ -112,7 +112,7 @@ func TestMetricsStayAtHome(t *testing.T) {
 	})
 }
 
-// A broker that has no room for all numbers gets those without labels first.
+// If the metrics exceed the broker's limit, those without labels are sent first.
 func TestPushesFitIntoTelemetryMaxBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Config("telemetry.max.bytes", "1000"))

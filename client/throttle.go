@@ -11,7 +11,8 @@ import (
 // throttleWarningInterval is the shortest time between two warnings about one quota.
 const throttleWarningInterval = 10 * time.Minute
 
-// quotaOf names the quota that limits a kind of request. The answer of a broker does not name it, and request_percentage limits all kinds.
+// quotaOf returns the quota that most likely throttled a request. Responses do not name the quota, and
+// request_percentage applies to all APIs.
 func quotaOf(k wire.Key) string {
 	switch k {
 	case wire.KeyProduce:
@@ -24,14 +25,14 @@ func quotaOf(k wire.Key) string {
 	return "request_percentage"
 }
 
-// throttles sums up how long brokers have asked the client to wait, by quota.
+// throttles sums up throttle times by quota.
 type throttles struct {
 	mu     sync.Mutex
 	sums   map[string]time.Duration
 	warned map[string]time.Time
 }
 
-// add counts a wait, and tells whether a warning is due.
+// add counts a throttle time, and reports whether a warning is due.
 func (t *throttles) add(now time.Time, quota string, d time.Duration) (warn bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -54,13 +55,14 @@ func (t *throttles) snapshot() (total time.Duration, byQuota map[string]time.Dur
 	return total, maps.Clone(t.sums)
 }
 
-// throttled mutes the link, and tells the log and the observers.
+// throttled mutes the link and reports the throttle.
 func (l *link) throttled(now time.Time, k wire.Key, d time.Duration) {
 	l.mute(now, d)
 	l.reportThrottle(now, k, d)
 }
 
-// reportThrottle tells the log and the observers of a wait, be it the client's or the broker's.
+// reportThrottle logs a throttle and notifies the observers. It is also used for old versions, where the broker has
+// delayed the response instead.
 func (l *link) reportThrottle(now time.Time, k wire.Key, d time.Duration) {
 	e := ThrottleEvent{Broker: l.id(), Purpose: l.label, Key: k, Quota: quotaOf(k), Duration: d}
 	if l.c.traffic.throttles.add(now, e.Quota, d) {

@@ -21,8 +21,8 @@ type Node struct {
 // Addr is host:port, with brackets round an IPv6 host.
 func (n Node) Addr() string { return net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))) }
 
-// Partition is what metadata says of one partition. Leader is -1 while there is none. LeaderEpoch is -1 when
-// the broker is too old to tell (Metadata before version 7).
+// Partition is the metadata of one partition. Leader is -1 while there is none. LeaderEpoch is -1 if the broker is too
+// old to report it (Metadata before version 7).
 type Partition struct {
 	ID          int32
 	Leader      int32
@@ -32,7 +32,7 @@ type Partition struct {
 	Offline     []int32
 	Err         errcode.Code // LEADER_NOT_AVAILABLE and such; None when fine
 
-	// tentative: no metadata with a topic id has named LeaderEpoch, so it may be that of a deleted topic of this name.
+	// tentative is set if LeaderEpoch came without a topic id. It may then belong to a deleted topic of the same name.
 	tentative bool
 	disputes  uint8 // responses in a row that named a lower epoch
 }
@@ -63,22 +63,22 @@ func (t *Topic) Partition(id int32) *Partition {
 	return nil
 }
 
-// Topology is a picture of the cluster. It never changes: a new answer makes a new one. Do not write to it.
+// Topology is a snapshot of the cluster's metadata. It is immutable: each update makes a new one. Do not modify it.
 type Topology struct {
 	ClusterID  string // empty when the broker did not say (before 0.10.1)
 	Controller int32  // broker id of the controller as metadata gives it, -1 when unknown
 	Brokers    map[int32]Node
-	At         time.Time // when the newest answer in it arrived; zero before the first
+	At         time.Time // when the latest Metadata response arrived; zero before the first
 	Version    int64     // grows by one with every change
 
 	topics map[string]*Topic
 	ids    map[wire.UUID]*Topic
 }
 
-// newTopology is the empty picture a client starts with.
+// newTopology returns the empty topology that a client starts with.
 func newTopology() *Topology { return &Topology{Controller: -1} }
 
-// Topic is the topic of that name, or nil when no answer has named it yet.
+// Topic returns the topic of that name, or nil if the client has no metadata for it.
 func (t *Topology) Topic(name string) *Topic { return t.topics[name] }
 
 // TopicByID is the topic of that id, or nil.

@@ -12,14 +12,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// maxPartition bounds partition ids taken from an answer; a broker that names a higher one is not believed.
+// maxPartition bounds the partition ids in a response. Partitions with higher ids are ignored.
 const maxPartition = 1 << 24
 
-// merge makes the topology that follows from a metadata answer. Brokers, cluster and controller are the answer's.
-// A topic the answer names is replaced, with two exceptions that keep what is known: partitions whose leader
-// epoch in the answer is older than the known one (see mergePartition), and all partitions when the
-// answer has but a passing error for the topic. A topic whose id changed was deleted and created again; nothing
-// of the old one is kept. A topic the answer does not name stays, if keep says so.
+// merge returns the topology after a Metadata response. Brokers, cluster id and controller come from the response. Only
+// topics for which keep returns true are included, and one that the response omits stays as it was.
+//
+// A topic in the response replaces the known one, with two exceptions. A partition with an older leader epoch keeps its
+// state (see mergePartition). A topic with a retriable error keeps its partitions. If the topic id has changed, the
+// topic was recreated, and nothing is kept.
 func (t *Topology) merge(now time.Time, resp *message.MetadataResponse, keep func(topic string) bool) *Topology {
 	next := &Topology{Controller: resp.ControllerId, At: now, Version: t.Version + 1,
 		Brokers: make(map[int32]Node, len(resp.Brokers)),
@@ -71,7 +72,7 @@ func mergeTopic(old *Topic, name string, answer *message.MetadataResponseTopic) 
 	topic := &Topic{Name: name, ID: answer.TopicId, Internal: answer.IsInternal, Err: errcode.Code(answer.ErrorCode)}
 	same := old != nil && (old.ID == topic.ID || old.ID.IsZero() || topic.ID.IsZero())
 	if topic.Err != errcode.None {
-		// The topic may well be there; only this answer could not tell. An unknown topic is gone.
+		// After a retriable error the topic probably still exists, so keep its partitions. An unknown topic is gone.
 		if same && topic.Err.Retriable() && topic.Err != errcode.UnknownTopicOrPartition {
 			topic.ID, topic.Internal, topic.Partitions = old.ID, old.Internal, old.Partitions
 		}
@@ -95,12 +96,12 @@ func mergeTopic(old *Topic, name string, answer *message.MetadataResponseTopic) 
 	return topic
 }
 
-// disputesToYield is how many responses in a row must name a lower epoch before a tentative one is given up. Repeated
-// refreshes go to different brokers (machine.Refresh.Doubts).
+// disputesToYield is how many consecutive responses must have a lower leader epoch before it replaces a tentative one.
+// Repeated refreshes go to different brokers (machine.Refresh.Doubts).
 const disputesToYield = 3
 
-// mergePartition chooses between what is known of a partition and what a response says. A lower leader epoch usually
-// means that the broker is behind. But epochs start at 0 in a topic that was created again, and without a topic id only
+// mergePartition chooses between the known state of a partition and that in a response. A lower leader epoch usually
+// means that the broker's metadata is stale. But epochs restart at 0 in a recreated topic. Without a topic id, only
 // repetition tells the two apart.
 func mergePartition(known *Partition, fresh Partition) Partition {
 	if known == nil || fresh.LeaderEpoch < 0 || fresh.LeaderEpoch >= known.LeaderEpoch {
@@ -129,7 +130,7 @@ func (t *Topology) withLeaders(hints []door.LeaderHint, endpoints []Node) *Topol
 			node, ok = endpoints[i], true
 		}
 		if !ok {
-			continue // nowhere to send to: a refresh has to find out
+			continue // the leader's address is unknown until the next refresh
 		}
 		if next == t {
 			changed := *t
@@ -152,8 +153,8 @@ func (t *Topology) withLeaders(hints []door.LeaderHint, endpoints []Node) *Topol
 	return next
 }
 
-// missing tells what keeps a topic from being usable: waitable is true when asking again may help. Both are
-// zero when every partition has a leader.
+// missing returns why a topic is not usable, and whether a later refresh may fix that. Both are zero if every partition
+// has a leader.
 func (t *Topology) missing(name string) (code errcode.Code, waitable bool) {
 	topic := t.topics[name]
 	if topic == nil {
@@ -173,7 +174,7 @@ func (t *Topology) missing(name string) (code errcode.Code, waitable bool) {
 	return errcode.None, false
 }
 
-// hasLeader tells whether at least one partition of a topic has a leader.
+// hasLeader reports whether at least one partition of a topic has a leader.
 func (t *Topology) hasLeader(name string) bool {
 	topic := t.topics[name]
 	if topic == nil || topic.Err != errcode.None {

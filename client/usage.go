@@ -11,11 +11,11 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/door"
 )
 
-// usage counts what the requests to one broker for one purpose were.
+// usage has the request counters of one broker and purpose, for telemetry.
 type usage struct {
 	broker                                 int32
 	purpose                                door.Purpose
-	connections                            atomic.Int64 // that came up
+	connections                            atomic.Int64 // established so far
 	requests, responses, bytesOut, bytesIn atomic.Int64
 	waited                                 atomic.Int64 // for responses, in nanoseconds
 	longest                                door.Peak
@@ -35,7 +35,7 @@ func (u *usage) count(r *door.Reply) {
 	}
 }
 
-// used is what a usage, or the sum of several, says at one moment. Times are in milliseconds.
+// used is a snapshot of a usage, or the sum of several. Times are in milliseconds.
 type used struct {
 	broker  int32
 	purpose door.Purpose
@@ -43,7 +43,7 @@ type used struct {
 	connections, requests, responses, bytesOut, bytesIn, waited, longest float64
 }
 
-// take reads the usage. longest is that since the last call.
+// take returns a snapshot, and resets the maximum latency.
 func (u *usage) take() used {
 	return used{broker: u.broker, purpose: u.purpose, connections: float64(u.connections.Load()), requests: float64(u.requests.Load()),
 		responses: float64(u.responses.Load()), bytesOut: float64(u.bytesOut.Load()), bytesIn: float64(u.bytesIn.Load()),
@@ -60,7 +60,7 @@ func (u *used) add(v *used) {
 	u.longest = max(u.longest, v.longest)
 }
 
-// usages are those of a client. There are as many as brokers that it ever had, times the purposes that are shared.
+// usages has a usage for each shared purpose and each broker that the client has ever used.
 type usages struct {
 	mu  sync.Mutex
 	all map[linkKey]*usage

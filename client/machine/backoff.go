@@ -28,13 +28,13 @@ func (r *Rand) Intn(n int) int {
 	return int(r.Uint64() % uint64(n))
 }
 
-// Backoff is Kafka's exponential back-off (KIP-580): the first wait is First, each further one twice as long, up
-// to Most, and every one is varied by up to 20 % either way so that clients do not come back in step.
+// Backoff is Kafka's exponential back-off (KIP-580). The first wait is First, and each further one is twice as long, up
+// to Most. A jitter of 20 % keeps clients from retrying at the same moment.
 type Backoff struct{ First, Most time.Duration }
 
 const jitter = 0.2
 
-// After is the wait after so many failures; zero failures wait for nothing.
+// After returns the wait after a number of failures, with jitter. It is zero without failures.
 func (b Backoff) After(failures int, r *Rand) time.Duration {
 	if failures <= 0 || b.First <= 0 {
 		return 0

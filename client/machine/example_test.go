@@ -33,7 +33,7 @@ func ExampleRefresh() {
 	// false true
 }
 
-// What answers a connection is a Kafka broker, or somebody else.
+// The first bytes of a response show whether the peer is a Kafka broker.
 func ExampleFrameLength() {
 	fmt.Println(machine.FrameLength([]byte{0, 0, 1, 0}, 1<<20))
 	_, err := machine.FrameLength([]byte("HTTP"), 1<<20)

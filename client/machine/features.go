@@ -2,15 +2,14 @@ package machine
 
 import "github.com/ottla-kafka/ottla/wire/message"
 
-// Features are the levels of a cluster's features that are in force, as one broker's ApiVersions answer has them
-// (KIP-584).
+// Features are the finalized feature levels of a cluster, from one broker's ApiVersions response (KIP-584).
 type Features struct {
-	Epoch  int64 // grows with each change; -1 from brokers that tell of no features
+	Epoch  int64 // grows with each change; -1 if the broker reports no features
 	levels map[string]int16
 	most   map[string]int16
 }
 
-// newFeatures takes an answer.
+// newFeatures extracts the features from a response.
 func newFeatures(resp *message.ApiVersionsResponse) *Features {
 	f := &Features{Epoch: resp.FinalizedFeaturesEpoch, levels: make(map[string]int16, len(resp.FinalizedFeatures)), most: make(map[string]int16, len(resp.SupportedFeatures))}
 	for _, x := range resp.FinalizedFeatures {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// Stranger is what speaks on a connection when the first bytes are not a Kafka frame's.
+// Stranger is a protocol other than Kafka, as recognized from the first bytes of a response.
 type Stranger uint8
 
-// What the first four bytes can give away.
+// The protocols that the first four bytes can identify.
 const (
 	Unknown      Stranger = iota
 	TLSAlert              // 0x15 0x03: a TLS alert, as length 352,518,912 and up (KIP-498)
@@ -17,14 +17,14 @@ const (
 	SSH                   // "SSH-"
 )
 
-// FrameError is a length in front of a frame that cannot be one.
+// FrameError is an invalid length prefix of a frame.
 type FrameError struct {
 	Length   int32
 	Limit    int
 	Stranger Stranger
 }
 
-// Error says what came instead of an answer.
+// Error says what arrived instead of a response.
 func (e *FrameError) Error() string {
 	switch e.Stranger {
 	case TLSAlert:
@@ -42,8 +42,8 @@ func (e *FrameError) Error() string {
 	return fmt.Sprintf("answer announces %d bytes, the limit is %d (Config.MaxResponseBytes)", e.Length, e.Limit)
 }
 
-// FrameLength reads the four bytes in front of a frame. It looks for strangers first, so that a limit of more
-// than 352 MB does not hide a TLS alert.
+// FrameLength decodes the four-byte length prefix of a frame. It checks for other protocols first, so that a limit
+// above 352 MB does not hide a TLS alert.
 func FrameLength(b []byte, limit int) (int, error) {
 	n := int32(binary.BigEndian.Uint32(b))
 	stranger := Unknown
@@ -63,13 +63,13 @@ func FrameLength(b []byte, limit int) (int, error) {
 	return int(n), nil
 }
 
-// FirstChunk is the most that is read of a frame before its buffer grows beyond what has arrived.
+// FirstChunk is the largest buffer that is allocated on the strength of a length prefix alone.
 const FirstChunk = 64 << 10
 
-// NextSize says how large the buffer of a frame may become, so that memory follows bytes that have come and not
-// bytes that were announced: up to FirstChunk at once, and then four times what has arrived. trusted is a size
-// the caller has reason to expect (it asked for as much, or has had as much on this connection): up to it the
-// buffer is made in one piece as soon as the first chunk is there.
+// NextSize returns the next size of a frame's buffer, so that a false length prefix cannot exhaust memory. The buffer
+// starts at up to FirstChunk, and then grows to four times what has arrived. trusted is a size that the caller
+// requested or has already received on this connection. A frame up to that size gets its whole buffer once the first
+// chunk has arrived.
 func NextSize(arrived, total, trusted int) int {
 	switch {
 	case total <= FirstChunk:

@@ -12,28 +12,28 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Hello is what a handshake tells the broker.
+// Hello is what the client sends about itself in a handshake.
 type Hello struct {
 	ClientID        string
 	SoftwareName    string // [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?, else the broker refuses
 	SoftwareVersion string
-	// ClusterID and NodeID are whom the client believes to talk to (KIP-1242, ApiVersions version 5): a broker
-	// that is someone else answers REBOOTSTRAP_REQUIRED. Empty and negative when not known yet.
+	// ClusterID and NodeID identify the broker that the client expects (KIP-1242, ApiVersions version 5). Any other
+	// broker responds with REBOOTSTRAP_REQUIRED. They are empty and negative while unknown.
 	ClusterID string
 	NodeID    int32
-	// Mechanism is the SASL mechanism to log in with; empty for none.
+	// Mechanism is the SASL mechanism to authenticate with, or empty for none.
 	Mechanism string
 	// APIVersionsBelow makes the first request use a version of ApiVersions below this one. Zero: the latest.
 	APIVersionsBelow int16
 }
 
-// handshakeState and what ends it:
+// handshakeState is the request whose response the handshake waits for:
 //
-//	askVersions   ApiVersions answered            -> askMechanism, or up without SASL
-//	              UNSUPPORTED_VERSION (35)        -> askVersions again, in a version the broker names, else 0
-//	              another login                   -> askMechanism at once
-//	askMechanism  SaslHandshake answered          -> exchange
-//	exchange      SaslAuthenticate answered       -> exchange; up when the mechanism says that the login is complete
+//	awaitVersions   ApiVersions succeeded       -> awaitMechanism, or up without SASL
+//	                UNSUPPORTED_VERSION         -> awaitVersions again, in a version that the broker names, else 0
+//	                re-authentication           -> awaitMechanism at once
+//	awaitMechanism  SaslHandshake succeeded     -> exchange
+//	exchange        SaslAuthenticate succeeded  -> exchange; up when the mechanism is done
 type handshakeState uint8
 
 const (
@@ -44,19 +44,19 @@ const (
 	failed
 )
 
-// Handshake brings a fresh connection up: it finds out the versions, then logs in. The driver writes Send, reads
-// one frame, hands it to Received, and so on; when an effect asks for a token it calls the mechanism, then Token or, when the
-// mechanism says that the login is complete, LoggedIn.
+// Handshake sets up a new connection: it negotiates API versions, then authenticates. The driver writes Send, reads one
+// frame and passes it to Received. At NeedToken it calls the SASL mechanism, and then Token, or LoggedIn if the
+// mechanism is done.
 type Handshake struct {
 	hello    Hello
 	state    handshakeState
-	version  int16 // of the request under way
+	version  int16 // of the request in flight
 	retried  bool
-	corr     int32 // the next one
-	asked    int32 // that of the request under way
+	corr     int32 // the next correlation id
+	asked    int32 // correlation id of the request in flight
 	versions *Versions
 	features *Features
-	offered  []string // mechanisms
+	offered  []string // the broker's SASL mechanisms
 	answered bool     // the broker has accepted a token
 	lifetime time.Duration
 }
@@ -67,7 +67,7 @@ type HandshakeEffects struct {
 	Err error
 	// Send is a whole frame to write; then a frame is to be read.
 	Send []byte
-	// NeedToken asks for the next SASL token, answering Challenge (nil the first time).
+	// NeedToken requests the next SASL token. Challenge is the broker's last token, or nil at first.
 	NeedToken bool
 	Challenge []byte
 	// Up means that the connection may be used.
@@ -77,13 +77,13 @@ type HandshakeEffects struct {
 // NewHandshake makes the machine; Start begins.
 func NewHandshake(hello Hello) *Handshake { return &Handshake{hello: hello} }
 
-// NewLogin makes a machine that logs in again on a connection that is up (KIP-368). No request may wait for its answer.
-// The login takes correlation ids from next on.
+// NewLogin returns a Handshake that re-authenticates an established connection (KIP-368). No request may be in flight.
+// It uses correlation ids from next on.
 func NewLogin(hello Hello, versions *Versions, next int32) *Handshake {
 	return &Handshake{hello: hello, versions: versions, corr: next}
 }
 
-// Start asks for the versions, or for the mechanism if these are known.
+// Start sends ApiVersions, or SaslHandshake if the versions are already known.
 func (h *Handshake) Start() HandshakeEffects {
 	if h.versions != nil {
 		return h.askMechanism()
@@ -101,13 +101,13 @@ func (h *Handshake) Versions() *Versions { return h.versions }
 // Features are those of the cluster, as the broker knows them; nil before they are known.
 func (h *Handshake) Features() *Features { return h.features }
 
-// Mechanisms are those that the broker offers for a login; nil before it was asked.
+// Mechanisms returns the SASL mechanisms that the broker offers. It is nil before the SaslHandshake response.
 func (h *Handshake) Mechanisms() []string { return h.offered }
 
 // NextCorrelation is the first correlation id the handshake has not used.
 func (h *Handshake) NextCorrelation() int32 { return h.corr }
 
-// SessionLifetime is after what time the broker wants a new login (KIP-368); zero for never.
+// SessionLifetime returns the time after which the client must re-authenticate (KIP-368), or zero for never.
 func (h *Handshake) SessionLifetime() time.Duration { return h.lifetime }
 
 func (h *Handshake) fail(format string, args ...any) HandshakeEffects {
@@ -140,7 +140,7 @@ func (h *Handshake) askVersions() HandshakeEffects {
 	return h.send(wire.KeyApiVersions, h.version, req)
 }
 
-// Received takes the frame that answers the last Send, without its four length bytes.
+// Received handles the response to the last Send. frame excludes the length prefix.
 func (h *Handshake) Received(frame []byte) HandshakeEffects {
 	if len(frame) < 4 {
 		return h.fail("answer of %d bytes during the handshake, the least possible is 4", len(frame))
@@ -167,7 +167,7 @@ func (h *Handshake) versionsAnswered(body []byte) HandshakeEffects {
 	version := h.version
 	unsupported := len(body) >= 2 && errcode.Code(binary.BigEndian.Uint16(body)) == errcode.UnsupportedVersion
 	if unsupported {
-		version = 0 // a broker that does not know the version answers in version 0 (KIP-511)
+		version = 0 // a broker that does not know the version responds in version 0 (KIP-511)
 	}
 	var resp message.ApiVersionsResponse
 	if err := resp.ReadFrom(wire.NewReader(body), version); err != nil {
@@ -198,7 +198,8 @@ func (h *Handshake) askMechanism() HandshakeEffects {
 	return h.send(wire.KeySaslHandshake, v, req)
 }
 
-// fallBack asks again in the latest version that the broker names; brokers before 2.4 name none and get 0.
+// fallBack repeats ApiVersions in the latest version that the broker names. Brokers before 2.4 name none and get
+// version 0.
 func (h *Handshake) fallBack(resp *message.ApiVersionsResponse) HandshakeEffects {
 	if h.retried {
 		return h.fail("ApiVersions in version %d: %w", h.version, errcode.UnsupportedVersion)
@@ -255,13 +256,13 @@ func (h *Handshake) tokenAnswered(frame []byte) HandshakeEffects {
 		}
 		return HandshakeEffects{Err: e}
 	}
-	const longest = 1 << 40 // milliseconds, some 35 years: no overflow by a broker that says nonsense
+	const longest = 1 << 40 // milliseconds, about 35 years; keeps an absurd value from overflowing
 	h.lifetime = time.Duration(min(max(resp.SessionLifetimeMs, 0), longest)) * time.Millisecond
 	h.answered = true
 	return HandshakeEffects{NeedToken: true, Challenge: resp.AuthBytes}
 }
 
-// LoggedIn ends the exchange: the mechanism accepts the broker's last answer.
+// LoggedIn ends the SASL exchange, after the mechanism has accepted the broker's last token.
 func (h *Handshake) LoggedIn() HandshakeEffects {
 	if h.state != exchange || !h.answered {
 		return h.fail("SASL %s: the mechanism ended the login before the broker had accepted a token", h.hello.Mechanism)
@@ -278,8 +279,8 @@ func readAnswer(m message.Response, frame []byte, version int16) error {
 	return m.ReadFrom(r, version)
 }
 
-// LoginError is a login the broker refused. Text is the broker's own, Offered its mechanisms when ours is not
-// among them.
+// LoginError is an authentication that the broker rejected. Text is the broker's message. Offered lists its mechanisms
+// if SaslHandshake failed.
 type LoginError struct {
 	Mechanism string
 	Code      errcode.Code

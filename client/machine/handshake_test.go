@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// asked reads what a handshake sent.
+// sentRequest decodes what a handshake sent.
 func asked(t *testing.T, e machine.HandshakeEffects) (wire.RequestHeader, message.Request) {
 	t.Helper()
 	require.NoError(t, e.Err)
@@ -27,7 +27,7 @@ func asked(t *testing.T, e machine.HandshakeEffects) (wire.RequestHeader, messag
 	return h, req
 }
 
-// answer builds the frame that answers a request.
+// responseFrame builds the response to a request.
 func answer(t *testing.T, h wire.RequestHeader, bodyVersion int16, resp message.Response) []byte {
 	t.Helper()
 	frame := wire.AppendResponseHeader(nil, h.Key, h.Version, h.CorrelationID)

@@ -7,29 +7,29 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Sent is a request that was handed to the socket and waits for its answer.
+// Sent is a request that was passed to the socket and waits for its response.
 type Sent[T any] struct {
 	CorrelationID int32
 	Key           wire.Key
 	Version       int16
-	At            time.Time // when it was handed over
+	At            time.Time // when it was passed to the socket
 	Deadline      time.Time
-	Value         T // the driver's
+	Value         T // the driver's data for the request
 }
 
-// Inflight is the machine of one connection once it is up. A broker answers the requests of a connection in the
-// order in which they were sent, so the oldest one is the only one an answer can belong to; any other
-// correlation id means that the two sides have lost step and the connection is of no more use.
+// Inflight is the queue of requests that wait for a response on one connection. A broker responds in order, so a
+// response must match the oldest request. Any other correlation id means that the stream is out of sync, and the
+// connection must be closed.
 //
-//	Send   -> a correlation id, the request waits at the end of the queue
-//	Answer -> the oldest request, or an error after which the connection has to be closed
-//	Deadline, Expired, Idle -> when to look again, and what is then overdue
-//	Drain  -> whoever still waits, oldest first, when the connection has ended
+//	Send                      appends a request
+//	Answer                    removes the oldest request, or returns an error if the response does not match it
+//	Deadline, Expired, Idle   say when to check for timeouts, and what has timed out
+//	Drain                     removes the remaining requests, oldest first, after the connection has closed
 type Inflight[T any] struct {
 	// MaxIdle is how long the connection may stay without a request; zero or less keeps it for ever.
 	MaxIdle time.Duration
 
-	ring   []Sent[T] // a power of two long
+	ring   []Sent[T] // its length is a power of two
 	head   int
 	n      int
 	next   int32
@@ -41,7 +41,7 @@ func (f *Inflight[T]) Started(now time.Time, firstCorrelationID int32) {
 	f.active, f.next = now, firstCorrelationID
 }
 
-// Len is how many requests wait for an answer.
+// Len returns how many requests wait for a response.
 func (f *Inflight[T]) Len() int { return f.n }
 
 // Correlation gives the next correlation id. It is taken before the request is encoded; a request that fails to
@@ -70,7 +70,7 @@ func (f *Inflight[T]) grow() {
 	f.ring, f.head = ring, 0
 }
 
-// Touch notes that the connection was used without a request that waits.
+// Touch resets the idle time, for a request that gets no response.
 func (f *Inflight[T]) Touch(now time.Time) { f.active = now }
 
 // Postpone gives every waiting request d more time. A broker that throttles reads none of them meanwhile.
@@ -80,7 +80,7 @@ func (f *Inflight[T]) Postpone(d time.Duration) {
 	}
 }
 
-// Answer takes the oldest request off the queue, if the answer is to that one.
+// Answer removes and returns the oldest request, if a response with this correlation id matches it.
 func (f *Inflight[T]) Answer(now time.Time, correlationID int32) (Sent[T], error) {
 	if f.n == 0 {
 		return Sent[T]{}, &CorrelationError{Got: correlationID, None: true}
@@ -93,7 +93,7 @@ func (f *Inflight[T]) Answer(now time.Time, correlationID int32) (Sent[T], error
 	return f.pop(), nil
 }
 
-// Oldest is the request an answer would belong to; ok is false when none waits.
+// Oldest returns the request that the next response must match. ok is false if the queue is empty.
 func (f *Inflight[T]) Oldest() (s Sent[T], ok bool) {
 	if f.n == 0 {
 		return s, false
@@ -109,7 +109,7 @@ func (f *Inflight[T]) pop() Sent[T] {
 	return s
 }
 
-// Drain takes the oldest request off the queue whatever was answered.
+// Drain removes and returns the oldest request without a response.
 func (f *Inflight[T]) Drain() (Sent[T], bool) {
 	if f.n == 0 {
 		return Sent[T]{}, false
@@ -117,7 +117,7 @@ func (f *Inflight[T]) Drain() (Sent[T], bool) {
 	return f.pop(), true
 }
 
-// Deadline is when Expired or Idle may first say something new; zero for never.
+// Deadline returns the earliest time at which Expired or Idle can become true, or zero for never.
 func (f *Inflight[T]) Deadline() time.Time {
 	if f.n == 0 {
 		if f.MaxIdle <= 0 {
@@ -144,14 +144,14 @@ func (f *Inflight[T]) Expired(now time.Time) (Sent[T], bool) {
 	return Sent[T]{}, false
 }
 
-// Idle tells whether nothing has been sent or answered for MaxIdle.
+// Idle reports whether the connection has had no request or response for MaxIdle.
 func (f *Inflight[T]) Idle(now time.Time) bool {
 	return f.n == 0 && f.MaxIdle > 0 && !now.Before(f.active.Add(f.MaxIdle))
 }
 
 func (f *Inflight[T]) at(i int) *Sent[T] { return &f.ring[(f.head+i)&(len(f.ring)-1)] }
 
-// CorrelationError is an answer that belongs to no request, or not to the oldest.
+// CorrelationError is a response whose correlation id does not match the oldest request in flight.
 type CorrelationError struct {
 	Want, Got int32
 	Key       wire.Key

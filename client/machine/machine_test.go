@@ -137,7 +137,7 @@ func TestRefreshCoalescesAndBacksOff(t *testing.T) {
 	r.WantNew()
 	require.True(t, r.IsDue(at(time.Millisecond)), "new topics do not wait")
 	r.Started(at(time.Millisecond))
-	r.Want() // the answer under way may be older than what this wish is about
+	r.Want() // the response in flight may predate the reason for this Want
 	r.Succeeded(at(time.Millisecond), true, true)
 	require.True(t, r.Wanted())
 
@@ -145,7 +145,7 @@ func TestRefreshCoalescesAndBacksOff(t *testing.T) {
 	first.WantFirst()
 	require.True(t, first.IsDue(t0))
 	first.Started(t0)
-	first.WantFirst() // somebody else waits for the first answer too: it is under way
+	first.WantFirst() // a second caller waits for the first response, which is already in flight
 	first.Succeeded(t0, true, true)
 	require.False(t, first.Wanted())
 }

@@ -5,56 +5,57 @@ import (
 	"time"
 )
 
-// Refresh decides when metadata is asked for. Wishes are coalesced: however many come, one attempt is under way
-// at most, and attempts keep a growing distance while they do not bring what is wished for.
+// Refresh decides when to request metadata. Calls of Want are coalesced: at most one attempt is in progress. Attempts
+// back off while they fail or leave topics missing.
 //
-//	idle     --Want, WantNew, age-->  due  --Started-->  asking  --Succeeded, Failed-->  idle
+//	idle  --Want, WantNew, age-->  due  --Started-->  in flight  --Succeeded, Failed-->  idle
 type Refresh struct {
 	MaxAge  time.Duration
 	Backoff Backoff
-	// Rebootstrap and Trigger: start over from the seeds when asking has failed for so long (KIP-1102).
+	// With Rebootstrap, the client goes back to the bootstrap servers after attempts have failed for Trigger
+	// (KIP-1102).
 	Rebootstrap bool
 	Trigger     time.Duration
 
 	Rand Rand
 
 	wanted  bool
-	fresh   bool // wanted for topics that were not asked for yet: no reason to wait
+	fresh   bool // wanted for new topics, so no back-off applies
 	asking  bool
-	again   bool // wanted while asking: the answer under way may be too old
-	wished  bool // the last attempt was wished for, about known topics
-	ever    bool // an answer has come
+	again   bool // wanted during an attempt, whose response may already be stale
+	wished  bool // the last attempt was a Want for known topics
+	ever    bool // an attempt has succeeded before
 	last    time.Time
-	next    time.Time // not before, for wishes
+	next    time.Time // earliest time of the next attempt for Want
 	success time.Time
 	failing time.Time // since when attempts fail; zero when the last one did not
-	over    bool      // a broker told us to start over
-	rounds  int       // attempts since one that left no wish open
+	over    bool      // a broker sent REBOOTSTRAP_REQUIRED
+	rounds  int       // consecutive attempts that failed or were incomplete
 }
 
-// Want asks for a refresh soon.
+// Want requests a refresh after the back-off.
 func (r *Refresh) Want() {
 	r.wanted = true
 	r.again = r.again || r.asking
 }
 
-// WantNew asks for a refresh at once, for topics that no attempt has asked for.
+// WantNew requests a refresh at once, for topics that no attempt has included yet.
 func (r *Refresh) WantNew() {
 	r.Want()
 	r.fresh = true
 }
 
-// WantFirst asks for any answer at once, where there has been none; an attempt under way will bring it.
+// WantFirst requests the client's first metadata at once, unless an attempt is already in progress.
 func (r *Refresh) WantFirst() {
 	if !r.asking {
 		r.WantNew()
 	}
 }
 
-// Wanted tells whether a wish is open.
+// Wanted reports whether a requested refresh is outstanding.
 func (r *Refresh) Wanted() bool { return r.wanted }
 
-// Due is when the next attempt has to start; zero for not at all (asking already, or nobody ever asked).
+// Due returns when the next attempt must start. It is zero during an attempt, and before metadata was ever wanted.
 func (r *Refresh) Due() time.Time {
 	switch {
 	case r.asking:
@@ -69,7 +70,7 @@ func (r *Refresh) Due() time.Time {
 	return time.Time{}
 }
 
-// IsDue tells whether an attempt has to start now.
+// IsDue reports whether an attempt must start now.
 func (r *Refresh) IsDue(now time.Time) bool {
 	if r.asking || !r.wanted && !r.ever {
 		return false
@@ -77,18 +78,18 @@ func (r *Refresh) IsDue(now time.Time) bool {
 	return !now.Before(r.Due())
 }
 
-// Doubts tells that the next attempt should ask another broker: the last answer has not helped, or it is old. A broker that is split
-// off from the controller goes on answering with what it knew.
+// Doubts reports whether the next attempt should use another broker, because the last response did not help or is old.
+// A broker that is partitioned from the controller keeps serving stale metadata.
 func (r *Refresh) Doubts() bool { return r.ever && !r.fresh && (r.wished || !r.wanted) }
 
-// Started notes an attempt.
+// Started records the start of an attempt.
 func (r *Refresh) Started(now time.Time) {
 	r.wished = r.wanted && !r.fresh
 	r.asking, r.last, r.fresh, r.again = true, now, false, false
 }
 
-// Succeeded notes an answer; complete tells that it had everything that is wished for, full that it was about all
-// topics and not only about new ones, whose answer makes the others no younger.
+// Succeeded records a response. complete means that no wanted topic is missing. full means that the request covered all
+// tracked topics; only then is the metadata's age reset.
 func (r *Refresh) Succeeded(now time.Time, complete, full bool) {
 	if full || !r.ever {
 		r.success = now
@@ -104,7 +105,7 @@ func (r *Refresh) Succeeded(now time.Time, complete, full bool) {
 	r.next = now.Add(r.Backoff.After(max(r.rounds, 1), &r.Rand))
 }
 
-// Failed notes an attempt that no broker answered. The wish stays.
+// Failed records an attempt in which no broker responded. A refresh stays wanted.
 func (r *Refresh) Failed(now time.Time) {
 	r.asking, r.wanted, r.fresh, r.again = false, true, false, false
 	if r.failing.IsZero() {
@@ -114,17 +115,17 @@ func (r *Refresh) Failed(now time.Time) {
 	r.next = now.Add(r.Backoff.After(r.rounds, &r.Rand))
 }
 
-// Restart makes the next attempts ask the seeds alone, until one succeeds: a broker said REBOOTSTRAP_REQUIRED.
+// Restart makes attempts use only the bootstrap servers until one succeeds. It follows REBOOTSTRAP_REQUIRED.
 func (r *Refresh) Restart() {
 	r.wanted, r.over = true, true
 }
 
-// StartOver tells whether metadata has been failing for so long that only the seeds can help.
+// StartOver reports whether the next attempt must use only the bootstrap servers.
 func (r *Refresh) StartOver(now time.Time) bool {
 	return r.over || r.Rebootstrap && !r.failing.IsZero() && now.Sub(r.failing) >= r.Trigger
 }
 
-// Age is how old the newest answer is, zero before the first.
+// Age returns the time since the last full refresh, or zero before the first.
 func (r *Refresh) Age(now time.Time) time.Duration {
 	if !r.ever {
 		return 0
@@ -132,28 +133,29 @@ func (r *Refresh) Age(now time.Time) time.Duration {
 	return now.Sub(r.success)
 }
 
-// SeedID is the id under which the i-th seed goes until its broker id is known.
+// SeedID returns the negative id that stands for bootstrap server i until its broker id is known.
 func SeedID(i int) int32 { return int32(-1 - i) }
 
-// Brokers are those that could be asked for metadata, by their ids.
+// Brokers has the ids of the brokers that can serve a Metadata request.
 type Brokers struct {
-	Known     []int32 // named by the last answer
+	Known     []int32 // listed in the latest metadata
 	Connected []int32 // a metadata connection is open
 	Silent    []int32 // a connection has timed out and is not up again
-	Doubted   []int32 // gave an answer that another one should confirm
+	Doubted   []int32 // sent a response that another broker should confirm
 	Seeds     []int32
 }
 
-// opinions is how many metadata connections doubts may open. One of three brokers is beyond a minority of two.
+// maxDoubtConnections is how many metadata connections are opened to confirm doubted responses. With three, one is
+// outside any partitioned pair of brokers.
 const opinions = 3
 
-// Candidates lists whom to ask for metadata, in order: known brokers with a connection, other known ones, connected ones that the
-// cluster has dropped, and the seeds. Each group is shuffled, so that many clients do not all ask the same broker. Seeds come in
-// only when no broker is known yet or rebootstrap allows it: a round that reaches them has found no known broker
-// alive, which is when KIP-899 starts over. seedsOnly leaves the known ones out.
+// Candidates lists the brokers to try for metadata, in order: known brokers with a connection, other known ones,
+// connected ones that have left the cluster, and the bootstrap servers. Each group is shuffled, to spread the load of
+// many clients. Bootstrap servers are included only if no broker is known, or with rebootstrap (KIP-899). seedsOnly
+// leaves out all others.
 //
-// With doubts, one other broker goes first. Silent ones go last: a frozen broker still accepts connections, so asking it who leads
-// in its place would take another time-out.
+// If a broker is Doubted, another one goes first. Silent brokers go last: a frozen broker still accepts connections, so
+// trying it would cost another timeout.
 func (b Brokers) Candidates(rebootstrap, seedsOnly bool, r *Rand) []int32 {
 	var out []int32
 	add := func(ids []int32) { out = append(out, without(shuffled(ids, r), out)...) }

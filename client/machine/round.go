@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// slowMetadata is when another known broker is asked, too. A frozen one would hold the round for request.timeout.ms.
+// slowMetadata is the time after which the next broker is tried in parallel. A frozen broker would otherwise delay the
+// round by request.timeout.ms.
 const slowMetadata = 5 * time.Second
 
-// Round decides whom one attempt to get metadata asks, and when. The first good answer ends it.
+// Round decides which brokers one attempt to get metadata tries, and when. The first good response ends it.
 type Round struct {
-	candidates []int32 // still to be asked
+	candidates []int32 // not tried yet
 	due        time.Time
-	open       int // requests under way
+	open       int // requests in flight
 }
 
 // NewRound begins a round with the result of Brokers.Candidates.
@@ -20,11 +21,11 @@ func NewRound(now time.Time, candidates []int32) Round {
 	return Round{candidates: candidates, due: now}
 }
 
-// Due is when the next candidate is asked; zero for not before a request has failed.
+// Due returns when to try the next candidate. Zero means only after a request has failed.
 func (r *Round) Due() time.Time { return r.due }
 
-// Next returns whom to ask now, if anybody. Candidates that are resting in their back-off are passed over while there are others: a
-// round must not wait for a dead broker.
+// Next returns the broker to try now, if any. It skips brokers in reconnect back-off (resting) while there are others,
+// so that a round does not wait for a dead broker.
 func (r *Round) Next(now time.Time, resting func(broker int32) bool) (broker int32, ok bool) {
 	if r.due.IsZero() || now.Before(r.due) {
 		return 0, false
@@ -32,13 +33,14 @@ func (r *Round) Next(now time.Time, resting func(broker int32) bool) (broker int
 	i := max(0, slices.IndexFunc(r.candidates, func(id int32) bool { return !resting(id) }))
 	broker = r.candidates[i]
 	r.candidates, r.open, r.due = slices.Delete(r.candidates, i, i+1), r.open+1, time.Time{}
-	if len(r.candidates) > 0 && r.candidates[0] >= 0 { // no seed
+	if len(r.candidates) > 0 && r.candidates[0] >= 0 { // bootstrap servers are not tried in parallel
 		r.due = now.Add(slowMetadata)
 	}
 	return broker, true
 }
 
-// Failed takes the failure of one request, and reports whether that was the last hope of the round.
+// Failed records a failed request. It reports whether the round has failed: no candidate is left and no request is in
+// flight.
 func (r *Round) Failed(now time.Time) (over bool) {
 	if r.open--; len(r.candidates) > 0 {
 		r.due = now

@@ -3,31 +3,33 @@ package machine
 import "time"
 
 const (
-	// LoginPause is the least time from one login to the next connection's: ten a second, however short sessions are.
+	// LoginPause is the least time between an authentication and that of the next connection. It limits the rate to ten
+	// a second, however short sessions are.
 	LoginPause = 100 * time.Millisecond
-	// renewPause is the least time between two logins on a connection that is in use. Apache Kafka refuses earlier ones with
-	// ILLEGAL_SASL_STATE; the first one may come at any time.
+	// renewPause is the least time between two re-authentications of a connection. Apache Kafka rejects earlier ones
+	// with ILLEGAL_SASL_STATE. The first re-authentication may come at any time.
 	renewPause = time.Second
-	// mostHeld is how long requests wait because of renewPause. A new connection is quicker than that.
+	// maxHeld is the longest that requests wait for renewPause. Beyond that, a new connection is faster.
 	mostHeld = 200 * time.Millisecond
-	// lastPart is the part of a session after which no request is written: it might arrive too late, and a broker closes the
-	// connection then.
+	// lastPart is the fraction of a session after which no request is written. It might arrive after the session has
+	// expired, and the broker would close the connection.
 	lastPart = 0.95
 )
 
-// Session is the time that a login lasts, and says when a connection logs in again (KIP-368). The zero value never ends.
+// Session is the lifetime of a SASL authentication. It says when a connection must re-authenticate (KIP-368). The zero
+// value never expires.
 //
 //	open   requests are written
-//	due    the next login is prepared; requests are still written
-//	shut   nothing but a login is written
+//	due    re-authentication is prepared; requests are still written
+//	shut   only SASL requests are written
 type Session struct {
 	began, due, shut time.Time
 	spent            bool
 }
 
-// NewSession begins when the last token was sent, and was complete when the answer came. The broker says how long it lasts; zero is
-// for ever. renewed tells whether there was a login on the same connection before. varied is from 0 to 1 and spreads the logins of
-// many connections: they are due when 85 to 95 % of the time are over, as with Kafka's clients.
+// NewSession returns the session of an authentication whose last token was sent at sent and accepted at complete. life
+// is the broker's session lifetime, or zero for unlimited. renewed is true for a re-authentication. varied is a random
+// number from 0 to 1. It spreads re-authentications over 85 to 95 % of the lifetime, as in Kafka's clients.
 func NewSession(sent, complete time.Time, life time.Duration, renewed bool, varied float64) Session {
 	if life <= 0 {
 		return Session{}
@@ -47,13 +49,13 @@ func NewSession(sent, complete time.Time, life time.Duration, renewed bool, vari
 	return s
 }
 
-// Due tells whether it is time to log in again.
+// Due reports whether it is time to re-authenticate.
 func (s Session) Due(now time.Time) bool { return !s.due.IsZero() && !now.Before(s.due) }
 
-// Shut tells whether requests have to wait for the next login.
+// Shut reports whether requests must wait for re-authentication.
 func (s Session) Shut(now time.Time) bool { return !s.shut.IsZero() && !now.Before(s.shut) }
 
-// Spent tells whether the next login needs a new connection.
+// Spent reports whether the session is too short to be renewed, so that a new connection is needed.
 func (s Session) Spent() bool { return s.spent }
 
 // Deadline is when Due or Shut changes next; zero for never.
@@ -67,7 +69,7 @@ func (s Session) Deadline(now time.Time) time.Time {
 	return s.due
 }
 
-// NextLogin is the earliest time for the login of the next connection; zero for any time.
+// NextLogin returns the earliest time at which the next connection may authenticate, or zero for any time.
 func (s Session) NextLogin() time.Time {
 	if s.began.IsZero() {
 		return time.Time{}

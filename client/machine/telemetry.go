@@ -10,52 +10,52 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Telemetry decides when a client asks which metrics the cluster wants to have, and when it pushes them (KIP-714).
+// Telemetry decides when a client sends GetTelemetrySubscriptions and PushTelemetry (KIP-714).
 //
-//	Begin --> ask --none wanted--> ask again after the interval
-//	           |  <--the subscription is another one now--+
-//	           +--wanted--> push, every interval ---------+
+//	Begin --> get subscription --no metrics wanted--> get it again after the interval
+//	           |  <--the subscription has changed-----+
+//	           +--metrics wanted--> push, every interval
 //
-// A broker that refuses for good ends it.
+// A non-retriable error stops it.
 type Telemetry struct {
 	Rand Rand
 
-	subscription message.GetTelemetrySubscriptionsResponse // the newest one; it has the id of this client
+	subscription message.GetTelemetrySubscriptionsResponse // the latest one; it has the client instance id
 	pushing      bool                                      // the next request is a push
 	due          time.Time                                 // zero: never
 }
 
 const (
-	// telemetryDelay keeps the first question out of the way of the first records. A program that ends sooner asks nothing.
+	// telemetryDelay keeps the first request from delaying the first records. A program that exits sooner sends none.
 	telemetryDelay = time.Second
-	// telemetryInterval is how often to ask when no broker has said so.
+	// telemetryInterval is the interval if the broker has not given one.
 	telemetryInterval = 5 * time.Minute
-	// telemetryRetry is when to try again after a request without an answer.
+	// telemetryRetry is the wait after a request without a response.
 	telemetryRetry = time.Minute
-	// telemetryOften is the shortest interval that a client agrees to, as brokers do.
+	// minTelemetryInterval is the shortest interval that the client accepts. Brokers have the same limit.
 	telemetryOften = 100 * time.Millisecond
 )
 
-// Begin notes that there is a broker that takes metrics.
+// Begin schedules the first request, once a broker that supports telemetry is connected.
 func (t *Telemetry) Begin(now time.Time) { t.due = now.Add(telemetryDelay) }
 
 // Due is when the next request has to be sent; zero for never.
 func (t *Telemetry) Due() time.Time { return t.due }
 
-// Pushing tells whether the next request is a push, and not a question.
+// Pushing reports whether the next request is PushTelemetry, and not GetTelemetrySubscriptions.
 func (t *Telemetry) Pushing() bool { return t.pushing }
 
-// Subscription is what the cluster has asked for last. Its ClientInstanceId is zero before the first answer.
+// Subscription returns the latest subscription. Its ClientInstanceId is zero before the first response.
 func (t *Telemetry) Subscription() *message.GetTelemetrySubscriptionsResponse { return &t.subscription }
 
-// Wants tells whether the cluster wants a metric.
+// Wants reports whether the subscription includes a metric.
 func (t *Telemetry) Wants(name string) bool {
 	return slices.ContainsFunc(t.subscription.RequestedMetrics, func(prefix string) bool {
 		return prefix == "*" || strings.HasPrefix(name, prefix)
 	})
 }
 
-// Asked takes the answer to a question. err may be the answer's code.
+// Asked handles the result of GetTelemetrySubscriptions. err may be the response's error code.
 func (t *Telemetry) Asked(now time.Time, answer *message.GetTelemetrySubscriptionsResponse, err error) {
 	if err != nil {
 		t.failed(now, err)
@@ -69,7 +69,7 @@ func (t *Telemetry) Asked(now time.Time, answer *message.GetTelemetrySubscriptio
 	t.due = now.Add(wait)
 }
 
-// Pushed takes the answer to a push.
+// Pushed handles the result of PushTelemetry.
 func (t *Telemetry) Pushed(now time.Time, err error) {
 	if err != nil {
 		t.failed(now, err)
@@ -99,8 +99,8 @@ func (t *Telemetry) failed(now time.Time, err error) {
 	}
 }
 
-// Postponed notes that there was no connection.
+// Postponed schedules a retry when there was no connection or no response.
 func (t *Telemetry) Postponed(now time.Time) { t.due = now.Add(min(t.interval(), telemetryRetry)) }
 
-// End notes the last push.
+// End stops telemetry after the terminating push.
 func (t *Telemetry) End() { t.pushing, t.due = false, time.Time{} }

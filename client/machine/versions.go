@@ -15,7 +15,7 @@ type Versions struct {
 
 type versionRange struct{ min, max int16 }
 
-// NewVersions takes an answer. Keys this library does not know are left out.
+// NewVersions stores the ranges of an ApiVersions response. It ignores APIs that this library does not know.
 func NewVersions(keys []message.ApiVersion) *Versions {
 	v := &Versions{known: true}
 	for i := range v.ranges {
@@ -29,7 +29,7 @@ func NewVersions(keys []message.ApiVersion) *Versions {
 	return v
 }
 
-// Range is what the broker speaks; max is -1 when it does not know the request.
+// Range returns the versions that the broker supports. max is -1 if it does not support the API.
 func (v *Versions) Range(k wire.Key) (min, max int16) {
 	if v == nil || k < 0 || k >= wire.Keys {
 		return 0, -1

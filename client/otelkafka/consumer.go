@@ -27,7 +27,7 @@ func Consumer(cl *client.Client, opts ...Option) consumer.Option {
 	}
 }
 
-// consuming watches one consumer.
+// consuming has the tracing state of one consumer.
 type consuming struct {
 	*instruments
 	of      *consumer.Config // complete only when consumer.New has returned
@@ -37,10 +37,10 @@ type consuming struct {
 	open map[consumer.TopicPartition][]processed // not committed yet: the last maxOpen sampled ones
 }
 
-// maxOpen is also how many links OpenTelemetry keeps of a span by default.
+// maxOpen is how many uncommitted records per partition are kept for links. It is OpenTelemetry's default link limit.
 const maxOpen = 128
 
-// processed is a record that a handler has had.
+// processed is a record that was passed to a handler.
 type processed struct {
 	offset        int64
 	send, process trace.SpanContext
@@ -52,7 +52,8 @@ func (c *consuming) count(r *consumer.Record) {
 	c.consumed.Add(context.Background(), 1, metric.WithAttributes(append(poll.on(r.Topic, c.group()), c.source(r)...)...))
 }
 
-// source returns the address of the broker that a record came from; nothing if that may be a follower.
+// source returns the address of the broker that a record came from. It returns nil if the consumer may fetch from
+// followers.
 func (c *consuming) source(r *consumer.Record) []attribute.KeyValue {
 	if c.hasRack {
 		return nil

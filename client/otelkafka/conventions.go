@@ -64,13 +64,13 @@ func newInstruments(cl *client.Client, opts []Option) *instruments {
 	operations, errOperations := messagingconv.NewClientOperationDuration(meter, seconds)
 	processes, errProcesses := messagingconv.NewProcessDuration(meter, seconds)
 	if err := errors.Join(errSent, errConsumed, errOperations, errProcesses); err != nil {
-		otel.Handle(err) // such an instrument does nothing
+		otel.Handle(err) // an instrument that failed is a no-op
 	}
 	return &instruments{cfg, cl, cl.Config().ClientID, cfg.TracerProvider.Tracer(scope, trace.WithSchemaURL(semconv.SchemaURL)),
 		sent.Inst(), consumed.Inst(), operations.Inst(), processes.Inst()}
 }
 
-// step is an operation that has begun.
+// step is an operation in progress, with its span.
 type step struct {
 	span   trace.Span
 	began  time.Time
@@ -120,7 +120,7 @@ func (s *step) addServer(address []attribute.KeyValue) {
 	s.span.SetAttributes(address...)
 }
 
-// content says in the span what kind of record it is about.
+// content adds the key and the tombstone flag of a record to the span.
 func (in *instruments) content(s *step, key, value []byte) {
 	if in.Keys && key != nil && s.span.IsRecording() && utf8.Valid(key) {
 		s.span.SetAttributes(semconv.KafkaMessageKey(string(key)))
@@ -130,7 +130,7 @@ func (in *instruments) content(s *step, key, value []byte) {
 	}
 }
 
-// place returns where a record is, as far as that is known.
+// place returns the attributes for a partition and an offset. It leaves out negative ones.
 func place(partition int32, offset int64) (all []attribute.KeyValue) {
 	if partition >= 0 {
 		all = append(all, semconv.MessagingDestinationPartitionID(strconv.Itoa(int(partition))))

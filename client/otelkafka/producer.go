@@ -32,7 +32,7 @@ func (p *sending) OnSend(ctx context.Context, r *producer.Record) (context.Conte
 	}
 	ctx, s := p.begin(ctx, send, r.Topic, "", time.Now())
 	p.content(s, r.Key, r.Value)
-	// The headers may be those of a record that was read: copy them, without the context that they came with.
+	// The headers may come from a consumed record. Copy them, and drop the trace context that they carry.
 	r.Headers = slices.DeleteFunc(slices.Clone(r.Headers), func(h producer.Header) bool { return slices.Contains(p.fields, h.Key) })
 	p.Propagator.Inject(ctx, (*carrier)(&r.Headers))
 	return context.WithValue(ctx, p, s), nil
@@ -50,7 +50,8 @@ func (p *sending) OnEnd(ctx context.Context, _ *producer.Record, ack producer.Ac
 	}
 }
 
-// wasSent tells whether the producer has tried to send a record that ended with err. The conventions count only those.
+// wasSent reports whether the producer tried to send a record that ended with err. The semantic conventions count only
+// such records.
 func wasSent(err error) bool {
 	if err == nil || errors.Is(err, producer.ErrOutcomeUnknown) {
 		return true

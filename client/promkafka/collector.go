@@ -33,7 +33,7 @@ func (c *collector) lagAge() *prometheus.Desc {
 }
 
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	out <- c.lag() // these have no values yet
+	out <- c.lag() // DescribeByCollect would miss the two lag metrics while there is no consumer
 	out <- c.lagAge()
 	prometheus.DescribeByCollect(c, out)
 }

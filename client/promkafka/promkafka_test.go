@@ -103,7 +103,8 @@ const charted = `
 	kafka_consumergroup_current_offset{consumergroup,topic,partition} kafka_consumergroup_lag{consumergroup,topic,partition}
 	kafka_consumergroup_lag_sum{consumergroup,topic}`
 
-// Cluster and registry write their page without a library. This module has Prometheus's parser and linter to judge it.
+// The broker and the registry write their metrics page without a library. This module has Prometheus's parser and
+// linter to validate it.
 func TestMetricsOfClusterAndRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1))

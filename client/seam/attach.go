@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/door"
 )
 
-// Order says when Client.Close closes a role: all roles of one order at the same time, then those of the next.
+// Order is the stage in which Client.Close closes a role. The roles of one stage close concurrently.
 type Order = door.Order
 
 // The orders, first to last. A consumer closes the member that it made, so members come after consumers.

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// FindCoordinator asks the cluster which broker coordinates a group or a transactional id, and forgets what the client knew. It
-// fails as well while the client has no address of that broker.
+// FindCoordinator looks up the coordinator of a group or a transactional id, bypassing the client's cache. It also
+// fails while the metadata has no address for that broker.
 func FindCoordinator(ctx context.Context, cl *client.Client, kind client.CoordinatorKind, key string) (broker int32, err error) {
 	ForgetCoordinator(cl, kind, key)
 	nodes, errs, err := cl.Coordinators(ctx, kind, key)
@@ -24,14 +24,14 @@ func FindCoordinator(ctx context.Context, cl *client.Client, kind client.Coordin
 	}
 	broker = nodes[key].ID
 	if _, known := cl.Topology().Brokers[broker]; !known {
-		cl.RefreshMetadata() // connections follow metadata alone
+		cl.RefreshMetadata() // addresses come only from metadata
 		return -1, fmt.Errorf("%w: coordinator %d", client.ErrUnknownBroker, broker)
 	}
 	return broker, nil
 }
 
-// Final tells whether a retry cannot help after an error of FindCoordinator or of a request. An outage is never final, however long
-// it lasts.
+// Final reports whether an error of FindCoordinator or of a request is permanent. Timeouts and outages never are,
+// however long they last.
 func Final(err error) bool {
 	if client.Retriable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrTimeout) {
 		return false
@@ -40,7 +40,7 @@ func Final(err error) bool {
 	return !errors.As(err, &code) || !code.Retriable()
 }
 
-// Answer reads the answer to a request that Client.Issue sent. The error matches client.ErrProtocol.
+// Answer decodes the response to a request that Issue sent. The error matches client.ErrProtocol.
 func Answer(req message.Request, reply Reply) (message.Response, error) {
 	resp := req.NewResponse()
 	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {

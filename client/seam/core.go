@@ -13,15 +13,15 @@ type (
 	Call = door.Call
 	// Reply is the outcome of a Call.
 	Reply = door.Reply
-	// Vec is a request body in the making: its large parts are not copied.
+	// Vec builds a request body without copying its large parts.
 	Vec = door.Vec
 	// Purpose separates connections to one broker.
 	Purpose = door.Purpose
-	// Meter is where roles count, for client.Metrics. All fields may be added to from any goroutine.
+	// Meter has the counters behind client.Metrics. It is safe for concurrent use.
 	Meter = door.Meter
 	// Lag is how far a consumer is behind the end of a partition.
 	Lag = door.Lag
-	// Budget is an accountant for memory.
+	// Budget limits memory use. Callers acquire bytes from it and release them.
 	Budget = door.Budget
 	// LeaderHint names the leader of a partition and its epoch, as a produce or fetch response does (KIP-951).
 	LeaderHint = door.LeaderHint
@@ -42,12 +42,13 @@ func Issue(cl *client.Client, broker int32, p Purpose, call *Call) {
 	door.Of(cl).Issue(broker, p, call)
 }
 
-// Lane makes a purpose whose calls share a connection with nobody else's. It is for requests that a broker may hold back for
-// long, such as JoinGroup. base names the lane in events. free closes the lane's connections when their last call has ended.
+// Lane returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold for
+// long, such as JoinGroup. base names the lane in events. free closes the lane's connections when their last call has
+// ended.
 func Lane(cl *client.Client, base Purpose) (lane Purpose, free func()) { return door.Of(cl).Lane(base) }
 
-// Throttle pauses the connection of a broker and purpose for d, because an answer asked for that (KIP-219). The client does
-// it by itself where an answer begins with throttle_time_ms. A produce answer ends with it.
+// Throttle mutes the connection of a broker and purpose for the throttle time d (KIP-219). The client does that by
+// itself if a response begins with throttle_time_ms. A Produce response has the field at its end.
 func Throttle(cl *client.Client, broker int32, p Purpose, key wire.Key, d time.Duration) {
 	door.Of(cl).Throttle(broker, p, key, d)
 }
@@ -55,20 +56,20 @@ func Throttle(cl *client.Client, broker int32, p Purpose, key wire.Key, d time.D
 // MeterOf returns the meter of a client. Its address does not change.
 func MeterOf(cl *client.Client) *Meter { return door.Of(cl).Meter() }
 
-// BudgetOf returns the accountant for client.MemoryBudget. Its address does not change.
+// BudgetOf returns the budget that enforces client.MemoryBudget. Its address does not change.
 func BudgetOf(cl *client.Client) *Budget { return door.Of(cl).Budget() }
 
-// NewBudget makes an accountant for limit bytes. Zero or less means no limit.
+// NewBudget returns a budget of limit bytes. Zero or less means no limit.
 func NewBudget(limit int64) *Budget { return door.NewBudget(limit) }
 
-// AddTopics makes the client keep metadata of these topics, and ask for it soon. It does not block.
+// AddTopics makes the client track the metadata of these topics, and request it soon. It does not block.
 func AddTopics(cl *client.Client, names ...string) { door.Of(cl).AddTopics(names...) }
 
 // RemoveTopics undoes one AddTopics of each name.
 func RemoveTopics(cl *client.Client, names ...string) { door.Of(cl).RemoveTopics(names...) }
 
-// NeedTopics lets the client create topics of AddTopics that are missing, because records wait for them. It holds for a few
-// seconds: repeat it while they wait.
+// NeedTopics allows auto-creation of missing topics from AddTopics, because records wait for them. It lasts a few
+// seconds, so repeat it while they wait.
 func NeedTopics(cl *client.Client, names ...string) { door.Of(cl).NeedTopics(names...) }
 
 // OnTopology calls f with the present topology, if there is one, and then after each change. The calls come in order, from
@@ -78,8 +79,8 @@ func OnTopology(cl *client.Client, f func(*client.Topology)) (stop func()) {
 	return door.Of(cl).OnTopology(func(t any) { f(t.(*client.Topology)) })
 }
 
-// LearnLeader takes the hint of a produce or fetch answer (KIP-951): the leader and epoch of a partition, and the addresses
-// of the brokers in the hint. It ignores epochs that are not newer. For several hints use LearnLeaders.
+// LearnLeader applies a new leader that a Produce or Fetch response names (KIP-951). brokers has the leader's address.
+// It ignores a leader epoch that is not newer. For several partitions use LearnLeaders.
 func LearnLeader(cl *client.Client, topicID wire.UUID, partition, leader, epoch int32, brokers []client.Node) {
 	LearnLeaders(cl, []LeaderHint{{TopicID: topicID, Partition: partition, Leader: leader, Epoch: epoch}}, brokers)
 }
@@ -97,7 +98,7 @@ func LearnLeaders(cl *client.Client, hints []LeaderHint, brokers []client.Node) 
 	door.Of(cl).LearnLeaders(hints, nodes)
 }
 
-// ForgetCoordinator makes the client look a coordinator up again, after an answer that says it moved.
+// ForgetCoordinator makes the client look up a coordinator again, after a response showed that it moved.
 func ForgetCoordinator(cl *client.Client, kind client.CoordinatorKind, key string) {
 	door.Of(cl).ForgetCoordinator(int8(kind), key)
 }

@@ -1,5 +1,5 @@
-// Package seam is for the packages of this module that build on package client: producer, consumer, groupmember, txn
-// and admin. Programs do not use it. Nothing in it is promised: it changes whenever those packages need it.
+// Package seam is the client's internal API, for packages producer, consumer, groupmember, txn and admin. Programs use
+// those packages instead.
 //
 // # Closing
 //
@@ -8,13 +8,13 @@
 //
 //	p.detach = seam.Attach(cl, seam.Producer, p.Shutdown)
 //
-// Its Shutdown calls p.detach when the role has ended, for whatever reason. What the role made for itself is not attached:
-// the producer of a session is closed by the session.
+// Its Shutdown calls p.detach when the role has ended, for whatever reason. A role does not attach its own parts: a
+// session closes its producer itself.
 //
 // The rules for the function given to Attach:
 //
 //   - It returns soon after its ctx ends. If ctx has ended already, it gives up what is not finished and does not wait.
-//   - It may be called several times, at once with the role's own Close, and after it. Then it waits for the first call,
+//   - It may be called several times, concurrently with the role's own Close, and after it. Then it waits for the first call,
 //     until its ctx ends, and reports only what was lost.
 //   - It may use the client: connections close after the last role.
 //

@@ -54,7 +54,7 @@ func ExampleIssue() {
 	// Output: <nil> true true
 }
 
-// A budget bounds memory; whoever waits is served in order, within his ctx.
+// A budget bounds memory. Waiters are served in order, until their ctx ends.
 func ExampleNewBudget() {
 	b := seam.NewBudget(100)
 	fmt.Println(b.TryAcquire(80), b.TryAcquire(30))
@@ -86,7 +86,7 @@ func ExampleMeterOf() {
 	// []
 }
 
-// What a role has to tell beside numbers goes to all observers and to the log.
+// Events of a producer or consumer go to all observers and to the log.
 func ExampleNote() {
 	log := slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{Level: slog.LevelDebug,
 		ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
@@ -111,7 +111,7 @@ func ExampleVec() {
 	// Output: 100008 8
 }
 
-// A role that keeps track of leaders is told of every change.
+// A producer or consumer follows leaders by subscribing to topology changes.
 func ExampleOnTopology() {
 	ctx, peer, c, end := connected(2, nil)
 	defer end()
@@ -128,12 +128,12 @@ func ExampleOnTopology() {
 	defer stop()
 	c.AwaitTopics(ctx, "orders")
 	peer.SetTopic("orders", 1, 2)
-	c.RefreshMetadata() // after an answer such as NOT_LEADER_OR_FOLLOWER
+	c.RefreshMetadata() // after an error such as NOT_LEADER_OR_FOLLOWER
 	fmt.Println("led by", <-moved)
 	// Output: led by 2
 }
 
-// Answers of produce and fetch may tell the new leader (KIP-951), which saves a metadata request.
+// Produce and Fetch responses may name the new leader (KIP-951), which saves a Metadata request.
 func ExampleLearnLeader() {
 	ctx, peer, c, end := connected(2, nil)
 	defer end()

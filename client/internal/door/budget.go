@@ -7,20 +7,19 @@ import (
 	"sync"
 )
 
-// Budget is an accountant for memory: bytes are acquired before they are allocated and released when they are
-// given up. Waiters are served in the order in which they came, so that a large request is not starved by small
-// ones. A request for more than the whole limit is granted when nothing else is held, because it could never be
-// granted otherwise.
+// Budget limits memory use. Callers acquire bytes before they allocate them, and release them afterwards. Waiters are
+// served in order, so small requests cannot starve a large one. A request above the whole limit is granted when nothing
+// else is held, or it would wait for ever.
 //
-// Fetched records are often given up only after their handlers have sent something. So fetching leaves a quarter of the limit to
-// others, and they get that quarter without waiting for it.
+// Fetched records are often released only after their handlers have produced something. To prevent a deadlock, fetching
+// may use only three quarters of the limit, and other callers get their quarter without waiting for fetches.
 type Budget struct {
-	whole *Budget // of ForFetching, which has no other field set
+	whole *Budget // set in the result of ForFetching, which has no other field set
 
 	mu      sync.Mutex
 	limit   int64 // <= 0: no limit
 	used    int64
-	fetched int64 // of used
+	fetched int64 // the part of used that fetching holds
 	waiters []*budgetWaiter
 }
 
@@ -30,16 +29,16 @@ type budgetWaiter struct {
 	ready    chan struct{} // closed when granted
 }
 
-// NewBudget makes an accountant for limit bytes; zero or less means without limit.
+// NewBudget returns a budget of limit bytes. Zero or less means no limit.
 func NewBudget(limit int64) *Budget { return &Budget{limit: limit} }
 
-// ForFetching returns the same budget for fetched records. Release bytes where they were acquired.
+// ForFetching returns a view of the budget for fetched records. Release bytes on the view on which they were acquired.
 func (b *Budget) ForFetching() *Budget {
 	whole, _ := b.account()
 	return &Budget{whole: whole}
 }
 
-// account is the budget that keeps the numbers.
+// account returns the budget that holds the counters, and whether b is its view for fetching.
 func (b *Budget) account() (whole *Budget, fetching bool) {
 	if b.whole != nil {
 		return b.whole, true
@@ -81,20 +80,20 @@ func (b *Budget) Acquire(ctx context.Context, n int64) error {
 	for i, other := range b.waiters {
 		if other == w {
 			b.waiters = append(b.waiters[:i], b.waiters[i+1:]...)
-			b.grant() // the one behind may fit
+			b.grant() // the next waiter may fit
 			return b.refusal(n, context.Cause(ctx))
 		}
 	}
 	return nil // granted at the same moment
 }
 
-// refusal says what an acquisition that ended was about. The lock is held.
+// waitError returns the error of an Acquire whose context ended. The caller holds b.mu.
 func (b *Budget) refusal(n int64, cause error) error {
 	return fmt.Errorf("memory budget: %d of %d bytes are held, %d more were wanted: %w", b.used, b.limit, n, cause)
 }
 
-// Charge takes n bytes without asking, beyond the limit if need be: for memory that is needed to go on at all
-// (a batch larger than was asked for). Whoever comes next waits the longer.
+// Charge takes n bytes at once, even above the limit. It is for memory without which there is no progress, such as a
+// batch that is larger than the fetch size. Later callers wait longer.
 func (b *Budget) Charge(n int64) {
 	b, fetching := b.account()
 	b.mu.Lock()
@@ -120,7 +119,7 @@ func (b *Budget) Release(n int64) {
 	b.grant()
 }
 
-// Used tells how many bytes are held, and the limit.
+// Used returns how many bytes are held, and the limit.
 func (b *Budget) Used() (used, limit int64) {
 	b, _ = b.account()
 	b.mu.Lock()
@@ -134,7 +133,7 @@ func (b *Budget) add(n int64, fetching bool) {
 	}
 }
 
-// take grants a request if it may have its turn while those in front of it wait.
+// take acquires n bytes if they fit and the request may overtake the waiters in ahead.
 func (b *Budget) take(n int64, fetching bool, front []*budgetWaiter) bool {
 	fits, others := b.used+n <= b.limit || b.used == 0, b.used-b.fetched
 	var ok bool
@@ -145,7 +144,7 @@ func (b *Budget) take(n int64, fetching bool, front []*budgetWaiter) bool {
 		ok = len(front) == 0 && fits && b.leavesRoom(n)
 	case others == 0 || others+n <= b.limit/4:
 		ok = !slices.ContainsFunc(front, func(w *budgetWaiter) bool { return !w.fetching })
-	default: // a fetch that waits for other fetches does not hold up the line
+	default: // may overtake a fetch that waits only for other fetches
 		ok = fits && !slices.ContainsFunc(front, func(w *budgetWaiter) bool { return !w.fetching || b.leavesRoom(w.n) })
 	}
 	if ok {
@@ -154,7 +153,7 @@ func (b *Budget) take(n int64, fetching bool, front []*budgetWaiter) bool {
 	return ok
 }
 
-// leavesRoom tells whether fetching stays within its part with n more bytes.
+// withinFetchShare reports whether fetching stays within its three quarters with n more bytes.
 func (b *Budget) leavesRoom(n int64) bool { return b.fetched == 0 || b.fetched+n <= b.limit-b.limit/4 }
 
 func (b *Budget) grant() {
@@ -162,7 +161,7 @@ func (b *Budget) grant() {
 	for i, w := range b.waiters {
 		if b.take(w.n, w.fetching, front) {
 			close(w.ready)
-		} else if front = append(front, w); !w.fetching { // nobody passes it
+		} else if front = append(front, w); !w.fetching { // no later waiter may overtake it
 			front = append(front, b.waiters[i+1:]...)
 			break
 		}

@@ -7,13 +7,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Purpose separates connections to one broker. A broker answers one request of a connection at a time, so a heartbeat must
-// not wait behind a fetch. There is at most one connection for each broker and purpose. Lane makes further purposes.
+// Purpose separates the connections to one broker. A broker handles the requests of a connection one at a time, and a
+// heartbeat must not wait for a fetch. There is at most one connection for each broker and purpose. Lane creates
+// further purposes.
 type Purpose uint32
 
-// The purposes that all roles of a client share.
+// The purposes that all producers and consumers of a client share.
 const (
-	Metadata     Purpose = iota // metadata, coordinators, and all that an administrator asks
+	Metadata     Purpose = iota // Metadata, FindCoordinator and admin requests
 	Produce                     // produce requests
 	Fetch                       // fetch requests, and offsets of a leader's partitions
 	Group                       // of members to their group coordinator
@@ -21,13 +22,13 @@ const (
 	Purposes                    // their number
 )
 
-// LaneShift leaves room for the shared purposes. The bits above count lanes.
+// LaneShift is the number of low bits of a Purpose that hold the shared purpose. The bits above hold the lane's number.
 const LaneShift = 8
 
-// Base is the shared purpose that a lane is like.
+// Base returns the shared purpose from which a lane was created.
 func (p Purpose) Base() Purpose { return p & (1<<LaneShift - 1) }
 
-// String is the purpose's name in lower case, with a number behind it for a Lane.
+// String returns the purpose's name in lower case, followed by the number if it is a lane.
 func (p Purpose) String() string {
 	base, lane := p.Base(), p>>LaneShift
 	switch {
@@ -41,8 +42,8 @@ func (p Purpose) String() string {
 
 var purposeNames = [Purposes]string{"metadata", "produce", "fetch", "group", "transactions"}
 
-// Call is one attempt at one request, for Core.Issue. The caller fills the fields and does not touch the call again before
-// Done has run. Then the call may be reused, so that a producer issues requests without allocating.
+// Call is one attempt at one request, for seam.Issue. The caller fills the fields, and must not touch the call until
+// Done has run. Then it may be reused, so that a producer sends without allocating.
 type Call struct {
 	Key wire.Key
 	// MinVersion and MaxVersion bound the version. Zero MaxVersion means the latest stable one that both sides
@@ -54,28 +55,30 @@ type Call struct {
 	// AppendVec is the alternative to Append for bodies with large parts that should not be copied. The parts it
 	// refers to belong to the call until Done has run.
 	AppendVec func(v *Vec, version int16) error
-	// Timeout bounds the attempt from Issue to the answer, dialling included; zero means request.timeout.ms.
-	// When it passes after the request was written, the connection is closed, because the answers behind it
-	// cannot be had otherwise. A broker that asks to wait (KIP-219) adds the wait, up to the limit itself.
+	// Timeout bounds the attempt from Issue to the response, including connecting. Zero means request.timeout.ms. If it
+	// expires after the request was written, the connection is closed, because later responses are stuck after this
+	// one. A throttle time (KIP-219) extends it by up to five minutes.
 	Timeout time.Duration
-	// MaxResponse is how large an answer the request allows, in bytes, zero if unknown: up to it the answer gets
-	// its buffer in one piece, beyond it the buffer grows with what arrives.
+	// MaxResponse is the largest response that the request allows, in bytes, or zero if unknown. A response up to that
+	// size gets one allocation. The buffer of a larger one grows as bytes arrive.
 	MaxResponse int
-	// Memory, if not nil, gives the memory for an answer of n bytes, header included, in place of make; what it returns has
-	// that length. It is asked for answers that are not small and not larger than MaxResponse, at most once, from the
-	// connection's reader goroutine, and must not block or call the client. Reply.Body is a part of it then. When the call
-	// fails, the memory must not be used for anything else.
+	// Memory, if not nil, allocates the buffer for a response of n bytes, header included. It must return a slice of
+	// that length, and Reply.Body is then a part of it. It is used only for responses above 64 KiB and up to
+	// MaxResponse. It runs at most once, on the connection's reader goroutine, and must not block or call the client.
+	// If the call fails, the buffer must not be reused.
 	Memory func(n int) []byte
-	// NoResponse is set for requests the broker does not answer (produce with acks=0). Done then runs when the
-	// socket has taken the bytes.
+	// NoResponse is set for requests without a response (Produce with acks=0). Done then runs when the socket has taken
+	// the bytes.
 	NoResponse bool
-	// Done gets the outcome, exactly once: from the connection's reader goroutine with an answer, from its
-	// writer goroutine when the connection ended, or from Issue itself on an immediate refusal. For the calls of
-	// one connection it runs in the order in which they were issued, except for immediate refusals and for those
-	// whose time ran out before they were written. It must not block; it may call Issue.
+	// Done receives the reply, exactly once. It runs on the connection's reader goroutine after a response, on its
+	// writer goroutine after a failure, or inside Issue if the call is rejected at once. It must not block, but may
+	// call Issue.
+	//
+	// The calls of one connection complete in the order in which they were issued. The exceptions are calls that are
+	// rejected at once, and calls that time out before they are written.
 	Done func(Reply)
 
-	State CallState // of package client
+	State CallState // private to package client
 }
 
 // CallState is what package client knows of a call between Issue and Done.
@@ -85,48 +88,46 @@ type CallState struct {
 	Version     int16
 	Refs        bool   // the socket reads from the caller's buffers
 	Size        int    // on the wire
-	Write       uint64 // the number of the write it was in
-	Start       int64  // where in that write it began
+	Write       uint64 // number of the socket write that contained it
+	Start       int64  // its offset in that write
 }
 
 // Reply is the outcome of a Call.
 type Reply struct {
-	// Version is the one that was spoken; zero when nothing was sent.
+	// Version is the API version that was used, or zero if nothing was sent.
 	Version int16
-	// Body is the answer without its header. It belongs to the receiver, for ever.
+	// Body is the response without its header. The receiver owns it.
 	Body []byte
-	// Err is nil exactly if an answer came (or, with NoResponse, if the bytes went out).
+	// Err is nil if a response arrived or, with NoResponse, if the bytes were written.
 	Err error
-	// Written tells that bytes of the request may have reached the broker. When it is false the request
-	// certainly had no effect.
+	// Written reports that bytes of the request may have reached the broker. If it is false, the request had no effect.
 	Written bool
-	// Latency is the time from the write to the answer; zero without one.
+	// Latency is the time from the write to the response, or zero without one.
 	Latency time.Duration
-	// Held is how long the answer has waited here until the request was written as a whole. What the broker asks for begins with its
-	// answer.
+	// Held is how long the client held the response until the request's write had finished. Subtract it from the
+	// throttle time, which counts from the response's arrival.
 	Held time.Duration
 	// Size is how many bytes the request had on the wire.
 	Size int
 }
 
-// Vec is a request body in the making: small parts are appended to one buffer, large ones are only referred to
-// and written by the socket from where they are.
+// Vec builds a request body for a vectored write. Small parts are appended to one buffer. Large parts are referred to
+// and not copied.
 type Vec struct {
 	// B is the buffer small parts are appended to: v.B = wire.AppendInt32(v.B, n).
 	B []byte
-	// Refs and Size are package client's: the large parts, and how many bytes they have.
+	// Refs are the large parts, and Size is their total length. Only package client uses them.
 	Refs []VecRef
 	Size int
 }
 
-// VecRef is a large part, and the length of B in front of it.
+// VecRef is a large part and its position in B.
 type VecRef struct {
 	At   int
 	Part []byte
 }
 
-// refMin is the size from which a part is worth an entry of its own in a vectored write; a smaller one is
-// copied, which costs less.
+// refMin is the smallest part that gets its own entry in a vectored write. Copying a smaller one is cheaper.
 const refMin = 1 << 10
 
 // Ref adds a part that belongs to the call until Done has run. It is not copied unless it is small.

@@ -1,8 +1,8 @@
-// Package door leads from client/seam into package client. It lies below both: client fills Of when it starts, and seam
-// calls what Of returns. So the methods of Core need not be methods of client.Client, which users read.
+// Package hooks lets client/seam call private code of package client. Package client sets Of in init, and seam calls
+// it. This keeps the SDK's internal API out of the documentation of client.Client.
 //
-// It also has the types that those methods need. Types of package client are out of reach here: Node and Note have the
-// fields of client.Node and client.NoteEvent, a topology is any.
+// This package cannot import package client. So Node and Note repeat the fields of client.Node and client.NoteEvent,
+// and a client or topology is passed as any.
 package door
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Core is what the packages on top of a client call beside its public methods. Package seam documents the methods.
+// Core is the internal API of a client. Package seam documents the methods.
 type Core interface {
 	Attach(o Order, shutdown func(context.Context) error) (detach func())
 	Issue(broker int32, p Purpose, call *Call)
@@ -30,10 +30,10 @@ type Core interface {
 	Note(e Note)
 }
 
-// Of returns the core of a *client.Client.
+// Of returns the internal API of a *client.Client.
 var Of func(cl any) Core
 
-// Order says when a role is closed by its client; see client/seam.
+// Order is the stage in which Client.Close closes a producer, consumer, group member or session.
 type Order int
 
 // The orders, first to last, and their number.

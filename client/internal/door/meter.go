@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Meter is where roles on a client count. All fields may be added to from any goroutine.
+// Meter has the counters that producers and consumers update for client.Metrics. It is safe for concurrent use.
 type Meter struct {
 	SentRecords, SentBytes, SendErrors, SendRetries atomic.Int64
 	FetchedRecords, FetchedBytes, FetchErrors       atomic.Int64
@@ -30,11 +30,11 @@ type Meter struct {
 	problems sources[string]
 
 	labelsMu sync.Mutex
-	labels   map[string]string // "" where roles differ
+	labels   map[string]string // "" if Describe got different values
 }
 
-// Describe says something about a role, such as its group_id, for the metrics that are pushed. The numbers are those of all roles
-// together, so a key for which roles have different values says nothing.
+// Describe sets a label, such as group_id, on the metrics that are pushed to the cluster. The metrics cover the whole
+// client, so a label that gets different values is left out.
 func (m *Meter) Describe(key, value string) {
 	m.labelsMu.Lock()
 	defer m.labelsMu.Unlock()
@@ -47,7 +47,7 @@ func (m *Meter) Describe(key, value string) {
 	m.labels[key] = value
 }
 
-// Labels calls f with what holds for all roles, by key.
+// Labels calls f for each label that has a single value, in the order of the keys.
 func (m *Meter) Labels(f func(key, value string)) {
 	m.labelsMu.Lock()
 	all := maps.Clone(m.labels)
@@ -84,7 +84,7 @@ func (m *Meter) Rebalanced(took time.Duration) {
 	slot.count++
 }
 
-// LastHour sums up the rebalances of the last 60 minutes.
+// LastHour returns the number of rebalances in the last 60 minutes.
 func (m *Meter) LastHour() (n int64) {
 	minute := time.Now().Unix() / 60
 	m.rebalancesMu.Lock()
@@ -97,19 +97,19 @@ func (m *Meter) LastHour() (n int64) {
 	return n
 }
 
-// LagFrom makes each snapshot ask a consumer for its lag, until stop is called.
+// LagFrom registers a consumer's lag function for client.Metrics, until stop is called.
 func (m *Meter) LagFrom(lag func() []Lag) (stop func()) { return m.lag.add(lag) }
 
-// Lags asks all consumers, the oldest first. It holds no lock meanwhile.
+// Lags returns the lag of all consumers, oldest consumer first. It holds no lock while it calls them.
 func (m *Meter) Lags() []Lag { return m.lag.ask() }
 
-// ProblemsFrom makes Health ask a role what keeps it from working, until stop is called.
+// ProblemsFrom registers a function that reports problems for client.Health, until stop is called.
 func (m *Meter) ProblemsFrom(problems func() []string) (stop func()) { return m.problems.add(problems) }
 
-// Problems asks all roles, as Lags does.
+// Problems returns the results of all functions from ProblemsFrom.
 func (m *Meter) Problems() []string { return m.problems.ask() }
 
-// sources are functions whose answers make one list.
+// sources is a set of functions whose results are concatenated.
 type sources[T any] struct {
 	mu   sync.Mutex
 	list []*func() []T
@@ -152,13 +152,13 @@ type Latency struct {
 	Peak Peak
 }
 
-// Peak is the longest duration since somebody asked.
+// Peak is the longest duration since the last Take.
 type Peak struct{ longest atomic.Int64 }
 
-// Add takes a duration.
+// Add records a duration.
 func (p *Peak) Add(d time.Duration) { raise(&p.longest, int64(d)) }
 
-// Take returns the longest duration since the last call. It has one caller: the metrics that are pushed.
+// Take returns the longest duration and resets it. Only telemetry may call it.
 func (p *Peak) Take() time.Duration { return time.Duration(p.longest.Swap(0)) }
 
 // Buckets cover 1 µs to about an hour: 8 for each of 32 powers of two.
@@ -201,7 +201,7 @@ func latencyOf(bucket int) time.Duration {
 	return time.Duration(low * (1 + 1.0/16) * float64(time.Microsecond))
 }
 
-// Stats sums up.
+// Stats returns the count, mean and quantiles.
 func (l *Latency) Stats() LatencyStats {
 	s := LatencyStats{Count: l.count.Load(), Max: time.Duration(l.max.Load())}
 	if s.Count == 0 {

@@ -8,14 +8,15 @@ import (
 	"time"
 )
 
-// Claims are what a JWT says about itself. Nothing here checks a signature: the client only wants to know what it sends.
+// Claims are the fields of a JWT. The signature is not verified, because the client only inspects tokens that it sends
+// itself.
 type Claims struct {
 	Subject, Issuer, KeyID     string
 	Audience                   []string
 	Issued, NotBefore, Expires time.Time
 }
 
-// Read gives nothing for a token that is no JWT.
+// Read returns the claims of a token, or the zero value if it is not a JWT.
 func Read(token string) (c Claims) {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {

@@ -1,5 +1,5 @@
-// Package otlp writes metrics in the protocol of OpenTelemetry, as brokers take them (KIP-714). It knows numbers with labels, and
-// nothing else of OTLP.
+// Package otlp encodes metrics in the OpenTelemetry protocol, for PushTelemetry (KIP-714). It supports only gauges and
+// sums with labels.
 package otlp
 
 import (
@@ -16,7 +16,7 @@ type Label struct{ Key, Value string }
 type Point struct {
 	Name   string
 	Labels []Label
-	Sum    bool // it only grows: Value is the sum, or what was added to it
+	Sum    bool // a counter: Value is its total, or its delta
 	Value  float64
 }
 
@@ -103,7 +103,7 @@ const (
 	sized   = 2
 )
 
-// message writes a field whose length is known when it is there: it stands in front, and what follows makes room.
+// message encodes a nested message. It lets write append the content, and then inserts the length before it.
 func message(b []byte, field uint64, write func([]byte) []byte) []byte {
 	b = binary.AppendUvarint(b, field<<3|sized)
 	at := len(b)

@@ -12,18 +12,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Member says who commits.
+// Member identifies the group member that commits.
 type Member struct {
 	ID, InstanceID string
 	Generation     int32
 	Epoch          bool // Generation is a member epoch (KIP-848)
 }
 
-// Nobody commits for a group that has no members.
+// Nobody is the Member for a commit from outside the group. Brokers accept it only while the group is empty.
 var Nobody = Member{Generation: -1}
 
-// Commit stores offsets of a group. The result has an entry for each partition: nil, an errcode.Code, or an error that matches
-// client.ErrProtocol. All offsets of a topic have the same TopicID; if one topic has none, all go by name.
+// Commit stores offsets of a group. The result has an entry for each partition: nil, an errcode.Code, or an error that
+// matches client.ErrProtocol. All offsets of a topic must have the same TopicID. If any topic has none, the request
+// uses topic names.
 func Commit(ctx context.Context, cl *client.Client, group string, by Member, offsets map[client.TopicPartition]Offset) (map[client.TopicPartition]error, error) {
 	req := message.NewOffsetCommitRequest()
 	req.GroupId, req.MemberId, req.GenerationIdOrMemberEpoch = group, by.ID, by.Generation
@@ -68,8 +69,8 @@ func Commit(ctx context.Context, cl *client.Client, group string, by Member, off
 	return out, nil
 }
 
-// Again tells whether a commit that failed for a partition may succeed later. That includes the end of a rebalance. A topic that
-// the coordinator does not know was deleted.
+// Again reports whether a commit that failed for a partition may succeed later, such as after a rebalance. It is false
+// for an unknown topic, which is taken to be deleted.
 func Again(err error) bool {
 	var code errcode.Code
 	if !errors.As(err, &code) || code == errcode.UnknownTopicOrPartition || code == errcode.UnknownTopicId {

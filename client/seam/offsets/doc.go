@@ -1,12 +1,8 @@
-// Package offsets commits and fetches the offsets of a group, and lists those of a log. Packages groupmember, consumer and admin
-// use it. Programs do not, and nothing in it is promised.
+// Package offsets has the OffsetCommit, OffsetFetch and ListOffsets requests that packages groupmember, consumer and
+// admin share. It is internal API: programs use those packages instead.
 //
-//	commit.go   OffsetCommit
-//	fetch.go    OffsetFetch
-//	list.go     ListOffsets
-//
-// Commit and Fetch ask the coordinator once. The client retries what concerns the whole request, such as a coordinator that
-// moved. What is wrong with one partition is in the result, and the caller decides; see Again.
+// Commit and Fetch make one call of Client.Request, which retries errors of the whole request, such as a coordinator
+// that moved. Errors of single partitions are in the result, for the caller to handle; see Again.
 package offsets
 
 import (
@@ -22,16 +18,16 @@ type Offset struct {
 	At       int64     // the next offset to read; -1 when none is committed
 	Epoch    int32     // leader epoch of the record before it; -1 when unknown
 	Metadata string    // any text
-	TopicID  wire.UUID // of the topic that the offset is of; zero when unknown
+	TopicID  wire.UUID // zero when unknown
 }
 
 // lastNamed is the last version of OffsetCommit and OffsetFetch that names topics. Later ones have their ids.
 const lastNamed = 9
 
-// errLeftOut is the error of a partition that was asked about and is not in the answer.
+// errLeftOut is the error of a partition that is in the request but not in the response.
 var errLeftOut = fmt.Errorf("%w: the answer does not name the partition", client.ErrProtocol)
 
-// outcome is the error of a partition, nil for none.
+// outcome converts a partition's error code to an error, or nil.
 func outcome(code int16) error {
 	if code == 0 {
 		return nil
@@ -39,7 +35,7 @@ func outcome(code int16) error {
 	return errcode.FromCode(code)
 }
 
-// text is a nullable string without its null.
+// text returns a nullable string, with "" for null.
 func text(s *string) string {
 	if s == nil {
 		return ""

@@ -32,7 +32,7 @@ func Committed(ctx context.Context, cl *client.Client, group string, parts ...cl
 		var again error
 		for _, tp := range slices.SortedFunc(maps.Keys(found), client.TopicPartition.Compare) {
 			switch o := found[tp]; {
-			case errors.Is(o.Err, errcode.UnknownTopicId): // the client has the id of a deleted topic, or the broker lacks a new one
+			case errors.Is(o.Err, errcode.UnknownTopicId): // the client has the id of a deleted topic, or the broker's metadata is stale
 				cl.RefreshMetadata()
 				fallthrough
 			case errors.Is(o.Err, errcode.UnstableOffsetCommit):
@@ -58,7 +58,7 @@ func Committed(ctx context.Context, cl *client.Client, group string, parts ...cl
 	return out, nil
 }
 
-// Query is what Fetch asks for.
+// Query is the input of Fetch.
 type Query struct {
 	Group      string
 	Partitions []client.TopicPartition // none: all that the group has committed
@@ -69,13 +69,14 @@ type Query struct {
 	ByID bool
 }
 
-// Fetched is the answer about one partition.
+// Fetched is the result of Fetch for one partition.
 type Fetched struct {
 	Offset
 	Err error // an errcode.Code, or an error that matches client.ErrProtocol
 }
 
-// Fetch asks for committed offsets, once. The result has an entry for each partition of the query.
+// Fetch requests committed offsets, without retrying single partitions. The result has an entry for each partition of
+// the query.
 func Fetch(ctx context.Context, cl *client.Client, q Query) (map[client.TopicPartition]Fetched, error) {
 	req := &fetch{message.NewOffsetFetchRequest()}
 	req.RequireStable = q.Stable
@@ -138,7 +139,7 @@ func Fetch(ctx context.Context, cl *client.Client, q Query) (map[client.TopicPar
 	return out, nil
 }
 
-// fetch is an OffsetFetch that takes the shape of its version when that is known.
+// fetch is an OffsetFetch request that adapts its fields to the version in which it is encoded.
 type fetch struct{ *message.OffsetFetchRequest }
 
 // AppendTo appends the request. Before version 8 it is about one group. Before version 7 it cannot refuse unstable offsets.
@@ -147,7 +148,7 @@ func (r *fetch) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return r.OffsetFetchRequest.AppendTo(dst, version)
 	}
 	old, g := message.NewOffsetFetchRequest(), r.Groups[0]
-	old.GroupId, old.RequireStable, old.Topics = g.GroupId, r.RequireStable && version >= 7, nil // null asks for all
+	old.GroupId, old.RequireStable, old.Topics = g.GroupId, r.RequireStable && version >= 7, nil // null means all topics
 	for _, t := range g.Topics {
 		old.Topics = append(old.Topics, message.OffsetFetchRequestTopic{Name: t.Name, PartitionIndexes: t.PartitionIndexes})
 	}

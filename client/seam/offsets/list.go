@@ -5,23 +5,24 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// What ListOffsets takes in place of a time. Package admin has more of them, for newer brokers.
+// Special timestamps of ListOffsets. Package admin has more of them, for newer brokers.
 const (
 	Latest   int64 = -1
 	Earliest int64 = -2
 )
 
-// Place is what ListOffsets is asked about a partition.
+// Place is a partition and the timestamp to look up in it.
 type Place struct {
 	client.TopicPartition
 	LeaderEpoch int32 // as the client knows it; -1 when unknown
-	Timestamp   int64 // in ms since 1970: the first record that is not older. Or Latest, Earliest
+	Timestamp   int64 // in ms since 1970, to find the first record at or after it; or Latest or Earliest
 }
 
-// ListRequest asks one broker for places in the partitions that it leads. With readCommitted Latest is the last stable offset.
+// ListRequest builds a ListOffsets request for partitions with the same leader. With readCommitted, Latest is the last
+// stable offset.
 func ListRequest(readCommitted bool, places ...Place) *message.ListOffsetsRequest {
 	req := message.NewListOffsetsRequest()
-	req.ReplicaId = -1 // no broker
+	req.ReplicaId = -1 // a consumer, not a follower
 	if readCommitted {
 		req.IsolationLevel = 1
 	}
@@ -39,7 +40,8 @@ func ListRequest(readCommitted bool, places ...Place) *message.ListOffsetsReques
 	return req
 }
 
-// Listed are the rows of an answer to ListRequest. Their ErrorCode may say that the partition has moved.
+// Listed returns the partitions of a ListOffsets response. The caller must check each ErrorCode, for example for a
+// moved leader.
 func Listed(resp *message.ListOffsetsResponse) map[client.TopicPartition]message.ListOffsetsPartitionResponse {
 	out := map[client.TopicPartition]message.ListOffsetsPartitionResponse{}
 	for _, t := range resp.Topics {
