@@ -21,7 +21,7 @@ import (
 //
 // The client keeps the topics in its Topology for five minutes.
 func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, error) {
-	if err := c.refusal(ctx); err != nil {
+	if err := c.checkUsable(ctx); err != nil {
 		return nil, &OpError{Op: "Metadata", Partition: -1, Err: err}
 	}
 	for _, name := range names {
@@ -33,7 +33,7 @@ func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, e
 	m := &c.meta
 	m.mu.Lock()
 	top := m.top.Load()
-	end := m.awaited(names)
+	end := m.beginWait(names)
 	if top.At.IsZero() {
 		m.refresh.WantFirst()
 	}
@@ -84,7 +84,7 @@ func firstMissing(top *Topology, names []string) (name string, code errcode.Code
 func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topology) (bool, error), late func(time.Duration, error) error) error {
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
-		ctx, cancel = c.within(ctx, c.cfg.APITimeout)
+		ctx, cancel = c.withAPITimeout(ctx, c.cfg.APITimeout)
 		defer cancel()
 	}
 	began := time.Now()
@@ -122,9 +122,9 @@ func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topo
 // topicError builds the error for a topic that is not usable. name is empty if no broker has responded.
 func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duration, cause error) error {
 	e := &OpError{Op: "Metadata", Topic: name, Partition: -1, Attempts: 1, Elapsed: elapsed}
-	answered := !c.Topology().At.IsZero()
+	responded := !c.Topology().At.IsZero()
 	switch {
-	case !answered || name == "":
+	case !responded || name == "":
 		e.Err = cause
 		e.Hint = hintOf(cause)
 		if e.Err == nil {

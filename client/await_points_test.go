@@ -24,11 +24,11 @@ var blocking = map[string]func(ctx context.Context, c *client.Client) error{
 		_, err := c.AwaitTopics(ctx, "orders")
 		return err
 	},
-	"Request any":         ask(client.AnyBroker()),
-	"Request controller":  ask(client.Controller()),
-	"Request broker":      ask(client.Broker(1)),
-	"Request leader":      ask(client.LeaderOf("orders", 0)),
-	"Request coordinator": ask(client.Coordinator(client.GroupCoordinator, "billing")),
+	"Request any":         request(client.AnyBroker()),
+	"Request controller":  request(client.Controller()),
+	"Request broker":      request(client.Broker(1)),
+	"Request leader":      request(client.LeaderOf("orders", 0)),
+	"Request coordinator": request(client.Coordinator(client.GroupCoordinator, "billing")),
 	"Coordinators": func(ctx context.Context, c *client.Client) error {
 		_, errs, err := c.Coordinators(ctx, client.GroupCoordinator, "billing")
 		return errors.Join(err, errs["billing"])
@@ -36,7 +36,7 @@ var blocking = map[string]func(ctx context.Context, c *client.Client) error{
 	"Health": func(ctx context.Context, c *client.Client) error { return c.Health(ctx).Err },
 }
 
-func ask(to client.Target) func(ctx context.Context, c *client.Client) error {
+func request(to client.Target) func(ctx context.Context, c *client.Client) error {
 	return func(ctx context.Context, c *client.Client) error {
 		_, err := c.Request(ctx, to, clusterRequest())
 		return err
@@ -104,7 +104,7 @@ func TestEndedCtxStartsNothing(t *testing.T) {
 					require.NoError(t, do(t.Context(), c), call)
 				}
 			}
-			dialled, asked := peer.Dialled(), len(peer.Requests())
+			dialled, requested := peer.Dialled(), len(peer.Requests())
 			for range 20 { // a choice among ready channels is made by chance
 				for call, do := range calls {
 					require.ErrorIs(t, do(ended, c), enough, call)
@@ -112,7 +112,7 @@ func TestEndedCtxStartsNothing(t *testing.T) {
 			}
 			synctest.Wait()
 			require.Equal(t, dialled, peer.Dialled())
-			require.Len(t, peer.Requests(), asked)
+			require.Len(t, peer.Requests(), requested)
 			used, _ := seam.BudgetOf(c).Used()
 			require.Zero(t, used)
 			if !warm {

@@ -42,8 +42,8 @@ func quick(peer *wiretest.Peer, nc net.Conn, n int) {
 	defer script.Close()
 	peer.Serve(1, server)
 	br := bufio.NewReaderSize(nc, 256<<10)
-	answer := make([]byte, 4+4+n)
-	binary.BigEndian.PutUint32(answer, uint32(4+n))
+	response := make([]byte, 4+4+n)
+	binary.BigEndian.PutUint32(response, uint32(4+n))
 	var head [12]byte
 	for {
 		if _, err := io.ReadFull(br, head[:]); err != nil {
@@ -63,16 +63,16 @@ func quick(peer *wiretest.Peer, nc net.Conn, n int) {
 			nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...))
 		default:
 			br.Discard(rest)
-			copy(answer[4:8], head[8:12])
-			if _, err := nc.Write(answer); err != nil {
+			copy(response[4:8], head[8:12])
+			if _, err := nc.Write(response); err != nil {
 				return
 			}
 		}
 	}
 }
 
-func benchClient(b *testing.B, answer int) *client.Client {
-	c, err := client.New(client.Seeds(quickPort(b, answer)))
+func benchClient(b *testing.B, response int) *client.Client {
+	c, err := client.New(client.Seeds(quickPort(b, response)))
 	require.NoError(b, err)
 	b.Cleanup(func() { c.Shutdown(context.Background()) })
 	_, err = c.AwaitTopics(b.Context())
@@ -82,13 +82,13 @@ func benchClient(b *testing.B, answer int) *client.Client {
 
 // benchIssue keeps a number of calls in flight, with the given sizes of request and response. It reuses the calls, as a
 // producer does.
-func benchIssue(b *testing.B, underWay, body, answer int) {
-	c := benchClient(b, answer)
+func benchIssue(b *testing.B, underWay, body, response int) {
+	c := benchClient(b, response)
 	part := make([]byte, body)
 	var wg sync.WaitGroup
 	calls := make(chan *seam.Call, underWay)
 	for range underWay {
-		call := &seam.Call{Key: wire.KeyProduce, MinVersion: 3, MaxVersion: 3, MaxResponse: answer + 8}
+		call := &seam.Call{Key: wire.KeyProduce, MinVersion: 3, MaxVersion: 3, MaxResponse: response + 8}
 		call.AppendVec = func(v *seam.Vec, version int16) error {
 			v.B = wire.AppendInt32(v.B, int32(body))
 			v.Ref(part)
@@ -103,7 +103,7 @@ func benchIssue(b *testing.B, underWay, body, answer int) {
 		}
 		calls <- call
 	}
-	b.SetBytes(int64(body + answer))
+	b.SetBytes(int64(body + response))
 	b.ReportAllocs()
 	b.ResetTimer()
 	for range b.N {
@@ -113,8 +113,8 @@ func benchIssue(b *testing.B, underWay, body, answer int) {
 	wg.Wait()
 }
 
-func BenchmarkIssueOneAtATime(b *testing.B)      { benchIssue(b, 1, 200, 60) }
-func BenchmarkIssueFiveUnderWay(b *testing.B)    { benchIssue(b, 5, 16<<10, 60) }
-func BenchmarkIssueManySmall(b *testing.B)       { benchIssue(b, 100, 200, 60) }
-func BenchmarkIssueLargeBodies(b *testing.B)     { benchIssue(b, 5, 1<<20, 60) }
-func BenchmarkIssueMegabyteAnswers(b *testing.B) { benchIssue(b, 2, 100, 1<<20) }
+func BenchmarkIssueOneAtATime(b *testing.B)        { benchIssue(b, 1, 200, 60) }
+func BenchmarkIssueFiveUnderWay(b *testing.B)      { benchIssue(b, 5, 16<<10, 60) }
+func BenchmarkIssueManySmall(b *testing.B)         { benchIssue(b, 100, 200, 60) }
+func BenchmarkIssueLargeBodies(b *testing.B)       { benchIssue(b, 5, 1<<20, 60) }
+func BenchmarkIssueMegabyteResponses(b *testing.B) { benchIssue(b, 2, 100, 1<<20) }

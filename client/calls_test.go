@@ -41,7 +41,7 @@ func TestQueueIsBounded(t *testing.T) {
 func TestBrokerThatBecomesKnownMeanwhile(t *testing.T) {
 	for range 20 {
 		synctest.Test(t, func(t *testing.T) {
-			_, c := start(t, 2, answerCluster)
+			_, c := start(t, 2, serveCluster)
 			seam.AddTopics(c, "orders")
 			for done := make(chan seam.Reply, 1); ; {
 				seam.Issue(c, 2, seam.Fetch, &seam.Call{Key: wire.KeyDescribeCluster, Append: clusterRequest().AppendTo, Done: func(r seam.Reply) { done <- r }})
@@ -126,7 +126,7 @@ func TestOutcomeThatIsThereIsTaken(t *testing.T) {
 
 func TestEncodingErrorEndsOneCallOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, c := start(t, 1, answerCluster)
+		_, c := start(t, 1, serveCluster)
 		_, err := c.AwaitTopics(t.Context())
 		require.NoError(t, err)
 		done := make(chan seam.Reply, 2)
@@ -143,7 +143,7 @@ func TestEncodingErrorEndsOneCallOnly(t *testing.T) {
 
 func TestUnsupportedRequestNamesBothRanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 1, answerCluster)
+		peer, c := start(t, 1, serveCluster)
 		peer.SetVersions(wire.KeyDescribeCluster, 0, 0)
 		_, err := c.Request(t.Context(), client.AnyBroker().Versions(1, 2), clusterRequest())
 		require.ErrorIs(t, err, client.ErrUnsupportedVersion)

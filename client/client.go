@@ -33,13 +33,13 @@ type Client struct {
 	meter      door.Meter
 	budget     *door.Budget
 
-	roles   roles
-	outages outages
-	probes  probes
-	hellos  hellos
-	life    lifetime
-	ctx     context.Context // of the client's own goroutines; ends with Close
-	cancel  context.CancelFunc
+	roles       roles
+	outages     outages
+	probes      probes
+	apiVersions apiVersionsCache
+	life        lifetime
+	ctx         context.Context // of the client's own goroutines; ends with Close
+	cancel      context.CancelFunc
 
 	meta      metadata
 	coords    coordinators
@@ -115,10 +115,10 @@ func (c *Client) Close() error {
 // in progress fail with ErrClosed. Shutdown may be called again, also concurrently.
 func (c *Client) Shutdown(ctx context.Context) error {
 	lost := c.roles.shutDown(ctx)
-	c.telemetry.last(ctx)
+	c.telemetry.pushLast(ctx)
 	if c.life.close() {
 		c.cancel()
-		for _, l := range c.atWork() {
+		for _, l := range c.activeLinks() {
 			l.close()
 		}
 	}
@@ -131,7 +131,7 @@ func (c *Client) Shutdown(ctx context.Context) error {
 
 // countWorker adds by to the number of goroutines of a link. A goroutine registers before it checks c.ctx, so Shutdown
 // cannot miss it. This is the only way to find the link of a freed lane that still waits for a response.
-func (c *Client) attend(l *link, by int) {
+func (c *Client) countWorker(l *link, by int) {
 	c.linksMu.Lock()
 	defer c.linksMu.Unlock()
 	if c.working[l] += by; c.working[l] == 0 {
@@ -139,7 +139,7 @@ func (c *Client) attend(l *link, by int) {
 	}
 }
 
-func (c *Client) atWork() []*link {
+func (c *Client) activeLinks() []*link {
 	c.linksMu.RLock()
 	defer c.linksMu.RUnlock()
 	return slices.Collect(maps.Keys(c.working))
@@ -259,7 +259,7 @@ func (c *Client) jittered(b machine.Backoff, failures int) time.Duration {
 }
 
 // randomFraction returns a random number in [0, 1).
-func (c *Client) varied() float64 {
+func (c *Client) randomFraction() float64 {
 	c.randMu.Lock()
 	defer c.randMu.Unlock()
 	return c.rand.Float64()

@@ -29,13 +29,13 @@ type conn struct {
 	readerGone chan struct{} // closed when the reading goroutine has stopped
 
 	// Guarded by link.mu.
-	readErr error  // why reading stopped; set before the link is woken
-	written uint64 // number of the last write that completed
-	stopped bool   // the writer has stopped, so it reads no more buffers
-	waiting bool   // the reader waits for written or stopped to change
-	answers int64
-	unasked unasked
-	again   *relogin // the re-authentication in progress, or nil
+	readErr     error  // why reading stopped; set before the link is woken
+	written     uint64 // number of the last write that completed
+	stopped     bool   // the writer has stopped, so it reads no more buffers
+	waiting     bool   // the reader waits for written or stopped to change
+	responses   int64
+	unsolicited unsolicited
+	relogin     *relogin // the re-authentication in progress, or nil
 
 	progress chan struct{} // signals a change of written or stopped; capacity 1
 	trusted  int           // largest frame received so far; only for the reader
@@ -59,7 +59,7 @@ const readBuffer = machine.FirstChunk
 
 // read is the reader goroutine. It reads responses and calls Done for each, in order.
 func (c *conn) read() {
-	err := c.readAnswers()
+	err := c.readResponses()
 	c.l.mu.Lock()
 	c.readErr = err
 	c.l.mu.Unlock()
@@ -68,7 +68,7 @@ func (c *conn) read() {
 	c.l.signal()
 }
 
-func (c *conn) readAnswers() error {
+func (c *conn) readResponses() error {
 	var head [4]byte
 	for {
 		if _, err := io.ReadFull(c.br, head[:]); err != nil {
@@ -86,7 +86,7 @@ func (c *conn) readAnswers() error {
 			return err
 		}
 		c.l.c.traffic.bytesIn.Add(int64(4 + n))
-		if err := c.answer(frame); err != nil {
+		if err := c.handleResponse(frame); err != nil {
 			return err
 		}
 	}
@@ -141,26 +141,26 @@ func (c *conn) expected() (most int, memory func(n int) []byte) {
 }
 
 // handleResponse matches a frame with its call, and completes the call.
-func (c *conn) answer(frame []byte) error {
+func (c *conn) handleResponse(frame []byte) error {
 	l, now := c.l, time.Now()
 	corr := int32(uint32(frame[0])<<24 | uint32(frame[1])<<16 | uint32(frame[2])<<8 | uint32(frame[3]))
 	l.mu.Lock()
-	if c.unasked.possible {
-		if oldest, waits := l.inflight.Oldest(); c.unasked.discards(corr, oldest.CorrelationID, waits) {
+	if c.unsolicited.possible {
+		if oldest, waits := l.inflight.Oldest(); c.unsolicited.discards(corr, oldest.CorrelationID, waits) {
 			l.mu.Unlock()
 			return nil
 		}
 	}
-	if c.again != nil && c.again.hasTurn {
+	if c.relogin != nil && c.relogin.hasTurn {
 		defer l.mu.Unlock()
-		return c.again.answer(frame)
+		return c.relogin.deliver(frame)
 	}
 	sent, err := l.inflight.Answer(now, corr)
 	if err != nil {
 		l.mu.Unlock()
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
-	if c.answers++; c.answers == 1 {
+	if c.responses++; c.responses == 1 {
 		l.c.outages.connected(l.broker)
 	}
 	l.failures = 0

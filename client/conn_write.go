@@ -13,23 +13,23 @@ import (
 )
 
 // maxWriteBytes is the size at which no further request is added to a write.
-const writeMost = 1 << 20
+const maxWriteBytes = 1 << 20
 
 // keepBuffer is the largest encoding buffer that is kept for the next write.
 const keepBuffer = 1<<20 + 64<<10
 
 // writer is the writing half of a connection; the link's goroutine owns it.
 type writer struct {
-	c       *conn
-	vec     door.Vec
-	batch   []*door.Call // in vec, in order; not to be touched after the write, when Done may have run
-	silent  []*door.Call // the calls in batch with NoResponse
-	pieces  [][]byte
-	bufs    net.Buffers
-	writes  uint64
-	limitAt time.Time // the write deadline that is set
-	timer   *time.Timer
-	armed   time.Time // when timer fires; zero when it does not
+	c          *conn
+	vec        door.Vec
+	batch      []*door.Call // in vec, in order; not to be touched after the write, when Done may have run
+	noResponse []*door.Call // the calls in batch with NoResponse
+	pieces     [][]byte
+	bufs       net.Buffers
+	writes     uint64
+	limitAt    time.Time // the write deadline that is set
+	timer      *time.Timer
+	armed      time.Time // when timer fires; zero when it does not
 }
 
 // These errors close a connection in the normal course of things.
@@ -86,12 +86,12 @@ func (w *writer) next() (queue []*door.Call, timedOut *door.Call, cause error) {
 			cause = c.readErr
 		case expired != nil:
 			cause = expired
-		case len(l.queue) > 0 && !l.moved && !l.muted.After(now) && !c.heldBack(now) && !w.late(now):
+		case len(l.queue) > 0 && !l.moved && !l.muted.After(now) && !c.heldBack(now) && !w.oldestExpired(now):
 			queue, l.queue = l.queue, l.spare[:0]
 			l.spare = nil
 			l.muted = time.Time{}
 		default:
-			timedOut, cause = w.overdue(now)
+			timedOut, cause = w.closeReason(now)
 		}
 		var wakeAt time.Time
 		if cause == nil && queue == nil {
@@ -113,19 +113,19 @@ func (w *writer) next() (queue []*door.Call, timedOut *door.Call, cause error) {
 
 // oldestExpired reports whether the oldest request in flight has timed out. It is the cheap check for a busy writer.
 // The caller holds link.mu.
-func (w *writer) late(now time.Time) bool {
+func (w *writer) oldestExpired(now time.Time) bool {
 	s, ok := w.c.l.inflight.Oldest()
 	return ok && s.Deadline.Before(now)
 }
 
 // closeReason returns a cause if a request has timed out, or if the connection is idle and no longer needed. The caller
 // holds link.mu.
-func (w *writer) overdue(now time.Time) (timedOut *door.Call, cause error) {
+func (w *writer) closeReason(now time.Time) (timedOut *door.Call, cause error) {
 	l := w.c.l
 	if s, late := l.inflight.Expired(now); late {
 		return s.Value, fmt.Errorf("%w: %v got none within %s", ErrTimeout, s.Key, now.Sub(s.At).Round(time.Millisecond))
 	}
-	if l.inflight.Len() == 0 && w.c.again == nil {
+	if l.inflight.Len() == 0 && w.c.relogin == nil {
 		switch {
 		case l.inflight.Idle(now):
 			return nil, errIdle
@@ -176,7 +176,7 @@ func (w *writer) writeAll(queue []*door.Call) error {
 	for len(queue) > 0 {
 		w.reset()
 		n := 0
-		for n < len(queue) && (n == 0 || w.vec.Len() < writeMost) {
+		for n < len(queue) && (n == 0 || w.vec.Len() < maxWriteBytes) {
 			w.encode(queue[n])
 			queue[n] = nil
 			n++
@@ -205,10 +205,10 @@ func (w *writer) reset() {
 	}
 	clear(w.vec.Refs)
 	clear(w.batch)
-	clear(w.silent)
+	clear(w.noResponse)
 	clear(w.pieces)
 	w.vec.B, w.vec.Refs, w.vec.Size = w.vec.B[:0], w.vec.Refs[:0], 0
-	w.batch, w.silent, w.pieces = w.batch[:0], w.silent[:0], w.pieces[:0]
+	w.batch, w.noResponse, w.pieces = w.batch[:0], w.noResponse[:0], w.pieces[:0]
 }
 
 // encode appends one call to the write. A call that cannot be encoded ends here, with nothing written.
@@ -246,7 +246,7 @@ func (w *writer) encode(call *door.Call) {
 	call.State.Start = int64(v.Len() - n - 4)
 	w.batch = append(w.batch, call)
 	if call.NoResponse {
-		w.silent = append(w.silent, call)
+		w.noResponse = append(w.noResponse, call)
 	}
 }
 
@@ -256,18 +256,18 @@ func (w *writer) flush() error {
 	l, c, now := w.c.l, w.c, time.Now()
 	w.writes++
 	l.mu.Lock()
-	excuse := l.throttleLeft(now) // a throttle may have begun since the calls left the queue
+	extension := l.throttleLeft(now) // a throttle may have begun since the calls left the queue
 	for _, call := range w.batch {
 		call.State.Write = w.writes
 		if call.NoResponse {
-			c.unasked.sent(call.State.Correlation)
+			c.unsolicited.sent(call.State.Correlation)
 			continue
 		}
 		l.inflight.Send(machine.Sent[*door.Call]{CorrelationID: call.State.Correlation, Key: call.Key, Version: call.State.Version,
-			At: now, Deadline: call.State.Deadline.Add(excuse), Value: call})
+			At: now, Deadline: call.State.Deadline.Add(extension), Value: call})
 	}
 	l.mu.Unlock()
-	w.limit(now.Add(excuse))
+	w.extendDeadline(now.Add(extension))
 	l.c.traffic.requests.Add(int64(len(w.batch)))
 	n, err := w.write()
 	l.c.traffic.bytesOut.Add(n)
@@ -284,7 +284,7 @@ func (w *writer) flush() error {
 	if waiting {
 		c.signalProgress()
 	}
-	for _, call := range w.silent {
+	for _, call := range w.noResponse {
 		r := door.Reply{Version: call.State.Version, Written: true, Size: call.State.Size}
 		if err != nil {
 			r.Written = c.reached(call)
@@ -303,7 +303,7 @@ func (c *conn) reached(call *door.Call) bool {
 
 // extendDeadline moves the socket's write deadline. To save work, it does so only when less than two thirds of the
 // write timeout is left.
-func (w *writer) limit(now time.Time) {
+func (w *writer) extendDeadline(now time.Time) {
 	limit := w.c.l.c.writeLimit
 	if w.limitAt.Sub(now) < limit*2/3 {
 		w.limitAt = now.Add(limit)

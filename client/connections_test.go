@@ -34,7 +34,7 @@ func coordinated(r *wiretest.Request) message.Response {
 	if req, ok := r.Body.(*message.FindCoordinatorRequest); ok {
 		return &message.FindCoordinatorResponse{Coordinators: []message.Coordinator{{Key: req.CoordinatorKeys[0], NodeId: 2, Host: "broker-2", Port: 9092}}}
 	}
-	return answerCluster(r)
+	return serveCluster(r)
 }
 
 func TestConsumerOfThreeLeadersUsesFiveConnections(t *testing.T) {
@@ -76,7 +76,7 @@ func TestProducerToThreeBrokersUsesFourConnections(t *testing.T) {
 
 func TestSeedThatIsNoBrokerAddressIsGivenUpForTheBrokers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer := wiretest.NewCluster(2, answerCluster)
+		peer := wiretest.NewCluster(2, serveCluster)
 		defer peer.Close()
 		balancer := func(ctx context.Context, network, addr string) (netConn, error) {
 			if addr == "balancer:9092" {
@@ -101,7 +101,7 @@ func TestSeedThatIsNoBrokerAddressIsGivenUpForTheBrokers(t *testing.T) {
 
 func TestConcurrentRequestsShareAConnectionInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 1, answerCluster)
+		peer, c := start(t, 1, serveCluster)
 		var wg sync.WaitGroup
 		for range 200 {
 			wg.Go(func() {
@@ -123,7 +123,7 @@ func TestConcurrentRequestsShareAConnectionInOrder(t *testing.T) {
 func TestFirstRequestOpensNoSecondConnection(t *testing.T) {
 	for seed := range uint64(8) {
 		synctest.Test(t, func(t *testing.T) {
-			peer, c := start(t, 5, answerCluster, client.Jitter(seed+1))
+			peer, c := start(t, 5, serveCluster, client.Jitter(seed+1))
 			_, err := c.Request(t.Context(), client.AnyBroker(), clusterRequest())
 			require.NoError(t, err)
 			require.Equal(t, 1, peer.Dialled(), "seed %d", seed+1)
@@ -134,7 +134,7 @@ func TestFirstRequestOpensNoSecondConnection(t *testing.T) {
 func TestGoroutinesEndWithClose(t *testing.T) {
 	before := runtime.NumGoroutine()
 	for _, stopped := range []bool{false, true} {
-		peer := wiretest.NewCluster(3, answerCluster)
+		peer := wiretest.NewCluster(3, serveCluster)
 		peer.SetTopic("orders", 0, 1, 2, 3)
 		c, err := client.New(client.Cluster(peer))
 		require.NoError(t, err)
@@ -248,7 +248,7 @@ func TestNewTopicsAreAskedForAlone(t *testing.T) {
 			names = append(names, fmt.Sprintf("topic-%02d", i))
 			peer.SetTopic(names[i], 1, 1)
 		}
-		asked := func() int {
+		requested := func() int {
 			all := peer.Requests(wire.KeyMetadata)
 			return len(all[len(all)-1].Body.(*message.MetadataRequest).Topics)
 		}
@@ -256,21 +256,21 @@ func TestNewTopicsAreAskedForAlone(t *testing.T) {
 		seam.AddTopics(c, names[:28]...)
 		_, err := c.AwaitTopics(t.Context(), names[:28]...)
 		require.NoError(t, err)
-		require.Equal(t, 28, asked())
+		require.Equal(t, 28, requested())
 		time.Sleep(100 * time.Second)
 		seam.AddTopics(c, names[28])
 		top, err := c.AwaitTopics(t.Context(), names[28])
 		require.NoError(t, err)
-		require.Equal(t, 1, asked())
+		require.Equal(t, 1, requested())
 		require.Len(t, top.Topics(), 29, "the others are still known")
 		time.Sleep(201*time.Second - time.Since(began.Add(100*time.Second)))
-		require.Equal(t, 29, asked(), "an answer about one topic makes the others no younger")
+		require.Equal(t, 29, requested(), "an answer about one topic makes the others no younger")
 	})
 }
 
 func TestHealthTellsTheState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 2, answerCluster)
+		peer, c := start(t, 2, serveCluster)
 		h := c.Health(t.Context())
 		require.True(t, h.OK)
 		require.Equal(t, 2, h.Brokers)
@@ -290,12 +290,12 @@ func TestHealthTellsTheState(t *testing.T) {
 
 func TestControllerIsAskedAgainWhenItMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var asked atomic.Int32
+		var requested atomic.Int32
 		_, c := start(t, 2, func(r *wiretest.Request) message.Response {
 			if r.Key != wire.KeyCreateTopics {
 				return nil
 			}
-			if asked.Add(1) < 3 {
+			if requested.Add(1) < 3 {
 				return &message.CreateTopicsResponse{Topics: []message.CreatableTopicResult{{Name: "a", ErrorCode: 41}}} // NOT_CONTROLLER
 			}
 			return &message.CreateTopicsResponse{Topics: []message.CreatableTopicResult{{Name: "a", ErrorCode: 36}}} // TOPIC_ALREADY_EXISTS
@@ -303,7 +303,7 @@ func TestControllerIsAskedAgainWhenItMoved(t *testing.T) {
 		resp, err := c.Request(t.Context(), client.Controller(), message.NewCreateTopicsRequest())
 		require.NoError(t, err, "an error of one item is the caller's business")
 		require.EqualValues(t, 36, resp.(*message.CreateTopicsResponse).Topics[0].ErrorCode)
-		require.EqualValues(t, 3, asked.Load())
+		require.EqualValues(t, 3, requested.Load())
 		require.EqualValues(t, 2, c.Metrics().RequestRetries)
 	})
 }

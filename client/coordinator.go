@@ -87,17 +87,17 @@ func (c *Client) coordinator(ctx context.Context, kind CoordinatorKind, key stri
 // Coordinators retries during an election, until ctx ends or default.api.timeout.ms has passed. If ctx has already
 // ended, nothing is sent.
 func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ...string) (nodes map[string]Node, errs map[string]error, err error) {
-	if err := c.refusal(ctx); err != nil {
+	if err := c.checkUsable(ctx); err != nil {
 		return nil, nil, &OpError{Op: "FindCoordinator", Partition: -1, Err: err}
 	}
-	ctx, cancel := c.within(ctx, c.cfg.APITimeout)
+	ctx, cancel := c.withAPITimeout(ctx, c.cfg.APITimeout)
 	defer cancel()
 	nodes, errs = make(map[string]Node, len(keys)), make(map[string]error)
 	backoff := machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
 	var before error
 	for rest, attempt := keys, 1; len(rest) > 0; attempt++ {
 		found, failed, err := c.coordinatorsOnce(ctx, kind, rest)
-		if err != nil && attempt > 1 && cutShort(ctx, err) {
+		if err != nil && attempt > 1 && hitDeadline(ctx, err) {
 			err = cmp.Or(before, errs[rest[0]], err)
 		}
 		before = err
@@ -198,7 +198,7 @@ func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, key
 		}
 		return req.AppendTo(dst, version)
 	}
-	reply, err := c.ask(ctx, broker, door.Metadata, call)
+	reply, err := c.issueAndWait(ctx, broker, door.Metadata, call)
 	if err != nil {
 		return nil, 0, err
 	}

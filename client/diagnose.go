@@ -44,7 +44,7 @@ func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) 
 	fail := func(err error) (Diagnosis, error) {
 		return d, &OpError{Op: "Diagnose", Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Elapsed: time.Since(began), Hint: hintOf(err), Err: err}
 	}
-	if err := c.refusal(ctx); err != nil {
+	if err := c.checkUsable(ctx); err != nil {
 		return fail(err)
 	}
 	var err error
@@ -54,7 +54,7 @@ func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) 
 	limit := c.cfg.SetupTimeout
 	bounded, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w: connecting took more than %s (socket.connection.setup.timeout.ms)", ErrTimeout, limit))
 	defer cancel()
-	stage, err := c.greet(d.Addr, func(version int16) (*machine.Handshake, string, error) {
+	stage, err := c.withVersionFallback(d.Addr, func(version int16) (*machine.Handshake, string, error) {
 		d = Diagnosis{Addr: d.Addr}
 		return c.diagnose(bounded, broker, version, &d)
 	})
@@ -92,14 +92,14 @@ func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *D
 		nc, d.TLS, d.Encrypt = secure, &state, lap()
 	}
 	conn := &conn{l: &link{c: c, broker: broker}, nc: nc, addr: d.Addr, br: bufio.NewReader(nc)}
-	h, stage, err = conn.bringUp(ctx, broker, version)
+	h, stage, err = conn.handshake(ctx, broker, version)
 	d.Mechanisms = h.Mechanisms()
 	if err != nil {
 		return h, stage, err
 	}
 	d.Release, d.User, d.Lifetime, d.Login = releaseOf(h), conn.login.user(), h.SessionLifetime(), lap()
 	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })()
-	resp, err := conn.askBrokers()
+	resp, err := conn.requestBrokers()
 	if err != nil {
 		return h, firstRequest, err
 	}
@@ -110,7 +110,7 @@ func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *D
 }
 
 // requestBrokers requests metadata without topics. The caller must be the only user of the connection.
-func (c *conn) askBrokers() (*message.MetadataResponse, error) {
+func (c *conn) requestBrokers() (*message.MetadataResponse, error) {
 	version, err := c.versions.Pick(wire.KeyMetadata, 1, 0)
 	if err != nil {
 		return nil, err
@@ -122,14 +122,14 @@ func (c *conn) askBrokers() (*message.MetadataResponse, error) {
 		return nil, err
 	}
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
-	answer, err := c.exchange(frame)
+	response, err := c.exchange(frame)
 	if err != nil {
 		return nil, err
 	}
-	if corr := int32(binary.BigEndian.Uint32(answer)); corr != c.nextCorr {
+	if corr := int32(binary.BigEndian.Uint32(response)); corr != c.nextCorr {
 		return nil, fmt.Errorf("%w: an answer to request %d, the request was %d", ErrProtocol, corr, c.nextCorr)
 	}
-	body, err := stripHeader(answer, wire.KeyMetadata, version)
+	body, err := stripHeader(response, wire.KeyMetadata, version)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
 	}

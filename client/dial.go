@@ -80,7 +80,7 @@ func (l *link) dial(ctx context.Context) (*conn, error) {
 			c.nc.Close()
 		}
 	}
-	stage, err := l.c.greet(addr, func(version int16) (*machine.Handshake, string, error) {
+	stage, err := l.c.withVersionFallback(addr, func(version int16) (*machine.Handshake, string, error) {
 		drop()
 		nc, stage, err := l.c.open(ctx, addr, id < 0)
 		if err != nil {
@@ -88,7 +88,7 @@ func (l *link) dial(ctx context.Context) (*conn, error) {
 		}
 		c = &conn{l: l, nc: nc, addr: addr, br: bufio.NewReaderSize(nc, readBuffer)}
 		_, c.vectored = nc.(*net.TCPConn)
-		return c.bringUp(ctx, id, version)
+		return c.handshake(ctx, id, version)
 	})
 	if err != nil {
 		drop()
@@ -228,7 +228,7 @@ func (c *Client) hello(broker int32) machine.Hello {
 }
 
 // handshake negotiates API versions and authenticates a new connection. version is the version of ApiVersions to try.
-func (c *conn) bringUp(ctx context.Context, broker int32, version int16) (h *machine.Handshake, stage string, err error) {
+func (c *conn) handshake(ctx context.Context, broker int32, version int16) (h *machine.Handshake, stage string, err error) {
 	cl := c.l.c
 	if d, ok := ctx.Deadline(); ok {
 		c.nc.SetDeadline(d)
@@ -238,21 +238,21 @@ func (c *conn) bringUp(ctx context.Context, broker int32, version int16) (h *mac
 	hello := cl.hello(broker)
 	hello.APIVersionsBelow = version + 1
 	h = machine.NewHandshake(hello)
-	unmasked := c.unmask(ctx, broker < 0)
-	defer unmasked()
+	stopDetect := c.detectHTTP(ctx, broker < 0)
+	defer stopDetect()
 	c.login = newLogin(cl.cfg.SASL, c.addr, broker)
-	stage, sent, err := c.shakeHands(ctx, h, c.login, func(frame []byte) ([]byte, error) {
-		answer, err := c.exchange(frame)
-		if stranger := unmasked(); stranger != nil {
+	stage, sent, err := c.runHandshake(ctx, h, c.login, func(frame []byte) ([]byte, error) {
+		response, err := c.exchange(frame)
+		if stranger := stopDetect(); stranger != nil {
 			err = stranger
 		}
-		return answer, err
+		return response, err
 	})
 	if err != nil {
 		return h, stage, err
 	}
 	c.versions, c.nextCorr = h.Versions(), h.NextCorrelation()
-	c.session = machine.NewSession(sent, time.Now(), h.SessionLifetime(), false, cl.varied())
+	c.session = machine.NewSession(sent, time.Now(), h.SessionLifetime(), false, cl.randomFraction())
 	cl.learnFeatures(h.Features())
 	if hello.Mechanism != "" {
 		cl.loggedIn.Store(true)
@@ -262,7 +262,7 @@ func (c *conn) bringUp(ctx context.Context, broker int32, version int16) (h *mac
 
 // runHandshake carries out the effects of h until it succeeds or fails. exchange writes a frame and returns the
 // response. sent is when the last frame was written.
-func (c *conn) shakeHands(ctx context.Context, h *machine.Handshake, login *login, exchange func(frame []byte) ([]byte, error)) (stage string, sent time.Time, err error) {
+func (c *conn) runHandshake(ctx context.Context, h *machine.Handshake, login *login, exchange func(frame []byte) ([]byte, error)) (stage string, sent time.Time, err error) {
 	stage = "handshake"
 	effects := h.Start()
 	for effects.Err == nil && !effects.Up {
@@ -311,7 +311,7 @@ func handshakeError(err error) error {
 
 // maxHandshakeBytes limits a response before the broker is authenticated. Those of Apache Kafka have a few hundred
 // bytes.
-const mostHandshake = 1 << 20
+const maxHandshakeBytes = 1 << 20
 
 // exchange writes a frame and reads the response. The reader goroutine must not be running.
 func (c *conn) exchange(frame []byte) ([]byte, error) {
@@ -327,8 +327,8 @@ func (c *conn) exchange(frame []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
-	if n > mostHandshake {
-		return nil, fmt.Errorf("%w: an answer of %d bytes before the login, allowed are %d", ErrProtocol, n, mostHandshake)
+	if n > maxHandshakeBytes {
+		return nil, fmt.Errorf("%w: an answer of %d bytes before the login, allowed are %d", ErrProtocol, n, maxHandshakeBytes)
 	}
 	c.l.c.traffic.bytesIn.Add(int64(4 + n))
 	return c.readFrame(n)

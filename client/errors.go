@@ -100,7 +100,7 @@ func Retriable(err error) bool {
 	}
 	var unresolved *errUnresolved
 	var stranger *machine.FrameError
-	var nobody *noBrokerError
+	var noBroker *noBrokerError
 	var dial *dialError
 	var credentials *credentialsError
 	var login *loginError
@@ -110,7 +110,7 @@ func Retriable(err error) bool {
 	if errors.As(err, &login) && login.temporary {
 		return !errors.Is(err, ErrClosed) && !errors.Is(err, context.Canceled)
 	}
-	if errors.As(err, &nobody) || errors.As(err, &unresolved) {
+	if errors.As(err, &noBroker) || errors.As(err, &unresolved) {
 		return false
 	}
 	// A port that speaks another protocol from the start will keep doing so. Foreign bytes later on a connection are

@@ -45,8 +45,8 @@ func ExampleTarget() {
 	} {
 		req := message.Request(message.NewDescribeClusterRequest())
 		c.Request(ctx, to, req)
-		asked := peer.Requests(req.Key())
-		fmt.Printf("%v: broker %d\n", to, asked[len(asked)-1].Broker)
+		requested := peer.Requests(req.Key())
+		fmt.Printf("%v: broker %d\n", to, requested[len(requested)-1].Broker)
 	}
 	// Output:
 	// broker 1: broker 1
@@ -83,7 +83,7 @@ func ExampleRetriable() {
 
 // A request that the broker is too old for names both sides' versions.
 func ExampleVersionError() {
-	ctx, peer, c, end := connected(1, answerCluster)
+	ctx, peer, c, end := connected(1, serveCluster)
 	defer end()
 	peer.SetVersions(wire.KeyDescribeCluster, 0, 0)
 	_, err := c.Request(ctx, client.AnyBroker().Versions(1, 2), message.NewDescribeClusterRequest())

@@ -32,7 +32,7 @@ func ExampleClient_Health() {
 
 // Metrics is a snapshot for whatever scrapes the program.
 func ExampleClient_Metrics() {
-	ctx, _, c, end := connected(1, answerCluster)
+	ctx, _, c, end := connected(1, serveCluster)
 	defer end()
 	for range 3 {
 		c.Request(ctx, client.AnyBroker(), message.NewDescribeClusterRequest())
@@ -47,7 +47,7 @@ func ExampleClient_Metrics() {
 
 // The cluster's operator can subscribe to a metric of the program, as to those of the client.
 func ExampleClient_RegisterMetric() {
-	_, _, c, end := connected(1, answerCluster)
+	_, _, c, end := connected(1, serveCluster)
 	defer end()
 	var open atomic.Int64
 	remove, err := c.RegisterMetric(client.PushedMetric{Name: "com.example.orders.open", Read: func() float64 { return float64(open.Load()) }})
@@ -78,7 +78,7 @@ func (o *connections) Disconnected(client.DisconnectEvent) { o.down.Add(1) }
 // An observer embeds NopObserver and counts, or hands on to a tracing library; it must not block.
 func ExampleObserve() {
 	var seen connections
-	ctx, _, c, end := connected(2, answerCluster, client.Observe(&seen))
+	ctx, _, c, end := connected(2, serveCluster, client.Observe(&seen))
 	c.Request(ctx, client.Broker(1), message.NewDescribeClusterRequest())
 	c.Request(ctx, client.Broker(2), message.NewDescribeClusterRequest())
 	end()

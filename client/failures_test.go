@@ -25,7 +25,7 @@ import (
 func clusterRequest() message.Request { return message.NewDescribeClusterRequest() }
 
 // serveCluster handles DescribeCluster and leaves the rest to the peer.
-func answerCluster(r *wiretest.Request) message.Response {
+func serveCluster(r *wiretest.Request) message.Response {
 	if r.Key == wire.KeyDescribeCluster {
 		return new(message.DescribeClusterResponse)
 	}
@@ -34,7 +34,7 @@ func answerCluster(r *wiretest.Request) message.Response {
 
 func TestStoppedBrokerIsWaitedForWithinCtx(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 1, answerCluster)
+		peer, c := start(t, 1, serveCluster)
 		peer.Stop(1)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
@@ -52,7 +52,7 @@ func TestStoppedBrokerIsWaitedForWithinCtx(t *testing.T) {
 
 func TestRequestOutlivesARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 2, answerCluster)
+		peer, c := start(t, 2, serveCluster)
 		_, err := c.Request(t.Context(), client.AnyBroker(), clusterRequest())
 		require.NoError(t, err)
 		peer.Stop(1)
@@ -70,7 +70,7 @@ func TestRequestOutlivesARestart(t *testing.T) {
 
 func TestBrokerThatNeverExistedIsAnErrorAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 2, answerCluster)
+		peer, c := start(t, 2, serveCluster)
 		for range 2 { // with nothing known, and with a picture of the cluster that might be old
 			began := time.Now()
 			_, err := c.Request(t.Context(), client.Broker(7), clusterRequest())
@@ -87,7 +87,7 @@ func TestBrokerThatNeverExistedIsAnErrorAtOnce(t *testing.T) {
 
 func TestBrokerThatWasThereIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 2, answerCluster)
+		peer, c := start(t, 2, serveCluster)
 		_, err := c.Request(t.Context(), client.Broker(2), clusterRequest())
 		require.NoError(t, err)
 		peer.Stop(2) // metadata does not name it any more
@@ -101,7 +101,7 @@ func TestBrokerThatWasThereIsWaitedFor(t *testing.T) {
 
 func TestBrokerThatMovedIsFoundAtItsNewAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 2, answerCluster)
+		peer, c := start(t, 2, serveCluster)
 		_, err := c.Request(t.Context(), client.Broker(2), clusterRequest())
 		require.NoError(t, err)
 		peer.Move(2, "elsewhere:9099")
@@ -116,7 +116,7 @@ func TestBrokerThatMovedIsFoundAtItsNewAddress(t *testing.T) {
 
 func TestAllBrokersReplacedAreFoundThroughTheSeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer := wiretest.NewCluster(3, answerCluster)
+		peer := wiretest.NewCluster(3, serveCluster)
 		defer peer.Close()
 		c, err := client.New(client.Cluster(peer), client.Jitter(1))
 		require.NoError(t, err)
@@ -244,7 +244,7 @@ func TestHangUpWithRequestsUnderWayFailsThemInOrder(t *testing.T) {
 }
 
 func TestGarbageAnswersAreTypedErrors(t *testing.T) {
-	for name, answer := range map[string]message.Response{
+	for name, response := range map[string]message.Response{
 		"huge length":       wiretest.Bytes([]byte{0x7f, 0xff, 0xff, 0xff, 1, 2, 3}),
 		"negative length":   wiretest.Bytes([]byte{0xff, 0xff, 0xff, 0xff}),
 		"wrong correlation": wiretest.Bytes([]byte{0, 0, 0, 8, 0, 0, 9, 9, 0, 0, 0, 0}),
@@ -254,7 +254,7 @@ func TestGarbageAnswersAreTypedErrors(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				_, c := start(t, 1, func(r *wiretest.Request) message.Response {
 					if r.Key == wire.KeyDescribeCluster {
-						return answer
+						return response
 					}
 					return nil
 				})
@@ -271,7 +271,7 @@ func TestGarbageAnswersAreTypedErrors(t *testing.T) {
 func TestIdleCloseByTheBrokerIsNoError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seen := new(events)
-		peer, c := start(t, 1, answerCluster, client.Observe(seen))
+		peer, c := start(t, 1, serveCluster, client.Observe(seen))
 		_, err := c.Request(t.Context(), client.AnyBroker(), clusterRequest())
 		require.NoError(t, err)
 		time.Sleep(time.Minute)
@@ -287,7 +287,7 @@ func TestIdleCloseByTheBrokerIsNoError(t *testing.T) {
 
 func TestIdleConnectionsAreClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 1, answerCluster, client.MaxIdle(time.Minute), client.MetadataMaxAge(time.Hour))
+		peer, c := start(t, 1, serveCluster, client.MaxIdle(time.Minute), client.MetadataMaxAge(time.Hour))
 		_, err := c.Request(t.Context(), client.AnyBroker(), clusterRequest())
 		require.NoError(t, err)
 		time.Sleep(59 * time.Second)
@@ -330,7 +330,7 @@ func TestNoResponseCallsEndWhenWritten(t *testing.T) {
 			if r.Key == wire.KeyProduce {
 				return wiretest.NoAnswer
 			}
-			return answerCluster(r)
+			return serveCluster(r)
 		})
 		_, err := c.AwaitTopics(t.Context())
 		require.NoError(t, err)
@@ -349,7 +349,7 @@ func TestNoResponseCallsEndWhenWritten(t *testing.T) {
 
 func TestWrongClusterIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peer, c := start(t, 1, answerCluster)
+		peer, c := start(t, 1, serveCluster)
 		_, err := c.AwaitTopics(t.Context())
 		require.NoError(t, err)
 		peer.SetCluster("another-cluster")
@@ -371,7 +371,7 @@ func TestBrokerThatIsSomebodyElseMakesTheClientStartOver(t *testing.T) {
 				resp.ErrorCode = int16(errcode.RebootstrapRequired)
 				return resp
 			}
-			return answerCluster(r)
+			return serveCluster(r)
 		})
 		_, err := c.Request(t.Context(), client.Broker(1), clusterRequest())
 		require.NoError(t, err)

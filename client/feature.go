@@ -14,13 +14,13 @@ func (c *Client) Feature(name string) (level int16, epoch int64, ok bool) {
 }
 
 // learnFeatures stores the feature levels from a new connection, unless newer ones are known.
-func (c *Client) learnFeatures(news *machine.Features) {
-	if news == nil || news.Epoch < 0 {
+func (c *Client) learnFeatures(latest *machine.Features) {
+	if latest == nil || latest.Epoch < 0 {
 		return
 	}
 	for {
 		old := c.features.Load()
-		if old != nil && old.Epoch >= news.Epoch || c.features.CompareAndSwap(old, news) {
+		if old != nil && old.Epoch >= latest.Epoch || c.features.CompareAndSwap(old, latest) {
 			return
 		}
 	}

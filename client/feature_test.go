@@ -46,7 +46,7 @@ func TestTheNewestPictureOfFeaturesCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c := start(t, 3, func(r *wiretest.Request) message.Response {
 			if r.Key != wire.KeyApiVersions {
-				return answerCluster(r)
+				return serveCluster(r)
 			}
 			resp := message.NewApiVersionsResponse()
 			for k := range wire.Keys {

@@ -92,7 +92,7 @@ func FuzzHostileBroker(f *testing.F) {
 			var n atomic.Int32
 			peer := wiretest.NewCluster(1, func(r *wiretest.Request) message.Response {
 				if n.Add(1) <= int32(script[0]%4) {
-					return answerCluster(r)
+					return serveCluster(r)
 				}
 				if script[1]%2 == 0 {
 					return wiretest.Bytes(script[2:])

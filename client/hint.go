@@ -136,12 +136,12 @@ func timeoutHint(stage string) string {
 // detectHTTP checks whether the port is an HTTP server, if the first response is slow. Such a server waits for a
 // newline, which Kafka requests lack. If it is one, reads on c fail. stopDetect ends the check and returns its result;
 // it may be called repeatedly.
-func (c *conn) unmask(ctx context.Context, seed bool) (unmasked func() error) {
+func (c *conn) detectHTTP(ctx context.Context, seed bool) (stopDetect func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	result := make(chan error, 1)
 	search := func() {
 		defer close(result)
-		timer := time.NewTimer(patience)
+		timer := time.NewTimer(warnAfter)
 		defer timer.Stop()
 		select {
 		case <-timer.C:

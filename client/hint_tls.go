@@ -26,12 +26,12 @@ func (c *Client) tlsHint(err error, now time.Time) string {
 		return fmt.Sprintf("the broker's certificate is for other names: %s is for %s; connect by one of them (bootstrap.servers), or set tls.Config.ServerName", subject(host.Certificate), namesOf(host.Certificate))
 	case errors.As(err, &authority):
 		return fmt.Sprintf("the broker's certificate %s is not signed by an authority trusted here (%s): give the certificate of %s as ssl.truststore.location or tls.Config.RootCAs",
-			subject(authority.Cert), c.trusted(), issuer(authority.Cert))
+			subject(authority.Cert), c.trustSource(), issuer(authority.Cert))
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil:
 		if now.Before(invalid.Cert.NotBefore) {
 			return fmt.Sprintf("the broker's certificate %s is not valid before %s%s", subject(invalid.Cert), day(invalid.Cert.NotBefore), thisClock(now))
 		}
-		return fmt.Sprintf("the broker's certificate %s %s: renew it there%s", subject(invalid.Cert), ending(invalid.Cert.NotAfter, now), clock(invalid.Cert.NotAfter, now))
+		return fmt.Sprintf("the broker's certificate %s %s: renew it there%s", subject(invalid.Cert), ending(invalid.Cert.NotAfter, now), clockHint(invalid.Cert.NotAfter, now))
 	case errors.As(err, &invalid):
 		return fmt.Sprintf("the broker's certificate %s may not be used for servers, or its chain is wrong", subject(invalid.Cert))
 	}
@@ -63,7 +63,7 @@ func (c *Client) refusedHint(alert string, now time.Time) string {
 	case leaf == nil:
 		return "the broker does not accept the client certificate"
 	case now.After(leaf.NotAfter):
-		return fmt.Sprintf("the client certificate %s (%s) %s: renew it%s", subject(leaf), from, ending(leaf.NotAfter, now), clock(leaf.NotAfter, now))
+		return fmt.Sprintf("the client certificate %s (%s) %s: renew it%s", subject(leaf), from, ending(leaf.NotAfter, now), clockHint(leaf.NotAfter, now))
 	case now.Before(leaf.NotBefore):
 		return fmt.Sprintf("the client certificate %s (%s) is not valid before %s%s", subject(leaf), from, day(leaf.NotBefore), thisClock(now))
 	}
@@ -71,7 +71,7 @@ func (c *Client) refusedHint(alert string, now time.Time) string {
 }
 
 // clockHint suggests checking the local clock if a certificate expired within the last day.
-func clock(end, now time.Time) string {
+func clockHint(end, now time.Time) string {
 	if now.Sub(end) > 24*time.Hour {
 		return ""
 	}
@@ -83,7 +83,7 @@ func thisClock(now time.Time) string {
 }
 
 // trustSource names the setting that the trusted certificate authorities come from.
-func (c *Client) trusted() string {
+func (c *Client) trustSource() string {
 	switch {
 	case c.cfg.TLS != nil && c.cfg.TLS.RootCAs != nil:
 		return "tls.Config.RootCAs"

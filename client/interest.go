@@ -11,39 +11,39 @@ import (
 // interest holds the reasons why the client tracks a topic's metadata. A request may auto-create a topic only while a
 // caller needs it. Otherwise a deleted topic would come back because a client once used it.
 type interest struct {
-	holders int       // AddTopics without their RemoveTopics
-	waiting int       // calls of AwaitTopics in progress
-	until   time.Time // when the topic is dropped, if it has no holders
-	needed  time.Time // until when records count as waiting for it (NeedTopics)
-	asked   time.Time // time of the first response about it; zero before
-	seen    bool      // it existed at some time
-	missing time.Time // since when it is absent, leaderless or unauthorized; zero if usable
+	holders       int       // AddTopics without their RemoveTopics
+	waiting       int       // calls of AwaitTopics in progress
+	until         time.Time // when the topic is dropped, if it has no holders
+	needed        time.Time // until when records count as waiting for it (NeedTopics)
+	firstResponse time.Time // time of the first response about it; zero before
+	seen          bool      // it existed at some time
+	missing       time.Time // since when it is absent, leaderless or unauthorized; zero if usable
 }
 
 const (
 	// idleTopic is how long a topic stays known after the last AwaitTopics (Kafka's metadata.max.idle.ms).
 	idleTopic = 5 * time.Minute
 	// autoCreateWindow is how long requests try to auto-create a newly tracked topic.
-	creation = time.Minute
+	autoCreateWindow = time.Minute
 	// needTime is how long a call of NeedTopics lasts. Producers repeat the call.
 	needTime = 5 * time.Second
 	// fastPollWindow is how long a missing topic is requested every second if no caller waits for it. After that the
 	// intervals grow.
-	urgent = 10 * time.Second
+	fastPollWindow = 10 * time.Second
 )
 
 // mayCreate reports whether a caller needs the topic now, or has just begun to track it.
 func (i *interest) mayCreate(now time.Time) bool {
-	return i.waiting > 0 || now.Before(i.needed) || !i.seen && (i.asked.IsZero() || now.Sub(i.asked) < creation)
+	return i.waiting > 0 || now.Before(i.needed) || !i.seen && (i.firstResponse.IsZero() || now.Sub(i.firstResponse) < autoCreateWindow)
 }
 
 // pollFast reports whether a missing topic should be requested again soon.
-func (i *interest) hurry(now time.Time) bool {
-	return i.waiting > 0 || now.Before(i.needed) || now.Sub(i.missing) < urgent
+func (i *interest) pollFast(now time.Time) bool {
+	return i.waiting > 0 || now.Before(i.needed) || now.Sub(i.missing) < fastPollWindow
 }
 
 // track returns the entry of a topic. A new entry triggers a refresh at once. The caller holds m.mu.
-func (m *metadata) interested(name string) *interest {
+func (m *metadata) track(name string) *interest {
 	i := m.topics[name]
 	if i == nil {
 		i = &interest{}
@@ -55,7 +55,7 @@ func (m *metadata) interested(name string) *interest {
 
 // untrack stops tracking a topic at until, or now if that is zero. It does nothing while the topic has holders or
 // waiters. The caller holds m.mu.
-func (m *metadata) leave(name string, until time.Time) {
+func (m *metadata) untrack(name string, until time.Time) {
 	if i := m.topics[name]; i != nil && i.holders <= 0 && i.waiting <= 0 {
 		if i.until = until; until.IsZero() {
 			delete(m.topics, name)
@@ -70,7 +70,7 @@ func (c *Client) addTopics(names ...string) {
 	m.mu.Lock()
 	for _, name := range names {
 		if len(name) <= wire.MaxTopicName { // a longer name would make the whole request fail
-			m.interested(name).holders++
+			m.track(name).holders++
 		}
 	}
 	m.mu.Unlock()
@@ -85,7 +85,7 @@ func (c *Client) removeTopics(names ...string) {
 	for _, name := range names {
 		if i := m.topics[name]; i != nil && i.holders > 0 {
 			i.holders--
-			m.leave(name, i.until)
+			m.untrack(name, i.until)
 		}
 	}
 }
@@ -103,9 +103,9 @@ func (c *Client) needTopics(names ...string) {
 }
 
 // beginWait tracks topics for a call of AwaitTopics. The caller holds m.mu, and calls end later without it.
-func (m *metadata) awaited(names []string) (end func(found bool)) {
+func (m *metadata) beginWait(names []string) (end func(found bool)) {
 	for _, name := range names {
-		i := m.interested(name)
+		i := m.track(name)
 		if i.waiting++; !i.missing.IsZero() {
 			m.refresh.Want()
 		}
@@ -119,7 +119,7 @@ func (m *metadata) awaited(names []string) (end func(found bool)) {
 		}
 		for _, name := range names {
 			m.topics[name].waiting--
-			m.leave(name, until)
+			m.untrack(name, until)
 		}
 	}
 }
@@ -133,7 +133,7 @@ type selection struct {
 
 // selectTopics picks the topics of the next Metadata request. A request that allows auto-creation names only the topics
 // that are needed now. The caller holds m.mu.
-func (m *metadata) choose(now time.Time, all bool) selection {
+func (m *metadata) selectTopics(now time.Time, all bool) selection {
 	top := m.top.Load()
 	var known, missing, wanted []string
 	for name, i := range m.topics {
@@ -142,7 +142,7 @@ func (m *metadata) choose(now time.Time, all bool) selection {
 			continue
 		}
 		known = append(known, name)
-		if i.asked.IsZero() || !i.missing.IsZero() {
+		if i.firstResponse.IsZero() || !i.missing.IsZero() {
 			missing = append(missing, name)
 		}
 		if t := top.Topic(name); m.c.cfg.AutoCreateTopics && i.mayCreate(now) && (t == nil || t.Err == errcode.UnknownTopicOrPartition) {
@@ -162,16 +162,16 @@ func (m *metadata) choose(now time.Time, all bool) selection {
 
 // recordResult updates the tracked topics after a response. It returns false if a missing topic should be requested
 // again soon. The caller holds m.mu.
-func (m *metadata) judge(now time.Time, top *Topology, s selection) (complete bool) {
+func (m *metadata) recordResult(now time.Time, top *Topology, s selection) (complete bool) {
 	for _, name := range s.names {
-		if i := m.topics[name]; i != nil && i.asked.IsZero() {
-			i.asked = now
+		if i := m.topics[name]; i != nil && i.firstResponse.IsZero() {
+			i.firstResponse = now
 		}
 	}
-	complete, m.again = true, time.Time{}
+	complete, m.pollAt = true, time.Time{}
 	for name, i := range m.topics {
 		t := top.Topic(name)
-		if i.seen = i.seen || t != nil && len(t.Partitions) > 0; i.asked.IsZero() {
+		if i.seen = i.seen || t != nil && len(t.Partitions) > 0; i.firstResponse.IsZero() {
 			continue // added during this request; the next one includes it
 		}
 		code, waitable := top.missing(name)
@@ -182,7 +182,7 @@ func (m *metadata) judge(now time.Time, top *Topology, s selection) (complete bo
 		case i.missing.IsZero():
 			i.missing = now
 		}
-		if i.hurry(now) {
+		if i.pollFast(now) {
 			complete = false
 			if !s.create && m.c.cfg.AutoCreateTopics && code == errcode.UnknownTopicOrPartition && i.mayCreate(now) {
 				m.refresh.WantNew() // this request could not create it
@@ -190,8 +190,8 @@ func (m *metadata) judge(now time.Time, top *Topology, s selection) (complete bo
 			continue
 		}
 		// No caller waits, so poll at a tenth of the time for which the topic has been missing.
-		if next := now.Add(min(now.Sub(i.missing)/10, m.c.cfg.MetadataMaxAge)); m.again.IsZero() || next.Before(m.again) {
-			m.again = next
+		if next := now.Add(min(now.Sub(i.missing)/10, m.c.cfg.MetadataMaxAge)); m.pollAt.IsZero() || next.Before(m.pollAt) {
+			m.pollAt = next
 		}
 	}
 	return complete

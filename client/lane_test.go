@@ -35,17 +35,17 @@ func TestLaneIsNotHeldUpByOthers(t *testing.T) {
 		other, freeOther := seam.Lane(cl, seam.Group)
 		defer freeOther()
 		require.NotEqual(t, lane, other)
-		ask := func(p seam.Purpose, req message.Request) time.Duration {
+		request := func(p seam.Purpose, req message.Request) time.Duration {
 			began := time.Now()
 			_, err := cl.Request(t.Context(), client.Broker(1).Via(p).Within(2*time.Minute), req)
 			require.NoError(t, err)
 			return time.Since(began)
 		}
 		joined := make(chan time.Duration, 1)
-		go func() { joined <- ask(lane, message.NewJoinGroupRequest()) }()
+		go func() { joined <- request(lane, message.NewJoinGroupRequest()) }()
 		synctest.Wait()
-		require.Less(t, ask(seam.Group, message.NewHeartbeatRequest()), time.Second)
-		require.Less(t, ask(other, message.NewHeartbeatRequest()), time.Second)
+		require.Less(t, request(seam.Group, message.NewHeartbeatRequest()), time.Second)
+		require.Less(t, request(other, message.NewHeartbeatRequest()), time.Second)
 		up := peer.Connections(1)
 		free()
 		require.Equal(t, time.Minute, (<-joined).Truncate(time.Second), "what is under way is answered")

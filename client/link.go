@@ -132,8 +132,8 @@ func (l *link) callError(call *door.Call, err error, hint string) error {
 
 // run is the link's goroutine.
 func (l *link) run() {
-	l.c.attend(l, 1)
-	defer l.c.attend(l, -1)
+	l.c.countWorker(l, 1)
+	defer l.c.countWorker(l, -1)
 	for l.hasWork() {
 		if c := l.connect(); c != nil {
 			timedOut, cause := l.serve(c)
@@ -203,12 +203,12 @@ func (l *link) failQueued(err error, hint string) {
 }
 
 // maxThrottleExtension limits how much one throttle extends the timeout of a call.
-const maxExcuse = 5 * time.Minute
+const maxThrottleExtension = 5 * time.Minute
 
 // throttleLeft returns how long the link stays muted. Timeouts of calls are extended by that much. The caller holds
 // l.mu.
 func (l *link) throttleLeft(now time.Time) time.Duration {
-	return min(max(l.muted.Sub(now), 0), maxExcuse)
+	return min(max(l.muted.Sub(now), 0), maxThrottleExtension)
 }
 
 // mute stops writing for d (KIP-219). The broker reads nothing during that time, so the timeouts of queued calls, of
@@ -261,7 +261,7 @@ func (l *link) connected() (up bool, load int) {
 }
 
 // inBackoff reports whether the link is waiting to reconnect after a failure.
-func (l *link) resting(now time.Time) bool {
+func (l *link) inBackoff(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.conn == nil && l.retryAt.After(now)

@@ -36,7 +36,7 @@ func (l *link) connect() *conn {
 				return nil // all queued calls have expired
 			}
 			if !retryAt.After(now) {
-				began, overdue, result = now, now.Add(patience), make(chan dialed, 1)
+				began, overdue, result = now, now.Add(warnAfter), make(chan dialed, 1)
 				target, _ = l.c.addrOf(l.id())
 				l.startDial(ctx, failures, result)
 			} else if next.IsZero() || retryAt.Before(next) {
@@ -46,7 +46,7 @@ func (l *link) connect() *conn {
 		if result != nil && !overdue.IsZero() {
 			if !now.Before(overdue) {
 				overdue = time.Time{}
-				l.cannotConnect(began, errNoAnswer, timeoutHint("connect"))
+				l.cannotConnect(began, errStillConnecting, timeoutHint("connect"))
 			} else if next.IsZero() || overdue.Before(next) {
 				next = overdue
 			}
@@ -106,7 +106,7 @@ func (l *link) dialEnded(d dialed, began time.Time) *conn {
 		l.lastErr = nil
 		l.mu.Unlock()
 		l.usage.Load().connections.Add(1)
-		l.c.telemetry.found(d.conn.versions)
+		l.c.telemetry.onConnect(d.conn.versions)
 		l.c.log.Debug("kafka: connected", "broker", id, "purpose", l.label, "addr", d.conn.addr, "took", now.Sub(began))
 		return d.conn
 	}
@@ -129,7 +129,7 @@ func (l *link) dialEnded(d dialed, began time.Time) *conn {
 }
 
 // errStillConnecting stands in the warning about a slow dial.
-var errNoAnswer = fmt.Errorf("%w: no answer yet", ErrTimeout)
+var errStillConnecting = fmt.Errorf("%w: no answer yet", ErrTimeout)
 
 func (l *link) cannotConnect(began time.Time, err error, hint string) {
 	id := l.id()

@@ -21,8 +21,8 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 	c.nc.Close()
 	l.mu.Lock()
 	c.stopped = true
-	if c.again != nil {
-		c.again.cancel()
+	if c.relogin != nil {
+		c.relogin.cancel()
 	}
 	if errors.Is(cause, errExpired) {
 		l.retryAt = c.session.NextLogin()
@@ -41,7 +41,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 	for s, ok := l.inflight.Drain(); ok; s, ok = l.inflight.Drain() {
 		calls = append(calls, s.Value)
 	}
-	normal := len(calls) == 0 && (isOrderly(cause) || hangUp(cause) && (c.answers > 0 || len(l.queue) == 0))
+	normal := len(calls) == 0 && (isOrderly(cause) || hangUp(cause) && (c.responses > 0 || len(l.queue) == 0))
 	var queued []*door.Call
 	if !normal || l.closed {
 		queued, l.queue = l.queue, nil
@@ -58,7 +58,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 		cause = ErrClosed
 	}
 	hint := cmp.Or(sizeHint(calls, cause), l.endHint(c, cause))
-	if !normal && !closed && c.answers == 0 && hangUp(cause) { // no request succeeded, so count it as a failure to connect
+	if !normal && !closed && c.responses == 0 && hangUp(cause) { // no request succeeded, so count it as a failure to connect
 		l.cannotConnect(now, cause, hint)
 	}
 	for _, call := range calls {
@@ -126,7 +126,7 @@ func (l *link) endHint(c *conn, cause error) string {
 	if hint := hintOf(cause); hint != "" {
 		return hint
 	}
-	if c.answers == 0 && hangUp(cause) {
+	if c.responses == 0 && hangUp(cause) {
 		return l.c.hungUpHint(nil)
 	}
 	if errors.Is(cause, os.ErrDeadlineExceeded) {

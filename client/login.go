@@ -47,13 +47,13 @@ func (l *login) user() string {
 }
 
 // next returns the token that follows the broker's challenge. done means that authentication is complete.
-func (l *login) next(ctx context.Context, answer []byte) (token []byte, done bool, err error) {
+func (l *login) next(ctx context.Context, challenge []byte) (token []byte, done bool, err error) {
 	if l.session == nil {
 		if err := l.begin(ctx); err != nil {
 			return nil, false, err
 		}
 	}
-	if token, done, err = l.session.Next(answer); err != nil {
+	if token, done, err = l.session.Next(challenge); err != nil {
 		return nil, false, &loginError{err: fmt.Errorf("SASL %s: %w", l.mechanism.Name(), err)}
 	}
 	return token, done, nil

@@ -43,7 +43,7 @@ type visitor struct {
 	renewed   time.Time // the last login but the first
 }
 
-func (d *doorman) answer(r *wiretest.Request) message.Response {
+func (d *doorman) respond(r *wiretest.Request) message.Response {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.conns == nil {
@@ -74,8 +74,8 @@ func (d *doorman) answer(r *wiretest.Request) message.Response {
 		}
 		return resp
 	case *message.SaslAuthenticateRequest:
-		answer, ends, err := v.login(string(req.AuthBytes))
-		resp := &message.SaslAuthenticateResponse{AuthBytes: []byte(answer)}
+		respond, ends, err := v.login(string(req.AuthBytes))
+		resp := &message.SaslAuthenticateResponse{AuthBytes: []byte(respond)}
 		if err != nil {
 			text := err.Error()
 			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), &text
@@ -95,11 +95,11 @@ func (d *doorman) answer(r *wiretest.Request) message.Response {
 		d.late++
 		return wiretest.HangUp
 	}
-	return answerCluster(r)
+	return serveCluster(r)
 }
 
 // login handles one token. It returns the response, and the session's expiry if the mechanism has one.
-func (v *visitor) login(token string) (answer string, ends time.Time, err error) {
+func (v *visitor) login(token string) (respond string, ends time.Time, err error) {
 	if v.mechanism == "OAUTHBEARER" {
 		if v.refused {
 			return "", ends, errors.New(`{"status":"invalid_token"}`)
@@ -120,11 +120,11 @@ func (v *visitor) login(token string) (answer string, ends time.Time, err error)
 		})
 		v.scram = server.NewConversation()
 	}
-	if answer, err = v.scram.Step(token); err != nil {
+	if respond, err = v.scram.Step(token); err != nil {
 		return "", ends, errors.New("Authentication failed during authentication due to invalid credentials with SASL mechanism " + v.mechanism)
 	}
 	v.in = v.scram.Valid()
-	return answer, ends, nil
+	return respond, ends, nil
 }
 
 // tokenFor makes a token that doorman takes for some time.
@@ -138,7 +138,7 @@ func TestLogins(t *testing.T) {
 		sasl.Bearer(func(context.Context) (sasl.Token, error) { return tokenFor(time.Hour), nil })} {
 		synctest.Test(t, func(t *testing.T) {
 			d := &doorman{}
-			_, c := start(t, 1, d.answer, client.SASL(m))
+			_, c := start(t, 1, d.respond, client.SASL(m))
 			_, err := c.Request(t.Context(), client.Broker(1), clusterRequest())
 			require.NoError(t, err, m.Name())
 		})
@@ -164,7 +164,7 @@ func TestFailedLoginsAreOneLineEach(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			d := &doorman{}
-			_, cl := start(t, 1, d.answer, client.SASL(c.mechanism))
+			_, cl := start(t, 1, d.respond, client.SASL(c.mechanism))
 			_, err := cl.Request(t.Context(), client.AnyBroker(), clusterRequest())
 			require.ErrorIs(t, err, client.ErrAuth)
 			require.ErrorContains(t, err, c.text)
@@ -215,7 +215,7 @@ func TestCredentialsThatComeLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ready := time.Now().Add(5 * time.Second)
 		d := &doorman{}
-		_, c := start(t, 1, d.answer, client.SASL(sasl.SCRAM256(func(ctx context.Context) (sasl.Credentials, error) {
+		_, c := start(t, 1, d.respond, client.SASL(sasl.SCRAM256(func(ctx context.Context) (sasl.Credentials, error) {
 			if time.Now().Before(ready) {
 				return sasl.Credentials{}, errors.New("vault is sealed")
 			}
@@ -248,7 +248,7 @@ func TestNoRequestFailsWhenSessionsEnd(t *testing.T) {
 					if r.Key == wire.KeyDescribeCluster {
 						time.Sleep(7 * time.Millisecond)
 					}
-					return d.answer(r)
+					return d.respond(r)
 				}, client.SASL(m), client.Observe(seen))
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()

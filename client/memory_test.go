@@ -35,7 +35,7 @@ func TestCallGivesTheMemoryOfItsAnswer(t *testing.T) {
 		require.NoError(t, err)
 		for _, tc := range []struct {
 			size, most int
-			asked      bool
+			requested  bool
 		}{{100, 1 << 20, false}, {200_000, 1 << 20, true}, {300_000, 200_000, false}, {100_000, 1 << 20, true}} {
 			size = tc.size
 			var block []byte
@@ -50,8 +50,8 @@ func TestCallGivesTheMemoryOfItsAnswer(t *testing.T) {
 				}})
 			r := <-done
 			require.NoError(t, r.Err)
-			require.Equal(t, tc.asked, block != nil, "an answer of %d bytes, %d allowed", tc.size, tc.most)
-			if tc.asked {
+			require.Equal(t, tc.requested, block != nil, "an answer of %d bytes, %d allowed", tc.size, tc.most)
+			if tc.requested {
 				require.Same(t, &block[len(block)-1], &r.Body[len(r.Body)-1])
 			}
 			var resp message.FetchResponse

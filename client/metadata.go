@@ -19,7 +19,7 @@ type metadata struct {
 	mu      sync.Mutex
 	refresh machine.Refresh
 	topics  map[string]*interest
-	again   time.Time // when to poll for missing topics that no caller waits for; zero for never
+	pollAt  time.Time // when to poll for missing topics that no caller waits for; zero for never
 	full    bool      // the next request names all tracked topics
 	running bool
 	subs    []*subscription
@@ -38,7 +38,7 @@ type subscription struct {
 	off  atomic.Bool
 }
 
-type metaAnswer struct {
+type metadataResult struct {
 	broker int32
 	reply  door.Reply
 }
@@ -129,7 +129,7 @@ func (m *metadata) restart() {
 // publish stores a new topology and wakes the callers that wait for one. The caller holds m.mu.
 func (m *metadata) publish(top *Topology) {
 	m.top.Store(top)
-	m.remember(top)
+	m.recordBrokers(top)
 	m.announce()
 }
 
@@ -137,7 +137,7 @@ func (m *metadata) publish(top *Topology) {
 const maxSeen = 10_000
 
 // recordBrokers adds the brokers of a topology to m.seen. The caller holds m.mu.
-func (m *metadata) remember(top *Topology) {
+func (m *metadata) recordBrokers(top *Topology) {
 	if len(m.seen)+len(top.Brokers) > maxSeen {
 		clear(m.seen)
 	}
@@ -183,22 +183,22 @@ func (m *metadata) run() {
 		m.notify()
 		now := time.Now()
 		m.mu.Lock()
-		if !m.again.IsZero() && !now.Before(m.again) {
-			m.again = time.Time{}
+		if !m.pollAt.IsZero() && !now.Before(m.pollAt) {
+			m.pollAt = time.Time{}
 			m.refresh.Want()
 		}
 		if current == nil && m.refresh.IsDue(now) {
 			current = m.begin(now)
 		}
 		due := m.refresh.Due() // zero while a round is in progress
-		if !m.again.IsZero() && m.again.Before(due) {
-			due = m.again
+		if !m.pollAt.IsZero() && m.pollAt.Before(due) {
+			due = m.pollAt
 		}
 		m.mu.Unlock()
-		var answers chan metaAnswer
+		var results chan metadataResult
 		if current != nil {
-			m.ask(now, current)
-			answers, due = current.answers, current.Due()
+			m.sendNext(now, current)
+			results, due = current.results, current.Due()
 		}
 		if !due.IsZero() {
 			timer.Reset(max(due.Sub(now), 0))
@@ -206,8 +206,8 @@ func (m *metadata) run() {
 		select {
 		case <-m.wake:
 		case <-timer.C:
-		case a := <-answers:
-			current = m.answered(current, a)
+		case a := <-results:
+			current = m.handleResult(current, a)
 		case <-m.c.closing():
 			m.mu.Lock()
 			m.announce() // wake the waiters, so that they see that the client is closed

@@ -18,7 +18,7 @@ import (
 type round struct {
 	machine.Round
 	selection
-	answers chan metaAnswer // buffered for all candidates, so Done never blocks
+	results chan metadataResult // buffered for all candidates, so Done never blocks
 	began   time.Time
 	errs    []error
 }
@@ -37,7 +37,7 @@ func (m *metadata) begin(now time.Time) *round {
 	if !m.refresh.Wanted() {
 		m.full = true // a refresh for metadata.max.age.ms covers all topics
 	}
-	r.selection = m.choose(now, m.full || startOver)
+	r.selection = m.selectTopics(now, m.full || startOver)
 	m.full = false
 	top := m.top.Load()
 	var known, seeds []int32
@@ -53,7 +53,7 @@ func (m *metadata) begin(now time.Time) *round {
 			seeds = append(seeds, machine.SeedID(i))
 		}
 	}
-	brokers := machine.Brokers{Known: known, Connected: c.metadataConnections(), Silent: c.silentBrokers(), Seeds: seeds}
+	brokers := machine.Brokers{Known: known, Connected: c.metadataConnections(), Silent: c.timedOutBrokers(), Seeds: seeds}
 	if m.refresh.Doubts() {
 		brokers.Doubted = []int32{m.source}
 		if m.source < 0 { // a bootstrap server, whose link has got the broker's id since
@@ -61,13 +61,13 @@ func (m *metadata) begin(now time.Time) *round {
 		}
 	}
 	candidates := brokers.Candidates(c.cfg.Rebootstrap, startOver, &m.refresh.Rand)
-	r.Round, r.answers = machine.NewRound(now, candidates), make(chan metaAnswer, len(candidates))
+	r.Round, r.results = machine.NewRound(now, candidates), make(chan metadataResult, len(candidates))
 	m.refresh.Started(now)
 	return r
 }
 
 // timedOutBrokers returns the brokers with a connection that timed out and has not been restored.
-func (c *Client) silentBrokers() (ids []int32) {
+func (c *Client) timedOutBrokers() (ids []int32) {
 	for _, l := range c.allLinks() {
 		l.mu.Lock()
 		if errors.Is(l.lastErr, ErrTimeout) {
@@ -94,10 +94,10 @@ func (c *Client) metadataConnections() []int32 {
 }
 
 // sendNext sends the Metadata request to the round's next candidate, if that is due.
-func (m *metadata) ask(now time.Time, r *round) {
+func (m *metadata) sendNext(now time.Time, r *round) {
 	broker, due := r.Next(now, func(id int32) bool {
 		l := m.c.existing(id, door.Metadata)
-		return l != nil && l.resting(now)
+		return l != nil && l.inBackoff(now)
 	})
 	if !due {
 		return
@@ -114,16 +114,16 @@ func (m *metadata) ask(now time.Time, r *round) {
 		req.AllowAutoTopicCreation = create || version < 4
 		return req.AppendTo(dst, version)
 	}
-	call.Done = func(reply door.Reply) { r.answers <- metaAnswer{broker, reply} }
+	call.Done = func(reply door.Reply) { r.results <- metadataResult{broker, reply} }
 	m.c.issue(broker, door.Metadata, call)
 }
 
 // handleResult handles the response or failure of one candidate. It returns r if the round continues, and nil if it has
 // ended.
-func (m *metadata) answered(r *round, a metaAnswer) *round {
+func (m *metadata) handleResult(r *round, a metadataResult) *round {
 	err := a.reply.Err
 	if err == nil {
-		if err = m.take(r, a); err == nil {
+		if err = m.applyResponse(r, a); err == nil {
 			return nil
 		}
 	}
@@ -192,7 +192,7 @@ func (m *metadata) unresolved(now time.Time, err error) error {
 }
 
 // applyResponse decodes a Metadata response and publishes the new topology.
-func (m *metadata) take(r *round, a metaAnswer) error {
+func (m *metadata) applyResponse(r *round, a metadataResult) error {
 	var resp message.MetadataResponse
 	if err := resp.ReadFrom(wire.NewReader(a.reply.Body), a.reply.Version); err != nil {
 		return m.failure(a.broker, fmt.Errorf("%w: %w", ErrProtocol, err), "")
@@ -226,7 +226,7 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 		return nil, err
 	}
 	next := m.top.Load().merge(now, resp, func(topic string) bool { return m.topics[topic] != nil })
-	complete := m.judge(now, next, s)
+	complete := m.recordResult(now, next, s)
 	m.refresh.Succeeded(now, complete, !s.partial)
 	m.lastErr, m.failing, m.source = nil, time.Time{}, broker
 	m.c.adoptSeeds(next)

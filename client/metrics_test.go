@@ -17,7 +17,7 @@ import (
 func TestMetricsCountWhatHappens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seen := new(events)
-		_, c := start(t, 1, answerCluster, client.Observe(seen))
+		_, c := start(t, 1, serveCluster, client.Observe(seen))
 		for range 3 {
 			_, err := c.Request(t.Context(), client.AnyBroker(), clusterRequest())
 			require.NoError(t, err)

@@ -9,10 +9,10 @@ import (
 
 // The first warning about an outage comes after warnAfter. The intervals then double up to maxWarningGap.
 const (
-	patience    = 3 * time.Second
-	mostSilence = 10 * time.Minute
+	warnAfter     = 3 * time.Second
+	maxWarningGap = 10 * time.Minute
 	// outageReset is the time without a failed attempt after which an outage counts as over.
-	calm = time.Minute
+	outageReset = time.Minute
 )
 
 // outages limits the rate of "cannot connect" warnings. Attempts fail about every second on each connection.
@@ -33,9 +33,9 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 	now := time.Now()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.down) == 0 || now.Sub(o.last) > calm {
-		o.down, o.since, o.gap, o.kind = map[int32]bool{}, began, 2*patience, ""
-		o.next = began.Add(patience)
+	if len(o.down) == 0 || now.Sub(o.last) > outageReset {
+		o.down, o.since, o.gap, o.kind = map[int32]bool{}, began, 2*warnAfter, ""
+		o.next = began.Add(warnAfter)
 	}
 	o.down[broker], o.last = true, now
 	kind := ""
@@ -46,7 +46,7 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 		return
 	}
 	o.kind, o.next = kind, now.Add(o.gap)
-	o.gap = min(2*o.gap, mostSilence)
+	o.gap = min(2*o.gap, maxWarningGap)
 	args := []any{"addr", addr, "error", err}
 	if broker >= 0 {
 		args = append(args, "broker", broker)
@@ -54,7 +54,7 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 	if hint != "" {
 		args = append(args, "hint", hint)
 	}
-	if lasted := now.Sub(o.since).Round(time.Millisecond); lasted >= patience {
+	if lasted := now.Sub(o.since).Round(time.Millisecond); lasted >= warnAfter {
 		args = append(args, "for", lasted)
 	}
 	o.log.Warn("kafka: cannot connect", args...)

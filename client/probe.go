@@ -23,7 +23,7 @@ const (
 	// probeAge is how long a result is cached, since attempts to connect repeat quickly.
 	probeAge = time.Minute
 	// maxProbes is how many results are cached.
-	mostProbes = 100
+	maxProbes = 100
 )
 
 // probes caches the results of portSpeaks by address.
@@ -48,7 +48,7 @@ func (p *probes) get(addr string) (probed, bool) {
 func (p *probes) put(addr string, r probed) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.found == nil || len(p.found) >= mostProbes {
+	if p.found == nil || len(p.found) >= maxProbes {
 		p.found = map[string]probed{}
 	}
 	p.found[addr] = r
@@ -93,12 +93,12 @@ func (c *Client) probe(ctx context.Context, nc net.Conn, encrypted bool) (speaks
 	known := machine.NewVersions([]message.ApiVersion{{ApiKey: int16(wire.KeySaslHandshake), MaxVersion: 1}})
 	h := machine.NewLogin(machine.Hello{ClientID: c.cfg.ClientID, Mechanism: "none"}, known, 0)
 	conn := &conn{l: &link{c: c}, nc: nc, br: bufio.NewReader(nc)}
-	answer, err := conn.exchange(h.Start().Send)
+	response, err := conn.exchange(h.Start().Send)
 	if err != nil {
 		return speaks, false, nil
 	}
 	var refusal *machine.LoginError
-	if !errors.As(h.Received(answer).Err, &refusal) {
+	if !errors.As(h.Received(response).Err, &refusal) {
 		return speaks, false, nil
 	}
 	return true, errors.Is(refusal.Code, errcode.UnsupportedSaslMechanism), refusal.Offered

@@ -31,13 +31,13 @@ type relogin struct {
 
 // heldBack reports whether requests must wait for re-authentication. The caller holds link.mu.
 func (c *conn) heldBack(now time.Time) bool {
-	return c.again != nil && c.again.ready || c.session.Shut(now)
+	return c.relogin != nil && c.relogin.ready || c.session.Shut(now)
 }
 
 // keepLoggedIn starts or advances re-authentication when it is due. It returns an error if the connection must close
 // instead. The caller holds link.mu.
 func (c *conn) keepLoggedIn(now time.Time) error {
-	l, r := c.l, c.again
+	l, r := c.l, c.relogin
 	switch {
 	case r == nil && (!c.session.Due(now) || len(l.queue)+l.inflight.Len() == 0):
 	case r == nil && c.session.Spent():
@@ -51,10 +51,10 @@ func (c *conn) keepLoggedIn(now time.Time) error {
 			cancel()
 			return ErrClosed
 		}
-		c.again = r
+		c.relogin = r
 	case r.done && l.inflight.Len() > 0: // it failed early; let the responses in flight arrive first
 	case r.done:
-		c.again = nil
+		c.relogin = nil
 		r.cancel()
 		if r.err != nil {
 			return fmt.Errorf("%w: %w", errExpired, r.err)
@@ -69,7 +69,7 @@ func (c *conn) keepLoggedIn(now time.Time) error {
 }
 
 // deliver passes a response from the reader to the re-authentication. The caller holds link.mu.
-func (r *relogin) answer(frame []byte) error {
+func (r *relogin) deliver(frame []byte) error {
 	select {
 	case r.frames <- frame:
 		return nil
@@ -123,20 +123,20 @@ func (c *conn) renew(ctx context.Context, r *relogin) (login *login, session mac
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w: the login took more than %s (socket.connection.setup.timeout.ms)", ErrTimeout, limit))
 	defer cancel()
 	h := machine.NewLogin(cl.hello(l.id()), c.versions, r.next)
-	_, sent, err := c.shakeHands(ctx, h, login, func(frame []byte) ([]byte, error) { return c.ask(ctx, r, frame) })
-	return login, machine.NewSession(sent, time.Now(), h.SessionLifetime(), true, cl.varied()), h.NextCorrelation(), err
+	_, sent, err := c.runHandshake(ctx, h, login, func(frame []byte) ([]byte, error) { return c.exchangeSASL(ctx, r, frame) })
+	return login, machine.NewSession(sent, time.Now(), h.SessionLifetime(), true, cl.randomFraction()), h.NextCorrelation(), err
 }
 
 // exchangeSASL writes one request of a re-authentication and waits for the response.
-func (c *conn) ask(ctx context.Context, r *relogin, frame []byte) ([]byte, error) {
+func (c *conn) exchangeSASL(ctx context.Context, r *relogin, frame []byte) ([]byte, error) {
 	c.nc.SetWriteDeadline(time.Now().Add(c.l.c.writeLimit))
 	c.l.c.traffic.bytesOut.Add(int64(len(frame)))
 	if _, err := c.nc.Write(frame); err != nil {
 		return nil, err
 	}
 	select {
-	case answer := <-r.frames:
-		return answer, nil
+	case response := <-r.frames:
+		return response, nil
 	case <-c.readerGone:
 		return nil, fmt.Errorf("%w during a login", ErrDisconnected)
 	case <-ctx.Done():

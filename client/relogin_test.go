@@ -32,7 +32,7 @@ func TestShortSessionsCostTenLoginsASecond(t *testing.T) {
 	for _, session := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 150 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			d := &doorman{session: session}
-			peer, c := start(t, 1, d.answer, client.SASL(sasl.SCRAM256(sasl.User("alice", "wonder"))))
+			peer, c := start(t, 1, d.respond, client.SASL(sasl.SCRAM256(sasl.User("alice", "wonder"))))
 			require.Greater(t, sendFor(t, c, 5*time.Second), 45)
 			require.Zero(t, d.late)
 			require.LessOrEqual(t, d.logins, 51)
@@ -45,7 +45,7 @@ func TestShortSessionsCostTenLoginsASecond(t *testing.T) {
 func TestIdleConnectionsLogInWhenTheyAreUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &doorman{session: time.Second}
-		peer, c := start(t, 1, d.answer, client.SASL(sasl.SCRAM256(sasl.User("alice", "wonder"))))
+		peer, c := start(t, 1, d.respond, client.SASL(sasl.SCRAM256(sasl.User("alice", "wonder"))))
 		sendFor(t, c, time.Millisecond)
 		logins, dialled := d.logins, peer.Dialled()
 		time.Sleep(time.Minute)
@@ -63,7 +63,7 @@ func TestAnotherUserGetsAnotherConnection(t *testing.T) {
 		d, seen := &doorman{session: time.Second}, &failed{}
 		var user atomic.Value
 		user.Store("alice")
-		peer, c := start(t, 1, d.answer, client.Observe(seen), client.SASL(sasl.SCRAM256(func(context.Context) (sasl.Credentials, error) {
+		peer, c := start(t, 1, d.respond, client.Observe(seen), client.SASL(sasl.SCRAM256(func(context.Context) (sasl.Credentials, error) {
 			return sasl.Credentials{Username: user.Load().(string), Password: "wonder"}, nil
 		})))
 		sendFor(t, c, 3*time.Second)
@@ -80,7 +80,7 @@ func TestCredentialsThatFailLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, seen := &doorman{session: 10 * time.Second}, &failed{}
 		var down atomic.Bool
-		peer, c := start(t, 1, d.answer, client.Observe(seen), client.SASL(sasl.SCRAM256(func(ctx context.Context) (sasl.Credentials, error) {
+		peer, c := start(t, 1, d.respond, client.Observe(seen), client.SASL(sasl.SCRAM256(func(ctx context.Context) (sasl.Credentials, error) {
 			if down.Load() {
 				return sasl.Credentials{}, errors.New("vault is sealed")
 			}
@@ -100,7 +100,7 @@ func TestCredentialsThatFailLater(t *testing.T) {
 
 // A broker that refuses or forgets the second login gets a new connection; calls wait no longer than they may.
 func TestSecondLoginsThatFail(t *testing.T) {
-	for _, answer := range []message.Response{wiretest.HangUp, wiretest.NoAnswer} {
+	for _, response := range []message.Response{wiretest.HangUp, wiretest.NoAnswer} {
 		synctest.Test(t, func(t *testing.T) {
 			d, handshakes := &doorman{session: time.Second}, map[int]int{}
 			peer, c := start(t, 1, func(r *wiretest.Request) message.Response {
@@ -110,10 +110,10 @@ func TestSecondLoginsThatFail(t *testing.T) {
 					again := handshakes[r.Conn] > 1
 					d.mu.Unlock()
 					if again {
-						return answer
+						return response
 					}
 				}
-				return d.answer(r)
+				return d.respond(r)
 			}, client.SASL(sasl.SCRAM256(sasl.User("alice", "wonder"))), client.SetupTimeout(2*time.Second, 2*time.Second))
 			sendFor(t, c, 10*time.Second)
 			require.Zero(t, d.late)

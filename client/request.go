@@ -20,10 +20,10 @@ import (
 // If the response has an error code for the whole request, Request returns the response together with the error. Check
 // the codes of single topics and partitions yourself. If ctx has already ended, nothing is sent.
 func (c *Client) Request(ctx context.Context, to Target, req message.Request) (message.Response, error) {
-	if err := c.refusal(ctx); err != nil {
+	if err := c.checkUsable(ctx); err != nil {
 		return nil, c.requestError(ctx, to, req, err, 0, 0)
 	}
-	ctx, cancel := c.within(ctx, max(c.cfg.APITimeout, to.timeout))
+	ctx, cancel := c.withAPITimeout(ctx, max(c.cfg.APITimeout, to.timeout))
 	defer cancel()
 	began, backoff := time.Now(), machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
 	var resp message.Response
@@ -36,14 +36,14 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 		if err == nil {
 			return resp, nil
 		}
-		if cutShort(ctx, err) && before != nil {
+		if hitDeadline(ctx, err) && before != nil {
 			return resp, c.requestError(ctx, to, req, before, attempt, time.Since(began))
 		}
 		if !Retriable(err) || ctx.Err() != nil {
 			return resp, c.requestError(ctx, to, req, err, attempt, time.Since(began))
 		}
 		before = err
-		c.learnFrom(to, broker, err)
+		c.invalidate(to, broker, err)
 		c.traffic.requestRetries.Add(1)
 		c.log.Debug("kafka: trying again", "request", req.Key().String(), "to", to.String(), "attempt", attempt, "error", err)
 		if !c.sleep(ctx, c.jittered(backoff, attempt)) {
@@ -54,7 +54,7 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 
 // hitDeadline reports whether an attempt failed only because ctx ended. The error of the previous attempt is more
 // useful then.
-func cutShort(ctx context.Context, err error) bool {
+func hitDeadline(ctx context.Context, err error) bool {
 	timedOut := errors.Is(err, ErrTimeout)
 	if end, ok := ctx.Deadline(); ok && timedOut && !time.Now().Before(end) {
 		<-ctx.Done() // short: the attempt's timer fired just before that of ctx
@@ -63,7 +63,7 @@ func cutShort(ctx context.Context, err error) bool {
 }
 
 // checkUsable returns an error if the client is closed or ctx has ended.
-func (c *Client) refusal(ctx context.Context) error {
+func (c *Client) checkUsable(ctx context.Context) error {
 	if c.ctx.Err() != nil {
 		return ErrClosed
 	}
@@ -71,7 +71,7 @@ func (c *Client) refusal(ctx context.Context) error {
 }
 
 // withAPITimeout returns a context that ends after bound, with a cause that names default.api.timeout.ms.
-func (c *Client) within(ctx context.Context, bound time.Duration) (context.Context, context.CancelFunc) {
+func (c *Client) withAPITimeout(ctx context.Context, bound time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, bound, fmt.Errorf("%w within default.api.timeout.ms (%s)", ErrTimeout, bound))
 }
 
@@ -129,7 +129,7 @@ func (c *Client) attempt(ctx context.Context, broker int32, to Target, req messa
 	if d, ok := ctx.Deadline(); ok {
 		timeout = max(min(timeout, time.Until(d)), time.Millisecond)
 	}
-	reply, err := c.ask(ctx, broker, to.purpose, &door.Call{Key: req.Key(), MinVersion: to.minVersion, MaxVersion: to.maxVersion,
+	reply, err := c.issueAndWait(ctx, broker, to.purpose, &door.Call{Key: req.Key(), MinVersion: to.minVersion, MaxVersion: to.maxVersion,
 		Append: req.AppendTo, Timeout: timeout})
 	if err != nil {
 		return nil, err
@@ -138,14 +138,14 @@ func (c *Client) attempt(ctx context.Context, broker int32, to Target, req messa
 	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
 		return nil, &OpError{Op: req.Key().String(), Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Err: fmt.Errorf("%w: %w", ErrProtocol, err)}
 	}
-	if code := answerCode(resp); code != errcode.None {
+	if code := responseCode(resp); code != errcode.None {
 		return resp, &OpError{Op: req.Key().String(), Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Err: code}
 	}
 	return resp, nil
 }
 
 // issueAndWait issues a call and waits for its reply. If ctx ends first, a later response is dropped.
-func (c *Client) ask(ctx context.Context, broker int32, p door.Purpose, call *door.Call) (door.Reply, error) {
+func (c *Client) issueAndWait(ctx context.Context, broker int32, p door.Purpose, call *door.Call) (door.Reply, error) {
 	done := make(chan door.Reply, 1)
 	call.Done = func(r door.Reply) { done <- r }
 	c.issue(broker, p, call)
@@ -163,7 +163,7 @@ func (c *Client) ask(ctx context.Context, broker int32, p door.Purpose, call *do
 }
 
 // invalidate drops the cached coordinator or refreshes metadata, if err shows that they are stale.
-func (c *Client) learnFrom(to Target, broker int32, err error) {
+func (c *Client) invalidate(to Target, broker int32, err error) {
 	var code errcode.Code
 	isCode := errors.As(err, &code)
 	if to.kind == toCoordinator && (!isCode || code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable) {
@@ -260,7 +260,7 @@ func (c *Client) anyBroker(ctx context.Context) (int32, error) {
 	c.randMu.Unlock()
 	for i := range nodes {
 		id := nodes[(first+i)%len(nodes)].ID
-		if l := c.existing(id, door.Metadata); l == nil || !l.resting(time.Now()) {
+		if l := c.existing(id, door.Metadata); l == nil || !l.inBackoff(time.Now()) {
 			return id, nil
 		}
 	}

@@ -21,7 +21,7 @@ type roles struct {
 type role struct{ shutdown func(context.Context) error }
 
 // Attach is seam.Attach.
-func (c core) Attach(o door.Order, shutdown func(context.Context) error) (detach func()) {
+func (c internalAPI) Attach(o door.Order, shutdown func(context.Context) error) (detach func()) {
 	r := &c.roles
 	added := &role{shutdown}
 	r.mu.Lock()

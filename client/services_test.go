@@ -47,7 +47,7 @@ func TestAHangUpAtApiVersionsIsFollowedByAnOlderVersion(t *testing.T) {
 					if r.Key == wire.KeyApiVersions && r.Version > c.most {
 						return wiretest.HangUp
 					}
-					return answerCluster(r)
+					return serveCluster(r)
 				})
 				peer.SetVersions(wire.KeyApiVersions, 0, c.listed)
 				_, err := cl.Request(t.Context(), client.AnyBroker(), clusterRequest())
@@ -77,7 +77,7 @@ func TestAHangUpByAccidentDoesNotLowerTheVersion(t *testing.T) {
 			if r.Key == wire.KeyApiVersions && hangUps.Add(-1) >= 0 {
 				return wiretest.HangUp
 			}
-			return answerCluster(r)
+			return serveCluster(r)
 		})
 		for range 2 {
 			hangUps.Store(2)
@@ -101,7 +101,7 @@ func refusing(refusal func() string) wiretest.Script {
 			}
 			return new(message.SaslAuthenticateResponse)
 		}
-		return answerCluster(r)
+		return serveCluster(r)
 	}
 }
 
@@ -196,7 +196,7 @@ func TestResponsesToAcksZeroAreDiscarded(t *testing.T) {
 			if r.Key == wire.KeyProduce {
 				return new(message.ProduceResponse)
 			}
-			return answerCluster(r)
+			return serveCluster(r)
 		})
 		_, err := cl.AwaitTopics(t.Context())
 		require.NoError(t, err)
@@ -257,12 +257,12 @@ func TestAThrottleOfAnOldVersionIsNotWaitedForAgain(t *testing.T) {
 // The limit of a call may end its last attempt. The error then still has the reason for which the others failed.
 func TestAnAttemptThatTheLimitCutsShortKeepsTheEarlierReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var asked atomic.Int32
+		var requested atomic.Int32
 		_, cl := start(t, 1, func(r *wiretest.Request) message.Response {
 			if r.Key != wire.KeyDescribeCluster {
 				return nil
 			}
-			if asked.Add(1) > 1 {
+			if requested.Add(1) > 1 {
 				time.Sleep(2 * time.Second)
 			}
 			resp := message.NewDescribeClusterResponse()

@@ -150,7 +150,7 @@ func TestChangedFilesAreUsed(t *testing.T) {
 		roots := x509.NewCertPool()
 		roots.AddCert(now.cert)
 		return &tls.Config{Certificates: []tls.Certificate{pair(t, now.leaf(t, "broker", -year, year))}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: roots}, nil
-	}}, answerCluster)
+	}}, serveCluster)
 	var log lockedBuffer
 	c, err := client.New(client.Seeds(addr), client.Logger(slog.New(slog.NewTextHandler(&log, nil))), client.Properties(map[string]string{
 		"security.protocol": "SSL", "ssl.truststore.location": trust, "ssl.keystore.location": store}))

@@ -55,16 +55,16 @@ func echo(peer *wiretest.Peer, nc net.Conn) {
 		if err != nil {
 			return
 		}
-		var answer []byte
+		var response []byte
 		if h.Key == wire.KeyApiVersions || h.Key == wire.KeyMetadata {
 			client.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...))
-			if answer, err = wiretest.ReadFrame(client); err != nil {
+			if response, err = wiretest.ReadFrame(client); err != nil {
 				return
 			}
 		} else {
-			answer = append(wire.AppendResponseHeader(nil, h.Key, h.Version, h.CorrelationID), r.Rest()...)
+			response = append(wire.AppendResponseHeader(nil, h.Key, h.Version, h.CorrelationID), r.Rest()...)
 		}
-		if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...)); err != nil {
+		if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(response))), response...)); err != nil {
 			return
 		}
 	}
@@ -159,7 +159,7 @@ func TestBuffersAreFreeOnlyWhenTheSocketIsDone(t *testing.T) {
 	var got []byte
 	readOn := make(chan struct{})
 	drained := make(chan struct{})
-	addr, handOver := listenBehind(t, func(nc net.Conn) {
+	addr, handOver := listenFor(t, func(nc net.Conn) {
 		defer close(drained)
 		<-readOn
 		b, _ := io.ReadAll(nc)
@@ -189,7 +189,7 @@ func TestBuffersAreFreeOnlyWhenTheSocketIsDone(t *testing.T) {
 
 // listenFor opens a port for a peer. After handOver, the next connection goes to handle once it has negotiated
 // versions.
-func listenBehind(t *testing.T, handle func(net.Conn)) (addr string, handOver func()) {
+func listenFor(t *testing.T, handle func(net.Conn)) (addr string, handOver func()) {
 	peer := wiretest.NewCluster(1, nil)
 	t.Cleanup(peer.Close)
 	var armed atomic.Bool
@@ -206,8 +206,8 @@ func listenBehind(t *testing.T, handle func(net.Conn)) (addr string, handOver fu
 		defer client.Close()
 		peer.Serve(1, server)
 		client.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...))
-		answer, _ := wiretest.ReadFrame(client)
-		nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...))
+		response, _ := wiretest.ReadFrame(client)
+		nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(response))), response...))
 		handle(nc)
 	})
 	peer.Move(1, addr)
@@ -216,7 +216,7 @@ func listenBehind(t *testing.T, handle func(net.Conn)) (addr string, handOver fu
 
 func TestAnnouncedBytesTakeNoMemory(t *testing.T) {
 	measured := make(chan struct{})
-	addr, handOver := listenBehind(t, func(nc net.Conn) {
+	addr, handOver := listenFor(t, func(nc net.Conn) {
 		if _, err := wiretest.ReadFrame(nc); err != nil {
 			t.Error(err)
 		}

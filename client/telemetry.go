@@ -26,10 +26,10 @@ type telemetry struct {
 	instance atomic.Pointer[wire.UUID]
 	own      ownMetrics
 
-	turn    chan struct{} // a lock that can be awaited with a context; guards the fields below
-	machine machine.Telemetry
-	ledger  ledger
-	packer  *compress.Compressor // of the last push
+	turn       chan struct{} // a lock that can be awaited with a context; guards the fields below
+	machine    machine.Telemetry
+	totals     pushedTotals
+	compressor *compress.Compressor // of the last push
 }
 
 // lastPushLimit is how long Close may take for the last push.
@@ -38,20 +38,20 @@ const lastPushLimit = time.Second
 func (t *telemetry) init(c *Client) {
 	t.c, t.turn = c, make(chan struct{}, 1)
 	t.machine.Rand = machine.NewRand(c.rand.Uint64())
-	t.ledger = ledger{began: time.Now(), at: time.Now()}
+	t.totals = pushedTotals{began: time.Now(), at: time.Now()}
 }
 
 // onConnect starts the goroutine if the new connection supports telemetry.
-func (t *telemetry) found(v *machine.Versions) {
+func (t *telemetry) onConnect(v *machine.Versions) {
 	if t.c.cfg.PushMetrics && takesMetrics(v) && t.begun.CompareAndSwap(false, true) {
 		t.c.life.start(t.run)
 	}
 }
 
 func takesMetrics(v *machine.Versions) bool {
-	_, ask := v.Range(wire.KeyGetTelemetrySubscriptions)
+	_, get := v.Range(wire.KeyGetTelemetrySubscriptions)
 	_, push := v.Range(wire.KeyPushTelemetry)
-	return ask >= 0 && push >= 0
+	return get >= 0 && push >= 0
 }
 
 func (t *telemetry) run() {
@@ -74,7 +74,7 @@ func (t *telemetry) run() {
 }
 
 // pushLast sends the terminating push, before the connections close.
-func (t *telemetry) last(ctx context.Context) {
+func (t *telemetry) pushLast(ctx context.Context) {
 	if !t.wanted.Load() || ctx.Err() != nil || t.c.ctx.Err() != nil {
 		return
 	}
@@ -103,15 +103,15 @@ func (t *telemetry) step(ctx context.Context, last bool) {
 		t.push(ctx, broker, to, last)
 		return
 	}
-	answer := new(message.GetTelemetrySubscriptionsResponse)
+	subscription := new(message.GetTelemetrySubscriptionsResponse)
 	resp, err := t.c.attempt(ctx, broker, to, &message.GetTelemetrySubscriptionsRequest{ClientInstanceId: t.machine.Subscription().ClientInstanceId})
 	if err == nil {
-		answer = resp.(*message.GetTelemetrySubscriptionsResponse)
-		err = failure(answer.ErrorCode)
+		subscription = resp.(*message.GetTelemetrySubscriptionsResponse)
+		err = failure(subscription.ErrorCode)
 	}
-	t.machine.Asked(time.Now(), answer, err)
+	t.machine.Asked(time.Now(), subscription, err)
 	if err == nil {
-		t.instance.Store(&answer.ClientInstanceId)
+		t.instance.Store(&subscription.ClientInstanceId)
 	}
 	t.report("subscription", err)
 }
@@ -129,7 +129,7 @@ func (t *telemetry) push(ctx context.Context, broker int32, to Target, last bool
 		err = failure(resp.(*message.PushTelemetryResponse).ErrorCode)
 	}
 	if !refused(err) { // without a response the push may have succeeded, so do not report its deltas twice
-		t.ledger = entry.ledger
+		t.totals = entry.totals
 	}
 	t.machine.Pushed(time.Now(), err)
 	t.report("push", err)
@@ -137,22 +137,22 @@ func (t *telemetry) push(ctx context.Context, broker int32, to Target, last bool
 
 // encode encodes as many points as fit into telemetry.max.bytes. Points with labels, such as partition lag, are dropped
 // first.
-func (t *telemetry) encode(e *entry, s *message.GetTelemetrySubscriptionsResponse, codec compress.Codec) []byte {
-	var about []otlp.Label
+func (t *telemetry) encode(e *pushBuilder, s *message.GetTelemetrySubscriptionsResponse, codec compress.Codec) []byte {
+	var resource []otlp.Label
 	if rack := t.c.cfg.Rack; rack != "" {
-		about = append(about, otlp.Label{Key: "client_rack", Value: rack})
+		resource = append(resource, otlp.Label{Key: "client_rack", Value: rack})
 	}
-	t.c.meter.Labels(func(key, value string) { about = append(about, otlp.Label{Key: key, Value: value}) })
-	start := t.ledger.began
+	t.c.meter.Labels(func(key, value string) { resource = append(resource, otlp.Label{Key: key, Value: value}) })
+	start := t.totals.began
 	if s.DeltaTemporality {
-		start = t.ledger.at
+		start = t.totals.at
 	}
 	slices.SortStableFunc(e.points, func(a, b otlp.Point) int { return min(len(a.Labels), 1) - min(len(b.Labels), 1) })
 	points := e.points
-	plain := otlp.Append(nil, about, points, start, e.ledger.at, s.DeltaTemporality)
+	plain := otlp.Append(nil, resource, points, start, e.totals.at, s.DeltaTemporality)
 	for limit := int(s.TelemetryMaxBytes); limit > 0 && len(plain) > limit && len(points) > 0; {
 		points = points[:len(points)*limit/(len(plain)+1)]
-		plain = otlp.Append(nil, about, points, start, e.ledger.at, s.DeltaTemporality)
+		plain = otlp.Append(nil, resource, points, start, e.totals.at, s.DeltaTemporality)
 	}
 	if left := len(e.points) - len(points); left > 0 {
 		t.c.log.Warn("kafka: not all metrics are pushed: the broker's telemetry.max.bytes is too small", "limit", s.TelemetryMaxBytes, "pushed", len(points), "left out", left)
@@ -160,10 +160,10 @@ func (t *telemetry) encode(e *entry, s *message.GetTelemetrySubscriptionsRespons
 	if codec == compress.None {
 		return plain
 	}
-	if t.packer == nil || t.packer.Codec() != codec {
-		t.packer, _ = compress.NewCompressor(codec, compress.DefaultLevel) // codecOf returns only valid codecs
+	if t.compressor == nil || t.compressor.Codec() != codec {
+		t.compressor, _ = compress.NewCompressor(codec, compress.DefaultLevel) // codecOf returns only valid codecs
 	}
-	return t.packer.Append(nil, plain)
+	return t.compressor.Append(nil, plain)
 }
 
 // codecOf returns the first of the broker's codecs that the client supports.

@@ -16,8 +16,8 @@ func BenchmarkPush(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer c.Close()
-	core{c}.Attach(door.OrderProducer, nil)()
-	core{c}.Attach(door.OrderConsumer, nil)()
+	internalAPI{c}.Attach(door.OrderProducer, nil)()
+	internalAPI{c}.Attach(door.OrderConsumer, nil)()
 	for id := range int32(3) {
 		c.usages.of(id, door.Produce)
 		c.usages.of(id, door.Fetch)

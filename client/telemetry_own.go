@@ -61,7 +61,7 @@ func (c *Client) RegisterMetric(m PushedMetric) (remove func(), err error) {
 }
 
 // add reads the subscribed metrics into e. It calls Read without holding s.mu.
-func (s *ownMetrics) add(e *entry) {
+func (s *ownMetrics) add(e *pushBuilder) {
 	s.mu.Lock()
 	all := slices.Clone(s.all)
 	s.mu.Unlock()

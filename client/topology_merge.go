@@ -43,12 +43,12 @@ func (t *Topology) merge(now time.Time, resp *message.MetadataResponse, keep fun
 		}
 	}
 	for i := range resp.Topics {
-		answer := &resp.Topics[i]
-		name := t.nameOf(answer)
+		received := &resp.Topics[i]
+		name := t.nameOf(received)
 		if name == "" || !keep(name) {
 			continue
 		}
-		next.topics[name] = mergeTopic(t.topics[name], name, answer)
+		next.topics[name] = mergeTopic(t.topics[name], name, received)
 	}
 	for _, topic := range next.topics {
 		if !topic.ID.IsZero() {
@@ -58,18 +58,18 @@ func (t *Topology) merge(now time.Time, resp *message.MetadataResponse, keep fun
 	return next
 }
 
-func (t *Topology) nameOf(answer *message.MetadataResponseTopic) string {
-	if answer.Name != nil {
-		return *answer.Name
+func (t *Topology) nameOf(received *message.MetadataResponseTopic) string {
+	if received.Name != nil {
+		return *received.Name
 	}
-	if known := t.ids[answer.TopicId]; known != nil {
+	if known := t.ids[received.TopicId]; known != nil {
 		return known.Name
 	}
 	return ""
 }
 
-func mergeTopic(old *Topic, name string, answer *message.MetadataResponseTopic) *Topic {
-	topic := &Topic{Name: name, ID: answer.TopicId, Internal: answer.IsInternal, Err: errcode.Code(answer.ErrorCode)}
+func mergeTopic(old *Topic, name string, received *message.MetadataResponseTopic) *Topic {
+	topic := &Topic{Name: name, ID: received.TopicId, Internal: received.IsInternal, Err: errcode.Code(received.ErrorCode)}
 	same := old != nil && (old.ID == topic.ID || old.ID.IsZero() || topic.ID.IsZero())
 	if topic.Err != errcode.None {
 		// After a retriable error the topic probably still exists, so keep its partitions. An unknown topic is gone.
@@ -78,9 +78,9 @@ func mergeTopic(old *Topic, name string, answer *message.MetadataResponseTopic) 
 		}
 		return topic
 	}
-	topic.Partitions = make([]Partition, 0, len(answer.Partitions))
-	for i := range answer.Partitions {
-		p := &answer.Partitions[i]
+	topic.Partitions = make([]Partition, 0, len(received.Partitions))
+	for i := range received.Partitions {
+		p := &received.Partitions[i]
 		if p.PartitionIndex < 0 || p.PartitionIndex > maxPartition {
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 
 var t0 = time.Unix(1_000_000, 0)
 
-func answerOf(brokers []int32, topics ...message.MetadataResponseTopic) *message.MetadataResponse {
+func responseOf(brokers []int32, topics ...message.MetadataResponseTopic) *message.MetadataResponse {
 	resp := new(message.MetadataResponse)
 	resp.SetDefaults()
 	for _, id := range brokers {
@@ -39,8 +39,8 @@ func hintOfLeader(topicID byte, partition, leader, epoch int32) []door.LeaderHin
 func every(string) bool { return true }
 
 func TestLeaderEpochsNeverGoBack(t *testing.T) {
-	top := newTopology().merge(t0, answerOf([]int32{1, 2, 3}, topicOf("a", 1, 0, 3, 3)), every)
-	next := top.merge(t0, answerOf([]int32{1, 2, 3}, topicOf("a", 1, 0, 2, 4)), every)
+	top := newTopology().merge(t0, responseOf([]int32{1, 2, 3}, topicOf("a", 1, 0, 3, 3)), every)
+	next := top.merge(t0, responseOf([]int32{1, 2, 3}, topicOf("a", 1, 0, 2, 4)), every)
 	leader, epoch, _ := next.Leader("a", 1)
 	require.EqualValues(t, []int32{3, 3}, []int32{leader, epoch}, "the answering broker was behind")
 	leader, epoch, _ = next.Leader("a", 0)
@@ -49,7 +49,7 @@ func TestLeaderEpochsNeverGoBack(t *testing.T) {
 	require.EqualValues(t, 3, leader, "the old picture is as it was")
 	require.Equal(t, top.Version+1, next.Version)
 
-	again := next.merge(t0, answerOf([]int32{1}, topicOf("a", 9, 0, 0, 0)), every)
+	again := next.merge(t0, responseOf([]int32{1}, topicOf("a", 9, 0, 0, 0)), every)
 	_, epoch, _ = again.Leader("a", 1)
 	require.Zero(t, epoch, "another id: the topic was created anew, its epochs begin anew")
 	require.Nil(t, again.TopicByID(wire.UUID{1}))
@@ -60,7 +60,7 @@ func TestRepeatedLowerEpochCountsOnlyIfNoTopicIDVouchesForTheHigher(t *testing.T
 	// epochsAfter returns the known epoch after each response.
 	epochsAfter := func(top *Topology, id byte, responses ...int32) (epochs []int32) {
 		for _, said := range responses {
-			top = top.merge(t0, answerOf([]int32{1}, topicOf("a", id, 0, said)), every)
+			top = top.merge(t0, responseOf([]int32{1}, topicOf("a", id, 0, said)), every)
 			_, epoch, _ := top.Leader("a", 0)
 			epochs = append(epochs, epoch)
 		}
@@ -70,30 +70,30 @@ func TestRepeatedLowerEpochCountsOnlyIfNoTopicIDVouchesForTheHigher(t *testing.T
 	require.Equal(t, []int32{7, 7, 7, 1, 1}, epochsAfter(newTopology(), 0, 7, 1, 1, 1, 1), "without an id")
 	require.Equal(t, []int32{7, 7, 7, 7, 7, 7}, epochsAfter(newTopology(), 0, 7, 1, 1, 7, 1, 1), "not in a row")
 
-	hinted := newTopology().merge(t0, answerOf([]int32{1}, topicOf("a", 1, 0, 1)), every).
+	hinted := newTopology().merge(t0, responseOf([]int32{1}, topicOf("a", 1, 0, 1)), every).
 		withLeaders(hintOfLeader(1, 0, 1, 7), nil)
 	require.Equal(t, []int32{7, 7, 1}, epochsAfter(hinted, 1, 1, 1, 1), "a hint alone")
 	require.Equal(t, []int32{7, 7, 7, 7}, epochsAfter(hinted, 1, 7, 1, 1, 1), "a hint that metadata has confirmed")
 }
 
 func TestPassingTopicErrorsKeepWhatIsKnown(t *testing.T) {
-	top := newTopology().merge(t0, answerOf([]int32{1}, topicOf("a", 1, 0, 1)), every)
-	next := top.merge(t0, answerOf([]int32{1}, topicOf("a", 0, errcode.LeaderNotAvailable)), every)
+	top := newTopology().merge(t0, responseOf([]int32{1}, topicOf("a", 1, 0, 1)), every)
+	next := top.merge(t0, responseOf([]int32{1}, topicOf("a", 0, errcode.LeaderNotAvailable)), every)
 	_, _, ok := next.Leader("a", 0)
 	require.True(t, ok)
 	code, waitable := next.missing("a")
 	require.Equal(t, errcode.LeaderNotAvailable, code)
 	require.True(t, waitable)
-	next = top.merge(t0, answerOf([]int32{1}, topicOf("a", 0, errcode.UnknownTopicOrPartition)), every)
+	next = top.merge(t0, responseOf([]int32{1}, topicOf("a", 0, errcode.UnknownTopicOrPartition)), every)
 	_, _, ok = next.Leader("a", 0)
 	require.False(t, ok, "it was deleted")
-	next = top.merge(t0, answerOf([]int32{1}, topicOf("b", 2, 0, 1)), func(name string) bool { return name == "b" })
+	next = top.merge(t0, responseOf([]int32{1}, topicOf("b", 2, 0, 1)), func(name string) bool { return name == "b" })
 	require.Nil(t, next.Topic("a"), "nobody follows it any more")
 	require.Len(t, next.Topics(), 1)
 }
 
 func TestLeaderHintsAreTakenWhenNewer(t *testing.T) {
-	top := newTopology().merge(t0, answerOf([]int32{1}, topicOf("a", 1, 0, 5)), every)
+	top := newTopology().merge(t0, responseOf([]int32{1}, topicOf("a", 1, 0, 5)), every)
 	require.Same(t, top, top.withLeaders(hintOfLeader(1, 0, 2, 5), nil), "not newer")
 	require.Same(t, top, top.withLeaders(hintOfLeader(1, 7, 2, 6), nil), "no such partition")
 	require.Same(t, top, top.withLeaders(hintOfLeader(7, 0, 2, 6), nil), "no such topic")

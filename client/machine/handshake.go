@@ -37,8 +37,8 @@ type Hello struct {
 type handshakeState uint8
 
 const (
-	askVersions handshakeState = iota
-	askMechanism
+	awaitVersions handshakeState = iota
+	awaitMechanism
 	exchange
 	up
 	failed
@@ -48,17 +48,17 @@ const (
 // frame and passes it to Received. At NeedToken it calls the SASL mechanism, and then Token, or LoggedIn if the
 // mechanism is done.
 type Handshake struct {
-	hello    Hello
-	state    handshakeState
-	version  int16 // of the request in flight
-	retried  bool
-	corr     int32 // the next correlation id
-	asked    int32 // correlation id of the request in flight
-	versions *Versions
-	features *Features
-	offered  []string // the broker's SASL mechanisms
-	answered bool     // the broker has accepted a token
-	lifetime time.Duration
+	hello         Hello
+	state         handshakeState
+	version       int16 // of the request in flight
+	retried       bool
+	corr          int32 // the next correlation id
+	pending       int32 // correlation id of the request in flight
+	versions      *Versions
+	features      *Features
+	offered       []string // the broker's SASL mechanisms
+	tokenAccepted bool     // the broker has accepted a token
+	lifetime      time.Duration
 }
 
 // HandshakeEffects are carried out in the order of the fields; at most one of them is set.
@@ -86,13 +86,13 @@ func NewLogin(hello Hello, versions *Versions, next int32) *Handshake {
 // Start sends ApiVersions, or SaslHandshake if the versions are already known.
 func (h *Handshake) Start() HandshakeEffects {
 	if h.versions != nil {
-		return h.askMechanism()
+		return h.sendMechanism()
 	}
 	h.version = wire.LatestStable(wire.KeyApiVersions)
 	if below := h.hello.APIVersionsBelow; below > 0 {
 		h.version = min(h.version, below-1)
 	}
-	return h.askVersions()
+	return h.sendVersions()
 }
 
 // Versions are the broker's; nil before they are known.
@@ -116,7 +116,7 @@ func (h *Handshake) fail(format string, args ...any) HandshakeEffects {
 }
 
 func (h *Handshake) send(k wire.Key, version int16, body message.Message) HandshakeEffects {
-	h.version, h.asked = version, h.corr
+	h.version, h.pending = version, h.corr
 	frame := make([]byte, 4, 128)
 	id := h.hello.ClientID
 	frame = wire.AppendRequestHeader(frame, k, version, h.corr, &id)
@@ -129,7 +129,7 @@ func (h *Handshake) send(k wire.Key, version int16, body message.Message) Handsh
 	return HandshakeEffects{Send: frame}
 }
 
-func (h *Handshake) askVersions() HandshakeEffects {
+func (h *Handshake) sendVersions() HandshakeEffects {
 	req := message.NewApiVersionsRequest()
 	if h.version >= 3 {
 		req.ClientSoftwareName, req.ClientSoftwareVersion = h.hello.SoftwareName, h.hello.SoftwareVersion
@@ -145,16 +145,16 @@ func (h *Handshake) Received(frame []byte) HandshakeEffects {
 	if len(frame) < 4 {
 		return h.fail("answer of %d bytes during the handshake, the least possible is 4", len(frame))
 	}
-	if got := int32(binary.BigEndian.Uint32(frame)); got != h.asked {
-		return HandshakeEffects{Err: &CorrelationError{Want: h.asked, Got: got, Key: h.key()}}
+	if got := int32(binary.BigEndian.Uint32(frame)); got != h.pending {
+		return HandshakeEffects{Err: &CorrelationError{Want: h.pending, Got: got, Key: h.key()}}
 	}
 	switch h.state {
-	case askVersions:
-		return h.versionsAnswered(frame[4:])
-	case askMechanism:
-		return h.mechanismAnswered(frame)
+	case awaitVersions:
+		return h.onVersionsResponse(frame[4:])
+	case awaitMechanism:
+		return h.onMechanismResponse(frame)
 	case exchange:
-		return h.tokenAnswered(frame)
+		return h.onTokenResponse(frame)
 	}
 	return h.fail("an answer came when the handshake had ended")
 }
@@ -163,7 +163,7 @@ func (h *Handshake) key() wire.Key {
 	return [...]wire.Key{wire.KeyApiVersions, wire.KeySaslHandshake, wire.KeySaslAuthenticate, 0, 0}[h.state]
 }
 
-func (h *Handshake) versionsAnswered(body []byte) HandshakeEffects {
+func (h *Handshake) onVersionsResponse(body []byte) HandshakeEffects {
 	version := h.version
 	unsupported := len(body) >= 2 && errcode.Code(binary.BigEndian.Uint16(body)) == errcode.UnsupportedVersion
 	if unsupported {
@@ -184,15 +184,15 @@ func (h *Handshake) versionsAnswered(body []byte) HandshakeEffects {
 		h.state = up
 		return HandshakeEffects{Up: true}
 	}
-	return h.askMechanism()
+	return h.sendMechanism()
 }
 
-func (h *Handshake) askMechanism() HandshakeEffects {
+func (h *Handshake) sendMechanism() HandshakeEffects {
 	v, err := h.versions.Pick(wire.KeySaslHandshake, 1, 0)
 	if err != nil {
 		return h.fail("the broker offers no SASL login on this listener: %w", err)
 	}
-	h.state = askMechanism
+	h.state = awaitMechanism
 	req := message.NewSaslHandshakeRequest()
 	req.Mechanism = h.hello.Mechanism
 	return h.send(wire.KeySaslHandshake, v, req)
@@ -212,12 +212,12 @@ func (h *Handshake) fallBack(resp *message.ApiVersionsResponse) HandshakeEffects
 		}
 	}
 	h.version = next
-	return h.askVersions()
+	return h.sendVersions()
 }
 
-func (h *Handshake) mechanismAnswered(frame []byte) HandshakeEffects {
+func (h *Handshake) onMechanismResponse(frame []byte) HandshakeEffects {
 	var resp message.SaslHandshakeResponse
-	if err := readAnswer(&resp, frame, h.version); err != nil {
+	if err := readResponse(&resp, frame, h.version); err != nil {
 		return h.fail("SaslHandshake answer: %w", err)
 	}
 	h.offered = resp.Mechanisms
@@ -243,9 +243,9 @@ func (h *Handshake) Token(token []byte) HandshakeEffects {
 	return h.send(wire.KeySaslAuthenticate, v, req)
 }
 
-func (h *Handshake) tokenAnswered(frame []byte) HandshakeEffects {
+func (h *Handshake) onTokenResponse(frame []byte) HandshakeEffects {
 	var resp message.SaslAuthenticateResponse
-	if err := readAnswer(&resp, frame, h.version); err != nil {
+	if err := readResponse(&resp, frame, h.version); err != nil {
 		return h.fail("SaslAuthenticate answer: %w", err)
 	}
 	if code := errcode.Code(resp.ErrorCode); code != errcode.None {
@@ -258,20 +258,20 @@ func (h *Handshake) tokenAnswered(frame []byte) HandshakeEffects {
 	}
 	const longest = 1 << 40 // milliseconds, about 35 years; keeps an absurd value from overflowing
 	h.lifetime = time.Duration(min(max(resp.SessionLifetimeMs, 0), longest)) * time.Millisecond
-	h.answered = true
+	h.tokenAccepted = true
 	return HandshakeEffects{NeedToken: true, Challenge: resp.AuthBytes}
 }
 
 // LoggedIn ends the SASL exchange, after the mechanism has accepted the broker's last token.
 func (h *Handshake) LoggedIn() HandshakeEffects {
-	if h.state != exchange || !h.answered {
+	if h.state != exchange || !h.tokenAccepted {
 		return h.fail("SASL %s: the mechanism ended the login before the broker had accepted a token", h.hello.Mechanism)
 	}
 	h.state = up
 	return HandshakeEffects{Up: true}
 }
 
-func readAnswer(m message.Response, frame []byte, version int16) error {
+func readResponse(m message.Response, frame []byte, version int16) error {
 	r := wire.NewReader(frame)
 	if _, err := wire.ReadResponseHeader(r, m.Key(), version); err != nil {
 		return err

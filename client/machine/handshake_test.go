@@ -14,7 +14,7 @@ import (
 )
 
 // sentRequest decodes what a handshake sent.
-func asked(t *testing.T, e machine.HandshakeEffects) (wire.RequestHeader, message.Request) {
+func sentRequest(t *testing.T, e machine.HandshakeEffects) (wire.RequestHeader, message.Request) {
 	t.Helper()
 	require.NoError(t, e.Err)
 	require.NotNil(t, e.Send)
@@ -28,7 +28,7 @@ func asked(t *testing.T, e machine.HandshakeEffects) (wire.RequestHeader, messag
 }
 
 // responseFrame builds the response to a request.
-func answer(t *testing.T, h wire.RequestHeader, bodyVersion int16, resp message.Response) []byte {
+func responseFrame(t *testing.T, h wire.RequestHeader, bodyVersion int16, resp message.Response) []byte {
 	t.Helper()
 	frame := wire.AppendResponseHeader(nil, h.Key, h.Version, h.CorrelationID)
 	frame, err := resp.AppendTo(frame, bodyVersion)
@@ -52,7 +52,7 @@ func hello(mechanism string) machine.Hello {
 
 func TestHandshakeWithoutLoginIsOneRequest(t *testing.T) {
 	h := machine.NewHandshake(hello(""))
-	head, req := asked(t, h.Start())
+	head, req := sentRequest(t, h.Start())
 	require.Equal(t, wire.LatestStable(wire.KeyApiVersions), head.Version)
 	v := req.(*message.ApiVersionsRequest)
 	require.Equal(t, "s", v.ClientSoftwareName)
@@ -63,7 +63,7 @@ func TestHandshakeWithoutLoginIsOneRequest(t *testing.T) {
 	require.Nil(t, h.Features())
 	resp := versions(head.Version)
 	resp.FinalizedFeaturesEpoch, resp.FinalizedFeatures = 7, []message.FinalizedFeatureKey{{Name: "transaction.version", MaxVersionLevel: 2, MinVersionLevel: 0}}
-	e := h.Received(answer(t, head, head.Version, resp))
+	e := h.Received(responseFrame(t, head, head.Version, resp))
 	require.NoError(t, e.Err)
 	require.True(t, e.Up)
 	require.EqualValues(t, 1, h.NextCorrelation())
@@ -75,15 +75,15 @@ func TestHandshakeWithoutLoginIsOneRequest(t *testing.T) {
 func TestHandshakeFallsBackToAVersionTheBrokerNames(t *testing.T) {
 	for _, named := range []int16{2, 0, -1} { // -1: a broker that names none
 		h := machine.NewHandshake(hello(""))
-		head, _ := asked(t, h.Start())
+		head, _ := sentRequest(t, h.Start())
 		refusal := versions(named)
 		refusal.ErrorCode = int16(errcode.UnsupportedVersion)
 		if named < 0 {
 			refusal.ApiKeys = nil
 		}
-		head, _ = asked(t, h.Received(answer(t, head, 0, refusal)))
+		head, _ = sentRequest(t, h.Received(responseFrame(t, head, 0, refusal)))
 		require.Equal(t, max(named, 0), head.Version)
-		require.True(t, h.Received(answer(t, head, head.Version, versions(named))).Up)
+		require.True(t, h.Received(responseFrame(t, head, head.Version, versions(named))).Up)
 	}
 }
 
@@ -91,30 +91,30 @@ func TestHandshakeAsksTwiceAtMost(t *testing.T) {
 	h := machine.NewHandshake(hello(""))
 	e := h.Start()
 	for range 2 {
-		head, _ := asked(t, e)
+		head, _ := sentRequest(t, e)
 		refusal := versions(1)
 		refusal.ErrorCode = int16(errcode.UnsupportedVersion)
-		e = h.Received(answer(t, head, 0, refusal))
+		e = h.Received(responseFrame(t, head, 0, refusal))
 	}
 	require.ErrorIs(t, e.Err, errcode.UnsupportedVersion)
 }
 
 func TestLoginGoesThroughItsSteps(t *testing.T) {
 	h := machine.NewHandshake(hello("SCRAM"))
-	head, _ := asked(t, h.Start())
-	head, req := asked(t, h.Received(answer(t, head, head.Version, versions(5, wire.KeySaslHandshake, wire.KeySaslAuthenticate))))
+	head, _ := sentRequest(t, h.Start())
+	head, req := sentRequest(t, h.Received(responseFrame(t, head, head.Version, versions(5, wire.KeySaslHandshake, wire.KeySaslAuthenticate))))
 	require.Equal(t, "SCRAM", req.(*message.SaslHandshakeRequest).Mechanism)
 	require.EqualValues(t, 1, head.Version)
-	e := h.Received(answer(t, head, head.Version, new(message.SaslHandshakeResponse)))
+	e := h.Received(responseFrame(t, head, head.Version, new(message.SaslHandshakeResponse)))
 	require.True(t, e.NeedToken)
-	head, req = asked(t, h.Token([]byte("one")))
+	head, req = sentRequest(t, h.Token([]byte("one")))
 	require.EqualValues(t, "one", req.(*message.SaslAuthenticateRequest).AuthBytes)
 	require.EqualValues(t, 2, head.Version)
-	e = h.Received(answer(t, head, head.Version, &message.SaslAuthenticateResponse{AuthBytes: []byte("two")}))
+	e = h.Received(responseFrame(t, head, head.Version, &message.SaslAuthenticateResponse{AuthBytes: []byte("two")}))
 	require.True(t, e.NeedToken)
 	require.EqualValues(t, "two", e.Challenge)
-	head, _ = asked(t, h.Token([]byte("three")))
-	e = h.Received(answer(t, head, head.Version, &message.SaslAuthenticateResponse{AuthBytes: []byte("proof"), SessionLifetimeMs: 1 << 62}))
+	head, _ = sentRequest(t, h.Token([]byte("three")))
+	e = h.Received(responseFrame(t, head, head.Version, &message.SaslAuthenticateResponse{AuthBytes: []byte("proof"), SessionLifetimeMs: 1 << 62}))
 	require.EqualValues(t, "proof", e.Challenge)
 	require.True(t, h.LoggedIn().Up)
 	require.Positive(t, h.SessionLifetime(), "nonsense does not overflow")
@@ -123,24 +123,24 @@ func TestLoginGoesThroughItsSteps(t *testing.T) {
 
 func TestLoginRefusalsAreTyped(t *testing.T) {
 	h := machine.NewHandshake(hello("PLAIN"))
-	head, _ := asked(t, h.Start())
-	head, _ = asked(t, h.Received(answer(t, head, head.Version, versions(5, wire.KeySaslHandshake, wire.KeySaslAuthenticate))))
-	e := h.Received(answer(t, head, head.Version, &message.SaslHandshakeResponse{ErrorCode: int16(errcode.UnsupportedSaslMechanism), Mechanisms: []string{"GSSAPI"}}))
+	head, _ := sentRequest(t, h.Start())
+	head, _ = sentRequest(t, h.Received(responseFrame(t, head, head.Version, versions(5, wire.KeySaslHandshake, wire.KeySaslAuthenticate))))
+	e := h.Received(responseFrame(t, head, head.Version, &message.SaslHandshakeResponse{ErrorCode: int16(errcode.UnsupportedSaslMechanism), Mechanisms: []string{"GSSAPI"}}))
 	var login *machine.LoginError
 	require.ErrorAs(t, e.Err, &login)
 	require.Equal(t, []string{"GSSAPI"}, login.Offered)
 	require.ErrorContains(t, e.Err, "it offers GSSAPI")
 
 	h = machine.NewHandshake(hello("PLAIN"))
-	head, _ = asked(t, h.Start())
-	e = h.Received(answer(t, head, head.Version, versions(5)))
+	head, _ = sentRequest(t, h.Start())
+	e = h.Received(responseFrame(t, head, head.Version, versions(5)))
 	require.ErrorContains(t, e.Err, "offers no SASL login")
 }
 
 func TestHandshakeRefusesWhatIsOutOfStep(t *testing.T) {
 	for _, frame := range [][]byte{nil, {0, 0}, {0, 0, 0, 9, 0, 0}, {0, 0, 0, 0}, {0, 0, 0, 0, 0, 0, 0xff}} {
 		h := machine.NewHandshake(hello(""))
-		asked(t, h.Start())
+		sentRequest(t, h.Start())
 		require.Error(t, h.Received(frame).Err)
 	}
 	h := machine.NewHandshake(hello(""))

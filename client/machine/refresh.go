@@ -19,24 +19,24 @@ type Refresh struct {
 
 	Rand Rand
 
-	wanted  bool
-	fresh   bool // wanted for new topics, so no back-off applies
-	asking  bool
-	again   bool // wanted during an attempt, whose response may already be stale
-	wished  bool // the last attempt was a Want for known topics
-	ever    bool // an attempt has succeeded before
-	last    time.Time
-	next    time.Time // earliest time of the next attempt for Want
-	success time.Time
-	failing time.Time // since when attempts fail; zero when the last one did not
-	over    bool      // a broker sent REBOOTSTRAP_REQUIRED
-	rounds  int       // consecutive attempts that failed or were incomplete
+	wanted    bool
+	fresh     bool // wanted for new topics, so no back-off applies
+	inFlight  bool
+	again     bool // wanted during an attempt, whose response may already be stale
+	wasWanted bool // the last attempt was a Want for known topics
+	ever      bool // an attempt has succeeded before
+	last      time.Time
+	next      time.Time // earliest time of the next attempt for Want
+	success   time.Time
+	failing   time.Time // since when attempts fail; zero when the last one did not
+	over      bool      // a broker sent REBOOTSTRAP_REQUIRED
+	rounds    int       // consecutive attempts that failed or were incomplete
 }
 
 // Want requests a refresh after the back-off.
 func (r *Refresh) Want() {
 	r.wanted = true
-	r.again = r.again || r.asking
+	r.again = r.again || r.inFlight
 }
 
 // WantNew requests a refresh at once, for topics that no attempt has included yet.
@@ -47,7 +47,7 @@ func (r *Refresh) WantNew() {
 
 // WantFirst requests the client's first metadata at once, unless an attempt is already in progress.
 func (r *Refresh) WantFirst() {
-	if !r.asking {
+	if !r.inFlight {
 		r.WantNew()
 	}
 }
@@ -58,7 +58,7 @@ func (r *Refresh) Wanted() bool { return r.wanted }
 // Due returns when the next attempt must start. It is zero during an attempt, and before metadata was ever wanted.
 func (r *Refresh) Due() time.Time {
 	switch {
-	case r.asking:
+	case r.inFlight:
 		return time.Time{}
 	case r.wanted && r.fresh:
 		return r.last // in the past: at once
@@ -72,7 +72,7 @@ func (r *Refresh) Due() time.Time {
 
 // IsDue reports whether an attempt must start now.
 func (r *Refresh) IsDue(now time.Time) bool {
-	if r.asking || !r.wanted && !r.ever {
+	if r.inFlight || !r.wanted && !r.ever {
 		return false
 	}
 	return !now.Before(r.Due())
@@ -80,12 +80,12 @@ func (r *Refresh) IsDue(now time.Time) bool {
 
 // Doubts reports whether the next attempt should use another broker, because the last response did not help or is old.
 // A broker that is partitioned from the controller keeps serving stale metadata.
-func (r *Refresh) Doubts() bool { return r.ever && !r.fresh && (r.wished || !r.wanted) }
+func (r *Refresh) Doubts() bool { return r.ever && !r.fresh && (r.wasWanted || !r.wanted) }
 
 // Started records the start of an attempt.
 func (r *Refresh) Started(now time.Time) {
-	r.wished = r.wanted && !r.fresh
-	r.asking, r.last, r.fresh, r.again = true, now, false, false
+	r.wasWanted = r.wanted && !r.fresh
+	r.inFlight, r.last, r.fresh, r.again = true, now, false, false
 }
 
 // Succeeded records a response. complete means that no wanted topic is missing. full means that the request covered all
@@ -94,7 +94,7 @@ func (r *Refresh) Succeeded(now time.Time, complete, full bool) {
 	if full || !r.ever {
 		r.success = now
 	}
-	r.asking, r.ever, r.failing, r.over = false, true, time.Time{}, false
+	r.inFlight, r.ever, r.failing, r.over = false, true, time.Time{}, false
 	if complete {
 		r.rounds = 0
 	} else {
@@ -107,7 +107,7 @@ func (r *Refresh) Succeeded(now time.Time, complete, full bool) {
 
 // Failed records an attempt in which no broker responded. A refresh stays wanted.
 func (r *Refresh) Failed(now time.Time) {
-	r.asking, r.wanted, r.fresh, r.again = false, true, false, false
+	r.inFlight, r.wanted, r.fresh, r.again = false, true, false, false
 	if r.failing.IsZero() {
 		r.failing = now
 	}
@@ -147,7 +147,7 @@ type Brokers struct {
 
 // maxDoubtConnections is how many metadata connections are opened to confirm doubted responses. With three, one is
 // outside any partitioned pair of brokers.
-const opinions = 3
+const maxDoubtConnections = 3
 
 // Candidates lists the brokers to try for metadata, in order: known brokers with a connection, other known ones,
 // connected ones that have left the cluster, and the bootstrap servers. Each group is shuffled, to spread the load of
@@ -160,25 +160,25 @@ func (b Brokers) Candidates(rebootstrap, seedsOnly bool, r *Rand) []int32 {
 	var out []int32
 	add := func(ids []int32) { out = append(out, without(shuffled(ids, r), out)...) }
 	if !seedsOnly {
-		strangers := without(b.Known, b.Connected)
-		connected := without(b.Known, strangers)
+		unconnected := without(b.Known, b.Connected)
+		connected := without(b.Known, unconnected)
 		if len(b.Doubted) > 0 {
 			others := b.Known
-			if len(connected) >= opinions {
+			if len(connected) >= maxDoubtConnections {
 				others = connected
 			}
 			add(without(without(others, b.Doubted), b.Silent))
 			out = out[:min(len(out), 1)]
 		}
 		add(connected)
-		add(strangers)
+		add(unconnected)
 		add(b.Connected)
 	}
 	if len(b.Known) == 0 || rebootstrap || seedsOnly {
 		add(b.Seeds)
 	}
-	answering := without(out, b.Silent)
-	return append(answering, without(out, answering)...)
+	responsive := without(out, b.Silent)
+	return append(responsive, without(out, responsive)...)
 }
 
 func without(ids, some []int32) []int32 {

@@ -10,7 +10,7 @@ const (
 	// with ILLEGAL_SASL_STATE. The first re-authentication may come at any time.
 	renewPause = time.Second
 	// maxHeld is the longest that requests wait for renewPause. Beyond that, a new connection is faster.
-	mostHeld = 200 * time.Millisecond
+	maxHeld = 200 * time.Millisecond
 	// lastPart is the fraction of a session after which no request is written. It might arrive after the session has
 	// expired, and the broker would close the connection.
 	lastPart = 0.95
@@ -41,7 +41,7 @@ func NewSession(sent, complete time.Time, life time.Duration, renewed bool, vari
 		pause = complete.Add(renewPause)
 	}
 	switch {
-	case pause.After(s.shut.Add(mostHeld)):
+	case pause.After(s.shut.Add(maxHeld)):
 		s.due, s.spent = s.shut, true
 	case pause.After(s.due):
 		s.due = pause

@@ -33,7 +33,7 @@ const (
 	// telemetryRetry is the wait after a request without a response.
 	telemetryRetry = time.Minute
 	// minTelemetryInterval is the shortest interval that the client accepts. Brokers have the same limit.
-	telemetryOften = 100 * time.Millisecond
+	minTelemetryInterval = 100 * time.Millisecond
 )
 
 // Begin schedules the first request, once a broker that supports telemetry is connected.
@@ -56,12 +56,12 @@ func (t *Telemetry) Wants(name string) bool {
 }
 
 // Asked handles the result of GetTelemetrySubscriptions. err may be the response's error code.
-func (t *Telemetry) Asked(now time.Time, answer *message.GetTelemetrySubscriptionsResponse, err error) {
+func (t *Telemetry) Asked(now time.Time, resp *message.GetTelemetrySubscriptionsResponse, err error) {
 	if err != nil {
 		t.failed(now, err)
 		return
 	}
-	t.subscription, t.pushing = *answer, len(answer.RequestedMetrics) > 0
+	t.subscription, t.pushing = *resp, len(resp.RequestedMetrics) > 0
 	wait := t.interval()
 	if t.pushing { // so that clients that began together do not push together
 		wait = time.Duration(float64(wait) * (0.5 + t.Rand.Float64()))
@@ -82,7 +82,7 @@ func (t *Telemetry) interval() time.Duration {
 	if t.subscription.PushIntervalMs <= 0 {
 		return telemetryInterval
 	}
-	return max(time.Duration(t.subscription.PushIntervalMs)*time.Millisecond, telemetryOften)
+	return max(time.Duration(t.subscription.PushIntervalMs)*time.Millisecond, minTelemetryInterval)
 }
 
 func (t *Telemetry) failed(now time.Time, err error) {

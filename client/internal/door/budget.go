@@ -61,7 +61,7 @@ func (b *Budget) Acquire(ctx context.Context, n int64) error {
 	b.mu.Lock()
 	if cause := context.Cause(ctx); cause != nil {
 		defer b.mu.Unlock()
-		return b.refusal(n, cause)
+		return b.waitError(n, cause)
 	}
 	if b.take(n, fetching, b.waiters) {
 		b.mu.Unlock()
@@ -81,14 +81,14 @@ func (b *Budget) Acquire(ctx context.Context, n int64) error {
 		if other == w {
 			b.waiters = append(b.waiters[:i], b.waiters[i+1:]...)
 			b.grant() // the next waiter may fit
-			return b.refusal(n, context.Cause(ctx))
+			return b.waitError(n, context.Cause(ctx))
 		}
 	}
 	return nil // granted at the same moment
 }
 
 // waitError returns the error of an Acquire whose context ended. The caller holds b.mu.
-func (b *Budget) refusal(n int64, cause error) error {
+func (b *Budget) waitError(n int64, cause error) error {
 	return fmt.Errorf("memory budget: %d of %d bytes are held, %d more were wanted: %w", b.used, b.limit, n, cause)
 }
 
@@ -134,18 +134,18 @@ func (b *Budget) add(n int64, fetching bool) {
 }
 
 // take acquires n bytes if they fit and the request may overtake the waiters in ahead.
-func (b *Budget) take(n int64, fetching bool, front []*budgetWaiter) bool {
+func (b *Budget) take(n int64, fetching bool, ahead []*budgetWaiter) bool {
 	fits, others := b.used+n <= b.limit || b.used == 0, b.used-b.fetched
 	var ok bool
 	switch {
 	case b.limit <= 0:
 		ok = true
 	case fetching:
-		ok = len(front) == 0 && fits && b.leavesRoom(n)
+		ok = len(ahead) == 0 && fits && b.withinFetchShare(n)
 	case others == 0 || others+n <= b.limit/4:
-		ok = !slices.ContainsFunc(front, func(w *budgetWaiter) bool { return !w.fetching })
+		ok = !slices.ContainsFunc(ahead, func(w *budgetWaiter) bool { return !w.fetching })
 	default: // may overtake a fetch that waits only for other fetches
-		ok = fits && !slices.ContainsFunc(front, func(w *budgetWaiter) bool { return !w.fetching || b.leavesRoom(w.n) })
+		ok = fits && !slices.ContainsFunc(ahead, func(w *budgetWaiter) bool { return !w.fetching || b.withinFetchShare(w.n) })
 	}
 	if ok {
 		b.add(n, fetching)
@@ -154,17 +154,19 @@ func (b *Budget) take(n int64, fetching bool, front []*budgetWaiter) bool {
 }
 
 // withinFetchShare reports whether fetching stays within its three quarters with n more bytes.
-func (b *Budget) leavesRoom(n int64) bool { return b.fetched == 0 || b.fetched+n <= b.limit-b.limit/4 }
+func (b *Budget) withinFetchShare(n int64) bool {
+	return b.fetched == 0 || b.fetched+n <= b.limit-b.limit/4
+}
 
 func (b *Budget) grant() {
-	front := b.waiters[:0]
+	ahead := b.waiters[:0]
 	for i, w := range b.waiters {
-		if b.take(w.n, w.fetching, front) {
+		if b.take(w.n, w.fetching, ahead) {
 			close(w.ready)
-		} else if front = append(front, w); !w.fetching { // no later waiter may overtake it
-			front = append(front, b.waiters[i+1:]...)
+		} else if ahead = append(ahead, w); !w.fetching { // no later waiter may overtake it
+			ahead = append(ahead, b.waiters[i+1:]...)
 			break
 		}
 	}
-	b.waiters = front
+	b.waiters = ahead
 }

@@ -101,13 +101,13 @@ func (m *Meter) LastHour() (n int64) {
 func (m *Meter) LagFrom(lag func() []Lag) (stop func()) { return m.lag.add(lag) }
 
 // Lags returns the lag of all consumers, oldest consumer first. It holds no lock while it calls them.
-func (m *Meter) Lags() []Lag { return m.lag.ask() }
+func (m *Meter) Lags() []Lag { return m.lag.collect() }
 
 // ProblemsFrom registers a function that reports problems for client.Health, until stop is called.
 func (m *Meter) ProblemsFrom(problems func() []string) (stop func()) { return m.problems.add(problems) }
 
 // Problems returns the results of all functions from ProblemsFrom.
-func (m *Meter) Problems() []string { return m.problems.ask() }
+func (m *Meter) Problems() []string { return m.problems.collect() }
 
 // sources is a set of functions whose results are concatenated.
 type sources[T any] struct {
@@ -126,7 +126,7 @@ func (s *sources[T]) add(f func() []T) (stop func()) {
 	}
 }
 
-func (s *sources[T]) ask() (all []T) {
+func (s *sources[T]) collect() (all []T) {
 	s.mu.Lock()
 	list := slices.Clone(s.list)
 	s.mu.Unlock()

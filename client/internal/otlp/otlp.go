@@ -48,9 +48,9 @@ const (
 )
 
 // Append writes a MetricsData of one resource. Sums count from start to now, and are differences if delta is set.
-func Append(dst []byte, about []Label, points []Point, start, now time.Time, delta bool) []byte {
+func Append(dst []byte, resourceAttrs []Label, points []Point, start, now time.Time, delta bool) []byte {
 	return message(dst, resourceMetrics, func(b []byte) []byte {
-		b = message(b, resource, func(b []byte) []byte { return labels(b, resourceLabels, about) })
+		b = message(b, resource, func(b []byte) []byte { return labels(b, resourceLabels, resourceAttrs) })
 		return message(b, scopeMetrics, func(b []byte) []byte {
 			for i := range points {
 				b = message(b, metrics, func(b []byte) []byte { return metric(b, &points[i], start, now, delta) })

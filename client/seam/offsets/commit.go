@@ -50,7 +50,7 @@ func Commit(ctx context.Context, cl *client.Client, group string, by Member, off
 			CommittedLeaderEpoch: o.Epoch, CommittedMetadata: &o.Metadata})
 	}
 	resp, err := cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group).Versions(least, most), req)
-	answer, ok := resp.(*message.OffsetCommitResponse)
+	response, ok := resp.(*message.OffsetCommitResponse)
 	if !ok {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func Commit(ctx context.Context, cl *client.Client, group string, by Member, off
 	for tp := range offsets {
 		out[tp] = errLeftOut
 	}
-	for _, t := range answer.Topics {
+	for _, t := range response.Topics {
 		if t.Name == "" {
 			t.Name = names[t.TopicId]
 		}

@@ -112,18 +112,18 @@ func Fetch(ctx context.Context, cl *client.Client, q Query) (map[client.TopicPar
 	if err != nil {
 		return nil, err
 	}
-	answer := resp.(*message.OffsetFetchResponse)
+	response := resp.(*message.OffsetFetchResponse)
 	add := func(topic string, p message.OffsetFetchResponsePartitions) {
 		out[client.TopicPartition{Topic: topic, Partition: p.PartitionIndex}] = Fetched{
 			Offset{At: p.CommittedOffset, Epoch: p.CommittedLeaderEpoch, Metadata: text(p.Metadata)}, outcome(p.ErrorCode)}
 	}
-	for _, t := range answer.Topics { // before version 8
+	for _, t := range response.Topics { // before version 8
 		for _, p := range t.Partitions {
 			add(t.Name, message.OffsetFetchResponsePartitions{PartitionIndex: p.PartitionIndex, CommittedOffset: p.CommittedOffset,
 				CommittedLeaderEpoch: p.CommittedLeaderEpoch, Metadata: p.Metadata, ErrorCode: p.ErrorCode})
 		}
 	}
-	for _, g := range answer.Groups {
+	for _, g := range response.Groups {
 		if err := outcome(g.ErrorCode); err != nil {
 			return nil, &client.OpError{Op: "OffsetFetch", Partition: -1, Attempts: 1, Err: fmt.Errorf("group %q: %w", g.GroupId, err)}
 		}

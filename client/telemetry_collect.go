@@ -9,31 +9,31 @@ import (
 )
 
 // pushedTotals has the values of all counters at a push, so that the next push can compute deltas and rates.
-type ledger struct {
+type pushedTotals struct {
 	began, at time.Time
 	sums      map[string]float64 // by name and labels
 }
 
 // pushBuilder collects the points of one push.
-type entry struct {
+type pushBuilder struct {
 	wants  func(name string) bool
 	delta  bool
-	before *ledger
-	ledger ledger
+	before *pushedTotals
+	totals pushedTotals
 	used   []used
 	points []otlp.Point
 }
 
 // collect reads the metrics that the cluster subscribes to. They have the Java client's names where it measures the
 // same.
-func (t *telemetry) collect(now time.Time) *entry {
-	e := &entry{wants: t.machine.Wants, delta: t.machine.Subscription().DeltaTemporality, before: &t.ledger,
-		ledger: ledger{began: t.ledger.began, at: now, sums: make(map[string]float64)}}
+func (t *telemetry) collect(now time.Time) *pushBuilder {
+	e := &pushBuilder{wants: t.machine.Wants, delta: t.machine.Subscription().DeltaTemporality, before: &t.totals,
+		totals: pushedTotals{began: t.totals.began, at: now, sums: make(map[string]float64)}}
 	c, m := t.c, t.c.Metrics()
 	for _, u := range c.usages.list() {
 		e.used = append(e.used, u.take())
 	}
-	e.gauge("org.apache.kafka.app.info.start.time.ms", float64(t.ledger.began.UnixMilli()))
+	e.gauge("org.apache.kafka.app.info.start.time.ms", float64(t.totals.began.UnixMilli()))
 	sends, reads := c.roles.kinds()
 	if sends {
 		e.producer(c, &m, now)
@@ -48,7 +48,7 @@ func (t *telemetry) collect(now time.Time) *entry {
 	return e
 }
 
-func (e *entry) producer(c *Client, m *Metrics, now time.Time) {
+func (e *pushBuilder) producer(c *Client, m *Metrics, now time.Time) {
 	const p = "org.apache.kafka.producer."
 	e.connections(c, p, door.Metadata, door.Produce, door.Transactions)
 	e.meter(p+"record.send", float64(m.SentRecords))
@@ -60,7 +60,7 @@ func (e *entry) producer(c *Client, m *Metrics, now time.Time) {
 	}
 }
 
-func (e *entry) consumer(c *Client, m *Metrics) {
+func (e *pushBuilder) consumer(c *Client, m *Metrics) {
 	const p = "org.apache.kafka.consumer."
 	e.connections(c, p, door.Metadata, door.Fetch, door.Group)
 	e.meter(p+"fetch.manager.records.consumed", float64(m.FetchedRecords))
@@ -85,7 +85,7 @@ func (e *entry) consumer(c *Client, m *Metrics) {
 
 // connections adds the connection metrics of the given purposes. Java has separate clients for producing and consuming,
 // so each kind reports its own purposes. Both include the metadata connections.
-func (e *entry) connections(c *Client, prefix string, purposes ...door.Purpose) {
+func (e *pushBuilder) connections(c *Client, prefix string, purposes ...door.Purpose) {
 	of := func(p door.Purpose) bool {
 		for _, x := range purposes {
 			if x == p.Base() {
@@ -120,7 +120,7 @@ func (e *entry) connections(c *Client, prefix string, purposes ...door.Purpose) 
 	}
 }
 
-func (e *entry) traffic(prefix string, n *used, labels ...otlp.Label) {
+func (e *pushBuilder) traffic(prefix string, n *used, labels ...otlp.Label) {
 	e.meter(prefix+"request", n.requests, labels...)
 	e.meter(prefix+"response", n.responses, labels...)
 	e.meter(prefix+"outgoing.byte", n.bytesOut, labels...)
@@ -132,22 +132,22 @@ func (e *entry) traffic(prefix string, n *used, labels ...otlp.Label) {
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-func (e *entry) gauge(name string, v float64, labels ...otlp.Label) {
+func (e *pushBuilder) gauge(name string, v float64, labels ...otlp.Label) {
 	if e.wants(name) {
 		e.points = append(e.points, otlp.Point{Name: name, Labels: labels, Value: v})
 	}
 }
 
 // since records the value of a counter, and returns its increase since the last push.
-func (e *entry) since(name string, v float64, labels []otlp.Label) float64 {
+func (e *pushBuilder) since(name string, v float64, labels []otlp.Label) float64 {
 	for _, l := range labels {
 		name += "\x00" + l.Key + "=" + l.Value
 	}
-	e.ledger.sums[name] = v
+	e.totals.sums[name] = v
 	return v - e.before.sums[name]
 }
 
-func (e *entry) sum(name string, v float64, labels ...otlp.Label) {
+func (e *pushBuilder) sum(name string, v float64, labels ...otlp.Label) {
 	added := e.since(name, v, labels)
 	if e.delta {
 		v = added
@@ -158,21 +158,21 @@ func (e *entry) sum(name string, v float64, labels ...otlp.Label) {
 }
 
 // meter adds a counter (name.total) and its rate per second since the last push (name.rate).
-func (e *entry) meter(name string, v float64, labels ...otlp.Label) {
+func (e *pushBuilder) meter(name string, v float64, labels ...otlp.Label) {
 	added := e.since(name+".total", v, labels)
 	e.sum(name+".total", v, labels...)
-	if took := e.ledger.at.Sub(e.before.at).Seconds(); took > 0 {
+	if took := e.totals.at.Sub(e.before.at).Seconds(); took > 0 {
 		e.gauge(name+".rate", added/took, labels...)
 	}
 }
 
 // latency adds the mean and the maximum since the last push, in milliseconds.
-func (e *entry) latency(name string, l *door.Latency) {
+func (e *pushBuilder) latency(name string, l *door.Latency) {
 	count, total := l.Sum()
 	e.average(name, float64(count), milliseconds(total), milliseconds(l.Peak.Take()))
 }
 
-func (e *entry) average(name string, count, total, longest float64, labels ...otlp.Label) {
+func (e *pushBuilder) average(name string, count, total, longest float64, labels ...otlp.Label) {
 	count, total = e.since(name+"/count", count, labels), e.since(name+"/time", total, labels)
 	if count > 0 {
 		e.gauge(name+".avg", total/count, labels...)

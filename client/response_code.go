@@ -9,7 +9,7 @@ import (
 // item that shows that the request went to the wrong broker. The caller handles other codes of items.
 //
 // Fetch and Produce are left out, because the consumer and the producer handle their codes.
-func answerCode(resp message.Response) errcode.Code {
+func responseCode(resp message.Response) errcode.Code {
 	if code := topCode(resp); code != errcode.None {
 		return code
 	}

@@ -1,17 +1,17 @@
 package client
 
 // unsolicited recognizes responses to requests that should get none. Azure Event Hubs responds to Produce with acks=0.
-type unasked struct {
+type unsolicited struct {
 	possible bool  // a request without a response was sent, and no later one has got its response
 	last     int32 // correlation id of the newest such request
 }
 
 // sent notes a request that should get no response.
-func (u *unasked) sent(corr int32) { u.possible, u.last = true, corr }
+func (u *unsolicited) sent(corr int32) { u.possible, u.last = true, corr }
 
 // discards reports whether a response belongs to such a request. Responses come in order, so its correlation id
 // precedes that of the oldest request in flight, if there is one (waits).
-func (u *unasked) discards(corr, oldest int32, waits bool) bool {
+func (u *unsolicited) discards(corr, oldest int32, waits bool) bool {
 	if u.possible && sentBefore(u.last, corr) {
 		u.possible = false
 	}
