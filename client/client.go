@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -13,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/wire"
@@ -30,8 +30,8 @@ type Client struct {
 	writeLimit time.Duration
 	traffic    traffic
 	usages     usages
-	meter      door.Meter
-	budget     *door.Budget
+	meter      core.Meter
+	budget     *core.Budget
 
 	roles       roles
 	outages     outages
@@ -69,7 +69,7 @@ func New(opts ...Option) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	c := &Client{cfg: &cfg, log: cfg.Logger, budget: door.NewBudget(cfg.MemoryBudget), links: make(map[linkKey]*link), working: make(map[*link]int)}
+	c := &Client{cfg: &cfg, log: cfg.Logger, budget: core.NewBudget(cfg.MemoryBudget), links: make(map[linkKey]*link), working: make(map[*link]int)}
 	if c.log == nil {
 		c.log = slog.New(warnings{slog.Default().Handler()})
 	}
@@ -156,7 +156,7 @@ func (c *Client) Logger() *slog.Logger { return c.log }
 
 // issue sends one request to one broker, once. It does not block: the outcome goes to call.Done. Calls of one
 // broker and purpose are written in the order in which they are issued, and pipelined.
-func (c *Client) issue(broker int32, p door.Purpose, call *door.Call) {
+func (c *Client) issue(broker int32, p core.Purpose, call *core.Call) {
 	l, err := c.link(broker, p)
 	if err != nil {
 		c.newLink(broker, p).refuse(call, err) // a temporary link, only to build the error
@@ -167,7 +167,7 @@ func (c *Client) issue(broker int32, p door.Purpose, call *door.Call) {
 
 // link returns the link for a broker and purpose, and creates it if needed. It fails if the broker is unknown or the
 // client is closed.
-func (c *Client) link(broker int32, p door.Purpose) (*link, error) {
+func (c *Client) link(broker int32, p core.Purpose) (*link, error) {
 	key := linkKey{broker, p}
 	c.linksMu.RLock()
 	l := c.links[key]
@@ -201,7 +201,7 @@ func (c *Client) allLinks() []*link {
 }
 
 // existing returns the link for a broker and purpose, or nil.
-func (c *Client) existing(broker int32, p door.Purpose) *link {
+func (c *Client) existing(broker int32, p core.Purpose) *link {
 	c.linksMu.RLock()
 	defer c.linksMu.RUnlock()
 	return c.links[linkKey{broker, p}]
@@ -218,7 +218,7 @@ func (c *Client) adoptSeeds(top *Topology) {
 	var retired []*link
 	c.linksMu.Lock()
 	for i, seed := range c.cfg.Seeds {
-		for p := range door.Purposes {
+		for p := range core.Purposes {
 			l := c.links[linkKey{machine.SeedID(i), p}]
 			if l == nil {
 				continue
@@ -245,7 +245,7 @@ func (c *Client) adoptSeeds(top *Topology) {
 // throttle mutes the connection of a broker and purpose for d (KIP-219). The client does that by itself for responses
 // that begin with throttle_time_ms, which are nearly all. The producer calls this, because a Produce response has the
 // field at its end.
-func (c *Client) throttle(broker int32, p door.Purpose, key wire.Key, d time.Duration) {
+func (c *Client) throttle(broker int32, p core.Purpose, key wire.Key, d time.Duration) {
 	if l := c.existing(broker, p); l != nil && d > 0 {
 		l.throttled(time.Now(), key, d)
 	}

@@ -4,11 +4,11 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"io"
 	"net"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
@@ -179,7 +179,7 @@ func (c *conn) handleResponse(frame []byte) error {
 	if idle {
 		l.signal()
 	}
-	r := door.Reply{Version: sent.Version, Written: true, Latency: now.Sub(sent.At), Held: held, Size: call.State.Size}
+	r := core.Reply{Version: sent.Version, Written: true, Latency: now.Sub(sent.At), Held: held, Size: call.State.Size}
 	body, err := stripHeader(frame, sent.Key, sent.Version)
 	if err != nil {
 		r.Err = l.callError(call, fmt.Errorf("%w: %w", ErrProtocol, err), "")

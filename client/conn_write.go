@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"net"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -21,9 +21,9 @@ const keepBuffer = 1<<20 + 64<<10
 // writer is the writing half of a connection; the link's goroutine owns it.
 type writer struct {
 	c          *conn
-	vec        door.Vec
-	batch      []*door.Call // in vec, in order; not to be touched after the write, when Done may have run
-	noResponse []*door.Call // the calls in batch with NoResponse
+	vec        core.Vec
+	batch      []*core.Call // in vec, in order; not to be touched after the write, when Done may have run
+	noResponse []*core.Call // the calls in batch with NoResponse
 	pieces     [][]byte
 	bufs       net.Buffers
 	writes     uint64
@@ -41,12 +41,12 @@ var (
 
 // serve writes requests to a connection until it ends, and returns the cause. If a request timed out, timedOut is its
 // call.
-func (l *link) serve(c *conn) (timedOut *door.Call, cause error) {
+func (l *link) serve(c *conn) (timedOut *core.Call, cause error) {
 	c.readerGone, c.progress = make(chan struct{}), make(chan struct{}, 1)
 	l.mu.Lock()
 	l.conn = c
 	l.checkAddress() // metadata may have changed since the dial
-	l.inflight = machine.Inflight[*door.Call]{MaxIdle: l.c.cfg.MaxIdle}
+	l.inflight = machine.Inflight[*core.Call]{MaxIdle: l.c.cfg.MaxIdle}
 	l.inflight.Started(time.Now(), c.nextCorr)
 	closed := l.closed
 	l.mu.Unlock()
@@ -73,7 +73,7 @@ func (l *link) serve(c *conn) (timedOut *door.Call, cause error) {
 }
 
 // next waits for calls to write. It returns a cause if the connection must be closed.
-func (w *writer) next() (queue []*door.Call, timedOut *door.Call, cause error) {
+func (w *writer) next() (queue []*core.Call, timedOut *core.Call, cause error) {
 	l, c := w.c.l, w.c
 	for {
 		now := time.Now()
@@ -120,7 +120,7 @@ func (w *writer) oldestExpired(now time.Time) bool {
 
 // closeReason returns a cause if a request has timed out, or if the connection is idle and no longer needed. The caller
 // holds link.mu.
-func (w *writer) closeReason(now time.Time) (timedOut *door.Call, cause error) {
+func (w *writer) closeReason(now time.Time) (timedOut *core.Call, cause error) {
 	l := w.c.l
 	if s, late := l.inflight.Expired(now); late {
 		return s.Value, fmt.Errorf("%w: %v got none within %s", ErrTimeout, s.Key, now.Sub(s.At).Round(time.Millisecond))
@@ -172,7 +172,7 @@ func (w *writer) park(now, wakeAt time.Time) {
 }
 
 // writeAll writes calls in as few writes as their size allows.
-func (w *writer) writeAll(queue []*door.Call) error {
+func (w *writer) writeAll(queue []*core.Call) error {
 	for len(queue) > 0 {
 		w.reset()
 		n := 0
@@ -193,10 +193,10 @@ func (w *writer) writeAll(queue []*door.Call) error {
 }
 
 // requeue returns unwritten calls to the head of the queue.
-func (l *link) requeue(calls []*door.Call) {
+func (l *link) requeue(calls []*core.Call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.queue = append(append([]*door.Call(nil), calls...), l.queue...)
+	l.queue = append(append([]*core.Call(nil), calls...), l.queue...)
 }
 
 func (w *writer) reset() {
@@ -212,7 +212,7 @@ func (w *writer) reset() {
 }
 
 // encode appends one call to the write. A call that cannot be encoded ends here, with nothing written.
-func (w *writer) encode(call *door.Call) {
+func (w *writer) encode(call *core.Call) {
 	l, v := w.c.l, &w.vec
 	version, err := w.c.versions.Pick(call.Key, call.MinVersion, call.MaxVersion)
 	if err != nil {
@@ -263,7 +263,7 @@ func (w *writer) flush() error {
 			c.unsolicited.sent(call.State.Correlation)
 			continue
 		}
-		l.inflight.Send(machine.Sent[*door.Call]{CorrelationID: call.State.Correlation, Key: call.Key, Version: call.State.Version,
+		l.inflight.Send(machine.Sent[*core.Call]{CorrelationID: call.State.Correlation, Key: call.Key, Version: call.State.Version,
 			At: now, Deadline: call.State.Deadline.Add(extension), Value: call})
 	}
 	l.mu.Unlock()
@@ -285,7 +285,7 @@ func (w *writer) flush() error {
 		c.signalProgress()
 	}
 	for _, call := range w.noResponse {
-		r := door.Reply{Version: call.State.Version, Written: true, Size: call.State.Size}
+		r := core.Reply{Version: call.State.Version, Written: true, Size: call.State.Size}
 		if err != nil {
 			r.Written = c.reached(call)
 			r.Err = l.callError(call, fmt.Errorf("%w: %w", ErrDisconnected, err), "")
@@ -297,7 +297,7 @@ func (w *writer) flush() error {
 
 // reached reports whether any byte of a call may have been sent. That is so unless its write failed before the call's
 // first byte.
-func (c *conn) reached(call *door.Call) bool {
+func (c *conn) reached(call *core.Call) bool {
 	return call.State.Write != c.failedWrite || call.State.Start < c.failedAt
 }
 

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
 
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -184,7 +184,7 @@ func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, key
 	if err != nil {
 		return nil, 0, err
 	}
-	call := &door.Call{Key: wire.KeyFindCoordinator}
+	call := &core.Call{Key: wire.KeyFindCoordinator}
 	if kind != GroupCoordinator {
 		call.MinVersion = 1
 	}
@@ -198,7 +198,7 @@ func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, key
 		}
 		return req.AppendTo(dst, version)
 	}
-	reply, err := c.issueAndWait(ctx, broker, door.Metadata, call)
+	reply, err := c.issueAndWait(ctx, broker, core.Metadata, call)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -1,6 +1,6 @@
 package client
 
-import "github.com/ottla-kafka/ottla/client/internal/door"
+import "github.com/ottla-kafka/ottla/client/internal/core"
 
 // Via is the same target over the connection of another purpose.
-func (t Target) Via(p door.Purpose) Target { t.purpose = p; return t }
+func (t Target) Via(p core.Purpose) Target { t.purpose = p; return t }

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -102,7 +102,7 @@ const largeRequest = 1_000_000
 
 // sizeHint explains a connection that closed while a large request was in flight. Brokers close the connection without
 // an error if a request is too large.
-func sizeHint(calls []*door.Call, cause error) string {
+func sizeHint(calls []*core.Call, cause error) string {
 	size := 0
 	for _, call := range calls {
 		size = max(size, call.State.Size)

@@ -3,7 +3,8 @@ package client
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -11,20 +12,20 @@ import (
 type internalAPI struct{ *Client }
 
 func init() {
-	door.Of = func(cl any) door.Core { return internalAPI{cl.(*Client)} }
+	hooks.Of = func(cl any) hooks.Core { return internalAPI{cl.(*Client)} }
 }
 
-func (c internalAPI) Issue(broker int32, p door.Purpose, call *door.Call) { c.issue(broker, p, call) }
+func (c internalAPI) Issue(broker int32, p core.Purpose, call *core.Call) { c.issue(broker, p, call) }
 
-func (c internalAPI) Lane(base door.Purpose) (lane door.Purpose, free func()) { return c.lane(base) }
+func (c internalAPI) Lane(base core.Purpose) (lane core.Purpose, free func()) { return c.lane(base) }
 
-func (c internalAPI) Throttle(broker int32, p door.Purpose, key wire.Key, d time.Duration) {
+func (c internalAPI) Throttle(broker int32, p core.Purpose, key wire.Key, d time.Duration) {
 	c.throttle(broker, p, key, d)
 }
 
-func (c internalAPI) Meter() *door.Meter { return &c.meter }
+func (c internalAPI) Meter() *core.Meter { return &c.meter }
 
-func (c internalAPI) Budget() *door.Budget { return c.budget }
+func (c internalAPI) Budget() *core.Budget { return c.budget }
 
 func (c internalAPI) AddTopics(names ...string) { c.addTopics(names...) }
 
@@ -36,7 +37,7 @@ func (c internalAPI) OnTopology(f func(topology any)) (stop func()) {
 	return c.onTopology(func(t *Topology) { f(t) })
 }
 
-func (c internalAPI) LearnLeaders(hints []door.LeaderHint, brokers []door.Node) {
+func (c internalAPI) LearnLeaders(hints []hooks.LeaderHint, brokers []hooks.Node) {
 	nodes := make([]Node, len(brokers))
 	for i, n := range brokers {
 		nodes[i] = Node(n)
@@ -48,4 +49,4 @@ func (c internalAPI) ForgetCoordinator(kind int8, key string) {
 	c.forgetCoordinator(CoordinatorKind(kind), key)
 }
 
-func (c internalAPI) Note(e door.Note) { c.note(NoteEvent(e)) }
+func (c internalAPI) Note(e hooks.Note) { c.note(NoteEvent(e)) }

@@ -2,17 +2,17 @@ package client
 
 import (
 	"fmt"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
 type linkKey struct {
 	broker  int32 // negative for a bootstrap server; see machine.SeedID
-	purpose door.Purpose
+	purpose core.Purpose
 }
 
 // link is the request queue for one broker and purpose. It outlives its connections: calls wait here while there is
@@ -26,16 +26,16 @@ type linkKey struct {
 //	                            failed: every queued call fails, the next one waits for the back-off
 type link struct {
 	c       *Client
-	purpose door.Purpose
+	purpose core.Purpose
 	label   string // the purpose's name, for observers and the log
 	usage   atomic.Pointer[usage]
 	wake    chan struct{} // wakes the goroutine; capacity 1
 
 	mu       sync.Mutex
 	broker   int32 // changes once, when the id of a bootstrap server becomes known
-	queue    []*door.Call
-	spare    []*door.Call // the last queue, for reuse
-	inflight machine.Inflight[*door.Call]
+	queue    []*core.Call
+	spare    []*core.Call // the last queue, for reuse
+	inflight machine.Inflight[*core.Call]
 	conn     *conn // nil while none is up
 	running  bool  // the goroutine exists
 	closed   bool
@@ -47,7 +47,7 @@ type link struct {
 	lastErr  error // of the newest attempt to connect
 }
 
-func (c *Client) newLink(broker int32, p door.Purpose) *link {
+func (c *Client) newLink(broker int32, p core.Purpose) *link {
 	l := &link{c: c, broker: broker, purpose: p, label: p.String(), wake: make(chan struct{}, 1)}
 	l.usage.Store(c.usages.of(broker, p))
 	return l
@@ -61,13 +61,13 @@ func (l *link) signal() {
 	}
 }
 
-func (l *link) issue(call *door.Call) {
+func (l *link) issue(call *core.Call) {
 	now := time.Now()
 	timeout := call.Timeout
 	if timeout <= 0 {
 		timeout = l.c.cfg.RequestTimeout
 	}
-	call.State = door.CallState{Deadline: now.Add(timeout)}
+	call.State = core.CallState{Deadline: now.Add(timeout)}
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
@@ -99,12 +99,12 @@ func (l *link) issue(call *door.Call) {
 }
 
 // refuse fails a call that was never written.
-func (l *link) refuse(call *door.Call, err error) {
-	l.finish(call, door.Reply{Err: l.callError(call, err, "")})
+func (l *link) refuse(call *core.Call, err error) {
+	l.finish(call, core.Reply{Err: l.callError(call, err, "")})
 }
 
 // finish notifies the observers and calls Done. The caller must not hold l.mu.
-func (l *link) finish(call *door.Call, r door.Reply) {
+func (l *link) finish(call *core.Call, r core.Reply) {
 	if r.Err != nil {
 		l.c.traffic.requestErrors.Add(1)
 	}
@@ -126,7 +126,7 @@ func (l *link) id() int32 {
 }
 
 // callError wraps the error of a call in an OpError.
-func (l *link) callError(call *door.Call, err error, hint string) error {
+func (l *link) callError(call *core.Call, err error, hint string) error {
 	return &OpError{Op: call.Key.String(), Broker: l.c.BrokerName(l.id()), Partition: -1, Attempts: 1, Hint: hint, Err: err}
 }
 
@@ -162,7 +162,7 @@ func (l *link) hasWork() bool {
 // expireQueued fails the queued calls that have timed out. It returns the next deadline, or zero.
 func (l *link) expireQueued(now time.Time) time.Time {
 	var next time.Time
-	var late []*door.Call
+	var late []*core.Call
 	l.mu.Lock()
 	kept := l.queue[:0]
 	for _, call := range l.queue {
@@ -186,7 +186,7 @@ func (l *link) expireQueued(now time.Time) time.Time {
 			err = fmt.Errorf("%w; the last attempt to connect said: %w", err, lastErr)
 			hint = hintOf(lastErr)
 		}
-		l.finish(call, door.Reply{Err: l.callError(call, err, hint)})
+		l.finish(call, core.Reply{Err: l.callError(call, err, hint)})
 	}
 	return next
 }
@@ -198,7 +198,7 @@ func (l *link) failQueued(err error, hint string) {
 	l.queue = nil
 	l.mu.Unlock()
 	for _, call := range calls {
-		l.finish(call, door.Reply{Err: l.callError(call, err, hint)})
+		l.finish(call, core.Reply{Err: l.callError(call, err, hint)})
 	}
 }
 

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"io"
 	"net"
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/core"
 )
 
 // tearDown closes a connection, waits for its reader to stop, and then fails the calls in flight, oldest first. Only
@@ -17,7 +18,7 @@ import (
 //
 // Queued calls fail after them, so that a caller who retries keeps its order. After an orderly close with nothing in
 // flight, the queue is kept for the next connection.
-func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
+func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	c.nc.Close()
 	l.mu.Lock()
 	c.stopped = true
@@ -37,12 +38,12 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 		cause = c.readErr // the write failed because the reader closed the socket; use the reader's error
 	}
 	l.conn = nil
-	var calls []*door.Call
+	var calls []*core.Call
 	for s, ok := l.inflight.Drain(); ok; s, ok = l.inflight.Drain() {
 		calls = append(calls, s.Value)
 	}
 	normal := len(calls) == 0 && (isOrderly(cause) || hangUp(cause) && (c.responses > 0 || len(l.queue) == 0))
-	var queued []*door.Call
+	var queued []*core.Call
 	if !normal || l.closed {
 		queued, l.queue = l.queue, nil
 	}
@@ -62,12 +63,12 @@ func (l *link) tearDown(c *conn, cause error, timedOut *door.Call) {
 		l.cannotConnect(now, cause, hint)
 	}
 	for _, call := range calls {
-		r := door.Reply{Version: call.State.Version, Written: c.reached(call), Size: call.State.Size}
+		r := core.Reply{Version: call.State.Version, Written: c.reached(call), Size: call.State.Size}
 		r.Err = l.callError(call, endError(cause, call == timedOut), hint)
 		l.finish(call, r)
 	}
 	for _, call := range queued {
-		l.finish(call, door.Reply{Err: l.callError(call, endError(cause, false), hint)})
+		l.finish(call, core.Reply{Err: l.callError(call, endError(cause, false), hint)})
 	}
 	if !normal && !closed && broker >= 0 {
 		l.c.RefreshMetadata()

@@ -5,7 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
@@ -40,7 +41,7 @@ type subscription struct {
 
 type metadataResult struct {
 	broker int32
-	reply  door.Reply
+	reply  core.Reply
 }
 
 func (m *metadata) init(c *Client) {
@@ -94,7 +95,7 @@ func (c *Client) onTopology(f func(*Topology)) (stop func()) {
 
 // learnLeaders applies the new leaders that a Produce or Fetch response names (KIP-951). endpoints are their addresses.
 // It ignores leader epochs that are not newer than the known ones.
-func (c *Client) learnLeaders(hints []door.LeaderHint, endpoints []Node) {
+func (c *Client) learnLeaders(hints []hooks.LeaderHint, endpoints []Node) {
 	m := &c.meta
 	m.mu.Lock()
 	old := m.top.Load()

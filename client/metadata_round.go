@@ -7,7 +7,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -82,7 +82,7 @@ func (c *Client) timedOutBrokers() (ids []int32) {
 func (c *Client) metadataConnections() []int32 {
 	var out []int32
 	for _, l := range c.allLinks() {
-		if l.purpose != door.Metadata {
+		if l.purpose != core.Metadata {
 			continue
 		}
 		if up, _ := l.connected(); up {
@@ -96,14 +96,14 @@ func (c *Client) metadataConnections() []int32 {
 // sendNext sends the Metadata request to the round's next candidate, if that is due.
 func (m *metadata) sendNext(now time.Time, r *round) {
 	broker, due := r.Next(now, func(id int32) bool {
-		l := m.c.existing(id, door.Metadata)
+		l := m.c.existing(id, core.Metadata)
 		return l != nil && l.inBackoff(now)
 	})
 	if !due {
 		return
 	}
 	topics, create := r.names, r.create
-	call := &door.Call{Key: wire.KeyMetadata, MinVersion: 1}
+	call := &core.Call{Key: wire.KeyMetadata, MinVersion: 1}
 	call.Append = func(dst []byte, version int16) ([]byte, error) {
 		req := message.NewMetadataRequest()
 		req.Topics = make([]message.MetadataRequestTopic, len(topics)) // not nil even if empty, because nil means all topics
@@ -114,8 +114,8 @@ func (m *metadata) sendNext(now time.Time, r *round) {
 		req.AllowAutoTopicCreation = create || version < 4
 		return req.AppendTo(dst, version)
 	}
-	call.Done = func(reply door.Reply) { r.results <- metadataResult{broker, reply} }
-	m.c.issue(broker, door.Metadata, call)
+	call.Done = func(reply core.Reply) { r.results <- metadataResult{broker, reply} }
+	m.c.issue(broker, core.Metadata, call)
 }
 
 // handleResult handles the response or failure of one candidate. It returns r if the round continues, and nil if it has
@@ -250,7 +250,7 @@ func (m *metadata) checkCluster(broker int32, id *string) error {
 	if m.cluster == *id {
 		return nil
 	}
-	if l := m.c.existing(broker, door.Metadata); l != nil {
+	if l := m.c.existing(broker, core.Metadata); l != nil {
 		l.retire()
 	}
 	return m.failure(broker, fmt.Errorf("%w: it says cluster %s, this client belongs to %s", ErrWrongCluster, *id, m.cluster),

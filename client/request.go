@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -129,7 +129,7 @@ func (c *Client) attempt(ctx context.Context, broker int32, to Target, req messa
 	if d, ok := ctx.Deadline(); ok {
 		timeout = max(min(timeout, time.Until(d)), time.Millisecond)
 	}
-	reply, err := c.issueAndWait(ctx, broker, to.purpose, &door.Call{Key: req.Key(), MinVersion: to.minVersion, MaxVersion: to.maxVersion,
+	reply, err := c.issueAndWait(ctx, broker, to.purpose, &core.Call{Key: req.Key(), MinVersion: to.minVersion, MaxVersion: to.maxVersion,
 		Append: req.AppendTo, Timeout: timeout})
 	if err != nil {
 		return nil, err
@@ -145,9 +145,9 @@ func (c *Client) attempt(ctx context.Context, broker int32, to Target, req messa
 }
 
 // issueAndWait issues a call and waits for its reply. If ctx ends first, a later response is dropped.
-func (c *Client) issueAndWait(ctx context.Context, broker int32, p door.Purpose, call *door.Call) (door.Reply, error) {
-	done := make(chan door.Reply, 1)
-	call.Done = func(r door.Reply) { done <- r }
+func (c *Client) issueAndWait(ctx context.Context, broker int32, p core.Purpose, call *core.Call) (core.Reply, error) {
+	done := make(chan core.Reply, 1)
+	call.Done = func(r core.Reply) { done <- r }
 	c.issue(broker, p, call)
 	select {
 	case r := <-done:
@@ -158,7 +158,7 @@ func (c *Client) issueAndWait(ctx context.Context, broker int32, p door.Purpose,
 	case r := <-done: // prefer a reply that arrived at the same moment
 		return r, r.Err
 	default:
-		return door.Reply{}, context.Cause(ctx)
+		return core.Reply{}, context.Cause(ctx)
 	}
 }
 
@@ -245,7 +245,7 @@ func (c *Client) anyBroker(ctx context.Context) (int32, error) {
 	best, load := int32(-1), -1
 	for _, id := range c.metadataConnections() {
 		_, known := top.Brokers[id]
-		if l := c.existing(id, door.Metadata); l != nil && known {
+		if l := c.existing(id, core.Metadata); l != nil && known {
 			if up, n := l.connected(); up && (load < 0 || n < load) {
 				best, load = id, n
 			}
@@ -260,7 +260,7 @@ func (c *Client) anyBroker(ctx context.Context) (int32, error) {
 	c.randMu.Unlock()
 	for i := range nodes {
 		id := nodes[(first+i)%len(nodes)].ID
-		if l := c.existing(id, door.Metadata); l == nil || !l.inBackoff(time.Now()) {
+		if l := c.existing(id, core.Metadata); l == nil || !l.inBackoff(time.Now()) {
 			return id, nil
 		}
 	}

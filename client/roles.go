@@ -7,21 +7,21 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 )
 
 // roles are the open producers, consumers, group members and transactional sessions of a client.
 type roles struct {
 	mu     sync.Mutex
-	open   [door.Orders][]*role
-	ever   [door.Orders]bool // a role of this order was attached at some time
-	closed bool              // shutDown has finished and will not see new roles
+	open   [hooks.Orders][]*role
+	ever   [hooks.Orders]bool // a role of this order was attached at some time
+	closed bool               // shutDown has finished and will not see new roles
 }
 
 type role struct{ shutdown func(context.Context) error }
 
 // Attach is seam.Attach.
-func (c internalAPI) Attach(o door.Order, shutdown func(context.Context) error) (detach func()) {
+func (c internalAPI) Attach(o hooks.Order, shutdown func(context.Context) error) (detach func()) {
 	r := &c.roles
 	added := &role{shutdown}
 	r.mu.Lock()
@@ -46,7 +46,7 @@ func (c internalAPI) Attach(o door.Order, shutdown func(context.Context) error) 
 func (r *roles) kinds() (producer, consumer bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.ever[door.OrderProducer] || r.ever[door.OrderSession], r.ever[door.OrderConsumer] || r.ever[door.OrderMember]
+	return r.ever[hooks.OrderProducer] || r.ever[hooks.OrderSession], r.ever[hooks.OrderConsumer] || r.ever[hooks.OrderMember]
 }
 
 // shutDown closes all roles in stages, one for each Order. The roles of a stage close concurrently. It joins their

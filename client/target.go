@@ -2,8 +2,9 @@ package client
 
 import (
 	"fmt"
-	"github.com/ottla-kafka/ottla/client/internal/door"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/core"
 )
 
 // CoordinatorKind is the key type of FindCoordinator.
@@ -42,7 +43,7 @@ const (
 // Target says which broker a request is for.
 type Target struct {
 	kind      targetKind
-	purpose   door.Purpose
+	purpose   core.Purpose
 	broker    int32
 	topic     string
 	partition int32
@@ -64,14 +65,14 @@ func Broker(id int32) Target { return Target{kind: toBroker, broker: id} }
 
 // LeaderOf is the leader of a partition.
 func LeaderOf(topic string, partition int32) Target {
-	return Target{kind: toLeader, purpose: door.Fetch, topic: topic, partition: partition}
+	return Target{kind: toLeader, purpose: core.Fetch, topic: topic, partition: partition}
 }
 
 // Coordinator is the coordinator of a group, a transactional id or a share group.
 func Coordinator(kind CoordinatorKind, key string) Target {
-	purpose := door.Group
+	purpose := core.Group
 	if kind == TransactionCoordinator {
-		purpose = door.Transactions
+		purpose = core.Transactions
 	}
 	return Target{kind: toCoordinator, purpose: purpose, coord: kind, key: key}
 }

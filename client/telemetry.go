@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/otlp"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -179,12 +179,12 @@ func codecOf(accepted []int8) compress.Codec {
 // broker finds an open connection for telemetry. It avoids fetch and group connections, where a broker may hold a
 // request for long.
 func (t *telemetry) broker() (broker int32, to Target, ok bool) {
-	best := linkKey{purpose: door.Purposes}
+	best := linkKey{purpose: core.Purposes}
 	for _, l := range t.c.allLinks() {
 		l.mu.Lock()
 		up, key := l.conn != nil && takesMetrics(l.conn.versions), linkKey{l.broker, l.purpose}
 		l.mu.Unlock()
-		quick := key.purpose == door.Metadata || key.purpose == door.Produce || key.purpose == door.Transactions
+		quick := key.purpose == core.Metadata || key.purpose == core.Produce || key.purpose == core.Transactions
 		if up && quick && (key.purpose < best.purpose || key.purpose == best.purpose && key.broker < best.broker) {
 			best, ok = key, true
 		}

@@ -4,7 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -16,11 +17,11 @@ func BenchmarkPush(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer c.Close()
-	internalAPI{c}.Attach(door.OrderProducer, nil)()
-	internalAPI{c}.Attach(door.OrderConsumer, nil)()
+	internalAPI{c}.Attach(hooks.OrderProducer, nil)()
+	internalAPI{c}.Attach(hooks.OrderConsumer, nil)()
 	for id := range int32(3) {
-		c.usages.of(id, door.Produce)
-		c.usages.of(id, door.Fetch)
+		c.usages.of(id, core.Produce)
+		c.usages.of(id, core.Fetch)
 	}
 	t := &c.telemetry
 	t.machine.Asked(time.Now(), &message.GetTelemetrySubscriptionsResponse{RequestedMetrics: []string{"*"}, DeltaTemporality: true}, nil)

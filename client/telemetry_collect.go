@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/otlp"
 )
 
@@ -42,7 +42,7 @@ func (t *telemetry) collect(now time.Time) *pushBuilder {
 		e.consumer(c, &m)
 	}
 	if !sends && !reads {
-		e.connections(c, "org.apache.kafka.admin.client.", door.Metadata, door.Produce, door.Fetch, door.Group, door.Transactions)
+		e.connections(c, "org.apache.kafka.admin.client.", core.Metadata, core.Produce, core.Fetch, core.Group, core.Transactions)
 	}
 	t.own.add(e)
 	return e
@@ -50,7 +50,7 @@ func (t *telemetry) collect(now time.Time) *pushBuilder {
 
 func (e *pushBuilder) producer(c *Client, m *Metrics, now time.Time) {
 	const p = "org.apache.kafka.producer."
-	e.connections(c, p, door.Metadata, door.Produce, door.Transactions)
+	e.connections(c, p, core.Metadata, core.Produce, core.Transactions)
 	e.meter(p+"record.send", float64(m.SentRecords))
 	e.meter(p+"record.error", float64(m.SendErrors))
 	e.latency(p+"request.latency", &c.meter.SendLatency)
@@ -62,7 +62,7 @@ func (e *pushBuilder) producer(c *Client, m *Metrics, now time.Time) {
 
 func (e *pushBuilder) consumer(c *Client, m *Metrics) {
 	const p = "org.apache.kafka.consumer."
-	e.connections(c, p, door.Metadata, door.Fetch, door.Group)
+	e.connections(c, p, core.Metadata, core.Fetch, core.Group)
 	e.meter(p+"fetch.manager.records.consumed", float64(m.FetchedRecords))
 	e.meter(p+"fetch.manager.fetch", float64(m.FetchLatency.Count))
 	e.latency(p+"fetch.manager.fetch.latency", &c.meter.FetchLatency)
@@ -85,8 +85,8 @@ func (e *pushBuilder) consumer(c *Client, m *Metrics) {
 
 // connections adds the connection metrics of the given purposes. Java has separate clients for producing and consuming,
 // so each kind reports its own purposes. Both include the metadata connections.
-func (e *pushBuilder) connections(c *Client, prefix string, purposes ...door.Purpose) {
-	of := func(p door.Purpose) bool {
+func (e *pushBuilder) connections(c *Client, prefix string, purposes ...core.Purpose) {
+	of := func(p core.Purpose) bool {
 		for _, x := range purposes {
 			if x == p.Base() {
 				return true
@@ -167,7 +167,7 @@ func (e *pushBuilder) meter(name string, v float64, labels ...otlp.Label) {
 }
 
 // latency adds the mean and the maximum since the last push, in milliseconds.
-func (e *pushBuilder) latency(name string, l *door.Latency) {
+func (e *pushBuilder) latency(name string, l *core.Latency) {
 	count, total := l.Sum()
 	e.average(name, float64(count), milliseconds(total), milliseconds(l.Peak.Take()))
 }

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -118,7 +118,7 @@ func mergePartition(known *Partition, fresh Partition) Partition {
 
 // withLeaders is the topology after the hints of a produce or fetch response (KIP-951), or t itself when no hint is
 // newer than what is known. It copies each topic once, however many hints name it.
-func (t *Topology) withLeaders(hints []door.LeaderHint, endpoints []Node) *Topology {
+func (t *Topology) withLeaders(hints []hooks.LeaderHint, endpoints []Node) *Topology {
 	next := t
 	for _, h := range hints {
 		known := next.ids[h.TopicID].Partition(h.Partition)

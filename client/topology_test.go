@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -32,8 +32,8 @@ func topicOf(name string, id byte, code errcode.Code, epochs ...int32) message.M
 	return out
 }
 
-func hintOfLeader(topicID byte, partition, leader, epoch int32) []door.LeaderHint {
-	return []door.LeaderHint{{TopicID: wire.UUID{topicID}, Partition: partition, Leader: leader, Epoch: epoch}}
+func hintOfLeader(topicID byte, partition, leader, epoch int32) []hooks.LeaderHint {
+	return []hooks.LeaderHint{{TopicID: wire.UUID{topicID}, Partition: partition, Leader: leader, Epoch: epoch}}
 }
 
 func every(string) bool { return true }

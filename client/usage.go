@@ -8,20 +8,20 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
 )
 
 // usage has the request counters of one broker and purpose, for telemetry.
 type usage struct {
 	broker                                 int32
-	purpose                                door.Purpose
+	purpose                                core.Purpose
 	connections                            atomic.Int64 // established so far
 	requests, responses, bytesOut, bytesIn atomic.Int64
 	waited                                 atomic.Int64 // for responses, in nanoseconds
-	longest                                door.Peak
+	longest                                core.Peak
 }
 
-func (u *usage) count(r *door.Reply) {
+func (u *usage) count(r *core.Reply) {
 	if !r.Written {
 		return
 	}
@@ -38,7 +38,7 @@ func (u *usage) count(r *door.Reply) {
 // used is a snapshot of a usage, or the sum of several. Times are in milliseconds.
 type used struct {
 	broker  int32
-	purpose door.Purpose
+	purpose core.Purpose
 
 	connections, requests, responses, bytesOut, bytesIn, waited, longest float64
 }
@@ -66,7 +66,7 @@ type usages struct {
 	all map[linkKey]*usage
 }
 
-func (s *usages) of(broker int32, p door.Purpose) *usage {
+func (s *usages) of(broker int32, p core.Purpose) *usage {
 	key := linkKey{broker, p.Base()}
 	s.mu.Lock()
 	defer s.mu.Unlock()

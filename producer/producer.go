@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
-	"github.com/ottla-kafka/ottla/producer/internal/door"
+	"github.com/ottla-kafka/ottla/producer/internal/hooks"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -40,7 +40,7 @@ type Producer struct {
 	// at zero, and its records have the number zero.
 	openTxn atomic.Uint64
 	txnID   *string
-	hooks   door.Hooks
+	hooks   hooks.Hooks
 
 	rack string // client.rack for the sticky partitioner; empty unless RackAware
 
@@ -72,7 +72,7 @@ func New(cl *client.Client, opts ...Option) (*Producer, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	p, err := start(cl, cfg, nil, door.Hooks{})
+	p, err := start(cl, cfg, nil, hooks.Hooks{})
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (p *Producer) detachFromClient() {
 	}
 }
 
-func start(cl *client.Client, cfg Config, txnID *string, hooks door.Hooks) (*Producer, error) {
+func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Producer, error) {
 	for _, w := range cfg.Lint() {
 		cl.Logger().Warn("kafka producer: " + w)
 	}
@@ -100,7 +100,7 @@ func start(cl *client.Client, cfg Config, txnID *string, hooks door.Hooks) (*Pro
 		seed = rand.Uint64()
 	}
 	p := &Producer{
-		cl: cl, cfg: cfg, meter: seam.MeterOf(cl), txnID: txnID, hooks: hooks,
+		cl: cl, cfg: cfg, meter: seam.MeterOf(cl), txnID: txnID, hooks: h,
 		mem:          buffer.New(int(cfg.BufferMemory)),
 		decompressor: compress.NewDecompressor(),
 		wanted:       make(map[string]*interest),

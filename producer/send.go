@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
-	"github.com/ottla-kafka/ottla/producer/internal/door"
+	"github.com/ottla-kafka/ottla/producer/internal/hooks"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
@@ -194,7 +194,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error)
 		case res.closed:
 			return nil, notWritten(ErrClosed)
 		case res.txnClosed:
-			return nil, notWritten(door.ErrOver)
+			return nil, notWritten(hooks.ErrOver)
 		case res.need == 0:
 			return pt, nil
 		case !wait:

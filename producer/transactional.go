@@ -6,7 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/producer/internal/door"
+	"github.com/ottla-kafka/ottla/producer/internal/hooks"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
@@ -16,7 +16,7 @@ type transactional struct {
 }
 
 func init() {
-	door.NewTransactional = func(cl *client.Client, cfg any, id string, h door.Hooks) (any, error) {
+	hooks.NewTransactional = func(cl *client.Client, cfg any, id string, h hooks.Hooks) (any, error) {
 		c := cfg.(Config)
 		if err := c.Validate(); err != nil {
 			return nil, err
@@ -129,7 +129,7 @@ func (l *loop) callHooks(eff *machine.Effects) {
 		d := &eff.Doomed[i]
 		l.p.openTxn.Store(0)
 		pt := d.Partition.Owner.(*part)
-		l.p.hooks.Doomed(door.Doom{TopicPartition: client.TopicPartition{Topic: pt.topic.name, Partition: pt.index},
+		l.p.hooks.Doomed(hooks.Doom{TopicPartition: client.TopicPartition{Topic: pt.topic.name, Partition: pt.index},
 			InDoubt: d.Outcome == machine.Unknown, Code: d.Code, Err: d.Err, Expired: d.Expired, Sequenced: d.Sequenced})
 	}
 }

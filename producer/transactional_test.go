@@ -9,7 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/producer/internal/door"
+	"github.com/ottla-kafka/ottla/producer/internal/hooks"
 )
 
 // A flush finishes on another goroutine, so the next transaction may begin while the loop still handles the previous
@@ -19,7 +19,7 @@ func TestRecordsOfTheNextTransactionAreNotDroppedWithTheLast(t *testing.T) {
 		cl, err := client.New(client.Cluster(fakebroker.Start(t, fakebroker.Topic("orders", 1))))
 		require.NoError(t, err)
 		defer cl.Close()
-		p, err := start(cl, DefaultConfig(), new("billing"), door.Hooks{Enlist: func([]client.TopicPartition) {}, Doomed: func(door.Doom) {}})
+		p, err := start(cl, DefaultConfig(), new("billing"), hooks.Hooks{Enlist: func([]client.TopicPartition) {}, Doomed: func(hooks.Doom) {}})
 		require.NoError(t, err)
 		tr, first, second := &transactional{p}, errors.New("the first is aborted"), errors.New("the second is aborted")
 		defer tr.Close(t.Context())

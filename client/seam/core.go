@@ -4,79 +4,82 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/internal/door"
+	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
 type (
 	// Call is one attempt at one request, for Issue.
-	Call = door.Call
+	Call = core.Call
 	// Reply is the outcome of a Call.
-	Reply = door.Reply
+	Reply = core.Reply
 	// Vec builds a request body without copying its large parts.
-	Vec = door.Vec
+	Vec = core.Vec
 	// Purpose separates connections to one broker.
-	Purpose = door.Purpose
+	Purpose = core.Purpose
 	// Meter has the counters behind client.Metrics. It is safe for concurrent use.
-	Meter = door.Meter
+	Meter = core.Meter
 	// Lag is how far a consumer is behind the end of a partition.
-	Lag = door.Lag
+	Lag = core.Lag
 	// Budget limits memory use. Callers acquire bytes from it and release them.
-	Budget = door.Budget
+	Budget = core.Budget
 	// LeaderHint names the leader of a partition and its epoch, as a produce or fetch response does (KIP-951).
-	LeaderHint = door.LeaderHint
+	LeaderHint = hooks.LeaderHint
 )
 
 // The purposes that all roles of a client share.
 const (
-	Metadata     = door.Metadata
-	Produce      = door.Produce
-	Fetch        = door.Fetch
-	Group        = door.Group
-	Transactions = door.Transactions
+	Metadata     = core.Metadata
+	Produce      = core.Produce
+	Fetch        = core.Fetch
+	Group        = core.Group
+	Transactions = core.Transactions
 )
 
 // Issue sends one request to one broker, once. It does not block: the outcome goes to call.Done. Calls of one broker and
 // purpose are written in the order in which they are issued, and pipelined.
 func Issue(cl *client.Client, broker int32, p Purpose, call *Call) {
-	door.Of(cl).Issue(broker, p, call)
+	hooks.Of(cl).Issue(broker, p, call)
 }
 
 // Lane returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold for
 // long, such as JoinGroup. base names the lane in events. free closes the lane's connections when their last call has
 // ended.
-func Lane(cl *client.Client, base Purpose) (lane Purpose, free func()) { return door.Of(cl).Lane(base) }
+func Lane(cl *client.Client, base Purpose) (lane Purpose, free func()) {
+	return hooks.Of(cl).Lane(base)
+}
 
 // Throttle mutes the connection of a broker and purpose for the throttle time d (KIP-219). The client does that by
 // itself if a response begins with throttle_time_ms. A Produce response has the field at its end.
 func Throttle(cl *client.Client, broker int32, p Purpose, key wire.Key, d time.Duration) {
-	door.Of(cl).Throttle(broker, p, key, d)
+	hooks.Of(cl).Throttle(broker, p, key, d)
 }
 
 // MeterOf returns the meter of a client. Its address does not change.
-func MeterOf(cl *client.Client) *Meter { return door.Of(cl).Meter() }
+func MeterOf(cl *client.Client) *Meter { return hooks.Of(cl).Meter() }
 
 // BudgetOf returns the budget that enforces client.MemoryBudget. Its address does not change.
-func BudgetOf(cl *client.Client) *Budget { return door.Of(cl).Budget() }
+func BudgetOf(cl *client.Client) *Budget { return hooks.Of(cl).Budget() }
 
 // NewBudget returns a budget of limit bytes. Zero or less means no limit.
-func NewBudget(limit int64) *Budget { return door.NewBudget(limit) }
+func NewBudget(limit int64) *Budget { return core.NewBudget(limit) }
 
 // AddTopics makes the client track the metadata of these topics, and request it soon. It does not block.
-func AddTopics(cl *client.Client, names ...string) { door.Of(cl).AddTopics(names...) }
+func AddTopics(cl *client.Client, names ...string) { hooks.Of(cl).AddTopics(names...) }
 
 // RemoveTopics undoes one AddTopics of each name.
-func RemoveTopics(cl *client.Client, names ...string) { door.Of(cl).RemoveTopics(names...) }
+func RemoveTopics(cl *client.Client, names ...string) { hooks.Of(cl).RemoveTopics(names...) }
 
 // NeedTopics allows auto-creation of missing topics from AddTopics, because records wait for them. It lasts a few
 // seconds, so repeat it while they wait.
-func NeedTopics(cl *client.Client, names ...string) { door.Of(cl).NeedTopics(names...) }
+func NeedTopics(cl *client.Client, names ...string) { hooks.Of(cl).NeedTopics(names...) }
 
 // OnTopology calls f with the present topology, if there is one, and then after each change. The calls come in order, from
 // one goroutine. Of changes in quick succession f may see only the newest. f must not block. stop ends the calls; one that
 // runs already may end later.
 func OnTopology(cl *client.Client, f func(*client.Topology)) (stop func()) {
-	return door.Of(cl).OnTopology(func(t any) { f(t.(*client.Topology)) })
+	return hooks.Of(cl).OnTopology(func(t any) { f(t.(*client.Topology)) })
 }
 
 // LearnLeader applies a new leader that a Produce or Fetch response names (KIP-951). brokers has the leader's address.
@@ -91,17 +94,17 @@ func LearnLeaders(cl *client.Client, hints []LeaderHint, brokers []client.Node) 
 	if len(hints) == 0 {
 		return
 	}
-	nodes := make([]door.Node, len(brokers))
+	nodes := make([]hooks.Node, len(brokers))
 	for i, n := range brokers {
-		nodes[i] = door.Node(n)
+		nodes[i] = hooks.Node(n)
 	}
-	door.Of(cl).LearnLeaders(hints, nodes)
+	hooks.Of(cl).LearnLeaders(hints, nodes)
 }
 
 // ForgetCoordinator makes the client look up a coordinator again, after a response showed that it moved.
 func ForgetCoordinator(cl *client.Client, kind client.CoordinatorKind, key string) {
-	door.Of(cl).ForgetCoordinator(int8(kind), key)
+	hooks.Of(cl).ForgetCoordinator(int8(kind), key)
 }
 
 // Note hands an event of a role to the observers and, at debug level, to the logger.
-func Note(cl *client.Client, e client.NoteEvent) { door.Of(cl).Note(door.Note(e)) }
+func Note(cl *client.Client, e client.NoteEvent) { hooks.Of(cl).Note(hooks.Note(e)) }

@@ -8,17 +8,17 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/producer/internal/door"
+	"github.com/ottla-kafka/ottla/producer/internal/hooks"
 )
 
 // ErrOver is the cause when the record's transaction takes no more records: it ends, has ended, or has failed.
-var ErrOver = door.ErrOver
+var ErrOver = hooks.ErrOver
 
 // Hooks are the callbacks from a transactional producer to its owner. Doom describes a failed batch, which forces the
 // transaction to abort.
 type (
-	Hooks = door.Hooks
-	Doom  = door.Doom
+	Hooks = hooks.Hooks
+	Doom  = hooks.Doom
 )
 
 // Transactional is a producer whose records belong to transactions. Each record carries the number of its transaction,
@@ -60,7 +60,7 @@ type Transactional interface {
 
 // NewTransactional makes a producer for the transactions of one transactional id. It does no I/O.
 func NewTransactional(cl *client.Client, cfg producer.Config, id string, h Hooks) (Transactional, error) {
-	t, err := door.NewTransactional(cl, cfg, id, h)
+	t, err := hooks.NewTransactional(cl, cfg, id, h)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,6 @@
 // Package hooks lets producer/seam call private code of package producer. Package producer sets the function variable
 // in init, and seam calls it. This keeps the API for package txn out of the producer's documentation.
-package door
+package hooks
 
 import (
 	"errors"

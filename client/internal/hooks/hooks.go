@@ -3,12 +3,13 @@
 //
 // This package cannot import package client. So Node and Note repeat the fields of client.Node and client.NoteEvent,
 // and a client or topology is passed as any.
-package door
+package hooks
 
 import (
 	"context"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -16,11 +17,11 @@ import (
 // Core is the internal API of a client. Package seam documents the methods.
 type Core interface {
 	Attach(o Order, shutdown func(context.Context) error) (detach func())
-	Issue(broker int32, p Purpose, call *Call)
-	Lane(base Purpose) (lane Purpose, free func())
-	Throttle(broker int32, p Purpose, key wire.Key, d time.Duration)
-	Meter() *Meter
-	Budget() *Budget
+	Issue(broker int32, p core.Purpose, call *core.Call)
+	Lane(base core.Purpose) (lane core.Purpose, free func())
+	Throttle(broker int32, p core.Purpose, key wire.Key, d time.Duration)
+	Meter() *core.Meter
+	Budget() *core.Budget
 	AddTopics(names ...string)
 	RemoveTopics(names ...string)
 	NeedTopics(names ...string)
