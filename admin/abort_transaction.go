@@ -25,8 +25,8 @@ func (s AbortSpec) String() string {
 }
 
 // AbortTransaction aborts a hanging transaction on one partition. Use it only for transactions that HangingTransactions
-// returns. If the transaction still has a coordinator, AbortTransaction aborts one part of it and the rest may commit; use
-// FenceProducers for those. It needs brokers from 2.8 on.
+// returns. If the transaction still has a coordinator, only this partition is aborted and the others may commit; use
+// FenceProducers for such a transaction. It needs brokers from 2.8 on.
 func (a *Admin) AbortTransaction(ctx context.Context, spec AbortSpec) error {
 	const op = "abort the transaction on"
 	partitions := []TopicPartition{spec.TopicPartition}
@@ -72,7 +72,7 @@ func (a *Admin) FindOpenTransaction(ctx context.Context, p TopicPartition, start
 	return AbortSpec{}, fmt.Errorf("%w since offset %d of %v", ErrNoTransaction, start, p)
 }
 
-// ErrNoTransaction means that no transaction is open there.
+// ErrNoTransaction means that no open transaction starts at the given offset.
 var ErrNoTransaction = errors.New("no transaction is open")
 
 func abortSpec(p TopicPartition, s ProducerState) AbortSpec {

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// DescribeACLs returns the ACLs that the filter lets pass, sorted. acl.Filter{} lets all pass. If the brokers have no authorizer, the
-// error matches errcode.SecurityDisabled.
+// DescribeACLs returns the ACLs that match the filter, sorted. acl.Filter{} matches all. If the brokers have no
+// authorizer, the error matches errcode.SecurityDisabled.
 func (a *Admin) DescribeACLs(ctx context.Context, filter acl.Filter) (acl.Rules, error) {
 	f := wireFilter(filter)
 	req := &message.DescribeAclsRequest{ResourceTypeFilter: f.ResourceTypeFilter, ResourceNameFilter: f.ResourceNameFilter, PatternTypeFilter: f.PatternTypeFilter,
@@ -37,7 +37,7 @@ func ruleOf(kind int8, name string, pattern int8, principal, host string, operat
 		Resource: acl.Resource{Type: acl.ResourceType(kind), Name: name, Pattern: acl.Pattern(pattern)}}
 }
 
-// wireFilter has ANY (1) and null where the filter says nothing.
+// wireFilter converts a filter for the protocol. Fields that are not set become ANY or null.
 func wireFilter(f acl.Filter) message.DeleteAclsFilter {
 	orNull := func(s string) *string {
 		if s == "" {
@@ -72,7 +72,7 @@ func (a *Admin) CreateACLs(ctx context.Context, rules ...acl.ACL) ([]CreatedACL,
 			setAll(errs, left, err)
 			return
 		}
-		for n, i := range left { // the answer has the order of the request, and no names
+		for n, i := range left { // results have no names, but are in the order of the request
 			if n < len(resp.Results) {
 				errs[i] = rowError("create ACL", rules[i].String(), resp.Results[n].ErrorCode, resp.Results[n].ErrorMessage)
 			} else {
@@ -94,7 +94,7 @@ type DeletedACLs struct {
 	Err    error
 }
 
-// DeleteACLs deletes the ACLs that the filters let pass. To delete one ACL, use rule.Exactly().
+// DeleteACLs deletes the ACLs that match the filters. To delete one ACL, use rule.Exactly().
 func (a *Admin) DeleteACLs(ctx context.Context, filters ...acl.Filter) ([]DeletedACLs, error) {
 	filters = unique(filters)
 	rows := make([]DeletedACLs, len(filters))

@@ -45,20 +45,21 @@ type closedError struct{}
 
 func (closedError) Error() string { return "admin is closed" }
 
-// Is matches client.ErrClosed: the caller need not know which of both is closed.
+// Is matches client.ErrClosed, so callers need not tell a closed Admin from a closed client.
 func (closedError) Is(target error) bool { return target == client.ErrClosed }
 
-// untilClosed returns a context that ends with ctx or with Close. The caller calls the function after the call.
+// untilClosed returns a context that ends with ctx or with Close, and a function that releases it.
 func (a *Admin) untilClosed(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	if a.open.Err() != nil {
-		cancel(errClosed) // at once, so that nothing is sent
+		cancel(errClosed) // AfterFunc is asynchronous, and nothing may be sent
 	}
 	stop := context.AfterFunc(a.open, func() { cancel(errClosed) })
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// request sends a request with the client's retries. If the broker refused it, the answer comes with the error.
+// request sends a request with the client's retries. If the broker returned an error code, the response comes with the
+// error.
 func request[R message.Response](ctx context.Context, a *Admin, to client.Target, req message.Request) (R, error) {
 	ctx, done := a.untilClosed(ctx)
 	defer done()
@@ -70,8 +71,8 @@ func request[R message.Response](ctx context.Context, a *Admin, to client.Target
 	return r, tooOld(err, req.Key(), 0)
 }
 
-// once makes one attempt at one broker, in version least or later. It uses the connection for administration, where no fetch
-// is waiting.
+// once sends a request to one broker without retries, in version least or later. It uses the metadata connection, where
+// no Fetch can delay it.
 func once[R message.Response](ctx context.Context, a *Admin, broker int32, least int16, req message.Request) (R, error) {
 	var none R
 	done := make(chan seam.Reply, 1)
@@ -86,7 +87,7 @@ func once[R message.Response](ctx context.Context, a *Admin, broker int32, least
 	case reply = <-done:
 	case <-ctx.Done():
 		select {
-		case reply = <-done: // both at once: the result matters more
+		case reply = <-done: // prefer a reply that arrived at the same moment
 		default:
 			return none, context.Cause(ctx)
 		}
@@ -102,8 +103,8 @@ func once[R message.Response](ctx context.Context, a *Admin, broker int32, least
 	return resp.(R), nil
 }
 
-// patience returns the timeout.ms of a request: how long the broker may wait until a change is complete. It is shorter than
-// the timeout of the attempt, so that the broker's answer with the result of each row arrives.
+// brokerTimeoutMs returns the timeout_ms field of a request: how long the broker may wait for a change to complete. It
+// is shorter than the client's timeout, so that the response with the result of each row still arrives.
 func (a *Admin) patience(ctx context.Context) int32 {
 	left := a.cl.Config().RequestTimeout
 	if end, ok := ctx.Deadline(); ok {
@@ -123,13 +124,14 @@ func text(s *string) string {
 	return *s
 }
 
-// clamp32 limits a number to 32 bits, so that the broker refuses it instead of taking another one.
+// clamp32 saturates n to 32 bits. The broker then rejects an absurd value, instead of accepting one that has wrapped
+// around.
 func clamp32(n int) int32 { return int32(min(max(n, math.MinInt32), math.MaxInt32)) }
 
 // clamp16 does the same for 16 bits.
 func clamp16(n int) int16 { return int16(min(max(n, math.MinInt16), math.MaxInt16)) }
 
-// leftOut is the error of a row that is missing in the broker's answer.
+// leftOut returns the error of a row that is missing from the broker's response.
 func leftOut(op, what string) error {
 	return &Error{Op: op, What: what, Code: errcode.UnknownServerError, Message: "the broker did not answer for it"}
 }

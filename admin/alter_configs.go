@@ -23,15 +23,15 @@ type AlteredConfigs struct {
 
 // AlterConfigs changes configurations. It returns a row for each resource.
 //
-// For other resources than topics it needs brokers from 2.3 on. Older brokers and some services, such as WarpStream, can only
-// replace all configurations of a topic. There AlterConfigs reads them first, so a change that another program makes at the same
-// moment can be lost.
+// For resources other than topics it needs brokers from 2.3 on. Older brokers and some services, such as WarpStream,
+// can only replace all configurations of a topic. There AlterConfigs reads them first, so a concurrent change by
+// another program can be lost.
 func (a *Admin) AlterConfigs(ctx context.Context, changes ...ConfigChange) ([]AlteredConfigs, error) {
 	return a.alterConfigs(ctx, changes, false)
 }
 
-// ValidateConfigs checks whether AlterConfigs would succeed. It changes nothing. For other resources than topics it needs
-// brokers from 2.3 on.
+// ValidateConfigs checks whether AlterConfigs would succeed. It changes nothing. For resources other than topics it
+// needs brokers from 2.3 on.
 func (a *Admin) ValidateConfigs(ctx context.Context, changes ...ConfigChange) ([]AlteredConfigs, error) {
 	return a.alterConfigs(ctx, changes, true)
 }
@@ -90,7 +90,7 @@ func (a *Admin) alterConfigs(ctx context.Context, changes []ConfigChange, valida
 	return rows, outcome(ctx, errs)
 }
 
-// alterable is the wire form; the value of a deletion is null.
+// alterable converts the change for the protocol. A deletion has a null value.
 func (c ConfigChange) alterable() message.IncrementalAlterConfigsRequestAlterableConfig {
 	out := message.IncrementalAlterConfigsRequestAlterableConfig{Name: c.Name, ConfigOperation: int8(c.Op)}
 	if c.Op != DeleteConfig {

@@ -18,7 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// Whatever a cluster does not answer, every method ends with ctx, or by itself after default.api.timeout.ms.
+// If a cluster does not respond, every method ends with ctx, or after default.api.timeout.ms.
 func TestEveryMethodEndsOnASilentCluster(t *testing.T) {
 	discovery := []wire.Key{wire.KeyApiVersions, wire.KeyMetadata, wire.KeyFindCoordinator}
 	for name, answered := range map[string][]wire.Key{"nothing is answered": {wire.KeyApiVersions}, "who is asked is found": discovery} {
@@ -35,7 +35,7 @@ func TestEveryMethodEndsOnASilentCluster(t *testing.T) {
 					answers := len(answered) > 1 && slices.Contains([]string{"ListTopics", "AwaitTopic", "APIVersions", "DescribeFeatures"}, m.name) // which need no more
 					for _, limit := range []time.Duration{2 * time.Second, 0} {
 						ctx, cancel := t.Context(), func() {}
-						want, within := client.ErrTimeout, time.Minute+time.Second // what finds out whom to ask first has a minute for each
+						want, within := client.ErrTimeout, time.Minute+time.Second // a method that looks up a broker first has a minute for each step
 						if limit > 0 {
 							ctx, cancel = context.WithTimeout(ctx, limit)
 							want, within = context.DeadlineExceeded, limit
@@ -99,8 +99,8 @@ func TestASilentBrokerIsAskedAgain(t *testing.T) {
 	}
 }
 
-// ctx may end at each step on the way: connecting, finding who is to be asked, asking. The call ends with it, and leaves
-// nothing behind.
+// ctx may end at any step: connecting, finding the broker, or the request itself. The call returns then and leaks
+// nothing.
 func TestEndOfContextIsObeyedAtEveryStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := peer(t, 2, coordinated(func(r *wiretest.Request) message.Response {

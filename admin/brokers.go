@@ -12,9 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// atBrokers asks all brokers at the same time, each for what it coordinates, and sorts the rows by id. If a broker fails,
-// the rows of the others are returned. If a broker has left the cluster in between, others coordinate its rows, so atBrokers
-// asks all brokers again.
+// atBrokers calls send for all brokers concurrently, and merges their rows, sorted by id. If a broker fails, it returns
+// the rows of the others with the error. If a failed broker has left the cluster, others now coordinate its rows, so
+// atBrokers starts over.
 func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, ask func(ctx context.Context, broker int32) ([]R, error)) ([]R, error) {
 	found, failed := map[int32][]R{}, map[int32]error{}
 	passes := func(_ error, round int) bool {
@@ -89,7 +89,7 @@ func (a *Admin) brokers(ctx context.Context) ([]int32, error) {
 	return ids, nil
 }
 
-// isThere returns an error if the cluster has no such broker.
+// checkBroker returns an error if the cluster has no such broker.
 func (a *Admin) isThere(ctx context.Context, broker int32) error {
 	ids, err := a.brokers(ctx)
 	if err == nil && !slices.Contains(ids, broker) {

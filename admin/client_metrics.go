@@ -14,10 +14,11 @@ import (
 // DescribeClientMetrics.
 type ClientMetrics struct {
 	Name     string
-	Metrics  []string      // beginnings of names, such as org.apache.kafka.producer.; "*" is every metric
+	Metrics  []string      // prefixes of names, such as org.apache.kafka.producer.; "*" is every metric
 	Interval time.Duration // from one push to the next, 100 ms to an hour; zero means the default, 5 minutes
-	// Match says which clients are meant; without it, all. Each value is a regular expression that has to match as a whole. The keys
-	// are client_id, client_instance_id, client_software_name, client_software_version, client_source_address and client_source_port.
+	// Match selects the clients; nil means all. Each value is a regular expression that must match in full. The keys
+	// are client_id, client_instance_id, client_software_name, client_software_version, client_source_address and
+	// client_source_port.
 	Match map[string]string
 	Err   error
 }

@@ -30,7 +30,7 @@ type Broker struct {
 // Addr returns host:port.
 func (b Broker) Addr() string { return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))) }
 
-// DescribeCluster returns the id and the brokers of the cluster, with fenced brokers.
+// DescribeCluster returns the id and the brokers of the cluster, including fenced brokers.
 func (a *Admin) DescribeCluster(ctx context.Context) (Cluster, error) {
 	req := message.NewDescribeClusterRequest()
 	req.IncludeFencedBrokers = true

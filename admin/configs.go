@@ -55,7 +55,7 @@ type ConfigEntry struct {
 	ReadOnly  bool
 	Sensitive bool
 	Type      ConfigType
-	Synonyms  []ConfigSynonym // the places where the value can be set; the first one that is set determines it
+	Synonyms  []ConfigSynonym // where the value can be set, in order of precedence
 	Doc       string          // Kafka's documentation; empty with brokers before 2.6
 }
 

@@ -72,7 +72,7 @@ func TestConsumerGroupsAreAdministered(t *testing.T) {
 	})
 }
 
-// Whoever is removed and still runs loses what it had and joins again, with either protocol, by member id or instance id.
+// A removed member that still runs loses its partitions and rejoins, with either protocol, by member id or instance id.
 func TestRemovedMembersJoinAgain(t *testing.T) {
 	for name, protocol := range map[string]groupmember.GroupProtocol{"classic": groupmember.ProtocolClassic, "consumer": groupmember.ProtocolConsumer} {
 		t.Run(name, func(t *testing.T) {

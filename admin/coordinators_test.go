@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// coordinated answers FindCoordinator in all versions: broker says who has a group.
+// coordinated serves FindCoordinator in all versions. broker returns the coordinator of a group.
 func coordinated(script wiretest.Script, broker func(group string) int32) wiretest.Script {
 	return func(r *wiretest.Request) message.Response {
 		req, ok := r.Body.(*message.FindCoordinatorRequest)
@@ -33,7 +33,7 @@ func coordinated(script wiretest.Script, broker func(group string) int32) wirete
 	}
 }
 
-// Each coordinator is asked once for all its groups, and again only for those that have moved since.
+// Each coordinator gets one request for all its groups. Only groups that have moved are retried.
 func TestGroupsAreAskedForWhereTheirCoordinatorsAre(t *testing.T) {
 	var moved atomic.Bool
 	p := peer(t, 2, coordinated(func(r *wiretest.Request) message.Response {
@@ -81,7 +81,7 @@ func TestACoordinatorThatLoadsIsWaitedFor(t *testing.T) {
 	require.Len(t, p.Requests(wire.KeyOffsetCommit), 3)
 }
 
-// KIP-848: what the coordinator does not know as a consumer group is asked for as a classic one.
+// KIP-848: a group that is not a consumer group is then described as a classic one.
 func TestConsumerGroupsAreDescribed(t *testing.T) {
 	assigned := func(topic string, partitions ...int32) message.ConsumerGroupDescribeResponseAssignment {
 		return message.ConsumerGroupDescribeResponseAssignment{TopicPartitions: []message.ConsumerGroupDescribeResponseTopicPartitions{
@@ -172,7 +172,7 @@ func TestGroupsOfKafka21AreAdministered(t *testing.T) {
 			return message.NewLeaveGroupResponse()
 		case *message.OffsetFetchRequest:
 			require.Equal(t, "g", req.GroupId)
-			if req.Topics != nil { // null asks for all
+			if req.Topics != nil { // null means all topics
 				topics := []message.OffsetFetchResponseTopic{}
 				for _, asked := range req.Topics {
 					row := message.OffsetFetchResponseTopic{Name: asked.Name}

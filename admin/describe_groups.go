@@ -40,7 +40,7 @@ type GroupMember struct {
 	Topics     []string         // the topics that it subscribes to; nil if unknown
 	Pattern    string           // the pattern that it subscribes to; consumer groups only
 	Assigned   []TopicPartition // the partitions that it owns, sorted; in a streams group those that its active tasks read
-	Target     []TopicPartition // the partitions that it gets in the end; nil in classic and share groups
+	Target     []TopicPartition // its target assignment; nil in classic and share groups
 	Epoch      int32            // the member epoch; -1 in classic groups
 	Streams    *StreamsMember   // nil except in a streams group
 	// Classic means that the member uses the classic protocol, in a group of either type.
@@ -150,7 +150,7 @@ func (a *Admin) describeClassicGroups(ctx context.Context, broker int32, ids []s
 		case !ok:
 			errs[i] = leftOut("describe group", ids[i])
 		case g.ErrorCode == 0 && GroupState(g.GroupState) == GroupDead && len(g.Members) == 0:
-			// Brokers before 4.0 answer so for groups that do not exist.
+			// This is how brokers before 4.0 report a group that does not exist.
 			errs[i] = &Error{Op: "describe group", What: ids[i], Code: errcode.GroupIdNotFound}
 		default:
 			if errs[i] = rowError("describe group", ids[i], g.ErrorCode, g.ErrorMessage); errs[i] == nil {
@@ -177,11 +177,12 @@ func classicGroup(g message.DescribeGroupsResponseDescribedGroup) (Group, error)
 	return row, joinErrors(failed)
 }
 
-// errAssignment is about bytes that a member has left with the broker. Asking again brings the same bytes.
+// errAssignment marks a member's assignment that cannot be decoded. It is not retried, since the broker would return
+// the same bytes.
 var errAssignment = errors.New("its assignment")
 
-// decode reads the bytes of a consumer. Both are empty during a rebalance. If the subscription cannot be read, only the
-// topics are missing: brokers of 2.3 send the assignment in its place.
+// decode parses the subscription and the assignment of a classic consumer. Both are empty during a rebalance. A
+// malformed subscription is ignored, because brokers of 2.3 send the assignment in its place.
 func (m *GroupMember) decode() error {
 	if len(m.Metadata) > 0 {
 		s := new(message.ConsumerProtocolSubscription)
@@ -204,8 +205,8 @@ func (m *GroupMember) decode() error {
 	return nil
 }
 
-// readVersioned reads a consumer's bytes, whose first two are their version. Later versions than ours only add to the end,
-// so they are read as far as they are known.
+// readVersioned decodes a ConsumerProtocol message that starts with its version. Newer versions only append fields, so
+// they are read as the latest known one.
 func readVersioned(b []byte, m interface {
 	message.Message
 	Versions() (int16, int16)

@@ -38,7 +38,7 @@ type Partition struct {
 	Replicas        []int32
 	ISR             []int32 // the replicas in sync
 	OfflineReplicas []int32
-	ELR             []int32 // other replicas that may become leader without losing records (KIP-966); only DescribeTopics returns them
+	ELR             []int32 // eligible leader replicas, outside the ISR (KIP-966); only from DescribeTopics
 	LastKnownELR    []int32 // the last ELR, if ISR and ELR are empty
 }
 
@@ -48,7 +48,7 @@ func (p Partition) UnderReplicated() bool { return len(p.ISR) < len(p.Replicas) 
 // UnderMinISR reports whether fewer replicas are in sync than min.insync.replicas. Writes with acks=all then fail.
 func (p Partition) UnderMinISR(minInsyncReplicas int) bool { return len(p.ISR) < minInsyncReplicas }
 
-// ListTopics returns all topics that the client may see, sorted by name, with internal ones.
+// ListTopics returns all topics that the client may describe, including internal ones, sorted by name.
 func (a *Admin) ListTopics(ctx context.Context) ([]Topic, error) {
 	resp, err := a.metadataResponse(ctx, nil)
 	if err != nil {
@@ -102,7 +102,7 @@ func (a *Admin) topicPartitions(ctx context.Context, names []string) (map[string
 		}
 		for _, t := range resp.Topics {
 			name := text(t.Name)
-			row := found[name] // a topic may go on from the page before
+			row := found[name] // a topic may continue from the previous page
 			row.Name, row.ID, row.Internal = name, t.TopicId, t.IsInternal
 			row.Err = rowError("describe topic", name, t.ErrorCode, nil)
 			for _, p := range t.Partitions {
@@ -123,7 +123,7 @@ func (a *Admin) topicPartitions(ctx context.Context, names []string) (map[string
 	}
 }
 
-// metadata describes topics by a Metadata request, which every broker knows. It creates none of them.
+// metadata describes topics with a Metadata request, which every broker supports. It does not auto-create them.
 func (a *Admin) metadata(ctx context.Context, names []string) (map[string]Topic, error) {
 	topics := make([]message.MetadataRequestTopic, 0, len(names))
 	for _, n := range names {
@@ -141,10 +141,10 @@ func (a *Admin) metadata(ctx context.Context, names []string) (map[string]Topic,
 	return found, nil
 }
 
-// onlyBrokers asks for metadata of no topic.
+// onlyBrokers is the empty topic list, for a Metadata request that returns only brokers.
 var onlyBrokers = []message.MetadataRequestTopic{}
 
-// metadataResponse asks for metadata; nil means all topics.
+// metadataResponse requests the metadata of topics; nil means all.
 func (a *Admin) metadataResponse(ctx context.Context, topics []message.MetadataRequestTopic) (*message.MetadataResponse, error) {
 	req := message.NewMetadataRequest()
 	req.Topics, req.AllowAutoTopicCreation = topics, false

@@ -13,9 +13,11 @@ import (
 type Election int8
 
 const (
-	// PreferredElection takes the first replica of a partition, if it is in sync. That spreads the leaders again after restarts.
+	// PreferredElection elects the first replica of a partition, if it is in sync. That rebalances leadership after
+	// restarts.
 	PreferredElection Election = 0
-	// UncleanElection takes any running replica for a partition without a leader. Records that this replica lacks are lost.
+	// UncleanElection elects any live replica of a partition without a leader. Records that this replica lacks are
+	// lost.
 	UncleanElection Election = 1
 )
 
@@ -57,10 +59,11 @@ func (a *Admin) ElectLeaders(ctx context.Context, kind Election, partitions ...T
 	})
 }
 
-// noteChange takes the controller's answer for one partition.
+// noteChange receives the controller's result for one partition.
 type noteChange func(topic string, partition int32, code int16, text *string)
 
-// changePartitions makes the rows of one request to the controller. Without partitions nothing is sent: the controller would take all.
+// changePartitions calls send once and returns a row for each partition. Without partitions it sends nothing, because
+// the controller would take that to mean all.
 func changePartitions(ctx context.Context, op string, partitions []TopicPartition, ask func([]topicPartitions, noteChange) error) ([]ChangedPartition, error) {
 	if partitions = unique(partitions); len(partitions) == 0 {
 		return nil, context.Cause(ctx)

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// Every method that is given a context that has ended already returns its cause, in each row too, and reaches no broker; also
-// when it is asked about nothing.
+// With a context that has already ended, every method returns its cause, in each row too, and sends nothing. That also
+// holds for a call without rows.
 func TestEndedContextStartsNothing(t *testing.T) {
 	enough := errors.New("enough")
 	over, cancel := context.WithCancelCause(t.Context())

@@ -119,9 +119,9 @@ func (a *Admin) EnsureTopics(ctx context.Context, topics []NewTopic, opts ...Ens
 	return e.rows, outcome(ctx, e.errs)
 }
 
-// passes reports whether the error may be gone in the next round. Another instance may have just created the topic or added
-// partitions, and the broker that describes topics does not know it yet. InvalidPartitions can have other reasons, so it
-// passes only a few times.
+// retriable reports whether another round may succeed. Another instance may have just created the topic or added
+// partitions, which the describing broker does not know yet. INVALID_PARTITIONS has other causes too, so it is retried
+// only a few times.
 func (e *ensuring) passes(err error, round int) bool {
 	return errors.Is(err, errcode.TopicAlreadyExists) || errors.Is(err, errcode.InvalidPartitions) && e.grown < unknownRounds || passing(err, round)
 }
@@ -141,7 +141,7 @@ type found map[int]Topic
 
 func (f found) indexes() []int { return slices.Sorted(maps.Keys(f)) }
 
-// well returns the indexes in some that have no error.
+// withoutError returns the indexes in some that have no error.
 func (e *ensuring) well(some []int) []int {
 	return slices.DeleteFunc(slices.Clone(some), func(i int) bool { return e.errs[i] != nil })
 }
@@ -207,7 +207,7 @@ func (e *ensuring) grow(ctx context.Context, existing found) {
 	var small []int
 	var more []MorePartitions
 	for _, i := range existing.indexes() {
-		e.rows[i].Left = nil // of the round before
+		e.rows[i].Left = nil // drop the result of the previous round
 		t, has := e.topics[i], len(existing[i].Partitions)
 		switch wanted := t.partitions(); {
 		case wanted > has:

@@ -154,7 +154,7 @@ func TestInstancesMayEnsureTheSameTopics(t *testing.T) {
 	})
 }
 
-// Another instance has created the topic or added partitions, and the broker that answers does not know it yet.
+// Another instance has created the topic or added partitions, and the describing broker does not know it yet.
 func TestEnsureTopicsWaitsForBrokersThatAreBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p *wiretest.Peer

@@ -30,7 +30,7 @@ func (e *Error) Error() string {
 // Unwrap returns the code.
 func (e *Error) Unwrap() error { return e.Code }
 
-// rowError is nil for code None.
+// rowError returns the Error for a row's error code, or nil for NONE.
 func rowError(op, what string, code int16, text *string) error {
 	if code == 0 {
 		return nil
@@ -50,7 +50,7 @@ func topError(err error, op, what string, code int16, text *string) error {
 	return err
 }
 
-// joinErrors returns the error of a call from the errors of its rows. An error that several rows share is in it once.
+// joinErrors joins the errors of a call's rows. An error that several rows share appears once.
 func joinErrors(errs []error) error {
 	var all []error
 	seen := map[error]bool{}

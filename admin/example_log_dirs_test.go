@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// Which partitions take up the room on a disk?
+// Which partitions take up the space on a disk?
 func ExampleAdmin_DescribeLogDirs() {
 	adm, stop := cluster(fakebroker.AddLogDir("/disk2"), fakebroker.Topic("orders", 2))
 	defer stop()

@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// bank starts a broker with an open transaction of the id "billing" on orders-0.
+// billingBroker starts a broker with an open transaction of the id "billing" on orders-0.
 func bank() (k *fakebroker.Cluster, adm *admin.Admin, open *txn.Tx, stop func()) {
 	k, err := fakebroker.New(fakebroker.Topic("orders", 2))
 	if err != nil {
@@ -141,7 +141,7 @@ func ExampleAdmin_FenceProducers() {
 	// fenced by administrator
 }
 
-// Abort the open transaction of an id, whoever its producer is.
+// Abort the open transaction of an id, without knowing its producer.
 func ExampleAdmin_ForceTerminateTransaction() {
 	_, adm, _, stop := bank()
 	defer stop()

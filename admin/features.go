@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Feature is a row of DescribeFeatures: a part of Kafka that has one level in the whole cluster, such as metadata.version.
+// Feature is a row of DescribeFeatures: a cluster-wide feature flag with a level, such as metadata.version (KIP-584).
 type Feature struct {
 	Name     string
 	Level    int16 // 0: off
@@ -64,7 +64,7 @@ func (a *Admin) updateFeatures(ctx context.Context, changes []FeatureChange, val
 		return err
 	}
 	errs := []error{topError(err, "update", "features", resp.ErrorCode, resp.ErrorMessage)}
-	for _, r := range resp.Results { // of brokers before 4.0
+	for _, r := range resp.Results { // only brokers before 4.0 return these
 		errs = append(errs, rowError("update feature", r.Feature, r.ErrorCode, r.ErrorMessage))
 	}
 	return joinErrors(errs)

@@ -12,8 +12,8 @@ import (
 // FencedProducer is a row of FenceProducers.
 type FencedProducer struct {
 	ID            string // the transactional id
-	ProducerID    int64  // the new one of the id
-	ProducerEpoch int16  // the new one of the id
+	ProducerID    int64  // after fencing
+	ProducerEpoch int16  // after fencing
 	Err           error
 }
 
@@ -35,8 +35,8 @@ func (a *Admin) FenceProducers(ctx context.Context, ids ...string) ([]FencedProd
 	return rows, outcome(ctx, errs)
 }
 
-// fence starts a producer with the id that never writes. While the coordinator aborts the open transaction, it answers with
-// CONCURRENT_TRANSACTIONS, and fence is called again.
+// fence sends InitProducerId for the id, which bumps its epoch. While the coordinator aborts an open transaction, it
+// returns CONCURRENT_TRANSACTIONS, and the caller retries.
 func (a *Admin) fence(ctx context.Context, broker int32, id string) (FencedProducer, error) {
 	req := message.NewInitProducerIdRequest()
 	req.TransactionalId, req.TransactionTimeoutMs = &id, a.fencingTimeout()
@@ -47,8 +47,8 @@ func (a *Admin) fence(ctx context.Context, broker int32, id string) (FencedProdu
 	return FencedProducer{ProducerID: resp.ProducerId, ProducerEpoch: resp.ProducerEpoch}, rowError("fence the producer of", id, resp.ErrorCode, nil)
 }
 
-// fencingTimeout is the transaction.timeout.ms that a fenced id has from then on, until its next producer says its own: no
-// transaction is opened under it. Kafka's Admin has its request.timeout.ms here too.
+// fencingTimeout returns the transaction timeout for InitProducerId. It has no effect, because no transaction follows.
+// Kafka's Admin also sends request.timeout.ms here.
 func (a *Admin) fencingTimeout() int32 {
 	return int32(min(max(a.cl.Config().RequestTimeout.Milliseconds(), 1), math.MaxInt32))
 }

@@ -29,13 +29,13 @@ func (o GroupOffset) String() string {
 	return fmt.Sprintf("%v@%d", o.TopicPartition, o.Offset)
 }
 
-// ListGroupOffsets returns the committed offsets of a group: for the named partitions in their order, or without any for all
-// partitions with a committed offset. A group that does not exist has no committed offsets.
+// ListGroupOffsets returns the committed offsets of a group, in the order of the given partitions. Without partitions
+// it returns all committed offsets. A group that does not exist has none.
 //
-// If an open transaction is about to commit offsets for a partition, ListGroupOffsets waits until the transaction ends, as
+// If an open transaction has pending offsets for a partition, ListGroupOffsets waits until the transaction ends, as
 // consumers do. So a program that starts from these offsets processes nothing twice. The wait ends with ctx or after
-// default.api.timeout.ms; the error then matches errcode.UnstableOffsetCommit. Brokers before 2.5 do not wait.
-// ListGroupOffsetsNow never waits.
+// default.api.timeout.ms; the error then matches errcode.UnstableOffsetCommit. With brokers before 2.5 there is no
+// wait. ListGroupOffsetsNow never waits.
 func (a *Admin) ListGroupOffsets(ctx context.Context, group string, partitions ...TopicPartition) ([]GroupOffset, error) {
 	return a.listGroupOffsets(ctx, group, true, partitions)
 }
@@ -95,7 +95,7 @@ func (a *Admin) listGroupOffsets(ctx context.Context, group string, stable bool,
 	return rows, joinErrors(errs)
 }
 
-// fetchOffsets sends one request.
+// fetchOffsets sends one OffsetFetch request.
 func (a *Admin) fetchOffsets(ctx context.Context, group string, stable bool, partitions []TopicPartition) (map[TopicPartition]GroupOffset, error) {
 	fetched, err := offsets.Fetch(ctx, a.cl, offsets.Query{Group: group, Partitions: partitions, Stable: stable})
 	if err != nil {
@@ -115,7 +115,7 @@ func (a *Admin) fetchOffsets(ctx context.Context, group string, stable bool, par
 // NewOffset is an offset for AlterGroupOffsets.
 type NewOffset struct {
 	Offset int64 // of the next record to read
-	// LeaderEpoch is that of the record before Offset, if known. With it consumers notice when records were lost in between.
+	// LeaderEpoch is that of the record before Offset, if known. It lets consumers detect log truncation.
 	LeaderEpoch *int32
 	Metadata    string
 }
@@ -158,12 +158,12 @@ func (a *Admin) AlterGroupOffsets(ctx context.Context, group string, to map[Topi
 	return alteredOffsets(ctx, partitions, errs)
 }
 
-// commitPasses reports whether a commit may succeed later. A rebalance ends by itself, so it retries, as Kafka's Admin does.
+// commitRetriable reports whether a commit may succeed later. Like Kafka's Admin, it retries during a rebalance.
 func commitPasses(err error, round int) bool {
 	return errors.Is(err, errcode.RebalanceInProgress) || passing(err, round)
 }
 
-// committable is the offset as package offsets takes it.
+// committable converts the offset for offsets.Commit.
 func (o NewOffset) committable() offsets.Offset {
 	out := offsets.Offset{At: o.Offset, Epoch: -1, Metadata: o.Metadata}
 	if o.LeaderEpoch != nil {
@@ -211,7 +211,8 @@ func (a *Admin) DeleteGroupOffsets(ctx context.Context, group string, partitions
 	return alteredOffsets(ctx, partitions, errs)
 }
 
-// partitionError is the error of a row, nil if err is. err is a broker's code, or says that the answer leaves the row out.
+// partitionError converts a partition's error from package offsets to that of a row. err is nil, an error code, or says
+// that the response omits the partition.
 func partitionError(op string, tp TopicPartition, err error, hint string) error {
 	var code errcode.Code
 	switch {
@@ -273,7 +274,8 @@ func byTopic(list []TopicPartition) (topics []topicPartitions) {
 	return topics
 }
 
-// inactive returns the type of a group, and an error if it has members, so that others cannot change its offsets.
+// checkInactive returns the type of a group. It returns an error if the group has members, because its offsets cannot
+// be changed then.
 func (a *Admin) inactive(ctx context.Context, group string) (GroupType, error) {
 	rows, err := a.DescribeGroups(ctx, group)
 	switch {

@@ -41,7 +41,7 @@ const (
 	StreamsGroup  GroupType = "Streams"  // KIP-1071
 )
 
-// groupTypes holds all types, because brokers changed the case of the names between versions.
+// groupTypes lists the known types for matching without regard to case, which differs between broker versions.
 var groupTypes = []GroupType{ClassicGroup, ConsumerGroup, ShareGroup, StreamsGroup}
 
 func groupType(s string) GroupType {
@@ -71,15 +71,15 @@ type ListedGroup struct {
 	Coordinator  int32      // a broker id
 }
 
-// ListGroups returns the groups of all brokers, sorted by id. If a broker does not answer, the error says so, and the rows
-// hold the groups of the others.
+// ListGroups returns the groups of all brokers, sorted by id. If a broker does not respond, the error says so, and the
+// rows hold the groups of the others.
 func (a *Admin) ListGroups(ctx context.Context, filter GroupFilter) ([]ListedGroup, error) {
 	return atBrokers(ctx, a, func(g ListedGroup) string { return g.ID }, func(ctx context.Context, broker int32) ([]ListedGroup, error) {
 		return a.groupsOf(ctx, broker, filter)
 	})
 }
 
-// groupsOf asks one broker for the groups that it coordinates.
+// groupsOf lists the groups that one broker coordinates.
 func (a *Admin) groupsOf(ctx context.Context, broker int32, filter GroupFilter) ([]ListedGroup, error) {
 	req := message.NewListGroupsRequest()
 	for _, s := range filter.States {
@@ -140,9 +140,9 @@ func (a *Admin) DeleteGroups(ctx context.Context, ids ...string) ([]DeletedGroup
 	return rows, outcome(ctx, errs)
 }
 
-// atCoordinators asks the coordinators of groups or transactional ids, all at the same time. If a coordinator has moved,
-// loads or has failed, atCoordinators asks again. ask gets the indexes of the keys that its broker coordinates, and writes
-// their errs. It runs on several goroutines, each with other indexes.
+// atCoordinators calls send concurrently for the coordinators of groups or transactional ids. It retries if a
+// coordinator has moved, is loading or has failed. send gets the indexes of the keys that its broker coordinates, and
+// must write only those elements of errs.
 func (a *Admin) atCoordinators(ctx context.Context, kind client.CoordinatorKind, keys []string, ask func(ctx context.Context, at client.Node, some []int, errs []error)) []error {
 	return a.rounds(ctx, len(keys), passing, func(ctx context.Context, left []int, errs []error) {
 		nodes, failed, err := a.cl.Coordinators(ctx, kind, at(keys, left)...)
@@ -161,7 +161,7 @@ func (a *Admin) atCoordinators(ctx context.Context, kind client.CoordinatorKind,
 		}
 		wg.Wait()
 		for _, i := range left {
-			if errs[i] != nil && client.Retriable(errs[i]) { // others on this client need the new one, too
+			if errs[i] != nil && client.Retriable(errs[i]) { // also helps the other users of this client
 				seam.ForgetCoordinator(a.cl, kind, keys[i])
 			}
 		}

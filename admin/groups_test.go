@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// classicMember makes one member of a classic group with the given partitions of a topic, by bare requests: what the
-// coordinator tells of it does not depend on our own members.
+// classicMember joins a classic group with the given partitions of a topic. It sends raw requests, so that the test
+// does not depend on package groupmember.
 func classicMember(t *testing.T, cl *client.Client, group, instance, topic string, partitions ...int32) (id string) {
 	t.Helper()
 	to := client.Coordinator(client.GroupCoordinator, group)

@@ -15,7 +15,8 @@ import (
 type HangingSearch struct {
 	Topics     []string         // all partitions of these topics
 	Partitions []TopicPartition // more partitions
-	// Broker limits the search to partitions with a replica on this broker, and asks only this broker. Nil means all.
+	// Broker limits the search to partitions with a replica on this broker, and queries only this broker. Nil means
+	// all.
 	Broker *int32
 	// MaxTimeout is transaction.max.timeout.ms of the brokers. The search ignores transactions whose last write is younger.
 	// Zero means 15 minutes, Kafka's default.
@@ -41,10 +42,10 @@ func (h HangingTransaction) AbortSpec() AbortSpec { return abortSpec(h.TopicPart
 // hangingBatch is the most partitions in one request, as in Kafka's own tool.
 const hangingBatch = 500
 
-// HangingTransactions finds open transactions that no coordinator knows. They never end by themselves: consumers with
-// read_committed stop before them, and compaction stops, too. End them with AbortTransaction.
+// HangingTransactions finds open transactions that no coordinator knows. They never end by themselves, and block both
+// read_committed consumers and compaction. End them with AbortTransaction.
 //
-// Rows are sorted by partition and offset. If a part of the search fails, the rows hold the findings of the rest, beside the
+// Rows are sorted by partition and offset. If a part of the search fails, the results of the rest are returned with the
 // error. It needs brokers from 3.0 on.
 func (a *Admin) HangingTransactions(ctx context.Context, search HangingSearch) ([]HangingTransaction, error) {
 	partitions, err := a.searched(ctx, search)
@@ -59,15 +60,15 @@ func (a *Admin) HangingTransactions(ctx context.Context, search HangingSearch) (
 	}
 	open, err = a.withoutCoordinator(ctx, open)
 	if err != nil {
-		return nil, joinErrors(append(errs, err)) // without the coordinators nobody knows which ones hang
+		return nil, joinErrors(append(errs, err)) // only the coordinators can tell which ones hang
 	}
 	open, err = a.stillOpen(ctx, search, open)
 	return open, joinErrors(append(errs, err))
 }
 
-// searched returns the partitions to look at.
+// searchPartitions returns the partitions that the search covers.
 func (a *Admin) searched(ctx context.Context, search HangingSearch) ([]TopicPartition, error) {
-	if search.Broker != nil { // a wrong id must not look like "nothing hangs"
+	if search.Broker != nil { // a wrong id must be an error, not an empty result
 		if err := a.isThere(ctx, *search.Broker); err != nil {
 			return nil, err
 		}
@@ -91,7 +92,7 @@ func (a *Admin) searched(ctx context.Context, search HangingSearch) ([]TopicPart
 	return unique(list), err
 }
 
-// producers asks the broker of the search, or the leaders.
+// producers describes the producers of partitions at search.Broker, or else at the leaders.
 func (a *Admin) producers(ctx context.Context, search HangingSearch, partitions []TopicPartition) ([]PartitionProducers, error) {
 	if search.Broker != nil {
 		return a.DescribeProducersOn(ctx, *search.Broker, partitions...)
@@ -116,7 +117,7 @@ func (a *Admin) openTransactions(ctx context.Context, search HangingSearch, part
 	return open, err
 }
 
-// withoutCoordinator removes the transactions that a coordinator will end.
+// withoutCoordinator returns the open transactions that no coordinator will end.
 func (a *Admin) withoutCoordinator(ctx context.Context, open []HangingTransaction) ([]HangingTransaction, error) {
 	if len(open) == 0 {
 		return nil, nil

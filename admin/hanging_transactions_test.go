@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// producing answers DescribeProducers for partitions of "orders"; round counts the requests from 1.
+// producing serves DescribeProducers for partitions of "orders". round counts the requests from 1.
 func producing(script wiretest.Script, state func(round, partition int32) []message.ProducerState) wiretest.Script {
 	var rounds atomic.Int32
 	return func(r *wiretest.Request) message.Response {
@@ -36,8 +36,7 @@ func openSince(id, start int64, last time.Time) message.ProducerState {
 	return message.ProducerState{ProducerId: id, ProducerEpoch: 2, LastSequence: 5, LastTimestamp: last.UnixMilli(), CoordinatorEpoch: -1, CurrentTxnStartOffset: start}
 }
 
-// Hanging is what nobody will end: not what is young, what its coordinator knows with that partition, or what ended during
-// the search.
+// A transaction does not hang if it is young, if its coordinator lists the partition, or if it ended during the search.
 func TestOnlyTransactionsWithoutACoordinatorHang(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := time.Now().Add(-time.Hour)
@@ -85,7 +84,7 @@ func TestOnlyTransactionsWithoutACoordinatorHang(t *testing.T) {
 	})
 }
 
-// When a coordinator cannot be asked, nothing is known to hang, and nothing may be aborted.
+// If a coordinator is unreachable, no transaction is reported as hanging, so none can be aborted by mistake.
 func TestNothingHangsWhileACoordinatorIsSilent(t *testing.T) {
 	p := peer(t, 1, producing(func(r *wiretest.Request) message.Response {
 		if _, ok := r.Body.(*message.ListTransactionsRequest); ok {

@@ -81,7 +81,7 @@ func tp(topic string, partition int32) admin.TopicPartition {
 	return admin.TopicPartition{Topic: topic, Partition: partition}
 }
 
-// listed answers ListOffsets for every partition asked, as answer says.
+// listed serves ListOffsets, with the result of respond for each partition.
 func listed(req *message.ListOffsetsRequest, answer func(topic string, partition int32) (offset int64, code int16)) *message.ListOffsetsResponse {
 	resp := message.NewListOffsetsResponse()
 	for _, t := range req.Topics {

@@ -45,14 +45,14 @@ func (p PartitionLag) String() string {
 	return fmt.Sprintf("%v@%s of %d, lag %s", p.TopicPartition, numberOrDash(p.Committed), p.End, numberOrDash(p.Lag))
 }
 
-// lagGroups is the number of groups that Lag asks about at the same time. After lagTurn a group counts no more, so that groups
-// without an answer do not hold up the others.
+// Lag fetches the offsets of lagGroups groups at a time. A group gives up its slot after lagSlotTime, so that slow
+// groups do not delay the others.
 const lagGroups, lagTurn = 8, 100 * time.Millisecond
 
-// Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups returns
-// the names of all groups. In a share group, Committed is the start offset, and no Member owns a partition.
+// Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups
+// returns the names of all groups. In a share group, Committed is the start offset, and no Member owns a partition.
 //
-// If ctx has a deadline, groups that get no answer in a third of the time are asked again after the others.
+// If ctx has a deadline, groups without a response within a third of the time are retried after the others.
 func (a *Admin) Lag(ctx context.Context, groups ...string) ([]GroupLag, error) {
 	rows := a.lag(ctx, groups, 3)
 	var late []int
@@ -79,19 +79,21 @@ func (a *Admin) Lag(ctx context.Context, groups ...string) ([]GroupLag, error) {
 
 var errLagStep = fmt.Errorf("%w for this group", context.DeadlineExceeded)
 
-// lagStep returns a context with one of so many parts of the time that is left.
+// lagStep returns a context that ends after 1/parts of the time left in ctx.
 func lagStep(ctx context.Context, parts int) (context.Context, func()) {
 	end, ok := ctx.Deadline()
 	if !ok || parts == 1 {
 		return ctx, func() {}
 	}
-	// No deadline: requests would take it for their time-out, and close the connection that all groups need.
+	// Cancel instead of setting a deadline. A request would time out at a deadline, which closes the connection that
+	// all groups share.
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(time.Until(end)/time.Duration(parts), func() { cancel(errLagStep) })
 	return ctx, func() { timer.Stop(); cancel(nil) }
 }
 
-// lag asks for members, offsets and ends. The first two steps get one of so many parts of the time.
+// lag describes the groups, fetches their offsets, and then lists the end offsets. Each of the first two steps gets
+// 1/parts of the time left.
 func (a *Admin) lag(ctx context.Context, groups []string, parts int) []GroupLag {
 	describing, done := lagStep(ctx, parts)
 	defer done()
@@ -123,7 +125,7 @@ func (a *Admin) lag(ctx context.Context, groups []string, parts int) []GroupLag 
 	return rows
 }
 
-// committed fills a row with the committed offsets and the assigned partitions.
+// fillCommitted fills a row with the committed offsets and the assigned partitions.
 func (g *GroupLag) committed(offsets []GroupOffset, err error) {
 	all := map[TopicPartition]PartitionLag{}
 	for _, o := range offsets {
@@ -146,7 +148,7 @@ func (g *GroupLag) committed(offsets []GroupOffset, err error) {
 	g.Partitions = slices.SortedFunc(maps.Values(all), func(x, y PartitionLag) int { return comparePartitions(x.TopicPartition, y.TopicPartition) })
 }
 
-// shared fills the row of a share group, whose lag the brokers count.
+// fillShare fills the row of a share group, whose lag the brokers compute.
 func (g *GroupLag) shared(offsets []ShareGroupOffset, err error) {
 	for _, o := range offsets {
 		g.Partitions = append(g.Partitions, PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Start, LeaderEpoch: o.LeaderEpoch, End: -1, Lag: o.Lag, Err: o.Err})
@@ -156,7 +158,7 @@ func (g *GroupLag) shared(offsets []ShareGroupOffset, err error) {
 	}
 }
 
-// ends fills in the ends of the partitions. It asks about each partition once, however many groups read it.
+// fillEnds adds the end offsets and computes the lag. It lists each partition once, however many groups read it.
 func (a *Admin) ends(ctx context.Context, rows []GroupLag) {
 	var partitions []TopicPartition
 	for _, row := range rows {

@@ -20,7 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// A group that gets no answer does not use up the time of the others, and has all of the time itself.
+// A group without a response does not use up the time of the others, and gets the whole time itself.
 func TestLagBesideAGroupThatIsNotAnswered(t *testing.T) {
 	for _, outage := range []time.Duration{time.Minute, 2 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestLagBesideManyGroupsThatAreNotAnswered(t *testing.T) {
 	})
 }
 
-// A broker keeps whatever bytes a member gave it. Asking again does not mend them.
+// A broker stores a member's assignment unchecked. A malformed one is not retried.
 func TestABrokenAssignmentIsReportedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := kafka21(t, coordinated(func(r *wiretest.Request) message.Response {

@@ -9,9 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// atLeaders asks the leaders of partitions, all at the same time. If a leader has moved or failed, atLeaders asks again with
-// new metadata. ask gets the indexes of the partitions that its broker leads, and writes their errs. It runs on several
-// goroutines, each with other indexes.
+// atLeaders calls send concurrently for the leaders of partitions. If a leader has moved or failed, it retries with new
+// metadata. send gets the indexes of the partitions that its broker leads, and must write only those elements of errs.
 func (a *Admin) atLeaders(ctx context.Context, op string, partitions []TopicPartition, ask func(ctx context.Context, broker int32, some []int, errs []error)) []error {
 	return a.rounds(ctx, len(partitions), passing, func(ctx context.Context, left []int, errs []error) {
 		var wg sync.WaitGroup

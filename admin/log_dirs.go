@@ -13,18 +13,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// LogDir is a row of DescribeLogDirs: a data folder of a broker, usually a disk.
+// LogDir is a row of DescribeLogDirs: a log directory of a broker, usually a disk.
 type LogDir struct {
 	Broker int32
 	Path   string
-	// TotalBytes and UsableBytes are the size of the disk and what is free; -1 if the broker does not say, as before 3.3.
+	// TotalBytes and UsableBytes are the size and the free space of the disk. They are -1 with brokers before 3.3.
 	TotalBytes, UsableBytes int64
 	Cordoned                bool           // the broker puts no new partitions here (from 4.3 on)
 	Replicas                []ReplicaInDir // sorted by topic and partition
 	Err                     error          // the disk has failed; its partitions on this broker are offline
 }
 
-// String returns the broker and the folder with the number of replicas, or the error.
+// String returns the broker and the directory with the number of replicas, or the error.
 func (d LogDir) String() string {
 	if d.Err != nil {
 		return fmt.Sprintf("broker %d %s: %v", d.Broker, d.Path, d.Err)
@@ -83,7 +83,7 @@ func (a *Admin) logDirsOf(ctx context.Context, broker int32) ([]LogDir, error) {
 // MovedReplica is a row of AlterReplicaLogDirs.
 type MovedReplica struct {
 	TopicPartition
-	Path string // where it goes
+	Path string // the destination log dir
 	Err  error
 }
 
@@ -95,9 +95,9 @@ func (m MovedReplica) String() string {
 	return fmt.Sprintf("%v to %s", m.TopicPartition, m.Path)
 }
 
-// AlterReplicaLogDirs moves replicas of a broker to other log dirs of the same broker, such as from a full disk to a new one. It
-// returns when the broker has begun. Clients notice nothing. DescribeLogDirs shows how far the broker is: a replica that is being
-// moved is also in its old log dir. Rows are sorted by topic and partition.
+// AlterReplicaLogDirs moves replicas of a broker to other log dirs of the same broker, such as from a full disk to a
+// new one. It returns when the broker has begun to move them. Clients are not affected. DescribeLogDirs shows the
+// progress: a replica that is being moved is also in its old log dir. Rows are sorted by topic and partition.
 func (a *Admin) AlterReplicaLogDirs(ctx context.Context, broker int32, paths map[TopicPartition]string) ([]MovedReplica, error) {
 	partitions := slices.SortedFunc(maps.Keys(paths), inTopicOrder)
 	errs := a.rounds(ctx, len(partitions), mayMoveLater, func(ctx context.Context, left []int, errs []error) {
@@ -114,8 +114,8 @@ func (a *Admin) AlterReplicaLogDirs(ctx context.Context, broker int32, paths map
 	return rows, outcome(ctx, errs)
 }
 
-// mayMoveLater reports whether the broker may answer differently later: a new partition may not have reached it. A disk that has
-// failed does not come back by itself.
+// moveRetriable reports whether AlterReplicaLogDirs may succeed later. A new partition may not have reached the broker
+// yet, but a failed disk does not recover.
 func mayMoveLater(err error, round int) bool {
 	if errors.Is(err, errcode.KafkaStorageError) || errors.Is(err, errcode.ReplicaNotAvailable) && round >= unknownRounds {
 		return false

@@ -26,8 +26,8 @@ func (o Offset) String() string {
 	return fmt.Sprintf("%v@%d", o.TopicPartition, o.Offset)
 }
 
-// ListOffsets returns the offset of a place in each partition, in the order of the arguments. For example, Earliest and
-// Latest are the first and the next offset.
+// ListOffsets returns the offset at place in each partition, in the order of the arguments. For example, Earliest is
+// the log start offset, and Latest is the offset of the next record.
 func (a *Admin) ListOffsets(ctx context.Context, place Where, partitions ...TopicPartition) ([]Offset, error) {
 	partitions = unique(partitions)
 	rows := make([]Offset, len(partitions))

@@ -62,7 +62,7 @@ func TestRecordsAreDeletedUpToAnOffset(t *testing.T) {
 	require.Equal(t, []int64{1, 2}, []int64{first[0].Offset, first[1].Offset})
 }
 
-// A partition that is not there is one failed row, found out within a second; the others are answered.
+// A missing partition fails its own row within a second, and the others succeed.
 func TestMissingPartitionsFailAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
@@ -83,8 +83,7 @@ func TestMissingPartitionsFailAlone(t *testing.T) {
 	})
 }
 
-// Each leader is asked once for all its partitions. Rows whose leader moved meanwhile are asked for again, alone, at the
-// new one.
+// Each leader gets one request for all its partitions. Only rows whose leader has moved are retried, at the new leader.
 func TestRowsFollowTheirLeaders(t *testing.T) {
 	var p *wiretest.Peer
 	var moved atomic.Bool
@@ -153,7 +152,7 @@ func TestPartitionsWithoutALeaderAreWaitedFor(t *testing.T) {
 	require.Equal(t, int64(7), rows[0].Offset)
 }
 
-// What a broker leaves out of its answer is an error, not a zero.
+// A row that a response omits is an error, not a zero.
 func TestMissingAnswersAreErrors(t *testing.T) {
 	p := peer(t, 1, func(r *wiretest.Request) message.Response {
 		if r.Key == wire.KeyMetadata {

@@ -72,8 +72,8 @@ func TestKafka21IsAdministered(t *testing.T) {
 	require.NotEmpty(t, versions)
 }
 
-// What takes a later version than 2.1 says so in its comment, and the error of an older broker is ErrUnsupportedVersion;
-// everything else is asked for in a version that 2.1 has.
+// A method that needs a release after 2.1 says so in its comment, and fails with ErrUnsupportedVersion on an older
+// broker. All other methods use versions that 2.1 supports.
 func TestEachMethodTakesTheBrokersThatItsCommentNames(t *testing.T) {
 	since := map[string]string{"AlterConfigs": "2.3", "ValidateConfigs": "2.3", "DeleteGroupOffsets": "2.4", "DescribeProducers": "2.8", "DescribeProducersOn": "2.8",
 		"ElectLeaders": "2.2", "Reassign": "2.4", "CancelReassignments": "2.4", "ListReassignments": "2.4",
@@ -163,7 +163,7 @@ func TestClientMetricsAreListedByKafka37(t *testing.T) {
 	require.ErrorIs(t, err, client.ErrUnsupportedVersion)
 }
 
-// Kafka 2.1 has transactions and tells nothing of them; their producers can be fenced there, too.
+// Kafka 2.1 has transactions but no API to describe them. Their producers can still be fenced.
 func TestTransactionsOfKafka21(t *testing.T) {
 	p := kafka21(t, coordinated(func(r *wiretest.Request) message.Response {
 		if req, ok := r.Body.(*message.InitProducerIdRequest); ok {

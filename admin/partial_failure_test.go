@@ -19,7 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// What a broker has said for good stays as it is when ctx ends while others are still asked.
+// A final result from one broker is kept when ctx ends while others are still pending.
 func TestVerdictsOutliveTheContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := peer(t, 3, func(r *wiretest.Request) message.Response {
@@ -52,8 +52,8 @@ func TestVerdictsOutliveTheContext(t *testing.T) {
 	})
 }
 
-// A broker that leaves the cluster while all are asked is not waited for: what it coordinated is at the others by then, which
-// are asked again.
+// A broker that leaves the cluster during a fan-out is not waited for. The others have taken over its groups, and are
+// queried again.
 func TestBrokersThatLeaveAreNotWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p *wiretest.Peer

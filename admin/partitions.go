@@ -11,7 +11,7 @@ import (
 type MorePartitions struct {
 	Topic string
 	Total int
-	// Assignment places the replicas of the new partitions yourself: broker ids for each, in order.
+	// Assignment optionally places the replicas: a list of broker ids for each new partition, in order.
 	Assignment [][]int32
 }
 
@@ -60,7 +60,7 @@ func (a *Admin) createPartitions(ctx context.Context, topics []MorePartitions, v
 	return rows, outcome(ctx, errs)
 }
 
-// growable is the wire form.
+// growable converts the request for the protocol.
 func (t MorePartitions) growable() message.CreatePartitionsTopic {
 	out := message.CreatePartitionsTopic{Name: t.Topic, Count: clamp32(t.Total)}
 	for _, brokers := range t.Assignment {

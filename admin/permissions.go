@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// guarded are the kinds of resources, by the code with which a broker refuses them.
+// deniedResources maps each authorization error to its type of resource.
 var guarded = map[errcode.Code]string{
 	errcode.TopicAuthorizationFailed:           "topic",
 	errcode.GroupAuthorizationFailed:           "group",
@@ -14,8 +14,8 @@ var guarded = map[errcode.Code]string{
 	errcode.ClusterAuthorizationFailed:         "cluster",
 }
 
-// permissions say what an operation needs. The first row counts whose words begin the error's text, and whose resource is empty or
-// the one that was refused.
+// permissions lists the ACL operation that each call needs. The first row wins whose words are a prefix of the error's
+// text, and whose resource is empty or the denied one.
 var permissions = []struct{ words, resource, needs string }{
 	{"create topic", "", "Create"},
 	{"create partitions", "", "Alter"},
@@ -34,7 +34,8 @@ var permissions = []struct{ words, resource, needs string }{
 	{"alter offset", "topic", "Read"},
 }
 
-// permissionHint names the ACL that a refused operation needs. Brokers only say that it was refused. It is empty for other errors.
+// permissionHint names the ACL that a denied operation needs, which brokers do not report. It is empty for other
+// errors.
 func (e *Error) permissionHint() string {
 	resource, ok := guarded[e.Code]
 	if !ok {

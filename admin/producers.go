@@ -69,8 +69,8 @@ func (a *Admin) DescribeProducersOn(ctx context.Context, broker int32, partition
 	return described(ctx, partitions, rows, errs)
 }
 
-// mayChange reports whether the broker may answer differently later. "No replica" is final. "No such broker" is final after
-// some rounds.
+// brokerRetriable reports whether a request to one given broker may succeed later. NOT_LEADER_OR_FOLLOWER is final
+// there, and an unknown broker is final after unknownRounds.
 func mayChange(err error, round int) bool {
 	if absent := (*absentError)(nil); errors.As(err, &absent) {
 		return round < unknownRounds
@@ -78,7 +78,7 @@ func mayChange(err error, round int) bool {
 	return !errors.Is(err, errcode.NotLeaderOrFollower) && passing(err, round)
 }
 
-// producersOf asks one broker.
+// producersOf sends DescribeProducers to one broker.
 func (a *Admin) producersOf(ctx context.Context, broker int32, partitions []TopicPartition, some []int, rows []PartitionProducers, errs []error) {
 	req := message.NewDescribeProducersRequest()
 	for _, t := range byTopic(at(partitions, some)) {

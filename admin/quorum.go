@@ -32,7 +32,7 @@ type QuorumReplica struct {
 	LastCaughtUp time.Time // zero if unknown
 }
 
-// Voter names a controller and its data folder.
+// Voter identifies a controller and its metadata directory.
 type Voter struct {
 	ID          int32
 	DirectoryID wire.UUID // directory.id in its meta.properties; zero in a static quorum
@@ -40,7 +40,8 @@ type Voter struct {
 	Addr        string    // host:port of that listener; known for voters, from brokers 3.9 on
 }
 
-// DescribeQuorum returns the active controller, and how far the other nodes are. It needs brokers from 3.3 on, with KRaft.
+// DescribeQuorum returns the active controller, and the replication progress of the other nodes. It needs brokers from
+// 3.3 on, with KRaft.
 func (a *Admin) DescribeQuorum(ctx context.Context) (q Quorum, err error) {
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
@@ -53,11 +54,11 @@ func (a *Admin) DescribeQuorum(ctx context.Context) (q Quorum, err error) {
 	return q, errs[0]
 }
 
-// askOthersAfter is for how long DescribeQuorum waits for one broker. That one may be cut off from the controllers, and the question is
-// asked most often then.
+// hedgeAfter is how long DescribeQuorum waits for one broker before it tries all. That broker may be partitioned from
+// the controllers, which is just when operators call this.
 const askOthersAfter = time.Second
 
-// askForQuorum asks any broker, and all of them if that one is slow. The first response counts.
+// requestQuorum sends req to any broker, and to all of them if that one is slow. The first response wins.
 func (a *Admin) askForQuorum(ctx context.Context, req *message.DescribeQuorumRequest) (*message.DescribeQuorumResponse, error) {
 	type result struct {
 		resp *message.DescribeQuorumResponse
@@ -123,8 +124,8 @@ func quorumReplicas(states []message.DescribeQuorumResponseReplicaState) (all []
 	return all
 }
 
-// AddVoter gives a controller a vote. Start the controller first: DescribeQuorum then lists it as an observer, with its DirectoryID. The
-// feature kraft.version must be 1. It needs brokers from 3.9 on.
+// AddVoter adds a controller to the voters of the quorum. Start the controller first: DescribeQuorum then lists it as
+// an observer, with its DirectoryID. The feature kraft.version must be 1. It needs brokers from 3.9 on.
 func (a *Admin) AddVoter(ctx context.Context, v Voter) error {
 	host, text, _ := net.SplitHostPort(v.Addr)
 	port, err := strconv.ParseUint(text, 10, 16)
@@ -141,7 +142,8 @@ func (a *Admin) AddVoter(ctx context.Context, v Voter) error {
 	return err
 }
 
-// RemoveVoter takes the vote from a controller, by its ID and DirectoryID. The feature kraft.version must be 1. It needs brokers from 3.9 on.
+// RemoveVoter removes the controller with v's ID and DirectoryID from the voters. The feature kraft.version must be 1.
+// It needs brokers from 3.9 on.
 func (a *Admin) RemoveVoter(ctx context.Context, v Voter) error {
 	req := &message.RemoveRaftVoterRequest{VoterId: v.ID, VoterDirectoryId: v.DirectoryID}
 	resp, err := request[*message.RemoveRaftVoterResponse](ctx, a, client.AnyBroker(), req)

@@ -23,7 +23,7 @@ const (
 // DefaultQuota in a QuotaEntity stands for all names without a quota of their own.
 const DefaultQuota = "<default>"
 
-// QuotaEntity says whom a quota is for: a user, a client id, both, or an IP address. Empty fields do not matter.
+// QuotaEntity is what a quota applies to: a user, a client id, both, or an IP address. Empty fields are not part of it.
 type QuotaEntity struct {
 	User     string
 	ClientID string
@@ -65,7 +65,7 @@ func (e *QuotaEntity) set(kind string, name *string) {
 	}
 }
 
-// wireName is null for the default.
+// wireName returns the entity's name for the protocol, where null means the default.
 func (p quotaPart) wireName() *string {
 	if p.name == DefaultQuota {
 		return nil
@@ -86,7 +86,7 @@ func (a *Admin) DescribeQuotas(ctx context.Context, filter QuotaEntity) ([]Quota
 	for _, p := range filter.parts() {
 		c := message.ComponentData{EntityType: p.kind, Match: p.wireName()}
 		if c.Match == nil {
-			c.MatchType = 1 // the default
+			c.MatchType = 1 // match the default entity
 		}
 		req.Components = append(req.Components, c)
 	}

@@ -19,7 +19,8 @@ func (a *Admin) Reassign(ctx context.Context, replicas map[TopicPartition][]int3
 	})
 }
 
-// CancelReassignments gives partitions the replicas back that they had before a running reassignment. It needs brokers from 2.4 on.
+// CancelReassignments stops running reassignments, and restores the partitions' previous replicas. It needs brokers
+// from 2.4 on.
 func (a *Admin) CancelReassignments(ctx context.Context, partitions ...TopicPartition) ([]ChangedPartition, error) {
 	return a.reassign(ctx, "cancel the reassignment of", partitions, func(TopicPartition) []int32 { return nil })
 }

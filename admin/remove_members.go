@@ -69,7 +69,7 @@ func (a *Admin) RemoveMembers(ctx context.Context, group, reason string, members
 	for i, m := range members {
 		if err != nil {
 			errs[i] = err
-		} else if resp.Members != nil { // before version 3 there is only the code of the whole answer
+		} else if resp.Members != nil { // before version 3 there is only the top-level error code
 			errs[i] = removedError(group, m, resp.Members)
 		}
 		rows[i] = RemovedMember{m, errs[i]}
@@ -77,7 +77,7 @@ func (a *Admin) RemoveMembers(ctx context.Context, group, reason string, members
 	return rows, outcome(ctx, errs)
 }
 
-// removedError returns the error of one member from the answer.
+// removedError returns the error of one member from a LeaveGroup response.
 func removedError(group string, m MemberIdentity, answers []message.MemberResponse) error {
 	const op = "remove from group"
 	for _, r := range answers {
@@ -109,8 +109,7 @@ func (a *Admin) RemoveAllMembers(ctx context.Context, group, reason string) ([]R
 	return a.RemoveMembers(ctx, group, reason, members...)
 }
 
-// coordinatorOf returns the coordinator of a group, by the connection for administration. On the other one a JoinGroup of
-// this client may wait for minutes.
+// coordinatorOf returns the target for a group's coordinator.
 func coordinatorOf(group string) client.Target {
 	return client.Coordinator(client.GroupCoordinator, group)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// replaceConfigs changes the configurations of a topic at a broker without IncrementalAlterConfigs. The older request replaces all
-// of them, so it reads them first. If it cannot keep all the others, it returns unsupported.
+// replaceConfigs changes the configurations of a topic at a broker without IncrementalAlterConfigs. The older
+// AlterConfigs replaces all of them, so it reads them first. It returns unsupported if that would lose a value.
 func (a *Admin) replaceConfigs(ctx context.Context, topic Resource, changes []ConfigChange, validateOnly bool, unsupported error) error {
 	described, err := a.DescribeConfigs(ctx, topic)
 	if err != nil {

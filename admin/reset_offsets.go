@@ -86,9 +86,9 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 	if to.kind == 0 {
 		return plan, fmt.Errorf("reset offsets of group %s: no place is given: use Earliest, Latest, At(t) or another", group)
 	}
-	stable := to.kind == fromCommitted // other places do not depend on the committed offset
+	stable := to.kind == fromCommitted // other targets do not depend on the committed offset
 	kind, active := a.inactive(ctx, group)
-	if errors.Is(active, client.ErrTimeout) { // the next question would take as long again
+	if errors.Is(active, client.ErrTimeout) { // the next request would time out too
 		return plan, active
 	}
 	list := a.listGroupOffsets
@@ -139,7 +139,7 @@ func (a *Admin) findOffsets(ctx context.Context, plan *ResetPlan) {
 	}
 }
 
-// place chooses the offset. listed is the one that the leader found.
+// chooseOffset sets the row's new offset, clamped to the partition. listed is the result of ListOffsets for to.
 func (r *ResetRow) place(to Where, listed int64) {
 	switch {
 	case to.kind == atOffset:
@@ -181,9 +181,9 @@ func (p ResetPlan) Execute(ctx context.Context, a *Admin) ([]AlteredOffset, erro
 	return a.AlterGroupOffsets(ctx, p.Group, offsets)
 }
 
-// ResetGroupOffsets moves a group to another place, such as Earliest or At(t), so that its consumers start there. Without
-// partitions it moves all partitions with a committed offset. The group must have no members. If anything fails, nothing
-// changes.
+// ResetGroupOffsets moves a group to another place, such as Earliest or At(t), so that its consumers start there.
+// Without partitions it moves all partitions with a committed offset. The group must have no members. If the new offset
+// of any partition cannot be determined, nothing is committed.
 //
 // It moves share groups, too. PlanReset shows the changes first.
 func (a *Admin) ResetGroupOffsets(ctx context.Context, group string, to Where, partitions ...TopicPartition) (ResetPlan, error) {

@@ -65,14 +65,15 @@ func (r Resource) String() string {
 	return fmt.Sprintf("%s %q", r.Type, r.Name)
 }
 
-// target is who knows a resource: a broker's own configurations and loggers only that broker, everything else any broker.
+// target returns the broker to send a resource's request to. Only a broker itself knows its own configurations and
+// loggers.
 func (r Resource) target() client.Target {
 	if r.Type == BrokerResource || r.Type == BrokerLoggerResource {
 		if id, err := strconv.ParseInt(r.Name, 10, 32); err == nil {
 			return client.Broker(int32(id))
 		}
 	}
-	return client.AnyBroker() // which also has the words for a broker's name that is no number
+	return client.AnyBroker() // it also reports the error if a broker's name is not a number
 }
 
 // ListConfigResources returns the resources of these kinds that have configurations; without arguments, of all kinds. It
@@ -93,7 +94,7 @@ func (a *Admin) ListConfigResources(ctx context.Context, kinds ...ResourceType) 
 	return rows, nil
 }
 
-// byTarget groups the resources left by whom to ask, in the order of their first ones.
+// byTarget groups the resources with the indexes in left by their target, in order of first appearance.
 func byTarget(resources []Resource, left []int) (targets []client.Target, groups map[client.Target][]int) {
 	groups = map[client.Target][]int{}
 	for _, i := range left {

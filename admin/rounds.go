@@ -13,9 +13,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// rounds calls ask about n things until none is left. After the first round it asks only about those whose error passes,
-// with retry.backoff.ms in between, until ctx or default.api.timeout.ms ends. ask writes the result of each index of left to
-// errs. The result holds the last error of each. If ctx has ended, nothing is asked.
+// rounds is the retry loop for a call with n rows. It calls send with the indexes of the rows that are left, and send
+// writes their results to errs. Rows with a retriable error are left for the next round, after a back-off.
+//
+// It stops when no row is left, ctx ends or default.api.timeout.ms has passed, and returns the last error of each row.
+// If ctx has already ended, nothing is sent.
 func (a *Admin) rounds(ctx context.Context, n int, passes func(err error, round int) bool, ask func(ctx context.Context, left []int, errs []error)) []error {
 	cfg := a.cl.Config()
 	ctx, done := a.untilClosed(ctx)
@@ -55,7 +57,7 @@ func (a *Admin) rounds(ctx context.Context, n int, passes func(err error, round 
 	return errs
 }
 
-// interrupted writes why the retries ended, with the error before.
+// interrupted sets the errors of the remaining rows to cause, together with the error of their last complete attempt.
 func interrupted(cause error, left []int, errs, before []error) {
 	for _, i := range left {
 		switch {
@@ -79,18 +81,18 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// throttled reports whether the broker's quota of changes is used up (KIP-599). The controller's other errors in a row are
-// final, and the client has already retried those of the whole request.
+// throttled reports whether a row exceeded the controller mutation quota (KIP-599). The controller's other row errors
+// are final, and the client has already retried errors of the whole request.
 func throttled(err error, _ int) bool {
 	var row *Error
 	return errors.As(err, &row) && row.Code == errcode.ThrottlingQuotaExceeded
 }
 
-// unknownRounds is the number of rounds in which a topic or partition may be unknown. A new one reaches all brokers within
-// that time (0.7 s with Kafka's back-off).
+// unknownRounds is how many rounds an unknown topic or partition is retried. That gives a new one time to reach all
+// brokers: 0.7 s with the default back-off.
 const unknownRounds = 4
 
-// passing reports whether a leader or a coordinator may answer differently later.
+// transient reports whether a request to a leader or a coordinator may succeed later.
 func passing(err error, round int) bool {
 	if errors.Is(err, errcode.UnknownTopicOrPartition) && round >= unknownRounds || errors.Is(err, errAssignment) {
 		return false

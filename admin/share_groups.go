@@ -11,11 +11,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// describeShareGroups describes the share groups (KIP-932) among those that are of no other kind.
+// describeShareGroups tries ShareGroupDescribe (KIP-932) for groups that the other describe requests did not find.
 func (a *Admin) describeShareGroups(ctx context.Context, broker int32, ids []string, some []int, rows []Group, errs []error) {
 	resp, err := once[*message.ShareGroupDescribeResponse](ctx, a, broker, 1, &message.ShareGroupDescribeRequest{GroupIds: at(ids, some)})
 	if err != nil {
-		if !unsupported(err) { // otherwise there are none
+		if !unsupported(err) { // a broker without the API has no share groups
 			setAll(errs, some, err)
 		}
 		return
@@ -44,7 +44,7 @@ func shareGroup(g message.ShareGroupDescribeResponseDescribedGroup) Group {
 	return row
 }
 
-// The configs about dead letters: of the group, of the topic, and two of the broker.
+// The configs of a share group's dead-letter queue: one of the group, one of the topic, and two of the broker.
 const (
 	deadLetterTopic      = "errors.deadletterqueue.topic.name"
 	deadLetterPermission = "errors.deadletterqueue.group.enable"
@@ -52,8 +52,8 @@ const (
 	deadLetterCreation   = "errors.deadletterqueue.auto.create.topics.enable"
 )
 
-// checkDeadLetterTopic says why brokers would not write dead letters to a topic. They take any name, and drop the records later. The
-// result is empty if nothing is wrong, or the cluster does not tell.
+// checkDeadLetterTopic says why brokers would not write dead letters to a topic. They accept any name, and drop the
+// records later. The result is empty if nothing is wrong or the check fails.
 func (a *Admin) checkDeadLetterTopic(ctx context.Context, topic string) string {
 	cluster, err := a.DescribeCluster(ctx)
 	if err != nil || len(cluster.Brokers) == 0 {

@@ -14,8 +14,8 @@ import (
 // ShareGroupOffset is a row of ListShareGroupOffsets: the progress of a share group in one partition.
 type ShareGroupOffset struct {
 	TopicPartition
-	// Start is an offset below which all records are finished; -1 before the first answer. Brokers store it with the next answer,
-	// so it can be behind although Lag is zero.
+	// Start is the share-partition start offset: all records before it are finished. It is -1 before the first
+	// acknowledgement. Brokers store it with the next acknowledgement, so it can trail although Lag is zero.
 	Start       int64
 	Lag         int64 // records that are not finished; -1 if unknown
 	LeaderEpoch int32 // of the partition; -1 if unknown
@@ -30,8 +30,8 @@ func (o ShareGroupOffset) String() string {
 	return fmt.Sprintf("%v@%s, lag %s", o.TopicPartition, numberOrDash(o.Start), numberOrDash(o.Lag))
 }
 
-// ListShareGroupOffsets returns the progress of a share group: for the named partitions in their order, or without any for all
-// that it reads. It needs brokers from 4.2 on.
+// ListShareGroupOffsets returns the progress of a share group, in the order of the given partitions. Without partitions
+// it returns all that the group reads. It needs brokers from 4.2 on.
 func (a *Admin) ListShareGroupOffsets(ctx context.Context, group string, partitions ...TopicPartition) ([]ShareGroupOffset, error) {
 	partitions = unique(partitions)
 	var found map[TopicPartition]ShareGroupOffset
@@ -52,7 +52,7 @@ func (a *Admin) ListShareGroupOffsets(ctx context.Context, group string, partiti
 	return rows, joinErrors(errs)
 }
 
-// shareOffsets sends one request.
+// shareOffsets sends one DescribeShareGroupOffsets request.
 func (a *Admin) shareOffsets(ctx context.Context, broker int32, group string, partitions []TopicPartition) (map[TopicPartition]ShareGroupOffset, error) {
 	const op = "list offsets of share group"
 	asked := message.DescribeShareGroupOffsetsRequestGroup{GroupId: group}
@@ -85,9 +85,9 @@ func (a *Admin) listShareStarts(ctx context.Context, group string, _ bool, parti
 	return rows, err
 }
 
-// AlterShareGroupOffsets sets where a share group goes on. It forgets all answers and delivery counts in these partitions. If the group
-// does not exist, it is created. If it has members, the error matches errcode.NonEmptyGroup. Rows are sorted by topic and partition.
-// It needs brokers from 4.2 on.
+// AlterShareGroupOffsets sets the start offsets of a share group. That drops all acknowledgements and delivery counts
+// in these partitions. If the group does not exist, it is created. If it has members, the error matches
+// errcode.NonEmptyGroup. Rows are sorted by topic and partition. It needs brokers from 4.2 on.
 //
 // To move a group to a place such as Earliest or a time, use ResetGroupOffsets.
 func (a *Admin) AlterShareGroupOffsets(ctx context.Context, group string, starts map[TopicPartition]int64) ([]AlteredOffset, error) {
@@ -126,8 +126,8 @@ type DeletedShareOffsets struct {
 	Err   error
 }
 
-// DeleteShareGroupOffsets makes a share group forget topics. It then starts there as a new group does. If the group has members,
-// the error matches errcode.NonEmptyGroup. It needs brokers from 4.2 on.
+// DeleteShareGroupOffsets deletes a share group's state for topics. It then reads them as a new group does. If the
+// group has members, the error matches errcode.NonEmptyGroup. It needs brokers from 4.2 on.
 func (a *Admin) DeleteShareGroupOffsets(ctx context.Context, group string, topics ...string) ([]DeletedShareOffsets, error) {
 	const op = "delete offsets of share group"
 	topics = unique(topics)

@@ -26,18 +26,18 @@ type Task struct {
 
 // StreamsMember is what only members of a streams group have.
 type StreamsMember struct {
-	Process  string // members of one process share a state folder
+	Process  string // members of one process share a state directory
 	Endpoint string // host and port for Interactive Queries; may be empty
 	Tags     map[string]string
 	Active   []Task // it processes their records
 	Standby  []Task // it keeps copies of their state
 	Warmup   []Task // it restores their state
 
-	TargetActive, TargetStandby, TargetWarmup []Task // the tasks that it gets in the end
+	TargetActive, TargetStandby, TargetWarmup []Task // its target assignment
 	TopologyEpoch                             int32
 }
 
-// describeStreamsGroups describes the streams groups (KIP-1071) among those that are of no other kind.
+// describeStreamsGroups tries StreamsGroupDescribe (KIP-1071) for groups that the other describe requests did not find.
 func (a *Admin) describeStreamsGroups(ctx context.Context, broker int32, ids []string, some []int, rows []Group, errs []error) {
 	req := message.NewStreamsGroupDescribeRequest()
 	for _, i := range some {
@@ -45,7 +45,7 @@ func (a *Admin) describeStreamsGroups(ctx context.Context, broker int32, ids []s
 	}
 	resp, err := once[*message.StreamsGroupDescribeResponse](ctx, a, broker, 0, req)
 	if unsupported(err) {
-		return // then there are none
+		return // a broker without the API has no streams groups
 	}
 	if err != nil {
 		setAll(errs, some, err)
@@ -55,7 +55,7 @@ func (a *Admin) describeStreamsGroups(ctx context.Context, broker int32, ids []s
 	for _, i := range some {
 		g, ok := answers[ids[i]]
 		if code := errcode.Code(g.ErrorCode); !ok || code == errcode.GroupIdNotFound || code == errcode.UnsupportedVersion {
-			continue // the error is there already
+			continue // keep the earlier GROUP_ID_NOT_FOUND
 		}
 		if errs[i] = rowError("describe group", ids[i], g.ErrorCode, g.ErrorMessage); errs[i] == nil {
 			rows[i] = a.streamsGroup(ctx, g)
@@ -85,7 +85,7 @@ func (a *Admin) streamsGroup(ctx context.Context, g message.StreamsGroupDescribe
 	sources = slices.Compact(sources)
 	counts := map[string]int{}
 	if len(g.Members) > 0 {
-		topics, _ := a.DescribeTopics(ctx, sources...) // of a topic that is missing nobody has a partition
+		topics, _ := a.DescribeTopics(ctx, sources...) // a missing topic counts as having no partitions
 		for _, t := range topics {
 			counts[t.Name] = len(t.Partitions)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// streamsBeat sends one heartbeat of a member of a streams group.
+// streamsHeartbeat sends one heartbeat of a member of a streams group.
 func streamsBeat(t *testing.T, a *admin.Admin, req *message.StreamsGroupHeartbeatRequest) *message.StreamsGroupHeartbeatResponse {
 	t.Helper()
 	done := make(chan seam.Reply, 1)

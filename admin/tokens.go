@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Token is a delegation token (KIP-48): whoever has it can log in as its owner until it expires. To log in, use
+// Token is a delegation token (KIP-48). Its holder can authenticate as its owner until it expires, with
 // sasl.SCRAM512(sasl.DelegationToken(t.ID, string(t.HMAC))).
 type Token struct {
 	ID        string
@@ -21,19 +21,19 @@ type Token struct {
 	Requester string      // who has created it; empty before 3.3
 	Renewers  []string    // who may renew it, besides the owner
 	Issued    time.Time
-	Expires   time.Time // unless somebody renews it
+	Expires   time.Time // unless it is renewed
 	Last      time.Time // the latest time to which it can be renewed
 }
 
-// NewToken is a delegation token to create. The zero value is one for this login.
+// NewToken is a delegation token to create. The zero value is one for the client's own principal.
 type NewToken struct {
-	Owner    string        // such as User:alice; empty: this login. Others need brokers from 3.3 on
+	Owner    string        // such as User:alice; empty for the client's principal. Others need brokers from 3.3 on
 	Renewers []string      // principals, such as User:scheduler
-	Life     time.Duration // the longest, with renewals. 0: delegation.token.max.lifetime.ms of the broker
+	Life     time.Duration // maximum lifetime, with renewals; 0 for the broker's delegation.token.max.lifetime.ms
 }
 
-// CreateToken creates a delegation token. The login must be by TLS or SASL, and not by a token. The brokers need
-// delegation.token.secret.key.
+// CreateToken creates a delegation token. The client must authenticate with TLS or SASL, and not with a token. The
+// brokers need delegation.token.secret.key.
 func (a *Admin) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 	req, to := message.NewCreateDelegationTokenRequest(), client.Controller()
 	if req.MaxLifetimeMs = -1; t.Life > 0 {
@@ -46,7 +46,7 @@ func (a *Admin) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 	if t.Owner != "" {
 		kind, name := principal(t.Owner)
 		req.OwnerPrincipalType, req.OwnerPrincipalName = &kind, &name
-		to = to.Versions(3, 0) // older brokers would make it for this login
+		to = to.Versions(3, 0) // older brokers would ignore the owner
 	}
 	r, err := request[*message.CreateDelegationTokenResponse](ctx, a, to, req)
 	if err != nil {
@@ -60,8 +60,8 @@ func (a *Admin) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 	return made, nil
 }
 
-// DescribeTokens returns the delegation tokens of these owners, such as User:alice, or all that this login may see: its own, those that it
-// may renew, and with the permission DESCRIBE_TOKENS those of others.
+// DescribeTokens returns the delegation tokens of these owners, such as User:alice. Without owners it returns all that
+// the client may see: its own, those that it may renew, and those of others if it has DESCRIBE_TOKENS.
 func (a *Admin) DescribeTokens(ctx context.Context, owners ...string) ([]Token, error) {
 	req := message.NewDescribeDelegationTokenRequest()
 	req.Owners = nil
@@ -88,8 +88,8 @@ func (a *Admin) DescribeTokens(ctx context.Context, owners ...string) ([]Token, 
 	return all, nil
 }
 
-// RenewToken lets a delegation token expire later, after this time from now, and returns when. 0 is the broker's
-// delegation.token.expiry.time.ms. Only the HMAC of t counts.
+// RenewToken extends a delegation token to life from now, and returns its new expiry. Zero means the broker's
+// delegation.token.expiry.time.ms. Only t.HMAC is used.
 func (a *Admin) RenewToken(ctx context.Context, t Token, life time.Duration) (expires time.Time, err error) {
 	key, err := t.key()
 	if err != nil {
@@ -106,8 +106,8 @@ func (a *Admin) RenewToken(ctx context.Context, t Token, life time.Duration) (ex
 	return time.UnixMilli(r.ExpiryTimestampMs), nil
 }
 
-// ExpireToken ends a delegation token at once. Sessions that have logged in with it go on until they log in again. Only the HMAC of t
-// counts.
+// ExpireToken expires a delegation token at once. Connections that used it stay open until they must re-authenticate.
+// Only t.HMAC is used.
 func (a *Admin) ExpireToken(ctx context.Context, t Token) error {
 	key, err := t.key()
 	if err != nil {
@@ -127,7 +127,7 @@ func (t *Token) key() ([]byte, error) {
 	return key, nil
 }
 
-// principal is TYPE:NAME. A name alone is a user's.
+// principal splits TYPE:NAME. The type defaults to User.
 func principal(text string) (kind, name string) {
 	if kind, name, ok := strings.Cut(text, ":"); ok {
 		return kind, name

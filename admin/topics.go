@@ -86,7 +86,7 @@ func createdTopic(t message.CreatableTopicResult) CreatedTopic {
 	return row
 }
 
-// creatable is the wire form: -1 asks for the broker's default.
+// creatable converts the topic for the protocol, where -1 means the broker's default.
 func (t NewTopic) creatable() message.CreatableTopic {
 	c := message.CreatableTopic{Name: t.Name, NumPartitions: -1, ReplicationFactor: -1}
 	if t.Partitions != 0 {
@@ -152,7 +152,7 @@ func setAll(errs []error, left []int, err error) {
 	}
 }
 
-// byName maps the rows of an answer by what they are about, because brokers keep no order.
+// byName indexes the rows of a response by key, because brokers do not keep the order of the request.
 func byName[K comparable, R any](rows []R, name func(R) K) map[K]R {
 	m := make(map[K]R, len(rows))
 	for _, r := range rows {

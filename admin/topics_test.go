@@ -107,7 +107,7 @@ func TestDescribedTopicsKeepTheOrderOfAsking(t *testing.T) {
 	require.Empty(t, none, "no names are not all names")
 }
 
-// More partitions than fit in one answer come in pages.
+// Partitions that do not fit in one response come in pages.
 func TestLargeTopicsAreDescribedWhole(t *testing.T) {
 	a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("wide", 45), fakebroker.Topic("z", 3), fakebroker.Config("max.request.partition.size.limit", "10")))
 	rows, err := a.DescribeTopics(t.Context(), "z", "wide")
@@ -147,7 +147,7 @@ func TestPartitionsGrowAndNeverShrink(t *testing.T) {
 	require.Len(t, topics[0].Partitions, 5)
 }
 
-// Rows that the controller's quota holds up are asked for again, without those that got through (KIP-599).
+// Rows that the controller mutation quota throttles are retried, without those that succeeded (KIP-599).
 func TestThrottledRowsAreAskedForAgain(t *testing.T) {
 	var mu sync.Mutex
 	asked := [][]string{}
@@ -182,7 +182,7 @@ func TestThrottledRowsAreAskedForAgain(t *testing.T) {
 // A broker that is not the controller is left for the one that is.
 func TestControllerIsFollowed(t *testing.T) {
 	var p *wiretest.Peer
-	var controller atomic.Int32 // the brokers answer side by side
+	var controller atomic.Int32 // the brokers respond concurrently
 	controller.Store(1)
 	p = peer(t, 2, func(r *wiretest.Request) message.Response {
 		switch req := r.Body.(type) {
@@ -229,7 +229,7 @@ func TestLostAnswersAndDroppedConnectionsAreTriedAgain(t *testing.T) {
 
 func TestTopicIsAwaitedUntilItHasLeaders(t *testing.T) {
 	var p *wiretest.Peer
-	var asked atomic.Int32 // by the administrator: the client itself asks for no topic
+	var asked atomic.Int32 // by the Admin; the client itself requests no topic
 	p = peer(t, 1, func(r *wiretest.Request) message.Response {
 		if req, ok := r.Body.(*message.MetadataRequest); ok && len(req.Topics) > 0 {
 			require.False(t, req.AllowAutoTopicCreation, "waiting for a topic does not create it")

@@ -54,15 +54,16 @@ type ListedTransaction struct {
 	Coordinator int32 // a broker id
 }
 
-// ListTransactions returns the transactional ids of the cluster, sorted by id, also those without an open transaction. If a
-// broker does not answer, the error says so, and the rows hold the ids of the others. It needs brokers from 3.0 on.
+// ListTransactions returns the transactional ids of the cluster, sorted by id, also those without an open transaction.
+// If a broker does not respond, the error says so, and the rows hold the ids of the others. It needs brokers from 3.0
+// on.
 func (a *Admin) ListTransactions(ctx context.Context, filter TransactionFilter) ([]ListedTransaction, error) {
 	return atBrokers(ctx, a, func(t ListedTransaction) string { return t.ID }, func(ctx context.Context, broker int32) ([]ListedTransaction, error) {
 		return a.transactionsOf(ctx, broker, filter)
 	})
 }
 
-// transactionsOf asks one broker for the transactional ids that it coordinates.
+// transactionsOf lists the transactional ids that one broker coordinates.
 func (a *Admin) transactionsOf(ctx context.Context, broker int32, filter TransactionFilter) ([]ListedTransaction, error) {
 	req := message.NewListTransactionsRequest()
 	for _, s := range filter.States {
@@ -104,8 +105,8 @@ type Transaction struct {
 	ProducerEpoch int16
 	Timeout       time.Duration // transaction.timeout.ms of the producer
 	Start         time.Time     // when the open transaction started; zero if none is open
-	// Partitions holds the partitions of the open transaction, sorted. In a Prepare state it holds those still without the
-	// outcome.
+	// Partitions holds the partitions of the open transaction, sorted. In a Prepare state it holds those that still
+	// lack their marker.
 	Partitions  []TopicPartition
 	Coordinator Broker
 	Err         error
@@ -154,7 +155,7 @@ func (a *Admin) DescribeTransactions(ctx context.Context, ids ...string) ([]Tran
 func describedTransaction(t message.DescribeTransactionsResponseTransactionState) Transaction {
 	row := Transaction{State: TransactionState(t.TransactionState), ProducerID: t.ProducerId, ProducerEpoch: t.ProducerEpoch,
 		Timeout: time.Duration(t.TransactionTimeoutMs) * time.Millisecond}
-	if t.TransactionStartTimeMs >= 0 && row.State.open() { // coordinators keep the time of the last one
+	if t.TransactionStartTimeMs >= 0 && row.State.open() { // coordinators also report the start of a finished one
 		row.Start = time.UnixMilli(t.TransactionStartTimeMs)
 	}
 	for _, topic := range t.Topics {

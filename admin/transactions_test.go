@@ -19,7 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// Filters that an old broker does not know would make the list longer than what was asked for.
+// An old broker would ignore a filter that it does not know, and return too many rows.
 func TestFiltersOfTransactionsAreNotLeftOut(t *testing.T) {
 	p := peer(t, 1, func(r *wiretest.Request) message.Response {
 		if req, ok := r.Body.(*message.ListTransactionsRequest); ok {
@@ -47,7 +47,7 @@ func TestFiltersOfTransactionsAreNotLeftOut(t *testing.T) {
 	require.ErrorContains(t, err, "broker 1 (broker-1:9092): the broker does not know the state Hanging")
 }
 
-// Coordinators that are asked for long transactions let those pass that have none open.
+// Coordinators that filter by duration also return ids without an open transaction.
 func TestTransactionsThatAreNotOpenAreNotLong(t *testing.T) {
 	p := peer(t, 2, func(r *wiretest.Request) message.Response {
 		req, ok := r.Body.(*message.ListTransactionsRequest)
@@ -66,7 +66,7 @@ func TestTransactionsThatAreNotOpenAreNotLong(t *testing.T) {
 	require.Equal(t, []admin.ListedTransaction{{ID: "c", ProducerID: 3, State: admin.TransactionPrepareAbort, Coordinator: 1}}, rows)
 }
 
-// Each coordinator is asked once for all its ids, and again only for those that have moved since.
+// Each coordinator gets one request for all its ids. Only ids that have moved are retried.
 func TestTransactionsAreDescribedWhereTheirCoordinatorsAre(t *testing.T) {
 	var moved atomic.Bool
 	p := peer(t, 2, coordinated(func(r *wiretest.Request) message.Response {
@@ -108,7 +108,7 @@ func TestTransactionsAreDescribedWhereTheirCoordinatorsAre(t *testing.T) {
 	require.Len(t, p.Requests(wire.KeyDescribeTransactions), 2)
 }
 
-// While what was open is being aborted, the coordinator asks to come again.
+// While the open transaction is being aborted, the coordinator returns CONCURRENT_TRANSACTIONS.
 func TestFencingWaitsForTheAbort(t *testing.T) {
 	var asked atomic.Int32
 	p := peer(t, 1, coordinated(func(r *wiretest.Request) message.Response {
@@ -223,7 +223,7 @@ func TestHangingTransactionsAreFoundAndAborted(t *testing.T) {
 	})
 }
 
-// With many partitions each broker is asked about some of them at a time.
+// With many partitions, each broker gets them in several requests.
 func TestTheSearchAsksAboutSomePartitionsAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("wide", 1100))
@@ -231,7 +231,7 @@ func TestTheSearchAsksAboutSomePartitionsAtATime(t *testing.T) {
 		rows, err := adminOf(t, k).HangingTransactions(t.Context(), admin.HangingSearch{})
 		require.NoError(t, err)
 		require.Empty(t, rows)
-		synctest.Wait() // an answer counts when it is sent
+		synctest.Wait() // a response is counted when it is sent
 		require.EqualValues(t, 3, k.Requests(wire.KeyDescribeProducers)-before)
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// ScramMechanism is a way to log in with a user of the cluster. The numbers are Kafka's.
+// ScramMechanism is a variant of SCRAM authentication. The numbers are Kafka's.
 type ScramMechanism int8
 
 // The mechanisms.
@@ -39,10 +39,10 @@ func (m ScramMechanism) String() string {
 // scramIterations is Kafka's default, and the least that brokers accept.
 const scramIterations = 4096
 
-// User is a row of DescribeUsers: a SCRAM user that the cluster keeps. Brokers do not tell passwords.
+// User is a row of DescribeUsers: a SCRAM user that the cluster stores. Brokers never return passwords.
 type User struct {
 	Name       string
-	Mechanisms []ScramMechanism // with which the user can log in
+	Mechanisms []ScramMechanism // for which the user has a credential
 	Iterations []int            // of each mechanism
 	Err        error
 }
@@ -81,7 +81,7 @@ func (a *Admin) SetPassword(ctx context.Context, user, password string, mechanis
 	if len(mechanisms) == 0 {
 		mechanisms = []ScramMechanism{ScramSHA256, ScramSHA512}
 	}
-	for _, m := range mechanisms { // a request may name a user once
+	for _, m := range mechanisms { // one request each, because a request may name a user only once
 		salt := []byte(rand.Text())
 		key, err := m.salted(password, salt)
 		if err != nil {
@@ -124,10 +124,11 @@ type DeletedUser struct {
 	Err  error
 }
 
-// DeleteUsers deletes SCRAM users with all their mechanisms. Sessions that have logged in go on. It needs brokers from 2.7 on.
+// DeleteUsers deletes SCRAM users with all their mechanisms. Authenticated connections stay open. It needs brokers from
+// 2.7 on.
 func (a *Admin) DeleteUsers(ctx context.Context, names ...string) ([]DeletedUser, error) {
 	names = unique(names)
-	if len(names) == 0 { // to describe no users is to describe all
+	if len(names) == 0 { // DescribeUsers without names would return all users
 		return nil, context.Cause(ctx)
 	}
 	users, err := a.DescribeUsers(ctx, names...)
@@ -146,7 +147,7 @@ func (a *Admin) DeleteUsers(ctx context.Context, names ...string) ([]DeletedUser
 				err = a.alterUser(ctx, "delete user", u.Name, &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{{Name: u.Name, Mechanism: int8(m)}}})
 			}
 			if errors.Is(err, errcode.ResourceNotFound) {
-				err = nil // the answer to a first attempt was lost
+				err = nil // an earlier attempt succeeded, and its response was lost
 			}
 		}
 		rows, errs = append(rows, DeletedUser{u.Name, err}), append(errs, err)

@@ -10,10 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// The requests below have fields that older versions lack. The version is known only when the request is written. So each type
-// leaves out such fields if that is harmless, and fails if the broker would then do something else.
+// The requests below have fields that older versions lack, and the version is known only when a request is written. So
+// each type drops such a field if that is harmless, and fails if the broker would then do something else.
 
-// takes holds the first Kafka version that supports a request, or a version of it, if 2.1 does not.
+// firstRelease has the first Kafka release that supports an API, or a version of it. It lists only those after 2.1.
 var takes = map[wire.Key]map[int16]string{
 	wire.KeyIncrementalAlterConfigs: {0: "2.3"}, wire.KeyOffsetDelete: {0: "2.4"}, wire.KeyDescribeProducers: {0: "2.8"}, wire.KeyWriteTxnMarkers: {0: "2.8"},
 	wire.KeyListTransactions: {0: "3.0"}, wire.KeyDescribeTransactions: {0: "3.0"}, wire.KeyListConfigResources: {0: "4.1"},
@@ -25,7 +25,8 @@ var takes = map[wire.Key]map[int16]string{
 	wire.KeyListOffsets: {MaxTimestamp.since: "3.0", EarliestLocal.since: "3.5", LatestTiered.since: "3.9"},
 }
 
-// tooOld adds the needed broker version to the error of a request in version least or later.
+// tooOld adds the required Kafka release to an unsupported-version error. least is the lowest API version that the call
+// accepts.
 func tooOld(err error, key wire.Key, least int16) error {
 	var op *client.OpError
 	if from := takes[key][least]; from != "" && unsupported(err) && errors.As(err, &op) && op.Hint == "" {
@@ -71,7 +72,7 @@ func (r describeConfigs) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return old.AppendTo(dst, version)
 }
 
-// listConfigResources is ListClientMetricsResources in version 0, before KIP-1142: it lists that kind and takes none.
+// listConfigResources falls back to version 0, which lists only client metrics and has no filter (before KIP-1142).
 type listConfigResources struct {
 	*message.ListConfigResourcesRequest
 }

@@ -10,7 +10,7 @@ import (
 type Where struct {
 	name      string
 	kind      placeKind
-	n         int64 // inLog: Kafka's timestamp, where negative numbers are places; atOffset: the offset; committed: the shift
+	n         int64 // inLog: the ListOffsets timestamp; atOffset: the offset; fromCommitted: the shift
 	isolation int8  // 1: read_committed
 	since     int16 // the first version of ListOffsets that knows the place; an older broker would take it for a time
 }
@@ -45,7 +45,7 @@ var (
 
 // At is the first record with this timestamp or a later one.
 func At(t time.Time) Where {
-	return Where{name: "time " + t.Format(time.RFC3339Nano), kind: inLog, n: max(t.UnixMilli(), 0)} // negative numbers are places
+	return Where{name: "time " + t.Format(time.RFC3339Nano), kind: inLog, n: max(t.UnixMilli(), 0)} // negative timestamps have special meanings
 }
 
 // ByDuration is At for the time d before now.
