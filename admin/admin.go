@@ -105,7 +105,7 @@ func once[R message.Response](ctx context.Context, a *Admin, broker int32, least
 
 // brokerTimeoutMs returns the timeout_ms field of a request: how long the broker may wait for a change to complete. It
 // is shorter than the client's timeout, so that the response with the result of each row still arrives.
-func (a *Admin) patience(ctx context.Context) int32 {
+func (a *Admin) brokerTimeoutMs(ctx context.Context) int32 {
 	left := a.cl.Config().RequestTimeout
 	if end, ok := ctx.Deadline(); ok {
 		left = min(left, time.Until(end))

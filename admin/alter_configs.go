@@ -64,11 +64,11 @@ func (a *Admin) alterConfigs(ctx context.Context, changes []ConfigChange, valida
 				}
 				continue
 			}
-			answers := byName(resp.Responses, func(r message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse) Resource {
+			results := byName(resp.Responses, func(r message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse) Resource {
 				return Resource{ResourceType(r.ResourceType), r.ResourceName}
 			})
 			for _, i := range groups[target] {
-				if r, ok := answers[resources[i]]; ok {
+				if r, ok := results[resources[i]]; ok {
 					errs[i] = rowError("alter configs of", resources[i].String(), r.ErrorCode, r.ErrorMessage)
 				} else {
 					errs[i] = leftOut("alter configs of", resources[i].String())

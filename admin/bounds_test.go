@@ -21,18 +21,18 @@ import (
 // If a cluster does not respond, every method ends with ctx, or after default.api.timeout.ms.
 func TestEveryMethodEndsOnASilentCluster(t *testing.T) {
 	discovery := []wire.Key{wire.KeyApiVersions, wire.KeyMetadata, wire.KeyFindCoordinator}
-	for name, answered := range map[string][]wire.Key{"nothing is answered": {wire.KeyApiVersions}, "who is asked is found": discovery} {
+	for name, responded := range map[string][]wire.Key{"nothing is answered": {wire.KeyApiVersions}, "who is asked is found": discovery} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := peer(t, 2, coordinated(func(r *wiretest.Request) message.Response {
-					if slices.Contains(answered, r.Key) {
+					if slices.Contains(responded, r.Key) {
 						return nil
 					}
 					return wiretest.NoAnswer
 				}, func(string) int32 { return 2 }))
 				p.SetTopic("x", 0, 1)
 				for _, m := range methods(t, adminOf(t, p)) {
-					answers := len(answered) > 1 && slices.Contains([]string{"ListTopics", "AwaitTopic", "APIVersions", "DescribeFeatures"}, m.name) // which need no more
+					results := len(responded) > 1 && slices.Contains([]string{"ListTopics", "AwaitTopic", "APIVersions", "DescribeFeatures"}, m.name) // which need no more
 					for _, limit := range []time.Duration{2 * time.Second, 0} {
 						ctx, cancel := t.Context(), func() {}
 						want, within := client.ErrTimeout, time.Minute+time.Second // a method that looks up a broker first has a minute for each step
@@ -43,7 +43,7 @@ func TestEveryMethodEndsOnASilentCluster(t *testing.T) {
 						began := time.Now()
 						_, err := m.call(ctx, 1)
 						cancel()
-						if answers {
+						if results {
 							require.NoError(t, err, m.name)
 							continue
 						}
@@ -72,12 +72,12 @@ func TestASilentBrokerIsAskedAgain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var asked atomic.Int32
+				var requested atomic.Int32
 				p := peer(t, 1, coordinated(func(r *wiretest.Request) message.Response {
 					switch {
 					case r.Key == wire.KeyMetadata || r.Key == wire.KeyApiVersions:
 						return nil
-					case asked.Add(1) == 1:
+					case requested.Add(1) == 1:
 						return wiretest.NoAnswer
 					}
 					switch req := r.Body.(type) {
@@ -93,7 +93,7 @@ func TestASilentBrokerIsAskedAgain(t *testing.T) {
 				began := time.Now()
 				require.NoError(t, call(t.Context(), a))
 				require.InDelta(t, 5, time.Since(began).Seconds(), 1)
-				require.EqualValues(t, 2, asked.Load())
+				require.EqualValues(t, 2, requested.Load())
 			})
 		})
 	}

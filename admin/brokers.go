@@ -15,18 +15,18 @@ import (
 // atBrokers calls send for all brokers concurrently, and merges their rows, sorted by id. If a broker fails, it returns
 // the rows of the others with the error. If a failed broker has left the cluster, others now coordinate its rows, so
 // atBrokers starts over.
-func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, ask func(ctx context.Context, broker int32) ([]R, error)) ([]R, error) {
+func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, send func(ctx context.Context, broker int32) ([]R, error)) ([]R, error) {
 	found, failed := map[int32][]R{}, map[int32]error{}
-	passes := func(_ error, round int) bool {
+	retriable := func(_ error, round int) bool {
 		for _, err := range failed {
-			if passing(err, round) {
+			if transient(err, round) {
 				return true
 			}
 		}
 		return false
 	}
 	round := 0
-	errs := a.rounds(ctx, 1, passes, func(ctx context.Context, _ []int, errs []error) {
+	errs := a.rounds(ctx, 1, retriable, func(ctx context.Context, _ []int, errs []error) {
 		brokers, err := a.brokers(ctx)
 		if err != nil {
 			clear(failed) // the client has retried already
@@ -42,17 +42,17 @@ func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, ask func
 		}
 		round++
 		left := slices.DeleteFunc(brokers, func(broker int32) bool {
-			_, answered := found[broker]
-			return answered || failed[broker] != nil && !passing(failed[broker], round)
+			_, responded := found[broker]
+			return responded || failed[broker] != nil && !transient(failed[broker], round)
 		})
-		rows, asked := make([][]R, len(left)), make([]error, len(left))
+		rows, sendErrs := make([][]R, len(left)), make([]error, len(left))
 		var wg sync.WaitGroup
 		for i, broker := range left {
-			wg.Go(func() { rows[i], asked[i] = ask(ctx, broker) }) // ends with its request
+			wg.Go(func() { rows[i], sendErrs[i] = send(ctx, broker) }) // ends with its request
 		}
 		wg.Wait()
 		for i, broker := range left {
-			if failed[broker] = asked[i]; asked[i] == nil {
+			if failed[broker] = sendErrs[i]; sendErrs[i] == nil {
 				found[broker] = rows[i]
 				delete(failed, broker)
 			}
@@ -90,7 +90,7 @@ func (a *Admin) brokers(ctx context.Context) ([]int32, error) {
 }
 
 // checkBroker returns an error if the cluster has no such broker.
-func (a *Admin) isThere(ctx context.Context, broker int32) error {
+func (a *Admin) checkBroker(ctx context.Context, broker int32) error {
 	ids, err := a.brokers(ctx)
 	if err == nil && !slices.Contains(ids, broker) {
 		err = &absentError{broker, ids}

@@ -125,11 +125,11 @@ func (a *Admin) DescribeConfigs(ctx context.Context, resources ...Resource) ([]R
 				setAll(errs, groups[target], err)
 				continue
 			}
-			answers := byName(resp.Results, func(r message.DescribeConfigsResult) Resource {
+			results := byName(resp.Results, func(r message.DescribeConfigsResult) Resource {
 				return Resource{ResourceType(r.ResourceType), r.ResourceName}
 			})
 			for _, i := range groups[target] {
-				if r, ok := answers[resources[i]]; ok {
+				if r, ok := results[resources[i]]; ok {
 					rows[i].Entries = configEntries(r.Configs)
 					errs[i] = rowError("describe configs of", resources[i].String(), r.ErrorCode, r.ErrorMessage)
 				} else {

@@ -59,18 +59,18 @@ func TestGroupsAreAskedForWhereTheirCoordinatorsAre(t *testing.T) {
 	}))
 	_, err := adminOf(t, p).DeleteGroups(t.Context(), "a", "b", "nomad")
 	require.NoError(t, err)
-	asked := map[int32][][]string{}
+	requested := map[int32][][]string{}
 	for _, r := range p.Requests(wire.KeyDeleteGroups) {
-		asked[r.Broker] = append(asked[r.Broker], r.Body.(*message.DeleteGroupsRequest).GroupsNames)
+		requested[r.Broker] = append(requested[r.Broker], r.Body.(*message.DeleteGroupsRequest).GroupsNames)
 	}
-	require.Equal(t, map[int32][][]string{1: {{"a", "nomad"}}, 2: {{"b"}, {"nomad"}}}, asked)
+	require.Equal(t, map[int32][][]string{1: {{"a", "nomad"}}, 2: {{"b"}, {"nomad"}}}, requested)
 }
 
 func TestACoordinatorThatLoadsIsWaitedFor(t *testing.T) {
-	var asked atomic.Int32
+	var requested atomic.Int32
 	p := peer(t, 1, coordinated(func(r *wiretest.Request) message.Response {
 		if _, ok := r.Body.(*message.OffsetCommitRequest); ok {
-			code := [...]errcode.Code{errcode.CoordinatorLoadInProgress, errcode.RebalanceInProgress, errcode.None}[asked.Add(1)-1]
+			code := [...]errcode.Code{errcode.CoordinatorLoadInProgress, errcode.RebalanceInProgress, errcode.None}[requested.Add(1)-1]
 			return &message.OffsetCommitResponse{Topics: []message.OffsetCommitResponseTopic{{Name: "orders",
 				Partitions: []message.OffsetCommitResponsePartition{{PartitionIndex: 0, ErrorCode: int16(code)}}}}}
 		}
@@ -124,11 +124,11 @@ func TestConsumerGroupsAreDescribed(t *testing.T) {
 
 // Apache Kafka 2.3 sends a member's assignment in place of its subscription, too.
 func TestAnUnreadableSubscriptionCostsTheTopicsAlone(t *testing.T) {
-	told := []byte("\x00\x03\x00\x00\x00\x01\x00\x09old-group\x00\x00\x00\x06\x00\x00\x00\x06\x00\x00\x00\x07\x00\x00\x00\x08\x00\x00\x00\x09\x00\x00\x00\x0a\x00\x00\x00\x0b\xff\xff\xff\xff")
+	reported := []byte("\x00\x03\x00\x00\x00\x01\x00\x09old-group\x00\x00\x00\x06\x00\x00\x00\x06\x00\x00\x00\x07\x00\x00\x00\x08\x00\x00\x00\x09\x00\x00\x00\x0a\x00\x00\x00\x0b\xff\xff\xff\xff")
 	p := peer(t, 1, coordinated(func(r *wiretest.Request) message.Response {
 		if _, ok := r.Body.(*message.DescribeGroupsRequest); ok {
 			return &message.DescribeGroupsResponse{Groups: []message.DescribeGroupsResponseDescribedGroup{{GroupId: "g", GroupState: "Stable", ProtocolType: "consumer",
-				AuthorizedOperations: math.MinInt32, Members: []message.DescribedGroupMember{{MemberId: "m", MemberMetadata: told, MemberAssignment: told}}}}}
+				AuthorizedOperations: math.MinInt32, Members: []message.DescribedGroupMember{{MemberId: "m", MemberMetadata: reported, MemberAssignment: reported}}}}}
 		}
 		return nil
 	}, func(string) int32 { return 1 }))
@@ -139,7 +139,7 @@ func TestAnUnreadableSubscriptionCostsTheTopicsAlone(t *testing.T) {
 	require.Nil(t, m.Topics)
 	require.Len(t, m.Assigned, 6)
 	require.Equal(t, tp("old-group", 11), m.Assigned[5])
-	require.Equal(t, told, m.Metadata)
+	require.Equal(t, reported, m.Metadata)
 }
 
 // A broker that is gone takes only its own groups from the list.
@@ -174,9 +174,9 @@ func TestGroupsOfKafka21AreAdministered(t *testing.T) {
 			require.Equal(t, "g", req.GroupId)
 			if req.Topics != nil { // null means all topics
 				topics := []message.OffsetFetchResponseTopic{}
-				for _, asked := range req.Topics {
-					row := message.OffsetFetchResponseTopic{Name: asked.Name}
-					for _, p := range asked.PartitionIndexes {
+				for _, requested := range req.Topics {
+					row := message.OffsetFetchResponseTopic{Name: requested.Name}
+					for _, p := range requested.PartitionIndexes {
 						row.Partitions = append(row.Partitions, message.OffsetFetchResponsePartition{PartitionIndex: p, CommittedOffset: 9, CommittedLeaderEpoch: -1, Metadata: new("")})
 					}
 					topics = append(topics, row)

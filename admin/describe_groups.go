@@ -92,9 +92,9 @@ func (a *Admin) describeConsumerGroups(ctx context.Context, broker int32, ids []
 		setAll(errs, some, err)
 		return nil
 	}
-	answers := byName(resp.Groups, func(g message.ConsumerGroupDescribeResponseDescribedGroup) string { return g.GroupId })
+	results := byName(resp.Groups, func(g message.ConsumerGroupDescribeResponseDescribedGroup) string { return g.GroupId })
 	for _, i := range some {
-		g, ok := answers[ids[i]]
+		g, ok := results[ids[i]]
 		if !ok {
 			errs[i] = leftOut("describe group", ids[i])
 			continue
@@ -143,9 +143,9 @@ func (a *Admin) describeClassicGroups(ctx context.Context, broker int32, ids []s
 		setAll(errs, some, err)
 		return
 	}
-	answers := byName(resp.Groups, func(g message.DescribeGroupsResponseDescribedGroup) string { return g.GroupId })
+	results := byName(resp.Groups, func(g message.DescribeGroupsResponseDescribedGroup) string { return g.GroupId })
 	for _, i := range some {
-		g, ok := answers[ids[i]]
+		g, ok := results[ids[i]]
 		switch {
 		case !ok:
 			errs[i] = leftOut("describe group", ids[i])

@@ -42,7 +42,7 @@ func (c ChangedPartition) String() string {
 // ElectLeaders elects leaders for the partitions. It needs brokers from 2.2 on, and from 2.4 on for UncleanElection.
 func (a *Admin) ElectLeaders(ctx context.Context, kind Election, partitions ...TopicPartition) ([]ChangedPartition, error) {
 	return changePartitions(ctx, "elect the leader of", partitions, func(topics []topicPartitions, note noteChange) error {
-		req := &message.ElectLeadersRequest{ElectionType: int8(kind), TimeoutMs: a.patience(ctx)}
+		req := &message.ElectLeadersRequest{ElectionType: int8(kind), TimeoutMs: a.brokerTimeoutMs(ctx)}
 		for _, t := range topics {
 			req.TopicPartitions = append(req.TopicPartitions, message.ElectLeadersRequestTopicPartitions{Topic: t.name, Partitions: t.partitions})
 		}
@@ -64,25 +64,25 @@ type noteChange func(topic string, partition int32, code int16, text *string)
 
 // changePartitions calls send once and returns a row for each partition. Without partitions it sends nothing, because
 // the controller would take that to mean all.
-func changePartitions(ctx context.Context, op string, partitions []TopicPartition, ask func([]topicPartitions, noteChange) error) ([]ChangedPartition, error) {
+func changePartitions(ctx context.Context, op string, partitions []TopicPartition, send func([]topicPartitions, noteChange) error) ([]ChangedPartition, error) {
 	if partitions = unique(partitions); len(partitions) == 0 {
 		return nil, context.Cause(ctx)
 	}
-	answers := map[TopicPartition]ChangedPartition{}
-	failed := ask(byTopic(partitions), func(topic string, partition int32, code int16, text *string) {
+	results := map[TopicPartition]ChangedPartition{}
+	failed := send(byTopic(partitions), func(topic string, partition int32, code int16, text *string) {
 		tp := TopicPartition{Topic: topic, Partition: partition}
 		if c := errcode.Code(code); c == errcode.ElectionNotNeeded || c == errcode.NoReassignmentInProgress {
-			answers[tp] = ChangedPartition{Unchanged: true}
+			results[tp] = ChangedPartition{Unchanged: true}
 		} else {
-			answers[tp] = ChangedPartition{Err: rowError(op, tp.String(), code, text)}
+			results[tp] = ChangedPartition{Err: rowError(op, tp.String(), code, text)}
 		}
 	})
 	rows, errs := make([]ChangedPartition, len(partitions)), make([]error, len(partitions))
 	for i, tp := range partitions {
-		row, answered := answers[tp]
+		row, responded := results[tp]
 		if row.TopicPartition = tp; failed != nil {
 			row.Err = failed
-		} else if !answered {
+		} else if !responded {
 			row.Err = leftOut(op, tp.String())
 		}
 		rows[i], errs[i] = row, row.Err

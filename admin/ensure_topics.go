@@ -100,7 +100,7 @@ func (a *Admin) EnsureTopics(ctx context.Context, topics []NewTopic, opts ...Ens
 		e.rows[i] = EnsuredTopic{Name: t.Name, DryRun: e.dryRun}
 		times[t.Name]++
 	}
-	e.errs = a.rounds(ctx, len(topics), e.passes, func(ctx context.Context, left []int, errs []error) {
+	e.errs = a.rounds(ctx, len(topics), e.retriable, func(ctx context.Context, left []int, errs []error) {
 		e.errs = errs
 		setAll(errs, left, nil)
 		for _, i := range left {
@@ -108,10 +108,10 @@ func (a *Admin) EnsureTopics(ctx context.Context, topics []NewTopic, opts ...Ens
 				errs[i] = &Error{Op: "ensure topic", What: name, Code: errcode.InvalidRequest, Message: fmt.Sprintf("the topic is in the list %d times", times[name])}
 			}
 		}
-		missing, existing := e.find(ctx, e.well(left))
+		missing, existing := e.find(ctx, e.withoutError(left))
 		e.create(ctx, missing)
 		e.grow(ctx, existing)
-		e.configure(ctx, e.well(existing.indexes()))
+		e.configure(ctx, e.withoutError(existing.indexes()))
 	})
 	for i, err := range e.errs {
 		e.rows[i].Err = err
@@ -122,8 +122,8 @@ func (a *Admin) EnsureTopics(ctx context.Context, topics []NewTopic, opts ...Ens
 // retriable reports whether another round may succeed. Another instance may have just created the topic or added
 // partitions, which the describing broker does not know yet. INVALID_PARTITIONS has other causes too, so it is retried
 // only a few times.
-func (e *ensuring) passes(err error, round int) bool {
-	return errors.Is(err, errcode.TopicAlreadyExists) || errors.Is(err, errcode.InvalidPartitions) && e.grown < unknownRounds || passing(err, round)
+func (e *ensuring) retriable(err error, round int) bool {
+	return errors.Is(err, errcode.TopicAlreadyExists) || errors.Is(err, errcode.InvalidPartitions) && e.grown < unknownRounds || transient(err, round)
 }
 
 // ensuring is the state of one call of EnsureTopics. Its methods take indexes of topics, and write to rows and errs.
@@ -142,7 +142,7 @@ type found map[int]Topic
 func (f found) indexes() []int { return slices.Sorted(maps.Keys(f)) }
 
 // withoutError returns the indexes in some that have no error.
-func (e *ensuring) well(some []int) []int {
+func (e *ensuring) withoutError(some []int) []int {
 	return slices.DeleteFunc(slices.Clone(some), func(i int) bool { return e.errs[i] != nil })
 }
 
@@ -235,8 +235,8 @@ func (e *ensuring) grow(ctx context.Context, existing found) {
 	}
 }
 
-func (e *ensuring) leave(i int, name, found, asked string) {
-	e.rows[i].Left = append(e.rows[i].Left, TopicDifference{name, found, asked})
+func (e *ensuring) leave(i int, name, found, wanted string) {
+	e.rows[i].Left = append(e.rows[i].Left, TopicDifference{name, found, wanted})
 }
 
 // configure sets configurations that differ. It reports those that Configs does not name in Left.
@@ -266,7 +266,7 @@ func (e *ensuring) configure(ctx context.Context, some []int) {
 			}
 		}
 		for _, c := range has.Entries {
-			if _, asked := t.Configs[c.Name]; !asked && c.Source == SourceTopic {
+			if _, wanted := t.Configs[c.Name]; !wanted && c.Source == SourceTopic {
 				e.leave(i, c.Name, text(c.Value), "")
 			}
 		}

@@ -69,8 +69,8 @@ func ExampleAdmin_UnregisterBroker() {
 func ExampleAdmin_AddVoter() {
 	adm, stop := cluster(fakebroker.Brokers(3))
 	defer stop()
-	folder, _ := wire.ParseUUID("MkU3OEVBNTcwNTJENDM2Qg") // DescribeQuorum has it, among the observers
-	err := adm.AddVoter(ctx, admin.Voter{ID: 4, DirectoryID: folder, Addr: "kafka-4:9093"})
+	dir, _ := wire.ParseUUID("MkU3OEVBNTcwNTJENDM2Qg") // DescribeQuorum has it, among the observers
+	err := adm.AddVoter(ctx, admin.Voter{ID: 4, DirectoryID: dir, Addr: "kafka-4:9093"})
 	fmt.Println(err)
 	// Output: add voter 4: UNSUPPORTED_VERSION: Cluster doesn't support adding voter because the kraft.version feature is 0
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // billingBroker starts a broker with an open transaction of the id "billing" on orders-0.
-func bank() (k *fakebroker.Cluster, adm *admin.Admin, open *txn.Tx, stop func()) {
+func billingBroker() (k *fakebroker.Cluster, adm *admin.Admin, open *txn.Tx, stop func()) {
 	k, err := fakebroker.New(fakebroker.Topic("orders", 2))
 	if err != nil {
 		panic(err)
@@ -39,7 +39,7 @@ func bank() (k *fakebroker.Cluster, adm *admin.Admin, open *txn.Tx, stop func())
 
 // List all transactional ids of the cluster, or some of them.
 func ExampleAdmin_ListTransactions() {
-	_, adm, _, stop := bank()
+	_, adm, _, stop := billingBroker()
 	defer stop()
 
 	rows, err := adm.ListTransactions(ctx, admin.TransactionFilter{States: []admin.TransactionState{admin.TransactionOngoing}})
@@ -53,7 +53,7 @@ func ExampleAdmin_ListTransactions() {
 }
 
 func ExampleAdmin_DescribeTransactions() {
-	k, adm, open, stop := bank()
+	k, adm, open, stop := billingBroker()
 	defer stop()
 
 	rows, err := adm.DescribeTransactions(ctx, "billing", "unknown")
@@ -71,7 +71,7 @@ func ExampleAdmin_DescribeTransactions() {
 
 // Find out who writes to a partition, and which open transaction stops its consumers.
 func ExampleAdmin_DescribeProducers() {
-	_, adm, _, stop := bank()
+	_, adm, _, stop := billingBroker()
 	defer stop()
 
 	rows, err := adm.DescribeProducers(ctx, admin.TopicPartition{Topic: "orders", Partition: 0}, admin.TopicPartition{Topic: "orders", Partition: 1})
@@ -92,7 +92,7 @@ func ExampleAdmin_DescribeProducers() {
 
 // Find and abort a transaction that no coordinator knows. Consumers with read_committed then continue.
 func ExampleAdmin_HangingTransactions() {
-	k, adm, _, stop := bank()
+	k, adm, _, stop := billingBroker()
 	defer stop()
 	k.HangTransaction(ctx, "orders", 1, time.Now().Add(-time.Hour)) // as bugs in clients and brokers have done
 
@@ -112,7 +112,7 @@ func ExampleAdmin_HangingTransactions() {
 }
 
 func ExampleAdmin_AbortTransaction() {
-	k, adm, _, stop := bank()
+	k, adm, _, stop := billingBroker()
 	defer stop()
 	k.HangTransaction(ctx, "orders", 1, time.Now())
 
@@ -127,7 +127,7 @@ func ExampleAdmin_AbortTransaction() {
 
 // The current producer of the id gets an error that says why.
 func ExampleAdmin_FenceProducers() {
-	_, adm, open, stop := bank()
+	_, adm, open, stop := billingBroker()
 	defer stop()
 
 	rows, err := adm.FenceProducers(ctx, "billing")
@@ -143,7 +143,7 @@ func ExampleAdmin_FenceProducers() {
 
 // Abort the open transaction of an id, without knowing its producer.
 func ExampleAdmin_ForceTerminateTransaction() {
-	_, adm, _, stop := bank()
+	_, adm, _, stop := billingBroker()
 	defer stop()
 
 	fmt.Println(adm.ForceTerminateTransaction(ctx, "billing"))

@@ -51,7 +51,7 @@ func (a *Admin) ValidateFeatures(ctx context.Context, changes ...FeatureChange) 
 
 func (a *Admin) updateFeatures(ctx context.Context, changes []FeatureChange, validateOnly bool) error {
 	const upgrade, safeDowngrade = 1, 2
-	req := &message.UpdateFeaturesRequest{TimeoutMs: a.patience(ctx), ValidateOnly: validateOnly}
+	req := &message.UpdateFeaturesRequest{TimeoutMs: a.brokerTimeoutMs(ctx), ValidateOnly: validateOnly}
 	for _, c := range changes {
 		u := message.FeatureUpdateKey{Feature: c.Name, MaxVersionLevel: c.Level, UpgradeType: upgrade}
 		if c.Downgrade {

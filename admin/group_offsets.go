@@ -140,7 +140,7 @@ func (o AlteredOffset) String() string {
 // To move a group to a place such as Earliest or a time, use ResetGroupOffsets.
 func (a *Admin) AlterGroupOffsets(ctx context.Context, group string, to map[TopicPartition]NewOffset) ([]AlteredOffset, error) {
 	partitions := slices.SortedFunc(maps.Keys(to), comparePartitions)
-	errs := a.rounds(ctx, len(partitions), commitPasses, func(ctx context.Context, left []int, errs []error) {
+	errs := a.rounds(ctx, len(partitions), commitRetriable, func(ctx context.Context, left []int, errs []error) {
 		list := make(map[TopicPartition]offsets.Offset, len(left))
 		for _, i := range left {
 			list[partitions[i]] = to[partitions[i]].committable()
@@ -159,8 +159,8 @@ func (a *Admin) AlterGroupOffsets(ctx context.Context, group string, to map[Topi
 }
 
 // commitRetriable reports whether a commit may succeed later. Like Kafka's Admin, it retries during a rebalance.
-func commitPasses(err error, round int) bool {
-	return errors.Is(err, errcode.RebalanceInProgress) || passing(err, round)
+func commitRetriable(err error, round int) bool {
+	return errors.Is(err, errcode.RebalanceInProgress) || transient(err, round)
 }
 
 // committable converts the offset for offsets.Commit.
@@ -176,7 +176,7 @@ func (o NewOffset) committable() offsets.Offset {
 // errcode.GroupSubscribedToTopic: stop them first. It needs brokers from 2.4 on.
 func (a *Admin) DeleteGroupOffsets(ctx context.Context, group string, partitions ...TopicPartition) ([]AlteredOffset, error) {
 	partitions = unique(partitions)
-	errs := a.rounds(ctx, len(partitions), passing, func(ctx context.Context, left []int, errs []error) {
+	errs := a.rounds(ctx, len(partitions), transient, func(ctx context.Context, left []int, errs []error) {
 		req := message.NewOffsetDeleteRequest()
 		req.GroupId = group
 		for _, t := range byTopic(at(partitions, left)) {
@@ -201,9 +201,9 @@ func (a *Admin) DeleteGroupOffsets(ctx context.Context, group string, partitions
 			}
 		}
 		for _, i := range left {
-			code, answered := codes[partitions[i]]
+			code, responded := codes[partitions[i]]
 			hint := offsetHint(errcode.Code(code))
-			if errs[i] = rowError("delete offset of group "+group+" for", partitions[i].String(), code, &hint); !answered {
+			if errs[i] = rowError("delete offset of group "+group+" for", partitions[i].String(), code, &hint); !responded {
 				errs[i] = leftOut("delete offset of group "+group+" for", partitions[i].String())
 			}
 		}
@@ -276,7 +276,7 @@ func byTopic(list []TopicPartition) (topics []topicPartitions) {
 
 // checkInactive returns the type of a group. It returns an error if the group has members, because its offsets cannot
 // be changed then.
-func (a *Admin) inactive(ctx context.Context, group string) (GroupType, error) {
+func (a *Admin) checkInactive(ctx context.Context, group string) (GroupType, error) {
 	rows, err := a.DescribeGroups(ctx, group)
 	switch {
 	case errors.Is(err, errcode.GroupIdNotFound):

@@ -124,9 +124,9 @@ func (a *Admin) DeleteGroups(ctx context.Context, ids ...string) ([]DeletedGroup
 			setAll(errs, some, err)
 			return
 		}
-		answers := byName(resp.Results, func(r message.DeletableGroupResult) string { return r.GroupId })
+		results := byName(resp.Results, func(r message.DeletableGroupResult) string { return r.GroupId })
 		for _, i := range some {
-			if r, ok := answers[ids[i]]; ok {
+			if r, ok := results[ids[i]]; ok {
 				errs[i] = rowError("delete group", ids[i], r.ErrorCode, r.ErrorMessage)
 			} else {
 				errs[i] = leftOut("delete group", ids[i])
@@ -143,8 +143,8 @@ func (a *Admin) DeleteGroups(ctx context.Context, ids ...string) ([]DeletedGroup
 // atCoordinators calls send concurrently for the coordinators of groups or transactional ids. It retries if a
 // coordinator has moved, is loading or has failed. send gets the indexes of the keys that its broker coordinates, and
 // must write only those elements of errs.
-func (a *Admin) atCoordinators(ctx context.Context, kind client.CoordinatorKind, keys []string, ask func(ctx context.Context, at client.Node, some []int, errs []error)) []error {
-	return a.rounds(ctx, len(keys), passing, func(ctx context.Context, left []int, errs []error) {
+func (a *Admin) atCoordinators(ctx context.Context, kind client.CoordinatorKind, keys []string, send func(ctx context.Context, at client.Node, some []int, errs []error)) []error {
+	return a.rounds(ctx, len(keys), transient, func(ctx context.Context, left []int, errs []error) {
 		nodes, failed, err := a.cl.Coordinators(ctx, kind, at(keys, left)...)
 		byNode := map[client.Node][]int{}
 		for _, i := range left {
@@ -157,7 +157,7 @@ func (a *Admin) atCoordinators(ctx context.Context, kind client.CoordinatorKind,
 		}
 		var wg sync.WaitGroup
 		for node, some := range byNode {
-			wg.Go(func() { ask(ctx, node, some, errs) }) // ends with its requests, which end with ctx
+			wg.Go(func() { send(ctx, node, some, errs) }) // ends with its requests, which end with ctx
 		}
 		wg.Wait()
 		for _, i := range left {

@@ -48,7 +48,7 @@ const hangingBatch = 500
 // Rows are sorted by partition and offset. If a part of the search fails, the results of the rest are returned with the
 // error. It needs brokers from 3.0 on.
 func (a *Admin) HangingTransactions(ctx context.Context, search HangingSearch) ([]HangingTransaction, error) {
-	partitions, err := a.searched(ctx, search)
+	partitions, err := a.searchPartitions(ctx, search)
 	if err != nil {
 		return nil, err
 	}
@@ -67,9 +67,9 @@ func (a *Admin) HangingTransactions(ctx context.Context, search HangingSearch) (
 }
 
 // searchPartitions returns the partitions that the search covers.
-func (a *Admin) searched(ctx context.Context, search HangingSearch) ([]TopicPartition, error) {
+func (a *Admin) searchPartitions(ctx context.Context, search HangingSearch) ([]TopicPartition, error) {
 	if search.Broker != nil { // a wrong id must be an error, not an empty result
-		if err := a.isThere(ctx, *search.Broker); err != nil {
+		if err := a.checkBroker(ctx, *search.Broker); err != nil {
 			return nil, err
 		}
 	}

@@ -82,12 +82,12 @@ func tp(topic string, partition int32) admin.TopicPartition {
 }
 
 // listed serves ListOffsets, with the result of respond for each partition.
-func listed(req *message.ListOffsetsRequest, answer func(topic string, partition int32) (offset int64, code int16)) *message.ListOffsetsResponse {
+func listed(req *message.ListOffsetsRequest, respond func(topic string, partition int32) (offset int64, code int16)) *message.ListOffsetsResponse {
 	resp := message.NewListOffsetsResponse()
 	for _, t := range req.Topics {
 		out := message.ListOffsetsTopicResponse{Name: t.Name}
 		for _, p := range t.Partitions {
-			offset, code := answer(t.Name, p.PartitionIndex)
+			offset, code := respond(t.Name, p.PartitionIndex)
 			out.Partitions = append(out.Partitions, message.ListOffsetsPartitionResponse{PartitionIndex: p.PartitionIndex, ErrorCode: code,
 				Timestamp: -1, Offset: offset, LeaderEpoch: -1})
 		}

@@ -47,7 +47,7 @@ func (p PartitionLag) String() string {
 
 // Lag fetches the offsets of lagGroups groups at a time. A group gives up its slot after lagSlotTime, so that slow
 // groups do not delay the others.
-const lagGroups, lagTurn = 8, 100 * time.Millisecond
+const lagGroups, lagSlotTime = 8, 100 * time.Millisecond
 
 // Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups
 // returns the names of all groups. In a share group, Committed is the start offset, and no Member owns a partition.
@@ -102,31 +102,31 @@ func (a *Admin) lag(ctx context.Context, groups []string, parts int) []GroupLag 
 	defer done()
 	rows := make([]GroupLag, len(described))
 	var wg sync.WaitGroup
-	turns := make(chan struct{}, lagGroups)
+	slots := make(chan struct{}, lagGroups)
 	for i, g := range described {
 		rows[i] = GroupLag{Group: g, Err: g.Err}
 		if g.Err != nil {
 			continue
 		}
-		turns <- struct{}{}
+		slots <- struct{}{}
 		wg.Go(func() { // ends with its request
-			next := sync.OnceFunc(func() { <-turns })
+			next := sync.OnceFunc(func() { <-slots })
 			defer next()
-			defer time.AfterFunc(lagTurn, next).Stop()
+			defer time.AfterFunc(lagSlotTime, next).Stop()
 			if g.Type == ShareGroup {
-				rows[i].shared(a.ListShareGroupOffsets(listing, g.ID))
+				rows[i].fillShare(a.ListShareGroupOffsets(listing, g.ID))
 				return
 			}
-			rows[i].committed(a.ListGroupOffsetsNow(listing, g.ID))
+			rows[i].fillCommitted(a.ListGroupOffsetsNow(listing, g.ID))
 		})
 	}
 	wg.Wait()
-	a.ends(ctx, rows)
+	a.fillEnds(ctx, rows)
 	return rows
 }
 
 // fillCommitted fills a row with the committed offsets and the assigned partitions.
-func (g *GroupLag) committed(offsets []GroupOffset, err error) {
+func (g *GroupLag) fillCommitted(offsets []GroupOffset, err error) {
 	all := map[TopicPartition]PartitionLag{}
 	for _, o := range offsets {
 		all[o.TopicPartition] = PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, End: -1, Lag: -1, Err: o.Err}
@@ -149,7 +149,7 @@ func (g *GroupLag) committed(offsets []GroupOffset, err error) {
 }
 
 // fillShare fills the row of a share group, whose lag the brokers compute.
-func (g *GroupLag) shared(offsets []ShareGroupOffset, err error) {
+func (g *GroupLag) fillShare(offsets []ShareGroupOffset, err error) {
 	for _, o := range offsets {
 		g.Partitions = append(g.Partitions, PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Start, LeaderEpoch: o.LeaderEpoch, End: -1, Lag: o.Lag, Err: o.Err})
 	}
@@ -159,7 +159,7 @@ func (g *GroupLag) shared(offsets []ShareGroupOffset, err error) {
 }
 
 // fillEnds adds the end offsets and computes the lag. It lists each partition once, however many groups read it.
-func (a *Admin) ends(ctx context.Context, rows []GroupLag) {
+func (a *Admin) fillEnds(ctx context.Context, rows []GroupLag) {
 	var partitions []TopicPartition
 	for _, row := range rows {
 		for _, p := range row.Partitions {

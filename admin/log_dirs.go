@@ -100,8 +100,8 @@ func (m MovedReplica) String() string {
 // progress: a replica that is being moved is also in its old log dir. Rows are sorted by topic and partition.
 func (a *Admin) AlterReplicaLogDirs(ctx context.Context, broker int32, paths map[TopicPartition]string) ([]MovedReplica, error) {
 	partitions := slices.SortedFunc(maps.Keys(paths), inTopicOrder)
-	errs := a.rounds(ctx, len(partitions), mayMoveLater, func(ctx context.Context, left []int, errs []error) {
-		if err := a.isThere(ctx, broker); err != nil { // the client's metadata may be old
+	errs := a.rounds(ctx, len(partitions), moveRetriable, func(ctx context.Context, left []int, errs []error) {
+		if err := a.checkBroker(ctx, broker); err != nil { // the client's metadata may be old
 			setAll(errs, left, err)
 			return
 		}
@@ -116,11 +116,11 @@ func (a *Admin) AlterReplicaLogDirs(ctx context.Context, broker int32, paths map
 
 // moveRetriable reports whether AlterReplicaLogDirs may succeed later. A new partition may not have reached the broker
 // yet, but a failed disk does not recover.
-func mayMoveLater(err error, round int) bool {
+func moveRetriable(err error, round int) bool {
 	if errors.Is(err, errcode.KafkaStorageError) || errors.Is(err, errcode.ReplicaNotAvailable) && round >= unknownRounds {
 		return false
 	}
-	return mayChange(err, round)
+	return brokerRetriable(err, round)
 }
 
 func (a *Admin) moveReplicas(ctx context.Context, broker int32, partitions []TopicPartition, paths map[TopicPartition]string, some []int, errs []error) {
@@ -141,15 +141,15 @@ func (a *Admin) moveReplicas(ctx context.Context, broker int32, partitions []Top
 		setAll(errs, some, err)
 		return
 	}
-	answers := map[TopicPartition]int16{}
+	results := map[TopicPartition]int16{}
 	for _, t := range resp.Results {
 		for _, p := range t.Partitions {
-			answers[TopicPartition{Topic: t.TopicName, Partition: p.PartitionIndex}] = p.ErrorCode
+			results[TopicPartition{Topic: t.TopicName, Partition: p.PartitionIndex}] = p.ErrorCode
 		}
 	}
 	for _, i := range some {
 		what := partitions[i].String()
-		code, ok := answers[partitions[i]]
+		code, ok := results[partitions[i]]
 		if !ok {
 			errs[i] = leftOut("move", what)
 			continue

@@ -47,15 +47,15 @@ func (a *Admin) ListOffsets(ctx context.Context, place Where, partitions ...Topi
 			places[n] = offsets.Place{TopicPartition: partitions[i], LeaderEpoch: -1, Timestamp: place.n}
 		}
 		req := offsets.ListRequest(place.isolation == 1, places...)
-		req.TimeoutMs = a.patience(ctx)
+		req.TimeoutMs = a.brokerTimeoutMs(ctx)
 		resp, err := once[*message.ListOffsetsResponse](ctx, a, broker, place.since, req)
 		if err != nil {
 			setAll(errs, some, err)
 			return
 		}
-		answers := offsets.Listed(resp)
+		results := offsets.Listed(resp)
 		for _, i := range some {
-			p, ok := answers[partitions[i]]
+			p, ok := results[partitions[i]]
 			if !ok {
 				errs[i] = leftOut("list offsets of", partitions[i].String())
 			} else if errs[i] = rowError("list offsets of", partitions[i].String(), p.ErrorCode, nil); errs[i] == nil {

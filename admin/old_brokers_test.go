@@ -81,7 +81,7 @@ func TestEachMethodTakesTheBrokersThatItsCommentNames(t *testing.T) {
 		"ListShareGroupOffsets": "4.2", "AlterShareGroupOffsets": "4.2", "DeleteShareGroupOffsets": "4.2",
 		"FindOpenTransaction": "2.8", "AbortTransaction": "2.8", "ListTransactions": "3.0", "DescribeTransactions": "3.0", "HangingTransactions": "3.0", "ListConfigResources": "4.1",
 		"DescribeQuotas": "2.6", "AlterQuotas": "2.6", "DescribeUsers": "2.7", "SetPassword": "2.7", "DeleteUsers": "2.7", "SetClientMetrics": "3.7", "DeleteClientMetrics": "3.7"}
-	asked := map[string]string{"HangingTransactions": "2.8", "SetClientMetrics": "2.3", "DeleteClientMetrics": "2.3"} // by the first request
+	requested := map[string]string{"HangingTransactions": "2.8", "SetClientMetrics": "2.3", "DeleteClientMetrics": "2.3"} // by the first request
 	p := kafka21(t, coordinated(func(r *wiretest.Request) message.Response {
 		if r.Key == wire.KeyApiVersions || r.Key == wire.KeyMetadata {
 			return nil
@@ -95,7 +95,7 @@ func TestEachMethodTakesTheBrokersThatItsCommentNames(t *testing.T) {
 		if first, later := since[m.name]; later {
 			require.ErrorIs(t, err, client.ErrUnsupportedVersion, m.name)
 			require.Contains(t, said[m.name], "from "+first, m.name)
-			if a, other := asked[m.name]; other {
+			if a, other := requested[m.name]; other {
 				first = a
 			}
 			require.ErrorContains(t, err, "hint: this needs brokers from "+first+" on", m.name)

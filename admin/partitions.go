@@ -35,7 +35,7 @@ func (a *Admin) ValidatePartitions(ctx context.Context, topics ...MorePartitions
 func (a *Admin) createPartitions(ctx context.Context, topics []MorePartitions, validateOnly bool) ([]GrownTopic, error) {
 	errs := a.rounds(ctx, len(topics), throttled, func(ctx context.Context, left []int, errs []error) {
 		req := message.NewCreatePartitionsRequest()
-		req.TimeoutMs, req.ValidateOnly = a.patience(ctx), validateOnly
+		req.TimeoutMs, req.ValidateOnly = a.brokerTimeoutMs(ctx), validateOnly
 		for _, i := range left {
 			req.Topics = append(req.Topics, topics[i].growable())
 		}
@@ -44,9 +44,9 @@ func (a *Admin) createPartitions(ctx context.Context, topics []MorePartitions, v
 			setAll(errs, left, err)
 			return
 		}
-		answers := byName(resp.Results, func(r message.CreatePartitionsTopicResult) string { return r.Name })
+		results := byName(resp.Results, func(r message.CreatePartitionsTopicResult) string { return r.Name })
 		for _, i := range left {
-			if r, ok := answers[topics[i].Topic]; ok {
+			if r, ok := results[topics[i].Topic]; ok {
 				errs[i] = rowError("create partitions of", r.Name, r.ErrorCode, r.ErrorMessage)
 			} else {
 				errs[i] = leftOut("create partitions of", topics[i].Topic)

@@ -7,7 +7,7 @@ import (
 )
 
 // deniedResources maps each authorization error to its type of resource.
-var guarded = map[errcode.Code]string{
+var deniedResources = map[errcode.Code]string{
 	errcode.TopicAuthorizationFailed:           "topic",
 	errcode.GroupAuthorizationFailed:           "group",
 	errcode.TransactionalIdAuthorizationFailed: "transactional id",
@@ -37,7 +37,7 @@ var permissions = []struct{ words, resource, needs string }{
 // permissionHint names the ACL that a denied operation needs, which brokers do not report. It is empty for other
 // errors.
 func (e *Error) permissionHint() string {
-	resource, ok := guarded[e.Code]
+	resource, ok := deniedResources[e.Code]
 	if !ok {
 		return ""
 	}

@@ -59,8 +59,8 @@ func (a *Admin) DescribeProducers(ctx context.Context, partitions ...TopicPartit
 func (a *Admin) DescribeProducersOn(ctx context.Context, broker int32, partitions ...TopicPartition) ([]PartitionProducers, error) {
 	partitions = unique(partitions)
 	rows := make([]PartitionProducers, len(partitions))
-	errs := a.rounds(ctx, len(partitions), mayChange, func(ctx context.Context, left []int, errs []error) {
-		if err := a.isThere(ctx, broker); err != nil { // the client's metadata may be old
+	errs := a.rounds(ctx, len(partitions), brokerRetriable, func(ctx context.Context, left []int, errs []error) {
+		if err := a.checkBroker(ctx, broker); err != nil { // the client's metadata may be old
 			setAll(errs, left, err)
 			return
 		}
@@ -71,11 +71,11 @@ func (a *Admin) DescribeProducersOn(ctx context.Context, broker int32, partition
 
 // brokerRetriable reports whether a request to one given broker may succeed later. NOT_LEADER_OR_FOLLOWER is final
 // there, and an unknown broker is final after unknownRounds.
-func mayChange(err error, round int) bool {
+func brokerRetriable(err error, round int) bool {
 	if absent := (*absentError)(nil); errors.As(err, &absent) {
 		return round < unknownRounds
 	}
-	return !errors.Is(err, errcode.NotLeaderOrFollower) && passing(err, round)
+	return !errors.Is(err, errcode.NotLeaderOrFollower) && transient(err, round)
 }
 
 // producersOf sends DescribeProducers to one broker.
@@ -89,14 +89,14 @@ func (a *Admin) producersOf(ctx context.Context, broker int32, partitions []Topi
 		setAll(errs, some, err)
 		return
 	}
-	answers := map[TopicPartition]message.PartitionResponse{}
+	results := map[TopicPartition]message.PartitionResponse{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			answers[TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}] = p
+			results[TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}] = p
 		}
 	}
 	for _, i := range some {
-		p, ok := answers[partitions[i]]
+		p, ok := results[partitions[i]]
 		if !ok {
 			errs[i] = leftOut("describe producers of", partitions[i].String())
 		} else if errs[i] = rowError("describe producers of", partitions[i].String(), p.ErrorCode, p.ErrorMessage); errs[i] == nil {

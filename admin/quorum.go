@@ -45,8 +45,8 @@ type Voter struct {
 func (a *Admin) DescribeQuorum(ctx context.Context) (q Quorum, err error) {
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
-	errs := a.rounds(ctx, 1, passing, func(ctx context.Context, _ []int, errs []error) {
-		resp, err := a.askForQuorum(ctx, req)
+	errs := a.rounds(ctx, 1, transient, func(ctx context.Context, _ []int, errs []error) {
+		resp, err := a.requestQuorum(ctx, req)
 		if errs[0] = err; err == nil {
 			q, errs[0] = quorumOf(resp)
 		}
@@ -56,21 +56,21 @@ func (a *Admin) DescribeQuorum(ctx context.Context) (q Quorum, err error) {
 
 // hedgeAfter is how long DescribeQuorum waits for one broker before it tries all. That broker may be partitioned from
 // the controllers, which is just when operators call this.
-const askOthersAfter = time.Second
+const hedgeAfter = time.Second
 
 // requestQuorum sends req to any broker, and to all of them if that one is slow. The first response wins.
-func (a *Admin) askForQuorum(ctx context.Context, req *message.DescribeQuorumRequest) (*message.DescribeQuorumResponse, error) {
+func (a *Admin) requestQuorum(ctx context.Context, req *message.DescribeQuorumRequest) (*message.DescribeQuorumResponse, error) {
 	type result struct {
 		resp *message.DescribeQuorumResponse
 		err  error
 	}
-	var asking sync.WaitGroup
-	defer asking.Wait()
+	var requests sync.WaitGroup
+	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	first := make(chan result, 1)
-	ask := func(to client.Target, mayFail bool) {
-		asking.Go(func() { // ends with ctx
+	send := func(to client.Target, mayFail bool) {
+		requests.Go(func() { // ends with ctx
 			if resp, err := request[*message.DescribeQuorumResponse](ctx, a, to, req); err == nil || mayFail {
 				select {
 				case first <- result{resp, err}:
@@ -79,14 +79,14 @@ func (a *Admin) askForQuorum(ctx context.Context, req *message.DescribeQuorumReq
 			}
 		})
 	}
-	ask(client.AnyBroker(), true)
-	for slow := time.After(askOthersAfter); ; {
+	send(client.AnyBroker(), true)
+	for slow := time.After(hedgeAfter); ; {
 		select {
 		case r := <-first:
 			return r.resp, r.err
 		case <-slow:
 			for _, b := range a.cl.Topology().Nodes() {
-				ask(client.Broker(b.ID), false)
+				send(client.Broker(b.ID), false)
 			}
 		}
 	}
@@ -133,7 +133,7 @@ func (a *Admin) AddVoter(ctx context.Context, v Voter) error {
 		return fmt.Errorf("add voter %d: the address %q is not HOST:PORT", v.ID, v.Addr)
 	}
 	req := message.NewAddRaftVoterRequest()
-	req.ClusterId, req.TimeoutMs, req.VoterId, req.VoterDirectoryId = nil, a.patience(ctx), v.ID, v.DirectoryID
+	req.ClusterId, req.TimeoutMs, req.VoterId, req.VoterDirectoryId = nil, a.brokerTimeoutMs(ctx), v.ID, v.DirectoryID
 	req.Listeners = []message.AddRaftVoterRequestListener{{Name: cmp.Or(v.Listener, "CONTROLLER"), Host: host, Port: uint16(port)}}
 	resp, err := request[*message.AddRaftVoterResponse](ctx, a, client.AnyBroker(), req)
 	if resp != nil {

@@ -137,17 +137,17 @@ func (a *Admin) AlterQuotas(ctx context.Context, changes ...QuotaChange) ([]Alte
 			setAll(errs, left, err)
 			return
 		}
-		answers := make(map[QuotaEntity]error)
+		results := make(map[QuotaEntity]error)
 		for _, r := range resp.Entries {
 			var e QuotaEntity
 			for _, p := range r.Entity {
 				e.set(p.EntityType, p.EntityName)
 			}
-			answers[e] = rowError("alter quotas of", e.String(), r.ErrorCode, r.ErrorMessage)
+			results[e] = rowError("alter quotas of", e.String(), r.ErrorCode, r.ErrorMessage)
 		}
 		for _, i := range left {
 			var known bool
-			if errs[i], known = answers[changes[i].Entity]; !known {
+			if errs[i], known = results[changes[i].Entity]; !known {
 				errs[i] = leftOut("alter quotas of", changes[i].Entity.String())
 			}
 		}

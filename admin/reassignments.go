@@ -28,7 +28,7 @@ func (a *Admin) CancelReassignments(ctx context.Context, partitions ...TopicPart
 func (a *Admin) reassign(ctx context.Context, op string, partitions []TopicPartition, replicas func(TopicPartition) []int32) ([]ChangedPartition, error) {
 	return changePartitions(ctx, op, partitions, func(topics []topicPartitions, note noteChange) error {
 		req := message.NewAlterPartitionReassignmentsRequest()
-		req.TimeoutMs = a.patience(ctx)
+		req.TimeoutMs = a.brokerTimeoutMs(ctx)
 		for _, t := range topics {
 			one := message.ReassignableTopic{Name: t.name}
 			for _, p := range t.partitions {
@@ -59,7 +59,7 @@ type Reassignment struct {
 
 // ListReassignments returns the partitions that are moving, sorted by topic and partition. It needs brokers from 2.4 on.
 func (a *Admin) ListReassignments(ctx context.Context) ([]Reassignment, error) {
-	req := &message.ListPartitionReassignmentsRequest{TimeoutMs: a.patience(ctx)}
+	req := &message.ListPartitionReassignmentsRequest{TimeoutMs: a.brokerTimeoutMs(ctx)}
 	resp, err := request[*message.ListPartitionReassignmentsResponse](ctx, a, client.Controller(), req)
 	if err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (a *Admin) DeleteRecords(ctx context.Context, before map[TopicPartition]int
 	}
 	errs := a.atLeaders(ctx, "delete records of", partitions, func(ctx context.Context, broker int32, some []int, errs []error) {
 		req := message.NewDeleteRecordsRequest()
-		req.TimeoutMs = a.patience(ctx)
+		req.TimeoutMs = a.brokerTimeoutMs(ctx)
 		for _, i := range some { // sorted, so the partitions of a topic follow each other
 			tp := partitions[i]
 			if n := len(req.Topics); n == 0 || req.Topics[n-1].Name != tp.Topic {
@@ -56,14 +56,14 @@ func (a *Admin) DeleteRecords(ctx context.Context, before map[TopicPartition]int
 			setAll(errs, some, err)
 			return
 		}
-		answers := map[TopicPartition]message.DeleteRecordsPartitionResult{}
+		results := map[TopicPartition]message.DeleteRecordsPartitionResult{}
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
-				answers[TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}] = p
+				results[TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}] = p
 			}
 		}
 		for _, i := range some {
-			p, ok := answers[partitions[i]]
+			p, ok := results[partitions[i]]
 			hint := ""
 			if errcode.Code(p.ErrorCode) == errcode.OffsetOutOfRange {
 				hint = fmt.Sprintf("the partition does not have offset %d: use ListOffsets to see its first and last one", before[partitions[i]])

@@ -48,17 +48,17 @@ func (a *Admin) RemoveMembers(ctx context.Context, group, reason string, members
 	if len(members) == 0 {
 		return nil, outcome(ctx, nil) // a request without members would be an error of its own
 	}
-	said := "member was removed by an admin"
+	fullReason := "member was removed by an admin"
 	if reason != "" {
-		said += ": " + reason
+		fullReason += ": " + reason
 	}
-	if r := []rune(said); len(r) > reasonLimit {
-		said = string(r[:reasonLimit])
+	if r := []rune(fullReason); len(r) > reasonLimit {
+		fullReason = string(r[:reasonLimit])
 	}
 	req := message.NewLeaveGroupRequest()
 	req.GroupId = group
 	for _, m := range members {
-		id := message.MemberIdentity{MemberId: m.ID, Reason: &said}
+		id := message.MemberIdentity{MemberId: m.ID, Reason: &fullReason}
 		if m.InstanceID != "" {
 			id.GroupInstanceId = new(m.InstanceID)
 		}
@@ -78,9 +78,9 @@ func (a *Admin) RemoveMembers(ctx context.Context, group, reason string, members
 }
 
 // removedError returns the error of one member from a LeaveGroup response.
-func removedError(group string, m MemberIdentity, answers []message.MemberResponse) error {
+func removedError(group string, m MemberIdentity, results []message.MemberResponse) error {
 	const op = "remove from group"
-	for _, r := range answers {
+	for _, r := range results {
 		if m.InstanceID != "" && text(r.GroupInstanceId) == m.InstanceID || m.InstanceID == "" && r.MemberId == m.ID {
 			hint := ""
 			if c := errcode.Code(r.ErrorCode); c == errcode.UnknownMemberId || c == errcode.FencedInstanceId {

@@ -87,7 +87,7 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 		return plan, fmt.Errorf("reset offsets of group %s: no place is given: use Earliest, Latest, At(t) or another", group)
 	}
 	stable := to.kind == fromCommitted // other targets do not depend on the committed offset
-	kind, active := a.inactive(ctx, group)
+	kind, active := a.checkInactive(ctx, group)
 	if errors.Is(active, client.ErrTimeout) { // the next request would time out too
 		return plan, active
 	}
@@ -134,13 +134,13 @@ func (a *Admin) findOffsets(ctx context.Context, plan *ResetPlan) {
 		}
 		if r.Err == nil {
 			r.Start, r.End = starts[i].Offset, ends[i].Offset
-			r.place(plan.To, wanted[i].Offset)
+			r.chooseOffset(plan.To, wanted[i].Offset)
 		}
 	}
 }
 
 // chooseOffset sets the row's new offset, clamped to the partition. listed is the result of ListOffsets for to.
-func (r *ResetRow) place(to Where, listed int64) {
+func (r *ResetRow) chooseOffset(to Where, listed int64) {
 	switch {
 	case to.kind == atOffset:
 		r.Offset = to.n

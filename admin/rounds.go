@@ -18,7 +18,7 @@ import (
 //
 // It stops when no row is left, ctx ends or default.api.timeout.ms has passed, and returns the last error of each row.
 // If ctx has already ended, nothing is sent.
-func (a *Admin) rounds(ctx context.Context, n int, passes func(err error, round int) bool, ask func(ctx context.Context, left []int, errs []error)) []error {
+func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, round int) bool, send func(ctx context.Context, left []int, errs []error)) []error {
 	cfg := a.cl.Config()
 	ctx, done := a.untilClosed(ctx)
 	defer done()
@@ -36,10 +36,10 @@ func (a *Admin) rounds(ctx context.Context, n int, passes func(err error, round 
 	}
 	for round := 1; len(left) > 0; round++ {
 		before := slices.Clone(errs)
-		ask(ctx, left, errs)
+		send(ctx, left, errs)
 		over := ctx.Err() != nil
 		left = slices.DeleteFunc(left, func(i int) bool {
-			return errs[i] == nil || !passes(errs[i], round) && !(over && errors.Is(errs[i], context.Cause(ctx)))
+			return errs[i] == nil || !retriable(errs[i], round) && !(over && errors.Is(errs[i], context.Cause(ctx)))
 		})
 		if len(left) == 0 {
 			break
@@ -93,7 +93,7 @@ func throttled(err error, _ int) bool {
 const unknownRounds = 4
 
 // transient reports whether a request to a leader or a coordinator may succeed later.
-func passing(err error, round int) bool {
+func transient(err error, round int) bool {
 	if errors.Is(err, errcode.UnknownTopicOrPartition) && round >= unknownRounds || errors.Is(err, errAssignment) {
 		return false
 	}

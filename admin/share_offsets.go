@@ -55,11 +55,11 @@ func (a *Admin) ListShareGroupOffsets(ctx context.Context, group string, partiti
 // shareOffsets sends one DescribeShareGroupOffsets request.
 func (a *Admin) shareOffsets(ctx context.Context, broker int32, group string, partitions []TopicPartition) (map[TopicPartition]ShareGroupOffset, error) {
 	const op = "list offsets of share group"
-	asked := message.DescribeShareGroupOffsetsRequestGroup{GroupId: group}
+	wanted := message.DescribeShareGroupOffsetsRequestGroup{GroupId: group}
 	for _, t := range byTopic(partitions) {
-		asked.Topics = append(asked.Topics, message.DescribeShareGroupOffsetsRequestTopic{TopicName: t.name, Partitions: t.partitions})
+		wanted.Topics = append(wanted.Topics, message.DescribeShareGroupOffsetsRequestTopic{TopicName: t.name, Partitions: t.partitions})
 	}
-	resp, err := once[*message.DescribeShareGroupOffsetsResponse](ctx, a, broker, 0, &message.DescribeShareGroupOffsetsRequest{Groups: []message.DescribeShareGroupOffsetsRequestGroup{asked}})
+	resp, err := once[*message.DescribeShareGroupOffsetsResponse](ctx, a, broker, 0, &message.DescribeShareGroupOffsetsRequest{Groups: []message.DescribeShareGroupOffsetsRequestGroup{wanted}})
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (a *Admin) listShareStarts(ctx context.Context, group string, _ bool, parti
 func (a *Admin) AlterShareGroupOffsets(ctx context.Context, group string, starts map[TopicPartition]int64) ([]AlteredOffset, error) {
 	const op = "alter offsets of share group"
 	partitions := slices.SortedFunc(maps.Keys(starts), comparePartitions)
-	errs := a.rounds(ctx, len(partitions), passing, func(ctx context.Context, left []int, errs []error) {
+	errs := a.rounds(ctx, len(partitions), transient, func(ctx context.Context, left []int, errs []error) {
 		req := &message.AlterShareGroupOffsetsRequest{GroupId: group}
 		for _, t := range byTopic(at(partitions, left)) {
 			topic := message.AlterShareGroupOffsetsRequestTopic{TopicName: t.name}

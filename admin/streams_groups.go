@@ -51,9 +51,9 @@ func (a *Admin) describeStreamsGroups(ctx context.Context, broker int32, ids []s
 		setAll(errs, some, err)
 		return
 	}
-	answers := byName(resp.Groups, func(g message.StreamsGroupDescribeResponseDescribedGroup) string { return g.GroupId })
+	results := byName(resp.Groups, func(g message.StreamsGroupDescribeResponseDescribedGroup) string { return g.GroupId })
 	for _, i := range some {
-		g, ok := answers[ids[i]]
+		g, ok := results[ids[i]]
 		if code := errcode.Code(g.ErrorCode); !ok || code == errcode.GroupIdNotFound || code == errcode.UnsupportedVersion {
 			continue // keep the earlier GROUP_ID_NOT_FOUND
 		}

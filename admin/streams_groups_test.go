@@ -16,7 +16,7 @@ import (
 )
 
 // streamsHeartbeat sends one heartbeat of a member of a streams group.
-func streamsBeat(t *testing.T, a *admin.Admin, req *message.StreamsGroupHeartbeatRequest) *message.StreamsGroupHeartbeatResponse {
+func streamsHeartbeat(t *testing.T, a *admin.Admin, req *message.StreamsGroupHeartbeatRequest) *message.StreamsGroupHeartbeatResponse {
 	t.Helper()
 	done := make(chan seam.Reply, 1)
 	seam.Issue(a.Client(), 1, seam.Metadata, &seam.Call{Key: req.Key(), Append: req.AppendTo, Timeout: time.Minute, Done: func(r seam.Reply) { done <- r }})
@@ -42,11 +42,11 @@ func TestStreamsGroupsAreAdministered(t *testing.T) {
 		req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []message.StreamsGroupHeartbeatRequestTaskIds{}, []message.StreamsGroupHeartbeatRequestTaskIds{}, []message.StreamsGroupHeartbeatRequestTaskIds{}
 		req.Topology = &message.StreamsGroupHeartbeatRequestTopology{Subtopologies: []message.StreamsGroupHeartbeatRequestSubtopology{{SubtopologyId: "0",
 			SourceTopics: []string{"orders"}, StateChangelogTopics: []message.StreamsGroupHeartbeatRequestTopicInfo{{Name: "words-log"}}}}}
-		epoch := streamsBeat(t, a, req).MemberEpoch
+		epoch := streamsHeartbeat(t, a, req).MemberEpoch
 		time.Sleep(5 * time.Second) // the changelog is made
-		beat := message.NewStreamsGroupHeartbeatRequest()
-		beat.GroupId, beat.MemberId, beat.MemberEpoch = "words", "m", epoch
-		streamsBeat(t, a, beat)
+		heartbeat := message.NewStreamsGroupHeartbeatRequest()
+		heartbeat.GroupId, heartbeat.MemberId, heartbeat.MemberEpoch = "words", "m", epoch
+		streamsHeartbeat(t, a, heartbeat)
 
 		rows, err := a.DescribeGroups(t.Context(), "words")
 		require.NoError(t, err)

@@ -51,7 +51,7 @@ func (a *Admin) createTopics(ctx context.Context, topics []NewTopic, validateOnl
 	}
 	errs := a.rounds(ctx, len(topics), throttled, func(ctx context.Context, left []int, errs []error) {
 		req := message.NewCreateTopicsRequest()
-		req.TimeoutMs, req.ValidateOnly = a.patience(ctx), validateOnly
+		req.TimeoutMs, req.ValidateOnly = a.brokerTimeoutMs(ctx), validateOnly
 		for _, i := range left {
 			req.Topics = append(req.Topics, topics[i].creatable())
 		}
@@ -60,9 +60,9 @@ func (a *Admin) createTopics(ctx context.Context, topics []NewTopic, validateOnl
 			setAll(errs, left, err)
 			return
 		}
-		answers := byName(resp.Topics, func(t message.CreatableTopicResult) string { return t.Name })
+		results := byName(resp.Topics, func(t message.CreatableTopicResult) string { return t.Name })
 		for _, i := range left {
-			if t, ok := answers[topics[i].Name]; ok {
+			if t, ok := results[topics[i].Name]; ok {
 				rows[i], errs[i] = createdTopic(t), rowError("create topic", t.Name, t.ErrorCode, t.ErrorMessage)
 			} else {
 				errs[i] = leftOut("create topic", topics[i].Name)
@@ -120,7 +120,7 @@ func (a *Admin) DeleteTopics(ctx context.Context, names ...string) ([]DeletedTop
 	}
 	errs := a.rounds(ctx, len(names), throttled, func(ctx context.Context, left []int, errs []error) {
 		req := message.NewDeleteTopicsRequest()
-		req.TimeoutMs = a.patience(ctx)
+		req.TimeoutMs = a.brokerTimeoutMs(ctx)
 		for _, i := range left {
 			req.Topics = append(req.Topics, message.DeleteTopicState{Name: new(names[i])})
 			req.TopicNames = append(req.TopicNames, names[i])
@@ -130,9 +130,9 @@ func (a *Admin) DeleteTopics(ctx context.Context, names ...string) ([]DeletedTop
 			setAll(errs, left, err)
 			return
 		}
-		answers := byName(resp.Responses, func(t message.DeletableTopicResult) string { return text(t.Name) })
+		results := byName(resp.Responses, func(t message.DeletableTopicResult) string { return text(t.Name) })
 		for _, i := range left {
-			if t, ok := answers[names[i]]; ok {
+			if t, ok := results[names[i]]; ok {
 				rows[i].ID, errs[i] = t.TopicId, rowError("delete topic", names[i], t.ErrorCode, t.ErrorMessage)
 			} else {
 				errs[i] = leftOut("delete topic", names[i])

@@ -150,7 +150,7 @@ func TestPartitionsGrowAndNeverShrink(t *testing.T) {
 // Rows that the controller mutation quota throttles are retried, without those that succeeded (KIP-599).
 func TestThrottledRowsAreAskedForAgain(t *testing.T) {
 	var mu sync.Mutex
-	asked := [][]string{}
+	requested := [][]string{}
 	p := peer(t, 1, func(r *wiretest.Request) message.Response {
 		req, ok := r.Body.(*message.CreateTopicsRequest)
 		if !ok {
@@ -166,7 +166,7 @@ func TestThrottledRowsAreAskedForAgain(t *testing.T) {
 			resp.Topics = append([]message.CreatableTopicResult{row}, resp.Topics...)
 		}
 		mu.Lock()
-		asked = append(asked, list)
+		requested = append(requested, list)
 		mu.Unlock()
 		return resp
 	})
@@ -174,7 +174,7 @@ func TestThrottledRowsAreAskedForAgain(t *testing.T) {
 	require.NoError(t, err)
 	mu.Lock()
 	defer mu.Unlock()
-	require.Equal(t, [][]string{{"a", "b", "c"}, {"b", "c"}, {"c"}}, asked)
+	require.Equal(t, [][]string{{"a", "b", "c"}, {"b", "c"}, {"c"}}, requested)
 	require.Equal(t, "c", rows[2].Name)
 	require.Equal(t, 1, rows[2].Partitions)
 }
@@ -202,9 +202,9 @@ func TestControllerIsFollowed(t *testing.T) {
 	})
 	_, err := adminOf(t, p).DeleteTopics(t.Context(), "a")
 	require.NoError(t, err)
-	asked := p.Requests(wire.KeyDeleteTopics)
-	require.Equal(t, int32(1), asked[0].Broker)
-	require.Equal(t, int32(2), asked[len(asked)-1].Broker)
+	requested := p.Requests(wire.KeyDeleteTopics)
+	require.Equal(t, int32(1), requested[0].Broker)
+	require.Equal(t, int32(2), requested[len(requested)-1].Broker)
 }
 
 func TestLostAnswersAndDroppedConnectionsAreTriedAgain(t *testing.T) {
@@ -229,11 +229,11 @@ func TestLostAnswersAndDroppedConnectionsAreTriedAgain(t *testing.T) {
 
 func TestTopicIsAwaitedUntilItHasLeaders(t *testing.T) {
 	var p *wiretest.Peer
-	var asked atomic.Int32 // by the Admin; the client itself requests no topic
+	var requested atomic.Int32 // by the Admin; the client itself requests no topic
 	p = peer(t, 1, func(r *wiretest.Request) message.Response {
 		if req, ok := r.Body.(*message.MetadataRequest); ok && len(req.Topics) > 0 {
 			require.False(t, req.AllowAutoTopicCreation, "waiting for a topic does not create it")
-			switch asked.Add(1) {
+			switch requested.Add(1) {
 			case 2:
 				p.SetTopic("late", 0, 1, -1)
 			case 4:
@@ -243,7 +243,7 @@ func TestTopicIsAwaitedUntilItHasLeaders(t *testing.T) {
 		return nil
 	})
 	require.NoError(t, adminOf(t, p).AwaitTopic(t.Context(), "late"))
-	require.EqualValues(t, 4, asked.Load())
+	require.EqualValues(t, 4, requested.Load())
 }
 
 // What waits says what it was waiting for when ctx or default.api.timeout.ms ends it.

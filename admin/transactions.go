@@ -135,9 +135,9 @@ func (a *Admin) DescribeTransactions(ctx context.Context, ids ...string) ([]Tran
 			setAll(errs, some, err)
 			return
 		}
-		answers := byName(resp.TransactionStates, func(t message.DescribeTransactionsResponseTransactionState) string { return t.TransactionalId })
+		results := byName(resp.TransactionStates, func(t message.DescribeTransactionsResponseTransactionState) string { return t.TransactionalId })
 		for _, i := range some {
-			t, ok := answers[ids[i]]
+			t, ok := results[ids[i]]
 			if !ok {
 				errs[i] = leftOut("describe transaction", ids[i])
 			} else if errs[i] = rowError("describe transaction", ids[i], t.ErrorCode, nil); errs[i] == nil {

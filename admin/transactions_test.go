@@ -110,7 +110,7 @@ func TestTransactionsAreDescribedWhereTheirCoordinatorsAre(t *testing.T) {
 
 // While the open transaction is being aborted, the coordinator returns CONCURRENT_TRANSACTIONS.
 func TestFencingWaitsForTheAbort(t *testing.T) {
-	var asked atomic.Int32
+	var requested atomic.Int32
 	p := peer(t, 1, coordinated(func(r *wiretest.Request) message.Response {
 		req, ok := r.Body.(*message.InitProducerIdRequest)
 		if !ok {
@@ -122,7 +122,7 @@ func TestFencingWaitsForTheAbort(t *testing.T) {
 		switch {
 		case *req.TransactionalId == "secret":
 			resp.ErrorCode = int16(errcode.TransactionalIdAuthorizationFailed)
-		case asked.Add(1) < 3:
+		case requested.Add(1) < 3:
 			resp.ErrorCode = int16(errcode.ConcurrentTransactions)
 		default:
 			resp.ProducerId, resp.ProducerEpoch = 7, 4
@@ -132,7 +132,7 @@ func TestFencingWaitsForTheAbort(t *testing.T) {
 	rows, err := adminOf(t, p, client.RequestTimeout(5*time.Second)).FenceProducers(t.Context(), "t", "secret")
 	require.ErrorIs(t, err, errcode.TransactionalIdAuthorizationFailed)
 	require.Equal(t, admin.FencedProducer{ID: "t", ProducerID: 7, ProducerEpoch: 4}, rows[0])
-	require.EqualValues(t, 3, asked.Load())
+	require.EqualValues(t, 3, requested.Load())
 }
 
 // Nothing is created for an id that does not exist.

@@ -14,7 +14,7 @@ import (
 // each type drops such a field if that is harmless, and fails if the broker would then do something else.
 
 // firstRelease has the first Kafka release that supports an API, or a version of it. It lists only those after 2.1.
-var takes = map[wire.Key]map[int16]string{
+var firstRelease = map[wire.Key]map[int16]string{
 	wire.KeyIncrementalAlterConfigs: {0: "2.3"}, wire.KeyOffsetDelete: {0: "2.4"}, wire.KeyDescribeProducers: {0: "2.8"}, wire.KeyWriteTxnMarkers: {0: "2.8"},
 	wire.KeyListTransactions: {0: "3.0"}, wire.KeyDescribeTransactions: {0: "3.0"}, wire.KeyListConfigResources: {0: "4.1"},
 	wire.KeyDescribeClientQuotas: {0: "2.6"}, wire.KeyAlterClientQuotas: {0: "2.6"},
@@ -29,7 +29,7 @@ var takes = map[wire.Key]map[int16]string{
 // accepts.
 func tooOld(err error, key wire.Key, least int16) error {
 	var op *client.OpError
-	if from := takes[key][least]; from != "" && unsupported(err) && errors.As(err, &op) && op.Hint == "" {
+	if from := firstRelease[key][least]; from != "" && unsupported(err) && errors.As(err, &op) && op.Hint == "" {
 		op.Hint = "this needs brokers from " + from + " on"
 	}
 	return err
