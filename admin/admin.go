@@ -66,7 +66,7 @@ func request[R message.Response](ctx context.Context, a *Admin, to client.Target
 	resp, err := a.cl.Request(ctx, to, req)
 	r, ok := resp.(R)
 	if err == nil && !ok {
-		err = fmt.Errorf("%v: the client answered with %T", req.Key(), resp)
+		err = fmt.Errorf("%v: the client returned %T", req.Key(), resp)
 	}
 	return r, tooOld(err, req.Key(), 0)
 }
@@ -133,5 +133,5 @@ func clamp16(n int) int16 { return int16(min(max(n, math.MinInt16), math.MaxInt1
 
 // leftOut returns the error of a row that is missing from the broker's response.
 func leftOut(op, what string) error {
-	return &Error{Op: op, What: what, Code: errcode.UnknownServerError, Message: "the broker did not answer for it"}
+	return &Error{Op: op, What: what, Code: errcode.UnknownServerError, Message: "the broker's response does not mention it"}
 }

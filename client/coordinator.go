@@ -154,7 +154,7 @@ func (c *Client) coordinatorsOnce(ctx context.Context, kind CoordinatorKind, key
 	}
 	for _, key := range keys {
 		if _, ok := nodes[key]; !ok && errs[key] == nil {
-			errs[key] = fmt.Errorf("%w: the answer does not name %q", errcode.CoordinatorNotAvailable, key)
+			errs[key] = fmt.Errorf("%w: the response does not name %q", errcode.CoordinatorNotAvailable, key)
 		}
 	}
 	return nodes, errs, nil

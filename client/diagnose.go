@@ -127,7 +127,7 @@ func (c *conn) requestBrokers() (*message.MetadataResponse, error) {
 		return nil, err
 	}
 	if corr := int32(binary.BigEndian.Uint32(response)); corr != c.nextCorr {
-		return nil, fmt.Errorf("%w: an answer to request %d, the request was %d", ErrProtocol, corr, c.nextCorr)
+		return nil, fmt.Errorf("%w: a response to request %d, the request was %d", ErrProtocol, corr, c.nextCorr)
 	}
 	body, err := stripHeader(response, wire.KeyMetadata, version)
 	if err != nil {

@@ -45,7 +45,7 @@ func (c *Client) addrOf(broker int32) (string, error) {
 		if i := int(-1 - broker); i < len(c.cfg.Seeds) {
 			return c.cfg.Seeds[i], nil
 		}
-		return "", fmt.Errorf("%w: no such seed", ErrUnknownBroker)
+		return "", fmt.Errorf("%w: no such bootstrap server", ErrUnknownBroker)
 	}
 	n, ok := c.Topology().Brokers[broker]
 	if !ok {
@@ -328,7 +328,7 @@ func (c *conn) exchange(frame []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	if n > maxHandshakeBytes {
-		return nil, fmt.Errorf("%w: an answer of %d bytes before the login, allowed are %d", ErrProtocol, n, maxHandshakeBytes)
+		return nil, fmt.Errorf("%w: a response of %d bytes before authentication, the limit is %d", ErrProtocol, n, maxHandshakeBytes)
 	}
 	c.l.c.traffic.bytesIn.Add(int64(4 + n))
 	return c.readFrame(n)

@@ -20,7 +20,7 @@ var (
 	// ErrClosed means that the client is closed.
 	ErrClosed = errors.New("kafka client is closed")
 	// ErrTimeout means that something took longer than its limit. The text names the limit, such as request.timeout.ms.
-	ErrTimeout = errors.New("no answer in time")
+	ErrTimeout = errors.New("no response in time")
 	// ErrDisconnected means that a connection closed before the response arrived.
 	ErrDisconnected = errors.New("connection ended")
 	// ErrQueueFull means that Config.MaxQueued requests wait for one connection already.

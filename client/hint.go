@@ -43,7 +43,7 @@ func strangerHint(f *machine.FrameError) string {
 		return "this port speaks SSH, not Kafka: check host and port"
 	}
 	if f.Length >= 4 {
-		return "either this port does not speak Kafka, or the answer is really that large: then raise Config.MaxResponseBytes"
+		return "either this port does not speak Kafka, or the response is really that large: then raise Config.MaxResponseBytes"
 	}
 	return "this port does not speak Kafka: check host and port"
 }
@@ -92,7 +92,7 @@ func (c *Client) dialHint(ctx context.Context, e *dialError, broker int32) strin
 	case errors.Is(e.err, ErrTimeout), errors.Is(e.err, os.ErrDeadlineExceeded):
 		return timeoutHint(e.stage) + advertised(broker)
 	case errors.Is(e.err, errcode.RebootstrapRequired):
-		return "the broker at that address is not the one metadata named; the client starts over from its seeds"
+		return "the broker at that address is not the one metadata named; the client starts over from its bootstrap servers"
 	}
 	return ""
 }
@@ -126,11 +126,11 @@ func advertised(broker int32) string {
 func timeoutHint(stage string) string {
 	switch stage {
 	case "connect":
-		return "the host does not answer: a firewall, a wrong address, or a machine that is down"
+		return "the host does not respond: a firewall, a wrong address, or a machine that is down"
 	case "TLS handshake":
-		return "the port took the connection but does not answer TLS: a plaintext Kafka port does that; use security.protocol=PLAINTEXT or SASL_PLAINTEXT, or the broker's TLS port"
+		return "the port took the connection but does not speak TLS: a plaintext Kafka port does that; use security.protocol=PLAINTEXT or SASL_PLAINTEXT, or the broker's TLS port"
 	}
-	return "the port took the connection but does not answer as Kafka does: a stopped broker, a proxy without a broker, or another protocol"
+	return "the port took the connection but does not respond as Kafka does: a stopped broker, a proxy without a broker, or another protocol"
 }
 
 // detectHTTP checks whether the port is an HTTP server, if the first response is slow. Such a server waits for a

@@ -21,7 +21,7 @@ func (c *Client) tlsHint(err error, now time.Time) string {
 	case refused:
 		return c.refusedHint(err.Error(), now)
 	case errors.As(err, &record), hangUp(err):
-		return "this port does not answer TLS: it is probably a plaintext port (security.protocol=PLAINTEXT or SASL_PLAINTEXT), or the broker wants a client certificate (ssl.keystore.*)"
+		return "this port does not speak TLS: it is probably a plaintext port (security.protocol=PLAINTEXT or SASL_PLAINTEXT), or the broker wants a client certificate (ssl.keystore.*)"
 	case errors.As(err, &host):
 		return fmt.Sprintf("the broker's certificate is for other names: %s is for %s; connect by one of them (bootstrap.servers), or set tls.Config.ServerName", subject(host.Certificate), namesOf(host.Certificate))
 	case errors.As(err, &authority):

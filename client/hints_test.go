@@ -195,7 +195,7 @@ func TestTLSClientAtPlaintextPortSaysSo(t *testing.T) {
 	peer := wiretest.NewCluster(1, nil)
 	t.Cleanup(peer.Close)
 	err := failure(t, "broker-1:9092", client.Cluster(peer), client.TLS(nil))
-	require.ErrorContains(t, err, "does not answer TLS")
+	require.ErrorContains(t, err, "does not speak TLS")
 	require.ErrorContains(t, err, "plaintext")
 }
 

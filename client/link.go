@@ -180,7 +180,7 @@ func (l *link) expireQueued(now time.Time) time.Time {
 	lastErr := l.lastErr
 	l.mu.Unlock()
 	for _, call := range late {
-		err := fmt.Errorf("%w: it was not sent, because there was no connection or the broker had asked to wait", ErrTimeout)
+		err := fmt.Errorf("%w: it was not sent, because there was no connection or the broker was throttling the client", ErrTimeout)
 		var hint string
 		if lastErr != nil {
 			err = fmt.Errorf("%w; the last attempt to connect said: %w", err, lastErr)

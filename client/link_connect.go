@@ -129,7 +129,7 @@ func (l *link) dialEnded(d dialed, began time.Time) *conn {
 }
 
 // errStillConnecting stands in the warning about a slow dial.
-var errStillConnecting = fmt.Errorf("%w: no answer yet", ErrTimeout)
+var errStillConnecting = fmt.Errorf("%w: still connecting", ErrTimeout)
 
 func (l *link) cannotConnect(began time.Time, err error, hint string) {
 	id := l.id()

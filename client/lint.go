@@ -15,7 +15,7 @@ func (c *Config) Lint() []string {
 		}
 	}
 	if c.Security.UsesTLS() && (c.TLS != nil && c.TLS.InsecureSkipVerify && c.TLS.VerifyConnection == nil || c.TLS == nil && c.SSL.SkipHostCheck) {
-		out = append(out, "the broker's certificate is not checked against its host name: whoever holds any trusted certificate can pose as the broker")
+		out = append(out, "the broker's certificate is not checked against its host name: anyone with a trusted certificate can pose as the broker")
 	}
 	out = append(out, c.lintCertificates(time.Now())...)
 	if c.MaxIdle > 10*time.Minute {
@@ -28,7 +28,7 @@ func (c *Config) Lint() []string {
 		out = append(out, fmt.Sprintf("metadata.max.age.ms is %s: that many requests are a load for the brokers", c.MetadataMaxAge))
 	}
 	if len(c.Seeds) == 1 && !strings.HasPrefix(c.Seeds[0], "127.") && !strings.HasPrefix(c.Seeds[0], "localhost") && !c.Rebootstrap {
-		out = append(out, "there is one seed and rebootstrap is off: the client cannot start while that broker is down")
+		out = append(out, "there is one bootstrap server and rebootstrap is off: the client cannot start while that broker is down")
 	}
 	return out
 }

@@ -186,7 +186,7 @@ func TestHostileAnswersToLogins(t *testing.T) {
 		{nil, "SCRAM-SHA-512: no [2J login xxx"},
 		{[]string{text}, "it offers no [2J login xxx"},
 		{slices.Repeat([]string{"x"}, 100_000), "it offers x, x"},
-		{slices.Repeat([]string{strings.Repeat("x", 30_000)}, 100), "bytes before the login"},
+		{slices.Repeat([]string{strings.Repeat("x", 30_000)}, 100), "bytes before authentication"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			_, cl := start(t, 1, func(r *wiretest.Request) message.Response {

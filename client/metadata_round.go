@@ -31,7 +31,7 @@ func (m *metadata) begin(now time.Time) *round {
 	c := m.c
 	startOver := m.refresh.StartOver(now)
 	if startOver {
-		c.log.Info("kafka: no metadata for metadata.recovery.rebootstrap.trigger.ms, starting over from the seeds", "seeds", c.cfg.Seeds)
+		c.log.Info("kafka: no metadata for metadata.recovery.rebootstrap.trigger.ms, starting over from the bootstrap servers", "seeds", c.cfg.Seeds)
 	}
 	r := &round{began: now}
 	if !m.refresh.Wanted() {
@@ -220,7 +220,7 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 	}
 	if len(resp.Brokers) == 0 {
 		// A broker that has just started knows no broker, not even itself.
-		return nil, m.failure(broker, fmt.Errorf("%w: the answer names no broker at all", ErrUnknownBroker), "the broker is starting and does not know the cluster yet")
+		return nil, m.failure(broker, fmt.Errorf("%w: the response lists no brokers", ErrUnknownBroker), "the broker is starting and does not know the cluster yet")
 	}
 	if err := m.checkCluster(broker, resp.ClusterId); err != nil {
 		return nil, err

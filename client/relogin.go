@@ -74,7 +74,7 @@ func (r *relogin) deliver(frame []byte) error {
 	case r.frames <- frame:
 		return nil
 	default:
-		return fmt.Errorf("%w: the broker answers more than was asked during a login", ErrProtocol)
+		return fmt.Errorf("%w: the broker sent an unexpected response during re-authentication", ErrProtocol)
 	}
 }
 

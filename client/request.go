@@ -200,7 +200,7 @@ func (c *Client) brokerByID(ctx context.Context, id int32) (int32, error) {
 	top, err := c.awaitMetadata(ctx, func(t *Topology) bool {
 		_, ok := t.Brokers[id]
 		return ok || !t.At.Equal(before.At)
-	}, "no broker has answered")
+	}, "no broker has responded")
 	if err != nil {
 		return -1, err
 	}
@@ -238,7 +238,7 @@ func (c *Client) leader(ctx context.Context, to Target) (int32, error) {
 // It never chooses a bootstrap server. The first Metadata response renames or closes that link, so a later call with
 // its id would open a second connection.
 func (c *Client) anyBroker(ctx context.Context) (int32, error) {
-	top, err := c.awaitMetadata(ctx, func(t *Topology) bool { return !t.At.IsZero() }, "no broker has answered")
+	top, err := c.awaitMetadata(ctx, func(t *Topology) bool { return !t.At.IsZero() }, "no broker has responded")
 	if err != nil {
 		return -1, err
 	}

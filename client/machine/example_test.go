@@ -40,5 +40,5 @@ func ExampleFrameLength() {
 	fmt.Println(err)
 	// Output:
 	// 256 <nil>
-	// an HTTP answer came instead of a Kafka answer (read as length 1213486160)
+	// an HTTP response came instead of a Kafka response (read as length 1213486160)
 }

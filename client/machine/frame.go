@@ -28,18 +28,18 @@ type FrameError struct {
 func (e *FrameError) Error() string {
 	switch e.Stranger {
 	case TLSAlert:
-		return fmt.Sprintf("a TLS alert came instead of a Kafka answer (read as length %d)", e.Length)
+		return fmt.Sprintf("a TLS alert came instead of a Kafka response (read as length %d)", e.Length)
 	case TLSHandshake:
-		return fmt.Sprintf("a TLS handshake came instead of a Kafka answer (read as length %d)", e.Length)
+		return fmt.Sprintf("a TLS handshake came instead of a Kafka response (read as length %d)", e.Length)
 	case HTTP:
-		return fmt.Sprintf("an HTTP answer came instead of a Kafka answer (read as length %d)", e.Length)
+		return fmt.Sprintf("an HTTP response came instead of a Kafka response (read as length %d)", e.Length)
 	case SSH:
-		return fmt.Sprintf("an SSH greeting came instead of a Kafka answer (read as length %d)", e.Length)
+		return fmt.Sprintf("an SSH greeting came instead of a Kafka response (read as length %d)", e.Length)
 	}
 	if e.Length < 4 {
-		return fmt.Sprintf("answer announces %d bytes, the least possible is 4", e.Length)
+		return fmt.Sprintf("response announces %d bytes, the least possible is 4", e.Length)
 	}
-	return fmt.Sprintf("answer announces %d bytes, the limit is %d (Config.MaxResponseBytes)", e.Length, e.Limit)
+	return fmt.Sprintf("response announces %d bytes, the limit is %d (Config.MaxResponseBytes)", e.Length, e.Limit)
 }
 
 // FrameLength decodes the four-byte length prefix of a frame. It checks for other protocols first, so that a limit

@@ -143,7 +143,7 @@ func (h *Handshake) sendVersions() HandshakeEffects {
 // Received handles the response to the last Send. frame excludes the length prefix.
 func (h *Handshake) Received(frame []byte) HandshakeEffects {
 	if len(frame) < 4 {
-		return h.fail("answer of %d bytes during the handshake, the least possible is 4", len(frame))
+		return h.fail("response of %d bytes during the handshake, the least possible is 4", len(frame))
 	}
 	if got := int32(binary.BigEndian.Uint32(frame)); got != h.pending {
 		return HandshakeEffects{Err: &CorrelationError{Want: h.pending, Got: got, Key: h.key()}}
@@ -156,7 +156,7 @@ func (h *Handshake) Received(frame []byte) HandshakeEffects {
 	case exchange:
 		return h.onTokenResponse(frame)
 	}
-	return h.fail("an answer came when the handshake had ended")
+	return h.fail("a response came when the handshake had ended")
 }
 
 func (h *Handshake) key() wire.Key {
@@ -171,7 +171,7 @@ func (h *Handshake) onVersionsResponse(body []byte) HandshakeEffects {
 	}
 	var resp message.ApiVersionsResponse
 	if err := resp.ReadFrom(wire.NewReader(body), version); err != nil {
-		return h.fail("ApiVersions answer in version %d: %w", version, err)
+		return h.fail("ApiVersions response in version %d: %w", version, err)
 	}
 	if unsupported {
 		return h.fallBack(&resp)
@@ -218,7 +218,7 @@ func (h *Handshake) fallBack(resp *message.ApiVersionsResponse) HandshakeEffects
 func (h *Handshake) onMechanismResponse(frame []byte) HandshakeEffects {
 	var resp message.SaslHandshakeResponse
 	if err := readResponse(&resp, frame, h.version); err != nil {
-		return h.fail("SaslHandshake answer: %w", err)
+		return h.fail("SaslHandshake response: %w", err)
 	}
 	h.offered = resp.Mechanisms
 	if code := errcode.Code(resp.ErrorCode); code != errcode.None {
@@ -246,7 +246,7 @@ func (h *Handshake) Token(token []byte) HandshakeEffects {
 func (h *Handshake) onTokenResponse(frame []byte) HandshakeEffects {
 	var resp message.SaslAuthenticateResponse
 	if err := readResponse(&resp, frame, h.version); err != nil {
-		return h.fail("SaslAuthenticate answer: %w", err)
+		return h.fail("SaslAuthenticate response: %w", err)
 	}
 	if code := errcode.Code(resp.ErrorCode); code != errcode.None {
 		h.state = failed

@@ -161,7 +161,7 @@ type CorrelationError struct {
 // Error names the id that came and the one that was due.
 func (e *CorrelationError) Error() string {
 	if e.None {
-		return fmt.Sprintf("answer with correlation id %d came though no request waits", e.Got)
+		return fmt.Sprintf("response with correlation id %d came though no request waits", e.Got)
 	}
-	return fmt.Sprintf("answer has correlation id %d, the oldest request (%v) has %d", e.Got, e.Key, e.Want)
+	return fmt.Sprintf("response has correlation id %d, the oldest request (%v) has %d", e.Got, e.Key, e.Want)
 }

@@ -93,7 +93,7 @@ func TestFrameLengthKnowsStrangers(t *testing.T) {
 	for text, b := range map[string][]byte{
 		"a TLS alert came":      {0x15, 3, 3, 0},
 		"a TLS handshake came":  {0x16, 3, 1, 0},
-		"an HTTP answer came":   []byte("HTTP"),
+		"an HTTP response came": []byte("HTTP"),
 		"an SSH greeting came":  []byte("SSH-"),
 		"announces -1 bytes":    {255, 255, 255, 255},
 		"the limit is 1024":     {0, 0, 4, 1},

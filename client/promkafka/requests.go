@@ -24,12 +24,12 @@ func NewRequests() *Requests {
 	}
 	return &Requests{
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: prefix + "broker_request_duration_seconds",
-			Help: "Time from a request to its answer.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 15)}, []string{"node_id", "request"}),
+			Help: "Time from a request to its response.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 15)}, []string{"node_id", "request"}),
 		connects:      counter("connects", "Attempts to connect.", "node_id"),
 		connectErrors: counter("connect_errors", "Failed attempts to connect.", "node_id"),
-		errors:        counter("request_errors", "Requests without an answer.", "node_id", "request"),
+		errors:        counter("request_errors", "Requests without a response.", "node_id", "request"),
 		written:       counter("write_bytes", "Bytes of requests.", "node_id", "request"),
-		read:          counter("read_bytes", "Bytes of answers.", "node_id", "request"),
+		read:          counter("read_bytes", "Bytes of responses.", "node_id", "request"),
 	}
 }
 

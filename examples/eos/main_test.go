@@ -76,7 +76,7 @@ func TestAWrongAddressIsSaidAtOnce(t *testing.T) {
 	l.Close()
 	began := time.Now()
 	err = run(t.Context(), io.Discard, io.Discard, options{n: 1, bootstrap: nobody})
-	require.ErrorContains(t, err, "no broker has answered: at "+nobody)
+	require.ErrorContains(t, err, "no broker has responded: at "+nobody)
 	require.ErrorContains(t, err, "the broker is not running")
 	require.Less(t, time.Since(began), hello+time.Minute, "only against accidents: nothing is cleaned up where nothing was made")
 }

@@ -98,7 +98,7 @@ func TestAWrongAddressIsSaidAtOnce(t *testing.T) {
 	defer func(d time.Duration) { hello = d }(hello)
 	hello = 2 * time.Second
 	err = run(t.Context(), &strings.Builder{}, nobody, []string{"main.go"})
-	require.ErrorContains(t, err, "no broker has answered: at "+nobody)
+	require.ErrorContains(t, err, "no broker has responded: at "+nobody)
 	require.ErrorContains(t, err, "the broker is not running")
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-var errMissing = errors.New("the answer does not mention the partition")
+var errMissing = errors.New("the response does not mention the partition")
 
 // expire fails batches that are older than delivery.timeout.ms, and computes when the next one expires. A partition's
 // queue is ordered by age, so only its head is examined.

@@ -25,7 +25,7 @@ type Offset struct {
 const lastNamed = 9
 
 // errLeftOut is the error of a partition that is in the request but not in the response.
-var errLeftOut = fmt.Errorf("%w: the answer does not name the partition", client.ErrProtocol)
+var errLeftOut = fmt.Errorf("%w: the response does not name the partition", client.ErrProtocol)
 
 // outcome converts a partition's error code to an error, or nil.
 func outcome(code int16) error {
