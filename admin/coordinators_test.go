@@ -142,6 +142,23 @@ func TestAnUnreadableSubscriptionCostsTheTopicsAlone(t *testing.T) {
 	require.Equal(t, reported, m.Metadata)
 }
 
+// kafka-go labels its subscription as version 1, but leaves out the owned partitions of that version.
+func TestTheTopicsOfAKafkaGoMemberAreDescribed(t *testing.T) {
+	member := message.DescribedGroupMember{MemberId: "m",
+		MemberMetadata: []byte("\x00\x01\x00\x00\x00\x01\x00\x06orders\xff\xff\xff\xff")}
+	p := kafka21(t, coordinated(func(r *wiretest.Request) message.Response {
+		if _, ok := r.Body.(*message.DescribeGroupsRequest); !ok {
+			return nil
+		}
+		return &message.DescribeGroupsResponse{Groups: []message.DescribeGroupsResponseDescribedGroup{{
+			GroupId: "g", GroupState: "Stable", ProtocolType: "consumer", AuthorizedOperations: math.MinInt32,
+			Members: []message.DescribedGroupMember{member}}}}
+	}, func(string) int32 { return 1 }))
+	rows, err := adminOf(t, p).DescribeGroups(t.Context(), "g")
+	require.NoError(t, err)
+	require.Equal(t, []string{"orders"}, rows[0].Members[0].Topics)
+}
+
 // A broker that is gone takes only its own groups from the list.
 func TestGroupsOfTheOtherBrokersAreListed(t *testing.T) {
 	p := peer(t, 2, func(r *wiretest.Request) message.Response {

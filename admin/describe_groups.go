@@ -188,6 +188,8 @@ func (m *GroupMember) decode() error {
 		s := new(message.ConsumerProtocolSubscription)
 		if err := readVersioned(m.Metadata, s); err == nil {
 			m.Topics, m.Rack = s.Topics, text(s.RackId)
+		} else if r := wire.NewReader(m.Metadata); r.Int16() == 1 && s.ReadFrom(r, 0) == nil && r.Remaining() == 0 {
+			m.Topics = s.Topics // kafka-go sends the fields of version 0 and calls them version 1
 		}
 	}
 	if len(m.Assignment) > 0 {
