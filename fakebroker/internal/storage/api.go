@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Origin says who hands batches to AppendAsLeader, which decides what is checked.
+// Origin is the source of the batches in AppendAsLeader. It decides which checks apply.
 type Origin uint8
 
 // Origins of an append.
@@ -25,64 +25,62 @@ const (
 	FromRaft
 )
 
-// AppendInfo tells what an append did.
+// AppendInfo is the result of an append.
 type AppendInfo struct {
 	FirstOffset   int64 // of the first record; -1 when nothing was appended
 	LastOffset    int64 // of the last record
 	LogAppendTime int64 // ms, with LogAppendTime or for a duplicate; -1 otherwise
-	// LogStartOffset goes into the produce answer, also with most errors; it
-	// is -1 where Kafka sends none (corrupt, too large, disk).
+	// LogStartOffset goes into the produce response, also with most errors. It is -1 where Kafka sends none: for
+	// corrupt or oversized batches, and for disk errors.
 	LogStartOffset int64
 	LeaderEpoch    int32 // of the last batch
 	Records        int32 // number of records
 	Bytes          int   // as stored
 	MaxTimestamp   int64 // largest timestamp, -1 for none
-	// Duplicate says that the batch had been appended before; offsets and
-	// time are those of the first time. With acks=all its answer waits for
-	// the high watermark like that of the first.
+	// Duplicate is true if the batch was appended before. Offsets and time are those of the original. With acks=all the
+	// response still waits for the high watermark.
 	Duplicate bool
-	// MissedMarker says that a follower has a transaction open whose marker the leader has purged: it got the emptied batch.
+	// MissedMarker is true if a follower has an open transaction whose marker the leader has compacted away. The
+	// follower received only the marker's empty batch.
 	MissedMarker bool
 }
 
-// Bound says up to where a read may go.
+// Bound is the upper limit of a read, like Kafka's fetch isolation.
 type Bound uint8
 
 // Bounds of reads and of searches by time.
 const (
-	BoundLogEnd        Bound = iota // all there is: followers
+	BoundLogEnd        Bound = iota // the log end offset, for followers
 	BoundHighWatermark              // read_uncommitted
 	BoundStable                     // read_committed: below the last stable offset
 )
 
-// AbortedTxn is one aborted transaction, for read_committed answers.
+// AbortedTxn is one aborted transaction in a read_committed fetch response.
 type AbortedTxn struct {
 	ProducerID  int64
 	FirstOffset int64
 }
 
-// FetchData is the answer to Log.Read.
+// FetchData is the result of Log.Read.
 type FetchData struct {
 	Records Records
-	// NextOffset is where a reader that has taken Records goes on: behind the
-	// last whole batch. The offset asked for when there are none.
+	// NextOffset is the offset after the last whole batch in Records, where the next read begins. If there is no batch,
+	// it is the requested offset.
 	NextOffset       int64
 	LogStartOffset   int64
 	HighWatermark    int64
 	LastStableOffset int64
 	LogEndOffset     int64
-	Readable         int64 // what Log.Readable said at that moment
-	// Aborted lists, for BoundStable, the aborted transactions that overlap
-	// Records, by marker; nil otherwise.
+	Readable         int64 // the value of Log.Readable at the time of the read
+	// Aborted lists the aborted transactions that overlap Records, in the order of their markers. It is nil unless the
+	// bound is BoundStable.
 	Aborted []AbortedTxn
-	// TooLarge says that the first batch alone is larger than maxBytes and was
-	// therefore not returned (minOne was false).
+	// TooLarge is true if the first batch was not returned because it is larger than maxBytes and minOne was false.
 	TooLarge bool
 }
 
-// AppendBatches copies the whole batches behind dst and releases the records. A
-// batch that was cut off at the end is left out: a reader that goes on at
-// NextOffset gets it again.
+// AppendBatches appends the whole batches to dst and releases the records. It drops a partial batch at the end; the
+// next read from NextOffset returns that batch.
 func (d *FetchData) AppendBatches(dst []byte) ([]byte, error) {
 	all, err := d.Records.AppendTo(dst)
 	d.Records.Release()
@@ -101,16 +99,14 @@ func (d *FetchData) AppendBatches(dst []byte) ([]byte, error) {
 	}
 }
 
-// Records is a run of batches as they are stored, the last one perhaps cut
-// off: either slices of memory or a region of a file. The zero value is an
-// empty run.
+// Records is a sequence of stored batches, as slices of memory or as a region of a file. The last batch may be partial.
+// The zero value is empty.
 type Records struct {
-	// Mem holds the stored bytes; nobody may write to them, they may be kept
-	// for ever. Empty when the bytes are in File.
+	// Mem holds the stored bytes. The caller may keep them but must not change them. It is empty if the bytes are in
+	// File.
 	Mem [][]byte
-	// File is where the bytes are, from Pos on; nil when they are in Mem. It
-	// stays open until Release, whatever happens to the log meanwhile.
-	// vfs.AsDescriptor leads to sendfile.
+	// File holds the bytes, from Pos on. It is nil if they are in Mem. It stays open until Release, even if the log is
+	// deleted. Use vfs.AsDescriptor for sendfile.
 	File vfs.File
 	Pos  int64
 	Len  int // bytes
@@ -118,8 +114,8 @@ type Records struct {
 	handle *handle
 }
 
-// Release gives the file back. It must be called once when the answer has
-// been written or dropped, and does nothing for bytes in memory.
+// Release drops the reference to the file. Call it once, after the response was written or discarded. It does nothing
+// for bytes in memory.
 func (r *Records) Release() {
 	if r.handle != nil {
 		r.handle.release()
@@ -127,7 +123,7 @@ func (r *Records) Release() {
 	}
 }
 
-// AppendTo copies the records behind dst, also half a batch at the end.
+// AppendTo appends the records to dst, including a partial batch at the end.
 func (r *Records) AppendTo(dst []byte) ([]byte, error) {
 	if r.File == nil {
 		dst = slices.Grow(dst, r.Len)
@@ -169,20 +165,20 @@ func unexpectedEOF(err error) error {
 	return err
 }
 
-// TimestampOffset is the answer to a search by time.
+// TimestampOffset is the result of a search by timestamp.
 type TimestampOffset struct {
 	Timestamp   int64 // ms; -1 when nothing was found
 	Offset      int64 // -1 when nothing was found
 	LeaderEpoch int32 // under which the record was appended; -1 unknown
 }
 
-// EpochEnd is the answer to OffsetForLeaderEpoch.
+// EpochEnd is the result of OffsetForLeaderEpoch.
 type EpochEnd struct {
-	Epoch     int32 // largest known epoch that is not above the one asked for; -1 unknown
+	Epoch     int32 // largest known epoch that is not above the requested one; -1 if unknown
 	EndOffset int64 // first offset of the epoch after it, or the log end; -1 unknown
 }
 
-// ActiveProducer is one line of DescribeProducers.
+// ActiveProducer is one entry of a DescribeProducers response.
 type ActiveProducer struct {
 	ProducerID       int64
 	ProducerEpoch    int16

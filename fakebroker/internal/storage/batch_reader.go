@@ -9,17 +9,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// readAhead is how much a batchReader reads at once unless told otherwise.
+// readAhead is the default number of bytes that a batchReader reads at once.
 const readAhead = 256 << 10
 
-// batchReader reads a log from pos to end, in order: recovery and replay.
+// batchReader reads whole batches in order, from pos to end. Recovery, replay and compaction use it.
 type batchReader struct {
 	f        vfs.File
 	pos, end int64
-	// check compares the checksum; a batch that fails is an errBadBatch.
+	// check verifies each batch's checksum. A mismatch is an errBadBatch.
 	check bool
-	// controlOnly returns the bytes of control batches only and does not read
-	// those of others.
+	// controlOnly reads the bytes of control batches only. Of other batches it returns just the header.
 	controlOnly bool
 	ahead       int // bytes to read at once; 0 means readAhead
 
@@ -27,9 +26,8 @@ type batchReader struct {
 	bufAt int64
 }
 
-// next returns the next batch and moves behind it; io.EOF at end. What cannot
-// be a batch is an errBadBatch, and the position stays. The bytes are good
-// until the next call.
+// next returns the next batch and advances, or returns io.EOF at end. Invalid bytes are an errBadBatch, and the
+// position does not change. The returned bytes are valid until the next call.
 func (r *batchReader) next() (h record.BatchHeader, batch []byte, err error) {
 	if r.pos >= r.end {
 		return h, nil, io.EOF
@@ -60,7 +58,7 @@ func (r *batchReader) next() (h record.BatchHeader, batch []byte, err error) {
 	return h, batch, nil
 }
 
-// bytes returns n bytes from pos, which are known to be there.
+// bytes returns n bytes from pos. The caller has checked that they lie before end.
 func (r *batchReader) bytes(n int) ([]byte, error) {
 	at := r.pos - r.bufAt
 	if r.buf == nil || at < 0 || at+int64(n) > int64(len(r.buf)) {

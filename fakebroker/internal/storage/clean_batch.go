@@ -5,34 +5,36 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// sweeper decides what a pass of compaction keeps of each batch. It is a pure machine; the batches come in the order of the
-// log. Of the records below mapped it keeps the last one of each key.
+// batchFilter decides what a compaction pass keeps of each batch. It does no I/O and must see the batches in log order.
+// Of the records below mapped, it keeps the last one of each key.
 //
-//	what                        stays until
-//	record with a value         its key is written again
-//	tombstone (no value)        that too, or its delete horizon has passed; below the log start offset only that: a power
-//	                            cut may take the offset back, and an older value with it
-//	record without a key        the first pass
-//	aborted record              the first pass
-//	transaction marker          nothing is left of its transaction, and then its delete horizon has passed
+//	entry                   is kept until
+//	record with a value     its key is written again
+//	tombstone               its key is written again, or its delete horizon has passed
+//	record without a key    the first pass
+//	aborted record          the first pass
+//	transaction marker      no record of its transaction is left, and then its delete horizon has passed
 //
-// The delete horizon is in the header of a batch (KIP-534): the first pass that finds a tombstone or the marker of an
-// emptied transaction writes now + delete.retention.ms there. So a reader that began before has that long to see them.
-// Followers have as long as they need: see log_purge.go.
+// Below the log start offset a tombstone does not expire. A power cut could lower that offset and expose an older
+// value.
+//
+// The delete horizon is in the batch header (KIP-534). The first pass that finds a tombstone, or the marker of an
+// emptied transaction, sets it to now + delete.retention.ms. So a consumer that is already reading has that long to see
+// them. Followers get as long as they need: see log_purge.go.
 type sweeper struct {
 	keys          *keyMap
 	start         int64 // log start offset
-	mapped        int64 // keys has all records from the first dirty offset to here
+	mapped        int64 // keys covers the records from the first dirty offset up to this offset
 	highWatermark int64
 	txns          txnSweep
 	live          map[int64]liveProducer
 
-	// A tombstone goes only below clean, where earlier passes have removed the older values of its key. So a follower that begins
-	// to copy during this pass cannot get such a value and miss the tombstone.
+	// A tombstone is removed only below clean, where earlier passes have removed the older values of its key. So a
+	// follower that starts fetching during this pass cannot get such a value and miss the tombstone.
 	clean  int64
-	needed int64 // a follower has still to copy the log from here on
-	purged int64 // the offset behind the last batch that has lost one
-	held   int   // batches that keep theirs for that follower
+	needed int64 // a follower still has to fetch the log from this offset on
+	purged int64 // end offset of the last batch that lost a tombstone or marker
+	held   int   // number of batches whose expired tombstones or markers are kept for a follower
 
 	now, retention int64 // ms; delete.retention.ms
 
@@ -44,15 +46,15 @@ type sweeper struct {
 	headers []record.Header
 }
 
-// liveProducer is what has to stay in the log about a producer that may still write, so that a replay of the log knows its
-// epoch and its last sequence.
+// liveProducer is what compaction must keep of a producer that may still write. With it, a replay of the log finds the
+// producer's epoch and last sequence.
 type liveProducer struct {
 	lastOffset int64 // of its last batch; noOffset if only markers are known
 	epoch      int16
 }
 
-// sweep appends to dst what is left of a batch: all of it, byte for byte; a new batch with fewer records; one without any;
-// or nothing. Offsets, sequences and timestamps stay as they were.
+// filter appends to dst what compaction keeps of a batch: the unchanged batch, a batch with fewer records, an empty
+// batch, or nothing. Offsets, sequences and timestamps do not change.
 func (s *sweeper) sweep(dst []byte, h *record.BatchHeader, batch []byte) ([]byte, error) {
 	horizon, stamped := h.DeleteHorizon()
 	expired := stamped && horizon <= s.now
@@ -99,7 +101,7 @@ func (s *sweeper) sweep(dst []byte, h *record.BatchHeader, batch []byte) ([]byte
 	return s.rebuild(dst, h, it, horizon)
 }
 
-// openBatch reads a batch whose checksum is right. Its records are good until the next call.
+// openBatch opens a batch whose checksum was verified. Its records are valid until the next call.
 func (s *sweeper) openBatch(batch []byte) (record.Iterator, error) {
 	it, err := record.Open(batch, record.ReadOptions{Decompressor: s.codecs.decompressor, Limit: compress.BrokerLimit, Buffer: s.plain[:0], SkipCRC: true})
 	if b := it.Decompressed(); b != nil {
@@ -108,7 +110,7 @@ func (s *sweeper) openBatch(batch []byte) (record.Iterator, error) {
 	return it, err
 }
 
-// choose decides about each record. tombstones says that one without a value is kept.
+// selectRecords fills s.keep for the records of a batch. tombstones is true if a tombstone is kept.
 func (s *sweeper) choose(h *record.BatchHeader, it record.Iterator, expired bool) (kept int32, tombstones bool, err error) {
 	s.keep = s.keep[:0]
 	for r := range it.All() {
@@ -125,8 +127,8 @@ func (s *sweeper) choose(h *record.BatchHeader, it record.Iterator, expired bool
 	return kept, tombstones, it.Err()
 }
 
-// remembers tells whether a batch has to stay when all its records go: it has the last sequence or the epoch of a live
-// producer, or the last offset that readers may see.
+// retainsEmpty reports whether a batch must stay although all its records are removed. That is so if it has a live
+// producer's last sequence or epoch, or the last offset below the high watermark.
 func (s *sweeper) remembers(h *record.BatchHeader) bool {
 	if h.NextOffset() == s.highWatermark {
 		return true
@@ -141,7 +143,7 @@ func (s *sweeper) remembers(h *record.BatchHeader) bool {
 	return h.Control() && h.ProducerEpoch == p.epoch
 }
 
-// rebuild appends a batch of the records that are kept, in the codec of the old one.
+// rebuild appends a batch of the kept records, compressed with the original batch's codec.
 func (s *sweeper) rebuild(dst []byte, h *record.BatchHeader, it record.Iterator, horizon int64) ([]byte, error) {
 	var c *compress.Compressor
 	if h.Codec() != compress.None {
@@ -174,7 +176,7 @@ func (s *sweeper) rebuild(dst []byte, h *record.BatchHeader, it record.Iterator,
 	return dst, it.Err()
 }
 
-// appendEmpty appends a batch without records that says all else that the header says.
+// appendEmpty appends a batch that has h's offsets and producer fields, and no records.
 func appendEmpty(dst []byte, h record.BatchHeader) []byte {
 	at := len(dst)
 	dst = append(dst, make([]byte, record.HeaderSize)...)

@@ -30,7 +30,7 @@ func compactAll(tb testing.TB, l *Log, now time.Time) {
 	require.NoError(tb, l.Compact(context.Background(), DefaultCleanerConfig(), now))
 }
 
-// contents tells what a log holds: one word for each batch, with the offsets of its records.
+// contents describes a log: one word for each batch, with the offsets of its records.
 func contents(tb testing.TB, l *Log) []string {
 	var all []string
 	for b := readBatches(tb, l, l.LogStartOffset(), 1<<20, BoundLogEnd); len(b) > 0; {
@@ -154,14 +154,14 @@ func TestCompactionStopsWhereTheLogMayChange(t *testing.T) {
 	}
 }
 
-// Wherever the room ends, compaction gives up and leaves nothing behind, and the log goes on.
+// Wherever the disk gets full, compaction stops and leaves no files, and the log stays usable.
 func TestCompactionWithoutRoomTriesAgain(t *testing.T) {
 	for room := 0; ; room++ {
 		disk, left := vfs.NewMem(), 1<<30
 		fs := vfs.NewFault(disk)
 		fs.Set(func(op vfs.Op) error {
 			switch {
-			case op.Kind == vfs.OpRename && strings.HasSuffix(op.Name, swapSuffix): // the old segments have just made room for a name
+			case op.Kind == vfs.OpRename && strings.HasSuffix(op.Name, swapSuffix): // removing the old segments has just freed space for a name
 			case op.Kind == vfs.OpAppend, op.Kind == vfs.OpRename, op.Kind == vfs.OpOpen && op.Flag&vfs.Create != 0:
 				if left--; left < 0 {
 					return syscall.ENOSPC

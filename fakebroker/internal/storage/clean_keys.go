@@ -5,30 +5,30 @@ import (
 	"encoding/binary"
 )
 
-// keyMap says at which offset each key of the dirty part of a log was written last. It has room for a fixed number of keys
-// and takes 24 bytes for each, however long the key is: 16 bytes of its SHA-256 stand for it. (Apache Kafka takes MD5; a
-// producer that makes two keys collide would lose a record.)
+// keyMap maps each key in the dirty part of a log to its last offset, like Kafka's OffsetMap. Its capacity is fixed.
+// Each key takes 24 bytes, because only 16 bytes of its SHA-256 are stored. Apache Kafka uses MD5, but a producer that
+// crafts a collision would then lose a record.
 type keyMap struct {
 	slots []keySlot
 	used  int
-	limit int // how many keys it takes; the rest of the slots keeps searches short
+	limit int // maximum number of keys; the spare slots keep probing short
 }
 
 type keySlot struct {
 	key  [16]byte
-	next int64 // the offset behind the record's; 0 marks a free slot
+	next int64 // the record's offset + 1; 0 marks a free slot
 }
 
 const keySlotSize = 24
 
-// newKeyMap makes a map of at most size bytes that is filled up to a load factor (below 1), and no larger than needed for
-// a number of keys. It always takes one key.
+// newKeyMap returns a map of at most size bytes, and no larger than the given number of keys needs. load is the load
+// factor, below 1. The map always has capacity for one key.
 func newKeyMap(size int64, load float64, keys int64) *keyMap {
 	n := max(2, min(size/keySlotSize, int64(float64(keys)/load)+1))
 	return &keyMap{slots: make([]keySlot, n), limit: max(1, min(int(float64(n)*load), int(n)-1))}
 }
 
-// put notes the offset of a record; false if there is no room for another key.
+// put stores the offset of a key. It returns false if the key is new and the map is full.
 func (m *keyMap) put(key []byte, offset int64) bool {
 	hash := hashKey(key)
 	s := m.find(hash)

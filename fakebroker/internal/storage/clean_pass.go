@@ -9,9 +9,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// pass is the driver of one pass of compaction: it reads the dirty segments for their keys, then all segments from the first
-// on, asks the sweeper about each batch, and puts new segments in the place of the old ones, one after the other. While it
-// reads and writes it holds no slot but that of cleaning.
+// pass runs one compaction pass. It collects the keys of the dirty segments, then filters every batch from the first
+// segment on. It replaces the old segments group by group. While it reads and writes, it holds only the log's
+// cleanLock.
 type pass struct {
 	sweeper
 	log      *Log
@@ -21,11 +21,11 @@ type pass struct {
 	throttle *throttle // nil: full speed
 	buffer   int       // bytes to read and to write at once
 	reader   batchReader
-	header   record.BatchHeader // of the batch that is looked at
+	header   record.BatchHeader // of the current batch
 	out      []byte             // batches that are kept and not written yet
 	aborts   bool               // there are aborted transactions
-	before   int64              // bytes of the segments that were compacted
-	after    int64              // and of those that took their place
+	before   int64              // total bytes of the old segments
+	after    int64              // total bytes of the new segments
 }
 
 func newPass(ctx context.Context, l *Log, d dirt, c CleanerConfig, t *throttle, now time.Time) *pass {
@@ -68,7 +68,8 @@ func (p *pass) run() error {
 	return nil
 }
 
-// mapKeys reads the dirty segments, all but the last of those given, until the map of keys is full.
+// mapKeys adds the keys of the dirty segments to the key map, until it is full. The last of segments is not read: it
+// only marks the end.
 func (p *pass) mapKeys(segments []*segment, aborted []TxnEntry) error {
 	txns := newTxnSweep(aborted)
 	for i, s := range segments[:len(segments)-1] {
@@ -94,7 +95,7 @@ func (p *pass) mapKeys(segments []*segment, aborted []TxnEntry) error {
 		if err != nil || full {
 			return err
 		}
-		p.mapped = next // also when nothing has the last offsets any more
+		p.mapped = next // even if the segment's last offsets were compacted away
 	}
 	return nil
 }
@@ -116,7 +117,7 @@ func (p *pass) mapBatch(h *record.BatchHeader, batch []byte) (full bool, err err
 	return false, it.Err()
 }
 
-// each calls f with every batch of a segment, until it returns an error; io.EOF is no error then.
+// each calls f for every batch of a segment, until f returns an error. f returns io.EOF to stop without an error.
 func (p *pass) each(s *segment, f func(h *record.BatchHeader, batch []byte) error) error {
 	if !s.log.acquire() {
 		return errVanished
@@ -141,14 +142,14 @@ func (p *pass) each(s *segment, f func(h *record.BatchHeader, batch []byte) erro
 	}
 }
 
-// errStopped says that the caller's context has ended.
+// errStopped means that the context of a compaction has ended.
 var errStopped = errors.New("storage: compaction was given up")
 
-// haltCheck is how long a throttled pass sleeps before it looks whether it has to stop.
+// haltCheck is the longest that a throttled pass sleeps before it checks whether it must stop.
 const haltCheck = 100 * time.Millisecond
 
-// spend accounts for bytes that were read or written. It is where a pass waits, and where it stops when somebody wants to
-// change what it reads.
+// spend applies the throttle to n bytes that were read or written. It returns an error if the pass must stop, for
+// example because a truncation is waiting.
 func (p *pass) spend(n int) error {
 	var wait time.Duration
 	if p.throttle != nil {

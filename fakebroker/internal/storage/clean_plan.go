@@ -11,13 +11,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// dirt says what a pass of compaction would find in a log.
+// dirtyRange describes the part of a log that compaction has not cleaned yet.
 type dirt struct {
 	from  int64 // first dirty offset: everything below has been compacted
-	upTo  int64 // the base of the first segment that has to stay as it is
+	upTo  int64 // base offset of the first segment that must not be compacted
 	clean int64 // bytes of the segments below from
-	dirty int64 // bytes of those between from and upTo
-	// overdue says that a dirty record is older than max.compaction.lag.ms.
+	dirty int64 // bytes of the segments between from and upTo
+	// overdue is true if a dirty record is older than max.compaction.lag.ms.
 	overdue bool
 }
 
@@ -28,13 +28,13 @@ func (d dirt) ratio() float64 {
 	return float64(d.dirty) / float64(d.clean+d.dirty)
 }
 
-// due tells whether the log is to be compacted by itself.
+// due reports whether the log cleaner should compact the log.
 func (d dirt) due(cfg *LogConfig) bool {
 	return d.ratio() > cfg.MinCleanableDirtyRatio || d.overdue && d.dirty > 0
 }
 
-// dirt measures the log. What has to stay: the active segment, segments that reach the last stable offset, and those with a
-// record younger than min.compaction.lag.ms.
+// measureDirty finds the range that can be compacted. It excludes the active segment, segments that reach the last
+// stable offset, and segments with a record younger than min.compaction.lag.ms.
 func (l *Log) dirt(now time.Time) (dirt, error) {
 	l.wake()
 	cfg, p := l.config.Load(), l.view()
@@ -43,7 +43,7 @@ func (l *Log) dirt(now time.Time) (dirt, error) {
 	}
 	d := dirt{from: p.cleaned}
 	if d.from < p.start || d.from > p.end {
-		d.from = p.start // deleted since, or the log was cut
+		d.from = p.start // records were deleted or truncated since the last pass
 	}
 	stay := min(p.find(p.lastStable()), len(p.segments)-1)
 	for i, s := range p.segments[:stay] {
@@ -74,7 +74,8 @@ func (l *Log) dirt(now time.Time) (dirt, error) {
 	return d, nil
 }
 
-// firstTimestamp returns the largest timestamp of the first batch. (rollingBase remembers it, but for the writer alone.)
+// firstTimestamp returns the largest timestamp of the first batch. rollingBase caches the same value, but only the
+// writer may call that.
 func (s *segment) firstTimestamp() (int64, error) {
 	if s.size.Load() == 0 {
 		return noTimestamp, nil
@@ -90,14 +91,14 @@ func (s *segment) firstTimestamp() (int64, error) {
 	return h.MaxTimestamp, err
 }
 
-// weight is the size of a segment in the ways that limit how many become one.
+// segmentSize has the sizes that limit how many segments compaction merges into one.
 type weight struct {
 	base, next            int64 // offsets
 	bytes, offsets, times int64 // sizes of the log and of the two indexes
 }
 
-// together counts the segments, from the first, that are compacted into one. Together they would not be too large even if
-// nothing went.
+// countMergeable returns how many of the first segments are compacted into one. The result fits the segment limits even
+// if no record is removed.
 func together(segments []weight, cfg *LogConfig) int {
 	sum := segments[0]
 	for n, s := range segments[1:] {
@@ -110,7 +111,7 @@ func together(segments []weight, cfg *LogConfig) int {
 	return len(segments)
 }
 
-// weigh returns the sizes of the segments that begin below an offset; the last of those given only ends the one before it.
+// segmentSizes returns the sizes of the segments that begin below an offset. The last of segments only marks the end.
 func weigh(segments []*segment, below int64) ([]weight, error) {
 	var weights []weight
 	for i, s := range segments[:len(segments)-1] {
@@ -130,8 +131,8 @@ func weigh(segments []*segment, below int64) ([]weight, error) {
 	return weights, nil
 }
 
-// abortedBelow returns the aborted transactions that begin below an offset, by first offset. They are held against the log first:
-// what an index says by mistake, compaction would delete for good.
+// abortedBelow returns the aborted transactions that begin below upTo, sorted by first offset. It verifies the
+// transaction indexes against the log first: a wrong entry would make compaction delete committed records.
 func (l *Log) abortedBelow(p *published, upTo int64) ([]TxnEntry, error) {
 	var found []TxnEntry
 	for i, s := range p.segments {

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// compacted is a new segment while it is written.
+// compacted is a new segment that compaction is writing.
 type compacted struct {
 	*segment
 	x     *segmentIndex
@@ -48,10 +48,10 @@ func (c *compacted) append(batches []byte, interval int32) error {
 	return nil
 }
 
-// finish writes the indexes and makes everything durable. The transaction index says what the batches show that are left: a
-// reader that is told of an abort waits for its marker.
+// finish writes the indexes and syncs all files. The transaction index is rebuilt from the remaining batches, because a
+// consumer that is given an aborted transaction waits for its marker.
 func (c *compacted) finish(l *Log, old []*segment, aborts bool) error {
-	if c.size == 0 { // it stays as old as its records were
+	if c.size == 0 { // an empty segment keeps the age of its former records
 		for _, o := range old {
 			newest, err := o.largestTimestamp()
 			if err != nil {
@@ -76,7 +76,7 @@ func (c *compacted) finish(l *Log, old []*segment, aborts bool) error {
 		c.x.replaceTxns(aborted)
 	}
 	if c.x.txns.len() == 0 {
-		c.idx.Store(nil) // who needs the others reads them again; these would have to be proven
+		c.idx.Store(nil) // reloaded on demand; a reloaded transaction index would need verification
 	}
 	return errors.Join(c.log.file.Sync(), c.x.saveAs(cleanedSuffix, true))
 }
@@ -104,7 +104,7 @@ func (p *pass) replace(old []*segment) error {
 		err = p.log.swap(old, c.segment)
 	}
 	if errors.Is(err, errNameless) {
-		return err // the log keeps both
+		return err // the log keeps the old segments and the new one open
 	}
 	if err != nil {
 		c.log.release()
@@ -113,13 +113,13 @@ func (p *pass) replace(old []*segment) error {
 		}
 		return err
 	}
-	for _, s := range old { // in no slot: it takes a while to free the room of a large file
+	for _, s := range old { // without a lock: freeing a large file takes a while
 		s.log.release()
 	}
 	return nil
 }
 
-// sweepInto writes what is to be kept of a segment.
+// filterInto writes the batches that are kept of s to c.
 func (p *pass) sweepInto(c *compacted, s *segment) error {
 	interval := p.log.config.Load().IndexIntervalBytes
 	write := func() error {

@@ -2,8 +2,8 @@ package storage
 
 import "github.com/ottla-kafka/ottla/wire/record"
 
-// txnSweep follows the transactions of a log while a pass of compaction reads its batches in order. It says which data was
-// aborted, and which markers end a transaction of which nothing is left.
+// txnTracker follows the transactions of a log while compaction reads its batches in order. It finds aborted data, and
+// markers whose transactions have no records left.
 type txnSweep struct {
 	aborted   []TxnEntry          // aborted transactions that have not begun yet, by first offset
 	aborting  map[int64]*sweptTxn // by producer: the aborted transaction that the pass is in
@@ -19,7 +19,8 @@ func newTxnSweep(aborted []TxnEntry) txnSweep {
 	return txnSweep{aborted: aborted, aborting: make(map[int64]*sweptTxn), committed: make(map[int64]bool)}
 }
 
-// reach begins the aborted transactions up to a batch. Those that have ended before it are from a part that is not read.
+// advanceTo opens the aborted transactions that begin at or before a batch. It skips those that ended before the batch,
+// in a part of the log that is not read.
 func (t *txnSweep) reach(h *record.BatchHeader) {
 	for len(t.aborted) > 0 && t.aborted[0].FirstOffset <= h.LastOffset() {
 		if e := t.aborted[0]; e.LastOffset >= h.BaseOffset && t.aborting[e.ProducerID] == nil {
@@ -29,7 +30,7 @@ func (t *txnSweep) reach(h *record.BatchHeader) {
 	}
 }
 
-// data takes a batch with data and tells whether it was aborted.
+// data tracks a data batch and reports whether it was aborted.
 func (t *txnSweep) data(h *record.BatchHeader) bool {
 	t.reach(h)
 	if !h.Transactional() {
@@ -43,7 +44,8 @@ func (t *txnSweep) data(h *record.BatchHeader) bool {
 	return false
 }
 
-// marker takes a control batch and tells whether nothing is left of what it ends. An earlier pass may have emptied it.
+// marker tracks a control batch and reports whether its transaction has no records left. An earlier pass may have
+// emptied the batch itself.
 func (t *txnSweep) marker(h *record.BatchHeader, batch []byte) (bool, error) {
 	t.reach(h)
 	if h.Count == 0 {

@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// codecs are the compressors of one Manager, shared by its logs, and the memory for looking up things.
+// codecs holds the compressors and the index cache that the logs of one Manager share.
 type codecs struct {
 	indexes      *indexCache
 	decompressor *compress.Decompressor
@@ -24,7 +24,7 @@ func newCodecs() *codecs {
 	return &codecs{indexes: new(indexCache), decompressor: compress.NewDecompressor(), compressors: make(map[codecLevel]*compress.Compressor)}
 }
 
-// compressor returns the one for a codec and level, making it when needed.
+// compressor returns the compressor for a codec and level. It creates it on first use.
 func (c *codecs) compressor(codec compress.Codec, level int) (*compress.Compressor, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,22 +6,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// LogConfig holds the topic configs that decide how a log is written and how
-// long it is kept. Times are milliseconds, sizes bytes, as in Kafka's keys,
-// which the comments name. DefaultLogConfig has Kafka's defaults; the zero
-// value is not useful. A LogConfig is a value: a Log takes a new one by SetConfig.
+// LogConfig holds the topic configs that decide how a log is written and how long it is kept. Times are in milliseconds
+// and sizes in bytes, as in Kafka. Start from DefaultLogConfig: the zero value is not useful. Use Log.SetConfig to
+// change a log's configs.
 type LogConfig struct {
 	SegmentBytes       int32 // segment.bytes: a segment is rolled before it gets larger
 	SegmentMs          int64 // segment.ms: a non-empty segment is rolled after this time
 	SegmentJitterMs    int64 // segment.jitter.ms: subtracted at random from segment.ms
 	SegmentIndexBytes  int32 // segment.index.bytes: a full index rolls the segment
 	IndexIntervalBytes int32 // index.interval.bytes: log bytes between two index entries
-	FlushMessages      int64 // flush.messages: fsync after so many records
+	FlushMessages      int64 // flush.messages: fsync after this many records
 	FlushMs            int64 // flush.ms: fsync after this time, by Tick
 	RetentionMs        int64 // retention.ms: -1 no limit
 	RetentionBytes     int64 // retention.bytes: -1 no limit
 	Preallocate        bool  // preallocate: a new segment's file has segment.bytes from the start
-	FileDeleteDelayMs  int64 // file.delete.delay.ms: a deleted segment's files stay so long
+	FileDeleteDelayMs  int64 // file.delete.delay.ms: how long a deleted segment's files stay
 
 	MaxMessageBytes             int32 // max.message.bytes: of one batch, compressed
 	MaxDecompressedMessageBytes int32 // max.decompressed.message.bytes: of one record of a compressed batch
@@ -29,9 +28,8 @@ type LogConfig struct {
 	MessageTimestampBeforeMaxMs int64 // message.timestamp.before.max.ms
 	MessageTimestampAfterMaxMs  int64 // message.timestamp.after.max.ms
 
-	// Compression is the codec that batches are stored in; CompressionType
-	// says whether it applies at all (compression.type: producer keeps what
-	// the producer chose, uncompressed is codec None).
+	// Compression is the codec of stored batches if CompressionType is CompressionFixed. compression.type=uncompressed
+	// is the codec None.
 	CompressionType  CompressionType
 	Compression      compress.Codec
 	CompressionLevel int // compression.<codec>.level, or compress.DefaultLevel
@@ -39,10 +37,10 @@ type LogConfig struct {
 	CleanupDelete  bool // cleanup.policy contains delete
 	CleanupCompact bool // cleanup.policy contains compact: records need a key
 
-	DeleteRetentionMs      int64   // delete.retention.ms: compaction keeps tombstones and markers so long
-	MinCleanableDirtyRatio float64 // min.cleanable.dirty.ratio: compaction begins when more than this part of the bytes is new
+	DeleteRetentionMs      int64   // delete.retention.ms: how long compaction keeps tombstones and markers
+	MinCleanableDirtyRatio float64 // min.cleanable.dirty.ratio: compaction begins above this share of dirty bytes
 	MinCompactionLagMs     int64   // min.compaction.lag.ms: a younger record is not compacted
-	MaxCompactionLagMs     int64   // max.compaction.lag.ms: with an older one compaction does not wait for the ratio
+	MaxCompactionLagMs     int64   // max.compaction.lag.ms: an older record starts compaction at any ratio
 
 	memorySegmentBytes int64 // see segmentLimit; 0 on a disk
 }
@@ -56,7 +54,7 @@ const (
 	LogAppendTime TimestampType = 1 // the broker's time is written into the batch
 )
 
-// CompressionType says what compression.type asks for.
+// CompressionType says whether compression.type is "producer" or names a codec.
 type CompressionType int8
 
 // The two cases of compression.type.

@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// CopyDir makes a new log dir on the real disk with everything that another one has at one moment: see vfs.CopyFolder. A start on
-// it is one after a crash, unless the other one was closed cleanly.
+// CopyDir copies a log dir on the real disk, as it is at one moment: see vfs.CopyFolder. Unless the source was closed
+// cleanly, a broker that starts on the copy recovers it as after a crash.
 func CopyDir(from, to string, pause func(func())) error {
 	return vfs.CopyFolder(from, to, pause, func(name string) vfs.CopyKind {
 		base := filepath.Base(name)

@@ -10,15 +10,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// errBadBatch marks a place in a log where no sound batch begins.
+// errBadBatch means that no valid batch begins at a position of a log.
 var errBadBatch = errors.New("storage: no sound batch")
 
-// scanWindow is how much a cursor reads at once from a disk: an index
-// interval, so that a lookup takes one or two reads.
+// scanWindow is how many bytes a cursor reads at once. It equals the default index interval, so a lookup takes one or
+// two reads.
 const scanWindow = 4096
 
-// cursor walks over the batch headers of a segment's log, [pos, end), without
-// reading the records. It belongs to one goroutine; release gives it back.
+// cursor iterates over the batch headers in [pos, end) of a segment, without reading the records. It belongs to one
+// goroutine. release returns it to a pool.
 type cursor struct {
 	f        vfs.File
 	pos, end int64
@@ -45,8 +45,8 @@ func (c *cursor) release() {
 	cursors.Put(c)
 }
 
-// peek returns the header of the batch at pos; io.EOF at end. A batch that
-// does not fit before end, or is none, is an errBadBatch.
+// peek parses the header of the batch at pos, or returns io.EOF at end. A batch that is invalid or extends past end is
+// an errBadBatch.
 func (c *cursor) peek(h *record.BatchHeader) error {
 	if c.pos >= c.end {
 		return io.EOF
@@ -74,7 +74,7 @@ func (c *cursor) fetch() error {
 			c.buf = got[0]
 			return nil
 		}
-		n = record.HeaderSize // it lies across two blocks
+		n = record.HeaderSize // the header spans two memory blocks
 	}
 	if k, err := c.f.ReadAt(c.space[:n], c.pos); int64(k) < n {
 		c.buf = nil
@@ -84,7 +84,7 @@ func (c *cursor) fetch() error {
 	return nil
 }
 
-// skip moves behind the batch that peek showed.
+// skip advances past the batch that peek returned.
 func (c *cursor) skip(h *record.BatchHeader) { c.pos += int64(h.Size()) }
 
 // find moves to the first batch whose last offset is at or above offset.
@@ -100,8 +100,8 @@ func (c *cursor) find(offset int64, h *record.BatchHeader) (pos int64, err error
 	}
 }
 
-// parseStored reads the header of a stored batch and checks that it is one
-// that fits into [pos, end).
+// parseStored parses the header of a stored batch. It checks that the header is valid and that the batch fits into
+// [pos, end).
 func parseStored(b []byte, pos, end int64, h *record.BatchHeader) error {
 	var err error
 	if *h, err = record.ParseHeader(b); err != nil {

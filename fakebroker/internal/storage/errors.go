@@ -7,18 +7,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Error is a refusal by a log: the code to answer with and why, in words for
-// the log file and, for some requests, the client.
+// Error is a log's rejection of an operation. It has the error code for the response, and a message for the broker's
+// log and, in some responses, for the client.
 type Error struct {
 	Code    errcode.Code
 	Message string
-	// Records names the records of the batch that were at fault (produce
-	// answers, KIP-467). The whole batch is refused, not only these.
+	// Records lists the invalid records, for the produce response (KIP-467). The whole batch is rejected.
 	Records []RecordError
 	Err     error // the cause, if there is one: a disk error, a codec's error
 }
 
-// RecordError names one record of a refused batch.
+// RecordError names one invalid record of a rejected batch.
 type RecordError struct {
 	BatchIndex int32 // position of the record in its batch
 	Message    string
@@ -40,8 +39,8 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Code}
 }
 
-// CodeOf returns the code to answer with for an error of this package:
-// errcode.None for nil, KafkaStorageError for what has no code (a disk error).
+// CodeOf returns the protocol's error code for an error of this package. It is errcode.None for nil, and
+// KafkaStorageError for an error without a code, such as a disk error.
 func CodeOf(err error) errcode.Code {
 	if err == nil {
 		return errcode.None
@@ -61,12 +60,12 @@ func refuse(code errcode.Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// errClosed is what a log answers after Close.
+// errClosed is the error of every operation after Close.
 func errClosed(p TopicPartition) error {
 	return refuse(errcode.KafkaStorageError, "the log of %s is closed", p)
 }
 
-// errDeleted is what a log answers after it was deleted.
+// errDeleted is the error of every operation on a deleted log.
 func errDeleted(p TopicPartition) error {
 	return refuse(errcode.UnknownTopicOrPartition, "the log of %s has been deleted", p)
 }

@@ -66,8 +66,7 @@ func ExampleLog_Read() {
 	// next 2 of 3
 }
 
-// A producer that repeats a batch, because the answer was lost, gets the
-// answer of the first time.
+// A producer that resends a batch after a lost response gets the result of the first append.
 func ExampleLog_AppendAsLeader() {
 	l := exampleLog()
 	batch := func() []byte {

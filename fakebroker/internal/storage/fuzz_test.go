@@ -227,9 +227,8 @@ func FuzzNames(f *testing.F) {
 	})
 }
 
-// Whatever a compaction, a deletion or somebody else left in the folder of a log: it opens or says why not, nothing is
-// left over, and a second start finds what the first one found. Four bytes of files are one file: its kind, state, place
-// and content.
+// Whatever files are left in a log's directory, the log opens or returns an error. No leftovers remain, and a second
+// startup finds the same as the first. Each four bytes of files describe one file: its kind, state, offset and content.
 func FuzzLeftovers(f *testing.F) {
 	sample := sampleLog(f)
 	dir := "logs/orders-0/"

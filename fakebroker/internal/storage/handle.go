@@ -6,9 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// handle counts who uses an open segment file, so that a segment can be
-// deleted while answers that hold regions of it are still being sent. The
-// segment itself holds one reference.
+// handle counts the references to an open segment file. So a segment can be deleted while fetch responses still send
+// regions of it. The segment itself holds one reference.
 type handle struct {
 	file vfs.File
 	refs atomic.Int64

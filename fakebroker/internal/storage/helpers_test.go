@@ -185,7 +185,7 @@ func tree(tb testing.TB, fs vfs.FS, dir string) map[string]string {
 	return files
 }
 
-// fileSystems runs a test in memory and on a disk, whose folder it changes to.
+// fileSystems runs a test in memory, and on disk in a temporary working directory.
 func fileSystems(t *testing.T, test func(t *testing.T, fs vfs.FS)) {
 	t.Run("memory", func(t *testing.T) { test(t, vfs.NewMem()) })
 	t.Run("disk", func(t *testing.T) { test(t, realDisk(t)) })

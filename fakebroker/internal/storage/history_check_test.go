@@ -29,7 +29,7 @@ func (h *history) adopt(clean, spoilt bool) {
 	if n := len(batches); n > 0 {
 		behind = batches[n-1].last + 1
 	}
-	// A truncation was under way, the records from the log start offset on are lost, or the folder itself.
+	// A truncation was in progress, or the records from the log start offset on are lost, or the whole directory is.
 	emptied := start == end && (end <= h.restartAt || end > behind && end <= max(h.start, h.end) || end == 0 && (h.durable <= h.base || len(h.from(h.start)) == 0))
 	if end == behind && len(h.l.ActiveProducers()) > 0 {
 		emptied = false // only records were lost
@@ -51,8 +51,8 @@ func (h *history) adopt(clean, spoilt bool) {
 	h.adoptProducers(clean && !spoilt)
 }
 
-// adoptProducers holds the producers that the log has read from its files again against the model. Without a snapshot only the
-// batches that are there tell of them.
+// adoptProducers compares the producers that the log has reloaded with the model. Without a snapshot, they come only
+// from the remaining batches.
 func (h *history) adoptProducers(all bool) {
 	if h.cfg.CleanupCompact || all && slices.Equal(h.l.ActiveProducers(), h.producers().list()) {
 		return
@@ -80,7 +80,7 @@ func (h *history) withPower() (until func()) {
 	return func() { h.faults.Set(h.fault) }
 }
 
-// check holds everything that can be asked against the model.
+// check compares everything that the log exposes with the model.
 func (h *history) check() {
 	defer h.withPower()()
 	start, stable, hw, end := h.l.Offsets()
@@ -175,7 +175,7 @@ func (h *history) checkRead(from int64) {
 	}
 }
 
-// checkEpochs asks for the leader epoch of each batch, and where epochs end.
+// checkEpochs checks the leader epoch of each batch, and where the epochs end.
 func (h *history) checkEpochs() {
 	all := h.from(h.start)
 	for i, w := range all {
@@ -249,7 +249,7 @@ func (h *history) visible() (seen []record.Record) {
 // checkLastValues is what compaction promises: of the committed records each key's last one is there, and nothing else comes
 // back.
 func (h *history) checkLastValues() {
-	// A start cannot tell an open transaction of which nothing is left from one whose marker was compacted away.
+	// Startup cannot distinguish an open transaction without records from one whose marker was compacted away.
 	stable := h.l.LastStableOffset()
 	if first := h.l.Segments()[0]; stable != h.stable(0) && stable != h.stable(first) {
 		h.wrongf("the last stable offset is %d instead of %d", stable, h.stable(0))

@@ -9,21 +9,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// asKafka opens the folder in the way of Apache Kafka, whose next start may well be on it. It holds that Apache Kafka finds the
-// leader epoch of each batch, and only producer snapshots that are true.
+// asKafka reads the directory as Apache Kafka would at its next startup. It checks that Apache Kafka would find the
+// leader epoch of each batch, and only correct producer snapshots.
 //
-// Leader epochs come from leader-epoch-checkpoint. Others are found in batches, but it does not look at all of them, nor in their
-// order:
+// Apache Kafka reads leader epochs from leader-epoch-checkpoint. It finds further ones in batches, but scans only some
+// segments, and not in order:
 //
 //	first    the segments that have no .index
 //	then     after an unclean stop, those from the recovery point on
 //
-// A batch counts only if its epoch is newer than all that are known. So an epoch that is found in a late segment first seems to
-// begin there.
+// A batch counts only if its epoch is newer than all known ones. So an epoch that is first found in a late segment
+// seems to begin there.
 func (h *history) asKafka(disk *vfs.MemFS, end string) {
 	infos, err := disk.List(historyDir)
 	if err != nil {
-		return // the folder is gone
+		return // the directory is gone
 	}
 	indexed := make(map[int64]bool)
 	var bases []int64

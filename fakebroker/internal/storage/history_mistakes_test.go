@@ -9,15 +9,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// mistake is something that a log does wrong on purpose.
+// plantedBug is a mutant of the log, or a sync that the file system skips.
 type mistake struct {
 	name   string
 	mutant string
 	forget func(op vfs.OpKind, name string) bool
 }
 
-// mistakes are the mutants of this package, and syncs that it could forget. Torn
-// producer snapshots are noticed and made up for, so forgetting those is no mistake that can be seen.
+// plantedBugs returns the mutants of this package, and the syncs that a log could forget. Producer snapshots are not
+// among them: recovery detects and replaces a torn one, so a missing sync has no visible effect.
 func mistakes() (all []mistake) {
 	for _, name := range mutants.In("storage") {
 		all = append(all, mistake{name: name, mutant: name})

@@ -174,7 +174,7 @@ func (m *model) committed(stable int64) []record.Record {
 	return all
 }
 
-// commits tells how the transaction of the first batch ends.
+// commits reports whether the transaction of the first batch commits.
 func commits(batches []written) bool {
 	for _, w := range batches {
 		if w.marker != nil && w.ProducerID == batches[0].ProducerID {
@@ -234,7 +234,8 @@ func segmentOf(segments []int64, offset int64) int {
 	return i - 1
 }
 
-// firstAt is the answer to a search by time. As in Apache Kafka only the first segment counts whose newest record is not older.
+// firstAt is the expected result of a search by timestamp. As in Apache Kafka, only the first segment whose newest
+// record is not older than ts counts.
 func (m *model) firstAt(segments []int64, ts int64) int64 {
 	for i := range segments {
 		newest, found := int64(-1), int64(-1)

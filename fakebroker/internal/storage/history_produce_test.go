@@ -16,7 +16,8 @@ const (
 	producerCount      = 6
 )
 
-// next returns what a producer would send next: it has seen all answers, also those that a crash has made untrue.
+// next returns what a producer would send next. It has seen all responses, including those for batches that a crash has
+// lost.
 func (h *history) next(id int64) ActiveProducer {
 	known := h.producers().producers
 	if h.cfg.CleanupCompact { // what a crash leaves of them depends on what compaction has left

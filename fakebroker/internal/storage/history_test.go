@@ -49,9 +49,9 @@ type history struct {
 	epoch   int32 // of the leader
 	since   int   // batches before are known to the log by each producer's last one only
 	cutting bool  // the last step cuts something off
-	damaged bool  // somebody has changed files
+	damaged bool  // the test has damaged files
 	vague   bool  // producer snapshots among them
-	careful bool  // nobody does
+	careful bool  // the test damages no files
 	eager   bool  // it compacts much more often
 	steps   []string
 }
@@ -141,7 +141,7 @@ func (h *history) caught(err *error) {
 // pass lets some time go by.
 func (h *history) pass() { h.now = h.now.Add(time.Duration(h.rnd.IntN(200)) * time.Millisecond) }
 
-// said notes a step, for whoever reads about a mistake.
+// trace records a step for the failure report.
 func (h *history) said(format string, args ...any) {
 	h.steps = append(h.steps, fmt.Sprintf("%3d  [%d %d %d]  ", len(h.steps), h.start, h.hw, h.end)+fmt.Sprintf(format, args...))
 }
@@ -195,7 +195,7 @@ func (h *history) step() {
 	}
 }
 
-// done reports whether a call has done what it was asked for. It has not if the power was cut meanwhile.
+// done reports whether a call took effect. It did not if the power was cut meanwhile.
 func (h *history) done(err error) bool {
 	if h.after == nil && err != nil {
 		h.wrongf("%v", err)

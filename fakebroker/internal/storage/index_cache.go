@@ -10,13 +10,13 @@ const (
 	indexCacheSlots = 64
 )
 
-// indexCache remembers parts of index files that were looked at last: 256 KiB for all logs of a Manager. The place of a part
-// follows from its name alone. All methods may be called from any goroutine; a nil cache is always empty.
+// indexCache is a direct-mapped cache of index file blocks: 256 KiB for all logs of a Manager. It is safe for
+// concurrent use. A nil cache is always empty.
 type indexCache struct {
 	slots [indexCacheSlots]atomic.Pointer[cachedBlock]
 }
 
-// cachedBlock is a part of an index file. It does not change.
+// cachedBlock is one block of an index file. It is immutable.
 type cachedBlock struct {
 	of       *place
 	suffix   string
@@ -30,7 +30,7 @@ func (c *indexCache) slot(of *place, suffix string, at int) *atomic.Pointer[cach
 	return &c.slots[(int(h.Sum32()%indexCacheSlots)+int(of.base%indexCacheSlots)+len(suffix)*7+at)%indexCacheSlots]
 }
 
-// get returns the part with a number, as it was read when entries had been cut off so many times; nil if it is not there.
+// get returns block number at, or nil. A block that was cached before the index's last truncation is a miss.
 func (c *indexCache) get(of *place, suffix string, cuts, at int) []byte {
 	if c == nil {
 		return nil

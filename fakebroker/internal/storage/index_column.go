@@ -9,26 +9,26 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// column is one index of a segment. What has been saved is in its file and is looked up there, so that the memory of a broker
-// does not grow with its logs; the newest entries are in memory only.
+// column is one of a segment's three indexes. Saved entries are looked up in the file, so a broker's memory does not
+// grow with its logs. The newest entries are only in memory.
 //
 //	        ┌──────────── file ────────────┐
 //	entry   0 ...                     filed
 //	        0 ...        first ...                len
 //	                     └──────── tail ────────┘
 //
-// A column is a value: a copy stays as it was while the next entries come. In memory it always has the last entry.
+// A column is a value: a copy does not change when entries are added. The last entry is always in memory.
 type column[E comparable] struct {
 	form  *form[E]
-	filed int  // entries of the file that are good; -1: it has to be written anew
-	first int  // entries that only the file has
-	tail  []E  // those behind them
+	filed int  // number of valid entries in the file; -1 if the file must be rewritten
+	first int  // number of entries that are only in the file
+	tail  []E  // the entries from first on
 	last  E    // the zero entry if there is none
-	loose bool // the file goes on behind the good entries
-	cuts  int  // how often entries of the file became bad
+	loose bool // the file has bytes after its valid entries
+	cuts  int  // how often saved entries were truncated; part of the cache key
 }
 
-// form is how the entries of an index are written.
+// entryFormat is the file format of an index's entries.
 type form[E comparable] struct {
 	suffix string
 	size   int
@@ -40,8 +40,8 @@ func (c *column[E]) len() int { return c.first + len(c.tail) }
 
 func (c *column[E]) add(e E) { c.tail, c.last = append(c.tail, e), e }
 
-// floor returns the last entry whose key is not above wanted; false if there is none. Keys rise. If the file lacks what it should
-// have, the error is an errCorruptIndex.
+// floor returns the last entry whose key is at most wanted, or false. Keys are ascending. If the file is missing or too
+// short, the error is an errCorruptIndex.
 func (c *column[E]) floor(in *place, key func(E) int64, wanted int64) (e E, ok bool, err error) {
 	if len(c.tail) > 0 && key(c.tail[0]) <= wanted {
 		i := sort.Search(len(c.tail), func(i int) bool { return key(c.tail[i]) > wanted })
@@ -57,16 +57,17 @@ func (c *column[E]) floor(in *place, key func(E) int64, wanted int64) (e E, ok b
 	return e, n > 0, err
 }
 
-// search is floor for the entries that only the file has. n is how many are not above wanted, e the last of them. Entries lie
-// about evenly, so the first guess is nearly always the right block, or the one beside it.
+// search is floor for the entries that are only in the file. n is the number of entries whose key is at most wanted,
+// and e is the last of them. Keys are spread about evenly, so interpolation nearly always finds the right block or its
+// neighbour.
 func (c *column[E]) search(in *place, key func(E) int64, wanted int64) (e E, n int, err error) {
 	per := indexBlock / c.form.size
-	from, to := 0, (c.first+per-1)/per // blocks that may have it
-	var low, high int64                // keys around them
+	from, to := 0, (c.first+per-1)/per // the range of candidate blocks
+	var low, high int64                // the keys at both ends of that range
 	for probe := 0; from < to; probe++ {
 		at := from + (to-from)/2
 		if probe == 0 {
-			at = 0 // it has the lowest key, and is in the cache
+			at = 0 // the first block has the lowest key, and is usually cached
 		} else if probe < 4 && high > low && wanted < high {
 			at = from + min(to-from-1, int(float64(to-from)*(float64(wanted)-float64(low))/(float64(high)-float64(low))))
 		}
@@ -122,7 +123,7 @@ func (c *column[E]) each(in *place, key func(E) int64, above int64, yield func(E
 	return nil
 }
 
-// block returns a part of the file: all whole entries of indexBlock bytes, as far as they are good.
+// block returns the valid entries in one block of the file, from the cache if possible.
 func (c *column[E]) block(in *place, at int) ([]byte, error) {
 	per := indexBlock / c.form.size
 	count := min(per, c.first-at*per)
@@ -184,7 +185,7 @@ func (c *column[E]) all(in *place) ([]E, error) {
 	return append(entries, c.tail...), nil
 }
 
-// hold reads into memory what only the file has.
+// loadAll reads the entries that are only in the file into memory.
 func (c *column[E]) hold(in *place) error {
 	entries, err := c.all(in)
 	if err == nil {
@@ -193,7 +194,8 @@ func (c *column[E]) hold(in *place) error {
 	return err
 }
 
-// openColumn finds out how many entries a file has. It reads the last one only, unless Kafka's allocation has left zeros behind it.
+// openColumn counts the entries of an index file. It reads only the last entry, unless Kafka's preallocation has left
+// zeros at the end.
 func openColumn[E comparable](in *place, form *form[E]) (c column[E], err error) {
 	c.form = form
 	f, err := c.open(in)
@@ -245,13 +247,13 @@ func loadColumn[E comparable](c *column[E], in *place, parse func([]byte) ([]E, 
 	return nil
 }
 
-// cut drops all entries whose key is above a value. The file follows when it is saved.
+// truncate drops the entries whose key is greater than above. The next save truncates the file.
 func (c *column[E]) cut(in *place, key func(E) int64, above int64) error {
 	if c.len() == 0 || key(c.last) <= above {
 		return nil
 	}
 	i := sort.Search(len(c.tail), func(i int) bool { return key(c.tail[i]) > above })
-	c.tail = c.tail[:i:i] // later entries go to new memory: a reader may still search the old ones
+	c.tail = c.tail[:i:i] // no spare capacity: a reader may still be searching the old entries
 	if i > 0 {
 		c.last = c.tail[i-1]
 	} else {
@@ -271,7 +273,8 @@ func (c *column[E]) cut(in *place, key func(E) int64, above int64) error {
 	return nil
 }
 
-// save appends to the file what it lacks. An index without entries has a file, too. It returns the column as it is then.
+// save appends the unsaved entries to the file, and returns the updated column. It creates the file even for an empty
+// index.
 func (c column[E]) save(in *place, suffix string, durable bool) (column[E], error) {
 	if c.filed == c.len() && c.filed > 0 && !c.loose {
 		return c, nil
@@ -301,7 +304,8 @@ func (c column[E]) save(in *place, suffix string, durable bool) (column[E], erro
 	return c, err
 }
 
-// replace writes the file anew, all or nothing: after a power cut an empty one would say that there are no entries.
+// replace rewrites the file atomically. Otherwise a power cut could leave an empty file, which would pass for an index
+// without entries.
 func (c column[E]) replace(in *place, durable bool) (column[E], error) {
 	entries, err := c.all(in)
 	if err == nil {
@@ -313,7 +317,7 @@ func (c column[E]) replace(in *place, durable bool) (column[E], error) {
 	return c, err
 }
 
-// settle takes over what a copy has saved, and lets go of the entries that the file has now.
+// markSaved adopts the file state from a copy that was saved, and frees the entries that the file now has.
 func (c *column[E]) settle(saved column[E]) {
 	c.filed, c.loose = saved.filed, saved.loose
 	if known := max(c.filed, 0); known > c.first {

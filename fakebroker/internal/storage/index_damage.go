@@ -7,19 +7,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Index files have no checksums. After a clean stop they are taken as they are, so that a start reads no logs, and what
-// they say is held against the log where it is used:
+// Index files have no checksums. After a clean shutdown they are not checked, so that startup reads no logs. Instead,
+// entries are verified against the log when they are used:
 //
-//	.index      the batch at an entry's position does not begin behind the entry's offset      each lookup
-//	.timeindex  the batch at an entry's offset has the entry's timestamp                       each search by time; before
-//	                                                                                           retention deletes a segment
-//	.txnindex   the aborted transactions of the segment are those that its batches show        the first read_committed
-//	                                                                                           read of the segment
+//	file        what must hold                                            when it is checked
+//	.index      the batch at the position ends at or before the offset    on each lookup
+//	.timeindex  the batch at the offset has the timestamp                 on each search by time, and before
+//	                                                                      retention deletes a segment
+//	.txnindex   it lists the aborted transactions that the batches show   on the first read_committed read
 //
-// An entry that does not fit is not used: the answer comes from the log, and the next mend writes the files of the segment
-// anew.
+// An entry that does not match is ignored, and the result comes from the log. The next repairIndexes rewrites the
+// segment's index files.
 
-// scanFrom returns a cursor at an entry of the offset index. If the entry does not fit the log, it is at otherwise.
+// scanFrom returns a cursor at an entry of the offset index. If the entry does not match the log, the cursor is at the
+// position otherwise.
 func (s *segment) scanFrom(x *segmentIndex, e OffsetEntry, otherwise, end int64) (_ *cursor, fits bool) {
 	if e.Position < 0 {
 		x.damaged.Store(true)
@@ -34,16 +35,16 @@ func (s *segment) scanFrom(x *segmentIndex, e OffsetEntry, otherwise, end int64)
 		return c, true
 	}
 	c.release()
-	if p := int64(e.Position); p < end || p >= s.log.file.Size() { // else it is about a batch that is being appended
+	if p := int64(e.Position); p < end || p >= s.log.file.Size() { // else the entry is for a batch that is being appended
 		x.damaged.Store(true)
 	}
 	return newCursor(s.log.file, otherwise, end), false
 }
 
-// fits tells whether the batch at the entry's offset has its timestamp.
+// matchesTimeEntry reports whether the batch at the entry's offset has the entry's timestamp.
 func (s *segment) fits(x *segmentIndex, e TimeEntry) (bool, error) {
 	if s.size.Load() == 0 {
-		return false, nil // compaction took the batch, and only the entry knows how old it was
+		return false, nil // compaction removed the batch, and only the entry keeps its age
 	}
 	var h record.BatchHeader
 	_, err := s.position(s.base+int64(e.RelativeOffset), s.size.Load(), &h)
@@ -57,8 +58,8 @@ func (s *segment) fits(x *segmentIndex, e TimeEntry) (bool, error) {
 	return true, nil
 }
 
-// confirmTimestamp returns the largest timestamp of a segment as its batches have it: those behind the one that the index
-// names, and all if that one does not fit. It is asked before something is deleted for its age.
+// confirmTimestamp returns a segment's largest timestamp according to its batches. It scans from the batch that the
+// time index names, or from the start if that entry is wrong. Retention calls it before it deletes a segment by age.
 func (s *segment) confirmTimestamp(claimed int64) (int64, error) {
 	x, err := s.index()
 	if err != nil {
@@ -66,7 +67,7 @@ func (s *segment) confirmTimestamp(claimed int64) (int64, error) {
 	}
 	largest, offset := x.largest()
 	if largest < 0 || s.size.Load() == 0 {
-		return claimed, nil // the records have none, or compaction took them
+		return claimed, nil // the records have no timestamps, or compaction removed them
 	}
 	fits, err := s.fits(x, TimeEntry{Timestamp: largest, RelativeOffset: int32(offset - s.base)})
 	if err != nil {
@@ -94,8 +95,8 @@ func (s *segment) confirmTimestamp(claimed int64) (int64, error) {
 	}
 }
 
-// provenTxns returns the index that has the aborted transactions that ended in segment i. The first time after a start they are
-// compared with what the batches say. One reader does that, the others wait for it.
+// verifiedTxns returns the index of segment i, with correct aborted transactions. The first call after startup compares
+// them with the batches. Concurrent callers wait for that.
 func (l *Log) provenTxns(p *published, i int) (*segmentIndex, error) {
 	s := p.segments[i]
 	x, err := s.index()
@@ -110,7 +111,7 @@ func (l *Log) provenTxns(p *published, i int) (*segmentIndex, error) {
 			have, err := l.abortedIn(p, i)
 			switch {
 			case errors.Is(err, errBadBatch):
-				x.unproven.Store(false) // the log is damaged itself: the file is the best there is
+				x.unproven.Store(false) // the log itself is damaged, so use the index file as it is
 			case err != nil:
 				return nil, err
 			default:
@@ -118,7 +119,7 @@ func (l *Log) provenTxns(p *published, i int) (*segmentIndex, error) {
 				if err != nil {
 					return nil, err
 				}
-				if changed && !l.config.Load().CleanupCompact { // compaction leaves more in the file than it must
+				if changed && !l.config.Load().CleanupCompact { // compaction may leave obsolete entries in the file
 					l.logger.Warn("the transaction index did not fit the log and was rebuilt", "partition", l.partition.String(), "segment", s.base)
 				}
 			}
@@ -127,8 +128,8 @@ func (l *Log) provenTxns(p *published, i int) (*segmentIndex, error) {
 	return x, nil
 }
 
-// abortedIn finds the aborted transactions that ended in segment i by the producer state at its beginning, which the
-// snapshot there has, and the batches from there on.
+// abortedIn returns the aborted transactions that end in segment i. It replays the batches from the last producer
+// snapshot at or before the segment.
 func (l *Log) abortedIn(p *published, i int) ([]TxnEntry, error) {
 	s := p.segments[i]
 	state := newProducerState(l.partition)
@@ -159,7 +160,8 @@ func (l *Log) abortedIn(p *published, i int) ([]TxnEntry, error) {
 	return aborted, nil
 }
 
-// restoreBelow restores a state from the newest good snapshot at or below an offset and returns where replay has to begin.
+// restoreBelow restores state from the newest valid snapshot at or below offset. It returns the offset at which replay
+// must begin.
 func (l *Log) restoreBelow(state *producerState, dir string, offset int64) (int64, error) {
 	offsets, err := snapshots(l.fs, dir)
 	if err != nil {
@@ -177,7 +179,7 @@ func (l *Log) restoreBelow(state *producerState, dir string, offset int64) (int6
 	return 0, nil
 }
 
-// mend writes the index files of segments anew that were found not to fit their logs.
+// repairIndexes rebuilds the index files that were found not to match their segments.
 func (l *Log) mend() error {
 	for _, s := range l.view().segments {
 		if x := s.idx.Load(); x == nil || !x.damaged.Load() {
@@ -191,12 +193,12 @@ func (l *Log) mend() error {
 	return nil
 }
 
-// mendSegment needs both slots.
+// repairSegment rebuilds the indexes of s. The caller holds flushLock and writeLock.
 func (l *Log) mendSegment(s *segment) error {
 	p := l.view()
 	i := p.find(s.base)
 	if p.segments[i] != s || l.leaves(s) {
-		return nil // it is gone
+		return nil // the segment was deleted or replaced
 	}
 	x, err := s.rebuildIndex()
 	if err == nil {

@@ -50,7 +50,7 @@ func (l *Log) knownSequence(id int64) int32 {
 	return -1
 }
 
-// answers is what readers can ask a log, and what they are told.
+// readResults returns the results of all kinds of reads of a log, as text.
 func answers(t *testing.T, l *Log, what string) string {
 	l.SetHighWatermark(l.LogEndOffset())
 	var all strings.Builder
@@ -81,9 +81,9 @@ func sameLines(t *testing.T, want, have, what string) {
 	}
 }
 
-// After a clean stop nobody reads the log to start. Files that say something about it are not believed all the same: with any
-// bit of them wrong, or the end missing, readers are told the same as before. What Apache Kafka cannot see either is left
-// out: another last entry of a .timeindex, by which a search by time chooses the segment, and a .txnindex that is gone.
+// After a clean shutdown, startup reads no batches, but the index files are still verified on use. With any bit flipped
+// or the end missing, reads return the same results. Two cases that Apache Kafka cannot detect either are left out: a
+// changed last entry of a .timeindex, which selects the segment of a search, and a deleted .txnindex.
 func TestDamagedFilesBesideTheLogAreNotBelieved(t *testing.T) {
 	files, cfg := settledLog(t)
 	want := answers(t, openTest(t, plant(t, files), cfg, cleanly), "")

@@ -14,15 +14,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Log is the log of one partition.
+// Log is the log of one partition. It is safe for concurrent use.
 //
-// Appends, truncation, roll and retention are done one after the other by
-// whoever calls: they hold the writer's slot, a channel of one element, also
-// while they work on the disk, so that inside testing/synctest a slow disk is
-// a goroutine that waits, not a held mutex. Flushing has a slot of its own and
-// does not hold up appends. Reads take what is published (mu, for memory work
-// only) and never wait for somebody's disk call. All methods may be called
-// from any goroutine.
+// Appends, truncation, roll and retention run one at a time on the caller's goroutine. They hold writeLock, also during
+// disk I/O. That lock is a channel of one element, because testing/synctest cannot advance time while a goroutine waits
+// for a mutex. Flushes have a lock of their own and do not block appends. Reads copy the published state under mu,
+// which is never held during I/O.
 type Log struct {
 	fs           vfs.FS
 	partition    TopicPartition
@@ -31,61 +28,60 @@ type Log struct {
 	codecs       *codecs
 	expirationMs int64                       // producer.id.expiration.ms
 	jitter       func(n int64) int64         // for segment.jitter.ms
-	failed       func(dir string, err error) // told about the first disk error
-	space        *space                      // on the disk, for messages
-	quota        *vfs.Quota                  // of a log in memory, else nil: memory.go
+	failed       func(dir string, err error) // called on the first disk error
+	space        *space                      // logs when the disk is full
+	quota        *vfs.Quota                  // the memory limit; nil for a log on disk
 	stirred      *stirred                    // nil without a Manager
 	moved        atomic.Pointer[func()]      // see OnMove
 	config       atomic.Pointer[LogConfig]
-	asleep       atomic.Pointer[sleep] // not nil until the log is opened: log_sleep.go
+	asleep       atomic.Pointer[sleep] // non-nil until the files are opened: log_lazy_open.go
 
-	// Slots. Who needs several takes them in this order.
+	// These channels are locks. Take several in this order.
 	cleaning chan struct{}
 	flushing chan struct{}
 	writing  chan struct{}
 	proving  chan struct{} // taken alone, or after the others
 
-	owesID atomic.Bool  // partition.metadata has to be written before the first record
-	spoilt atomic.Bool  // compaction has met a damaged batch and leaves the log alone until it is opened again
-	halts  atomic.Int64 // how many wait for the cleaning slot and want compaction to stop
+	owesID atomic.Bool  // partition.metadata must be written before the first record
+	spoilt atomic.Bool  // compaction found a damaged batch, and skips the log until it is reopened
+	halts  atomic.Int64 // number of goroutines that wait for cleanLock and want compaction to stop
 
 	purgeGuard atomic.Pointer[PurgeGuard]
-	heldSince  time.Time // followers have kept expired tombstones here since; of whoever holds the cleaning slot
+	heldSince  time.Time // since when expired tombstones are kept for a follower; guarded by cleanLock
 
-	isStirred atomic.Bool  // stirred has its name
-	listing   atomic.Int32 // in checkpoint files: manager_retired.go
+	isStirred atomic.Bool  // the log is in tickQueue
+	listing   atomic.Int32 // whether checkpoint files may list the log: manager_retired.go
 
 	mu sync.Mutex // guards the published state
 	published
-	unsyncedSnapshots []string // files of producer snapshots; mu guards it, too
+	unsyncedSnapshots []string // producer snapshot files; also guarded by mu
 
-	// Of whoever holds the writing slot; producers and epochs are read by
-	// others under mu and therefore changed under mu too.
+	// Guarded by writeLock. producers and epochs are also read under mu, so a change needs both locks.
 	producers  *producerState
 	rollJitter int64
 	doomed     []doomedFiles
 	released   bool // the files are closed
-	syncsID    bool // partition.metadata has to be durable before the next record
+	syncsID    bool // partition.metadata must be durable before the next record
 
-	dooms     atomic.Int64 // len(doomed), for those who do not hold the slot
+	dooms     atomic.Int64 // len(pendingDeletes), readable without writeLock
 	unflushed atomic.Int64 // records since the last flush, for flush.messages
 	verifying atomic.Int64 // transactions that are being verified
 
-	lowered    atomic.Bool               // the checkpoint files have a higher recovery point or log start
-	checkpoint func(logDir string) error // writes it anew; nil without a Manager
+	lowered    atomic.Bool               // the checkpoint files still have a higher recovery point or log start offset
+	checkpoint func(logDir string) error // rewrites the checkpoint files; nil without a Manager
 
 	epochsFile epochsFile
 
-	// Of whoever holds the flushing slot.
+	// Guarded by flushLock.
 	lastFlush  int64     // ms, for flush.ms
 	unsyncedID bool      // partition.metadata is not durable yet
-	nameless   *exchange // a compacted segment that waits for room; nil: none
+	nameless   *exchange // a swap that a full disk has interrupted, or nil
 }
 
 // published is the state that readers see.
 type published struct {
 	dir           string
-	segments      []*segment // by base offset, never empty while open; replaced, not changed
+	segments      []*segment // sorted by base offset, never empty while open; copied on write
 	start         int64      // log start offset
 	end           int64      // log end offset
 	activeSize    int64      // of the last segment, up to end; set in a view only
@@ -93,8 +89,8 @@ type published struct {
 	firstUnstable int64      // noOffset if there is none
 	recoveryPoint int64      // everything below has been flushed
 	cleaned       int64      // everything below has been compacted; 0 if nothing was
-	removed       Compaction // changed with the writing slot; see log_purge.go
-	removedInFile Compaction // likewise
+	removed       Compaction // changed under writeLock; see log_purge.go
+	removedInFile Compaction // what the purge checkpoint says; changed under writeLock
 	epochs        checkpoint.EpochCache
 	ended         error // why the log can no longer be used; nil while it can
 }
@@ -112,20 +108,20 @@ func (l *Log) Partition() TopicPartition { return l.partition }
 // TopicID returns the id of the topic; zero if partition.metadata is missing.
 func (l *Log) TopicID() wire.UUID { return l.topicID }
 
-// Dir returns the folder of the log.
+// Dir returns the directory of the log.
 func (l *Log) Dir() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.dir
 }
 
-// LogDir returns the log dir that the log's folder is in.
+// LogDir returns the entry of log.dirs that contains the log.
 func (l *Log) LogDir() string { return vfs.Dir(l.Dir()) }
 
 // Config returns the configs in force.
 func (l *Log) Config() LogConfig { return *l.config.Load() }
 
-// SetConfig replaces the configs. Appends that have begun finish with the old.
+// SetConfig replaces the configs. Appends in progress finish with the old ones.
 func (l *Log) SetConfig(cfg LogConfig) {
 	if l.quota != nil {
 		cfg = cfg.inMemory()
@@ -134,8 +130,8 @@ func (l *Log) SetConfig(cfg LogConfig) {
 	l.stir()
 }
 
-// OnMove has f called when the log start has moved, the log was cut, or it has ended. Retention does that at any time. f must not
-// block, and may only read the log.
+// OnMove registers f, which is called when the log start offset moves, or the log is truncated or becomes unusable.
+// Retention can cause that at any time. f must not block, and may only read the log.
 func (l *Log) OnMove(f func()) { l.moved.Store(&f) }
 
 func (l *Log) tellMoved() {
@@ -153,13 +149,12 @@ func (l *Log) LogEndOffset() int64 { _, _, _, end := l.Offsets(); return end }
 // HighWatermark returns the offset below which all in-sync replicas have everything.
 func (l *Log) HighWatermark() int64 { _, _, hw, _ := l.Offsets(); return hw }
 
-// LastStableOffset returns the offset below which every transaction is
-// decided, at most the high watermark. It is exclusive: a reader of committed
-// data gets what is below it.
+// LastStableOffset returns the offset below which every transaction is decided. It is at most the high watermark. A
+// read_committed consumer gets the records below it.
 func (l *Log) LastStableOffset() int64 { _, stable, _, _ := l.Offsets(); return stable }
 
-// Readable counts the bytes that were appended since the log was opened and
-// that a reader with a bound may see: a delayed fetch waits for it to grow.
+// Readable returns how many of the bytes appended since the log was opened are visible under bound. A delayed fetch
+// waits for this number to grow.
 func (l *Log) Readable(bound Bound) int64 {
 	l.wake()
 	l.mu.Lock()
@@ -177,7 +172,7 @@ func (l *Log) readable(bound Bound) int64 {
 	return l.producers.written
 }
 
-// Offsets returns the four offsets of one moment.
+// Offsets returns a consistent snapshot of the log's four offsets.
 func (l *Log) Offsets() (logStart, lastStable, highWatermark, logEnd int64) {
 	l.wake()
 	l.mu.Lock()
@@ -192,9 +187,8 @@ func (p *published) lastStable() int64 {
 	return p.highWatermark
 }
 
-// SetHighWatermark moves the high watermark up to offset, at most to the log
-// end; a smaller offset changes nothing. It reports whether what readers may see
-// has changed: the high watermark or the last stable offset.
+// SetHighWatermark raises the high watermark to offset, at most to the log end. It ignores a smaller offset. It reports
+// whether the high watermark or the last stable offset changed.
 func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -245,7 +239,7 @@ func (l *Log) EpochForOffset(offset int64) int32 {
 	return l.epochs.At(offset)
 }
 
-// EndOffsetForEpoch answers OffsetForLeaderEpoch (trap 6).
+// EndOffsetForEpoch returns the result of OffsetForLeaderEpoch; see checkpoint.EpochCache.EndOf.
 func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
 	l.wake()
 	l.mu.Lock()
@@ -276,7 +270,7 @@ func (l *Log) Size() int64 {
 		if found, err := s.survey(); err == nil {
 			return found.size
 		}
-		l.wake() // which says why
+		l.wake() // opening reports the error
 	}
 	var n int64
 	for _, s := range l.view().segments {
@@ -296,14 +290,14 @@ func (l *Log) Segments() []int64 {
 	return bases
 }
 
-// view returns the published state of this moment.
+// view returns a copy of the published state.
 func (l *Log) view() published {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.look()
 }
 
-// look is view with mu held.
+// viewLocked is view for a caller that holds mu.
 func (l *Log) look() published {
 	p := l.published
 	if len(p.segments) > 0 {
@@ -328,10 +322,10 @@ func (l *Log) usable() error {
 	return l.ended
 }
 
-// write takes the writer's slot and runs f, unless the log has ended.
+// write runs f under writeLock, unless the log is unusable.
 func (l *Log) write(f func() error) error {
 	l.writing <- struct{}{}
-	start, end := l.start, l.end // they change only in this slot
+	start, end := l.start, l.end // they change only under writeLock
 	defer func() {
 		moved := l.start != start || l.end < end
 		<-l.writing
@@ -345,17 +339,16 @@ func (l *Log) write(f func() error) error {
 	return f()
 }
 
-// exclusive keeps the flusher out too: for changes of what has been written.
+// exclusive runs f under flushLock and writeLock. Use it to change data that is already written.
 func (l *Log) exclusive(f func() error) error {
 	l.flushing <- struct{}{}
 	defer func() { <-l.flushing }()
 	return l.write(f)
 }
 
-// fail ends the log after a disk error: what the disk holds is not known any
-// more, so nothing is written until it is opened again (and recovered). The
-// whole log dir is given up, as in Kafka. With too many open files the disk is well: then only this log ends, as its files are half
-// changed.
+// fail makes the log unusable after a disk error. The content of the disk is unknown, so nothing is written until the
+// log is reopened and recovered. The whole log dir goes offline, as in Kafka. With too many open files the disk is
+// fine: then only this log goes offline, because its files are half changed.
 func (l *Log) fail(op string, err error) error {
 	e := &Error{Code: errcode.KafkaStorageError, Message: op + " of " + l.partition.String() + " in " + l.Dir(), Err: err}
 	switch first := l.finish(e); {
@@ -370,7 +363,7 @@ func (l *Log) fail(op string, err error) error {
 	return e
 }
 
-// finish sets the reason why the log cannot be used; the first one stays.
+// finish makes the log unusable for a reason. Only the first reason is kept; finish reports whether this is it.
 func (l *Log) finish(reason error) bool {
 	l.mu.Lock()
 	first := l.ended == nil
@@ -384,8 +377,8 @@ func (l *Log) finish(reason error) bool {
 	return first
 }
 
-// publish makes an append, a truncation or a roll visible in one step: the
-// segments, the log end, the size of the active segment, and what follows.
+// publish makes a truncation or roll visible in one step: the segments, the log end, the size of the active segment and
+// the offsets that depend on them.
 func (l *Log) publish(segments []*segment, end, activeSize int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -395,5 +388,5 @@ func (l *Log) publish(segments []*segment, end, activeSize int64) {
 	l.noteUnstable()
 }
 
-// millis is the form in which Kafka keeps time.
+// millis returns t as a Kafka timestamp.
 func millis(t time.Time) int64 { return t.UnixMilli() }

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// EndTxnMarker is what WriteTxnMarkers asks a partition for.
+// EndTxnMarker is one partition's part of a WriteTxnMarkers request.
 type EndTxnMarker struct {
 	ProducerID       int64
 	ProducerEpoch    int16
@@ -20,28 +20,25 @@ type EndTxnMarker struct {
 	TransactionVersion int8
 }
 
-// appender says who appends and what is known of its transaction.
+// appender describes the source of an append and its transaction.
 type appender struct {
 	origin             Origin
 	verification       Verification
 	transactionVersion int8  // of markers
-	leaderHigh         int64 // of a follower: its leader's high watermark, if that is known
+	leaderHigh         int64 // for a follower: its leader's high watermark, if known
 }
 
-// AppendAsLeader checks record batches, gives them their offsets, leader epoch
-// and, with message.timestamp.type=LogAppendTime, their time, and appends them
-// in one write. The bytes are changed in place but not kept.
+// AppendAsLeader validates record batches and appends them in one write. It sets their offsets, their leader epoch and,
+// with message.timestamp.type=LogAppendTime, their timestamp. It changes the bytes in place and does not keep them.
 //
-// A refusal is an *Error (see CodeOf), with the records at fault if it is
-// about records; nothing has been appended then, and the info's LogStartOffset
-// is what a produce answer carries beside the error. A batch that had been
-// appended before is no error: see AppendInfo.Duplicate.
+// A rejection is an *Error (see CodeOf) that lists any invalid records. Nothing is appended then, and the info's
+// LogStartOffset is the one for the produce response. A duplicate batch is no error: see AppendInfo.Duplicate.
 func (l *Log) AppendAsLeader(batches []byte, leaderEpoch int32, origin Origin, now time.Time) (AppendInfo, error) {
 	return l.appendAsLeader(batches, leaderEpoch, appender{origin: origin}, now)
 }
 
-// AppendTransactional is AppendAsLeader for batches of a transaction. One that would open the transaction without having
-// been verified is InvalidTxnState.
+// AppendTransactional is AppendAsLeader for transactional batches. A batch that would open a transaction without
+// verification fails with InvalidTxnState.
 func (l *Log) AppendTransactional(batches []byte, leaderEpoch int32, origin Origin, with Verification, now time.Time) (AppendInfo, error) {
 	return l.appendAsLeader(batches, leaderEpoch, appender{origin: origin, verification: with}, now)
 }
@@ -75,18 +72,17 @@ func (l *Log) appendAsLeader(batches []byte, leaderEpoch int32, by appender, now
 	return info, nil
 }
 
-// AppendEndTxnMarker appends the marker that commits or aborts a producer's
-// transaction in this partition. A marker of an old producer epoch or of an
-// old coordinator is refused. One that ends nothing is appended all the same,
-// as in Kafka: a coordinator that did not hear of the first sends a second.
+// AppendEndTxnMarker appends the marker that commits or aborts a producer's transaction in this partition. It rejects a
+// stale producer epoch or coordinator epoch. A marker without an open transaction is appended, as in Kafka: a
+// coordinator resends a marker if it got no response.
 func (l *Log) AppendEndTxnMarker(m EndTxnMarker, leaderEpoch int32, now time.Time) (AppendInfo, error) {
 	marker := record.EndTxn{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
 	batch := record.AppendEndTxn(nil, marker, 0, leaderEpoch, millis(now), m.ProducerID, m.ProducerEpoch)
 	return l.appendAsLeader(batch, leaderEpoch, appender{origin: FromCoordinator, transactionVersion: m.TransactionVersion}, now)
 }
 
-// AppendAsFollower appends batches as the leader stored them: offsets, epochs
-// and times are in them. Gaps are fine, going back is not.
+// AppendAsFollower appends batches as the leader stored them, with their offsets, epochs and timestamps. Offsets may
+// have gaps, but must not be below the log end.
 func (l *Log) AppendAsFollower(batches []byte, now time.Time) (AppendInfo, error) {
 	return l.AppendFetched(batches, noOffset, now)
 }
@@ -117,10 +113,10 @@ func (l *Log) AppendFetched(batches []byte, leaderHigh int64, now time.Time) (Ap
 	return info, nil
 }
 
-// fromLeader is the origin of what a follower fetched: nothing is refused.
+// fromLeader is the origin of batches that a follower fetched. They skip the producer checks.
 const fromLeader Origin = math.MaxUint8
 
-// storedBatches splits what a leader sent; a batch cut off at the end is dropped.
+// storedBatches splits a leader's response into batches. It drops a partial batch at the end.
 func storedBatches(batches []byte, p TopicPartition) (*validated, error) {
 	v := &validated{maxTimestamp: noTimestamp, logAppendTime: noTimestamp}
 	last := int64(-1)
@@ -155,8 +151,8 @@ func storedBatches(batches []byte, p TopicPartition) (*validated, error) {
 	return v, nil
 }
 
-// refused says which log start goes with an error, as Kafka's ReplicaManager
-// decides it: none if the request as a whole was at fault, or the disk.
+// refused returns the AppendInfo for a failed append. As in Kafka's ReplicaManager, it has no log start offset if the
+// request as a whole or the disk was at fault.
 func (l *Log) refused(err error) (AppendInfo, error) {
 	info := AppendInfo{FirstOffset: noOffset, LastOffset: noOffset, LogAppendTime: noTimestamp, LogStartOffset: noOffset,
 		LeaderEpoch: checkpoint.NoEpoch, MaxTimestamp: noTimestamp}
@@ -168,7 +164,7 @@ func (l *Log) refused(err error) (AppendInfo, error) {
 	return info, err
 }
 
-// assignOffsets stamps offsets and epoch, which lie outside the checksum.
+// assignOffsets writes the offsets and the leader epoch into the batches. The checksum does not cover these fields.
 func (l *Log) assignOffsets(v *validated, leaderEpoch int32) {
 	offset, at := l.end, 0
 	for i := range v.headers {
@@ -180,7 +176,7 @@ func (l *Log) assignOffsets(v *validated, leaderEpoch int32) {
 	}
 }
 
-// appendValid is the one place where a log grows. The writing slot is held.
+// appendValid appends validated batches. Every append goes through it. The caller holds writeLock.
 func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo, error) {
 	markers, duplicate, err := l.checkProducers(v, by)
 	if err != nil {
@@ -217,8 +213,8 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 	return info, nil
 }
 
-// store writes batches, and before them what the folder has to know when it
-// has them. It returns the segment that they are in, and its new size.
+// store writes the batches, after the leader epochs and topic id that must be on disk before them. It returns their
+// segment and its new size.
 func (l *Log) store(v *validated, now time.Time) (active *segment, size int64, err error) {
 	cfg := l.config.Load()
 	if err := l.announceEpochs(v); err != nil {
@@ -240,8 +236,7 @@ func (l *Log) store(v *validated, now time.Time) (active *segment, size int64, e
 	return active, size, nil
 }
 
-// checkProducers asks the producer state about every batch. markers holds,
-// for each control batch that ends a transaction, what its record says.
+// checkProducers checks every batch against the producer state. It returns the parsed transaction markers, in order.
 func (l *Log) checkProducers(v *validated, by appender) (markers []record.EndTxn, duplicate *batchMark, err error) {
 	at := 0
 	for i := range v.headers {
@@ -274,8 +269,8 @@ func (l *Log) checkProducers(v *validated, by appender) (markers []record.EndTxn
 	return markers, nil, nil
 }
 
-// checkProducer asks about a data batch. Verifications begin outside of the writing slot, so the mutex guards them; most
-// batches have nothing to do with them.
+// checkProducer checks one data batch. Verifications start without writeLock, so reading them needs mu. Most batches
+// involve no verification and skip the mutex.
 func (l *Log) checkProducer(h *record.BatchHeader, by appender) (*batchMark, error) {
 	locked := h.Transactional() || l.verifying.Load() > 0
 	if locked {
@@ -285,7 +280,8 @@ func (l *Log) checkProducer(h *record.BatchHeader, by appender) (*batchMark, err
 	return l.producers.check(h, by.origin, by.verification, locked)
 }
 
-// emptiedMarker tells whether compaction has taken a marker and left its batch. It ends no transaction: none was left of it.
+// emptiedMarker reports whether compaction has removed a marker and kept its empty batch. Such a batch ends no
+// transaction, because no record of it was left.
 func emptiedMarker(h *record.BatchHeader) bool { return h.Control() && h.Count == 0 }
 
 // readMarker reads the transaction marker in a control batch.
@@ -301,8 +297,7 @@ func readMarker(batch []byte) (record.EndTxn, error) {
 	return record.ParseEndTxn(r.Key, r.Value)
 }
 
-// taken brings all state up to date after batches have been written, and
-// makes them visible. See AppendInfo for missedMarker.
+// publishAppend updates the producer state and makes written batches visible. See AppendInfo for missedMarker.
 func (l *Log) taken(v *validated, markers []record.EndTxn, active *segment, size int64) (missedMarker bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -327,8 +322,8 @@ func (l *Log) taken(v *validated, markers []record.EndTxn, active *segment, size
 	return missedMarker
 }
 
-// endTransaction takes a marker and, if it aborts something, notes it in the
-// transaction index of the segment that the marker is in.
+// endTransaction applies a marker to the producer state. An aborted transaction is added to the transaction index of
+// the marker's segment.
 func (l *Log) endTransaction(s *segment, h *record.BatchHeader, m record.EndTxn) {
 	done, ok := l.producers.updateMarker(h, m, h.MaxTimestamp)
 	if !ok || !done.aborted {

@@ -14,14 +14,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// CleanerConfig holds the broker configs of compaction, which the comments name.
+// CleanerConfig holds the broker configs of the log cleaner.
 type CleanerConfig struct {
 	Threads           int     // log.cleaner.threads: how many logs are compacted at a time; 0 with log.cleaner.enable=false
 	DedupeBufferBytes int64   // log.cleaner.dedupe.buffer.size: of all threads together, 24 bytes for a key
-	LoadFactor        float64 // log.cleaner.io.buffer.load.factor: how full that gets
+	LoadFactor        float64 // log.cleaner.io.buffer.load.factor: how full the dedupe buffer may get
 	IOBufferBytes     int     // log.cleaner.io.buffer.size: of all threads together
 	MaxBytesPerSecond float64 // log.cleaner.io.max.bytes.per.second: read and written, of all threads together
-	BackoffMs         int64   // log.cleaner.backoff.ms: how often logs are looked at
+	BackoffMs         int64   // log.cleaner.backoff.ms: how often the cleaner looks for dirty logs
 }
 
 // DefaultCleanerConfig returns the defaults of Apache Kafka 4.4.
@@ -30,12 +30,12 @@ func DefaultCleanerConfig() CleanerConfig {
 		MaxBytesPerSecond: math.MaxFloat64, BackoffMs: 15_000}
 }
 
-// errHalted says that a pass gave way to somebody who changes what has been written.
+// errHalted means that a compaction pass stopped in favour of another operation, such as a truncation.
 var errHalted = errors.New("storage: compaction was interrupted")
 
-// Compact keeps, of all records with the same key, the last one; see sweeper for the exact rules. It works on all segments
-// but the active one, up to the last stable offset, whatever min.cleanable.dirty.ratio says. Appends, reads and retention go on
-// meanwhile. A log whose cleanup.policy is not compact is refused: its records may have no keys.
+// Compact keeps the last record of each key; batchFilter has the exact rules. It cleans all segments except the active
+// one, up to the last stable offset, and ignores min.cleanable.dirty.ratio. Appends, reads and retention continue
+// meanwhile. It fails unless cleanup.policy contains compact, because other logs may have records without keys.
 func (l *Log) Compact(ctx context.Context, c CleanerConfig, now time.Time) error {
 	c.Threads = 1
 	for {
@@ -49,7 +49,7 @@ func (l *Log) Compact(ctx context.Context, c CleanerConfig, now time.Time) error
 	}
 }
 
-// clean is one pass. It takes as many keys as fit into the buffer; more says that there are others.
+// clean runs one pass, over as many keys as fit into the dedupe buffer. more is true if dirty records remain.
 func (l *Log) clean(ctx context.Context, c CleanerConfig, t *throttle, now time.Time) (more bool, err error) {
 	l.wake()
 	l.cleaning <- struct{}{}
@@ -65,7 +65,7 @@ func (l *Log) clean(ctx context.Context, c CleanerConfig, t *throttle, now time.
 		return false, l.cleanFailed(err)
 	}
 	p := newPass(ctx, l, d, c, t, now)
-	// What makes older records superfluous has to survive a power cut before they go: younger records, markers, sequences.
+	// Newer records, markers and sequences must be durable before the records that they supersede are removed.
 	if err := l.Flush(now); err != nil {
 		return false, err
 	}
@@ -78,13 +78,14 @@ func (l *Log) clean(ctx context.Context, c CleanerConfig, t *throttle, now time.
 	return p.mapped < d.upTo, nil
 }
 
-// cleanFailed decides what an error of compaction means: see readFailed. That somebody else was quicker is none.
+// cleanFailed classifies an error of compaction, as readFailed does. A pass that another operation interrupted has not
+// failed.
 func (l *Log) cleanFailed(err error) error {
 	switch ended := l.usable(); {
 	case ended != nil:
 		return ended
 	case errors.Is(err, errVanished):
-		return errHalted // retention took a segment
+		return errHalted // retention deleted a segment
 	case errors.Is(err, errHalted), errors.Is(err, errStopped):
 		return err
 	case vfs.IsFull(err):
@@ -100,7 +101,8 @@ func (l *Log) cleanFailed(err error) error {
 	return err
 }
 
-// alone is exclusive, but compaction stops too: for changes of segments that it may be reading.
+// withAllLocks stops a running compaction and runs f under all three locks. Use it to change segments that compaction
+// may be reading.
 func (l *Log) alone(f func() error) error {
 	l.halts.Add(1)
 	l.cleaning <- struct{}{}
@@ -120,8 +122,9 @@ func (l *Log) liveProducers() map[int64]liveProducer {
 	return live
 }
 
-// closeCompacted ends the transactions that are open in a producer snapshot although their markers were compacted away since.
-// A marker goes only when nothing is left of its transaction, and nothing goes of an open one.
+// closeCompacted ends the transactions that a producer snapshot lists as open, but whose markers were compacted away
+// since. Compaction removes a marker only after all records of its transaction, and removes no record of an open
+// transaction. So a transaction without records is over.
 func (l *Log) closeCompacted(snapshot int64) error {
 	if !l.config.Load().CleanupCompact {
 		return nil
@@ -141,7 +144,8 @@ func (l *Log) closeCompacted(snapshot int64) error {
 	return nil
 }
 
-// hasDataOf looks for a batch of a transaction below an offset. That of an open one is the first that it looks at.
+// hasDataOf reports whether a transaction has a data batch below an offset. For an open transaction, the first batch
+// examined is a match.
 func (l *Log) hasDataOf(t txnSpan, below int64) (bool, error) {
 	var h record.BatchHeader
 	for _, s := range l.segments[l.find(t.first):] {
@@ -162,8 +166,8 @@ func (l *Log) hasDataOf(t txnSpan, below int64) (bool, error) {
 	return false, nil
 }
 
-// adoptCleaned takes what the last run has compacted, as cleaner-offset-checkpoint says. An offset behind the log end is from
-// before the log was cut.
+// adoptCleaned sets the first dirty offset from cleaner-offset-checkpoint. It ignores an offset after the log end,
+// which dates from before a truncation.
 func (l *Log) adoptCleaned(offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,9 +176,9 @@ func (l *Log) adoptCleaned(offset int64) {
 	}
 }
 
-// dirtyFrom notes that what comes at an offset from now on has not been compacted. The checkpoint must not say otherwise after
-// a crash: a tombstone in a part that counts as compacted goes without the older records of its key. Without the file, which
-// the next Tick writes again, all logs of the log dir count as dirty.
+// dirtyFrom marks the log as dirty from offset on. The cleaner checkpoint must not claim more after a crash: a
+// tombstone in a part that counts as clean would be removed before the older records of its key. So dirtyFrom deletes
+// the file, which the next Tick rewrites. Without the file, all logs of the log dir count as dirty.
 func (l *Log) dirtyFrom(offset int64) error {
 	l.mu.Lock()
 	less := offset < l.cleaned
@@ -189,7 +193,7 @@ func (l *Log) dirtyFrom(offset int64) error {
 	return l.fs.SyncDir(l.LogDir())
 }
 
-// cleanedToCheck leaves out logs that were never compacted.
+// cleanerEntry returns the log's entry of the cleaner checkpoint. A log that was never compacted has none.
 func (l *Log) cleanedToCheck() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,34 +10,34 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// A clean stop leaves each folder as Apache Kafka leaves it: all index files, a producer snapshot at the log end, the leader
-// epochs. To sync each of these small files takes long, so logs are closed together:
+// A clean shutdown leaves each directory as Apache Kafka does: with all index files, a producer snapshot at the log end
+// and the leader epochs. Syncing these small files one by one is slow, so logs are closed together:
 //
-//	each log    sync the batches; write the other files, those that replace one as NAME.tmp
+//	each log    sync the batches; write the other files, replacements as NAME.tmp
 //	all         sync these files
 //	each log    rename NAME.tmp to NAME
-//	all         sync the folders; now the recovery points move
+//	all         sync the directories; then advance the recovery points
 //
-// A crash in between finds no clean shutdown file and the old recovery points, so it recovers what is in doubt.
+// A crash in between leaves the old recovery points and no clean shutdown file, so the next startup runs recovery.
 
-// closing is a log that has ended, and what is left to do until its folder is durable.
+// closing is a closed log, with the steps that remain until its directory is durable.
 type closing struct {
 	log      *Log
 	files    []string // written, not synced
 	replaced []string // names whose new content is in NAME.tmp
-	folder   bool     // its names have to be synced
-	newID    bool     // so has the name of the folder
-	err      error    // then the batches may be durable, and the next start recovers the rest
+	folder   bool     // the log's directory must be synced
+	newID    bool     // its parent must be synced, too
+	err      error    // the batches may still be durable; the next startup recovers the rest
 }
 
-// Close flushes the log and leaves its folder as after a clean stop. The log cannot be used afterwards.
+// Close flushes the log and leaves its directory as after a clean shutdown. The log cannot be used afterwards.
 func (l *Log) Close(now time.Time) error {
 	c := l.beginClose(now)
 	finishClose(l.fs, l.LogDir(), []*closing{c}, func() {})
 	return c.err
 }
 
-// beginClose ends the log, syncs its batches and writes its other files.
+// beginClose makes the log unusable, syncs its batches and writes its other files.
 func (l *Log) beginClose(now time.Time) *closing {
 	c := &closing{log: l}
 	if s := l.asleep.Load(); s != nil && s.opts.Clean && l.dismiss(errClosed(l.partition)) {
@@ -60,7 +60,7 @@ func (l *Log) beginClose(now time.Time) *closing {
 	return c
 }
 
-// write brings the files up to date. On a full disk it still syncs all batches. All slots are held.
+// write brings the files up to date. On a full disk it still syncs all batches. The caller holds all locks.
 func (c *closing) write() error {
 	l := c.log
 	cut := l.active().reserved || l.active().torn
@@ -105,7 +105,7 @@ func (c *closing) writeSegment(s *segment, written bool, recoveryPoint int64) er
 		}
 	}
 	x := s.idx.Load()
-	if x == nil { // indexes that nobody has loaded have not changed
+	if x == nil { // an index that was never loaded has not changed
 		return nil
 	}
 	offsets, times, txns := x.columns()
@@ -121,8 +121,8 @@ func (c *closing) writeSegment(s *segment, written bool, recoveryPoint int64) er
 	return x.save(txns.len() > 0 && txns.filed < 0 && s.base < recoveryPoint)
 }
 
-// unsynced reports whether the file of an index may differ from what is durable once it is saved. A segment that was written may
-// have spilled entries.
+// unsynced reports whether the index file needs a sync after it is saved. If the segment was written to, entries may
+// have been saved earlier without a sync.
 func (c *column[E]) unsynced(written bool) bool {
 	return c.filed != c.len() || c.loose || written && c.len() > 0
 }
@@ -151,17 +151,18 @@ func (c *closing) writeTopicID() error {
 func (c *closing) replace(file string, content []byte) error {
 	name := vfs.Join(c.log.dir, file)
 	if err := vfs.WriteFile(c.log.fs, name+".tmp", content); err != nil {
-		_ = c.log.fs.Remove(name + ".tmp") // else the next start does
+		_ = c.log.fs.Remove(name + ".tmp") // if this fails, the next startup removes it
 		return err
 	}
 	c.files, c.replaced = append(c.files, name+".tmp"), append(c.replaced, name)
 	return nil
 }
 
-// syncAllFrom is how many logs make it worth syncing a whole file system, with other programs' data.
+// syncAllFrom is the number of logs from which one sync of the whole file system is cheaper, although it includes other
+// programs' data.
 const syncAllFrom = 16
 
-// finishClose makes the folders of closed logs durable, which are in one log dir. progress is called after each step.
+// finishClose makes the directories of closed logs durable. All are in logDir. It calls progress after each step.
 func finishClose(fs vfs.FS, logDir string, all []*closing, progress func()) {
 	all = slices.DeleteFunc(slices.Clone(all), func(c *closing) bool { return !c.folder })
 	each := func(step func(c *closing) error) {
@@ -200,7 +201,8 @@ func finishClose(fs vfs.FS, logDir string, all []*closing, progress func()) {
 	}
 }
 
-// failed notes the error of a step. Only on a full disk the next steps are still taken: the names of the batches have to be durable.
+// failed records the error of a step. The remaining steps run only if the disk is full, because the segments' directory
+// entries must still become durable.
 func (c *closing) failed(err error) {
 	if err == nil {
 		return
@@ -208,7 +210,7 @@ func (c *closing) failed(err error) {
 	l := c.log
 	c.folder = vfs.IsFull(err)
 	c.err = errors.Join(c.err, l.failWrite("close", 0, err))
-	if !c.folder && !vfs.IsOutOfFiles(err) && l.failed != nil { // the log has ended already, so it has told nobody
+	if !c.folder && !vfs.IsOutOfFiles(err) && l.failed != nil { // the log is closed already, so failWrite has not reported it
 		l.failed(l.LogDir(), err)
 	}
 }

@@ -7,18 +7,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// leader-epoch-checkpoint has to know a leader epoch before the log has a batch of it, also after a kill. Apache Kafka relies on
-// that: of an epoch that is missing it finds the beginning too late, because it does not recover segments in their order. First
-// come those without an .index, which are often the newest:
+// leader-epoch-checkpoint must contain a leader epoch before the log has a batch of that epoch, even after a kill.
+// Apache Kafka relies on that. It recovers segments without an .index first, which are often the newest, and so finds
+// the start of a missing epoch too late:
 //
 //	0.log 0.index    60.log 60.index    84.log          epochs in the file: 0, 2
 //	epoch 0          epoch 2 | 4        epoch 4         found: epoch 4 begins at 84
 //
-// A follower then cuts its log at the wrong place, and records are lost. A log that begins with its only epoch, in its only segment,
-// needs no file: there is one place to find it.
+// A follower would then truncate at the wrong offset, and records would be lost. A log with a single epoch and a single
+// segment needs no file, because the epoch can only be found in the right place.
 
-// AssignEpochStart notes that a leader epoch begins at the log end: a leader
-// calls it when it takes over, before its first append.
+// AssignEpochStart records that a leader epoch begins at the log end. A new leader calls it before its first append.
 func (l *Log) AssignEpochStart(epoch int32) error {
 	return l.write(func() error {
 		if s := l.asleep.Load(); s != nil {
@@ -34,8 +33,7 @@ func (l *Log) AssignEpochStart(epoch int32) error {
 	})
 }
 
-// announceEpochs notes the leader epochs of batches that are about to be
-// written. The writing slot is held.
+// assignEpochs records the leader epochs of batches that are about to be written. The caller holds writeLock.
 func (l *Log) announceEpochs(v *validated) error {
 	last := v.headers[len(v.headers)-1].PartitionLeaderEpoch // epochs rise
 	if l.epochs.Latest() != last {
@@ -53,8 +51,8 @@ func (l *Log) announceEpochs(v *validated) error {
 	return l.saveEpochs()
 }
 
-// withdrawEpochs takes back what announceEpochs has noted behind the log end,
-// when nothing was written. The writing slot is held.
+// rollBackEpochs drops the epochs after the log end that assignEpochs recorded for a failed append. The caller holds
+// writeLock.
 func (l *Log) withdrawEpochs() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,8 +61,8 @@ func (l *Log) withdrawEpochs() {
 	}
 }
 
-// saveEpochs writes leader-epoch-checkpoint, durably, if it is out of date.
-// When it returns the file has what was known when it was called.
+// saveEpochs writes and syncs leader-epoch-checkpoint if it is out of date. On return, the file has every epoch that
+// was known at the call.
 func (l *Log) saveEpochs() error {
 	if !l.epochsFile.outdated() {
 		return nil
@@ -72,7 +70,7 @@ func (l *Log) saveEpochs() error {
 	l.epochsFile.slot <- struct{}{}
 	defer func() { <-l.epochsFile.slot }()
 	if !l.epochsFile.outdated() {
-		return nil // another one has written it meanwhile
+		return nil // another goroutine has written it meanwhile
 	}
 	l.epochsFile.evident.Store(false)
 	l.mu.Lock()
@@ -85,12 +83,12 @@ func (l *Log) saveEpochs() error {
 	return err
 }
 
-// epochsFile is what is known of leader-epoch-checkpoint.
+// epochsFile tracks whether leader-epoch-checkpoint is up to date.
 type epochsFile struct {
-	slot    chan struct{} // held while it is written
-	changes atomic.Int64  // of the leader epochs, counted under Log.mu
-	written atomic.Int64  // so many of them are in the file
-	evident atomic.Bool   // the log began without a file, and has had one segment since
+	slot    chan struct{} // a lock, held while the file is written
+	changes atomic.Int64  // number of changes of the leader epochs, counted under Log.mu
+	written atomic.Int64  // number of those changes that the file has
+	evident atomic.Bool   // the log began without the file and still has one segment
 }
 
 func (f *epochsFile) outdate()       { f.changes.Add(1) }

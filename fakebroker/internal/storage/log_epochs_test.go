@@ -57,7 +57,7 @@ func TestFirstLeaderEpochIsFiledBeforeTheSecondSegment(t *testing.T) {
 	require.Equal(t, []checkpoint.EpochEntry{{Epoch: 3, StartOffset: 0}}, filedEpochs(t, fs, l))
 }
 
-// Without room for the epoch there is none for its batch, and the log knows neither.
+// If the disk is too full for a new epoch, its batch is rejected too, and the log has neither.
 func TestLeaderEpochWithoutRoom(t *testing.T) {
 	faulty := vfs.NewFault(vfs.NewMem())
 	l := openTest(t, faulty, DefaultLogConfig())

@@ -72,8 +72,8 @@ func TestDamagedBatchIsToldAndTheRestCanBeRead(t *testing.T) {
 	appendOK(t, l, batchOf("b"))
 }
 
-// A slow disk holds up the writer of its partition, nobody else, and nothing
-// that holds a mutex: in a synctest bubble the clock can move.
+// A slow disk blocks only the writer of its partition. No mutex is held meanwhile, so the clock of a synctest bubble
+// can advance.
 func TestSlowDiskHoldsUpWritersOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewFault(vfs.NewMem())
@@ -173,8 +173,8 @@ func checkConcurrent(t *testing.T, d *FetchData, err error) bool {
 	return err == nil
 }
 
-// A follower may be killed, or lose its disk, at any step of a truncation.
-// A follower whose leader has deleted what it lacks starts over. Seed 16315 of the cluster's trials lost a log dir there.
+// A follower starts over if its leader has deleted the records that it lacks. It may be killed, or lose its disk, at
+// any step of that truncation.
 func TestALogStartsOverWhenThereIsRoom(t *testing.T) {
 	fs := vfs.NewFault(vfs.NewMem())
 	l := openTest(t, fs, DefaultLogConfig())

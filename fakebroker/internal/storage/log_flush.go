@@ -7,11 +7,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// Flush makes everything up to the present log end durable: batches, indexes,
-// leader epochs, names. Appends go on meanwhile. After an error of the disk
-// the log is given up: what a failed fsync leaves behind is unknown. Batches
-// have their room already, so a full disk is no error: what else there is to
-// write comes later.
+// Flush makes everything up to the current log end durable: batches, indexes, leader epochs and directory entries.
+// Appends continue meanwhile. A disk error takes the log offline, because the state after a failed fsync is unknown. A
+// full disk is no error: the batches are written already, and the other files follow later.
 func (l *Log) Flush(now time.Time) error {
 	if l.asleep.Load() != nil {
 		return l.usable()
@@ -24,9 +22,8 @@ func (l *Log) Flush(now time.Time) error {
 	return nil
 }
 
-// flush flushes what is above the recovery point; only finished segments if so
-// wanted. The flushing slot is held. If only the disk was too full, all batches
-// are durable, and the recovery point stays where it is.
+// flush flushes the segments above the recovery point. With onlyFinished it skips the active one. If the disk is full,
+// the batches still become durable, but the recovery point does not move. The caller holds flushLock.
 func (l *Log) flush(now time.Time, onlyFinished bool) error {
 	p := l.view()
 	if p.ended != nil {
@@ -76,7 +73,7 @@ func (l *Log) flush(now time.Time, onlyFinished bool) error {
 	return nil
 }
 
-// firstUnflushed returns the index of the first segment that a flush has to look at.
+// firstUnflushed returns the index of the first segment that needs a flush.
 func (p *published) firstUnflushed() int {
 	first := p.find(p.recoveryPoint)
 	for first > 0 && p.segments[first-1].late.Load() {
@@ -85,7 +82,7 @@ func (p *published) firstUnflushed() int {
 	return first
 }
 
-// unlessFull passes on every error but that of a full disk, which it notes.
+// unlessFull stores a disk-full error in *full and returns nil. It returns any other error.
 func unlessFull(err error, full *error) error {
 	if !vfs.IsFull(err) {
 		return err
@@ -94,8 +91,8 @@ func unlessFull(err error, full *error) error {
 	return nil
 }
 
-// syncNames makes the topic id and the names of all files durable; the first
-// time the name of the folder too.
+// syncNames makes partition.metadata and the log's directory entries durable. The first call also syncs the parent
+// directory.
 func (l *Log) syncNames(dir string) error {
 	var full error
 	if l.unsyncedID && !l.topicID.IsZero() {
@@ -118,7 +115,7 @@ func (l *Log) syncNames(dir string) error {
 	return full
 }
 
-// putInOrder makes the files say all that the log knows, durably. All slots are held.
+// syncAll writes the log's whole state to its files and syncs them. The caller holds all locks.
 func (l *Log) putInOrder(now time.Time) error {
 	var full error
 	if err := unlessFull(l.prepareStop(now), &full); err != nil {
@@ -130,9 +127,10 @@ func (l *Log) putInOrder(now time.Time) error {
 	return full
 }
 
-// prepareStop finishes what is under way, and completes the indexes and the producer snapshot. All slots are held.
+// prepareStop finishes pending swaps and deletions, and completes the indexes and the producer snapshot. The caller
+// holds all locks.
 func (l *Log) prepareStop(now time.Time) error {
-	var full error // then the batches are made durable, and the next start recovers the rest
+	var full error // on a full disk the batches are still synced, and the next startup recovers the rest
 	if err := unlessFull(l.finishSwap(), &full); err != nil {
 		return err
 	}
@@ -161,7 +159,7 @@ func (l *Log) prepareStop(now time.Time) error {
 	return l.failWrite("close", 0, full)
 }
 
-// flushAll is flush, but the files of an empty active segment are made too.
+// flushAll is like flush, but also writes the files of an empty active segment.
 func (l *Log) flushAll(now time.Time) error {
 	if err := l.active().giveBack(); err != nil {
 		return l.failWrite("close", 0, err)
@@ -181,8 +179,8 @@ func (l *Log) flushAll(now time.Time) error {
 	return nil
 }
 
-// releaseFiles gives up the log's own references; answers that still hold a
-// region of a file keep it open.
+// releaseFiles drops the log's references to its files. A fetch response that holds a region of a file keeps that file
+// open.
 func (l *Log) releaseFiles() {
 	l.writing <- struct{}{}
 	defer func() { <-l.writing }()

@@ -14,39 +14,40 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A log moves to another log dir in these steps. Appends and reads go on, but for the last three:
+// A log moves to another log dir in these steps. Reads continue throughout; appends wait during the last three.
 //
-//	copy    batches, again and again, until little is missing    a crash: the next start begins the copy anew
-//	copy    the rest, and the files beside the batches           likewise
-//	rename  NEW/topic-N.uuid-future to NEW/topic-N               a crash: both are the same, and the metadata says which stays
-//	rename  OLD/topic-N to OLD/topic-N.uuid-delete               the log is in the new log dir
+//	step                                                 after a crash
+//	copy    batches, repeatedly, until little is left    the next startup restarts the copy
+//	copy    the rest, and all other files                the same
+//	rename  NEW/topic-N.uuid-future to NEW/topic-N       both copies are equal; the metadata decides which stays
+//	rename  OLD/topic-N to OLD/topic-N.uuid-delete       the log is in the new log dir
 //
-// The Log stays the same one: only its folder and its segments are others.
+// The *Log stays the same. Only its directory and its segments are replaced.
 
-// smallRest is how many bytes may be missing when appends have to wait for the rest.
+// smallRest is the number of uncopied bytes below which a move blocks appends and copies the rest.
 const smallRest = 256 << 10
 
-// errMoveStopped says that a log stays where it is.
+// errMoveStopped means that a move was cancelled, and the log stays in its log dir.
 var errMoveStopped = errors.New("storage: the move was stopped")
 
-// mover copies a log to another log dir. It belongs to one goroutine, but for the atomic fields.
+// mover copies a log to another log dir. Except for the atomic fields, it belongs to one goroutine.
 type mover struct {
 	log    *Log
 	to     *logDir
-	dir    string // the folder that ends in -future; empty when it must stay, whatever happens
+	dir    string // the -future directory; empty once it must not be removed
 	unique wire.UUID
 	ctx    context.Context
 	stop   context.CancelFunc
-	done   chan struct{} // closed when it has ended
+	done   chan struct{} // closed when the move has ended
 
-	pace   *pace              // nil for the rest, for which appends wait
-	copied map[*segment]int64 // how many bytes of a segment are there
+	pace   *pace              // nil during the final copy, which blocks appends
+	copied map[*segment]int64 // bytes copied of each segment
 	buf    []byte
-	bytes  atomic.Int64 // of all segments
-	next   atomic.Int64 // everything below this offset is there
+	bytes  atomic.Int64 // bytes copied of all segments
+	next   atomic.Int64 // everything below this offset is copied
 }
 
-// run copies until the log has moved. The old folder is returned, to be removed.
+// run copies until the log has moved. It returns the old directory, which the caller removes.
 func (c *mover) run(open LogOptions, now time.Time) (old string, err error) {
 	c.log.wake()
 	c.buf = make([]byte, 1<<20)
@@ -67,7 +68,7 @@ func (c *mover) run(open LogOptions, now time.Time) (old string, err error) {
 	return old, err
 }
 
-// copyLogs copies the batches that are missing, and returns how many bytes have come meanwhile.
+// copyLogs copies the missing batches. It returns how many bytes were appended meanwhile.
 func (c *mover) copyLogs() (missing int64, err error) {
 	segments := c.log.view().segments
 	for _, s := range segments {
@@ -84,7 +85,7 @@ func (c *mover) copyLogs() (missing int64, err error) {
 	return missing, nil
 }
 
-// copyLog copies what is missing of a segment's batches, durably.
+// copyLog copies and syncs the part of a segment that is not copied yet.
 func (c *mover) copyLog(s *segment) error {
 	have, known := c.copied[s]
 	size := s.size.Load()
@@ -94,7 +95,7 @@ func (c *mover) copyLog(s *segment) error {
 	defer s.log.release()
 	flag := vfs.Create
 	if !known {
-		flag |= vfs.Truncated // what compaction has replaced since
+		flag |= vfs.Truncated // overwrite the copy of a segment that compaction has replaced
 	}
 	f, err := c.log.fs.Open(segmentFile(c.dir, s.base, logSuffix), flag)
 	if err != nil {
@@ -126,12 +127,12 @@ func (c *mover) copyLog(s *segment) error {
 	return nil
 }
 
-// failed tells an error of the new disk from one of the log.
+// failed wraps an error of the destination disk, which must not take the log offline.
 func (c *mover) failed(err error) error {
 	return &Error{Code: errcode.KafkaStorageError, Message: "move of " + c.log.partition.String() + " to " + c.to.path, Err: err}
 }
 
-// take copies the rest and changes places. All slots of the log are held.
+// take copies the rest and switches the log to the new directory. The caller holds all locks of the log.
 func (c *mover) take(open LogOptions, now time.Time) (old string, err error) {
 	l := c.log
 	if c.ctx.Err() != nil {
@@ -166,7 +167,7 @@ func (c *mover) take(open LogOptions, now time.Time) (old string, err error) {
 	return old, nil
 }
 
-// copyRest makes the new folder the same as the old one, whose files are in order and do not change.
+// copyRest makes the new directory equal to the old one, whose files are complete and do not change.
 func (c *mover) copyRest() error {
 	l := c.log
 	for _, s := range l.segments {
@@ -215,7 +216,8 @@ func (c *mover) write(name string, b []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// adopt takes the folder and the segments of a copy. Readers that have the old segments finish with them. All slots are held.
+// adopt switches to the directory and segments of a copy. Reads in progress finish on the old segments. The caller
+// holds all locks.
 func (l *Log) adopt(moved *Log, to *logDir) {
 	old := l.segments
 	for _, s := range moved.segments {

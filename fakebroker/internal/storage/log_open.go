@@ -20,15 +20,13 @@ import (
 // LogOptions says how OpenLog opens a log.
 type LogOptions struct {
 	FS        vfs.FS
-	Dir       string // folder of the log, e.g. DIR/__cluster_metadata-0; made if need be
+	Dir       string // the log's directory, e.g. DIR/__cluster_metadata-0; created if missing
 	Partition TopicPartition
-	// TopicID is written to partition.metadata of a log that has none, and
-	// checked against one that has; zero skips both.
+	// TopicID is checked against partition.metadata, or written to it if the log has none. Zero skips both.
 	TopicID wire.UUID
 	Config  LogConfig
 
-	// Clean says that the log was closed cleanly. Otherwise all segments that
-	// reach RecoveryPoint or beyond are scanned.
+	// Clean is true if the log was closed cleanly. Otherwise recovery scans the segments from RecoveryPoint on.
 	Clean          bool
 	RecoveryPoint  int64
 	LogStartOffset int64 // of the checkpoint; the log starts here or later
@@ -37,12 +35,12 @@ type LogOptions struct {
 	ProducerIDExpirationMs int64               // producer.id.expiration.ms; 0 means a day
 	Jitter                 func(n int64) int64 // draws from [0, n) for segment.jitter.ms; nil: none
 	Logger                 *slog.Logger        // nil: silent
-	// OnFailure is told once, from the goroutine that met it, about the disk
-	// error that ends the log; dir is the log dir. nil: nobody.
+	// OnFailure is called once, with the log dir and the disk error that took the log offline. It runs on the goroutine
+	// that hit the error. It may be nil.
 	OnFailure func(dir string, err error)
 
-	probablyNew bool // to look for the folder first would take time
-	amongOthers bool // the topic can be deleted and made again while this broker is away
+	probablyNew bool // try to create the directory first, which saves a listing
+	amongOthers bool // the topic may be deleted and recreated while this broker is down
 
 	codecs *codecs // shared in a Manager
 	space  *space  // shared in a log dir
@@ -52,10 +50,9 @@ type LogOptions struct {
 
 const dayMs = 24 * 60 * 60 * 1000
 
-// OpenLog opens the log in a folder, or makes one, and recovers it if it was
-// not closed cleanly: see log_recover.go. Files that are not a log's (KRaft's
-// quorum-state and snapshots) are left alone. The high watermark starts at the
-// log start offset.
+// OpenLog opens or creates the log in a directory. It recovers a log that was not closed cleanly: see log_recover.go.
+// It leaves other files alone, such as KRaft's quorum-state and snapshots. The high watermark starts at the log start
+// offset.
 func OpenLog(opts LogOptions, now time.Time) (*Log, error) {
 	l := newLog(opts)
 	fresh, err := l.open(opts, now)
@@ -99,7 +96,7 @@ func newLog(opts LogOptions) *Log {
 	return l
 }
 
-// open finds the segments; fresh says that there was no folder.
+// open finds the segments. fresh is true if the directory did not exist.
 func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 	if opts.probablyNew {
 		switch err := l.fs.Mkdir(l.dir); {
@@ -137,7 +134,8 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 		l.segments = append(l.segments, s)
 	}
 	if len(l.segments) == 0 {
-		// A crash has met a log that was about to begin anew. What is gone must not come back behind what is written now.
+		// A crash interrupted a full truncation. Sync the removals, so that old files cannot reappear beside new
+		// records.
 		if err := errors.Join(l.forget(), l.fs.SyncDir(l.dir)); err != nil {
 			return false, err
 		}
@@ -147,7 +145,7 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 	return false, l.load(opts, snapshotsAmong(infos), now)
 }
 
-// begin makes the first segment of an empty log.
+// begin creates the first segment of an empty log.
 func (l *Log) begin(start int64, now time.Time) error {
 	s, err := l.createSegment(start, now)
 	if err != nil {
@@ -161,13 +159,13 @@ func (l *Log) begin(start int64, now time.Time) error {
 	return nil
 }
 
-// tidy finishes or undoes what a crash interrupted and returns the base
-// offsets of the segments, rising.
+// removeLeftovers completes or rolls back the operations that a crash interrupted. It returns the base offsets of the
+// segments in ascending order.
 //
-//	.deleted  was about to be removed: remove
-//	.cleaned  half a compaction: remove, and first its files that are .swap already
-//	.swap     a finished compaction: it takes the place of its sources (log_swap.go)
-//	.tmp      half a checkpoint: remove
+//	.deleted  waiting for deletion: remove
+//	.cleaned  an unfinished compaction: remove, after its files that are already .swap
+//	.swap     a finished compaction: it replaces its source segments (log_swap.go)
+//	.tmp      an unfinished checkpoint: remove
 //	indexes without a log: remove
 func (l *Log) tidy(infos []vfs.Info, now time.Time) ([]int64, error) {
 	logs := make(map[int64]bool)
@@ -212,7 +210,8 @@ func (l *Log) tidy(infos []vfs.Info, now time.Time) ([]int64, error) {
 	return bases, nil
 }
 
-// splitSwaps tells finished compactions from one that a crash met while its files were renamed: some are still .cleaned.
+// splitSwaps separates the .swap files of finished compactions from those of a compaction that crashed while renaming.
+// The latter still has .cleaned files.
 func splitSwaps(swaps, stale []string) (whole, half []string) {
 	cleaned := int64(math.MaxInt64)
 	for _, name := range stale {
@@ -230,10 +229,9 @@ func splitSwaps(swaps, stale []string) (whole, half []string) {
 	return whole, half
 }
 
-// finishSwaps renames compacted segments to their names after deleting the
-// segments that they were made from: those that begin in their range. A log
-// gets its name before its indexes do: without it, all that has the name
-// belongs to the old one.
+// finishSwaps deletes the segments that begin in the range of a compacted segment, and gives that segment its final
+// name. A log is renamed before its indexes. So while the .log.swap exists, every file with a final name belongs to the
+// old segment.
 func (l *Log) finishSwaps(names []string, logs map[int64]bool) error {
 	for _, name := range names {
 		base, suffix, ok := parseFileName(strings.TrimSuffix(name, swapSuffix))
@@ -282,7 +280,7 @@ func (l *Log) nameSwap(name string) error {
 	return l.fs.Rename(from, strings.TrimSuffix(from, swapSuffix))
 }
 
-// endOfSwap returns the offset behind the last batch of a .log.swap file.
+// endOfSwap returns the offset after the last batch of a .log.swap file.
 func (l *Log) endOfSwap(name string, base int64) (int64, error) {
 	f, err := l.fs.Open(vfs.Join(l.dir, name), vfs.ReadOnly)
 	if err != nil {
@@ -312,12 +310,11 @@ func (l *Log) removeNames(names []string) error {
 	return nil
 }
 
-// checkTopicID compares partition.metadata, or has it written. It has to be
-// there before the first record, so a new log gets it with that, or by the next
-// tick: without it Apache Kafka sets a log aside after a crash, also an empty
-// one. The first flush makes it durable,
-// together with the first records: a file that a power cut has left unreadable
-// before that counts as missing.
+// checkTopicID verifies partition.metadata, or arranges for it to be written.
+//
+// The file must exist before the first record. A new log writes it with that record or on the next tick, because after
+// a crash Apache Kafka treats a log without it as a stray, even an empty one. The first flush makes it durable together
+// with the first records. If a power cut makes it unreadable before that, it counts as missing.
 func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 	want := opts.TopicID
 	name := l.dir + vfs.Separator(l.dir) + checkpoint.PartitionMetadataFile
@@ -354,7 +351,7 @@ func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 	return l.writeTopicID()
 }
 
-// writeTopicID writes partition.metadata if it has still to be written and no flush has done it.
+// writeTopicID writes partition.metadata if that is still pending.
 func (l *Log) writeTopicID() error {
 	if !l.owesID.Load() || !l.owesID.Swap(false) {
 		return nil
@@ -370,8 +367,9 @@ func (l *Log) writeTopicID() error {
 	return l.postpone("topic id", err)
 }
 
-// syncTopicID makes partition.metadata durable before the first record, on a broker among others. Else a power cut could leave records
-// without it, and they would pass for those of a newer topic with the same name. The writing slot is held.
+// syncTopicID makes partition.metadata durable before the first record, in a cluster of several brokers. Otherwise a
+// power cut could leave records without a topic id, and a newer topic of the same name would adopt them. The caller
+// holds writeLock.
 func (l *Log) syncTopicID() error {
 	if !l.syncsID {
 		return nil

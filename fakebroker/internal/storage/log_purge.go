@@ -13,23 +13,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// To purge is to remove a tombstone or a transaction marker. Nothing in the log then says that a key was deleted, or how a
-// transaction ended. A replica that has the older records and copies the rest later would keep them for ever. So a log remembers
-// how far it may be purged, and a leader has such a replica start over (package replica/machine).
+// To purge is to remove a tombstone or a transaction marker. After that, the log no longer shows that a key was deleted
+// or how a transaction ended. A replica that has the older records and fetches the rest later would keep them for ever.
+// So a log remembers how far it may have been purged, and the leader makes such a replica start over (package
+// replica/machine).
 //
-// A follower cannot tell what was in the gaps that it copies. It takes each for a purge.
+// A follower cannot know what was in the offset gaps that it fetches, so it treats each gap as a purge.
 //
-// The file is in the log's folder, and only after compaction. Apache Kafka ignores it. It is durable before the log has the gap.
+// The file is in the log's directory, and exists only after compaction. Apache Kafka ignores it. It is durable before
+// the log has the gap.
 //
 //	0         the version
 //	1         one entry
 //	57 120    purged below 57, compacted below 120
 const purgeCheckpointFile = "purged-offset-checkpoint"
 
-// Compaction says what compaction has removed from a log, here or at the leaders that it was copied from.
+// Compaction says how far a log was compacted, on this broker or on the leaders that it fetched from.
 type Compaction struct {
 	Purged  int64 // tombstones and markers may be missing below this offset
-	Reached int64 // records may be missing below this offset, because of other records below it
+	Reached int64 // below this offset, records may have been superseded by other records below it
 }
 
 func (c Compaction) upTo(end int64) Compaction {
@@ -51,8 +53,9 @@ func (p *published) compaction() Compaction {
 	return p.removed
 }
 
-// A PurgeGuard is asked before compaction purges below an offset. It returns the lowest log end of the followers that are
-// copying, or math.MaxInt64. Nothing from there on is purged. No lock of the log is held.
+// A PurgeGuard is called before compaction removes tombstones or markers below an offset. It returns the lowest log end
+// offset of the active followers, or math.MaxInt64. Nothing from that offset on is purged. It is called without a lock
+// of the log.
 type PurgeGuard func(below int64) (needed int64)
 
 // SetPurgeGuard replaces the guard. A log without one purges whatever has expired.
@@ -65,8 +68,8 @@ func (l *Log) neededFrom(purging int64) int64 {
 	return math.MaxInt64
 }
 
-// announce notes what a pass has removed, before readers can miss it. The guard is asked last: a follower that comes in between
-// is seen by the guard, or sees the new offset.
+// recordCompaction records how far a pass has compacted, before the result becomes visible. The purge guard is called
+// last. So a follower that arrives in between is either seen by the guard, or sees the new offset.
 func (l *Log) announce(c Compaction) error {
 	err := l.write(func() error {
 		old := l.lockedCompaction()
@@ -85,8 +88,8 @@ func (l *Log) lockedCompaction() Compaction {
 	return l.compaction()
 }
 
-// noteGaps prepares the file for batches that are about to be written. While a follower copies gaps, the file has the leader's
-// high watermark, so it is written once and not for each response. The writing slot is held.
+// noteGaps updates the purge checkpoint for batches that are about to be written. While a follower fetches gaps, the
+// file holds the leader's high watermark, so it is not rewritten for every response. The caller holds writeLock.
 func (l *Log) noteGaps(headers []record.BatchHeader, by appender) error {
 	gap, next := int64(0), l.end
 	if by.origin == fromLeader {
@@ -104,7 +107,7 @@ func (l *Log) noteGaps(headers []record.BatchHeader, by appender) error {
 		if l.removed == l.removedInFile {
 			return nil
 		}
-		return l.noteCompaction(l.removed, l.removed) // the file is ahead, or the log was cut
+		return l.noteCompaction(l.removed, l.removed) // the file is ahead, or the log was truncated
 	}
 	ahead := l.removedInFile.Purged
 	if ahead < gap || ahead > by.leaderHigh {
@@ -113,7 +116,7 @@ func (l *Log) noteGaps(headers []record.BatchHeader, by appender) error {
 	return l.noteCompaction(Compaction{gap, gap}, Compaction{ahead, ahead})
 }
 
-// noteCompaction writes the file if that changes it. The writing slot is held.
+// noteCompaction stores c, and writes inFile to the purge checkpoint if it has changed. The caller holds writeLock.
 func (l *Log) noteCompaction(c, inFile Compaction) error {
 	if inFile != l.removedInFile {
 		text := fmt.Appendf(nil, "%d\n1\n%d %d\n", checkpoint.Version, inFile.Purged, inFile.Reached)
@@ -127,14 +130,15 @@ func (l *Log) noteCompaction(c, inFile Compaction) error {
 	return nil
 }
 
-// forgetCompactionFrom takes a log end that has gone back. The next append corrects the file. The writing slot is held.
+// forgetCompactionFrom lowers the compacted offsets to a new log end. The next append corrects the file. The caller
+// holds writeLock.
 func (l *Log) forgetCompactionFrom(end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.removed = l.removed.upTo(end)
 }
 
-// readCompaction reads the file, if the folder has it. If it is damaged, anything may have been purged.
+// readCompaction reads the purge checkpoint, if there is one. If it is damaged, the whole log counts as purged.
 func (l *Log) readCompaction(infos []vfs.Info) error {
 	if !slices.ContainsFunc(infos, func(info vfs.Info) bool { return info.Name == purgeCheckpointFile }) {
 		return nil
@@ -166,10 +170,10 @@ func parseCompaction(b []byte) (Compaction, error) {
 	return Compaction{Purged: purged, Reached: reached}, nil
 }
 
-// heldTooLong is how long followers may keep expired tombstones in a log before it warns.
+// heldTooLong is how long a follower may delay the removal of expired tombstones before the log warns.
 const heldTooLong = time.Hour
 
-// noteHeld warns when one pass after the other keeps expired tombstones and markers for a follower. The cleaning slot is held.
+// noteHeld warns if consecutive passes keep expired tombstones and markers for a follower. The caller holds cleanLock.
 func (l *Log) noteHeld(held int, needed int64, now time.Time) {
 	switch {
 	case held == 0:

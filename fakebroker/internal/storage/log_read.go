@@ -10,19 +10,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// readRetries is how often Read starts over when segments vanish under it.
+// readRetries is how many attempts a read makes when segments are deleted or truncated under it.
 const readRetries = 3
 
-// Read returns what is stored from the batch on that holds offset from: at
-// most maxBytes, nothing of a batch that reaches bound. As in Kafka the first
-// batch is whole, or there is nothing: with minOne it is returned even if it is
-// larger than maxBytes. It may begin below from: the client skips what it has
-// (trap 10). The last one may be cut off by maxBytes: the client drops the rest
-// and asks for it again. What is returned lies in one segment, so there may be
-// more. The bytes are not copied: see Records, whose Release has to be called.
+// Read returns at most maxBytes of batches, beginning with the batch that contains the offset from. It returns only
+// batches below bound, and only from one segment, so more may be available. The bytes are not copied: call
+// Records.Release when done.
 //
-// An offset outside [log start, log end] is OffsetOutOfRange; at or behind
-// the bound there is nothing to return, which is no error.
+// As in Kafka, the first batch is whole or missing. With minOne it is returned even if it exceeds maxBytes. It may
+// begin below from, and the client skips those records. The last batch may be partial: the client drops it and fetches
+// it again.
+//
+// An offset outside [log start, log end] is OffsetOutOfRange. An offset at or after the bound returns no records and no
+// error.
 func (l *Log) Read(from int64, maxBytes int, bound Bound, minOne bool) (FetchData, error) {
 	l.wake()
 	for try := 1; ; try++ {
@@ -34,16 +34,15 @@ func (l *Log) Read(from int64, maxBytes int, bound Bound, minOne bool) (FetchDat
 		if err == nil || CodeOf(err) == errcode.OffsetOutOfRange || p.ended != nil {
 			return d, err
 		}
-		// A segment may have been truncated or deleted meanwhile: look again.
+		// A segment may have been truncated or deleted meanwhile, so retry.
 		if try == readRetries {
 			return d, l.readFailed("read", err)
 		}
 	}
 }
 
-// readFailed decides what an error of a reader means. A batch that is damaged
-// on the disk is told to whoever wants it; the rest of the log can be read. An
-// error of the disk itself ends the log.
+// readFailed classifies a read error. A damaged batch fails only the reads that reach it. A disk error takes the log
+// offline.
 func (l *Log) readFailed(op string, err error) error {
 	if ended := l.usable(); ended != nil {
 		return ended
@@ -53,7 +52,7 @@ func (l *Log) readFailed(op string, err error) error {
 	case vfs.IsOutOfFiles(err):
 		return l.failWrite(op, 0, err)
 	case errors.Is(err, errVanished), errors.Is(err, vfs.ErrClosed):
-		code = errcode.KafkaStorageError // three times in a row: retriable for the client
+		code = errcode.KafkaStorageError // all attempts failed; the client can retry
 	case errors.Is(err, errBadBatch), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, record.ErrCorrupt),
 		errors.Is(err, record.ErrInvalid), errors.Is(err, compress.ErrCorrupt), errors.Is(err, compress.ErrTooLarge):
 	default:
@@ -79,7 +78,7 @@ func (l *Log) read(p *published, from int64, maxBytes int, bound Bound, minOne b
 	for i := p.find(from); i < len(p.segments); i++ {
 		err := p.segments[i].read(&d, region{from: from, limit: limit, end: p.after(i), size: p.size(i), maxBytes: maxBytes, minOne: minOne})
 		if err == io.EOF {
-			continue // compaction left nothing at or behind from in this segment
+			continue // compaction left nothing at or after from in this segment
 		}
 		if err == nil && bound == BoundStable && d.Records.Len > 0 {
 			d.Aborted, err = l.aborted(p, i, from, d.NextOffset)
@@ -93,7 +92,7 @@ func (l *Log) read(p *published, from int64, maxBytes int, bound Bound, minOne b
 	return d, nil
 }
 
-// limit is the offset that a reader may not reach.
+// limit returns the exclusive upper offset of a read with this bound.
 func (p *published) limit(bound Bound) int64 {
 	switch bound {
 	case BoundHighWatermark:
@@ -105,7 +104,7 @@ func (p *published) limit(bound Bound) int64 {
 	}
 }
 
-// after returns the offset behind segment i.
+// segmentEnd returns the offset after segment i.
 func (p *published) after(i int) int64 {
 	if i+1 < len(p.segments) {
 		return p.segments[i+1].base
@@ -113,8 +112,8 @@ func (p *published) after(i int) int64 {
 	return p.end
 }
 
-// size returns how many bytes of segment i belong to this view: appends that came later are behind limit, even where limit
-// is the log end.
+// size returns how many bytes of segment i belong to this view. It excludes later appends, which lie beyond every limit
+// of the view.
 func (p *published) size(i int) int64 {
 	if i == len(p.segments)-1 {
 		return p.activeSize
@@ -122,10 +121,9 @@ func (p *published) size(i int) int64 {
 	return p.segments[i].size.Load()
 }
 
-// aborted collects the aborted transactions that overlap [from, to), from the
-// transaction index of segment i and, until one says that it is enough, of
-// those behind it: in the order of their markers, as Kafka lists them. Those of
-// one producer are by first offset then.
+// aborted returns the aborted transactions that overlap [from, to). It reads the transaction indexes from segment i on,
+// until an entry shows that the list is complete. The order is that of the markers, as in Kafka, so one producer's
+// transactions are sorted by first offset.
 func (l *Log) aborted(p *published, i int, from, to int64) ([]AbortedTxn, error) {
 	found := []AbortedTxn{}
 	for ; i < len(p.segments); i++ {
@@ -144,17 +142,16 @@ func (l *Log) aborted(p *published, i int, from, to int64) ([]AbortedTxn, error)
 	return found, nil
 }
 
-// region is what a reader wants of a segment.
+// region is the part of a segment that a read requests.
 type region struct {
 	from, limit int64 // offsets
-	end         int64 // offset behind the segment
+	end         int64 // offset after the segment
 	size        int64 // bytes of the segment up to end
 	maxBytes    int
 	minOne      bool
 }
 
-// read puts the batches of the region into d; io.EOF if the segment has
-// nothing at or behind from.
+// read puts the batches of the region into d. It returns io.EOF if the segment has nothing at or after r.from.
 func (s *segment) read(d *FetchData, r region) error {
 	var h record.BatchHeader
 	pos, err := s.position(r.from, r.size, &h)
@@ -180,13 +177,12 @@ func (s *segment) read(d *FetchData, r region) error {
 	return s.take(&d.Records, pos, int(end-pos))
 }
 
-// regionEnd finds where a read that begins at pos, with batch first, has to
-// end: at maxBytes, or before the first batch that reaches limit. next is the
-// offset behind the last batch that is in there whole.
+// regionEnd returns the end position of a read that begins with the batch first at pos. The read ends at maxBytes, or
+// before the first batch at or after the limit. next is the offset after the last whole batch.
 func (s *segment) regionEnd(pos int64, first record.BatchHeader, r region) (end, next int64, err error) {
 	target := pos + int64(r.maxBytes)
 	if target >= r.size && r.limit >= r.end {
-		return r.size, r.end, nil // all there is
+		return r.size, r.end, nil // the rest of the segment
 	}
 	x, err := s.index()
 	if err != nil {
@@ -204,7 +200,7 @@ func (s *segment) regionEnd(pos int64, first record.BatchHeader, r region) (end,
 		switch before, lower := e.Position < entry.Position, e.RelativeOffset < entry.RelativeOffset; {
 		case before && lower:
 			entry = e
-		case before != lower: // they contradict each other
+		case before != lower: // the two index entries contradict each other
 			x.damaged.Store(true)
 			entry = OffsetEntry{}
 		}
@@ -232,7 +228,7 @@ func (s *segment) regionEnd(pos int64, first record.BatchHeader, r region) (end,
 		}
 		if h.BaseOffset >= r.limit || c.pos+int64(h.Size()) > target {
 			if next == noOffset {
-				next = h.BaseOffset // the batches before were not looked at
+				next = h.BaseOffset // the index skipped the batches before this one
 			}
 			if h.BaseOffset < r.limit {
 				return target, next, nil
@@ -245,8 +241,8 @@ func (s *segment) regionEnd(pos int64, first record.BatchHeader, r region) (end,
 	return c.pos, next, nil
 }
 
-// take fills in the bytes [pos, pos+n) of the log: slices if they are in
-// memory, else the file, kept open until Release.
+// take points r at the bytes [pos, pos+n) of the segment. In memory these are slices. On disk it is the file, which
+// stays open until Release.
 func (s *segment) take(r *Records, pos int64, n int) error {
 	if m, ok := vfs.AsSlicer(s.log.file); ok {
 		r.Mem = m.Slices(nil, pos, n)
@@ -266,5 +262,5 @@ func (s *segment) take(r *Records, pos int64, n int) error {
 	return nil
 }
 
-// errVanished says that a segment was deleted or truncated during a read.
+// errVanished means that a segment was deleted or truncated during a read.
 var errVanished = errors.New("storage: the segment was deleted or truncated during the read")

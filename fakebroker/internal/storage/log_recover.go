@@ -12,19 +12,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// load brings a log with segments to life. After an unclean stop everything
-// from the recovery point on is in doubt, because it was never flushed:
+// load opens a log that has segments. After an unclean shutdown, the data from the recovery point on was not flushed,
+// so load recovers it:
 //
-//  1. scan it batch by batch; the first one that is not whole, fails its
-//     checksum, or goes back in offsets ends the log: cut it off there and drop
-//     all later segments;
-//  2. rebuild the indexes of what is scanned on the way;
-//  3. drop leader epochs at or behind the log end, and below the log start;
-//  4. producer state: newest good snapshot at or below the log end, then
-//     replay of what follows it.
+//  1. Scan it batch by batch. Truncate the log at the first batch that is partial, fails its checksum or has
+//     too low an offset, and drop all later segments.
+//  2. Rebuild the indexes of the scanned part.
+//  3. Drop the leader epochs that are at or after the log end, or below the log start.
+//  4. Restore the newest valid producer snapshot at or below the log end, and replay the batches after it.
 //
-// All of it depends only on what the files hold, and leaves them so that doing
-// it again changes nothing (invariant P9).
+// Recovery depends only on the files, and a second run changes nothing (invariant P9).
 func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error) {
 	if err := l.loadEpochs(); err != nil {
 		return err
@@ -37,8 +34,7 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	}
 	end, err := l.active().nextOffset()
 	if errors.Is(err, errBadBatch) || err == nil && end < opts.RecoveryPoint {
-		// Marked as clean, and yet broken, or shorter than what was flushed:
-		// do not trust any of it.
+		// The log is damaged although it was marked clean, or is shorter than its recovery point. Recover all of it.
 		l.lowered.Store(opts.RecoveryPoint > 0)
 		opts.Clean, opts.RecoveryPoint = false, 0
 		if snapshots, err = l.recover(0, opts.Compacted, snapshots); err == nil {
@@ -51,14 +47,12 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	l.end, l.removed = end, l.removedInFile.upTo(end)
 	l.start = max(opts.LogStartOffset, l.segments[0].base)
 	if l.start > l.end && opts.Clean && opts.RecoveryPoint == l.end {
-		// The log ends where it ended when it was closed: the checkpoint is
-		// wrong, not the log.
+		// The log ends where it ended at shutdown, so the checkpoint is wrong and the log is right.
 		l.logger.Warn("log start offset is behind the log end and not believed", "partition", l.partition.String(), "start", l.start, "end", l.end)
 		l.start = l.segments[0].base
 	}
 	if l.start > l.end {
-		// The records from the log start on were lost: nothing that is left
-		// may be seen again.
+		// The records from the log start on were lost. The remaining ones were deleted, and must not reappear.
 		return l.restartAt(l.start, now)
 	}
 	l.highWatermark = l.start
@@ -98,9 +92,8 @@ func (l *Log) loadEpochs() error {
 	return nil
 }
 
-// rebuildEpochs finds the leader epochs in the headers of all batches, when the
-// file that should have them does not: without them a consumer that asks
-// whether its last record is still there is told that nobody knows.
+// rebuildEpochs reads the leader epochs from all batch headers, when the checkpoint file lacks them. Without them,
+// OffsetForLeaderEpoch could not help a consumer detect truncation.
 func (l *Log) rebuildEpochs() error {
 	l.epochs = checkpoint.EpochCache{}
 	l.epochsFile.outdate()
@@ -122,9 +115,9 @@ func (l *Log) rebuildEpochs() error {
 	return nil
 }
 
-// recover scans what reaches the recovery point. Producer snapshots taken after
-// it go: what they say was not flushed either, and the replay that stands in
-// for them also brings back the transaction indexes. The others are returned.
+// recover scans the log from the recovery point on, and returns the remaining producer snapshots. It deletes the
+// snapshots after that point, which were not flushed either. The replay that replaces them also restores the
+// transaction indexes.
 func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([]int64, error) {
 	first := l.find(recoveryPoint)
 	if first > 0 && l.segments[first].base == recoveryPoint {
@@ -132,13 +125,13 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 			return nil, err
 		}
 		if l.config.Load().Preallocate {
-			l.segments[first-1].late.Store(true) // the last run may not have lived to sync the end of the file
+			l.segments[first-1].late.Store(true) // the last run may have died before it synced the file's new length
 		}
 	}
 	var x *segmentIndex
 	known, pos := l.segments[first].base, int64(0)
 	settled := l.segments[first].endsAt(recoveryPoint)
-	if len(l.epochs.Entries) > 0 && !settled { // else only the batches know the epochs
+	if len(l.epochs.Entries) > 0 && !settled { // without the epoch checkpoint, all batches must be scanned for epochs
 		x, pos = l.segments[first].flushedIndex(recoveryPoint)
 	}
 	if x != nil || settled {
@@ -150,7 +143,7 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 		}
 		snapshots = snapshots[:n-1]
 	}
-	for _, offset := range snapshots { // who wrote them may not have lived to sync them
+	for _, offset := range snapshots { // the last run may have died before it synced them
 		l.unsyncedSnapshots = append(l.unsyncedSnapshots, segmentFile(l.dir, offset, snapshotSuffix))
 	}
 	for i := first; i < len(l.segments); i++ {
@@ -158,7 +151,7 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 			continue
 		}
 		if i > first && !compacted && !l.config.Load().CleanupCompact {
-			// A power cut can take whole batches from the end of one file, and nothing from the next.
+			// A power cut can lose whole batches at the end of one segment and leave the next segment intact.
 			if end, err := l.segments[i-1].nextOffset(); err != nil {
 				return nil, err
 			} else if end != l.segments[i].base {
@@ -180,7 +173,8 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 	return snapshots, nil
 }
 
-// dropFrom ends the log in front of segment i, when so many bytes were cut off the one before.
+// dropFrom deletes segment i and all later ones. truncated is the number of bytes removed from the segment before it,
+// for the warning.
 func (l *Log) dropFrom(i int, cut int64) error {
 	l.logger.Warn("log was cut", "partition", l.partition.String(), "segment", l.segments[i-1].base, "bytes", cut, "later segments", len(l.segments)-i)
 	if err := l.removeSegments(l.segments[i:]); err != nil {
@@ -191,11 +185,10 @@ func (l *Log) dropFrom(i int, cut int64) error {
 	return nil
 }
 
-// recoverSegment finds the longest valid prefix of a segment, cuts the file
-// there and rebuilds the indexes; returns the number of bytes cut, which were
-// not just preallocated. next is where the next segment begins. The entries
-// of the transaction index come back with the producer state. If the index of
-// what lies before pos is known, it begins there.
+// recoverSegment truncates a segment after its longest valid prefix and rebuilds its indexes. It returns the number of
+// bytes removed, or 0 if they were only preallocated zeros. next is the base offset of the next segment. If x is not
+// nil, it indexes the bytes before pos, and the scan begins there. The transaction index is restored later, with the
+// producer state.
 func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64) (int64, error) {
 	if x == nil {
 		x = newSegmentIndex(s.place)
@@ -213,7 +206,7 @@ func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64)
 		}
 		if err == nil && h.Control() && h.HasProducer() && h.Count > 0 {
 			if _, e := readMarker(batch); e != nil {
-				err = fmt.Errorf("%w at position %d: %w", errBadBatch, pos, e) // sound, and yet no marker
+				err = fmt.Errorf("%w at position %d: %w", errBadBatch, pos, e) // the checksum is right, but this is no marker
 			}
 		}
 		if err == nil && (h.BaseOffset < floor || !fitsRelative(s.base, h.LastOffset())) {
@@ -237,7 +230,7 @@ func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64)
 	}
 	x.complete()
 	s.idx.Store(x)
-	s.late.Store(true) // the next flush writes the indexes, also when it finds the batches flushed
+	s.late.Store(true) // the next flush must write the indexes, even if the batches are flushed
 	if r.pos == size {
 		return 0, nil
 	}
@@ -255,14 +248,13 @@ func (l *Log) loadProducers(snapshots []int64, now time.Time) error {
 	return l.postpone("snapshot", l.takeSnapshot())
 }
 
-// reloadProducers rebuilds the producer state at the log end from the newest
-// good snapshot, dropping those behind the log end and those that no segment
-// begins with (except the newest), and replays what follows.
+// reloadProducers rebuilds the producer state at the log end. It restores the newest valid snapshot and replays the
+// batches after it. It deletes snapshots after the log end, and older ones that are not at a segment's base offset.
 func (l *Log) reloadProducers(end int64, offsets []int64, now time.Time) (err error) {
-	from := l.segments[0].base // also what lies below the log start offset tells of producers
+	from := l.segments[0].base // batches below the log start offset also hold producer state
 	l.resetProducers(from, now, nil)
 	for _, offset := range slices.Backward(offsets) {
-		if offset > end || offset < from { // what came between is gone: a transaction would look open for ever
+		if offset > end || offset < from { // the batches in between are gone, so a transaction would look open for ever
 			err = l.removeNames([]string{offsetName(offset) + snapshotSuffix})
 		} else {
 			var ok bool
@@ -276,7 +268,7 @@ func (l *Log) reloadProducers(end int64, offsets []int64, now time.Time) (err er
 		}
 	}
 	l.producers.logStart(l.start)
-	l.producers.mapEnd = from // not the log start offset: a snapshot on the way says what was before its offset
+	l.producers.mapEnd = from // not the log start offset: a snapshot taken during replay must match its offset
 	if err := l.closeCompacted(from); err != nil {
 		return err
 	}
@@ -336,9 +328,8 @@ func (l *Log) removeStraySnapshots(offsets []int64, end int64) error {
 	return nil
 }
 
-// replay takes the batches of [from, end) into the producer state, leaving a
-// snapshot at the beginning of each segment. Aborted transactions that a
-// rebuilt index lacks are added to it.
+// replay applies the batches of [from, end) to the producer state, and takes a snapshot at the start of each segment.
+// It adds the aborted transactions that a rebuilt index lacks.
 func (l *Log) replay(from, end int64) error {
 	for i := l.find(from); i < len(l.segments) && from < end; i++ {
 		s := l.segments[i]
@@ -367,7 +358,7 @@ func (l *Log) replay(from, end int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.producers.mapEnd = max(l.producers.mapEnd, end)
-	l.producers.highWatermark(l.highWatermark) // transactions that ended below it are settled
+	l.producers.highWatermark(l.highWatermark) // forget the transactions that ended below it
 	l.noteUnstable()
 	return nil
 }
@@ -385,7 +376,7 @@ func (l *Log) replaySegment(s *segment, x *segmentIndex, pos int64) error {
 	})
 }
 
-// replayBatches hands the batches that producers wrote to data, and end markers to marker.
+// replayBatches calls data for each data batch that has a producer id, and marker for each transaction marker.
 func replayBatches(r *batchReader, data func(*record.BatchHeader), marker func(*record.BatchHeader, record.EndTxn)) error {
 	for {
 		h, batch, err := r.next()
@@ -405,7 +396,7 @@ func replayBatches(r *batchReader, data func(*record.BatchHeader), marker func(*
 		m, err := readMarker(batch)
 		if err != nil {
 			if h.Count == 0 {
-				continue // compaction took the marker and left the batch
+				continue // compaction removed the marker and kept its empty batch
 			}
 			return fmt.Errorf("%w: marker at offset %d: %w", errBadBatch, h.BaseOffset, err)
 		}

@@ -9,12 +9,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// DeleteOldSegments deletes whole segments that are no longer to be kept:
-// those below the log start offset, and, with cleanup.policy delete, those
-// beyond retention.bytes and older than retention.ms. Nothing at or above the
-// high watermark is deleted. If all go, a new empty segment takes over. The
-// files are renamed at once and removed file.delete.delay.ms later, by Tick.
-// Returns the number of segments deleted.
+// DeleteOldSegments applies retention and returns the number of deleted segments. It deletes whole segments below the
+// log start offset. With cleanup.policy=delete it also deletes those beyond retention.bytes or older than retention.ms.
+// It deletes nothing at or above the high watermark. If all segments go, it rolls a new one first. Files are renamed at
+// once, and Tick removes them after file.delete.delay.ms.
 func (l *Log) DeleteOldSegments(now time.Time) (int, error) {
 	l.wake()
 	deleted := 0
@@ -33,10 +31,10 @@ func (l *Log) DeleteOldSegments(now time.Time) (int, error) {
 			return l.failWrite("retention", 0, err)
 		}
 		deleted = n
-		if err := l.fs.SyncDir(l.dir); err != nil { // records that were deleted do not come back
+		if err := l.fs.SyncDir(l.dir); err != nil { // deleted records must not reappear after a power cut
 			return l.failWrite("retention", 0, err)
 		}
-		if err := l.removeDoomed(now, false); err != nil { // at once without file.delete.delay.ms
+		if err := l.removeDoomed(now, false); err != nil { // file.delete.delay.ms may be 0
 			return l.failWrite("retention", 0, err)
 		}
 		return nil
@@ -44,7 +42,7 @@ func (l *Log) DeleteOldSegments(now time.Time) (int, error) {
 	return deleted, err
 }
 
-// deletable counts the segments, from the oldest, that may go.
+// deletable returns how many of the oldest segments retention may delete.
 func (l *Log) deletable(now time.Time) (int, error) {
 	cfg := l.config.Load()
 	p := l.view()
@@ -70,7 +68,7 @@ func (l *Log) deletable(now time.Time) (int, error) {
 				return 0, err
 			}
 			old = millis(now)-largest > cfg.RetentionMs
-			if old || largest > millis(now) { // gone for good, or kept for ever: the log decides, not the index
+			if old || largest > millis(now) { // a wrong index would delete the segment early or keep it for ever
 				if largest, err = s.confirmTimestamp(largest); err != nil {
 					return 0, err
 				}
@@ -92,7 +90,8 @@ func (l *Log) deleteFirst(n int, now time.Time) error {
 			return err
 		}
 	}
-	// What is about to go tells of producers. The snapshot behind it must be there first, or a marker is missed after a power cut.
+	// These segments hold producer state. The snapshot after them must be durable first, or a power cut could lose a
+	// marker.
 	if err := errors.Join(l.syncSnapshots(), l.fs.SyncDir(l.dir)); err != nil {
 		return err
 	}
@@ -123,8 +122,8 @@ func (l *Log) deleteFirst(n int, now time.Time) error {
 	return nil
 }
 
-// renameOrRemove renames a file that is about to be deleted. If the disk is too
-// full for the new name it is removed at once. One that is not there is no error.
+// renameOrRemove renames a file that is about to be deleted. If the disk is too full for the new name, it removes the
+// file at once. A missing file is no error.
 func renameOrRemove(fs vfs.FS, name, to string) error {
 	err := fs.Rename(name, to)
 	if vfs.IsFull(err) {
@@ -136,8 +135,8 @@ func renameOrRemove(fs vfs.FS, name, to string) error {
 	return err
 }
 
-// removeDoomed removes the files whose delay is over, or all. Removing a file
-// that is gone is no error. The writing slot is held.
+// removeDeleted removes the files of deleted segments whose delay is over, or all of them. A missing file is no error.
+// The caller holds writeLock.
 func (l *Log) removeDoomed(now time.Time, all bool) error {
 	for len(l.doomed) > 0 && (all || l.doomed[0].due <= millis(now)) {
 		for _, name := range l.doomed[0].names {
@@ -151,8 +150,8 @@ func (l *Log) removeDoomed(now time.Time, all bool) error {
 	return nil
 }
 
-// restless tells whether tick would have anything to do besides retention and
-// expiry. Most of a broker's logs are idle most of the time.
+// needsTick reports whether tick has work other than retention and producer expiry. Most logs are idle most of the
+// time.
 func (l *Log) restless() bool {
 	if l.dooms.Load() > 0 || l.owesID.Load() {
 		return true
@@ -166,7 +165,7 @@ func (l *Log) restless() bool {
 	return l.recoveryPoint < l.active().base || flushes && l.recoveryPoint < l.end || l.active().spills()
 }
 
-// tick does the timed work of one log: see Manager.Tick.
+// tick does the periodic work of one log: see Manager.Tick.
 func (l *Log) tick(now time.Time, retention, expire, flush bool) error {
 	if l.asleep.Load() != nil && !(retention && l.stirs(now)) {
 		return nil
@@ -205,7 +204,7 @@ func (l *Log) flushIfDue(now time.Time) error {
 	defer func() { <-l.flushing }()
 	due := millis(now)-l.lastFlush >= l.config.Load().FlushMs
 	if err := l.flush(now, !due); err != nil {
-		return err // also of a full disk: the next tick tries again
+		return err // also if the disk is full: the next tick retries
 	}
 	p := l.view()
 	if s := p.active(); p.ended == nil && s.spills() {

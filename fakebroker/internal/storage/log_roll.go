@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// rollIfDue begins a new segment if the batches do not belong into the active
-// one: no room, too old, index full, or offsets too far from its base.
+// rollIfDue rolls a new segment if the active one is full or too old, its index is full, or the new offsets are too far
+// from its base.
 func (l *Log) rollIfDue(v *validated, cfg *LogConfig, now time.Time) error {
 	first, last := v.headers[0].BaseOffset, v.headers[len(v.headers)-1].LastOffset()
 	if !l.rollDue(int64(len(v.data)), last, v.maxTimestamp, cfg, now) {
@@ -19,7 +19,7 @@ func (l *Log) rollIfDue(v *validated, cfg *LogConfig, now time.Time) error {
 	}
 	base := max(first, l.end)
 	if fitsRelative(l.active().base, last) {
-		base = l.end // a follower takes over a gap of compaction: between segments it would look like a loss
+		base = l.end // keep a follower's compaction gap inside a segment: between segments it would look like data loss
 	}
 	return l.roll(base, now)
 }
@@ -43,9 +43,8 @@ func (l *Log) rollDue(bytes, lastOffset, maxTimestamp int64, cfg *LogConfig, now
 	return waited > cfg.SegmentMs-l.rollJitter
 }
 
-// roll closes the active segment and begins one at base. The old one is
-// flushed by the next Flush or Tick, not here: an append would wait for it.
-// Only the batches of a compacted log are synced here; see syncBeforeRoll.
+// roll closes the active segment and starts one at base. The next Flush or Tick flushes the old segment, so that an
+// append does not wait for it. Only a compacted log syncs here; see syncBeforeRoll.
 func (l *Log) roll(base int64, now time.Time) error {
 	old := l.active()
 	if base == old.base {
@@ -83,8 +82,9 @@ func (l *Log) roll(base int64, now time.Time) error {
 	return nil
 }
 
-// syncBeforeRoll makes the last segment of a compacted log durable before there is a next one. A power cut could take its end and
-// leave the next one. Recovery would take that gap for compaction, and the replica would lack those records for ever.
+// syncBeforeRoll makes the active segment of a compacted log durable before the next one exists. Otherwise a power cut
+// could lose its end and keep the next segment. Recovery would take that gap for compaction, and the replica would lack
+// those records for ever.
 func (l *Log) syncBeforeRoll(old *segment) error {
 	if !l.config.Load().CleanupCompact && l.lockedCompaction() == (Compaction{}) || l.RecoveryPoint() >= l.end {
 		return nil
@@ -118,8 +118,8 @@ func (l *Log) Roll(now time.Time) error {
 	})
 }
 
-// takeSnapshot writes the producer state at mapEnd, unless the newest snapshot
-// has it already. The next flush syncs it: an append does not wait for that.
+// takeSnapshot writes the producer state at mapEnd, unless the newest snapshot is at that offset. The next flush syncs
+// the file, so that an append does not wait for it.
 func (l *Log) takeSnapshot() error {
 	p := l.producers
 	if p.mapEnd <= p.lastSnap {
@@ -127,7 +127,7 @@ func (l *Log) takeSnapshot() error {
 	}
 	name := segmentFile(l.dir, p.mapEnd, snapshotSuffix)
 	if err := vfs.WriteFile(l.fs, name, AppendProducerSnapshot(nil, p.snapshot())); err != nil {
-		_ = l.fs.Remove(name) // half of it would count as damaged
+		_ = l.fs.Remove(name) // a partial file would be reported as corrupt
 		return err
 	}
 	p.lastSnap = p.mapEnd
@@ -137,9 +137,8 @@ func (l *Log) takeSnapshot() error {
 	return nil
 }
 
-// syncSnapshots makes the producer snapshots durable. Recovery trusts all that
-// lie below the recovery point: one that a power cut brings back must not be
-// about records that were written again.
+// syncSnapshots makes the producer snapshots durable. Recovery trusts every snapshot below the recovery point. So a
+// power cut must not restore an old snapshot of records that were truncated and rewritten.
 func (l *Log) syncSnapshots() error {
 	names := l.takeUnsyncedSnapshots()
 	for i, name := range names {

@@ -10,18 +10,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// nothingFound answers a search by time that has no result.
+// nothingFound is the result of a search by timestamp that finds no record.
 var nothingFound = TimestampOffset{Timestamp: noTimestamp, Offset: noOffset, LeaderEpoch: checkpoint.NoEpoch}
 
-// OffsetForTimestamp finds the first record whose timestamp is at or after ts.
-// If it is not below bound the answer is that there is none (-1, -1): trap 4.
-// The epoch is that of the record.
+// OffsetForTimestamp returns the first record whose timestamp is at or after ts, with that record's leader epoch. If
+// the record is not below bound, the result is (-1, -1).
 //
-// As in Kafka only the first segment is searched whose largest timestamp is
-// not below ts. When all its records from ts on lie below the log start
-// offset, or it is empty and counts as young as its file, or as the records
-// that compaction took, the answer is that there is none, although a later
-// segment may hold one; that lasts until retention deletes the segment.
+// As in Kafka, only the first segment whose largest timestamp is at least ts is searched. So the result can be (-1, -1)
+// although a later segment has a match, until retention deletes that first segment. This happens if its matches all lie
+// below the log start offset. It also happens if it is empty, and takes its age from its file or from the records that
+// compaction removed.
 func (l *Log) OffsetForTimestamp(ts int64, bound Bound) (TimestampOffset, error) {
 	return l.search(func(p *published) (TimestampOffset, error) {
 		for _, s := range p.segments {
@@ -42,8 +40,7 @@ func (l *Log) OffsetForTimestamp(ts int64, bound Bound) (TimestampOffset, error)
 	})
 }
 
-// search looks for something in the log. When segments vanish under it, it
-// starts over, as Read does.
+// search runs find on a view of the log. Like Read, it retries when a segment is deleted meanwhile.
 func (l *Log) search(find func(p *published) (TimestampOffset, error)) (TimestampOffset, error) {
 	l.wake()
 	for try := 1; ; try++ {
@@ -61,8 +58,7 @@ func (l *Log) search(find func(p *published) (TimestampOffset, error)) (Timestam
 	}
 }
 
-// searchSegment looks for the first record at or behind start whose timestamp
-// is at or after ts.
+// searchSegment returns the first record at or after the offset start whose timestamp is at or after ts.
 func (l *Log) searchSegment(s *segment, ts, start int64) (TimestampOffset, error) {
 	x, err := s.index()
 	if err != nil {
@@ -103,7 +99,7 @@ func (l *Log) searchSegment(s *segment, ts, start int64) (TimestampOffset, error
 	}
 }
 
-// searchBatch reads the batch at the cursor for the record wanted.
+// searchBatch is searchSegment for the batch at the cursor.
 func (l *Log) searchBatch(c *cursor, h *record.BatchHeader, ts, start int64) (TimestampOffset, error) {
 	batch := make([]byte, h.Size())
 	if n, err := c.f.ReadAt(batch, c.pos); n < len(batch) {
@@ -121,9 +117,8 @@ func (l *Log) searchBatch(c *cursor, h *record.BatchHeader, ts, start int64) (Ti
 	return found, err
 }
 
-// MaxTimestampOffset finds the first record that has the largest timestamp of
-// the log (ListOffsets -3, KIP-734). Whether it is below the bound of the
-// request is for the caller to see.
+// MaxTimestampOffset returns the first record with the log's largest timestamp (ListOffsets -3, KIP-734). The caller
+// checks it against the request's isolation level.
 func (l *Log) MaxTimestampOffset() (TimestampOffset, error) {
 	return l.search(func(p *published) (TimestampOffset, error) {
 		largest, in := noTimestamp, -1

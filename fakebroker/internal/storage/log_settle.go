@@ -9,19 +9,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// A start costs the same whatever the size of a log, because the last entry of the offset index leads close to the end. That
-// holds after an unclean stop, too: what lies below the recovery point was flushed, and its index with it.
+// Startup time does not depend on the size of a log, because the last entry of the offset index points close to the
+// end. That also holds after an unclean shutdown: the data below the recovery point was flushed together with its
+// index.
 //
 //	.log  [batch][batch][batch][batch][batch][batch][batch]
 //	                    ^ last entry         ^ recovery point
-//	      ────────── known ─────────────────►◄── in doubt ──
+//	      ───────── trusted ────────────────►◄── recovered ──
 
-// endsAt reports whether a segment ends at the recovery point and its index files know everything in it. Then there is nothing to
-// recover.
+// endsAt reports whether a segment ends at the recovery point and its index files cover all of it. Such a segment needs
+// no recovery.
 func (s *segment) endsAt(recoveryPoint int64) bool {
 	x, err := openSegmentIndex(s.place, s.size.Load())
 	if err != nil || x.offsets.len() > 0 && !s.names(x.offsets.last) ||
-		x.times.len() > 0 && s.base+int64(x.times.last.RelativeOffset) >= recoveryPoint || // it is about what was truncated
+		x.times.len() > 0 && s.base+int64(x.times.last.RelativeOffset) >= recoveryPoint || // an entry for truncated records
 		x.txns.len() > 0 && x.txns.last.LastOffset >= recoveryPoint {
 		return false
 	}
@@ -42,8 +43,8 @@ func (s *segment) endsAt(recoveryPoint int64) bool {
 	return false
 }
 
-// completeIndex makes the indexes of a segment anew that was flushed, and finished later: its time index may lack the end. A
-// damaged batch is for its readers to meet.
+// completeIndex rebuilds the indexes of a segment that was rolled after its last flush, because its time index may lack
+// the final entry. A damaged batch is ignored here; reads report it.
 func (s *segment) completeIndex(end int64) error {
 	if s.endsAt(end) {
 		return nil
@@ -62,8 +63,8 @@ func (s *segment) completeIndex(end int64) error {
 	return err
 }
 
-// flushedIndex returns the index of what lies below the recovery point, and where the last batch begins that it names; nil if
-// there is none, or not a good one. What the files have behind it may be anything.
+// flushedIndex returns the index of the batches below the recovery point, and the position of its last entry. It
+// returns nil if there is no valid index. Entries after the recovery point may be garbage, and are dropped.
 func (s *segment) flushedIndex(recoveryPoint int64) (*segmentIndex, int64) {
 	if recoveryPoint <= s.base {
 		return nil, 0
@@ -84,7 +85,7 @@ func (s *segment) flushedIndex(recoveryPoint int64) (*segmentIndex, int64) {
 	return x, int64(x.offsets.last.Position)
 }
 
-// names reports whether the batch of an entry is where the entry says.
+// matchesOffsetEntry reports whether the batch at the entry's position ends with the entry's offset.
 func (s *segment) names(e OffsetEntry) bool {
 	c := newCursor(s.log.file, int64(e.Position), s.size.Load())
 	defer c.release()
@@ -92,8 +93,8 @@ func (s *segment) names(e OffsetEntry) bool {
 	return c.peek(&h) == nil && h.LastOffset() == s.base+int64(e.RelativeOffset)
 }
 
-// Settle makes the next start on the folder quick, also when this process just ends: the files hold almost all that Close would
-// leave. Appends go on meanwhile.
+// Settle writes almost everything that Close would write, and keeps the log open. The next startup on this directory is
+// then fast, even if the process is killed. Appends continue meanwhile.
 func (l *Log) Settle(now time.Time) error {
 	if l.asleep.Load() != nil {
 		return l.usable()
@@ -115,8 +116,8 @@ func (l *Log) Settle(now time.Time) error {
 	return l.flush(now, false)
 }
 
-// replaceSnapshot writes the producer state, and removes the last one that was written unless a segment begins there. The writing
-// slot is held.
+// replaceSnapshot takes a producer snapshot. It removes the previous one, unless that is at a segment's base offset.
+// The caller holds writeLock.
 func (l *Log) replaceSnapshot() error {
 	old := l.producers.lastSnap
 	if err := l.takeSnapshot(); err != nil {

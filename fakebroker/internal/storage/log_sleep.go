@@ -12,33 +12,32 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// After a clean stop the checkpoint files say where each log begins and ends, and most logs of a broker are not used for hours.
-// So a start opens none of them. A log is asleep until somebody needs its files:
+// After a clean shutdown the checkpoint files hold each log's start and end, and most logs of a broker stay unused for
+// hours. So startup opens no log. ensureOpen opens the files on first use. These operations work on an unopened log:
 //
-//	asleep                                      awake
-//	names, topic id, configs            ──►     everything else
-//	the offsets for the checkpoint files
-//	a new leader epoch, high watermark          wake opens the files, as the start would have done, and
-//	retention, compaction, size: survey         makes up for what the log was told meanwhile
+//	reading the name, topic id and configs
+//	reading the offsets for the checkpoint files
+//	setting a leader epoch or a high watermark, which ensureOpen applies later
+//	Size, and checking whether retention or compaction is needed, from a directory listing
 //
-// A log that cannot be opened says so whenever it is used, and once in the broker's log. If the disk is at fault, its log dir
-// has failed, as it would have at the start.
+// A log that cannot be opened returns an error on every use, and logs it once. If the disk is at fault, the log dir
+// goes offline, as it would have at startup.
 
-// sleep is what a log that is asleep needs to wake up.
+// lazyOpen holds what an unopened log needs to open its files later.
 type sleep struct {
 	open func(LogOptions, time.Time) (*Log, error)
 	opts LogOptions
-	at   time.Time // of the start: expiry counts from then
+	at   time.Time // the time of startup, from which producer expiry counts
 
-	// What it was told meanwhile.
-	epoch     int32 // the last leader's, NoEpoch if there was none; of whoever holds the writing slot
+	// Updates that arrived before the log was opened.
+	epoch     int32 // the latest leader epoch, or NoEpoch; guarded by writeLock
 	watermark int64 // guarded by Log.mu
 
 	found atomic.Pointer[survey]
 }
 
-// sleepingLog returns a log that will be opened when it is needed. The options must have a topic id, and the recovery point must
-// be the log end.
+// unopenedLog returns a log that opens its files on first use. The options must have a topic id, and the recovery point
+// must be the log end.
 func sleepingLog(opts LogOptions, watermark, cleaned int64, now time.Time, open func(LogOptions, time.Time) (*Log, error)) *Log {
 	l := newLog(opts)
 	l.topicID = opts.TopicID
@@ -48,7 +47,8 @@ func sleepingLog(opts LogOptions, watermark, cleaned int64, now time.Time, open 
 	return l
 }
 
-// wake opens the log if that has not been done yet. The caller holds no slot. If it fails, the log has ended.
+// ensureOpen opens the log's files if they are not open yet. If that fails, the log becomes unusable. The caller must
+// hold no lock.
 func (l *Log) wake() {
 	if l.asleep.Load() == nil {
 		return
@@ -81,13 +81,13 @@ func (l *Log) wake() {
 	l.stir()
 }
 
-// With too many open files, wake tries again for a while: its callers cannot.
+// With too many open files, ensureOpen retries for a while, because its callers cannot.
 const (
 	wakePatience = 30 * time.Second
 	wakePause    = 100 * time.Millisecond
 )
 
-// awaken takes over the state of a log that was opened for this one. The writing slot is held.
+// adoptOpened copies the state of a freshly opened log into l. The caller holds writeLock.
 func (l *Log) awaken(opened *Log, s *sleep) {
 	for _, segment := range opened.segments {
 		segment.config = &l.config
@@ -96,7 +96,7 @@ func (l *Log) awaken(opened *Log, s *sleep) {
 	defer l.mu.Unlock()
 	opened.cleaned = l.cleaned
 	if opened.cleaned > opened.end {
-		opened.cleaned = 0 // from before the log was cut
+		opened.cleaned = 0 // the offset dates from before a truncation
 	}
 	opened.ended = l.ended // the log dir may have failed meanwhile
 	l.published, l.producers, l.unsyncedSnapshots = opened.published, opened.producers, opened.unsyncedSnapshots
@@ -110,14 +110,14 @@ func (l *Log) awaken(opened *Log, s *sleep) {
 	l.asleep.Store(nil)
 }
 
-// ofTheLog tells whether a log alone is at fault when it cannot be opened. Otherwise it is the disk, with all logs on it.
+// isLogError reports whether a failure to open a log concerns only that log. Any other error is the disk's, and affects
+// all logs on it.
 func ofTheLog(err error) bool {
 	var refused *Error
 	return errors.Is(err, vfs.ErrNotExist) || lacksRoom(err) || errors.Is(err, errBadBatch) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &refused)
 }
 
-// dismiss ends a log that is asleep and has to stay so, for the reason given; false if it is awake. Its files are as the last
-// stop has left them.
+// finishUnopened makes an unopened log unusable without touching its files. It returns false if the log is open.
 func (l *Log) dismiss(reason error) bool {
 	if l.asleep.Load() == nil {
 		return false
@@ -131,7 +131,7 @@ func (l *Log) dismiss(reason error) bool {
 	return true
 }
 
-// survey is what the folder of a log says without being opened. It does not change while the log is asleep.
+// dirSummary is what a directory listing shows of an unopened log. It does not change until the log is opened.
 type survey struct {
 	segments int
 	size     int64
@@ -171,7 +171,7 @@ func (s *sleep) survey() (*survey, error) {
 	return found, nil
 }
 
-// stirs tells whether retention or compaction might find something to do in a log that is asleep.
+// mayNeedCleanup reports whether retention or compaction might have work in the log. It does not open the log.
 func (l *Log) stirs(now time.Time) bool {
 	s := l.asleep.Load()
 	if s == nil {
@@ -179,7 +179,7 @@ func (l *Log) stirs(now time.Time) bool {
 	}
 	f, err := s.survey()
 	if err != nil {
-		return true // opening it will say why
+		return true // opening the log reports the error
 	}
 	cfg := l.config.Load()
 	switch {
@@ -194,9 +194,9 @@ func (l *Log) stirs(now time.Time) bool {
 		cfg.RetentionMs >= 0 && (f.oldest < 0 || millis(now)-f.oldest > cfg.RetentionMs)
 }
 
-// openAgain opens the log as the start would have done.
+// openNow opens the log as startup would have.
 func (s *sleep) openAgain() (*Log, error) {
-	if _, err := s.opts.FS.Stat(s.opts.Dir); err != nil { // else it would begin anew
+	if _, err := s.opts.FS.Stat(s.opts.Dir); err != nil { // else OpenLog would create an empty log
 		return nil, fmt.Errorf("its folder was there at the start: %w", err)
 	}
 	return s.open(s.opts, s.at)

@@ -169,7 +169,7 @@ func TestALogIsDeletedInItsSleep(t *testing.T) {
 	}
 }
 
-// The folder of an older topic with the same name is found when the log is needed.
+// The directory of an older topic with the same name is detected when the log is first used.
 func TestTheLogOfAnotherTopicIsSetAsideLate(t *testing.T) {
 	fs := stopped(t, 3)
 	require.NoError(t, vfs.WriteFile(fs, "data/orders-2/"+checkpoint.PartitionMetadataFile, checkpoint.AppendPartitionMetadata(nil, testUUID(99))))

@@ -7,10 +7,12 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// SyncLogStarts makes the log start offsets of logs durable, with one checkpoint for each log dir. Call it after DeleteRecordsTo
-// and RaiseLogStart, before anybody hears of the new offset: otherwise a crash brings the records back.
+// SyncLogStarts makes the log start offsets of logs durable, with one checkpoint for each log dir. Call it after
+// DeleteRecordsTo and RaiseLogStart, before the new offset is sent in a response. Otherwise a crash could bring the
+// records back.
 //
-// A full disk is no error, because deleting records is a way to get room. The log dir reports it, and writes the checkpoint later.
+// A full disk is no error, because deleting records is a way to free space. The log dir logs it, and writes the
+// checkpoint later.
 func SyncLogStarts(logs ...*Log) (err error) {
 	var done []string
 	for _, l := range logs {

@@ -7,28 +7,30 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// A compacted segment takes the place of the segments that it was made from in these steps. The file names say how far it
-// has come, and tidy goes on from there after a crash:
+// A compacted segment replaces its source segments in these steps. The file names show the progress, and
+// removeLeftovers continues from there after a crash:
 //
-//	write and sync  0.log.cleaned 0.index.cleaned ...         a crash before the next step: removed
-//	rename          0.log.swap 0.index.swap ...               all of them: finished; some of them: removed
-//	remove          0.log 5.log 9.log ..., the old ones
-//	rename          0.log 0.index ...                         finished
+//	step                                                  after a crash
+//	write and sync  0.log.cleaned 0.index.cleaned ...     rolled back
+//	rename          0.log.swap 0.index.swap ...           completed if all were renamed, else rolled back
+//	remove          the old 0.log 5.log 9.log ...         completed
+//	rename          0.log 0.index ...                     completed
 //
-// A full disk stops the first two and loses nothing. The others need hardly any room. If there is none all the same, the old
-// segments are read on from their open files, and the rest is done later: by the next compaction, retention, truncation or start.
+// A full disk stops the first two steps and loses nothing. The others need hardly any space. If even that is missing,
+// reads continue on the old segments' open files. The next compaction, retention, truncation or startup finishes the
+// swap.
 
-// exchange is what is left to do of a swap behind the second step.
+// swapState is a swap whose files are all renamed to .swap, but do not have their final names yet.
 type exchange struct {
 	old     []*segment
 	by      *segment
-	removed bool // the old files
+	removed bool // the old segments' files are removed
 }
 
-// errNameless says that a compacted segment has no name yet.
+// errSwapPending means that a full disk has interrupted a swap. finishSwap completes it later.
 var errNameless = errors.New("storage: the compacted segment has no name yet")
 
-// swap puts a compacted segment in the place of the old ones. The disk's part holds up the flusher, not appends.
+// swap replaces the old segments with a compacted one. Its disk I/O blocks flushes, but not appends.
 func (l *Log) swap(old []*segment, s *segment) error {
 	l.flushing <- struct{}{}
 	defer func() { <-l.flushing }()
@@ -40,7 +42,7 @@ func (l *Log) swap(old []*segment, s *segment) error {
 		return err
 	}
 	for _, o := range old {
-		if err := o.holdIndex(); err != nil { // readers of the old ones must not look into the files of the new one
+		if err := o.holdIndex(); err != nil { // readers of an old segment must not use the new segment's index files
 			return err
 		}
 	}
@@ -62,22 +64,23 @@ func (l *Log) swap(old []*segment, s *segment) error {
 	return l.publishSwap()
 }
 
-// leaves reports whether a compacted segment is about to take the place of this one, whose files are gone. All of it is durable in
-// the new one. The flushing slot is held.
+// isBeingReplaced reports whether s is a source of a pending swap. Its files may be gone, and its records are durable
+// in the new segment. The caller holds flushLock.
 func (l *Log) leaves(s *segment) bool { return l.nameless != nil && slices.Contains(l.nameless.old, s) }
 
-// publishSwap publishes the compacted segment, which has its name. The flushing and the writing slot are held.
+// publishSwap publishes the compacted segment after its files have their final names. The caller holds flushLock and
+// writeLock.
 func (l *Log) publishSwap() error {
 	x := l.nameless
 	l.nameless = nil
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, err := l.replace(x.old, x.by) // there may be a new active one
+	_, err := l.replace(x.old, x.by) // the log may have rolled meanwhile
 	return err
 }
 
-// finishSwap does what a full disk has left to do of a swap. Who wants to change or remove files of finished segments calls it first.
-// The flushing and the writing slot are held.
+// finishSwap completes a swap that a full disk has interrupted. Call it before changing or removing the files of
+// finished segments. The caller holds flushLock and writeLock.
 func (l *Log) finishSwap() error {
 	x := l.nameless
 	if x == nil {
@@ -95,7 +98,8 @@ func (l *Log) finishSwap() error {
 	return nil
 }
 
-// takeNames does the last two steps, from where it has come. The error is errNameless if the disk is full, else it has ended the log.
+// renameSwapped removes the old files and gives the new ones their final names. It can be repeated. On a full disk it
+// returns errSwapPending; any other error takes the log offline.
 func (l *Log) takeNames(x *exchange) error {
 	err := l.removeOld(x)
 	if err == nil {
@@ -113,8 +117,8 @@ func (l *Log) takeNames(x *exchange) error {
 	return l.fail("compaction", err)
 }
 
-// removeOld removes the files of the old segments, once: then their names may be those of the new one. The producer snapshot where
-// the first one begins is that of the new one, too.
+// removeOld removes the files of the old segments. It does so only once, because afterwards the new segment may have
+// their names. The producer snapshot at the first base offset stays, for the new segment.
 func (l *Log) removeOld(x *exchange) error {
 	if x.removed {
 		return nil
@@ -133,7 +137,7 @@ func (l *Log) removeOld(x *exchange) error {
 	return err
 }
 
-// renameFrom changes the suffix behind the names of a segment's files, that of the log first.
+// renameFrom changes the trailing suffix of a segment's files, the .log first.
 func (s *segment) renameFrom(old, suffix string) error {
 	for _, kind := range segmentSuffixes {
 		name := segmentFile(s.dir, s.base, kind)
@@ -148,13 +152,14 @@ func (s *segment) renameFrom(old, suffix string) error {
 func (p *published) replace(old []*segment, s *segment) (at int, err error) {
 	at = slices.Index(p.segments, old[0])
 	if at < 0 || at+len(old) >= len(p.segments) || !slices.Equal(p.segments[at:at+len(old)], old) {
-		return 0, errVanished // retention was quicker
+		return 0, errVanished // retention deleted one of them first
 	}
 	p.segments = slices.Concat(p.segments[:at], []*segment{s}, p.segments[at+len(old):])
 	return at, nil
 }
 
-// drop removes what was written. What is left behind all the same, the next opening removes: the order is tidy's.
+// drop removes the files of an abandoned compaction, in the same order as removeLeftovers. If that fails, the next
+// startup removes the rest.
 func (c *compacted) drop() {
 	for _, suffix := range []string{swapSuffix, cleanedSuffix} {
 		for _, kind := range segmentSuffixes {

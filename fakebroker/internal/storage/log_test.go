@@ -42,9 +42,8 @@ func TestReadsKeepToBatchesAndBytes(t *testing.T) {
 	})
 }
 
-// checkRead holds an answer against the rules: the first batch holds from and is
-// whole, only the first may be larger than maxBytes, NextOffset is right behind
-// the last whole one; what is cut off is cut off by maxBytes.
+// checkRead checks the result of a read. The first batch is whole and contains from. Only the first may exceed
+// maxBytes. NextOffset is right after the last whole batch. Only maxBytes causes a partial batch.
 func checkRead(t *testing.T, d *FetchData, b []byte, from int64, maxBytes int) {
 	first := true
 	total := len(b)

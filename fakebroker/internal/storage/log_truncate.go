@@ -10,10 +10,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// DeleteRecordsTo moves the log start offset up, at most to the high
-// watermark; -1 means up to there. It may come to lie inside a batch. Whole
-// segments below it are deleted by the next DeleteOldSegments. Returns the
-// log start offset, which a smaller offset does not change. See SyncLogStarts.
+// DeleteRecordsTo raises the log start offset and returns it. offset must not exceed the high watermark, and -1 means
+// the high watermark. A smaller offset changes nothing. The log start may lie inside a batch. The next
+// DeleteOldSegments deletes whole segments below it. See SyncLogStarts.
 func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	l.wake()
 	var start int64
@@ -45,8 +44,8 @@ func (l *Log) RaiseLogStart(offset int64) error {
 	})
 }
 
-// raiseStart moves the log start up and drops what only the records below it
-// needed. mu and the writing slot are held.
+// raiseStart raises the log start offset, and drops the epochs and transactions below it. The caller holds mu and
+// writeLock.
 func (l *Log) raiseStart(offset int64) {
 	if offset <= l.start {
 		return
@@ -60,13 +59,11 @@ func (l *Log) raiseStart(offset int64) {
 	l.noteUnstable()
 }
 
-// TruncateTo drops all batches that reach offset; the log end becomes offset.
-// A follower does this to agree with its leader. An offset at or behind the
-// log end drops no batch, only a leader epoch that began there and has none:
-// that of a leader that appended nothing. The truncation is durable when this returns, and so
-// is the recovery point, if it had to be lowered: otherwise a power cut could
-// mix what comes next with what was there before. After an error call it again
-// before anything is appended.
+// TruncateTo drops all batches that reach offset, which becomes the log end. A follower calls it when it has diverged
+// from its leader. An offset at or after the log end drops only a leader epoch that begins there and has no records.
+//
+// On return, the truncation and a lowered recovery point are durable. Otherwise a power cut could mix new records with
+// truncated ones. After an error, call it again before any append.
 func (l *Log) TruncateTo(offset int64, now time.Time) error {
 	l.wake()
 	err := l.alone(func() error {
@@ -96,8 +93,8 @@ func (l *Log) TruncateTo(offset int64, now time.Time) error {
 	return l.checkpointLowered()
 }
 
-// checkpointLowered has the recovery point written to its file after it was
-// lowered. No slot may be held: the Manager waits for its own.
+// checkpointLowered writes the checkpoint files if the recovery point or log start offset was lowered. The caller must
+// hold no lock of the log, because this waits for the Manager's.
 func (l *Log) checkpointLowered() error {
 	if l.checkpoint == nil || !l.lowered.Load() {
 		return nil
@@ -109,8 +106,7 @@ func (l *Log) checkpointLowered() error {
 	return nil
 }
 
-// lowerRecoveryPoint notes that from offset on nothing is flushed any more. mu
-// is held.
+// lowerRecoveryPoint marks the log as unflushed from offset on. The caller holds mu.
 func (l *Log) lowerRecoveryPoint(offset int64) {
 	if offset < l.recoveryPoint {
 		l.recoveryPoint = offset
@@ -134,9 +130,9 @@ func (l *Log) truncate(offset int64, now time.Time) error {
 	if err := l.dirtyFrom(offset); err != nil {
 		return err
 	}
-	// Readers must not see an offset whose bytes are about to go.
+	// Lower the log end first: readers must not see an offset whose bytes are being removed.
 	l.publish(l.segments, offset, l.active().size.Load())
-	if err := l.removeSegments(dropped); err != nil { // first: a power cut must not leave a hole in front of them
+	if err := l.removeSegments(dropped); err != nil { // later segments first, so that a power cut leaves no gap
 		return err
 	}
 	if _, err := last.truncateTo(offset, now); err != nil {
@@ -217,9 +213,10 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 	return nil
 }
 
-// roomForSegment tries whether a file can be made. When the old segments are gone, a log without a new one can only fail.
+// probeFreeSpace checks that a file can be created. Once the old segments are gone, a log that cannot create a new one
+// would go offline.
 func (l *Log) roomForSegment(base int64) error {
-	name := segmentFile(l.dir, base, logSuffix) + ".tmp" // a start removes it, if need be
+	name := segmentFile(l.dir, base, logSuffix) + ".tmp" // after a crash, startup removes it
 	f, err := l.fs.Open(name, vfs.Create)
 	if err != nil {
 		return err
@@ -227,13 +224,14 @@ func (l *Log) roomForSegment(base int64) error {
 	return errors.Join(f.Close(), l.fs.Remove(name))
 }
 
-// forget removes what was known of all segments, before there is a new one that would find it.
+// removeStateFiles removes the producer snapshots and the leader epoch checkpoint, so that a new first segment does not
+// inherit them.
 func (l *Log) forget() error {
 	return errors.Join(l.removeSnapshots(func(int64) bool { return true }), l.removeNames([]string{checkpoint.LeaderEpochFile}))
 }
 
-// removeSegments deletes the last segments of the log, durably: a power cut must
-// not bring them back behind what is written now.
+// removeSegments deletes the last segments of the log and syncs the directory. A power cut must not bring them back
+// after newer records.
 func (l *Log) removeSegments(dropped []*segment) error {
 	if len(dropped) == 0 {
 		return nil
@@ -246,8 +244,8 @@ func (l *Log) removeSegments(dropped []*segment) error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// removeSegment deletes the files of a segment at once. Its log stays open until release,
-// and for answers that are being sent.
+// removeSegment deletes a segment's files at once. Its .log stays open until release, and until the last fetch response
+// that uses it is sent.
 func (l *Log) removeSegment(s *segment) error {
 	for _, kind := range segmentSuffixes {
 		if err := l.fs.Remove(segmentFile(l.dir, s.base, kind)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
@@ -257,7 +255,7 @@ func (l *Log) removeSegment(s *segment) error {
 	return nil
 }
 
-// release lets go of removed segments when the log has them no longer. If a truncation fails before, Close does that.
+// release drops the log's references to removed segments. If a truncation fails before this point, Close drops them.
 func release(removed []*segment) {
 	for _, s := range removed {
 		s.log.release()

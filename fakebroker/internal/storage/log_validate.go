@@ -10,9 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// ValidateProduce does the checks of a produce request that come before a log
-// is asked (their answers carry no log start offset): there is a batch, of
-// magic 2, only one, and zstd only from version 7 on (KIP-110).
+// ValidateProduce runs the checks of a produce request that need no log, so their errors carry no log start offset.
+// There must be exactly one batch, with magic 2. zstd needs version 7 or later (KIP-110).
 func ValidateProduce(records []byte, version int16) error {
 	batch, rest, err := record.Next(records)
 	if errors.Is(err, record.ErrPartial) {
@@ -37,10 +36,9 @@ func ValidateProduce(records []byte, version int16) error {
 	return nil
 }
 
-// validated is a run of batches that may be appended, but for what only the
-// log's state can tell (offsets, producers).
+// validated holds batches that passed every check except those that need the log's state: offsets and producers.
 type validated struct {
-	data          []byte // whole batches, the caller's bytes or, recompressed, new ones
+	data          []byte // whole batches: the caller's bytes, or new ones after recompression
 	headers       []record.BatchHeader
 	records       int32
 	maxTimestamp  int64
@@ -48,8 +46,8 @@ type validated struct {
 	one           [1]record.BatchHeader
 }
 
-// validator checks and stamps batches before they are appended. It knows no
-// log: what it does depends on the config and the time only.
+// validator checks and stamps batches before they are appended, like Kafka's LogValidator. It depends only on the
+// config and the time.
 type validator struct {
 	partition TopicPartition
 	config    *LogConfig
@@ -59,8 +57,7 @@ type validator struct {
 	now       int64 // ms
 }
 
-// run checks all batches of an append. Bytes behind the last whole batch are
-// dropped, as Kafka does.
+// run checks all batches of an append. Bytes after the last whole batch are dropped, as in Kafka.
 func (v *validator) run(batches []byte) (*validated, error) {
 	out := &validated{maxTimestamp: noTimestamp, logAppendTime: noTimestamp}
 	out.headers = out.one[:0]
@@ -111,7 +108,7 @@ func (v *validator) batch(batch []byte, out *validated) error {
 		return v.tooLarge(len(batch)) // compression.type may have made it larger
 	}
 	if h, err = record.ParseHeader(batch); err != nil {
-		return err // of a batch that was parsed before
+		return err // cannot happen: the header was parsed before
 	}
 	out.add(batch, h)
 	out.records += found.Count
@@ -119,7 +116,7 @@ func (v *validator) batch(batch []byte, out *validated) error {
 	return nil
 }
 
-// add appends a batch. The only batch of a produce request stays where it is.
+// add appends a batch. The first batch is not copied, so a produce request never is.
 func (o *validated) add(batch []byte, h record.BatchHeader) {
 	if len(o.headers) == 0 {
 		o.data = batch[:len(batch):len(batch)]
@@ -162,11 +159,6 @@ func (v *validator) header(batch []byte) (record.BatchHeader, error) {
 	return h, nil
 }
 
-// records checks every record of a batch: format, keys and timestamps.
-// unreadable refuses records that no codec can unpack. Apache Kafka's codecs throw what it has no code for, so that a
-// producer hears UNKNOWN_SERVER_ERROR, with the log start: the same is said here.
-// sizes refuses a compressed batch with a record that is larger than
-// max.decompressed.message.bytes, which Kafka does not ask of others.
 func (v *validator) readOptions() record.ReadOptions {
 	return record.ReadOptions{
 		Decompressor: v.codecs.decompressor,
@@ -175,10 +167,8 @@ func (v *validator) readOptions() record.ReadOptions {
 	}
 }
 
-// timestampBounds are message.timestamp.before.max.ms and .after.max.ms around now.
-// stamp writes into the batch what the broker decides: its own time, or the
-// largest timestamp that is really there. The checksum is computed anew only
-// if something changes.
+// stamp sets the batch's max timestamp: to the broker's time with LogAppendTime, otherwise to the largest record
+// timestamp. It recomputes the checksum only if something changes.
 func (v *validator) stamp(batch []byte, h *record.BatchHeader, largest int64) {
 	switch {
 	case v.origin == FromRaft:
@@ -191,9 +181,11 @@ func (v *validator) stamp(batch []byte, h *record.BatchHeader, largest int64) {
 	}
 }
 
-// recompress brings the batch into the codec that compression.type demands, and with it offset deltas that leave gaps into
-// 0, 1, 2 ... As in Apache Kafka, gaps stay in a plain batch, and in a batch that is in the right codec already they are
-// something it has no code for. However large the records are, few of them are in memory.
+// recompress converts the batch to the codec of compression.type, and renumbers its offset deltas to 0, 1, 2 and so on.
+// It streams the records, so few of them are in memory at a time.
+//
+// As in Apache Kafka, an uncompressed batch that needs no conversion keeps gaps in its deltas. In a compressed batch
+// that needs none, gaps are an UNKNOWN_SERVER_ERROR.
 func (v *validator) recompress(batch []byte, h *record.BatchHeader, found *record.Found) ([]byte, error) {
 	if h.Control() || v.origin == FromRaft {
 		return batch, nil
@@ -205,7 +197,7 @@ func (v *validator) recompress(batch []byte, h *record.BatchHeader, found *recor
 		return batch, nil
 	}
 	if v.config.Compression == compress.None && v.origin == FromClient && record.HeaderSize+found.Bytes > int(v.config.MaxMessageBytes) {
-		return nil, v.tooLarge(record.HeaderSize + found.Bytes) // it need not be done to know
+		return nil, v.tooLarge(record.HeaderSize + found.Bytes) // the uncompressed size is known without decompressing
 	}
 	c, err := v.codecs.compressor(v.config.Compression, v.config.CompressionLevel)
 	if err != nil {
@@ -217,7 +209,7 @@ func (v *validator) recompress(batch []byte, h *record.BatchHeader, found *recor
 		return nil, &Error{Code: errcode.InvalidRecord, Message: "append to " + v.partition.String(), Err: err}
 	}
 	if found.Consecutive && found.Bytes > max(compress.FreeSize, compress.MaxRatio*(len(packed)-record.HeaderSize)) {
-		return batch, nil // nobody would read the other: it looks like an attack
+		return batch, nil // readers would reject such a compression ratio as a decompression bomb
 	}
 	return packed, nil
 }

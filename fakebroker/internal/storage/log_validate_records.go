@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
+// records checks the format, key and timestamp of every record of a batch.
 func (v *validator) records(batch []byte, h *record.BatchHeader) (record.Found, error) {
 	if v.origin == FromRaft || h.Control() {
 		return record.Found{Count: h.Count, MaxTimestamp: h.MaxTimestamp}, nil
@@ -38,10 +39,14 @@ func (v *validator) records(batch []byte, h *record.BatchHeader) (record.Found, 
 	return found, nil
 }
 
+// unreadable rejects records that cannot be decompressed. Apache Kafka has no error code for its codecs' exceptions,
+// and responds with UNKNOWN_SERVER_ERROR and the log start offset. This does the same.
 func (v *validator) unreadable(err error) error {
 	return &Error{Code: errcode.UnknownServerError, Message: "append to " + v.partition.String(), Err: err}
 }
 
+// sizes rejects a compressed batch with a record larger than max.decompressed.message.bytes. As in Kafka, the limit
+// does not apply to uncompressed batches.
 func (v *validator) sizes(batch []byte, h *record.BatchHeader) error {
 	limit := int(v.config.MaxDecompressedMessageBytes)
 	if h.Codec() == compress.None || limit >= compress.BrokerLimit {
@@ -63,6 +68,7 @@ func (v *validator) sizes(batch []byte, h *record.BatchHeader) error {
 	return nil
 }
 
+// timestampBounds returns the range that message.timestamp.before.max.ms and .after.max.ms allow around now.
 func (v *validator) timestampBounds() (lowest, highest int64) {
 	lowest = v.now - v.config.MessageTimestampBeforeMaxMs // no overflow: both are >= 0
 	if highest = v.now + v.config.MessageTimestampAfterMaxMs; highest < v.now {

@@ -13,16 +13,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// ManagerOptions says where a broker keeps its logs. Intervals are
-// milliseconds; 0 takes Kafka's default.
+// ManagerOptions configures a Manager. Intervals are in milliseconds, and 0 means Kafka's default.
 type ManagerOptions struct {
 	FS   vfs.FS
-	Dirs []string // log.dirs; made if need be
-	// ClusterID is written to meta.properties of a new log dir, or checked
-	// against an old one. Empty takes what the log dirs say, or a new random id.
+	Dirs []string // log.dirs; created if missing
+	// ClusterID is written to meta.properties of a new log dir, and checked against that of an existing one. If it is
+	// empty, it is read from the log dirs or generated.
 	ClusterID string
 	NodeID    int32
-	// NewUUID makes random ids: directory ids, names of folders to be removed.
+	// NewUUID returns random ids, for directory ids and for the names of deleted directories.
 	NewUUID func() wire.UUID
 	// Jitter draws from [0, n) for segment.jitter.ms; nil means none.
 	Jitter func(n int64) int64
@@ -34,56 +33,56 @@ type ManagerOptions struct {
 	RecoveryCheckpointMs   int64 // log.flush.offset.checkpoint.interval.ms
 	StartCheckpointMs      int64 // log.flush.start.offset.checkpoint.interval.ms
 	HighWatermarkCheckMs   int64 // replica.high.watermark.checkpoint.interval.ms
-	FlushCheckMs           int64 // how often flush.ms and finished segments are looked at
+	FlushCheckMs           int64 // how often flush.ms and rolled segments are checked
 
-	// TopicID tells LoadLogs which topic a partition belongs to; false if there is none. The folders of other topics are
-	// set aside. nil: all folders are logs.
+	// TopicID returns the id of a partition's topic, or false if there is no such partition. LoadLogs renames the
+	// directories of other topics to -stray. If it is nil, every directory is loaded.
 	TopicID func(TopicPartition) (id wire.UUID, ok bool)
 
-	// Copied says that the log dirs were copied from a running broker behind Settle. Then logs are recovered when they are
-	// needed, not all at the start.
+	// Copied is true if the log dirs were copied from a running broker after Settle. Logs are then recovered on first
+	// use, not at startup.
 	Copied bool
-	// AmongOthers says that there are other brokers. So topics may have been deleted and made again since the last run.
+	// AmongOthers is true if the cluster has other brokers. Topics may then have been deleted and recreated since the
+	// last run.
 	AmongOthers bool
-	// TimeOfDay returns what the clock shows at a time, for the age of records. Nil: the same.
+	// TimeOfDay converts a time to this broker's wall clock, which decides the age of records. nil means no skew.
 	TimeOfDay func(time.Time) time.Time
 
-	// Cleaner returns the present configs of compaction; nil: DefaultCleanerConfig.
+	// Cleaner returns the current configs of the log cleaner. nil means DefaultCleanerConfig.
 	Cleaner func() CleanerConfig
 
-	// DirsInUse returns the ids of the log dirs that partitions are assigned to. nil: nobody knows.
+	// DirsInUse returns the ids of the log dirs that partitions are assigned to. It may be nil.
 	DirsInUse func() []wire.UUID
 
-	// AssignedDir returns the id of the log dir that the metadata names for a partition; zero if it names none. nil: nobody knows.
+	// AssignedDir returns the id of the log dir that the metadata assigns to a partition, or zero. It may be nil.
 	AssignedDir func(TopicPartition) wire.UUID
 
 	// Cordoned reports whether a log dir takes no new logs, as cordoned.log.dirs says. nil: none.
 	Cordoned func(path string) bool
 
-	// MoveRate returns how many bytes a second moves between log dirs may copy, all together
-	// (replica.alter.log.dirs.io.max.bytes.per.second). nil: any number.
+	// MoveRate returns replica.alter.log.dirs.io.max.bytes.per.second, the limit for all moves together. nil means no
+	// limit.
 	MoveRate func() float64
 
-	// OnMove is told when a log has moved to another log dir. It must not wait.
+	// OnMove is called when a log has moved to another log dir. It must not block.
 	OnMove func(TopicPartition)
 
-	// OnDirFailure is told once about each log dir that had a disk error, also during NewManager and LoadLogs. All logs in it
-	// answer KafkaStorageError from then on. It must not wait.
+	// OnDirFailure is called once for each log dir that has a disk error, also during NewManager and LoadLogs. From
+	// then on, its logs return KafkaStorageError. It must not block.
 	OnDirFailure func(dir string, err error)
 
-	// OnClosing is called again and again while Close makes progress, from any goroutine. It must not wait.
+	// OnClosing is called repeatedly while Close makes progress, from any goroutine. It must not block.
 	OnClosing func()
 }
 
-// Manager owns the log dirs of a broker and all logs in them but that of the
-// metadata topic, which belongs to the quorum (OpenLog). All methods may be
-// called from any goroutine.
+// Manager owns a broker's log dirs and their logs, like Kafka's LogManager. The metadata log is the exception: the
+// quorum opens it with OpenLog. A Manager is safe for concurrent use.
 //
-//	NewManager   locks the log dirs, reads or writes meta.properties
-//	LoadLogs     finds the logs that are there
+//	NewManager                  locks the log dirs, reads or writes meta.properties
+//	LoadLogs                    finds the existing logs
 //	Create, Log, Logs, Delete   while serving
-//	Tick         timed work, by one goroutine
-//	Close        clean stop
+//	Tick                        periodic work, on one goroutine
+//	Close                       clean shutdown
 type Manager struct {
 	opts    ManagerOptions
 	codecs  *codecs
@@ -91,11 +90,11 @@ type Manager struct {
 	quota   *vfs.Quota // nil unless the logs are in memory
 	stirred stirred
 
-	mu          sync.Mutex // guards what follows, for memory work only
+	mu          sync.Mutex // guards the fields below; never held during I/O
 	logs        map[TopicPartition]*Log
-	order       []*Log                           // logs by topic and partition; nil when that has to be found out again
-	names       []TopicPartition                 // of the last order
-	added       []TopicPartition                 // since then
+	order       []*Log                           // logs sorted by topic and partition; nil if stale
+	names       []TopicPartition                 // the partitions of the last sort, in order
+	added       []TopicPartition                 // partitions added since the last sort
 	making      map[TopicPartition]chan struct{} // being created or deleted
 	retirements uint64                           // counts the calls of noteRetired
 	closed      bool
@@ -106,9 +105,8 @@ type Manager struct {
 	pace     pace // of all moves
 }
 
-// NewManager takes possession of the log dirs. It fails if one is in use, or
-// belongs to another cluster or node, or if the first cannot be read. Logs are
-// not opened yet.
+// NewManager locks the log dirs, and opens no log yet. It fails if a log dir is in use or belongs to another cluster or
+// node, or if the first one cannot be read.
 func NewManager(opts ManagerOptions, now time.Time) (*Manager, error) {
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
@@ -154,9 +152,8 @@ func (m *Manager) unlock() {
 	}
 }
 
-// ReadMetaProperties returns what the meta.properties of a log dir says, for a
-// broker that has to learn its cluster id before it makes a Manager; the error
-// is vfs.ErrNotExist for a log dir that is new.
+// ReadMetaProperties reads the meta.properties of a log dir. A broker uses it to learn its cluster id before it creates
+// a Manager. For a new log dir the error is vfs.ErrNotExist.
 func ReadMetaProperties(fs vfs.FS, dir string) (checkpoint.MetaProperties, error) {
 	b, err := vfs.ReadFile(fs, vfs.Join(dir, checkpoint.MetaPropertiesFile))
 	if err != nil {
@@ -165,8 +162,8 @@ func ReadMetaProperties(fs vfs.FS, dir string) (checkpoint.MetaProperties, error
 	return checkpoint.ParseMetaProperties(b)
 }
 
-// OfZooKeeper reports whether a log dir is that of a broker with ZooKeeper. One that was migrated to KRaft may still have the old
-// meta.properties, but it has a metadata log.
+// OfZooKeeper reports whether a log dir belongs to a broker in ZooKeeper mode. A log dir that was migrated to KRaft may
+// still have the old meta.properties, but it has a metadata log.
 func OfZooKeeper(fs vfs.FS, dir string) bool {
 	text, _ := vfs.ReadFile(fs, vfs.Join(dir, checkpoint.MetaPropertiesFile)) // NewManager reports errors
 	if values, _ := checkpoint.ParseProperties(text); values["version"] != "0" {
@@ -200,14 +197,14 @@ func (m *Manager) Log(p TopicPartition) (*Log, bool) {
 	return l, ok
 }
 
-// Create makes the log of a partition, in the log dir that has the fewest, or
-// returns the one that is there. A log of another topic id is
-// InconsistentTopicId: the broker deletes it first.
+// Create returns the existing log of a partition, or creates it in the log dir with the fewest logs. If the existing
+// log has another topic id, the error is InconsistentTopicId: delete that log first.
 func (m *Manager) Create(p TopicPartition, topicID wire.UUID, cfg LogConfig, now time.Time) (*Log, error) {
 	return m.CreateIn(wire.UUID{}, p, topicID, cfg, now)
 }
 
-// CreateIn is Create for a partition that is assigned to a log dir. It fails if that has failed: the records are there.
+// CreateIn is Create for a partition that is assigned to a log dir. It fails if that log dir is offline, because the
+// records are there.
 func (m *Manager) CreateIn(dir wire.UUID, p TopicPartition, topicID wire.UUID, cfg LogConfig, now time.Time) (*Log, error) {
 	release, err := m.reserve(p)
 	if err != nil {
@@ -255,8 +252,8 @@ func (m *Manager) logOptions(d *logDir, dir string, p TopicPartition, id wire.UU
 	}
 }
 
-// reserve keeps others from creating or deleting the same log meanwhile; it
-// waits for one who is about to.
+// reserve excludes concurrent creation and deletion of one partition's log. It waits until an earlier reservation is
+// released.
 func (m *Manager) reserve(p TopicPartition) (release func(), err error) {
 	for {
 		m.mu.Lock()
@@ -281,9 +278,8 @@ func (m *Manager) reserve(p TopicPartition) (release func(), err error) {
 	}
 }
 
-// Delete takes a log out of use: at once nobody can read or write it, and its
-// folder has another name, which SyncDeleted makes durable. Its files are
-// removed file.delete.delay.ms later, by Tick; in memory at once.
+// Delete makes a log unusable at once and renames its directory. SyncDeleted makes that durable. Tick removes the files
+// after file.delete.delay.ms; in memory they are removed at once.
 func (m *Manager) Delete(p TopicPartition, now time.Time) error {
 	return m.retire(p, deleteDirSuffix, func(d *logDir, l *Log, path string) {
 		if m.quota != nil && m.opts.FS.RemoveAll(path) == nil {
@@ -295,7 +291,7 @@ func (m *Manager) Delete(p TopicPartition, now time.Time) error {
 	})
 }
 
-// retire takes a log out of use, gives its folder a name with the suffix, and then calls renamed.
+// retire makes a log unusable, renames its directory with the suffix, and then calls renamed.
 func (m *Manager) retire(p TopicPartition, suffix string, renamed func(d *logDir, l *Log, path string)) error {
 	release, err := m.reserve(p)
 	if err != nil {
@@ -324,17 +320,17 @@ func (m *Manager) retire(p TopicPartition, suffix string, renamed func(d *logDir
 	return err
 }
 
-// retire ends the log and renames its folder.
+// retire makes the log unusable and renames its directory.
 func (l *Log) retire(unique wire.UUID, suffix string) (path string, err error) {
 	path = vfs.Join(l.LogDir(), retiredDirName(l.partition, unique, suffix))
 	rename := func() error {
 		l.finish(errDeleted(l.partition))
-		if err := l.dirtyFrom(0); err != nil { // the next topic of that name is another one
+		if err := l.dirtyFrom(0); err != nil { // a new topic of this name must not inherit the cleaner offset
 			return &Error{Code: errcode.KafkaStorageError, Message: "delete of " + l.partition.String(), Err: err}
 		}
 		err := l.fs.Rename(l.dir, path)
 		if vfs.IsFull(err) && suffix == deleteDirSuffix {
-			err = l.fs.RemoveAll(l.dir) // no room for another name, and some is made
+			err = l.fs.RemoveAll(l.dir) // no space for the new name; removing the directory frees some
 		}
 		if err != nil {
 			return &Error{Code: errcode.KafkaStorageError, Message: "delete of " + l.partition.String(), Err: err}

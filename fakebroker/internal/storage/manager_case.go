@@ -9,7 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// errOtherCase refuses a new log. On the usual disks of macOS and Windows, Orders-0 is the directory of orders-0.
+// errOtherCase rejects a new log whose name differs from an existing one only in case. On the usual disks of macOS and
+// Windows, Orders-0 and orders-0 are the same directory.
 var errOtherCase = errors.New("this disk ignores case in names: use another topic name")
 
 // checkCase returns errOtherCase if a directory that exists is listed only in another case. It then holds the records

@@ -14,7 +14,7 @@ const minCleanerBackoffMs = 100
 type cleaners struct {
 	throttle throttle
 	running  sync.WaitGroup // Close waits for it
-	busy     map[*Log]bool  // logs that one of them has; guarded by Manager.mu
+	busy     map[*Log]bool  // logs that are being compacted; guarded by Manager.mu
 }
 
 func (o *ManagerOptions) cleaner() CleanerConfig {
@@ -24,16 +24,16 @@ func (o *ManagerOptions) cleaner() CleanerConfig {
 	return o.Cleaner()
 }
 
-// CleanerConfig returns the present configs of compaction, for Log.Compact.
+// CleanerConfig returns the current configs of the log cleaner, for Log.Compact.
 func (m *Manager) CleanerConfig() CleanerConfig { return m.opts.cleaner() }
 
-// startCleaners begins to compact the logs of a log dir that are dirty enough. Its schedule is held.
+// startCleaners starts to compact the logs of a log dir that are dirty enough. The caller holds d.schedule.busy.
 func (m *Manager) startCleaners(d *logDir, now time.Time) {
 	c := m.opts.cleaner()
 	d.schedule.cleaning.every = max(c.BackoffMs, minCleanerBackoffMs)
 	m.cleaners.throttle.set(c.MaxBytesPerSecond)
 	for l := m.claimDirtiest(d, c.Threads, now); l != nil; l = m.claimDirtiest(d, c.Threads, now) {
-		// It ends when no log is dirty enough any more. Close closes the logs, which stops it, and waits.
+		// The goroutine ends when no log is dirty enough. Manager.Close stops it by closing the logs, and waits for it.
 		m.cleaners.running.Go(func() { m.cleanLogs(d, l, c, now) })
 	}
 }
@@ -49,14 +49,14 @@ func (m *Manager) cleanLogs(d *logDir, l *Log, c CleanerConfig, now time.Time) {
 		d.cleaning--
 		m.mu.Unlock()
 		if err != nil {
-			return // the log has told about it; the next Tick begins again
+			return // the error is logged already; the next Tick retries
 		}
 		l = m.claimDirtiest(d, c.Threads, at)
 	}
 }
 
-// claimDirtiest picks the log that has the largest part to compact, of those that are due; nil if there is none, or if
-// enough logs are being compacted.
+// claimDirtiest picks the log with the highest dirty ratio among those that are due, and marks it busy. It returns nil
+// if there is none, or if all cleaner threads are busy.
 func (m *Manager) claimDirtiest(d *logDir, threads int, now time.Time) *Log {
 	var dirtiest *Log
 	most := -1.0
@@ -85,11 +85,11 @@ func (m *Manager) isBusy(l *Log) bool {
 	return m.cleaners.busy[l]
 }
 
-// throttle holds all passes of a broker together below log.cleaner.io.max.bytes.per.second.
+// throttle limits all compactions of a broker together to log.cleaner.io.max.bytes.per.second.
 type throttle struct {
 	mu   sync.Mutex
 	rate float64   // bytes a second
-	paid time.Time // what was read and written so far is paid for then
+	paid time.Time // when the bytes so far are within the rate again
 }
 
 // spend returns how long to wait after n bytes.

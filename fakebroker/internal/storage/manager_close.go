@@ -11,9 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// Close ends all logs and leaves the log dirs as Apache Kafka leaves them
-// after a clean stop of a broker with that epoch (-1 if it has none). A log
-// dir with an error gets no clean shutdown file: it will be recovered.
+// Close closes all logs, and leaves the log dirs as Apache Kafka does after a clean shutdown. brokerEpoch is -1 if the
+// broker has none. A log dir with an error gets no clean shutdown file, so the next startup recovers it.
 func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 	m.mu.Lock()
 	was := m.closed
@@ -39,7 +38,7 @@ func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 	for i, d := range m.dirs {
 		stale := m.checkpoint(d, true, true, true, true)
 		if clean[i] && m.dirFailed(d) == nil {
-			if stale == nil { // a clean start believes the checkpoints
+			if stale == nil { // after a clean shutdown, startup trusts the checkpoints
 				stale = m.markClean(d, brokerEpoch)
 			}
 			all = errors.Join(all, stale)
@@ -62,17 +61,18 @@ func (m *Manager) closeLogs(d *logDir, now time.Time) error {
 		progress()
 	})
 	finishClose(m.opts.FS, d.path, all, progress)
-	errs := make([]error, len(all)) // joined once: the text of an error that was joined again for each log takes seconds
+	errs := make([]error, len(all)) // joined once: formatting an error that is nested once per log takes seconds
 	for i, c := range all {
 		errs[i] = c.err
 	}
 	return errors.Join(errs...)
 }
 
-// closers is how many logs of a disk are closed at a time. A file system writes syncs that wait together in one go.
+// closers is how many logs of a disk are closed concurrently. File systems batch concurrent syncs.
 const closers = 8
 
-// sideBySide calls f for 0 to n-1, and returns when all calls have. In memory it keeps the order, so that a seed repeats it.
+// forEachParallel calls f for 0 to n-1 and waits for all calls. In memory it calls them in order, so that a seeded run
+// repeats.
 func sideBySide(fs vfs.FS, n int, f func(i int)) {
 	var next atomic.Int64
 	work := func() {
@@ -83,7 +83,7 @@ func sideBySide(fs vfs.FS, n int, f func(i int)) {
 	var others sync.WaitGroup
 	if vfs.OnDisk(fs) {
 		for range min(closers, n) - 1 {
-			others.Go(work) // ends with the last call
+			others.Go(work) // ends when no call is left
 		}
 	}
 	work()

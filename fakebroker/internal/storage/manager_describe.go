@@ -2,7 +2,7 @@ package storage
 
 import "github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 
-// DirContent is what is in a log dir: DescribeLogDirs.
+// DirContent describes a log dir for DescribeLogDirs.
 type DirContent struct {
 	DirState
 	Total, Usable int64 // bytes of the disk; -1 if unknown
@@ -13,11 +13,12 @@ type DirContent struct {
 type LogInfo struct {
 	Partition TopicPartition
 	Size      int64 // bytes of all batches
-	OffsetLag int64 // how many offsets a log that is on its way here is behind the present one; else 0
-	Future    bool  // it is on its way here
+	OffsetLag int64 // for a future replica: how many offsets it lags the current one; else 0
+	Future    bool  // the log is moving to this log dir
 }
 
-// Describe returns what is in all log dirs, logs by topic and partition. Of those that have failed nobody knows.
+// Describe returns the content of all log dirs, with logs sorted by topic and partition. An offline log dir lists no
+// logs.
 func (m *Manager) Describe() []DirContent {
 	var all []DirContent
 	for i, state := range m.Dirs() {

@@ -14,14 +14,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A log dir that fails takes its own logs with it and no others:
+// A log dir that fails takes only its own logs offline, until the next startup:
 //
-//	                 NewManager, LoadLogs                        while serving
-//	first log dir    the start fails: the metadata log is there   OnDirFailure: the broker has to stop
-//	any other        it has failed: see below                     its logs answer KAFKA_STORAGE_ERROR, OnDirFailure
+//	                 in NewManager or LoadLogs                 while serving
+//	first log dir    startup fails: it has the metadata log    OnDirFailure; the broker must stop
+//	any other        as while serving                          OnDirFailure; its logs return KAFKA_STORAGE_ERROR
 //
-// It stays so until the next start. What is wrong with a log dir, not with its disk, fails the start: it is in use, or another
-// broker's.
+// A log dir that is in use, or belongs to another broker, always fails the startup.
 
 // logDir is one of log.dirs.
 type logDir struct {
@@ -30,28 +29,28 @@ type logDir struct {
 	lock          io.Closer // nil if the disk refused it
 	blank         bool      // there is no meta.properties yet
 	clean         bool      // .kafka_cleanshutdown was there
-	previousEpoch int64     // what it said
+	previousEpoch int64     // the broker epoch in that file
 	space         space
 
 	// Guarded by Manager.mu.
 	failed   error
 	count    int                       // logs in it
-	order    []*Log                    // by topic and partition; nil when that has to be found out again
+	order    []*Log                    // sorted by topic and partition; nil if stale
 	unsynced bool                      // a log was deleted since its last SyncDir
-	retired  map[TopicPartition]uint64 // deleted logs that the checkpoint files may list, with Manager.retirements
+	retired  map[TopicPartition]uint64 // deleted logs that the checkpoint files may still list, with the value of Manager.retirements
 	doomed   []doomedDir
 	cleaning int // logs that are being compacted
 
-	receiving chan struct{} // one slot: a log is being moved here
+	receiving chan struct{} // a lock, held while a log is moved here
 
 	schedule schedule
-	// written is what each checkpoint file holds, so that it is not written again for nothing. It belongs to whoever holds
+	// written is the content of each checkpoint file, to skip writes that change nothing. It is guarded by
 	// schedule.busy.
 	written        map[string]string
-	lastCheckpoint int // its size, as a guess for the next one; likewise
+	lastCheckpoint int // size of the last checkpoint, to size the next buffer; guarded by schedule.busy
 }
 
-// doomedDir is the renamed folder of a deleted log.
+// deletedDir is the renamed directory of a deleted log, which waits for file.delete.delay.ms.
 type doomedDir struct {
 	due  int64 // ms
 	path string
@@ -60,7 +59,8 @@ type doomedDir struct {
 // misuse is an error of the operator, not of the disk.
 type misuse struct{ error }
 
-// takeDir opens a log dir. An error ends the start; a disk that is broken does not, unless it has the metadata log.
+// takeDir opens a log dir. It returns an error only if startup must fail. A broken disk only takes the log dir offline,
+// unless it has the metadata log.
 func (m *Manager) takeDir(path string, now time.Time) error {
 	first := len(m.dirs) == 0
 	d := &logDir{path: path, previousEpoch: checkpoint.UnknownBrokerEpoch, written: make(map[string]string), space: space{logger: m.opts.Logger},
@@ -98,8 +98,7 @@ func (m *Manager) openDir(d *logDir) error {
 	if err := m.identify(d); err != nil {
 		return err
 	}
-	// The file says that nothing was written after a clean stop. From now on
-	// something may be.
+	// This file means that nothing was written since a clean shutdown. LoadLogs removes it before any write.
 	b, err := vfs.ReadFile(fs, vfs.Join(d.path, checkpoint.CleanShutdownFile))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
@@ -138,7 +137,7 @@ func (m *Manager) identify(d *logDir) error {
 	return nil
 }
 
-// brand gives a log dir an id.
+// formatDir gives a log dir a new directory id and writes meta.properties.
 func (m *Manager) brand(d *logDir, now time.Time) error {
 	id := m.newDirectoryID()
 	p := checkpoint.MetaProperties{NodeID: m.opts.NodeID, ClusterID: m.opts.ClusterID, DirectoryID: id}
@@ -149,8 +148,8 @@ func (m *Manager) brand(d *logDir, now time.Time) error {
 	return err
 }
 
-// brandBlank takes log dirs into use that were added to log.dirs. One that is empty because its disk is missing looks the same;
-// then logs are assigned to a log dir that is nowhere.
+// formatBlankDirs formats the log dirs that were added to log.dirs. An empty mount point of a missing disk looks the
+// same. It is recognized because partitions are assigned to a directory id that no log dir has, and it goes offline.
 func (m *Manager) brandBlank(now time.Time) error {
 	var missing []wire.UUID
 	if m.opts.DirsInUse != nil {
@@ -186,11 +185,11 @@ func (m *Manager) newDirectoryID() wire.UUID {
 	}
 }
 
-// DirState says how a log dir is.
+// DirState is the state of a log dir.
 type DirState struct {
 	Path string
-	ID   wire.UUID // zero if the disk did not say
-	Err  error     // why it cannot be used until the next start; nil if it can
+	ID   wire.UUID // zero if it could not be read
+	Err  error     // why it is offline until the next startup; nil if it is online
 
 	Cordoned bool // it takes no new logs
 }
@@ -245,7 +244,7 @@ func (m *Manager) place(id wire.UUID) (*logDir, error) {
 
 func (m *Manager) cordoned(d *logDir) bool { return m.opts.Cordoned != nil && m.opts.Cordoned(d.path) }
 
-// fail gives a log dir up: all its logs end.
+// fail takes a log dir and all its logs offline.
 func (m *Manager) fail(dir string, err error) {
 	d := m.dir(dir)
 	m.mu.Lock()

@@ -11,11 +11,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// LoadLogs finds the logs that are in the log dirs, with the configs that
-// config gives for their topics. It recovers them if the last run did not end
-// cleanly; otherwise they are opened when they are used (log_sleep.go). Those of
-// topics that are gone, by topic id, are set aside. Folders of deleted logs are
-// removed later, by Tick.
+// LoadLogs finds the logs in the log dirs, and gives each its topic's config. After an unclean shutdown it recovers
+// them. Otherwise each is opened on first use (log_lazy_open.go). Logs whose topic id no longer exists become strays.
+// Tick later removes the directories of deleted logs.
 func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) error {
 	if err := m.brandBlank(now); err != nil {
 		return err
@@ -53,7 +51,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 	if err != nil {
 		return err
 	}
-	var topic string // of the last folder
+	var topic string // of the previous directory
 	var cfg LogConfig
 	strays := false
 	for _, info := range infos {
@@ -71,7 +69,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 		}
 		p, ok := parseDirName(info.Name)
 		if !ok || p.Topic == MetadataTopic {
-			continue // also -stray
+			continue // this also skips -stray directories
 		}
 		id, ok := m.belongs(p)
 		if !ok || m.opts.AmongOthers && m.foreign(dir, id) {
@@ -116,9 +114,9 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 		m.mu.Unlock()
 	}
 	m.adoptListed(recovery, starts, watermarks, cleaned)
-	if strays { // what the checkpoints say of them must not count for the next logs with their names
+	if strays { // a new log with a stray's name must not inherit its checkpointed offsets
 		d.schedule.busy <- struct{}{}
-		_ = m.checkpoint(d, true, true, true, true) // else before a name is used again
+		_ = m.checkpoint(d, true, true, true, true) // on failure, this is retried before a name is reused
 		<-d.schedule.busy
 	}
 	if !d.clean && d.count > 0 {
@@ -127,8 +125,8 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 	return nil
 }
 
-// correctRecoveryPoints writes the recovery points again if one was behind the end of its log. Otherwise the log would grow
-// up to it, and the next start would take for flushed what is not.
+// correctRecoveryPoints rewrites the checkpoint if a recovery point was after the end of its log. Otherwise the log
+// could grow up to that point, and the next startup would trust unflushed data.
 func (m *Manager) correctRecoveryPoints(d *logDir) error {
 	wrong := false
 	for l := range m.Logs() {
@@ -140,8 +138,8 @@ func (m *Manager) correctRecoveryPoints(d *logDir) error {
 	return m.checkpointDir(d.path)
 }
 
-// readCheckpoint reads a checkpoint file. A corrupt one counts as empty: the
-// log is scanned from further back, nothing is lost.
+// readCheckpoint reads a checkpoint file. A corrupt file counts as empty: recovery then scans more of the log, and
+// nothing is lost.
 func (m *Manager) readCheckpoint(d *logDir, name string) map[TopicPartition]int64 {
 	b, err := vfs.ReadFile(m.opts.FS, vfs.Join(d.path, name))
 	if err == nil {

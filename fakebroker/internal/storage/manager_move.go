@@ -12,9 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Move begins to move a log to another log dir (AlterReplicaLogDirs); log_move.go says how. It returns when the copy has begun.
-// A second call changes where the log goes; with the log dir where it is, it stays there. ManagerOptions.OnMove is told when the log
-// has moved. A move that a stop or a crash interrupts begins anew at the next start.
+// Move starts to move a log to another log dir, for AlterReplicaLogDirs; log_move.go has the steps. It does not wait
+// for the copy. A second call changes the destination, or cancels the move if it names the log's current log dir.
+// ManagerOptions.OnMove reports the completion. The next startup restarts a move that a shutdown or crash interrupted.
 func (m *Manager) Move(p TopicPartition, path string, now time.Time) error {
 	to := m.dir(path)
 	if to == nil {
@@ -25,7 +25,7 @@ func (m *Manager) Move(p TopicPartition, path string, now time.Time) error {
 	if len(folder) > maxDirName {
 		return refuse(errcode.InvalidTopicException, "the name of topic %s is too long to move it", p.Topic)
 	}
-	for _, d := range m.Dirs() { // as Apache Kafka: there might be another copy
+	for _, d := range m.Dirs() { // as in Apache Kafka: an offline log dir might hold another copy
 		if d.Err != nil {
 			return refuse(errcode.KafkaStorageError, "nothing can be moved while log dir %s has failed", d.Path)
 		}
@@ -46,7 +46,7 @@ func (m *Manager) Move(p TopicPartition, path string, now time.Time) error {
 	return m.startMove(&mover{log: l, to: to, pace: &m.pace, dir: vfs.Join(path, folder), unique: unique, done: make(chan struct{}), copied: make(map[*segment]int64)}, now)
 }
 
-// stopMove ends the move of a log, unless it goes to a log dir where it may go.
+// stopMove cancels the move of a log, unless its destination is unlessTo. It reports whether a move continues.
 func (m *Manager) stopMove(p TopicPartition, unlessTo *logDir) (moving bool) {
 	m.mu.Lock()
 	c := m.movers[p]
@@ -78,7 +78,7 @@ func (m *Manager) startMove(c *mover, now time.Time) error {
 	return nil
 }
 
-// move carries a move out: one at a time to each log dir.
+// move runs one move. Each log dir receives one log at a time.
 func (m *Manager) move(c *mover, now time.Time) {
 	defer m.moves.Done()
 	defer close(c.done)
@@ -98,7 +98,7 @@ func (m *Manager) move(c *mover, now time.Time) {
 	stopping := m.closed
 	m.mu.Unlock()
 	if err == nil {
-		_ = SyncLogStarts(c.log) // the new log dir does not know it yet; an error takes that dir offline
+		_ = SyncLogStarts(c.log) // the new log dir's checkpoint lacks the log; an error takes that dir offline
 		m.opts.Logger.Info("log has moved", "partition", p.String(), "from", from.path, "to", c.to.path)
 		if m.opts.OnMove != nil {
 			m.opts.OnMove(p)
@@ -106,7 +106,7 @@ func (m *Manager) move(c *mover, now time.Time) {
 		return
 	}
 	if stopping {
-		return // the folder says that the move is to go on
+		return // the -future directory makes the next startup resume the move
 	}
 	if !errors.Is(err, errMoveStopped) && c.log.usable() == nil {
 		m.opts.Logger.Error("log was not moved", "partition", p.String(), "to", c.to.path, "err", err)
@@ -119,7 +119,7 @@ func (m *Manager) move(c *mover, now time.Time) {
 	}
 }
 
-// movingTo returns the logs that are on their way to a log dir.
+// movingTo returns the logs that are moving to a log dir.
 func (m *Manager) movingTo(d *logDir) (all []LogInfo) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -131,7 +131,7 @@ func (m *Manager) movingTo(d *logDir) (all []LogInfo) {
 	return all
 }
 
-// stopMoves ends all moves. The next start begins them anew.
+// stopMoves cancels all moves. The next startup restarts them.
 func (m *Manager) stopMoves() {
 	m.mu.Lock()
 	for _, c := range m.movers {
@@ -148,7 +148,7 @@ type interrupted struct {
 	folder    string
 }
 
-// parseFutureName returns the partition of a folder that ends in -future.
+// parseFutureName returns the partition of a -future directory.
 func parseFutureName(name string) (TopicPartition, bool) {
 	name, future := strings.CutSuffix(name, futureDirSuffix)
 	at := strings.LastIndexByte(name, '.')
@@ -158,7 +158,8 @@ func parseFutureName(name string) (TopicPartition, bool) {
 	return parseDirName(name[:at])
 }
 
-// resumeMoves begins the moves anew that the last run has not finished. While a log dir has failed they wait: the log may be there.
+// resumeMoves restarts the moves that the last run did not finish. It does nothing while a log dir is offline, because
+// the source log may be there.
 func (m *Manager) resumeMoves(all []interrupted, now time.Time) {
 	for _, d := range m.dirs {
 		if m.dirFailed(d) != nil {
@@ -179,8 +180,8 @@ func (m *Manager) resumeMoves(all []interrupted, now time.Time) {
 	}
 }
 
-// chooseCopy decides between two folders of a partition, which a crash at the end of a move leaves: the one that the metadata names
-// stays, the other is set aside.
+// chooseCopy decides between two directories of one partition, which a crash at the end of a move can leave. The one
+// that the metadata names stays, and the other becomes a stray.
 func (m *Manager) chooseCopy(stays, goes *Log) (*Log, error) {
 	p, assigned := stays.partition, wire.UUID{}
 	if m.opts.AssignedDir != nil {

@@ -20,7 +20,7 @@ func twoDirs(o *ManagerOptions) { o.Dirs = []string{"d1", "d2"} }
 // moved waits until no log is on its way.
 func moved(m *Manager) { m.moves.Wait() }
 
-// folders lists the folders of logs in a log dir.
+// logDirs lists the directories of the logs in a log dir.
 func folders(t *testing.T, fs vfs.FS, dir string) (names []string) {
 	for _, info := range must(fs.List(dir)) {
 		if info.Dir {
@@ -173,7 +173,7 @@ func TestAMoveSurvivesACrashAtEachStep(t *testing.T) {
 			}
 
 			m = testManager(t, disk, twoDirs, func(o *ManagerOptions) {
-				o.AssignedDir = func(TopicPartition) wire.UUID { return source } // nobody has told the controller yet
+				o.AssignedDir = func(TopicPartition) wire.UUID { return source } // the controller does not know of the move yet
 				next := o.NewUUID
 				o.NewUUID = func() wire.UUID { id := next(); id[2] = 1; return id }
 			})

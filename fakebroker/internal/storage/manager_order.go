@@ -7,10 +7,10 @@ import (
 	"sync"
 )
 
-// Most logs of a broker are idle. So a log that comes or goes does not have all others sorted again, and the work of each second
-// looks only at logs that were written.
+// Most logs of a broker are idle. So adding or deleting a log does not sort all logs again, and the work of each second
+// visits only the logs that were written.
 
-// Logs returns all logs of this moment, by topic and partition.
+// Logs returns the current logs, sorted by topic and partition.
 func (m *Manager) Logs() iter.Seq[*Log] { return slices.Values(m.sorted()) }
 
 func (m *Manager) sorted() []*Log {
@@ -28,7 +28,7 @@ func (m *Manager) put(l *Log) {
 	l.stir()
 }
 
-// reorder is called when logs come or go. mu is held.
+// reorder invalidates the sorted lists after a log was added or removed. The caller holds mu.
 func (m *Manager) reorder() {
 	m.order = nil
 	for _, d := range m.dirs {
@@ -36,7 +36,8 @@ func (m *Manager) reorder() {
 	}
 }
 
-// inOrder is sorted. It merges the new names into the old ones. mu is held.
+// inOrder returns the logs sorted by topic and partition. It sorts only the new names and merges them in. The caller
+// holds mu.
 func (m *Manager) inOrder() []*Log {
 	if m.order != nil {
 		return m.order
@@ -76,13 +77,13 @@ func (m *Manager) logsIn(d *logDir) []*Log {
 	return d.order
 }
 
-// stirred names the logs that may be restless: they were written, opened or configured since the last tick.
+// tickQueue is the set of logs that were written, opened or reconfigured since the last tick.
 type stirred struct {
 	mu    sync.Mutex
 	names map[TopicPartition]struct{} // not the logs: a deleted one must not stay in memory
 }
 
-// stir has the next tick look at the log.
+// queueTick makes the next tick visit the log.
 func (l *Log) stir() {
 	if l.stirred == nil || l.isStirred.Load() || l.isStirred.Swap(true) {
 		return
@@ -95,7 +96,7 @@ func (l *Log) stir() {
 	l.stirred.names[l.partition] = struct{}{}
 }
 
-// takeStirred returns the logs of a log dir that were stirred, by topic and partition.
+// takeTickQueue dequeues the logs of a log dir, sorted by topic and partition.
 func (m *Manager) takeStirred(d *logDir) (logs []*Log) {
 	m.stirred.mu.Lock()
 	names := m.stirred.names

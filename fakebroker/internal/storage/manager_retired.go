@@ -6,18 +6,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// What the checkpoint files say of a deleted log must not be taken for that of the next log with its name. To write them takes as
-// long as there are logs, so a deletion only notes the name. They are written with the next high watermarks, or before the name
-// is used again.
+// A new log must not inherit the checkpointed offsets of a deleted log with the same name. Writing the checkpoints
+// takes time in proportion to the number of logs, so a deletion only records the name. The files are rewritten with the
+// next high watermark checkpoint, or before the name is reused.
 
 // Values of Log.listing.
 const (
-	unlisted int32 = iota // checkpoint files have no offset of the log but 0
-	listed                // they may have
-	retired               // the log is deleted, and no file gets an offset of it any more
+	unlisted int32 = iota // the checkpoint files have no offset of the log except 0
+	listed                // the checkpoint files may have offsets of the log
+	retired               // the log is deleted, and new checkpoints omit it
 )
 
-// list reports whether a checkpoint file may have an offset of the log.
+// list marks that an offset of the log goes into a checkpoint file. It returns false if the log is deleted and must be
+// omitted.
 func (l *Log) list(offset int64) bool {
 	if offset != 0 && l.listing.Load() == unlisted {
 		l.listing.CompareAndSwap(unlisted, listed)
@@ -25,7 +26,7 @@ func (l *Log) list(offset int64) bool {
 	return l.listing.Load() != retired
 }
 
-// noteRetired notes that checkpoint files may have offsets of a log that is gone. It may have been in any log dir. mu is held.
+// noteRetired records that the checkpoint files of any log dir may list a deleted log. The caller holds mu.
 func (m *Manager) noteRetired(p TopicPartition) {
 	m.retirements++
 	for _, d := range m.dirs {
@@ -43,7 +44,7 @@ func (m *Manager) hasRetired(d *logDir) bool {
 	return len(d.retired) > 0
 }
 
-// forgetRetired has the checkpoint files of a log dir written if they may have offsets of an older log of a partition.
+// forgetRetired rewrites a log dir's checkpoint files if they may list a deleted log of this partition.
 func (m *Manager) forgetRetired(d *logDir, p TopicPartition) error {
 	m.mu.Lock()
 	_, stale := d.retired[p]
@@ -71,7 +72,8 @@ func (m *Manager) beginCheckpoints(d *logDir) (written func()) {
 	}
 }
 
-// adoptListed takes what the checkpoint files of the last run have listed, when the logs of a log dir are loaded.
+// adoptListed records which logs the checkpoint files of the last run list. It runs after the logs of a log dir are
+// loaded.
 func (m *Manager) adoptListed(files ...map[TopicPartition]int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,9 +10,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A stray is the folder of a log whose topic is gone: the topic was deleted, and the power was cut, or the disk refused,
-// before the folder had its new name. It keeps its records under a name that ends in -stray, as with Apache Kafka, and
-// stands in nobody's way there. Whoever is sure may remove it. A replica that has moved while its broker was away is one, too.
+// A stray is the directory of a log that this broker should no longer have. Its topic was deleted, but a power cut or
+// disk error prevented the rename. Or its replica was reassigned while the broker was down. As in Apache Kafka, the
+// directory keeps its records and gets the suffix -stray. An operator may remove it.
 
 // belongs returns the topic id that a log has to have, and whether there is such a partition at all.
 func (m *Manager) belongs(p TopicPartition) (id wire.UUID, ok bool) {
@@ -22,14 +22,14 @@ func (m *Manager) belongs(p TopicPartition) (id wire.UUID, ok bool) {
 	return m.opts.TopicID(p)
 }
 
-// foreign reports whether a folder says that it holds the log of another topic with the same name.
+// foreign reports whether a directory's partition.metadata names another topic id.
 func (m *Manager) foreign(dir string, id wire.UUID) bool {
-	text, _ := vfs.ReadFile(m.opts.FS, vfs.Join(dir, checkpoint.PartitionMetadataFile)) // opening the log meets an error again
+	text, _ := vfs.ReadFile(m.opts.FS, vfs.Join(dir, checkpoint.PartitionMetadataFile)) // opening the log reports any error
 	have, err := checkpoint.ParsePartitionMetadata(text)
 	return err == nil && have != id
 }
 
-// SetAside is Delete, but the folder stays, as a stray.
+// SetAside is like Delete, but keeps the directory as a stray.
 func (m *Manager) SetAside(p TopicPartition) error {
 	return m.retire(p, strayDirSuffix, func(_ *logDir, _ *Log, path string) {
 		if m.dropStray(p, path) {
@@ -40,7 +40,7 @@ func (m *Manager) SetAside(p TopicPartition) error {
 	})
 }
 
-// setAside gives the folder of a stray another name, for good.
+// setAside renames a directory to -stray, durably.
 func (m *Manager) setAside(dir string, p TopicPartition) error {
 	return m.setAsideAs(dir, p, "a log of a deleted topic was found and set aside; remove the folder if its records are not needed")
 }
@@ -56,7 +56,8 @@ func (m *Manager) setAsideAs(dir string, p TopicPartition, why string) error {
 	return m.opts.FS.SyncDir(vfs.Dir(dir))
 }
 
-// openNew opens the log of a new partition. What an older topic has left in its folder is set aside.
+// openNew opens the log of a new partition. If an older topic of that name has left its directory, that becomes a
+// stray.
 func (m *Manager) openNew(opts LogOptions, now time.Time) (*Log, error) {
 	l, err := OpenLog(opts, now)
 	if errors.Is(err, errcode.InconsistentTopicId) {
@@ -67,9 +68,9 @@ func (m *Manager) openNew(opts LogOptions, now time.Time) (*Log, error) {
 	return l, err
 }
 
-// SyncDeleted makes the deletions so far durable. Until then a power cut may bring deleted logs back; the next start sets
-// them aside. It must have returned before a topic with the same name is created: a log whose topic id the power cut took
-// along is taken for that of the topic that has its name.
+// SyncDeleted makes all earlier deletions durable. Until then a power cut may bring deleted logs back, and the next
+// startup treats them as strays. Call it before a topic of the same name is created: if the power cut also lost the old
+// log's topic id, the new topic would adopt that log.
 func (m *Manager) SyncDeleted() error {
 	var all error
 	for _, d := range m.dirs {

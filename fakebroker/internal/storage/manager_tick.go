@@ -23,13 +23,13 @@ const (
 	idleFilesCheckMs            = 60_000
 )
 
-// chore is one kind of timed work.
+// periodicTask is the timer of one kind of periodic work.
 type chore struct {
 	every int64 // ms
 	next  int64 // ms
 }
 
-// due tells whether the chore's time has come and plans the next one.
+// due reports whether the task is due. If so, it schedules the next run.
 func (c *chore) due(now int64) bool {
 	if now < c.next {
 		return false
@@ -38,13 +38,12 @@ func (c *chore) due(now int64) bool {
 	return true
 }
 
-// schedule says when there is what to do in a log dir. Each has its own, so that
-// a slow disk holds up no other. It belongs to whoever holds busy: TickDir and
-// Close.
+// schedule holds the timers of one log dir. Each log dir has its own, so that a slow disk delays no other. busy is its
+// lock.
 type schedule struct {
 	busy                                                                                    chan struct{}
 	retention, producers, recovery, starts, watermarks, flush, removal, cleaning, idleFiles chore
-	pressed                                                                                 int64 // see Manager.pressed
+	pressed                                                                                 int64 // see Manager.memoryPressure
 }
 
 func newSchedule(o *ManagerOptions, now time.Time) schedule {
@@ -72,24 +71,23 @@ func (s *schedule) chores() []*chore {
 	return []*chore{&s.retention, &s.producers, &s.recovery, &s.starts, &s.watermarks, &s.flush, &s.removal, &s.cleaning, &s.idleFiles}
 }
 
-// rest puts everything off for a log dir that has failed.
+// skipDue reschedules all due tasks without running them, for an offline log dir.
 func (s *schedule) rest(now int64) {
 	for _, c := range s.chores() {
 		c.due(now)
 	}
 }
 
-// Tick does what is due at now in all log dirs: retention, flush.ms and
-// finished segments, removal of deleted files, expiry of producers, checkpoints.
-// Compaction, which may take minutes, is only begun (manager_clean.go).
+// Tick runs the work that is due in all log dirs: retention, flushes, removal of deleted files, producer expiry and
+// checkpoints. It only starts compaction, which may take minutes (manager_clean.go).
 func (m *Manager) Tick(now time.Time) {
 	for i := range m.dirs {
 		m.TickDir(i, now)
 	}
 }
 
-// TickDir is Tick for one log dir. It works on the disk and may take long; call
-// it from a goroutine that nobody waits for. A second call waits for the first.
+// TickDir is Tick for one log dir. It does disk I/O and may take long, so call it from a background goroutine. A second
+// call waits for the first.
 func (m *Manager) TickDir(dir int, now time.Time) {
 	d := m.dirs[dir]
 	d.schedule.busy <- struct{}{}
@@ -115,12 +113,12 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 			if !retention && !expire && !l.restless() {
 				continue
 			}
-			// A disk error has ended the log, and its dir, already; a log that
-			// was closed or deleted meanwhile is none of our business.
+			// Errors need no handling. A disk error has already taken the log dir offline, and a log may have been
+			// closed or deleted meanwhile.
 			if scarce {
 				_ = l.rollDeleted(shown)
 			}
-			_ = l.tick(shown, retention, expire, flush) // it stirs the log, so the next tick looks again
+			_ = l.tick(shown, retention, expire, flush) // this queues the log again for the next tick
 		}
 	}
 	if removal {
@@ -129,7 +127,7 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 	clean := s.cleaning.due(ms)
 	watermarks := s.watermarks.due(ms)
 	all := watermarks && m.hasRetired(d)
-	_ = m.checkpoint(d, s.recovery.due(ms) || all, s.starts.due(ms) || all, watermarks, clean || all) // else when they are due again
+	_ = m.checkpoint(d, s.recovery.due(ms) || all, s.starts.due(ms) || all, watermarks, clean || all) // on failure, retried when next due
 	if clean {
 		m.startCleaners(d, now)
 	}
@@ -150,7 +148,7 @@ func (m *Manager) Deadline(dir int) time.Time {
 	return time.UnixMilli(next)
 }
 
-// removeDoomed removes the folders of deleted logs whose delay is over.
+// removeDeleted removes the directories of deleted logs whose delay is over.
 func (m *Manager) removeDoomed(d *logDir, now int64) {
 	m.mu.Lock()
 	var due, later []doomedDir
@@ -167,7 +165,7 @@ func (m *Manager) removeDoomed(d *logDir, now int64) {
 		switch err := m.opts.FS.RemoveAll(x.path); {
 		case vfs.IsFull(err):
 			m.mu.Lock()
-			d.doomed = append(d.doomed, x) // some file systems need room to remove a file
+			d.doomed = append(d.doomed, x) // some file systems need free space to remove a file
 			m.mu.Unlock()
 		case err != nil:
 			m.fail(d.path, err)
@@ -179,12 +177,12 @@ func (m *Manager) removeDoomed(d *logDir, now int64) {
 func (m *Manager) Checkpoint() {
 	for _, d := range m.dirs {
 		d.schedule.busy <- struct{}{}
-		_ = m.checkpoint(d, true, true, true, true) // else when they are due
+		_ = m.checkpoint(d, true, true, true, true) // on failure, retried when next due
 		<-d.schedule.busy
 	}
 }
 
-// checkpoint writes checkpoint files of a log dir. Its schedule is held.
+// checkpoint writes the selected checkpoint files of a log dir. The caller holds d.schedule.busy.
 func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bool) error {
 	if !recovery && !starts && !watermarks && !cleaned {
 		return nil
@@ -231,8 +229,8 @@ func (m *Manager) checkpointDir(dir string) error {
 	return nil
 }
 
-// writeStarts writes the log start offsets if they have changed, and the high watermarks before them: one that is below the log
-// start is a mistake to Apache Kafka.
+// writeStarts writes the log start offsets if they have changed. It writes the high watermarks first, because Apache
+// Kafka rejects a high watermark below the log start offset.
 func (m *Manager) writeStarts(d *logDir) error {
 	starts := m.checkpointed(d, (*Log).startToCheck)
 	if d.written[checkpoint.LogStartFile] != string(starts) {
@@ -243,9 +241,10 @@ func (m *Manager) writeStarts(d *logDir) error {
 	return m.writeIfNew(d, checkpoint.LogStartFile, starts)
 }
 
-// checkpointed is the content of a checkpoint file, as AppendOffsets makes it. The logs are in order already.
+// checkpointed returns the content of a checkpoint file. It equals checkpoint.AppendOffsets, but needs no map and no
+// sort.
 func (m *Manager) checkpointed(d *logDir, offset func(*Log) (int64, bool)) []byte {
-	const head = 32 // room for the version and the count, which is known last
+	const head = 32 // space for the version and the count, which is known last
 	b, n := make([]byte, head, head+d.lastCheckpoint), 0
 	for _, l := range m.logsIn(d) {
 		if o, ok := offset(l); ok && l.list(o) {
@@ -270,7 +269,7 @@ func (m *Manager) writeIfNew(d *logDir, name string, content []byte) error {
 	if d.written[name] == string(content) {
 		if _, err := m.opts.FS.Stat(path); err == nil {
 			return nil
-		} // the file, or the whole log dir, is gone: writing tells which
+		} // the file or the whole log dir is gone; the write shows which
 	}
 	delete(d.written, name)
 	if err := vfs.WriteFileAtomic(m.opts.FS, path, content, true); err != nil {
@@ -288,11 +287,12 @@ func (l *Log) watermarkToCheck() (int64, bool) {
 	return l.highWatermark, true
 }
 
-// startToCheck leaves out what the name of the first segment says already.
+// logStartEntry returns the log's entry of the log start checkpoint. There is none if the offset equals the first
+// segment's base.
 func (l *Log) startToCheck() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.segments) == 0 { // asleep
+	if len(l.segments) == 0 { // not opened yet
 		return l.start, l.start > 0
 	}
 	return l.start, l.segments[0].base < l.start

@@ -6,16 +6,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// Logs in memory share a limit (vfs.Quota). It acts like a full disk, but it leaves room to get out again:
+// Logs in memory share a limit (vfs.Quota). It acts like a full disk, but keeps a reserve for the writes that free
+// space:
 //
-//	producers                   refused at the limit
-//	followers, coordinators     refused a quarter later: accepted records are replicated, and groups commit offsets
-//	the metadata log            never refused: topics can be deleted
+//	producers                 rejected at the limit
+//	followers, coordinators   rejected at 125 %: accepted records are still replicated, and groups commit offsets
+//	the metadata log          never rejected: topics can be deleted
 //
-// Memory also comes back sooner than room on a disk. Segments are small, retention runs as soon as memory gets scarce, and
-// nothing waits for file.delete.delay.ms.
+// Memory is also freed sooner than disk space. Segments are small, retention runs as soon as memory gets scarce, and
+// file.delete.delay.ms does not apply.
 
-// Bounds of a segment in memory. Retention and compaction cannot touch the active segment.
+// Size limits of a segment in memory. They are small because retention and compaction cannot touch the active segment.
 const (
 	leastMemorySegment = 64 << 10
 	mostMemorySegment  = 16 << 20
@@ -46,7 +47,7 @@ func (c *LogConfig) segmentLimit() int64 {
 	return int64(c.SegmentBytes)
 }
 
-// admit asks whether the limit has room for batches.
+// admit returns an error if the memory limit does not allow an append of this size.
 func (l *Log) admit(bytes int, origin Origin) error {
 	if l.quota == nil {
 		return nil
@@ -57,10 +58,11 @@ func (l *Log) admit(bytes int, origin Origin) error {
 	return nil
 }
 
-// hasRoom reports whether an append that has succeeded shows that there is room again. One that used the reserve does not.
+// provesFreeSpace reports whether a successful append shows that space is available again. An append that may have used
+// the reserve does not.
 func (l *Log) hasRoom(origin Origin) bool { return l.quota == nil || origin == FromClient }
 
-// pressed reports whether memory was scarce at an append since the last call. The schedule of the log dir is held.
+// memoryPressure reports whether memory was scarce at an append since the last call. The caller holds d.schedule.busy.
 func (m *Manager) pressed(d *logDir) bool {
 	if m.quota == nil {
 		return false
@@ -70,7 +72,7 @@ func (m *Manager) pressed(d *logDir) bool {
 	return d.schedule.pressed != before
 }
 
-// rollDeleted finishes the active segment if all its records were deleted, so that retention can remove it.
+// rollDeleted rolls the active segment if all its records were deleted, so that retention can remove it.
 func (l *Log) rollDeleted(now time.Time) error {
 	if p := l.view(); len(p.segments) == 0 || p.start < p.end || p.activeSize == 0 {
 		return nil
@@ -78,7 +80,7 @@ func (l *Log) rollDeleted(now time.Time) error {
 	return l.Roll(now)
 }
 
-// dropStray removes a log in memory instead of setting it aside, because nobody could remove it later.
+// dropStray removes a stray log in memory, because no operator could remove it later.
 func (m *Manager) dropStray(p TopicPartition, path string) (dropped bool) {
 	if m.quota == nil || m.opts.FS.RemoveAll(path) != nil {
 		return false

@@ -7,16 +7,17 @@ import (
 	"time"
 )
 
-// pace holds all moves between log dirs together below replica.alter.log.dirs.io.max.bytes.per.second. A new limit counts at once.
+// moveThrottle limits all moves between log dirs together to replica.alter.log.dirs.io.max.bytes.per.second. A new
+// limit applies at once.
 type pace struct {
 	limit func() float64 // bytes a second; nil: none. 0 stops all moves
 
 	mu   sync.Mutex
-	owed float64   // bytes that were copied too early
-	at   time.Time // when that was so
+	owed float64   // bytes copied in excess of the rate
+	at   time.Time // when owed was computed
 }
 
-// paceCheck is how long a move sleeps before it asks for the limit again.
+// paceCheck is the longest that a move sleeps before it reads the limit again.
 const paceCheck = 100 * time.Millisecond
 
 // spend waits until n more bytes fit the limit, or the move is stopped.
@@ -33,7 +34,7 @@ func (p *pace) spend(ctx context.Context, n int) {
 	}
 }
 
-// settle adds what was copied now, and returns how long it takes to be even.
+// charge adds copied bytes, and returns how long to sleep, at most paceCheck.
 func (p *pace) settle(bytes float64) time.Duration {
 	rate, now := p.limit(), time.Now()
 	p.mu.Lock()

@@ -7,7 +7,7 @@ import (
 	"math"
 )
 
-// The offset index (.index): for some batches of a segment, where they begin.
+// The offset index (.index) maps offsets to file positions, for some batches of a segment.
 //
 //	entry, 8 bytes, big endian
 //	+----------------------+------------------+
@@ -16,9 +16,8 @@ import (
 //	 last offset of a batch  where that batch
 //	 minus base offset       begins in the .log
 //
-// Both columns rise strictly. Apache Kafka allocates the file of the active
-// segment in full and cuts it when it is closed, so behind an unclean stop
-// zeros may follow; ours has only what is valid.
+// Both columns are strictly ascending. Apache Kafka preallocates the active segment's index and trims it on close, so
+// zeros may follow after an unclean shutdown. This package writes only valid entries.
 
 // OffsetEntry is one entry of an offset index.
 type OffsetEntry struct {
@@ -50,10 +49,9 @@ func AppendOffsetIndex(dst []byte, entries []OffsetEntry) []byte {
 	return dst
 }
 
-// ParseOffsetIndex reads an offset index. logSize is the length of the
-// segment's log: an entry at or behind it is an error, as is one that does
-// not rise; those before it are returned, too. Zeros at the end, left by
-// Kafka's allocation, are dropped.
+// ParseOffsetIndex parses an offset index. logSize is the size of the segment's .log. An entry that points past it, or
+// is not ascending, is an error; the entries before it are still returned. Trailing zeros from Kafka's preallocation
+// are dropped.
 func ParseOffsetIndex(b []byte, logSize int64) ([]OffsetEntry, error) {
 	if len(b)%offsetEntrySize != 0 {
 		return nil, fmt.Errorf("%w: %d bytes are no multiple of %d", errCorruptIndex, len(b), offsetEntrySize)
@@ -72,8 +70,7 @@ func ParseOffsetIndex(b []byte, logSize int64) ([]OffsetEntry, error) {
 	return entries, nil
 }
 
-// trimZeros cuts entries of nothing but zeros from the end, but leaves a
-// single entry alone: that one has been written.
+// trimZeros removes trailing entries that are all zeros. It keeps a file's only entry, which is a real one.
 func trimZeros(b []byte, size int) []byte {
 	if len(b) == size {
 		return b
@@ -85,7 +82,7 @@ func trimZeros(b []byte, size int) []byte {
 	return b[:(end+size-1)/size*size]
 }
 
-// fitsRelative tells whether an offset can be written relative to base.
+// fitsRelative reports whether offset fits into an index entry of a segment that begins at base.
 func fitsRelative(base, offset int64) bool {
 	return offset >= base && offset-base <= math.MaxInt32
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// The folder in testdata/segments was left by Apache Kafka 4.4.0 after a clean
-// stop, together with what its own consumer read from it.
+// testdata/segments has a directory that Apache Kafka 4.4.0 left after a clean shutdown, and what its own consumer read
+// from it.
 
 func untar(tb testing.TB, fs vfs.FS, name string) {
 	tb.Helper()

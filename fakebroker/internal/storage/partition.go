@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// MetadataTopic is the topic of the KRaft log. Its folder lies among the
-// others, but the Manager leaves it to the quorum (see OpenLog).
+// MetadataTopic is the topic of the KRaft log. Its directory is in a log dir, but the Manager leaves it to the quorum
+// (see OpenLog).
 const MetadataTopic = "__cluster_metadata"
 
 // TopicPartition names one partition.
@@ -18,7 +18,7 @@ type TopicPartition struct {
 	Partition int32
 }
 
-// String returns topic-partition, which is also the name of the log's folder.
+// String returns topic-partition, which is also the name of the log's directory.
 func (p TopicPartition) String() string {
 	return p.Topic + "-" + strconv.Itoa(int(p.Partition))
 }
@@ -30,14 +30,14 @@ func comparePartitions(a, b TopicPartition) int {
 	return int(a.Partition) - int(b.Partition)
 }
 
-// Suffixes of the folder of a log that is not in use.
+// Suffixes of the directory of a log that is not in use.
 const (
 	deleteDirSuffix = "-delete" // waits to be removed
 	futureDirSuffix = "-future" // being copied to this log dir
 	strayDirSuffix  = "-stray"  // belongs to no known topic
 )
 
-// maxDirName is Kafka's limit for the name of a folder that waits for removal.
+// maxDirName is Kafka's limit for the length of a renamed directory's name.
 const maxDirName = 255
 
 // deleteDirName returns topic-partition.uniqueid-delete.
@@ -45,8 +45,8 @@ func deleteDirName(p TopicPartition, unique wire.UUID) string {
 	return retiredDirName(p, unique, deleteDirSuffix)
 }
 
-// retiredDirName returns topic-partition.uniqueid and the suffix; a long topic
-// name is shortened, as the folder's topic is of no interest any more.
+// retiredDirName returns topic-partition.uniqueid with a suffix. It shortens a long topic name, which no longer
+// matters.
 func retiredDirName(p TopicPartition, unique wire.UUID, why string) string {
 	suffix := fmt.Sprintf("-%d.%x%s", p.Partition, unique[:], why)
 	topic := p.Topic
@@ -56,7 +56,7 @@ func retiredDirName(p TopicPartition, unique wire.UUID, why string) string {
 	return topic + suffix
 }
 
-// parseDirName returns the partition that a folder's name stands for.
+// parseDirName returns the partition that a directory's name stands for.
 func parseDirName(name string) (TopicPartition, bool) {
 	i := strings.LastIndexByte(name, '-')
 	if i <= 0 {

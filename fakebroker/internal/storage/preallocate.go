@@ -7,16 +7,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// With preallocate the file of a new segment has segment.bytes from the start. Readers and the segment's own size know nothing of
-// the zeros behind the batches, and they go when the segment is finished or closed:
+// With preallocate=true, a new segment's file has segment.bytes from the start. The zeros after the batches count
+// neither for readers nor for the segment's size. They are truncated when the segment is rolled or closed.
 //
 //	.log  [batch][batch][batch]0000000000000000000000000
 //	                           ^ size                   ^ segment.bytes
 //
-// After a crash they are still there: a start cuts them off, without a word, as nothing was lost. The same zeros may stand where
-// a power cut took unflushed batches. Then the next segment, if there is one, begins later than this one ends, and goes too.
+// After a crash, recovery truncates the zeros without a warning, because nothing was lost. A power cut can also turn
+// unflushed batches into zeros. Then the next segment, if any, begins after this one's end, and is deleted too.
 
-// preallocated returns how long the file of a new segment is from the start.
+// preallocated returns the initial file size of a new segment.
 func (c *LogConfig) preallocated() int64 {
 	if !c.Preallocate {
 		return 0
@@ -24,7 +24,7 @@ func (c *LogConfig) preallocated() int64 {
 	return int64(c.SegmentBytes)
 }
 
-// reserve makes the file of a new segment that long.
+// reserve preallocates the file of a new segment.
 func (s *segment) reserve(size int64) error {
 	s.reserved = size > 0
 	if !s.reserved {
@@ -33,7 +33,7 @@ func (s *segment) reserve(size int64) error {
 	return s.log.file.Reserve(size)
 }
 
-// giveBack ends the file behind the last batch.
+// releaseUnused truncates the file after the last batch.
 func (s *segment) giveBack() error {
 	if !s.reserved {
 		return s.trim()
@@ -43,10 +43,10 @@ func (s *segment) giveBack() error {
 	return err
 }
 
-// zerosToSee is how many zeros at a place say that nothing was written behind it.
+// zerosToSee is how many consecutive zeros show that the rest of a file was never written.
 const zerosToSee = 64 << 10
 
-// unwritten reports whether there are only zeros from pos on. It does not read a gigabyte of them.
+// unwritten reports whether the file has only zeros from pos on. It reads at most zerosToSee bytes.
 func (s *segment) unwritten(pos int64) bool {
 	b := make([]byte, min(zerosToSee, s.size.Load()-pos))
 	if n, _ := s.log.file.ReadAt(b, pos); n < len(b) {
@@ -60,8 +60,8 @@ func (s *segment) unwritten(pos int64) bool {
 	return true
 }
 
-// cut ends the file at pos. At once: if this process is killed, the next one sees nothing wrong, and a power cut would bring the
-// rest back.
+// truncateFile truncates the file at pos and syncs it at once. Otherwise, after a kill the next process would see
+// nothing to repair, and a later power cut would bring the rest back.
 func (s *segment) cut(pos int64) error {
 	if err := errors.Join(s.log.file.Truncate(pos), s.log.file.Sync()); err != nil {
 		return err
@@ -70,7 +70,8 @@ func (s *segment) cut(pos int64) error {
 	return nil
 }
 
-// cutUnwritten is for a segment that was finished and flushed up to end, while a power cut came before its file was durably cut.
+// truncateZeros removes the preallocated zeros of a rolled segment that was flushed up to end. They remain if a power
+// cut came before the file's truncation was durable.
 func (s *segment) cutUnwritten(end int64) error {
 	c := newCursor(s.log.file, 0, s.size.Load())
 	defer c.release()
@@ -84,10 +85,10 @@ func (s *segment) cutUnwritten(end int64) error {
 	if errors.Is(err, errBadBatch) && next == end && s.unwritten(c.pos) {
 		return s.cut(c.pos)
 	}
-	return nil // what else is wrong its readers meet
+	return nil // reads report any other damage
 }
 
-// lengthOfLog returns how much of a log file there is to copy while nobody writes to it: what is preallocated is not.
+// lengthOfLog returns the size of a .log file without its preallocated zeros. The file must not be written meanwhile.
 func lengthOfLog(name string, size int64) (int64, error) {
 	f, err := vfs.OSFS{}.Open(name, vfs.ReadOnly)
 	if err != nil {

@@ -34,7 +34,7 @@ func TestPreallocatedFileIsCutWhenItsSegmentIsFinishedOrClosed(t *testing.T) {
 		appendOK(t, l, batchOf("b"))
 		require.EqualValues(t, 1<<30, length(1))
 
-		for _, flushed := range []int64{0, 1, 2} { // the log is opened as after a crash, while nobody closes it
+		for _, flushed := range []int64{0, 1, 2} { // the log is not closed, so it is reopened as after a crash
 			l = openTest(t, fs, cfg, loud, func(o *LogOptions) { o.RecoveryPoint = flushed })
 			require.Equal(t, []string{"a", "b"}, values(t, readBatches(t, l, 0, 1000, BoundLogEnd)))
 			require.EqualValues(t, len(first), length(1))

@@ -18,11 +18,11 @@ const (
 	noSequence      = int32(-1)
 )
 
-// batchMark is what is remembered of one batch, to recognise it when it comes again.
+// batchMark is what the log remembers of a batch, to detect a duplicate.
 type batchMark struct {
 	lastSeq   int32
 	lastOff   int64
-	delta     int32 // last offset - first offset, and so for sequences
+	delta     int32 // last offset - first offset; the same for sequences
 	timestamp int64
 }
 
@@ -91,10 +91,9 @@ func (e *producerEntry) checkEpoch(h *record.BatchHeader, p TopicPartition) erro
 	return nil
 }
 
-// checkSequence refuses a batch that does not follow the last one: something
-// between them is missing, or it is a repetition too old to be recognised. A
-// producer that is not known (any more) may begin anywhere, a new epoch must
-// begin at 0.
+// checkSequence rejects a batch whose sequence does not follow the last one. Either a batch in between is missing, or
+// this is a duplicate that is too old to be recognized. An unknown producer may begin at any sequence, but a new epoch
+// must begin at 0.
 func (e *producerEntry) checkSequence(h *record.BatchHeader, p TopicPartition) error {
 	if e.epoch == noProducerEpoch {
 		return nil
@@ -114,7 +113,7 @@ func (e *producerEntry) checkSequence(h *record.BatchHeader, p TopicPartition) e
 	return nil
 }
 
-// follows tells whether sequence next comes right after last; they wrap from 2^31-1 to 0.
+// follows reports whether the sequence next comes right after last. Sequences wrap from 2^31-1 to 0.
 func follows(last, next int32) bool {
 	return int64(next) == int64(last)+1 || next == 0 && last == math.MaxInt32
 }

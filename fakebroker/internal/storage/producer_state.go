@@ -10,15 +10,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// producerState is what a partition knows about the producers that write to
-// it: their epochs, last sequences and transactions. It is a pure machine:
+// producerState tracks the epochs, last sequences and transactions of a partition's producers, like Kafka's
+// ProducerStateManager. It does no I/O.
 //
-//	check   refuses a batch, or recognises it as a repetition; changes nothing
-//	update  takes a batch that is in the log (append, and replay on recovery)
+//	check   rejects a batch, or recognizes it as a duplicate; changes nothing
+//	update  applies a batch that is in the log, on append and on replay
 //
-// The last stable offset comes from two lists of transactions: open ones, and
-// ended ones whose marker is not below the high watermark yet, which a reader
-// of committed data may not see past either (semantics, trap 1).
+// The last stable offset follows from two lists: the open transactions, and the ended ones whose marker is not below
+// the high watermark yet. A read_committed consumer may not read past either.
 type producerState struct {
 	partition TopicPartition
 	entries   map[int64]*producerEntry // made when the first producer comes
@@ -26,25 +25,25 @@ type producerState struct {
 	ended     []txnSpan                // by first offset
 
 	verifying map[int64]*verification // by producer id; not in snapshots
-	guards    uint64                  // the last guard that was given out; never goes back
+	guards    uint64                  // the last verification guard issued; it never decreases
 
 	written  int64 // bytes of all batches since the log was opened
-	visible  int64 // those of them that are below the high watermark, see stableBytes
+	visible  int64 // the part of written that is below the high watermark; see stableBytes
 	above    []appendMark
-	mapEnd   int64 // all batches below have been taken
+	mapEnd   int64 // all batches below this offset are applied
 	lastSnap int64 // offset of the newest snapshot
 }
 
-// txnSpan is a transaction in this partition; last is its marker's offset,
-// noOffset while it is open. before is what was written when it began.
+// txnSpan is a transaction in this partition. last is the offset of its marker, or noOffset while it is open. before is
+// the value of producerState.written when it began.
 type txnSpan struct {
 	producer    int64
 	first, last int64
 	before      int64
 }
 
-// appendMark is an append that the high watermark has not passed yet: the offset
-// and the bytes written behind it.
+// appendMark is an append that the high watermark has not passed yet. It has the end offset, and producerState.written
+// after the append.
 type appendMark struct{ end, written int64 }
 
 // completedTxn is the result of an end marker.
@@ -57,10 +56,9 @@ func newProducerState(p TopicPartition) *producerState {
 	return &producerState{partition: p}
 }
 
-// check tells whether a data batch may be appended. A batch that was appended
-// before is returned as duplicate instead. Sequences are checked for clients
-// only: coordinators write without, and a follower takes what the leader took.
-// Verifications count only if the log's mutex is locked: one may begin at any time.
+// check returns an error if a data batch may not be appended. For a duplicate it returns the original batch. Sequences
+// are checked only for clients: coordinators use none, and a follower accepts what the leader accepted. Verifications
+// may start at any time, so check reads them for sequences only if locked says that Log.mu is held.
 func (s *producerState) check(h *record.BatchHeader, origin Origin, with Verification, locked bool) (duplicate *batchMark, err error) {
 	if !h.HasProducer() {
 		return nil, nil
@@ -100,8 +98,9 @@ func (s *producerState) check(h *record.BatchHeader, origin Origin, with Verific
 	return nil, nil
 }
 
-// checkMarker tells whether an end marker may be appended. From transaction version 2 on it must have a higher epoch than
-// the transaction it ends; with the same one it can only be a repetition, when nothing is open or there is no higher.
+// checkMarker returns an error if a transaction marker may not be appended. From transaction version 2 on, a marker
+// must have a higher epoch than its transaction. The same epoch is allowed only if no transaction is open, which means
+// a retry, or if the epoch is at its maximum.
 func (s *producerState) checkMarker(h *record.BatchHeader, coordinatorEpoch int32, transactionVersion int8) error {
 	e := s.entries[h.ProducerID]
 	if e == nil {
@@ -134,7 +133,7 @@ func (s *producerState) entry(id int64) *producerEntry {
 	return &e
 }
 
-// update takes a batch that has been appended at its offsets.
+// update applies a batch that was appended.
 func (s *producerState) update(h *record.BatchHeader) {
 	if h.HasProducer() {
 		e := s.entry(h.ProducerID)
@@ -150,8 +149,8 @@ func (s *producerState) update(h *record.BatchHeader) {
 	s.mapEnd = h.NextOffset()
 }
 
-// updateMarker takes an end marker that has been appended; ok is false when
-// the producer had no transaction open here.
+// updateMarker applies a transaction marker that was appended. ok is false if the producer had no open transaction in
+// this partition.
 func (s *producerState) updateMarker(h *record.BatchHeader, m record.EndTxn, timestamp int64) (done completedTxn, ok bool) {
 	e := s.entry(h.ProducerID)
 	e.setEpoch(h.ProducerEpoch)
@@ -182,8 +181,8 @@ func insertSpan(spans []txnSpan, t txnSpan) []txnSpan {
 	return slices.Insert(spans, i, t)
 }
 
-// stableAfter is the last stable offset right after a transaction has ended,
-// as far as open transactions decide: it goes into the transaction index.
+// stableAfter returns the last stable offset right after t has ended, counting only open transactions. It goes into the
+// transaction index.
 func (s *producerState) stableAfter(t completedTxn) int64 {
 	if len(s.open) > 0 {
 		return s.open[0].first
@@ -191,8 +190,8 @@ func (s *producerState) stableAfter(t completedTxn) int64 {
 	return t.last + 1
 }
 
-// firstUnstable returns the first offset that a reader of committed data may
-// not see; noOffset if there is none below the high watermark.
+// firstUnstable returns the first offset of the oldest transaction that is open or whose marker is not replicated yet,
+// or noOffset.
 func (s *producerState) firstUnstable() int64 {
 	first := noOffset
 	if len(s.open) > 0 {
@@ -204,8 +203,8 @@ func (s *producerState) firstUnstable() int64 {
 	return first
 }
 
-// stableBytes counts what readers of committed data may see of what was written
-// since the log was opened. Only differences mean something.
+// stableBytes returns how many bytes written since the log was opened are visible to read_committed. Only differences
+// between calls are meaningful.
 func (s *producerState) stableBytes() int64 {
 	switch {
 	case len(s.ended) > 0 && (len(s.open) == 0 || s.ended[0].first < s.open[0].first):
@@ -216,7 +215,7 @@ func (s *producerState) stableBytes() int64 {
 	return s.visible
 }
 
-// maxAppendMarks bounds above: beyond it only every second append is told apart.
+// maxAppendMarks bounds producerState.above. When it is full, every second mark is dropped.
 const maxAppendMarks = 1024
 
 // appended counts bytes that were written up to the offset end.
@@ -231,8 +230,8 @@ func (s *producerState) appended(bytes int, end int64) {
 	s.above = append(s.above, appendMark{end: end, written: s.written})
 }
 
-// highWatermark forgets ended transactions whose marker is below it, and counts
-// what has become visible.
+// highWatermark applies a new high watermark. It forgets the ended transactions whose marker is below it, and counts
+// the bytes that became visible.
 func (s *producerState) highWatermark(hw int64) {
 	passed := 0
 	for passed < len(s.above) && s.above[passed].end <= hw {
@@ -255,8 +254,8 @@ func (s *producerState) logStart(start int64) {
 	s.mapEnd = max(s.mapEnd, start)
 }
 
-// expire forgets producers that have been silent for too long, but none with
-// an open transaction (trap 15). Times are record times, as in Kafka.
+// expire forgets producers that have not written for expirationMs, unless they have an open transaction. It compares
+// record timestamps, as Kafka does.
 func (s *producerState) expire(now, expirationMs int64) {
 	for id, e := range s.entries {
 		if e.expired(now, expirationMs) {
@@ -311,7 +310,7 @@ func (s *producerState) restore(entries []ProducerSnapshotEntry, offset, now, ex
 	}
 }
 
-// reset forgets everything; the next batch to take is at offset.
+// reset forgets all producers. The next batch to apply is at offset.
 func (s *producerState) reset(offset int64) {
 	*s = producerState{partition: s.partition, written: s.written, visible: s.written, mapEnd: offset, lastSnap: s.lastSnap, guards: s.guards}
 }

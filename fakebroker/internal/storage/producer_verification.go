@@ -7,19 +7,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Verification is what an append of a client or a coordinator knows about its transaction (KIP-890).
+// Verification proves that the transaction coordinator has confirmed the transaction of an append (KIP-890).
 //
 //	(nothing open) ── StartVerification: guard ──► coordinator: is this partition in the transaction? (or: add it)
 //	                                                 │ yes
 //	                                                 ▼
 //	                       append with the guard ──► transaction open; further batches need no guard
 //
-// A marker that comes in between drops the guard: the answer of the coordinator was about a transaction that is over, and
-// the batch would be left hanging.
+// A marker that arrives in between invalidates the guard. The coordinator's response was then about a transaction that
+// is over, and the batch would start a hanging transaction.
 type Verification struct {
-	// Required refuses the first batch of a transaction without the guard that holds: transaction.partition.verification.enable.
+	// Required is transaction.partition.verification.enable. It rejects a transaction's first batch unless Guard is
+	// valid.
 	Required bool
-	// Guard is what StartVerification gave out; 0 for none.
+	// Guard is the verification guard that StartVerification returned, or 0.
 	Guard uint64
 }
 
@@ -28,8 +29,8 @@ type verification struct {
 	guard uint64
 	since int64 // ms
 	epoch int16
-	// lowest is the lowest sequence that was seen of the epoch. A higher one may not be first: the lower would come after
-	// it and never be in order.
+	// lowest is the lowest sequence seen in this epoch. A batch with a higher one must not be appended first, because
+	// the lower one could then never follow.
 	lowest int32
 	// bumps says that the producer gets a new epoch with each transaction (transaction version 2).
 	bumps bool
@@ -55,8 +56,8 @@ func (s *producerState) startVerification(id int64, sequence int32, epoch int16,
 	return v.guard
 }
 
-// verified drops the guard that has served, or that a marker has overtaken; but not that of a transaction of the next
-// epoch which began before the marker came.
+// verified drops a producer's verification guard after a transactional batch or a marker. It keeps the guard of a
+// transaction of the next epoch that began before the marker arrived.
 func (s *producerState) verified(h *record.BatchHeader) {
 	v := s.verifying[h.ProducerID]
 	if v == nil || !h.Transactional() || v.bumps && h.Control() && h.ProducerEpoch == v.epoch {
@@ -71,7 +72,7 @@ func (s *producerState) ongoing(id int64, epoch int16) bool {
 	return e != nil && e.txnFirst != noOffset && e.epoch == epoch
 }
 
-// checkVerified refuses a batch that would open a transaction nobody has asked the coordinator about.
+// checkVerified rejects a batch that would open a transaction that the coordinator has not confirmed.
 func (s *producerState) checkVerified(h *record.BatchHeader, with Verification) error {
 	if s.ongoing(h.ProducerID, h.ProducerEpoch) {
 		return nil
@@ -88,8 +89,8 @@ func (s *producerState) checkVerified(h *record.BatchHeader, with Verification) 
 	return nil
 }
 
-// checkFirst refuses a batch that cannot be the first of the transaction that is being verified, in one or outside, as Kafka
-// does.
+// checkFirst rejects a batch whose sequence cannot be the first of the transaction that is being verified. As in Kafka,
+// this applies to non-transactional batches too.
 func (s *producerState) checkFirst(h *record.BatchHeader) error {
 	v := s.verifying[h.ProducerID]
 	if v == nil {
@@ -106,10 +107,12 @@ func (s *producerState) checkFirst(h *record.BatchHeader) error {
 	return nil
 }
 
-// StartVerification is asked before the first batch of a producer's transaction is appended: it returns the guard that the
-// append has to bring once the transaction coordinator has said yes, or 0 when the transaction is open already. sequence
-// is the batch's first one, -1 for coordinators; bumps says that the producer gets a new epoch with each transaction. An
-// old epoch is InvalidProducerEpoch.
+// StartVerification must be called before the first batch of a transaction is appended. It returns the verification
+// guard, which the append must present after the coordinator has confirmed the transaction. It returns 0 if the
+// transaction is open already.
+//
+// sequence is the batch's first sequence, or -1 for a coordinator. bumps is true if the producer's epoch changes with
+// each transaction. A stale epoch is InvalidProducerEpoch.
 func (l *Log) StartVerification(id int64, epoch int16, sequence int32, bumps bool, now time.Time) (guard uint64, err error) {
 	l.wake()
 	l.mu.Lock()
@@ -131,5 +134,5 @@ func (l *Log) StartVerification(id int64, epoch int16, sequence int32, bumps boo
 	return guard, nil
 }
 
-// noteVerifying tells appends whether there are verifications. mu is held.
+// noteVerifying publishes the number of verifications, which appends read without a lock. The caller holds mu.
 func (l *Log) noteVerifying() { l.verifying.Store(int64(len(l.producers.verifying))) }

@@ -49,8 +49,8 @@ func TestPowerCutWithinATruncationLeavesNoHole(t *testing.T) {
 	}
 }
 
-// A follower whose epoch 1 began at offset 2 has to begin it at 1 after a truncation, also when it crashes before the file says so:
-// a replica that asks where epoch 0 ends would keep a record that its leader does not have.
+// After a truncation, a follower whose epoch 1 began at offset 2 must begin it at 1, even if it crashes before the file
+// is updated. Otherwise a replica that requests the end of epoch 0 would keep a record that its leader does not have.
 func TestLeaderEpochsOfTruncatedRecordsAreForgotten(t *testing.T) {
 	fs := vfs.NewMem()
 	l := openTest(t, fs, DefaultLogConfig())

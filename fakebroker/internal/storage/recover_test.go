@@ -73,8 +73,8 @@ func plant(tb testing.TB, files map[string]string) *vfs.MemFS {
 	return fs
 }
 
-// recoverAndCheck opens a damaged folder and holds it against validPrefix, and
-// the result against a second recovery.
+// recoverAndCheck opens a damaged directory. It compares the log with validPrefix, and with the result of a second
+// recovery.
 func recoverAndCheck(tb testing.TB, files map[string]string, what string) {
 	last := "logs/orders-0/" + offsetName(6) + logSuffix
 	want, next := validPrefix([]byte(files[last]), 6)

@@ -11,17 +11,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// segment is a stretch of a log: a file of record batches, with its indexes.
-// The last segment of a log is the active one, the only one that grows.
+// segment is one file of record batches, with its indexes. Only the last segment of a log, the active one, grows.
 //
-// Readers use base, log, size and the index; the rest belongs to the writer
-// of the log. size is what readers may see: it is set together with the log
-// end offset, after the bytes have been written.
+// Readers use base, log, size and the index. The other fields belong to the holder of the log's writeLock. size is the
+// number of visible bytes: it is set together with the log end offset, after the write.
 type segment struct {
 	place
 	log  *handle
 	size atomic.Int64
-	idx  atomic.Pointer[segmentIndex] // nil until somebody needs it
+	idx  atomic.Pointer[segmentIndex] // loaded on first use
 
 	config *atomic.Pointer[LogConfig] // for indexes that are rebuilt; nil: the defaults
 
@@ -29,14 +27,14 @@ type segment struct {
 	firstTime  int64 // largest timestamp of the first batch, see rollingBase
 	knowsFirst bool
 	sinceIndex int   // bytes since the last index entry
-	torn       bool  // a failed append has left bytes behind size
+	torn       bool  // a failed append has left bytes after size
 	reserved   bool  // the file is longer than size: preallocate.go
-	next       int64 // offset behind the last batch, while the log is opened; 0: not known
+	next       int64 // offset after the last batch, cached while the log is opened; 0 if unknown
 
-	late atomic.Bool // the indexes have got entries since the last sync, and no batch will follow
+	late atomic.Bool // the indexes changed since the last sync, and no append will cause another flush
 }
 
-// place says which files are those of a segment.
+// place locates the files of a segment.
 type place struct {
 	fs    vfs.FS
 	dir   string
@@ -44,13 +42,13 @@ type place struct {
 	cache *indexCache
 }
 
-// place returns where the segment is that begins at base.
+// place returns the location of the segment that begins at base.
 func (l *Log) place(base int64) place {
 	return place{fs: l.fs, dir: l.dir, base: base, cache: l.codecs.indexes}
 }
 
-// createSegment makes an empty segment. Its .log exists at once, its indexes
-// from the first batch on (in memory: from the first flush).
+// createSegment creates an empty segment. Its .log exists at once. Its index files appear with the first batch, or in
+// memory with the first flush.
 func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
 	at := l.place(base)
 	f, err := at.fs.Open(segmentFile(at.dir, at.base, logSuffix), vfs.Create|vfs.Truncated) // a crash may have left something
@@ -66,7 +64,7 @@ func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
 	return s, nil
 }
 
-// openSegment opens a segment that is there. Nothing is read yet.
+// openSegment opens an existing segment, and reads nothing yet.
 func openSegment(at place, now time.Time) (*segment, error) {
 	f, err := at.fs.Open(segmentFile(at.dir, at.base, logSuffix), vfs.ReadWrite)
 	if err != nil {
@@ -77,9 +75,8 @@ func openSegment(at place, now time.Time) (*segment, error) {
 	return s, nil
 }
 
-// index returns the indexes, opening their files when needed the first time. A
-// missing or corrupt one is rebuilt from the log. Two callers may do this at
-// once; one result wins.
+// index returns the indexes, and opens their files on first use. It rebuilds a missing or corrupt index from the log.
+// Concurrent callers may both load them; the first result wins.
 func (s *segment) index() (*segmentIndex, error) {
 	if x := s.idx.Load(); x != nil {
 		return x, nil
@@ -98,7 +95,7 @@ func (s *segment) index() (*segmentIndex, error) {
 	return s.idx.Load(), nil
 }
 
-// holdIndex has the indexes in memory, for readers that go on when the files have gone.
+// holdIndex loads the indexes into memory, for reads that continue after the files are removed.
 func (s *segment) holdIndex() error {
 	x, err := s.index()
 	if err == nil {
@@ -112,8 +109,8 @@ func (s *segment) holdIndex() error {
 	return err
 }
 
-// rebuildIndex makes offset and time index from the log. The transaction index
-// cannot be made from one segment alone: see Log.provenTxns.
+// rebuildIndex builds the offset index and the time index from the batches. The transaction index needs more than one
+// segment: see Log.verifiedTxns.
 func (s *segment) rebuildIndex() (*segmentIndex, error) {
 	x := newSegmentIndex(s.place)
 	x.unproven.Store(true)
@@ -141,10 +138,9 @@ func (s *segment) rebuildIndex() (*segmentIndex, error) {
 	return x, nil
 }
 
-// append writes whole batches whose headers are given, in one write. The new
-// size is returned, not published: see Log.publish. After an error the file
-// is cut back, at the latest before the next append; until then size keeps
-// readers off the rest.
+// append writes whole batches in one write. It returns the new size and does not publish it: see Log.publishAppend.
+// After an error the file is truncated, at the latest before the next append. Until then, size hides the extra bytes
+// from readers.
 func (s *segment) append(p []byte, headers []record.BatchHeader, interval int32) (size int64, err error) {
 	x, err := s.index()
 	if err != nil {
@@ -170,8 +166,8 @@ func (s *segment) append(p []byte, headers []record.BatchHeader, interval int32)
 	return pos, nil
 }
 
-// showIndexes makes empty index files beside a segment on disk: Apache Kafka's tools expect them. They get their entries with
-// the first flush, which also reports errors.
+// createIndexFiles creates empty index files for a segment on disk, because Apache Kafka's tools expect them. The first
+// flush writes their entries and reports any error.
 func (s *segment) showIndexes() {
 	if _, inMemory := vfs.AsSlicer(s.log.file); inMemory {
 		return
@@ -183,7 +179,7 @@ func (s *segment) showIndexes() {
 	}
 }
 
-// trim cuts off what a failed append has left.
+// trim truncates the bytes that a failed append has left.
 func (s *segment) trim() error {
 	if !s.torn {
 		return nil
@@ -216,7 +212,7 @@ func (s *segment) position(offset, end int64, h *record.BatchHeader) (int64, err
 	pos, err := c.find(offset, h)
 	c.release()
 	if fits && errors.Is(err, errBadBatch) {
-		// The entry points to what only looked like a batch: do without.
+		// The entry points to bytes that only looked like a batch, so scan from the start.
 		c = newCursor(s.log.file, 0, end)
 		pos, err = c.find(offset, h)
 		c.release()
@@ -224,7 +220,7 @@ func (s *segment) position(offset, end int64, h *record.BatchHeader) (int64, err
 	return pos, err
 }
 
-// nextOffset returns the offset behind the last batch; base when empty.
+// nextOffset returns the offset after the last batch, or base if the segment is empty.
 func (s *segment) nextOffset() (int64, error) {
 	if s.next > 0 {
 		return s.next, nil
@@ -250,8 +246,7 @@ func (s *segment) nextOffset() (int64, error) {
 	}
 }
 
-// truncateTo cuts the segment so that no batch reaches offset. Returns the
-// number of bytes cut.
+// truncateTo removes the batches that reach offset, and returns the number of bytes removed.
 func (s *segment) truncateTo(offset int64, now time.Time) (int64, error) {
 	x, err := s.index()
 	if err != nil {
@@ -261,7 +256,7 @@ func (s *segment) truncateTo(offset int64, now time.Time) (int64, error) {
 	var h record.BatchHeader
 	pos, err := s.position(offset, size, &h)
 	if err == io.EOF {
-		return 0, nil // nothing at or behind offset
+		return 0, nil // nothing at or after offset
 	}
 	if err != nil {
 		return 0, err
@@ -280,8 +275,7 @@ func (s *segment) truncateTo(offset int64, now time.Time) (int64, error) {
 	return size - pos, s.remember(x)
 }
 
-// remember finds the largest timestamp again, which the index knows only up to
-// its last entry.
+// rescanMaxTimestamp updates the largest timestamp from the batches after the last index entry.
 func (s *segment) remember(x *segmentIndex) error {
 	offsets, _, _ := x.columns()
 	c, _ := s.scanFrom(x, offsets.last, 0, s.size.Load())
@@ -304,8 +298,8 @@ func (s *segment) remember(x *segmentIndex) error {
 	}
 }
 
-// largestTimestamp is what retention goes by: the largest record timestamp,
-// or the file's time if the records have none.
+// largestTimestamp returns the segment's age for retention: the largest record timestamp, or the file's modification
+// time if the records have none.
 func (s *segment) largestTimestamp() (int64, error) {
 	x, err := s.index()
 	if err != nil {
@@ -338,8 +332,7 @@ func (s *segment) rollingBase() (int64, bool) {
 	return s.firstTime, s.knowsFirst && s.firstTime >= 0
 }
 
-// sync makes the log and the indexes durable. Indexes that nobody has loaded
-// have not changed.
+// sync makes the .log and the indexes durable. An index that was never loaded has not changed.
 func (s *segment) sync() error {
 	late := s.late.Swap(false)
 	x := s.idx.Load()
@@ -353,10 +346,10 @@ func (s *segment) sync() error {
 	return err
 }
 
-// spillEntries is how many entries of its indexes the active segment keeps in memory, about: those of 4 MiB.
+// spillEntries is about how many index entries the active segment keeps in memory. By default they cover 4 MiB of log.
 const spillEntries = 1024
 
-// spills tells whether the indexes have so many entries in memory that their files should get them before the next flush.
+// spills reports whether the indexes have so many entries in memory that they should be saved before the next flush.
 func (s *segment) spills() bool {
 	x := s.idx.Load()
 	return x != nil && x.inMemory() >= spillEntries

@@ -11,29 +11,27 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// segmentIndex is the three indexes of a segment. The writer of the log adds to
-// it, anybody looks things up. What is added goes to the files on flush, roll
-// and close, and between them when it is much (segment.spills), not on append:
-// recovery rebuilds the indexes of all segments that were not flushed anyway.
+// segmentIndex holds the three indexes of a segment. The log's writer adds entries, and any goroutine may look them up.
+// Entries are saved on flush, roll and close, and when many have accumulated (segment.spills). An append saves none,
+// because recovery rebuilds the indexes of unflushed segments anyway.
 type segmentIndex struct {
 	in place
 
-	mu      sync.Mutex // guards the columns, for memory work only
+	mu      sync.Mutex // guards the columns; never held during I/O
 	offsets column[OffsetEntry]
 	times   column[TimeEntry]
 	txns    column[TxnEntry]
 
-	// The largest timestamp so far and the last offset of its batch: newer
-	// than the last time entry until that is written.
+	// The largest timestamp so far, and the last offset of its batch. They may be newer than the last time index entry.
 	maxTimestamp int64
 	maxOffset    int64
 
-	unproven atomic.Bool // txns come from a file and were not compared with the log
-	fromFile int         // so many of them
-	damaged  atomic.Bool // the files do not fit the log: to be written anew
+	unproven atomic.Bool // txns was read from a file, and is not compared with the log yet
+	fromFile int         // number of entries of txns that came from the file
+	damaged  atomic.Bool // the files do not match the log and must be rewritten
 }
 
-// newSegmentIndex returns an empty index. Files that are there are written anew.
+// newSegmentIndex returns an empty index. Saving it overwrites existing files.
 func newSegmentIndex(in place) *segmentIndex {
 	return &segmentIndex{
 		in: in, maxTimestamp: noTimestamp, maxOffset: in.base,
@@ -43,8 +41,7 @@ func newSegmentIndex(in place) *segmentIndex {
 	}
 }
 
-// addBatch notes a batch that lies at pos. sinceIndex counts the bytes since
-// the last entry, over calls.
+// addBatch indexes the batch at pos. *sinceIndex counts the bytes since the last entry, across calls.
 func (x *segmentIndex) addBatch(h *record.BatchHeader, pos int64, sinceIndex *int, interval int32) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -59,7 +56,7 @@ func (x *segmentIndex) addBatch(h *record.BatchHeader, pos int64, sinceIndex *in
 	*sinceIndex += h.Size()
 }
 
-// addTime writes down the largest timestamp if it is a new one. mu is held.
+// addTime adds a time index entry if the largest timestamp has grown. The caller holds mu.
 func (x *segmentIndex) addTime() {
 	last := TimeEntry{Timestamp: noTimestamp, RelativeOffset: -1}
 	if x.times.len() > 0 {
@@ -71,7 +68,7 @@ func (x *segmentIndex) addTime() {
 	}
 }
 
-// complete writes down the largest timestamp: no batch will follow.
+// complete adds the final time index entry, when no more batches will follow.
 func (x *segmentIndex) complete() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -84,7 +81,7 @@ func (x *segmentIndex) addTxn(e TxnEntry) {
 	x.txns.add(e)
 }
 
-// columns returns the indexes as they are; what is returned does not change.
+// columns returns immutable copies of the three indexes.
 func (x *segmentIndex) columns() (column[OffsetEntry], column[TimeEntry], column[TxnEntry]) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -116,8 +113,8 @@ func (x *segmentIndex) floorTimestamp(ts int64) (TimeEntry, bool, error) {
 	return e, ok, x.without(err)
 }
 
-// without makes do without the entries of a file that has gone or was cut: the
-// log is read instead, until the files have been written anew.
+// tolerateCorrupt marks the index as damaged if err is an errCorruptIndex, and then returns nil. Lookups scan the log
+// until the files are rewritten.
 func (x *segmentIndex) without(err error) error {
 	if errors.Is(err, errCorruptIndex) {
 		x.damaged.Store(true)
@@ -126,8 +123,8 @@ func (x *segmentIndex) without(err error) error {
 	return err
 }
 
-// aborted appends the aborted transactions that overlap [from, to), and tells
-// whether later segments may hold more.
+// aborted appends the aborted transactions that overlap [from, to). complete is true if later segments cannot hold
+// more.
 func (x *segmentIndex) aborted(dst []AbortedTxn, from, to int64) (_ []AbortedTxn, complete bool, err error) {
 	_, _, txns := x.columns()
 	if txns.len() == 0 {
@@ -143,8 +140,8 @@ func (x *segmentIndex) aborted(dst []AbortedTxn, from, to int64) (_ []AbortedTxn
 	return dst, complete, err
 }
 
-// prove takes the aborted transactions below end that the log shows, and
-// reports whether there were others.
+// verifyTxns replaces the aborted transactions below end with txns, which were found in the log. It reports whether
+// they differed.
 func (x *segmentIndex) prove(txns []TxnEntry, end int64) (changed bool, err error) {
 	for {
 		_, _, c := x.columns()
@@ -163,7 +160,7 @@ func (x *segmentIndex) prove(txns []TxnEntry, end int64) (changed bool, err erro
 		}
 		defer x.mu.Unlock()
 		defer x.unproven.Store(false)
-		for known < len(have) && have[known].LastOffset < end { // what was added since the start is true
+		for known < len(have) && have[known].LastOffset < end { // entries added since startup are correct, but txns covers those below end
 			known++
 		}
 		if slices.Equal(have[:known], txns) {
@@ -175,14 +172,14 @@ func (x *segmentIndex) prove(txns []TxnEntry, end int64) (changed bool, err erro
 	}
 }
 
-// lacksTxns reports whether the file of the transaction index has bad entries,
-// and nobody has asked the log yet what belongs into it.
+// lacksTxns reports whether the transaction index file is invalid and has not been rebuilt from the log yet.
 func (x *segmentIndex) lacksTxns() bool {
 	_, _, txns := x.columns()
 	return x.unproven.Load() && (txns.filed < 0 || txns.loose)
 }
 
-// replaceTxns has the file written anew. mu is held, or nobody else has the index.
+// replaceTxns replaces the aborted transactions, and the next save rewrites the file. The caller holds mu, or is the
+// only user of the index.
 func (x *segmentIndex) replaceTxns(txns []TxnEntry) {
 	x.txns = column[TxnEntry]{form: &txnForm, filed: -1, tail: txns}
 	if n := len(txns); n > 0 {
@@ -190,7 +187,7 @@ func (x *segmentIndex) replaceTxns(txns []TxnEntry) {
 	}
 }
 
-// truncate drops what lies at or behind an offset. Nobody may add or save meanwhile.
+// truncate drops the entries at or after offset. It must not run concurrently with an add or a save.
 func (x *segmentIndex) truncate(offset int64) error {
 	relative := offset - x.in.base
 	offsets, times, txns := x.columns()
@@ -206,8 +203,8 @@ func (x *segmentIndex) truncate(offset int64) error {
 	return err
 }
 
-// forgetTimes drops the time entries behind the last one of the offset index:
-// recovery looks at those batches again, and a torn write may look like an entry.
+// forgetTimes drops the time entries after the last entry of the offset index. Recovery scans those batches again, and
+// a torn write may look like an entry.
 func (x *segmentIndex) forgetTimes() error {
 	offsets, times, _ := x.columns()
 	last := int64(-1)
@@ -222,8 +219,8 @@ func (x *segmentIndex) forgetTimes() error {
 	return err
 }
 
-// remember takes the largest timestamp from the time index. mu is held, or
-// nobody else has the index.
+// resetMaxTimestamp takes the largest timestamp from the time index. The caller holds mu, or is the only user of the
+// index.
 func (x *segmentIndex) remember() {
 	x.maxTimestamp, x.maxOffset = noTimestamp, x.in.base
 	if x.times.len() > 0 {
@@ -231,7 +228,7 @@ func (x *segmentIndex) remember() {
 	}
 }
 
-// full tells whether a file of maxBytes would have no room for another entry.
+// full reports whether another entry would make an index file larger than maxBytes.
 func (x *segmentIndex) full(maxBytes int32) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -251,7 +248,7 @@ func (x *segmentIndex) largest() (timestamp, offset int64) {
 	return x.maxTimestamp, x.maxOffset
 }
 
-// hold reads into memory what only the files have.
+// loadAll reads the entries that are only in the files into memory.
 func (x *segmentIndex) hold() error {
 	offsets, times, txns := x.columns()
 	if err := errors.Join(offsets.hold(&x.in), times.hold(&x.in), txns.hold(&x.in)); err != nil {
@@ -278,14 +275,13 @@ func openSegmentIndex(in place, logSize int64) (x *segmentIndex, err error) {
 		return nil, err
 	}
 	if logSize > 0 && x.times.last == (TimeEntry{}) || x.times.last.RelativeOffset < 0 {
-		return nil, fmt.Errorf("%w: no timestamps", errCorruptIndex) // or the records have none
+		return nil, fmt.Errorf("%w: no timestamps", errCorruptIndex) // or the records have no timestamps
 	}
 	x.remember()
 	return x, x.openTxns()
 }
 
-// openTxns finds out how many aborted transactions the file has. They are read
-// when somebody needs them: see Log.provenTxns.
+// openTxns counts the entries of the transaction index file. They are read on first use: see Log.verifiedTxns.
 func (x *segmentIndex) openTxns() error {
 	txns, err := openColumn(&x.in, &txnForm)
 	switch {
@@ -293,7 +289,7 @@ func (x *segmentIndex) openTxns() error {
 		x.txns.filed = 0
 		return nil
 	case errors.Is(err, errCorruptIndex):
-		x.unproven.Store(true) // and written anew
+		x.unproven.Store(true) // verification rewrites the file
 		return nil
 	case err != nil:
 		return err
@@ -327,11 +323,11 @@ func loadSegmentIndex(in place, logSize int64) (*segmentIndex, error) {
 	return x, nil
 }
 
-// save brings the index files up to date, durably if asked, and lets go of what
-// they have. Only the flusher calls it.
+// save brings the index files up to date, syncs them if durable is set, and frees the saved entries. The caller holds
+// the log's flushLock.
 func (x *segmentIndex) save(durable bool) error { return x.saveAs("", durable) }
 
-// saveAs is save to files with a suffix behind their names.
+// saveAs is like save, but appends suffix to the file names.
 func (x *segmentIndex) saveAs(suffix string, durable bool) error {
 	offsets, times, txns := x.columns()
 	offsets, err := offsets.save(&x.in, suffix, durable)

@@ -10,34 +10,32 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A full disk refuses writes and breaks nothing. What has no room is refused, and the next write may do:
+// A full disk rejects writes and damages nothing. The next write may succeed. What happens depends on the write:
 //
-//	batch, its leader epoch    cut off again, KAFKA_STORAGE_ERROR to the client, which tries again
-//	index, topic id,           stays in memory; the recovery point waits for it, so that a start after a crash
-//	checkpoint                 scans what the files do not say yet
-//	producer snapshot          left out: a start reads more of the log
-//	name of a deleted file     the file is removed at once
-//	a log that starts over     stays as it is, and its follower tries again
+//	batch, or its leader epoch    truncated again; the client gets KAFKA_STORAGE_ERROR and retries
+//	index, topic id, checkpoint   stays in memory; the recovery point does not advance, so recovery rebuilds it
+//	producer snapshot             skipped; the next startup replays more of the log
+//	rename of a deleted file      the file is removed at once
+//	full truncation               the log stays as it is, and the follower retries
 //
-// The limit of a broker in memory (memory.go) and too many open files are treated alike. Any other error of the disk,
-// and every failed Sync, ends the log dir: see Log.fail.
+// The memory limit (memory.go) and too many open files are treated the same way. Any other disk error, and every failed
+// Sync, takes the log dir offline: see Log.fail.
 
-// space tells about the room in a log dir: once when there is none, and once when there is some again. All methods may be
-// called from any goroutine.
+// space logs once when a log dir is full, and once when it has free space again. It is safe for concurrent use.
 type space struct {
 	logger *slog.Logger
 	full   atomic.Bool
 
 	mu     sync.Mutex // guards what follows
-	told   bool       // that it is full
+	told   bool       // the full disk was logged
 	toldAt time.Time
-	ofDisk bool // not of memory, or of open files
+	ofDisk bool // the disk is full, as opposed to memory or the limit of open files
 }
 
-// tellFullEvery keeps a disk that is full and has room by turns from filling the log file, too.
+// fullLogInterval limits the messages about a disk that alternates between full and not full.
 const tellFullEvery = time.Minute
 
-// refused notes a write of so many bytes that had no room; 0 for files whose size does not matter.
+// refused records a write that failed for lack of space. bytes is 0 where the size does not matter.
 func (s *space) refused(dir, what string, bytes int, err error) {
 	now := time.Now()
 	s.mu.Lock()
@@ -62,12 +60,12 @@ func refusal(err error) string {
 	return "the disk is full: writes are refused until there is room, reads go on; free some space or delete topics"
 }
 
-// lacksRoom reports whether an error leaves the disk as good as it was.
+// isExhausted reports whether err is a lack of space or of file descriptors. Such an error leaves the disk intact.
 func lacksRoom(err error) bool {
 	return vfs.IsFull(err) || vfs.IsOutOfFiles(err)
 }
 
-// wrote notes that a batch had room.
+// wrote records that an append found free space.
 func (s *space) wrote(dir string) {
 	if !s.full.Load() {
 		return
@@ -84,7 +82,7 @@ func (s *space) wrote(dir string) {
 	}
 }
 
-// failWrite decides what a failed write means: on a full disk this one is refused, anything else ends the log.
+// failWrite classifies a write error. On a full disk only this write fails. Any other error takes the log offline.
 func (l *Log) failWrite(op string, bytes int, err error) error {
 	if !lacksRoom(err) {
 		return l.fail(op, err)
@@ -93,7 +91,8 @@ func (l *Log) failWrite(op string, bytes int, err error) error {
 	return &Error{Code: errcode.KafkaStorageError, Message: "there is no room for the " + op + " of " + l.partition.String(), Err: err}
 }
 
-// postpone is failWrite for files that only repeat what the log says: on a full disk they are written another time.
+// postpone is failWrite for files that can be derived from the log. It ignores a full disk, because they are written
+// later.
 func (l *Log) postpone(op string, err error) error {
 	if err == nil {
 		return nil
@@ -104,7 +103,7 @@ func (l *Log) postpone(op string, err error) error {
 	return err
 }
 
-// failWrite is the same for files of a log dir itself.
+// failWrite is Log.failWrite for the files of the log dir itself.
 func (m *Manager) failWrite(d *logDir, op string, err error) {
 	if !lacksRoom(err) {
 		m.fail(d.path, err)

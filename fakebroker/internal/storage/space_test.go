@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// smallDisk is a disk without room while full says so: appends are torn, and no name can be added.
+// smallDisk is a disk that is full while full returns true: appends are torn, and no file can be created.
 func smallDisk(under vfs.FS, full func() bool) *vfs.FaultFS {
 	fs := vfs.NewFault(under)
 	fs.Set(func(op vfs.Op) error {
@@ -139,7 +139,7 @@ func TestNothingAcknowledgedIsLostOnADiskThatIsFullNowAndThen(t *testing.T) {
 	}
 }
 
-// What a failed fsync was to make durable may be gone, also when the reason was a lack of room.
+// After a failed fsync the data may be gone, even if the cause was a full disk.
 func TestFsyncThatFailsForLackOfRoomEndsTheLog(t *testing.T) {
 	for _, kind := range []vfs.OpKind{vfs.OpSync, vfs.OpSyncDir} {
 		fs := vfs.NewFault(vfs.NewMem())

@@ -31,7 +31,7 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkCreateThousandLogs counts the CPU time of the creation alone, not that of removing the folders.
+// BenchmarkCreateThousandLogs counts only the CPU time of the creation, not that of removing the directories.
 func BenchmarkCreateThousandLogs(b *testing.B) {
 	for _, disk := range []bool{false, true} {
 		b.Run(fmt.Sprintf("disk=%v", disk), func(b *testing.B) {

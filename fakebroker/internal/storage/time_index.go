@@ -5,17 +5,16 @@ import (
 	"fmt"
 )
 
-// The time index (.timeindex): up to an offset, no record of the segment is
-// younger than a timestamp.
+// An entry of the time index (.timeindex) says that no record of the segment up to its offset has a later timestamp.
 //
 //	entry, 12 bytes, big endian
 //	+---------------+----------------------+
 //	| timestamp (8) | relative offset (4)  |
 //	+---------------+----------------------+
-//	 largest so far   last offset of the batch that brought it
+//	 largest so far   last offset of the batch that has it
 //
-// Timestamps rise strictly, offsets too. The last entry of a segment that is
-// no longer written holds its largest timestamp, which retention goes by.
+// Timestamps and offsets are strictly ascending. The last entry of a rolled segment has its largest timestamp, which
+// retention uses.
 
 // TimeEntry is one entry of a time index.
 type TimeEntry struct {

@@ -35,7 +35,7 @@ const (
 
 var txnForm = form[TxnEntry]{suffix: txnIndexSuffix, size: txnEntrySize, put: AppendTxnIndex, get: txnEntry}
 
-// txnEntry reads one entry. That of another version is like no entry of a log.
+// txnEntry parses one entry. An unknown version gives an entry that matches no transaction.
 func txnEntry(b []byte) TxnEntry {
 	if binary.BigEndian.Uint16(b) != txnIndexVersion {
 		return TxnEntry{LastOffset: noOffset}

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Files of a log dir and of a log that name things. All are text.
+// These text files identify a log dir, a log's topic and the last clean shutdown:
 //
 //	meta.properties (KIP-631, KIP-858)   partition.metadata (KIP-516)
 //	#                                    version: 0
@@ -97,9 +97,8 @@ func ParseMetaProperties(b []byte) (MetaProperties, error) {
 	return p, nil
 }
 
-// ParseProperties reads what of Java's properties format such files use:
-// comments, key and value parted by = or :, backslash escapes; no
-// continuation lines.
+// ParseProperties parses the subset of Java's properties format that meta.properties uses: comments, = or : between key
+// and value, and backslash escapes. It supports no continuation lines.
 func ParseProperties(b []byte) (map[string]string, error) {
 	if len(b) > maxSmallFile {
 		return nil, fmt.Errorf("storage: %s has %d bytes", MetaPropertiesFile, len(b))
@@ -161,8 +160,8 @@ func AppendCleanShutdown(dst []byte, brokerEpoch int64) []byte {
 	return fmt.Appendf(dst, `{"version":%d,"brokerEpoch":%d}`, cleanShutdownVersion, brokerEpoch)
 }
 
-// ParseCleanShutdown returns the broker epoch of the last clean stop. The
-// file's being there is what counts; an unreadable one has no epoch.
+// ParseCleanShutdown returns the broker epoch of the last clean shutdown, or UnknownBrokerEpoch if the text is invalid.
+// The file's existence alone marks the shutdown as clean.
 func ParseCleanShutdown(b []byte) int64 {
 	c := cleanShutdown{BrokerEpoch: UnknownBrokerEpoch}
 	if err := json.Unmarshal(b, &c); err != nil || c.Version != cleanShutdownVersion {

@@ -9,13 +9,12 @@ import (
 // NoEpoch stands for an unknown leader epoch, on the wire too.
 const NoEpoch = -1
 
-// EpochCache maps leader epochs to the offsets at which they began: epochs
-// and offsets rise strictly (reliability invariant P8). It is a value over an
-// immutable slice: a change makes a new slice, so a copy stays as it was.
+// EpochCache maps leader epochs to their start offsets. Both are strictly ascending (invariant P8 of replication).
+// Changes copy the slice, so a copy of the cache does not change.
 type EpochCache struct{ Entries []EpochEntry }
 
-// assign notes that epoch begins at start. Entries that contradict it, left
-// over from a truncated tail, are dropped. It reports whether anything changed.
+// Assign records that epoch begins at start. It drops contradicting entries, which a truncation has left over. It
+// reports whether anything changed.
 func (c *EpochCache) Assign(epoch int32, start int64) bool {
 	if epoch < 0 || start < 0 {
 		return false
@@ -31,8 +30,8 @@ func (c *EpochCache) Assign(epoch int32, start int64) bool {
 	return true
 }
 
-// take brings the cache in line with a batch that recovery has found. Entries
-// that it contradicts are about batches that were truncated before the crash.
+// Recover updates the cache for a batch that recovery has found. Entries that contradict the batch belong to records
+// that were truncated before the crash.
 func (c *EpochCache) Recover(h *record.BatchHeader) (changed bool) {
 	for _, offset := range [2]int64{h.BaseOffset, h.LastOffset()} {
 		if known := c.At(offset); known != NoEpoch && known != h.PartitionLeaderEpoch {
@@ -50,7 +49,7 @@ func (c *EpochCache) Latest() int32 {
 	return NoEpoch
 }
 
-// at returns the epoch under which the record at offset was appended.
+// At returns the leader epoch of the record at offset, or NoEpoch.
 func (c *EpochCache) At(offset int64) int32 {
 	i := sort.Search(len(c.Entries), func(i int) bool { return c.Entries[i].StartOffset > offset })
 	if i == 0 {
@@ -59,10 +58,12 @@ func (c *EpochCache) At(offset int64) int32 {
 	return c.Entries[i-1].Epoch
 }
 
-// EndOf answers OffsetForLeaderEpoch: the current epoch ends at the log end,
-// a future one is unknown, one in a gap gives the largest below it and the
-// start of the next above it, one older than all gives itself and the start
-// of the first (KAFKA-7415, KIP-279).
+// EndOf returns the result of OffsetForLeaderEpoch (KIP-279, KAFKA-7415):
+//
+//	the latest epoch      that epoch, and the log end
+//	a later epoch         NoEpoch and -1
+//	before all entries    the requested epoch, and the start of the first entry
+//	any other             the largest known epoch up to it, and the start of the next known one
 func (c *EpochCache) EndOf(epoch int32, logEnd int64) (foundEpoch int32, endOffset int64) {
 	if epoch < 0 {
 		return NoEpoch, -1
@@ -81,7 +82,7 @@ func (c *EpochCache) EndOf(epoch int32, logEnd int64) (foundEpoch int32, endOffs
 	}
 }
 
-// TruncateEnd drops epochs that begin at or behind the new log end.
+// TruncateEnd drops the epochs that begin at or after the new log end. It reports whether there were any.
 func (c *EpochCache) TruncateEnd(end int64) bool {
 	keep := sort.Search(len(c.Entries), func(i int) bool { return c.Entries[i].StartOffset >= end })
 	if keep == len(c.Entries) {
@@ -91,8 +92,8 @@ func (c *EpochCache) TruncateEnd(end int64) bool {
 	return true
 }
 
-// TruncateStart drops epochs that ended before the new log start; the one
-// that the log now begins with begins there.
+// TruncateStart drops the epochs that end before the new log start, and moves the first remaining one to that offset.
+// It reports whether anything changed.
 func (c *EpochCache) TruncateStart(start int64) bool {
 	i := sort.Search(len(c.Entries), func(i int) bool { return c.Entries[i].StartOffset > start })
 	if i == 0 || i == 1 && c.Entries[0].StartOffset == start {

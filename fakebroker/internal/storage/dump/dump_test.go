@@ -18,8 +18,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// untar returns the files of an archive that Apache Kafka's folder, or what
-// its DumpLogSegments said about it, is kept in.
+// untar returns the files of an archive, which holds a data directory of Apache Kafka or the output of its
+// DumpLogSegments.
 func untar(t *testing.T, name string) map[string][]byte {
 	t.Helper()
 	f, err := os.Open(filepath.Join("..", "testdata", "segments", name))
@@ -67,11 +67,10 @@ func TestOutputEqualsThatOfDumpLogSegments(t *testing.T) {
 	require.Greater(t, n, 100)
 }
 
-// folder is where the dumped files lay.
+// dataDir matches the directory of the dumped files.
 var folder = regexp.MustCompile(`/\S*/data/`)
 
-// usual leaves out what Kafka says about every file that does not begin at
-// offset 0, and the folder that its files lay in.
+// usual removes the data directory's path, and what Kafka prints about every file that does not begin at offset 0.
 func usual(dumped []byte) []byte {
 	s := folder.ReplaceAllString(string(dumped), "")
 	lines := strings.SplitAfter(s, "\n")

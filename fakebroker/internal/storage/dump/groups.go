@@ -12,8 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wirejson"
 )
 
-// consumerProtocol is the protocol type of groups of consumers; what members of
-// other groups put into their subscriptions nobody knows.
+// consumerProtocol is the protocol type of consumer groups. The subscriptions of other groups have no known format.
 const consumerProtocol = "consumer"
 
 // valueJSON prints the value of a coordinator's record. Subscriptions and
@@ -56,8 +55,7 @@ func inlineMembers(data []byte, group *logrecord.GroupMetadataValue) []byte {
 	return []byte(s)
 }
 
-// inline replaces the next base64 text of a field by what it decodes to. What
-// does not decode stays.
+// inline replaces the next base64 value of a field with its decoded JSON. It leaves a value that cannot be decoded.
 func inline(s, field string, b []byte, m wire.Message) string {
 	r := wire.NewReader(b)
 	version := r.Int16()

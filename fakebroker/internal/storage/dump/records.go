@@ -19,7 +19,7 @@ import (
 // decoder turns key and value of a record into text.
 type decoder func(key, value []byte) (keyText, valueText string)
 
-// decoderFor chooses by the folder that a file lies in.
+// decoderFor chooses a decoder by the name of a file's directory.
 func decoderFor(name string) decoder {
 	dir := filepath.Base(filepath.Dir(name))
 	topic := dir
@@ -40,7 +40,7 @@ func decoderFor(name string) decoder {
 	}
 }
 
-// plain takes bytes for text, as Kafka does; what is no text is replaced.
+// plain prints bytes as text, as Kafka does. It replaces invalid UTF-8.
 func plain(key, value []byte) (string, string) { return text(key), text(value) }
 
 func text(b []byte) string {

@@ -16,7 +16,7 @@ func (p *printer) openLog() (vfs.File, error) {
 	return p.fs.Open(strings.TrimSuffix(p.name, filepath.Ext(p.name))+".log", vfs.ReadOnly)
 }
 
-// verifyOffsets looks whether each entry points to the batch that it names.
+// verifyOffsets checks that each entry points to the batch that ends with its offset.
 func (p *printer) verifyOffsets(base int64, entries []storage.OffsetEntry) error {
 	f, err := p.openLog()
 	if err != nil {
@@ -43,8 +43,7 @@ func (p *printer) verifyOffsets(base int64, entries []storage.OffsetEntry) error
 	return nil
 }
 
-// verifyTimes looks whether no record up to an entry's offset is younger than
-// its timestamp says.
+// verifyTimes checks that each entry has the largest timestamp of the records up to its offset.
 func (p *printer) verifyTimes(base int64, entries []storage.TimeEntry) error {
 	f, err := p.openLog()
 	if err != nil {
