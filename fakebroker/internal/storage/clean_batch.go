@@ -21,12 +21,12 @@ import (
 // The delete horizon is in the batch header (KIP-534). The first pass that finds a tombstone, or the marker of an
 // emptied transaction, sets it to now + delete.retention.ms. So a consumer that is already reading has that long to see
 // them. Followers get as long as they need: see log_purge.go.
-type sweeper struct {
+type batchFilter struct {
 	keys          *keyMap
 	start         int64 // log start offset
 	mapped        int64 // keys covers the records from the first dirty offset up to this offset
 	highWatermark int64
-	txns          txnSweep
+	txns          txnTracker
 	live          map[int64]liveProducer
 
 	// A tombstone is removed only below clean, where earlier passes have removed the older values of its key. So a
@@ -55,7 +55,7 @@ type liveProducer struct {
 
 // filter appends to dst what compaction keeps of a batch: the unchanged batch, a batch with fewer records, an empty
 // batch, or nothing. Offsets, sequences and timestamps do not change.
-func (s *sweeper) sweep(dst []byte, h *record.BatchHeader, batch []byte) ([]byte, error) {
+func (s *batchFilter) filter(dst []byte, h *record.BatchHeader, batch []byte) ([]byte, error) {
 	horizon, stamped := h.DeleteHorizon()
 	expired := stamped && horizon <= s.now
 	held := expired && h.NextOffset() > s.needed
@@ -80,7 +80,7 @@ func (s *sweeper) sweep(dst []byte, h *record.BatchHeader, batch []byte) ([]byte
 			return dst, err
 		}
 		var tombstones bool
-		if kept, tombstones, err = s.choose(h, it, expired); err != nil {
+		if kept, tombstones, err = s.selectRecords(h, it, expired); err != nil {
 			return dst, err
 		}
 		stamp = stamp || tombstones
@@ -89,7 +89,7 @@ func (s *sweeper) sweep(dst []byte, h *record.BatchHeader, batch []byte) ([]byte
 		s.held++
 	}
 	switch {
-	case kept == 0 && s.remembers(h):
+	case kept == 0 && s.retainsEmpty(h):
 		return appendEmpty(dst, *h), nil
 	case kept == 0:
 		return dst, nil
@@ -102,7 +102,7 @@ func (s *sweeper) sweep(dst []byte, h *record.BatchHeader, batch []byte) ([]byte
 }
 
 // openBatch opens a batch whose checksum was verified. Its records are valid until the next call.
-func (s *sweeper) openBatch(batch []byte) (record.Iterator, error) {
+func (s *batchFilter) openBatch(batch []byte) (record.Iterator, error) {
 	it, err := record.Open(batch, record.ReadOptions{Decompressor: s.codecs.decompressor, Limit: compress.BrokerLimit, Buffer: s.plain[:0], SkipCRC: true})
 	if b := it.Decompressed(); b != nil {
 		s.plain = b
@@ -111,7 +111,7 @@ func (s *sweeper) openBatch(batch []byte) (record.Iterator, error) {
 }
 
 // selectRecords fills s.keep for the records of a batch. tombstones is true if a tombstone is kept.
-func (s *sweeper) choose(h *record.BatchHeader, it record.Iterator, expired bool) (kept int32, tombstones bool, err error) {
+func (s *batchFilter) selectRecords(h *record.BatchHeader, it record.Iterator, expired bool) (kept int32, tombstones bool, err error) {
 	s.keep = s.keep[:0]
 	for r := range it.All() {
 		keep := h.Control() || r.Offset >= s.mapped || r.Key != nil && r.Offset >= s.keys.last(r.Key)
@@ -129,7 +129,7 @@ func (s *sweeper) choose(h *record.BatchHeader, it record.Iterator, expired bool
 
 // retainsEmpty reports whether a batch must stay although all its records are removed. That is so if it has a live
 // producer's last sequence or epoch, or the last offset below the high watermark.
-func (s *sweeper) remembers(h *record.BatchHeader) bool {
+func (s *batchFilter) retainsEmpty(h *record.BatchHeader) bool {
 	if h.NextOffset() == s.highWatermark {
 		return true
 	}
@@ -144,7 +144,7 @@ func (s *sweeper) remembers(h *record.BatchHeader) bool {
 }
 
 // rebuild appends a batch of the kept records, compressed with the original batch's codec.
-func (s *sweeper) rebuild(dst []byte, h *record.BatchHeader, it record.Iterator, horizon int64) ([]byte, error) {
+func (s *batchFilter) rebuild(dst []byte, h *record.BatchHeader, it record.Iterator, horizon int64) ([]byte, error) {
 	var c *compress.Compressor
 	if h.Codec() != compress.None {
 		var err error

@@ -156,7 +156,7 @@ func TestCompactionStopsWhereTheLogMayChange(t *testing.T) {
 
 // Wherever the disk gets full, compaction stops and leaves no files, and the log stays usable.
 func TestCompactionWithoutRoomTriesAgain(t *testing.T) {
-	for room := 0; ; room++ {
+	for free := 0; ; free++ {
 		disk, left := vfs.NewMem(), 1<<30
 		fs := vfs.NewFault(disk)
 		fs.Set(func(op vfs.Op) error {
@@ -177,20 +177,20 @@ func TestCompactionWithoutRoomTriesAgain(t *testing.T) {
 		l.SetHighWatermark(l.LogEndOffset())
 		require.NoError(t, l.Roll(t0))
 		require.NoError(t, l.Flush(t0))
-		left = room
+		left = free
 		err = l.Compact(t.Context(), DefaultCleanerConfig(), t0)
 		left = 1 << 30
 		if err == nil {
-			require.Greater(t, room, 5)
+			require.Greater(t, free, 5)
 			return
 		}
 		require.True(t, vfs.IsFull(err), "%v", err)
 		for name := range tree(t, disk, "logs") {
-			require.NotContains(t, name, cleanedSuffix, "room %d", room)
-			require.NotContains(t, name, swapSuffix, "room %d", room)
+			require.NotContains(t, name, cleanedSuffix, "room %d", free)
+			require.NotContains(t, name, swapSuffix, "room %d", free)
 		}
 		appendOK(t, l, batchOf("e"))
-		require.NoError(t, l.Compact(t.Context(), DefaultCleanerConfig(), t0), "room %d", room)
+		require.NoError(t, l.Compact(t.Context(), DefaultCleanerConfig(), t0), "room %d", free)
 		require.Equal(t, []string{"2-2 marker 2", "3-4 3 4", "5-5 5"}, contents(t, l))
 	}
 }

@@ -13,10 +13,10 @@ import (
 // segment on. It replaces the old segments group by group. While it reads and writes, it holds only the log's
 // cleanLock.
 type pass struct {
-	sweeper
+	batchFilter
 	log      *Log
 	ctx      context.Context // of the one call that runs the pass
-	dirt     dirt
+	dirty    dirtyRange
 	at       time.Time
 	throttle *throttle // nil: full speed
 	buffer   int       // bytes to read and to write at once
@@ -28,10 +28,10 @@ type pass struct {
 	after    int64              // total bytes of the new segments
 }
 
-func newPass(ctx context.Context, l *Log, d dirt, c CleanerConfig, t *throttle, now time.Time) *pass {
+func newPass(ctx context.Context, l *Log, d dirtyRange, c CleanerConfig, t *throttle, now time.Time) *pass {
 	threads := max(c.Threads, 1)
-	return &pass{log: l, ctx: ctx, dirt: d, at: now, throttle: t, buffer: max(c.IOBufferBytes/threads/2, record.HeaderSize),
-		sweeper: sweeper{
+	return &pass{log: l, ctx: ctx, dirty: d, at: now, throttle: t, buffer: max(c.IOBufferBytes/threads/2, record.HeaderSize),
+		batchFilter: batchFilter{
 			keys:  newKeyMap(c.DedupeBufferBytes/int64(threads), c.LoadFactor, d.upTo-d.from),
 			start: l.LogStartOffset(), mapped: d.from, highWatermark: l.HighWatermark(), now: millis(now), retention: l.config.Load().DeleteRetentionMs,
 			codecs: l.codecs, live: l.liveProducers(), clean: d.from, needed: l.neededFrom(0),
@@ -40,24 +40,24 @@ func newPass(ctx context.Context, l *Log, d dirt, c CleanerConfig, t *throttle, 
 
 func (p *pass) run() error {
 	v := p.log.view()
-	stay := v.find(p.dirt.upTo)
-	if v.segments[stay].base != p.dirt.upTo {
+	stay := v.find(p.dirty.upTo)
+	if v.segments[stay].base != p.dirty.upTo {
 		return errVanished
 	}
-	aborted, err := p.log.abortedBelow(&v, p.dirt.upTo)
+	aborted, err := p.log.abortedBelow(&v, p.dirty.upTo)
 	if err != nil {
 		return err
 	}
 	if err := p.mapKeys(v.segments[:stay+1], aborted); err != nil {
 		return err
 	}
-	p.txns, p.aborts = newTxnSweep(aborted), len(aborted) > 0
-	weights, err := weigh(v.segments[:stay+1], p.mapped)
+	p.txns, p.aborts = newTxnTracker(aborted), len(aborted) > 0
+	weights, err := segmentSizes(v.segments[:stay+1], p.mapped)
 	if err != nil {
 		return err
 	}
 	for old := v.segments; len(weights) > 0; {
-		n := together(weights, p.log.config.Load())
+		n := countMergeable(weights, p.log.config.Load())
 		if err := p.replace(old[:n]); err != nil {
 			return err
 		}
@@ -71,16 +71,16 @@ func (p *pass) run() error {
 // mapKeys adds the keys of the dirty segments to the key map, until it is full. The last of segments is not read: it
 // only marks the end.
 func (p *pass) mapKeys(segments []*segment, aborted []TxnEntry) error {
-	txns := newTxnSweep(aborted)
+	txns := newTxnTracker(aborted)
 	for i, s := range segments[:len(segments)-1] {
 		next := segments[i+1].base
-		if next <= p.dirt.from {
+		if next <= p.dirty.from {
 			continue
 		}
 		full := false
 		err := p.each(s, func(h *record.BatchHeader, batch []byte) (err error) {
 			switch {
-			case h.LastOffset() < p.dirt.from:
+			case h.LastOffset() < p.dirty.from:
 				return nil
 			case h.Control():
 				_, err = txns.marker(h, batch)
@@ -106,7 +106,7 @@ func (p *pass) mapBatch(h *record.BatchHeader, batch []byte) (full bool, err err
 		return false, err
 	}
 	for r := range it.All() {
-		if r.Offset < p.dirt.from {
+		if r.Offset < p.dirty.from {
 			continue
 		}
 		if r.Key != nil && !p.keys.put(r.Key, r.Offset) {

@@ -12,7 +12,7 @@ import (
 )
 
 // dirtyRange describes the part of a log that compaction has not cleaned yet.
-type dirt struct {
+type dirtyRange struct {
 	from  int64 // first dirty offset: everything below has been compacted
 	upTo  int64 // base offset of the first segment that must not be compacted
 	clean int64 // bytes of the segments below from
@@ -21,7 +21,7 @@ type dirt struct {
 	overdue bool
 }
 
-func (d dirt) ratio() float64 {
+func (d dirtyRange) ratio() float64 {
 	if d.dirty == 0 {
 		return 0
 	}
@@ -29,25 +29,25 @@ func (d dirt) ratio() float64 {
 }
 
 // due reports whether the log cleaner should compact the log.
-func (d dirt) due(cfg *LogConfig) bool {
+func (d dirtyRange) due(cfg *LogConfig) bool {
 	return d.ratio() > cfg.MinCleanableDirtyRatio || d.overdue && d.dirty > 0
 }
 
 // measureDirty finds the range that can be compacted. It excludes the active segment, segments that reach the last
 // stable offset, and segments with a record younger than min.compaction.lag.ms.
-func (l *Log) dirt(now time.Time) (dirt, error) {
-	l.wake()
+func (l *Log) measureDirty(now time.Time) (dirtyRange, error) {
+	l.ensureOpen()
 	cfg, p := l.config.Load(), l.view()
 	if p.ended != nil {
-		return dirt{}, p.ended
+		return dirtyRange{}, p.ended
 	}
-	d := dirt{from: p.cleaned}
+	d := dirtyRange{from: p.cleaned}
 	if d.from < p.start || d.from > p.end {
 		d.from = p.start // records were deleted or truncated since the last pass
 	}
 	stay := min(p.find(p.lastStable()), len(p.segments)-1)
 	for i, s := range p.segments[:stay] {
-		if p.after(i) <= d.from {
+		if p.segmentEnd(i) <= d.from {
 			d.clean += s.size.Load()
 			continue
 		}
@@ -92,14 +92,14 @@ func (s *segment) firstTimestamp() (int64, error) {
 }
 
 // segmentSize has the sizes that limit how many segments compaction merges into one.
-type weight struct {
+type segmentSize struct {
 	base, next            int64 // offsets
 	bytes, offsets, times int64 // sizes of the log and of the two indexes
 }
 
 // countMergeable returns how many of the first segments are compacted into one. The result fits the segment limits even
 // if no record is removed.
-func together(segments []weight, cfg *LogConfig) int {
+func countMergeable(segments []segmentSize, cfg *LogConfig) int {
 	sum := segments[0]
 	for n, s := range segments[1:] {
 		sum.bytes, sum.offsets, sum.times = sum.bytes+s.bytes, sum.offsets+s.offsets, sum.times+s.times
@@ -112,13 +112,13 @@ func together(segments []weight, cfg *LogConfig) int {
 }
 
 // segmentSizes returns the sizes of the segments that begin below an offset. The last of segments only marks the end.
-func weigh(segments []*segment, below int64) ([]weight, error) {
-	var weights []weight
+func segmentSizes(segments []*segment, below int64) ([]segmentSize, error) {
+	var weights []segmentSize
 	for i, s := range segments[:len(segments)-1] {
 		if s.base >= below {
 			break
 		}
-		w := weight{base: s.base, next: segments[i+1].base, bytes: s.size.Load()}
+		w := segmentSize{base: s.base, next: segments[i+1].base, bytes: s.size.Load()}
 		for kind, size := range map[string]*int64{indexSuffix: &w.offsets, timeIndexSuffix: &w.times} {
 			info, err := s.fs.Stat(segmentFile(s.dir, s.base, kind))
 			if err != nil && !errors.Is(err, vfs.ErrNotExist) {
@@ -142,7 +142,7 @@ func (l *Log) abortedBelow(p *published, upTo int64) ([]TxnEntry, error) {
 				continue
 			}
 		}
-		x, err := l.provenTxns(p, i)
+		x, err := l.verifiedTxns(p, i)
 		if err != nil {
 			return nil, err
 		}

@@ -88,7 +88,7 @@ func (p *pass) replace(old []*segment) error {
 		return err
 	}
 	for _, s := range old {
-		if err = p.sweepInto(c, s); err != nil {
+		if err = p.filterInto(c, s); err != nil {
 			break
 		}
 		p.before += s.size.Load()
@@ -98,12 +98,12 @@ func (p *pass) replace(old []*segment) error {
 		err = c.finish(p.log, old, p.aborts)
 	}
 	if err == nil {
-		err = p.log.announce(Compaction{Purged: p.purged, Reached: p.mapped})
+		err = p.log.recordCompaction(Compaction{Purged: p.purged, Reached: p.mapped})
 	}
 	if err == nil {
 		err = p.log.swap(old, c.segment)
 	}
-	if errors.Is(err, errNameless) {
+	if errors.Is(err, errSwapPending) {
 		return err // the log keeps the old segments and the new one open
 	}
 	if err != nil {
@@ -120,7 +120,7 @@ func (p *pass) replace(old []*segment) error {
 }
 
 // filterInto writes the batches that are kept of s to c.
-func (p *pass) sweepInto(c *compacted, s *segment) error {
+func (p *pass) filterInto(c *compacted, s *segment) error {
 	interval := p.log.config.Load().IndexIntervalBytes
 	write := func() error {
 		err := c.append(p.out, interval)
@@ -131,7 +131,7 @@ func (p *pass) sweepInto(c *compacted, s *segment) error {
 		return err
 	}
 	err := p.each(s, func(h *record.BatchHeader, batch []byte) (err error) {
-		if p.out, err = p.sweep(p.out, h, batch); err == nil && len(p.out) >= p.buffer {
+		if p.out, err = p.filter(p.out, h, batch); err == nil && len(p.out) >= p.buffer {
 			err = write()
 		}
 		return err

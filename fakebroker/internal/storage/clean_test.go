@@ -66,7 +66,7 @@ func (h *history) playCompaction() (cuts int, err error) {
 	for i, disk := range left {
 		after := *h
 		after.steps = append(h.steps[:len(h.steps):len(h.steps)], "")
-		after.said("call %d of the compaction", i)
+		after.trace("call %d of the compaction", i)
 		if err := after.reopen(disk); err != nil {
 			return i, err
 		}

@@ -4,35 +4,35 @@ import "github.com/ottla-kafka/ottla/wire/record"
 
 // txnTracker follows the transactions of a log while compaction reads its batches in order. It finds aborted data, and
 // markers whose transactions have no records left.
-type txnSweep struct {
-	aborted   []TxnEntry          // aborted transactions that have not begun yet, by first offset
-	aborting  map[int64]*sweptTxn // by producer: the aborted transaction that the pass is in
-	committed map[int64]bool      // by producer: data of a committed transaction was read, its marker was not
+type txnTracker struct {
+	aborted   []TxnEntry            // aborted transactions that have not begun yet, by first offset
+	aborting  map[int64]*trackedTxn // by producer: the aborted transaction that the pass is in
+	committed map[int64]bool        // by producer: data of a committed transaction was read, its marker was not
 }
 
-type sweptTxn struct {
+type trackedTxn struct {
 	TxnEntry
 	seen bool // the pass has read data of it
 }
 
-func newTxnSweep(aborted []TxnEntry) txnSweep {
-	return txnSweep{aborted: aborted, aborting: make(map[int64]*sweptTxn), committed: make(map[int64]bool)}
+func newTxnTracker(aborted []TxnEntry) txnTracker {
+	return txnTracker{aborted: aborted, aborting: make(map[int64]*trackedTxn), committed: make(map[int64]bool)}
 }
 
 // advanceTo opens the aborted transactions that begin at or before a batch. It skips those that ended before the batch,
 // in a part of the log that is not read.
-func (t *txnSweep) reach(h *record.BatchHeader) {
+func (t *txnTracker) advanceTo(h *record.BatchHeader) {
 	for len(t.aborted) > 0 && t.aborted[0].FirstOffset <= h.LastOffset() {
 		if e := t.aborted[0]; e.LastOffset >= h.BaseOffset && t.aborting[e.ProducerID] == nil {
-			t.aborting[e.ProducerID] = &sweptTxn{TxnEntry: e}
+			t.aborting[e.ProducerID] = &trackedTxn{TxnEntry: e}
 		}
 		t.aborted = t.aborted[1:]
 	}
 }
 
 // data tracks a data batch and reports whether it was aborted.
-func (t *txnSweep) data(h *record.BatchHeader) bool {
-	t.reach(h)
+func (t *txnTracker) data(h *record.BatchHeader) bool {
+	t.advanceTo(h)
 	if !h.Transactional() {
 		return false
 	}
@@ -46,8 +46,8 @@ func (t *txnSweep) data(h *record.BatchHeader) bool {
 
 // marker tracks a control batch and reports whether its transaction has no records left. An earlier pass may have
 // emptied the batch itself.
-func (t *txnSweep) marker(h *record.BatchHeader, batch []byte) (bool, error) {
-	t.reach(h)
+func (t *txnTracker) marker(h *record.BatchHeader, batch []byte) (bool, error) {
+	t.advanceTo(h)
 	if h.Count == 0 {
 		return true, nil
 	}

@@ -131,7 +131,7 @@ func TestTicksLookOnlyAtLogsThatWereUsed(t *testing.T) {
 	m.Tick(t0.Add(time.Second))
 	l, _ := m.Log(orders)
 	appendOK(t, l, batchOf("b"))
-	require.Equal(t, []*Log{l}, m.takeStirred(m.dirs[0]))
+	require.Equal(t, []*Log{l}, m.takeTickQueue(m.dirs[0]))
 }
 
 func TestLogsStayInOrderWhileTheyComeAndGo(t *testing.T) {
@@ -146,7 +146,7 @@ func TestLogsStayInOrderWhileTheyComeAndGo(t *testing.T) {
 			for p := range m.logs {
 				want[p] = 0
 			}
-			require.Equal(t, string(checkpoint.AppendOffsets(nil, want)), string(m.checkpointed(m.dirs[0], (*Log).watermarkToCheck)))
+			require.Equal(t, string(checkpoint.AppendOffsets(nil, want)), string(m.checkpointed(m.dirs[0], (*Log).highWatermarkEntry)))
 		}
 	}
 }

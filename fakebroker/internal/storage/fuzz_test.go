@@ -50,10 +50,10 @@ func fileIndex(t *testing.T, offsets, times []byte) *segmentIndex {
 	x := newSegmentIndex(place{fs: vfs.NewMem(), dir: "."})
 	var err error
 	require.NoError(t, vfs.WriteFile(x.in.fs, segmentFile(".", 0, indexSuffix), offsets))
-	x.offsets, err = openColumn(&x.in, &offsetForm)
+	x.offsets, err = openColumn(&x.in, &offsetFormat)
 	require.NoError(t, err)
 	require.NoError(t, vfs.WriteFile(x.in.fs, segmentFile(".", 0, timeIndexSuffix), times))
-	x.times, err = openColumn(&x.in, &timeForm)
+	x.times, err = openColumn(&x.in, &timeFormat)
 	require.NoError(t, err)
 	return x
 }

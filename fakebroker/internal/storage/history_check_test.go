@@ -275,7 +275,7 @@ func (h *history) checkLastValues() {
 // checkCompacted holds that below what was compacted no key is there twice, and no aborted record.
 func (h *history) checkCompacted() {
 	defer h.withPower()()
-	below, _ := h.l.cleanedToCheck()
+	below, _ := h.l.cleanerEntry()
 	committed := make(map[int64]bool)
 	for _, r := range h.committed(h.l.LastStableOffset()) {
 		committed[r.Offset] = true
@@ -446,19 +446,19 @@ func (h *history) damage(disk *vfs.MemFS) bool {
 	h.damaged = true
 	switch {
 	case n == 0:
-		h.said("%s is gone", name)
+		h.trace("%s is gone", name)
 		_ = disk.Remove(name)
 	case n == 1:
-		h.said("%s is zeros", name)
+		h.trace("%s is zeros", name)
 		_ = vfs.WriteFile(disk, name, make([]byte, len(b)))
 	case n == 2 && len(b) > 0:
 		at := h.rnd.IntN(len(b))
-		h.said("byte %d of %s is another", at, name)
+		h.trace("byte %d of %s is another", at, name)
 		b[at] ^= 1 << h.rnd.IntN(8)
 		_ = vfs.WriteFile(disk, name, b)
 	default:
 		at := h.rnd.IntN(len(b) + 1)
-		h.said("%s ends after %d of %d bytes", name, at, len(b))
+		h.trace("%s ends after %d of %d bytes", name, at, len(b))
 		_ = vfs.WriteFile(disk, name, b[:at])
 	}
 	spoilt := strings.HasSuffix(name, snapshotSuffix)

@@ -51,8 +51,8 @@ func (m *model) add(w written) {
 	m.batches, m.end, m.past = append(m.batches, w), w.last+1, nil
 }
 
-// cut drops the batches that reach an offset.
-func (m *model) cut(offset int64) {
+// truncateModel drops the batches that reach an offset.
+func (m *model) truncateModel(offset int64) {
 	for n := len(m.batches); n > 0 && m.batches[n-1].last >= offset; n-- {
 		m.batches = m.batches[:n-1]
 	}

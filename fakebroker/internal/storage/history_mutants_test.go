@@ -10,7 +10,7 @@ import (
 )
 
 // plantedBug is a mutant of the log, or a sync that the file system skips.
-type mistake struct {
+type plantedBug struct {
 	name   string
 	mutant string
 	forget func(op vfs.OpKind, name string) bool
@@ -18,12 +18,12 @@ type mistake struct {
 
 // plantedBugs returns the mutants of this package, and the syncs that a log could forget. Producer snapshots are not
 // among them: recovery detects and replaces a torn one, so a missing sync has no visible effect.
-func mistakes() (all []mistake) {
+func plantedBugs() (all []plantedBug) {
 	for _, name := range mutants.In("storage") {
-		all = append(all, mistake{name: name, mutant: name})
+		all = append(all, plantedBug{name: name, mutant: name})
 	}
 	forgets := func(name string, forget func(op vfs.OpKind, name string) bool) {
-		all = append(all, mistake{name: "forgets to sync " + name, forget: forget})
+		all = append(all, plantedBug{name: "forgets to sync " + name, forget: forget})
 	}
 	forgets("logs", func(op vfs.OpKind, name string) bool { return op == vfs.OpSync && strings.HasSuffix(name, logSuffix) })
 	forgets("names", func(op vfs.OpKind, name string) bool { return op == vfs.OpSyncDir && name == historyDir })
@@ -40,7 +40,7 @@ func mistakes() (all []mistake) {
 func TestHistoriesFindMutants(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
 	coders := newCodecs()
-	for _, m := range mistakes() {
+	for _, m := range plantedBugs() {
 		t.Run(m.name, func(t *testing.T) {
 			defer mutants.Enable(t, m.mutant)()
 			for seed := range uint64(500) {

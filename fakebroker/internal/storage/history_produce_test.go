@@ -91,11 +91,11 @@ func (h *history) produce() {
 	}
 	w := h.batch(h.draw(), stamp, compress.Codec(max(0, h.rnd.IntN(20)-15)), offset)
 	if follows {
-		h.said("follower appends %d to %d of producer %d", w.BaseOffset, w.last, id)
+		h.trace("follower appends %d to %d of producer %d", w.BaseOffset, w.last, id)
 		h.append(w, func() (AppendInfo, error) { return h.l.AppendAsFollower(bytes.Clone(w.bytes), h.now) })
 		return
 	}
-	h.said("append %d to %d of producer %d epoch %d sequence %d", w.BaseOffset, w.last, id, stamp.ProducerEpoch, stamp.BaseSequence)
+	h.trace("append %d to %d of producer %d epoch %d sequence %d", w.BaseOffset, w.last, id, stamp.ProducerEpoch, stamp.BaseSequence)
 	h.append(w, func() (AppendInfo, error) { return h.send(w) })
 }
 
@@ -148,7 +148,7 @@ func (h *history) endTransaction() {
 	now := millis(h.now)
 	w := h.parsed(record.AppendEndTxn(nil, marker, h.end, h.epoch, now, m.ProducerID, m.ProducerEpoch), []record.Record{{Offset: h.end, Timestamp: now}})
 	w.marker = &marker
-	h.said("marker at %d, producer %d epoch %d commit %t", h.end, m.ProducerID, m.ProducerEpoch, m.Commit)
+	h.trace("marker at %d, producer %d epoch %d commit %t", h.end, m.ProducerID, m.ProducerEpoch, m.Commit)
 	h.append(w, func() (AppendInfo, error) { return h.l.AppendEndTxnMarker(m, h.epoch, h.now) })
 }
 
@@ -170,7 +170,7 @@ func (h *history) repeat() {
 		if back--; back >= 0 && i > h.since {
 			continue
 		}
-		h.said("producer %d sends the batch at %d again", p.ProducerID, w.BaseOffset)
+		h.trace("producer %d sends the batch at %d again", p.ProducerID, w.BaseOffset)
 		bytes := bytes.Clone(w.bytes)
 		record.PatchBase(bytes, 0, -1)
 		info, err := h.l.AppendAsLeader(bytes, h.epoch, FromClient, h.now)
@@ -192,7 +192,7 @@ func (h *history) misbehave() {
 	if p.ProducerEpoch > 0 && h.rnd.IntN(2) == 0 {
 		stamp.ProducerEpoch, want = p.ProducerEpoch-1, errcode.InvalidProducerEpoch
 	}
-	h.said("producer %d sends epoch %d sequence %d", p.ProducerID, stamp.ProducerEpoch, stamp.BaseSequence)
+	h.trace("producer %d sends epoch %d sequence %d", p.ProducerID, stamp.ProducerEpoch, stamp.BaseSequence)
 	w := h.batch(h.draw(), stamp, compress.None, 0)
 	_, err := h.l.AppendAsLeader(w.bytes, h.epoch, FromClient, h.now)
 	h.refused(err, want)

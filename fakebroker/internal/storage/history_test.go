@@ -142,7 +142,7 @@ func (h *history) caught(err *error) {
 func (h *history) pass() { h.now = h.now.Add(time.Duration(h.rnd.IntN(200)) * time.Millisecond) }
 
 // trace records a step for the failure report.
-func (h *history) said(format string, args ...any) {
+func (h *history) trace(format string, args ...any) {
 	h.steps = append(h.steps, fmt.Sprintf("%3d  [%d %d %d]  ", len(h.steps), h.start, h.hw, h.end)+fmt.Sprintf(format, args...))
 }
 
@@ -160,18 +160,18 @@ func (h *history) step() {
 		h.misbehave()
 	case n < 60:
 		h.epoch++
-		h.said("leader epoch %d", h.epoch)
+		h.trace("leader epoch %d", h.epoch)
 		h.done(h.l.AssignEpochStart(h.epoch))
 	case n < 66:
 		h.flush()
 	case n < 68:
-		h.said("checkpoint")
+		h.trace("checkpoint")
 		if h.m.Checkpoint(); h.after == nil {
 			h.savedLow = h.start
 		}
 	case n < 70:
 		h.now = h.now.Add(time.Second)
-		h.said("tick")
+		h.trace("tick")
 		h.m.Tick(h.now)
 	case n < 74:
 		h.roll()
@@ -188,7 +188,7 @@ func (h *history) step() {
 	case n < 92:
 		left := 1 + h.rnd.IntN(40)
 		kill := h.rnd.IntN(2) == 0
-		h.said("%d calls from now the power is cut; or it is a kill: %t", left, kill)
+		h.trace("%d calls from now the power is cut; or it is a kill: %t", left, kill)
 		h.endRun(left, kill)
 	default:
 		h.stop(n - 92)
@@ -259,7 +259,7 @@ func (h *history) kill(why string) {
 }
 
 func (h *history) flush() {
-	h.said("flush")
+	h.trace("flush")
 	var err error
 	if h.rnd.IntN(4) == 0 {
 		err = h.l.Settle(h.now)
@@ -272,7 +272,7 @@ func (h *history) flush() {
 }
 
 func (h *history) roll() {
-	h.said("roll")
+	h.trace("roll")
 	h.done(h.l.Roll(h.now))
 }
 
@@ -283,7 +283,7 @@ func (h *history) truncate() {
 	defer func() { h.cutting = h.killed }()
 	if h.rnd.IntN(8) == 0 && (h.fault == nil || !h.cfg.CleanupCompact) { // half of a compacted log has no last values
 		to := h.end + h.rnd.Int64N(10)
-		h.said("truncate fully and start at %d", to)
+		h.trace("truncate fully and start at %d", to)
 		h.durable, h.written, h.savedLow, h.restartAt = 0, 0, 0, to
 		if h.done(h.l.TruncateFullyAndStartAt(to, h.now)) {
 			h.model, h.since = newModel(to), 0
@@ -300,10 +300,10 @@ func (h *history) truncate() {
 		return
 	}
 	to := later[h.rnd.IntN(len(later))].last + 1
-	h.said("truncate to %d", to)
+	h.trace("truncate to %d", to)
 	h.durable, h.written = min(h.durable, to), min(h.written, to)
 	if h.done(h.l.TruncateTo(to, h.now)) {
-		h.cut(to)
+		h.truncateModel(to)
 		h.since = len(h.batches)
 		h.hw = h.end // as Apache Kafka, the log takes the end of a transaction for replicated when it reads of it in a snapshot
 		h.l.SetHighWatermark(h.end)
@@ -313,7 +313,7 @@ func (h *history) truncate() {
 
 func (h *history) deleteRecords() {
 	to := h.start + h.rnd.Int64N(h.hw-h.start+1)
-	h.said("delete records up to %d", to)
+	h.trace("delete records up to %d", to)
 	_, err := h.l.DeleteRecordsTo(to)
 	if h.done(err) {
 		h.start = to
@@ -328,7 +328,7 @@ func (h *history) retain() {
 	if h.cfg.CleanupDelete {
 		want = h.retained(h.l.Segments(), &h.cfg, millis(h.now))
 	}
-	h.said("retention, up to %d", want)
+	h.trace("retention, up to %d", want)
 	_, err := h.l.DeleteOldSegments(h.now)
 	was := h.start
 	h.start = want
@@ -351,7 +351,7 @@ func (h *history) compact() {
 	c := DefaultCleanerConfig()
 	c.DedupeBufferBytes = keySlotSize * (2 + h.rnd.Int64N(20))
 	c.IOBufferBytes = 1 + h.rnd.IntN(4000)
-	h.said("compact")
+	h.trace("compact")
 	if h.done(h.l.Compact(context.Background(), c, h.now)) {
 		h.checkCompacted()
 		h.checkCopies(1)
@@ -364,7 +364,7 @@ const cleanStop = "start after a clean stop"
 func (h *history) stop(how int) {
 	switch {
 	case how < 3:
-		h.said("clean stop")
+		h.trace("clean stop")
 		err := h.m.Close(-1, h.now)
 		if !h.done(err) {
 			return
@@ -391,7 +391,7 @@ func (h *history) open(disk *vfs.MemFS, why string) {
 	if !h.careful && h.rnd.IntN(4) == 0 {
 		spoilt = h.damage(disk)
 	}
-	h.said("%s", why)
+	h.trace("%s", why)
 	h.boot(disk)
 	h.adopt(clean, spoilt)
 	h.since = len(h.batches)
@@ -403,7 +403,7 @@ func (h *history) open(disk *vfs.MemFS, why string) {
 	}
 	offsets, producers, files := fmt.Sprint(h.l.Offsets()), h.l.ActiveProducers(), h.files()
 	h.process.Kill(func() {})
-	h.said("start again")
+	h.trace("start again")
 	h.boot(disk)
 	h.l.SetHighWatermark(h.end)
 	if h.vague || h.cfg.CleanupCompact { // it may know less: another snapshot counts

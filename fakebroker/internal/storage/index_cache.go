@@ -18,10 +18,10 @@ type indexCache struct {
 
 // cachedBlock is one block of an index file. It is immutable.
 type cachedBlock struct {
-	of       *place
-	suffix   string
-	cuts, at int
-	data     []byte
+	of              *place
+	suffix          string
+	truncations, at int
+	data            []byte
 }
 
 func (c *indexCache) slot(of *place, suffix string, at int) *atomic.Pointer[cachedBlock] {
@@ -31,18 +31,18 @@ func (c *indexCache) slot(of *place, suffix string, at int) *atomic.Pointer[cach
 }
 
 // get returns block number at, or nil. A block that was cached before the index's last truncation is a miss.
-func (c *indexCache) get(of *place, suffix string, cuts, at int) []byte {
+func (c *indexCache) get(of *place, suffix string, truncations, at int) []byte {
 	if c == nil {
 		return nil
 	}
-	if b := c.slot(of, suffix, at).Load(); b != nil && b.of == of && b.at == at && b.cuts == cuts && b.suffix == suffix {
+	if b := c.slot(of, suffix, at).Load(); b != nil && b.of == of && b.at == at && b.truncations == truncations && b.suffix == suffix {
 		return b.data
 	}
 	return nil
 }
 
-func (c *indexCache) put(of *place, suffix string, cuts, at int, data []byte) {
+func (c *indexCache) put(of *place, suffix string, truncations, at int, data []byte) {
 	if c != nil {
-		c.slot(of, suffix, at).Store(&cachedBlock{of: of, suffix: suffix, cuts: cuts, at: at, data: data})
+		c.slot(of, suffix, at).Store(&cachedBlock{of: of, suffix: suffix, truncations: truncations, at: at, data: data})
 	}
 }

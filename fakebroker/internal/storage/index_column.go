@@ -19,17 +19,17 @@ import (
 //
 // A column is a value: a copy does not change when entries are added. The last entry is always in memory.
 type column[E comparable] struct {
-	form  *form[E]
-	filed int  // number of valid entries in the file; -1 if the file must be rewritten
-	first int  // number of entries that are only in the file
-	tail  []E  // the entries from first on
-	last  E    // the zero entry if there is none
-	loose bool // the file has bytes after its valid entries
-	cuts  int  // how often saved entries were truncated; part of the cache key
+	form        *entryFormat[E]
+	filed       int  // number of valid entries in the file; -1 if the file must be rewritten
+	first       int  // number of entries that are only in the file
+	tail        []E  // the entries from first on
+	last        E    // the zero entry if there is none
+	hasExcess   bool // the file has bytes after its valid entries
+	truncations int  // how often saved entries were truncated; part of the cache key
 }
 
 // entryFormat is the file format of an index's entries.
-type form[E comparable] struct {
+type entryFormat[E comparable] struct {
 	suffix string
 	size   int
 	put    func([]byte, []E) []byte
@@ -127,7 +127,7 @@ func (c *column[E]) each(in *place, key func(E) int64, above int64, yield func(E
 func (c *column[E]) block(in *place, at int) ([]byte, error) {
 	per := indexBlock / c.form.size
 	count := min(per, c.first-at*per)
-	if b := in.cache.get(in, c.form.suffix, c.cuts, at); len(b) >= count*c.form.size {
+	if b := in.cache.get(in, c.form.suffix, c.truncations, at); len(b) >= count*c.form.size {
 		return b, nil
 	}
 	f, err := c.open(in)
@@ -139,7 +139,7 @@ func (c *column[E]) block(in *place, at int) ([]byte, error) {
 	if err := c.read(f, b, at*per); err != nil {
 		return nil, err
 	}
-	in.cache.put(in, c.form.suffix, c.cuts, at, b)
+	in.cache.put(in, c.form.suffix, c.truncations, at, b)
 	return b, nil
 }
 
@@ -186,7 +186,7 @@ func (c *column[E]) all(in *place) ([]E, error) {
 }
 
 // loadAll reads the entries that are only in the file into memory.
-func (c *column[E]) hold(in *place) error {
+func (c *column[E]) loadAll(in *place) error {
 	entries, err := c.all(in)
 	if err == nil {
 		c.first, c.tail = 0, entries
@@ -196,7 +196,7 @@ func (c *column[E]) hold(in *place) error {
 
 // openColumn counts the entries of an index file. It reads only the last entry, unless Kafka's preallocation has left
 // zeros at the end.
-func openColumn[E comparable](in *place, form *form[E]) (c column[E], err error) {
+func openColumn[E comparable](in *place, form *entryFormat[E]) (c column[E], err error) {
 	c.form = form
 	f, err := c.open(in)
 	if err != nil {
@@ -220,7 +220,7 @@ func openColumn[E comparable](in *place, form *form[E]) (c column[E], err error)
 			err = errors.Join(err, c.read(f, b, i))
 			return form.get(b) == zero
 		})
-		c.loose = true
+		c.hasExcess = true
 		if n > 0 && err == nil {
 			err = c.read(f, b, n-1)
 			c.last = form.get(b)
@@ -240,7 +240,7 @@ func loadColumn[E comparable](c *column[E], in *place, parse func([]byte) ([]E, 
 		return err
 	}
 	c.tail, _ = parse(b[:len(b)-len(b)%c.form.size])
-	c.filed, c.loose = len(c.tail), len(b) != len(c.tail)*c.form.size
+	c.filed, c.hasExcess = len(c.tail), len(b) != len(c.tail)*c.form.size
 	if c.filed > 0 {
 		c.last = c.tail[c.filed-1]
 	}
@@ -248,7 +248,7 @@ func loadColumn[E comparable](c *column[E], in *place, parse func([]byte) ([]E, 
 }
 
 // truncate drops the entries whose key is greater than above. The next save truncates the file.
-func (c *column[E]) cut(in *place, key func(E) int64, above int64) error {
+func (c *column[E]) truncate(in *place, key func(E) int64, above int64) error {
 	if c.len() == 0 || key(c.last) <= above {
 		return nil
 	}
@@ -267,8 +267,8 @@ func (c *column[E]) cut(in *place, key func(E) int64, above int64) error {
 		}
 	}
 	if c.filed > c.len() {
-		c.filed, c.loose = c.len(), true
-		c.cuts++
+		c.filed, c.hasExcess = c.len(), true
+		c.truncations++
 	}
 	return nil
 }
@@ -276,7 +276,7 @@ func (c *column[E]) cut(in *place, key func(E) int64, above int64) error {
 // save appends the unsaved entries to the file, and returns the updated column. It creates the file even for an empty
 // index.
 func (c column[E]) save(in *place, suffix string, durable bool) (column[E], error) {
-	if c.filed == c.len() && c.filed > 0 && !c.loose {
+	if c.filed == c.len() && c.filed > 0 && !c.hasExcess {
 		return c, nil
 	}
 	f, err := in.fs.Open(segmentFile(in.dir, in.base, c.form.suffix)+suffix, vfs.Create)
@@ -299,7 +299,7 @@ func (c column[E]) save(in *place, suffix string, durable bool) (column[E], erro
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		c.filed, c.loose = c.len(), false
+		c.filed, c.hasExcess = c.len(), false
 	}
 	return c, err
 }
@@ -312,14 +312,14 @@ func (c column[E]) replace(in *place, durable bool) (column[E], error) {
 		err = vfs.WriteFileAtomic(in.fs, segmentFile(in.dir, in.base, c.form.suffix), c.form.put(nil, entries), durable)
 	}
 	if err == nil {
-		c.filed, c.loose = c.len(), false
+		c.filed, c.hasExcess = c.len(), false
 	}
 	return c, err
 }
 
 // markSaved adopts the file state from a copy that was saved, and frees the entries that the file now has.
-func (c *column[E]) settle(saved column[E]) {
-	c.filed, c.loose = saved.filed, saved.loose
+func (c *column[E]) markSaved(saved column[E]) {
+	c.filed, c.hasExcess = saved.filed, saved.hasExcess
 	if known := max(c.filed, 0); known > c.first {
 		c.tail = append([]E(nil), c.tail[known-c.first:]...)
 		c.first = known

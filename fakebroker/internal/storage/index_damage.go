@@ -42,7 +42,7 @@ func (s *segment) scanFrom(x *segmentIndex, e OffsetEntry, otherwise, end int64)
 }
 
 // matchesTimeEntry reports whether the batch at the entry's offset has the entry's timestamp.
-func (s *segment) fits(x *segmentIndex, e TimeEntry) (bool, error) {
+func (s *segment) matchesTimeEntry(x *segmentIndex, e TimeEntry) (bool, error) {
 	if s.size.Load() == 0 {
 		return false, nil // compaction removed the batch, and only the entry keeps its age
 	}
@@ -69,7 +69,7 @@ func (s *segment) confirmTimestamp(claimed int64) (int64, error) {
 	if largest < 0 || s.size.Load() == 0 {
 		return claimed, nil // the records have no timestamps, or compaction removed them
 	}
-	fits, err := s.fits(x, TimeEntry{Timestamp: largest, RelativeOffset: int32(offset - s.base)})
+	fits, err := s.matchesTimeEntry(x, TimeEntry{Timestamp: largest, RelativeOffset: int32(offset - s.base)})
 	if err != nil {
 		return 0, err
 	}
@@ -97,25 +97,25 @@ func (s *segment) confirmTimestamp(claimed int64) (int64, error) {
 
 // verifiedTxns returns the index of segment i, with correct aborted transactions. The first call after startup compares
 // them with the batches. Concurrent callers wait for that.
-func (l *Log) provenTxns(p *published, i int) (*segmentIndex, error) {
+func (l *Log) verifiedTxns(p *published, i int) (*segmentIndex, error) {
 	s := p.segments[i]
 	x, err := s.index()
 	if err != nil {
 		return nil, err
 	}
-	if x.unproven.Load() {
-		l.proving <- struct{}{}
-		defer func() { <-l.proving }()
-		if x.unproven.Load() {
-			end := p.after(i)
+	if x.unverified.Load() {
+		l.verifyLock <- struct{}{}
+		defer func() { <-l.verifyLock }()
+		if x.unverified.Load() {
+			end := p.segmentEnd(i)
 			have, err := l.abortedIn(p, i)
 			switch {
 			case errors.Is(err, errBadBatch):
-				x.unproven.Store(false) // the log itself is damaged, so use the index file as it is
+				x.unverified.Store(false) // the log itself is damaged, so use the index file as it is
 			case err != nil:
 				return nil, err
 			default:
-				changed, err := x.prove(have, end)
+				changed, err := x.verifyTxns(have, end)
 				if err != nil {
 					return nil, err
 				}
@@ -180,12 +180,12 @@ func (l *Log) restoreBelow(state *producerState, dir string, offset int64) (int6
 }
 
 // repairIndexes rebuilds the index files that were found not to match their segments.
-func (l *Log) mend() error {
+func (l *Log) repairIndexes() error {
 	for _, s := range l.view().segments {
 		if x := s.idx.Load(); x == nil || !x.damaged.Load() {
 			continue
 		}
-		err := l.exclusive(func() error { return l.mendSegment(s) })
+		err := l.exclusive(func() error { return l.repairSegment(s) })
 		if err != nil {
 			return err
 		}
@@ -194,10 +194,10 @@ func (l *Log) mend() error {
 }
 
 // repairSegment rebuilds the indexes of s. The caller holds flushLock and writeLock.
-func (l *Log) mendSegment(s *segment) error {
+func (l *Log) repairSegment(s *segment) error {
 	p := l.view()
 	i := p.find(s.base)
-	if p.segments[i] != s || l.leaves(s) {
+	if p.segments[i] != s || l.isBeingReplaced(s) {
 		return nil // the segment was deleted or replaced
 	}
 	x, err := s.rebuildIndex()

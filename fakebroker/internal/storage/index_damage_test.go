@@ -51,7 +51,7 @@ func (l *Log) knownSequence(id int64) int32 {
 }
 
 // readResults returns the results of all kinds of reads of a log, as text.
-func answers(t *testing.T, l *Log, what string) string {
+func readResults(t *testing.T, l *Log, what string) string {
 	l.SetHighWatermark(l.LogEndOffset())
 	var all strings.Builder
 	for from := range l.LogEndOffset() {
@@ -86,7 +86,7 @@ func sameLines(t *testing.T, want, have, what string) {
 // changed last entry of a .timeindex, which selects the segment of a search, and a deleted .txnindex.
 func TestDamagedFilesBesideTheLogAreNotBelieved(t *testing.T) {
 	files, cfg := settledLog(t)
-	want := answers(t, openTest(t, plant(t, files), cfg, cleanly), "")
+	want := readResults(t, openTest(t, plant(t, files), cfg, cleanly), "")
 	rnd := rand.New(rand.NewPCG(5, 6))
 	check := func(name, content, what string) {
 		what = filepath.Base(name) + " " + what
@@ -95,13 +95,13 @@ func TestDamagedFilesBesideTheLogAreNotBelieved(t *testing.T) {
 		files[name] = content
 		fs := plant(t, files)
 		l := openTest(t, fs, cfg, cleanly)
-		sameLines(t, want, answers(t, l, what), what)
+		sameLines(t, want, readResults(t, l, what), what)
 		if rnd.IntN(10) > 0 {
 			return
 		}
 		require.NoError(t, l.Close(t0), what)
 		l = openTest(t, fs, cfg, cleanly)
-		sameLines(t, want, answers(t, l, what), what)
+		sameLines(t, want, readResults(t, l, what), what)
 		for _, s := range l.segments {
 			x, err := s.index()
 			require.NoError(t, err)

@@ -31,41 +31,41 @@ type Log struct {
 	failed       func(dir string, err error) // called on the first disk error
 	space        *space                      // logs when the disk is full
 	quota        *vfs.Quota                  // the memory limit; nil for a log on disk
-	stirred      *stirred                    // nil without a Manager
+	tickQueue    *tickQueue                  // nil without a Manager
 	moved        atomic.Pointer[func()]      // see OnMove
 	config       atomic.Pointer[LogConfig]
-	asleep       atomic.Pointer[sleep] // non-nil until the files are opened: log_lazy_open.go
+	unopened     atomic.Pointer[lazyOpen] // non-nil until the files are opened: log_lazy_open.go
 
 	// These channels are locks. Take several in this order.
-	cleaning chan struct{}
-	flushing chan struct{}
-	writing  chan struct{}
-	proving  chan struct{} // taken alone, or after the others
+	cleanLock  chan struct{}
+	flushLock  chan struct{}
+	writeLock  chan struct{}
+	verifyLock chan struct{} // taken alone, or after the others
 
-	owesID atomic.Bool  // partition.metadata must be written before the first record
-	spoilt atomic.Bool  // compaction found a damaged batch, and skips the log until it is reopened
-	halts  atomic.Int64 // number of goroutines that wait for cleanLock and want compaction to stop
+	topicIDPending atomic.Bool  // partition.metadata must be written before the first record
+	uncleanable    atomic.Bool  // compaction found a damaged batch, and skips the log until it is reopened
+	halts          atomic.Int64 // number of goroutines that wait for cleanLock and want compaction to stop
 
 	purgeGuard atomic.Pointer[PurgeGuard]
 	heldSince  time.Time // since when expired tombstones are kept for a follower; guarded by cleanLock
 
-	isStirred atomic.Bool  // the log is in tickQueue
-	listing   atomic.Int32 // whether checkpoint files may list the log: manager_retired.go
+	queuedForTick atomic.Bool  // the log is in tickQueue
+	listing       atomic.Int32 // whether checkpoint files may list the log: manager_retired.go
 
 	mu sync.Mutex // guards the published state
 	published
 	unsyncedSnapshots []string // producer snapshot files; also guarded by mu
 
 	// Guarded by writeLock. producers and epochs are also read under mu, so a change needs both locks.
-	producers  *producerState
-	rollJitter int64
-	doomed     []doomedFiles
-	released   bool // the files are closed
-	syncsID    bool // partition.metadata must be durable before the next record
+	producers      *producerState
+	rollJitter     int64
+	pendingDeletes []deletedFiles
+	released       bool // the files are closed
+	syncsID        bool // partition.metadata must be durable before the next record
 
-	dooms     atomic.Int64 // len(pendingDeletes), readable without writeLock
-	unflushed atomic.Int64 // records since the last flush, for flush.messages
-	verifying atomic.Int64 // transactions that are being verified
+	pendingDeleteCount atomic.Int64 // len(pendingDeletes), readable without writeLock
+	unflushed          atomic.Int64 // records since the last flush, for flush.messages
+	verifying          atomic.Int64 // transactions that are being verified
 
 	lowered    atomic.Bool               // the checkpoint files still have a higher recovery point or log start offset
 	checkpoint func(logDir string) error // rewrites the checkpoint files; nil without a Manager
@@ -73,9 +73,9 @@ type Log struct {
 	epochsFile epochsFile
 
 	// Guarded by flushLock.
-	lastFlush  int64     // ms, for flush.ms
-	unsyncedID bool      // partition.metadata is not durable yet
-	nameless   *exchange // a swap that a full disk has interrupted, or nil
+	lastFlush   int64      // ms, for flush.ms
+	unsyncedID  bool       // partition.metadata is not durable yet
+	pendingSwap *swapState // a swap that a full disk has interrupted, or nil
 }
 
 // published is the state that readers see.
@@ -95,9 +95,9 @@ type published struct {
 	ended         error // why the log can no longer be used; nil while it can
 }
 
-// doomedFiles are renamed files of deleted segments that wait for
+// deletedFiles are renamed files of deleted segments that wait for
 // file.delete.delay.ms.
-type doomedFiles struct {
+type deletedFiles struct {
 	due   int64 // ms
 	names []string
 }
@@ -127,14 +127,14 @@ func (l *Log) SetConfig(cfg LogConfig) {
 		cfg = cfg.inMemory()
 	}
 	l.config.Store(&cfg)
-	l.stir()
+	l.queueTick()
 }
 
 // OnMove registers f, which is called when the log start offset moves, or the log is truncated or becomes unusable.
 // Retention can cause that at any time. f must not block, and may only read the log.
 func (l *Log) OnMove(f func()) { l.moved.Store(&f) }
 
-func (l *Log) tellMoved() {
+func (l *Log) notifyMoved() {
 	if f := l.moved.Load(); f != nil {
 		(*f)()
 	}
@@ -156,7 +156,7 @@ func (l *Log) LastStableOffset() int64 { _, stable, _, _ := l.Offsets(); return 
 // Readable returns how many of the bytes appended since the log was opened are visible under bound. A delayed fetch
 // waits for this number to grow.
 func (l *Log) Readable(bound Bound) int64 {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.readable(bound)
@@ -174,7 +174,7 @@ func (l *Log) readable(bound Bound) int64 {
 
 // Offsets returns a consistent snapshot of the log's four offsets.
 func (l *Log) Offsets() (logStart, lastStable, highWatermark, logEnd int64) {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.start, l.lastStable(), l.highWatermark, l.end
@@ -192,7 +192,7 @@ func (p *published) lastStable() int64 {
 func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s := l.asleep.Load(); s != nil {
+	if s := l.unopened.Load(); s != nil {
 		s.watermark = max(s.watermark, offset)
 	}
 	return l.setHighWatermark(offset)
@@ -225,7 +225,7 @@ func (l *Log) RecoveryPoint() int64 {
 
 // LatestEpoch returns the newest leader epoch in the log; -1 if there is none.
 func (l *Log) LatestEpoch() int32 {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.epochs.Latest()
@@ -233,7 +233,7 @@ func (l *Log) LatestEpoch() int32 {
 
 // EpochForOffset returns the leader epoch of the record at offset; -1 unknown.
 func (l *Log) EpochForOffset(offset int64) int32 {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.epochs.At(offset)
@@ -241,7 +241,7 @@ func (l *Log) EpochForOffset(offset int64) int32 {
 
 // EndOffsetForEpoch returns the result of OffsetForLeaderEpoch; see checkpoint.EpochCache.EndOf.
 func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	epoch, end := l.epochs.EndOf(epoch, l.end)
@@ -250,7 +250,7 @@ func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
 
 // Epochs returns the leader epochs and their start offsets.
 func (l *Log) Epochs() []checkpoint.EpochEntry {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.epochs.Entries)
@@ -258,7 +258,7 @@ func (l *Log) Epochs() []checkpoint.EpochEntry {
 
 // ActiveProducers lists the producers that the log knows, by id.
 func (l *Log) ActiveProducers() []ActiveProducer {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.producers.producers()
@@ -266,11 +266,11 @@ func (l *Log) ActiveProducers() []ActiveProducer {
 
 // Size returns the bytes of all batches that are stored.
 func (l *Log) Size() int64 {
-	if s := l.asleep.Load(); s != nil {
-		if found, err := s.survey(); err == nil {
+	if s := l.unopened.Load(); s != nil {
+		if found, err := s.summarize(); err == nil {
 			return found.size
 		}
-		l.wake() // opening reports the error
+		l.ensureOpen() // opening reports the error
 	}
 	var n int64
 	for _, s := range l.view().segments {
@@ -281,7 +281,7 @@ func (l *Log) Size() int64 {
 
 // Segments returns the base offsets of the segments.
 func (l *Log) Segments() []int64 {
-	l.wake()
+	l.ensureOpen()
 	segments := l.view().segments
 	bases := make([]int64, len(segments))
 	for i, s := range segments {
@@ -294,11 +294,11 @@ func (l *Log) Segments() []int64 {
 func (l *Log) view() published {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.look()
+	return l.viewLocked()
 }
 
 // viewLocked is view for a caller that holds mu.
-func (l *Log) look() published {
+func (l *Log) viewLocked() published {
 	p := l.published
 	if len(p.segments) > 0 {
 		p.activeSize = p.active().size.Load()
@@ -324,13 +324,13 @@ func (l *Log) usable() error {
 
 // write runs f under writeLock, unless the log is unusable.
 func (l *Log) write(f func() error) error {
-	l.writing <- struct{}{}
+	l.writeLock <- struct{}{}
 	start, end := l.start, l.end // they change only under writeLock
 	defer func() {
 		moved := l.start != start || l.end < end
-		<-l.writing
-		if l.stir(); moved {
-			l.tellMoved()
+		<-l.writeLock
+		if l.queueTick(); moved {
+			l.notifyMoved()
 		}
 	}()
 	if err := l.usable(); err != nil {
@@ -341,8 +341,8 @@ func (l *Log) write(f func() error) error {
 
 // exclusive runs f under flushLock and writeLock. Use it to change data that is already written.
 func (l *Log) exclusive(f func() error) error {
-	l.flushing <- struct{}{}
-	defer func() { <-l.flushing }()
+	l.flushLock <- struct{}{}
+	defer func() { <-l.flushLock }()
 	return l.write(f)
 }
 
@@ -372,7 +372,7 @@ func (l *Log) finish(reason error) bool {
 	}
 	l.mu.Unlock()
 	if first {
-		l.tellMoved()
+		l.notifyMoved()
 	}
 	return first
 }

@@ -44,7 +44,7 @@ func (l *Log) AppendTransactional(batches []byte, leaderEpoch int32, origin Orig
 }
 
 func (l *Log) appendAsLeader(batches []byte, leaderEpoch int32, by appender, now time.Time) (AppendInfo, error) {
-	l.wake()
+	l.ensureOpen()
 	v, err := newValidator(l, by.origin, leaderEpoch, now).run(batches)
 	if err != nil {
 		return l.refused(err)
@@ -89,7 +89,7 @@ func (l *Log) AppendAsFollower(batches []byte, now time.Time) (AppendInfo, error
 
 // AppendFetched is AppendAsFollower with the leader's high watermark, which makes it cheaper to copy a compacted log.
 func (l *Log) AppendFetched(batches []byte, leaderHigh int64, now time.Time) (AppendInfo, error) {
-	l.wake()
+	l.ensureOpen()
 	v, err := storedBatches(batches, l.partition)
 	if err != nil {
 		return l.refused(err)
@@ -201,15 +201,15 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 	}
 	active, size, err := l.store(v, now)
 	if err != nil {
-		l.withdrawEpochs()
+		l.rollBackEpochs()
 		l.forgetCompactionFrom(l.end)
 		return AppendInfo{}, err
 	}
-	if l.space.full.Load() && l.hasRoom(by.origin) {
+	if l.space.full.Load() && l.provesFreeSpace(by.origin) {
 		l.space.wrote(l.LogDir())
 	}
 	l.unflushed.Add(int64(v.records))
-	info.MissedMarker = l.taken(v, markers, active, size)
+	info.MissedMarker = l.publishAppend(v, markers, active, size)
 	return info, nil
 }
 
@@ -217,7 +217,7 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 // segment and its new size.
 func (l *Log) store(v *validated, now time.Time) (active *segment, size int64, err error) {
 	cfg := l.config.Load()
-	if err := l.announceEpochs(v); err != nil {
+	if err := l.assignEpochs(v); err != nil {
 		return nil, 0, l.failWrite("append", len(v.data), err)
 	}
 	if err := l.rollIfDue(v, cfg, now); err != nil {
@@ -298,7 +298,7 @@ func readMarker(batch []byte) (record.EndTxn, error) {
 }
 
 // publishAppend updates the producer state and makes written batches visible. See AppendInfo for missedMarker.
-func (l *Log) taken(v *validated, markers []record.EndTxn, active *segment, size int64) (missedMarker bool) {
+func (l *Log) publishAppend(v *validated, markers []record.EndTxn, active *segment, size int64) (missedMarker bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range v.headers {

@@ -51,16 +51,16 @@ func (l *Log) Compact(ctx context.Context, c CleanerConfig, now time.Time) error
 
 // clean runs one pass, over as many keys as fit into the dedupe buffer. more is true if dirty records remain.
 func (l *Log) clean(ctx context.Context, c CleanerConfig, t *throttle, now time.Time) (more bool, err error) {
-	l.wake()
-	l.cleaning <- struct{}{}
-	defer func() { <-l.cleaning }()
+	l.ensureOpen()
+	l.cleanLock <- struct{}{}
+	defer func() { <-l.cleanLock }()
 	if !l.config.Load().CleanupCompact {
 		return false, refuse(errcode.PolicyViolation, "%s cannot be compacted: its cleanup.policy does not contain compact", l.partition)
 	}
 	if err := l.exclusive(l.finishSwap); err != nil {
 		return false, err
 	}
-	d, err := l.dirt(now)
+	d, err := l.measureDirty(now)
 	if err != nil {
 		return false, l.cleanFailed(err)
 	}
@@ -95,7 +95,7 @@ func (l *Log) cleanFailed(err error) error {
 	default:
 		err = l.readFailed("compaction", err)
 	}
-	if !l.spoilt.Swap(true) {
+	if !l.uncleanable.Swap(true) {
 		l.logger.Warn("log cannot be compacted", "partition", l.partition.String(), "err", err)
 	}
 	return err
@@ -103,11 +103,11 @@ func (l *Log) cleanFailed(err error) error {
 
 // withAllLocks stops a running compaction and runs f under all three locks. Use it to change segments that compaction
 // may be reading.
-func (l *Log) alone(f func() error) error {
+func (l *Log) withAllLocks(f func() error) error {
 	l.halts.Add(1)
-	l.cleaning <- struct{}{}
+	l.cleanLock <- struct{}{}
 	l.halts.Add(-1)
-	defer func() { <-l.cleaning }()
+	defer func() { <-l.cleanLock }()
 	return l.exclusive(f)
 }
 
@@ -194,7 +194,7 @@ func (l *Log) dirtyFrom(offset int64) error {
 }
 
 // cleanerEntry returns the log's entry of the cleaner checkpoint. A log that was never compacted has none.
-func (l *Log) cleanedToCheck() (int64, bool) {
+func (l *Log) cleanerEntry() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.cleaned, l.cleaned > 0

@@ -25,7 +25,7 @@ type closing struct {
 	log      *Log
 	files    []string // written, not synced
 	replaced []string // names whose new content is in NAME.tmp
-	folder   bool     // the log's directory must be synced
+	syncDir  bool     // the log's directory must be synced
 	newID    bool     // its parent must be synced, too
 	err      error    // the batches may still be durable; the next startup recovers the rest
 }
@@ -40,11 +40,11 @@ func (l *Log) Close(now time.Time) error {
 // beginClose makes the log unusable, syncs its batches and writes its other files.
 func (l *Log) beginClose(now time.Time) *closing {
 	c := &closing{log: l}
-	if s := l.asleep.Load(); s != nil && s.opts.Clean && l.dismiss(errClosed(l.partition)) {
+	if s := l.unopened.Load(); s != nil && s.opts.Clean && l.finishUnopened(errClosed(l.partition)) {
 		return c
 	}
-	l.wake()
-	c.err = l.alone(func() error {
+	l.ensureOpen()
+	c.err = l.withAllLocks(func() error {
 		defer l.finish(errClosed(l.partition))
 		var full error
 		if err := unlessFull(l.prepareStop(now), &full); err != nil {
@@ -63,23 +63,23 @@ func (l *Log) beginClose(now time.Time) *closing {
 // write brings the files up to date. On a full disk it still syncs all batches. The caller holds all locks.
 func (c *closing) write() error {
 	l := c.log
-	cut := l.active().reserved || l.active().torn
+	needsTrim := l.active().reserved || l.active().torn
 	var full error
-	if err := unlessFull(l.active().giveBack(), &full); err != nil {
+	if err := unlessFull(l.active().releaseUnused(), &full); err != nil {
 		return l.failWrite("close", 0, err)
 	}
 	p := l.view()
 	for i := p.firstUnflushed(); i < len(p.segments); i++ {
 		s := p.segments[i]
-		if l.leaves(s) {
+		if l.isBeingReplaced(s) {
 			continue
 		}
 		if x := s.idx.Load(); x != nil && x.lacksTxns() {
-			if _, err := l.provenTxns(&p, i); err != nil {
+			if _, err := l.verifiedTxns(&p, i); err != nil {
 				return l.readFailed("close", err)
 			}
 		}
-		written := p.recoveryPoint < p.after(i) || s.late.Load() || cut
+		written := p.recoveryPoint < p.segmentEnd(i) || s.needsSync.Load() || needsTrim
 		if err := unlessFull(c.writeSegment(s, written, p.recoveryPoint), &full); err != nil {
 			return l.failWrite("close", 0, err)
 		}
@@ -91,7 +91,7 @@ func (c *closing) write() error {
 	if err := unlessFull(c.writeTopicID(), &full); err != nil {
 		return l.failWrite("close", 0, err)
 	}
-	c.folder, c.newID = true, l.unsyncedID || l.topicID.IsZero()
+	c.syncDir, c.newID = true, l.unsyncedID || l.topicID.IsZero()
 	if full != nil {
 		return l.failWrite("close", 0, full)
 	}
@@ -124,7 +124,7 @@ func (c *closing) writeSegment(s *segment, written bool, recoveryPoint int64) er
 // unsynced reports whether the index file needs a sync after it is saved. If the segment was written to, entries may
 // have been saved earlier without a sync.
 func (c *column[E]) unsynced(written bool) bool {
-	return c.filed != c.len() || c.loose || written && c.len() > 0
+	return c.filed != c.len() || c.hasExcess || written && c.len() > 0
 }
 
 func (c *closing) writeEpochs() error {
@@ -164,10 +164,10 @@ const syncAllFrom = 16
 
 // finishClose makes the directories of closed logs durable. All are in logDir. It calls progress after each step.
 func finishClose(fs vfs.FS, logDir string, all []*closing, progress func()) {
-	all = slices.DeleteFunc(slices.Clone(all), func(c *closing) bool { return !c.folder })
+	all = slices.DeleteFunc(slices.Clone(all), func(c *closing) bool { return !c.syncDir })
 	each := func(step func(c *closing) error) {
-		sideBySide(fs, len(all), func(i int) {
-			if c := all[i]; c.folder {
+		forEachParallel(fs, len(all), func(i int) {
+			if c := all[i]; c.syncDir {
 				c.failed(step(c))
 				progress()
 			}
@@ -208,9 +208,9 @@ func (c *closing) failed(err error) {
 		return
 	}
 	l := c.log
-	c.folder = vfs.IsFull(err)
+	c.syncDir = vfs.IsFull(err)
 	c.err = errors.Join(c.err, l.failWrite("close", 0, err))
-	if !c.folder && !vfs.IsOutOfFiles(err) && l.failed != nil { // the log is closed already, so failWrite has not reported it
+	if !c.syncDir && !vfs.IsOutOfFiles(err) && l.failed != nil { // the log is closed already, so failWrite has not reported it
 		l.failed(l.LogDir(), err)
 	}
 }

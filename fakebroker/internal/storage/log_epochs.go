@@ -20,7 +20,7 @@ import (
 // AssignEpochStart records that a leader epoch begins at the log end. A new leader calls it before its first append.
 func (l *Log) AssignEpochStart(epoch int32) error {
 	return l.write(func() error {
-		if s := l.asleep.Load(); s != nil {
+		if s := l.unopened.Load(); s != nil {
 			s.epoch = max(s.epoch, epoch)
 			return nil
 		}
@@ -34,7 +34,7 @@ func (l *Log) AssignEpochStart(epoch int32) error {
 }
 
 // assignEpochs records the leader epochs of batches that are about to be written. The caller holds writeLock.
-func (l *Log) announceEpochs(v *validated) error {
+func (l *Log) assignEpochs(v *validated) error {
 	last := v.headers[len(v.headers)-1].PartitionLeaderEpoch // epochs rise
 	if l.epochs.Latest() != last {
 		l.mu.Lock()
@@ -45,7 +45,7 @@ func (l *Log) announceEpochs(v *validated) error {
 		}
 		l.mu.Unlock()
 	}
-	if l.epochsFile.evident.Load() && len(l.epochs.Entries) <= 1 {
+	if l.epochsFile.optional.Load() && len(l.epochs.Entries) <= 1 {
 		return nil
 	}
 	return l.saveEpochs()
@@ -53,7 +53,7 @@ func (l *Log) announceEpochs(v *validated) error {
 
 // rollBackEpochs drops the epochs after the log end that assignEpochs recorded for a failed append. The caller holds
 // writeLock.
-func (l *Log) withdrawEpochs() {
+func (l *Log) rollBackEpochs() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.epochs.TruncateEnd(l.end + 1) {
@@ -67,12 +67,12 @@ func (l *Log) saveEpochs() error {
 	if !l.epochsFile.outdated() {
 		return nil
 	}
-	l.epochsFile.slot <- struct{}{}
-	defer func() { <-l.epochsFile.slot }()
+	l.epochsFile.lock <- struct{}{}
+	defer func() { <-l.epochsFile.lock }()
 	if !l.epochsFile.outdated() {
 		return nil // another goroutine has written it meanwhile
 	}
-	l.epochsFile.evident.Store(false)
+	l.epochsFile.optional.Store(false)
 	l.mu.Lock()
 	entries, dir, state := l.epochs.Entries, l.dir, l.epochsFile.changes.Load()
 	l.mu.Unlock()
@@ -85,10 +85,10 @@ func (l *Log) saveEpochs() error {
 
 // epochsFile tracks whether leader-epoch-checkpoint is up to date.
 type epochsFile struct {
-	slot    chan struct{} // a lock, held while the file is written
-	changes atomic.Int64  // number of changes of the leader epochs, counted under Log.mu
-	written atomic.Int64  // number of those changes that the file has
-	evident atomic.Bool   // the log began without the file and still has one segment
+	lock     chan struct{} // a lock, held while the file is written
+	changes  atomic.Int64  // number of changes of the leader epochs, counted under Log.mu
+	written  atomic.Int64  // number of those changes that the file has
+	optional atomic.Bool   // the log began without the file and still has one segment
 }
 
 func (f *epochsFile) outdate()       { f.changes.Add(1) }

@@ -11,11 +11,11 @@ import (
 // Appends continue meanwhile. A disk error takes the log offline, because the state after a failed fsync is unknown. A
 // full disk is no error: the batches are written already, and the other files follow later.
 func (l *Log) Flush(now time.Time) error {
-	if l.asleep.Load() != nil {
+	if l.unopened.Load() != nil {
 		return l.usable()
 	}
-	l.flushing <- struct{}{}
-	defer func() { <-l.flushing }()
+	l.flushLock <- struct{}{}
+	defer func() { <-l.flushLock }()
 	if err := l.flush(now, false); !vfs.IsFull(err) {
 		return err
 	}
@@ -34,7 +34,7 @@ func (l *Log) flush(now time.Time, onlyFinished bool) error {
 		upTo, count = p.active().base, 0
 	}
 	first := p.firstUnflushed()
-	if upTo <= p.recoveryPoint && !p.segments[first].late.Load() {
+	if upTo <= p.recoveryPoint && !p.segments[first].needsSync.Load() {
 		return nil
 	}
 	var full error
@@ -42,11 +42,11 @@ func (l *Log) flush(now time.Time, onlyFinished bool) error {
 		if onlyFinished && i == len(p.segments)-1 {
 			break
 		}
-		if l.leaves(p.segments[i]) {
+		if l.isBeingReplaced(p.segments[i]) {
 			continue
 		}
 		if x := p.segments[i].idx.Load(); x != nil && x.lacksTxns() {
-			if _, err := l.provenTxns(&p, i); err != nil {
+			if _, err := l.verifiedTxns(&p, i); err != nil {
 				return l.readFailed("flush", err)
 			}
 		}
@@ -76,7 +76,7 @@ func (l *Log) flush(now time.Time, onlyFinished bool) error {
 // firstUnflushed returns the index of the first segment that needs a flush.
 func (p *published) firstUnflushed() int {
 	first := p.find(p.recoveryPoint)
-	for first > 0 && p.segments[first-1].late.Load() {
+	for first > 0 && p.segments[first-1].needsSync.Load() {
 		first--
 	}
 	return first
@@ -96,7 +96,7 @@ func unlessFull(err error, full *error) error {
 func (l *Log) syncNames(dir string) error {
 	var full error
 	if l.unsyncedID && !l.topicID.IsZero() {
-		l.owesID.Store(false)
+		l.topicIDPending.Store(false)
 		name := vfs.Join(dir, checkpoint.PartitionMetadataFile)
 		err := vfs.WriteFileAtomic(l.fs, name, checkpoint.AppendPartitionMetadata(nil, l.topicID), true)
 		if err := unlessFull(err, &full); err != nil {
@@ -116,7 +116,7 @@ func (l *Log) syncNames(dir string) error {
 }
 
 // syncAll writes the log's whole state to its files and syncs them. The caller holds all locks.
-func (l *Log) putInOrder(now time.Time) error {
+func (l *Log) syncAll(now time.Time) error {
 	var full error
 	if err := unlessFull(l.prepareStop(now), &full); err != nil {
 		return err
@@ -136,7 +136,7 @@ func (l *Log) prepareStop(now time.Time) error {
 	}
 	for _, s := range l.segments {
 		if x := s.idx.Load(); x != nil && x.damaged.Load() {
-			if err := l.mendSegment(s); err != nil {
+			if err := l.repairSegment(s); err != nil {
 				return err
 			}
 		}
@@ -144,7 +144,7 @@ func (l *Log) prepareStop(now time.Time) error {
 	if x := l.active().idx.Load(); x != nil {
 		x.complete()
 	}
-	if err := l.removeDoomed(now, true); err != nil {
+	if err := l.removeDeleted(now, true); err != nil {
 		return l.fail("close", err)
 	}
 	if err := unlessFull(l.takeSnapshot(), &full); err != nil {
@@ -161,7 +161,7 @@ func (l *Log) prepareStop(now time.Time) error {
 
 // flushAll is like flush, but also writes the files of an empty active segment.
 func (l *Log) flushAll(now time.Time) error {
-	if err := l.active().giveBack(); err != nil {
+	if err := l.active().releaseUnused(); err != nil {
 		return l.failWrite("close", 0, err)
 	}
 	if err := l.flush(now, false); err != nil {
@@ -182,8 +182,8 @@ func (l *Log) flushAll(now time.Time) error {
 // releaseFiles drops the log's references to its files. A fetch response that holds a region of a file keeps that file
 // open.
 func (l *Log) releaseFiles() {
-	l.writing <- struct{}{}
-	defer func() { <-l.writing }()
+	l.writeLock <- struct{}{}
+	defer func() { <-l.writeLock }()
 	if l.released {
 		return
 	}
@@ -191,7 +191,7 @@ func (l *Log) releaseFiles() {
 	for _, s := range l.segments {
 		s.log.release()
 	}
-	if l.nameless != nil {
-		l.nameless.by.log.release()
+	if l.pendingSwap != nil {
+		l.pendingSwap.by.log.release()
 	}
 }

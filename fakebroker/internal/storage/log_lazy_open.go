@@ -24,7 +24,7 @@ import (
 // goes offline, as it would have at startup.
 
 // lazyOpen holds what an unopened log needs to open its files later.
-type sleep struct {
+type lazyOpen struct {
 	open func(LogOptions, time.Time) (*Log, error)
 	opts LogOptions
 	at   time.Time // the time of startup, from which producer expiry counts
@@ -33,37 +33,37 @@ type sleep struct {
 	epoch     int32 // the latest leader epoch, or NoEpoch; guarded by writeLock
 	watermark int64 // guarded by Log.mu
 
-	found atomic.Pointer[survey]
+	found atomic.Pointer[dirSummary]
 }
 
 // unopenedLog returns a log that opens its files on first use. The options must have a topic id, and the recovery point
 // must be the log end.
-func sleepingLog(opts LogOptions, watermark, cleaned int64, now time.Time, open func(LogOptions, time.Time) (*Log, error)) *Log {
+func unopenedLog(opts LogOptions, watermark, cleaned int64, now time.Time, open func(LogOptions, time.Time) (*Log, error)) *Log {
 	l := newLog(opts)
 	l.topicID = opts.TopicID
 	l.start, l.end, l.recoveryPoint, l.cleaned = opts.LogStartOffset, opts.RecoveryPoint, opts.RecoveryPoint, cleaned
 	l.highWatermark = min(max(watermark, l.start), l.end)
-	l.asleep.Store(&sleep{open: open, opts: opts, at: now, epoch: checkpoint.NoEpoch, watermark: watermark})
+	l.unopened.Store(&lazyOpen{open: open, opts: opts, at: now, epoch: checkpoint.NoEpoch, watermark: watermark})
 	return l
 }
 
 // ensureOpen opens the log's files if they are not open yet. If that fails, the log becomes unusable. The caller must
 // hold no lock.
-func (l *Log) wake() {
-	if l.asleep.Load() == nil {
+func (l *Log) ensureOpen() {
+	if l.unopened.Load() == nil {
 		return
 	}
-	l.writing <- struct{}{}
-	defer func() { <-l.writing }()
-	s := l.asleep.Load()
+	l.writeLock <- struct{}{}
+	defer func() { <-l.writeLock }()
+	s := l.unopened.Load()
 	if s == nil || l.usable() != nil {
 		return
 	}
 	s.opts.Config = l.Config()
-	opened, err := s.openAgain()
-	for end := time.Now().Add(wakePatience); vfs.IsOutOfFiles(err) && time.Now().Before(end); opened, err = s.openAgain() {
+	opened, err := s.openNow()
+	for end := time.Now().Add(openTimeout); vfs.IsOutOfFiles(err) && time.Now().Before(end); opened, err = s.openNow() {
 		l.space.refused(l.LogDir(), "opening of "+l.partition.String(), 0, err)
-		time.Sleep(wakePause)
+		time.Sleep(openBackoff)
 	}
 	if err == nil && s.opts.Clean && opened.end != s.opts.RecoveryPoint {
 		l.logger.Warn("the log does not end where it did when it was closed", "partition", l.partition.String(),
@@ -72,23 +72,23 @@ func (l *Log) wake() {
 	if err != nil {
 		l.logger.Error("the log cannot be opened; its partition is offline until the next start", "partition", l.partition.String(), "dir", l.Dir(), "err", err)
 		l.finish(&Error{Code: errcode.KafkaStorageError, Message: "the log of " + l.partition.String() + " in " + l.Dir() + " cannot be opened", Err: err})
-		if l.failed != nil && !ofTheLog(err) {
+		if l.failed != nil && !isLogError(err) {
 			l.failed(l.LogDir(), err)
 		}
 		return
 	}
-	l.awaken(opened, s)
-	l.stir()
+	l.adoptOpened(opened, s)
+	l.queueTick()
 }
 
 // With too many open files, ensureOpen retries for a while, because its callers cannot.
 const (
-	wakePatience = 30 * time.Second
-	wakePause    = 100 * time.Millisecond
+	openTimeout = 30 * time.Second
+	openBackoff = 100 * time.Millisecond
 )
 
 // adoptOpened copies the state of a freshly opened log into l. The caller holds writeLock.
-func (l *Log) awaken(opened *Log, s *sleep) {
+func (l *Log) adoptOpened(opened *Log, s *lazyOpen) {
 	for _, segment := range opened.segments {
 		segment.config = &l.config
 	}
@@ -101,30 +101,30 @@ func (l *Log) awaken(opened *Log, s *sleep) {
 	opened.ended = l.ended // the log dir may have failed meanwhile
 	l.published, l.producers, l.unsyncedSnapshots = opened.published, opened.producers, opened.unsyncedSnapshots
 	l.rollJitter, l.lastFlush, l.unsyncedID = opened.rollJitter, opened.lastFlush, opened.unsyncedID
-	l.owesID.Store(opened.owesID.Load())
+	l.topicIDPending.Store(opened.topicIDPending.Load())
 	if l.epochs.Assign(s.epoch, l.end) || opened.epochsFile.outdated() {
 		l.epochsFile.outdate()
 	}
-	l.epochsFile.evident.Store(opened.epochsFile.evident.Load())
+	l.epochsFile.optional.Store(opened.epochsFile.optional.Load())
 	l.setHighWatermark(s.watermark)
-	l.asleep.Store(nil)
+	l.unopened.Store(nil)
 }
 
 // isLogError reports whether a failure to open a log concerns only that log. Any other error is the disk's, and affects
 // all logs on it.
-func ofTheLog(err error) bool {
+func isLogError(err error) bool {
 	var refused *Error
-	return errors.Is(err, vfs.ErrNotExist) || lacksRoom(err) || errors.Is(err, errBadBatch) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &refused)
+	return errors.Is(err, vfs.ErrNotExist) || isExhausted(err) || errors.Is(err, errBadBatch) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &refused)
 }
 
 // finishUnopened makes an unopened log unusable without touching its files. It returns false if the log is open.
-func (l *Log) dismiss(reason error) bool {
-	if l.asleep.Load() == nil {
+func (l *Log) finishUnopened(reason error) bool {
+	if l.unopened.Load() == nil {
 		return false
 	}
-	l.writing <- struct{}{}
-	defer func() { <-l.writing }()
-	if l.asleep.Load() == nil {
+	l.writeLock <- struct{}{}
+	defer func() { <-l.writeLock }()
+	if l.unopened.Load() == nil {
 		return false
 	}
 	l.finish(reason)
@@ -132,14 +132,14 @@ func (l *Log) dismiss(reason error) bool {
 }
 
 // dirSummary is what a directory listing shows of an unopened log. It does not change until the log is opened.
-type survey struct {
+type dirSummary struct {
 	segments int
 	size     int64
 	second   int64 // where the second segment begins
 	oldest   int64 // largest timestamp of the first segment; noTimestamp if it has none
 }
 
-func (s *sleep) survey() (*survey, error) {
+func (s *lazyOpen) summarize() (*dirSummary, error) {
 	if found := s.found.Load(); found != nil {
 		return found, nil
 	}
@@ -147,7 +147,7 @@ func (s *sleep) survey() (*survey, error) {
 	if err != nil {
 		return nil, err
 	}
-	found := &survey{oldest: noTimestamp}
+	found := &dirSummary{oldest: noTimestamp}
 	for _, info := range infos { // by name, and so by offset
 		base, suffix, ok := parseFileName(info.Name)
 		if !ok || suffix != logSuffix {
@@ -156,7 +156,7 @@ func (s *sleep) survey() (*survey, error) {
 		found.size += info.Size
 		switch found.segments++; found.segments {
 		case 1:
-			times, err := openColumn(&place{fs: s.opts.FS, dir: s.opts.Dir, base: base}, &timeForm)
+			times, err := openColumn(&place{fs: s.opts.FS, dir: s.opts.Dir, base: base}, &timeFormat)
 			if err != nil && !errors.Is(err, errCorruptIndex) {
 				return nil, err
 			}
@@ -172,12 +172,12 @@ func (s *sleep) survey() (*survey, error) {
 }
 
 // mayNeedCleanup reports whether retention or compaction might have work in the log. It does not open the log.
-func (l *Log) stirs(now time.Time) bool {
-	s := l.asleep.Load()
+func (l *Log) mayNeedCleanup(now time.Time) bool {
+	s := l.unopened.Load()
 	if s == nil {
 		return true
 	}
-	f, err := s.survey()
+	f, err := s.summarize()
 	if err != nil {
 		return true // opening the log reports the error
 	}
@@ -195,7 +195,7 @@ func (l *Log) stirs(now time.Time) bool {
 }
 
 // openNow opens the log as startup would have.
-func (s *sleep) openAgain() (*Log, error) {
+func (s *lazyOpen) openNow() (*Log, error) {
 	if _, err := s.opts.FS.Stat(s.opts.Dir); err != nil { // else OpenLog would create an empty log
 		return nil, fmt.Errorf("its folder was there at the start: %w", err)
 	}

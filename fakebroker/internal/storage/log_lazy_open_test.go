@@ -95,12 +95,12 @@ func TestRetentionWakesALogWhenItIsDue(t *testing.T) {
 	m := testManager(t, fs)
 	m.Tick(t0.Add(6 * 24 * time.Hour))
 	for l := range m.Logs() {
-		require.NotNil(t, l.asleep.Load())
+		require.NotNil(t, l.unopened.Load())
 	}
 	m.Tick(t0.Add(8 * 24 * time.Hour))
 	require.Equal(t, []int64{30}, logOf(m, 3).Segments())
 	require.EqualValues(t, 30, logOf(m, 3).LogStartOffset())
-	require.NotNil(t, logOf(m, 0).asleep.Load(), "an empty log has nothing to delete")
+	require.NotNil(t, logOf(m, 0).unopened.Load(), "an empty log has nothing to delete")
 }
 
 func TestCompactionWakesALogWithFinishedSegments(t *testing.T) {
@@ -111,8 +111,8 @@ func TestCompactionWakesALogWithFinishedSegments(t *testing.T) {
 		l.SetConfig(cfg)
 	}
 	m.Tick(t0.Add(time.Minute))
-	require.NotNil(t, logOf(m, 2).asleep.Load(), "one segment")
-	require.Nil(t, logOf(m, 3).asleep.Load())
+	require.NotNil(t, logOf(m, 2).unopened.Load(), "one segment")
+	require.Nil(t, logOf(m, 3).unopened.Load())
 	require.NoError(t, m.Close(1, t0))
 }
 

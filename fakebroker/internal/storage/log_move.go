@@ -40,16 +40,16 @@ type mover struct {
 	stop   context.CancelFunc
 	done   chan struct{} // closed when the move has ended
 
-	pace   *pace              // nil during the final copy, which blocks appends
-	copied map[*segment]int64 // bytes copied of each segment
-	buf    []byte
-	bytes  atomic.Int64 // bytes copied of all segments
-	next   atomic.Int64 // everything below this offset is copied
+	throttle *moveThrottle      // nil during the final copy, which blocks appends
+	copied   map[*segment]int64 // bytes copied of each segment
+	buf      []byte
+	bytes    atomic.Int64 // bytes copied of all segments
+	next     atomic.Int64 // everything below this offset is copied
 }
 
 // run copies until the log has moved. It returns the old directory, which the caller removes.
 func (c *mover) run(open LogOptions, now time.Time) (old string, err error) {
-	c.log.wake()
+	c.log.ensureOpen()
 	c.buf = make([]byte, 1<<20)
 	for {
 		missing, err := c.copyLogs()
@@ -60,8 +60,8 @@ func (c *mover) run(open LogOptions, now time.Time) (old string, err error) {
 			break
 		}
 	}
-	c.pace = nil
-	err = c.log.alone(func() error {
+	c.throttle = nil
+	err = c.log.withAllLocks(func() error {
 		old, err = c.take(open, now)
 		return err
 	})
@@ -112,8 +112,8 @@ func (c *mover) copyLog(s *segment) error {
 		_, err = f.Append(part)
 		have += int64(len(part))
 		c.bytes.Add(int64(len(part)))
-		if c.pace != nil {
-			c.pace.spend(c.ctx, len(part))
+		if c.throttle != nil {
+			c.throttle.spend(c.ctx, len(part))
 		}
 	}
 	if err == nil {
@@ -138,7 +138,7 @@ func (c *mover) take(open LogOptions, now time.Time) (old string, err error) {
 	if c.ctx.Err() != nil {
 		return "", errMoveStopped
 	}
-	if err := l.putInOrder(now); err != nil {
+	if err := l.syncAll(now); err != nil {
 		return "", err
 	}
 	if err := c.copyRest(); err != nil {

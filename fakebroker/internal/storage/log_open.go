@@ -73,8 +73,8 @@ func newLog(opts LogOptions) *Log {
 	l := &Log{
 		fs: opts.FS, partition: opts.Partition, logger: opts.Logger, codecs: opts.codecs,
 		expirationMs: opts.ProducerIDExpirationMs, jitter: opts.Jitter, failed: opts.OnFailure,
-		cleaning: make(chan struct{}, 1), flushing: make(chan struct{}, 1), writing: make(chan struct{}, 1), proving: make(chan struct{}, 1),
-		epochsFile: epochsFile{slot: make(chan struct{}, 1)},
+		cleanLock: make(chan struct{}, 1), flushLock: make(chan struct{}, 1), writeLock: make(chan struct{}, 1), verifyLock: make(chan struct{}, 1),
+		epochsFile: epochsFile{lock: make(chan struct{}, 1)},
 		producers:  newProducerState(opts.Partition),
 	}
 	l.checkpoint, l.syncsID = opts.checkpoint, opts.amongOthers && !opts.Clean && opts.RecoveryPoint == 0
@@ -118,7 +118,7 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	bases, err := l.tidy(infos, now)
+	bases, err := l.removeLeftovers(infos, now)
 	if err != nil {
 		return false, err
 	}
@@ -136,7 +136,7 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 	if len(l.segments) == 0 {
 		// A crash interrupted a full truncation. Sync the removals, so that old files cannot reappear beside new
 		// records.
-		if err := errors.Join(l.forget(), l.fs.SyncDir(l.dir)); err != nil {
+		if err := errors.Join(l.removeStateFiles(), l.fs.SyncDir(l.dir)); err != nil {
 			return false, err
 		}
 		l.lowered.Store(opts.RecoveryPoint > opts.LogStartOffset)
@@ -155,7 +155,7 @@ func (l *Log) begin(start int64, now time.Time) error {
 	l.start, l.end, l.highWatermark, l.recoveryPoint = start, start, start, start
 	l.producers.reset(start)
 	l.producers.lastSnap = start
-	l.epochsFile.evident.Store(true)
+	l.epochsFile.optional.Store(true)
 	return nil
 }
 
@@ -167,7 +167,7 @@ func (l *Log) begin(start int64, now time.Time) error {
 //	.swap     a finished compaction: it replaces its source segments (log_swap.go)
 //	.tmp      an unfinished checkpoint: remove
 //	indexes without a log: remove
-func (l *Log) tidy(infos []vfs.Info, now time.Time) ([]int64, error) {
+func (l *Log) removeLeftovers(infos []vfs.Info, now time.Time) ([]int64, error) {
 	logs := make(map[int64]bool)
 	var swaps, stale []string
 	for _, info := range infos {
@@ -341,7 +341,7 @@ func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 		return refuse(errcode.InconsistentTopicId, "the log of %s in %s belongs to topic id %s, not %s", l.partition, l.dir, l.topicID, want)
 	}
 	l.topicID, l.unsyncedID = want, true
-	l.owesID.Store(true)
+	l.topicIDPending.Store(true)
 	if fresh {
 		return nil
 	}
@@ -353,7 +353,7 @@ func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 
 // writeTopicID writes partition.metadata if that is still pending.
 func (l *Log) writeTopicID() error {
-	if !l.owesID.Load() || !l.owesID.Swap(false) {
+	if !l.topicIDPending.Load() || !l.topicIDPending.Swap(false) {
 		return nil
 	}
 	f, err := l.fs.Open(l.dir+vfs.Separator(l.dir)+checkpoint.PartitionMetadataFile, vfs.Create|vfs.Exclusive)

@@ -40,7 +40,7 @@ func (c Compaction) upTo(end int64) Compaction {
 
 // Compaction returns how far the log is compacted. Both offsets were committed at some time.
 func (l *Log) Compaction() Compaction {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.compaction()
@@ -70,7 +70,7 @@ func (l *Log) neededFrom(purging int64) int64 {
 
 // recordCompaction records how far a pass has compacted, before the result becomes visible. The purge guard is called
 // last. So a follower that arrives in between is either seen by the guard, or sees the new offset.
-func (l *Log) announce(c Compaction) error {
+func (l *Log) recordCompaction(c Compaction) error {
 	err := l.write(func() error {
 		old := l.lockedCompaction()
 		next := Compaction{Purged: max(c.Purged, old.Purged), Reached: max(c.Reached, old.Reached)}

@@ -24,10 +24,10 @@ const readRetries = 3
 // An offset outside [log start, log end] is OffsetOutOfRange. An offset at or after the bound returns no records and no
 // error.
 func (l *Log) Read(from int64, maxBytes int, bound Bound, minOne bool) (FetchData, error) {
-	l.wake()
+	l.ensureOpen()
 	for try := 1; ; try++ {
 		l.mu.Lock()
-		p, readable := l.look(), l.readable(bound)
+		p, readable := l.viewLocked(), l.readable(bound)
 		l.mu.Unlock()
 		d, err := l.read(&p, from, maxBytes, bound, minOne)
 		d.Readable = readable
@@ -76,7 +76,7 @@ func (l *Log) read(p *published, from int64, maxBytes int, bound Bound, minOne b
 		return d, nil
 	}
 	for i := p.find(from); i < len(p.segments); i++ {
-		err := p.segments[i].read(&d, region{from: from, limit: limit, end: p.after(i), size: p.size(i), maxBytes: maxBytes, minOne: minOne})
+		err := p.segments[i].read(&d, region{from: from, limit: limit, end: p.segmentEnd(i), size: p.size(i), maxBytes: maxBytes, minOne: minOne})
 		if err == io.EOF {
 			continue // compaction left nothing at or after from in this segment
 		}
@@ -105,7 +105,7 @@ func (p *published) limit(bound Bound) int64 {
 }
 
 // segmentEnd returns the offset after segment i.
-func (p *published) after(i int) int64 {
+func (p *published) segmentEnd(i int) int64 {
 	if i+1 < len(p.segments) {
 		return p.segments[i+1].base
 	}
@@ -127,7 +127,7 @@ func (p *published) size(i int) int64 {
 func (l *Log) aborted(p *published, i int, from, to int64) ([]AbortedTxn, error) {
 	found := []AbortedTxn{}
 	for ; i < len(p.segments); i++ {
-		x, err := l.provenTxns(p, i)
+		x, err := l.verifiedTxns(p, i)
 		if err != nil {
 			return nil, err
 		}
@@ -206,13 +206,13 @@ func (s *segment) regionEnd(pos int64, first record.BatchHeader, r region) (end,
 		}
 	}
 	next = first.NextOffset()
-	behind := pos + int64(first.Size())
-	if int64(entry.Position) < behind {
+	afterFirst := pos + int64(first.Size())
+	if int64(entry.Position) < afterFirst {
 		entry = OffsetEntry{}
 	}
-	c, fits := s.scanFrom(x, entry, behind, r.size)
+	c, fits := s.scanFrom(x, entry, afterFirst, r.size)
 	if entry == (OffsetEntry{}) {
-		c.pos = behind
+		c.pos = afterFirst
 	} else if fits {
 		next = noOffset
 	}

@@ -125,7 +125,7 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 			return nil, err
 		}
 		if l.config.Load().Preallocate {
-			l.segments[first-1].late.Store(true) // the last run may have died before it synced the file's new length
+			l.segments[first-1].needsSync.Store(true) // the last run may have died before it synced the file's new length
 		}
 	}
 	var x *segmentIndex
@@ -162,12 +162,12 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 		if i+1 < len(l.segments) {
 			next = l.segments[i+1].base
 		}
-		cut, err := l.recoverSegment(l.segments[i], next, x, pos)
+		truncated, err := l.recoverSegment(l.segments[i], next, x, pos)
 		if err != nil {
 			return nil, err
 		}
-		if x, pos = nil, 0; cut > 0 {
-			return snapshots, l.dropFrom(i+1, cut)
+		if x, pos = nil, 0; truncated > 0 {
+			return snapshots, l.dropFrom(i+1, truncated)
 		}
 	}
 	return snapshots, nil
@@ -175,8 +175,8 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 
 // dropFrom deletes segment i and all later ones. truncated is the number of bytes removed from the segment before it,
 // for the warning.
-func (l *Log) dropFrom(i int, cut int64) error {
-	l.logger.Warn("log was cut", "partition", l.partition.String(), "segment", l.segments[i-1].base, "bytes", cut, "later segments", len(l.segments)-i)
+func (l *Log) dropFrom(i int, truncated int64) error {
+	l.logger.Warn("log was cut", "partition", l.partition.String(), "segment", l.segments[i-1].base, "bytes", truncated, "later segments", len(l.segments)-i)
 	if err := l.removeSegments(l.segments[i:]); err != nil {
 		return err
 	}
@@ -230,11 +230,11 @@ func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64)
 	}
 	x.complete()
 	s.idx.Store(x)
-	s.late.Store(true) // the next flush must write the indexes, even if the batches are flushed
+	s.needsSync.Store(true) // the next flush must write the indexes, even if the batches are flushed
 	if r.pos == size {
 		return 0, nil
 	}
-	if err := s.cut(r.pos); err != nil || preallocated {
+	if err := s.truncateFile(r.pos); err != nil || preallocated {
 		return 0, err
 	}
 	return size - r.pos, nil

@@ -14,7 +14,7 @@ import (
 // It deletes nothing at or above the high watermark. If all segments go, it rolls a new one first. Files are renamed at
 // once, and Tick removes them after file.delete.delay.ms.
 func (l *Log) DeleteOldSegments(now time.Time) (int, error) {
-	l.wake()
+	l.ensureOpen()
 	deleted := 0
 	err := l.exclusive(func() error {
 		if err := l.finishSwap(); err != nil {
@@ -34,7 +34,7 @@ func (l *Log) DeleteOldSegments(now time.Time) (int, error) {
 		if err := l.fs.SyncDir(l.dir); err != nil { // deleted records must not reappear after a power cut
 			return l.failWrite("retention", 0, err)
 		}
-		if err := l.removeDoomed(now, false); err != nil { // file.delete.delay.ms may be 0
+		if err := l.removeDeleted(now, false); err != nil { // file.delete.delay.ms may be 0
 			return l.failWrite("retention", 0, err)
 		}
 		return nil
@@ -56,10 +56,10 @@ func (l *Log) deletable(now time.Time) (int, error) {
 	n := 0
 	for i, s := range p.segments {
 		size := s.size.Load()
-		if p.highWatermark < p.after(i) || i == len(p.segments)-1 && size == 0 {
+		if p.highWatermark < p.segmentEnd(i) || i == len(p.segments)-1 && size == 0 {
 			break
 		}
-		below := p.after(i) <= p.start && i < len(p.segments)-1
+		below := p.segmentEnd(i) <= p.start && i < len(p.segments)-1
 		over := surplus >= 0 && surplus-size >= 0
 		old := false
 		if !below && !over && cfg.CleanupDelete && cfg.RetentionMs >= 0 {
@@ -117,8 +117,8 @@ func (l *Log) deleteFirst(n int, now time.Time) error {
 		s.log.release()
 		l.logger.Info("segment deleted", "partition", l.partition.String(), "base", s.base, "bytes", s.size.Load())
 	}
-	l.doomed = append(l.doomed, doomedFiles{due: millis(now) + l.config.Load().FileDeleteDelayMs, names: names})
-	l.dooms.Store(int64(len(l.doomed)))
+	l.pendingDeletes = append(l.pendingDeletes, deletedFiles{due: millis(now) + l.config.Load().FileDeleteDelayMs, names: names})
+	l.pendingDeleteCount.Store(int64(len(l.pendingDeletes)))
 	return nil
 }
 
@@ -137,26 +137,26 @@ func renameOrRemove(fs vfs.FS, name, to string) error {
 
 // removeDeleted removes the files of deleted segments whose delay is over, or all of them. A missing file is no error.
 // The caller holds writeLock.
-func (l *Log) removeDoomed(now time.Time, all bool) error {
-	for len(l.doomed) > 0 && (all || l.doomed[0].due <= millis(now)) {
-		for _, name := range l.doomed[0].names {
+func (l *Log) removeDeleted(now time.Time, all bool) error {
+	for len(l.pendingDeletes) > 0 && (all || l.pendingDeletes[0].due <= millis(now)) {
+		for _, name := range l.pendingDeletes[0].names {
 			if err := l.fs.Remove(name); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 				return err
 			}
 		}
-		l.doomed = l.doomed[1:]
-		l.dooms.Store(int64(len(l.doomed)))
+		l.pendingDeletes = l.pendingDeletes[1:]
+		l.pendingDeleteCount.Store(int64(len(l.pendingDeletes)))
 	}
 	return nil
 }
 
 // needsTick reports whether tick has work other than retention and producer expiry. Most logs are idle most of the
 // time.
-func (l *Log) restless() bool {
-	if l.dooms.Load() > 0 || l.owesID.Load() {
+func (l *Log) needsTick() bool {
+	if l.pendingDeleteCount.Load() > 0 || l.topicIDPending.Load() {
 		return true
 	}
-	if l.asleep.Load() != nil {
+	if l.unopened.Load() != nil {
 		return false
 	}
 	flushes := l.config.Load().FlushMs < math.MaxInt64
@@ -167,11 +167,11 @@ func (l *Log) restless() bool {
 
 // tick does the periodic work of one log: see Manager.Tick.
 func (l *Log) tick(now time.Time, retention, expire, flush bool) error {
-	if l.asleep.Load() != nil && !(retention && l.stirs(now)) {
+	if l.unopened.Load() != nil && !(retention && l.mayNeedCleanup(now)) {
 		return nil
 	}
 	if retention {
-		if err := l.mend(); err != nil {
+		if err := l.repairIndexes(); err != nil {
 			return err
 		}
 		if _, err := l.DeleteOldSegments(now); err != nil {
@@ -187,7 +187,7 @@ func (l *Log) tick(now time.Time, retention, expire, flush bool) error {
 			l.producers.expire(millis(now), l.expirationMs)
 			l.mu.Unlock()
 		}
-		if err := l.removeDoomed(now, false); err != nil {
+		if err := l.removeDeleted(now, false); err != nil {
 			return l.failWrite("delete", 0, err)
 		}
 		return nil
@@ -200,8 +200,8 @@ func (l *Log) tick(now time.Time, retention, expire, flush bool) error {
 
 // flushIfDue flushes finished segments always, and the active one after flush.ms.
 func (l *Log) flushIfDue(now time.Time) error {
-	l.flushing <- struct{}{}
-	defer func() { <-l.flushing }()
+	l.flushLock <- struct{}{}
+	defer func() { <-l.flushLock }()
 	due := millis(now)-l.lastFlush >= l.config.Load().FlushMs
 	if err := l.flush(now, !due); err != nil {
 		return err // also if the disk is full: the next tick retries

@@ -58,17 +58,17 @@ func (l *Log) roll(base int64, now time.Time) error {
 		return err
 	}
 	x.complete()
-	if err := old.giveBack(); err != nil {
+	if err := old.releaseUnused(); err != nil {
 		return err
 	}
 	if err := l.syncBeforeRoll(old); err != nil {
 		return err
 	}
-	l.epochsFile.evident.Store(false)
+	l.epochsFile.optional.Store(false)
 	if err := l.saveEpochs(); err != nil {
 		return err
 	}
-	old.late.Store(true)
+	old.needsSync.Store(true)
 	l.producers.mapEnd = max(l.producers.mapEnd, base)
 	if err := l.postpone("snapshot", l.takeSnapshot()); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (l *Log) drawJitter() {
 
 // Roll begins a new segment unless the active one is empty.
 func (l *Log) Roll(now time.Time) error {
-	l.wake()
+	l.ensureOpen()
 	return l.write(func() error {
 		if l.active().size.Load() == 0 {
 			return nil

@@ -42,7 +42,7 @@ func (l *Log) OffsetForTimestamp(ts int64, bound Bound) (TimestampOffset, error)
 
 // search runs find on a view of the log. Like Read, it retries when a segment is deleted meanwhile.
 func (l *Log) search(find func(p *published) (TimestampOffset, error)) (TimestampOffset, error) {
-	l.wake()
+	l.ensureOpen()
 	for try := 1; ; try++ {
 		p := l.view()
 		if p.ended != nil {
@@ -68,7 +68,7 @@ func (l *Log) searchSegment(s *segment, ts, start int64) (TimestampOffset, error
 	if e, ok, err := x.floorTimestamp(ts); err != nil {
 		return nothingFound, err
 	} else if ok && int64(e.RelativeOffset) > from {
-		if ok, err := s.fits(x, e); err != nil {
+		if ok, err := s.matchesTimeEntry(x, e); err != nil {
 			return nothingFound, err
 		} else if ok {
 			from = int64(e.RelativeOffset)

@@ -21,7 +21,7 @@ import (
 // no recovery.
 func (s *segment) endsAt(recoveryPoint int64) bool {
 	x, err := openSegmentIndex(s.place, s.size.Load())
-	if err != nil || x.offsets.len() > 0 && !s.names(x.offsets.last) ||
+	if err != nil || x.offsets.len() > 0 && !s.matchesOffsetEntry(x.offsets.last) ||
 		x.times.len() > 0 && s.base+int64(x.times.last.RelativeOffset) >= recoveryPoint || // an entry for truncated records
 		x.txns.len() > 0 && x.txns.last.LastOffset >= recoveryPoint {
 		return false
@@ -49,7 +49,7 @@ func (s *segment) completeIndex(end int64) error {
 	if s.endsAt(end) {
 		return nil
 	}
-	if err := s.cutUnwritten(end); err != nil {
+	if err := s.truncateZeros(end); err != nil {
 		return err
 	}
 	x, err := s.rebuildIndex()
@@ -58,7 +58,7 @@ func (s *segment) completeIndex(end int64) error {
 	}
 	if err == nil {
 		s.idx.Store(x)
-		s.late.Store(true)
+		s.needsSync.Store(true)
 	}
 	return err
 }
@@ -79,14 +79,14 @@ func (s *segment) flushedIndex(recoveryPoint int64) (*segmentIndex, int64) {
 	if x.offsets.len() == 0 {
 		return x, 0
 	}
-	if !s.names(x.offsets.last) {
+	if !s.matchesOffsetEntry(x.offsets.last) {
 		return nil, 0
 	}
 	return x, int64(x.offsets.last.Position)
 }
 
 // matchesOffsetEntry reports whether the batch at the entry's position ends with the entry's offset.
-func (s *segment) names(e OffsetEntry) bool {
+func (s *segment) matchesOffsetEntry(e OffsetEntry) bool {
 	c := newCursor(s.log.file, int64(e.Position), s.size.Load())
 	defer c.release()
 	var h record.BatchHeader
@@ -96,16 +96,16 @@ func (s *segment) names(e OffsetEntry) bool {
 // Settle writes almost everything that Close would write, and keeps the log open. The next startup on this directory is
 // then fast, even if the process is killed. Appends continue meanwhile.
 func (l *Log) Settle(now time.Time) error {
-	if l.asleep.Load() != nil {
+	if l.unopened.Load() != nil {
 		return l.usable()
 	}
-	l.flushing <- struct{}{}
-	defer func() { <-l.flushing }()
+	l.flushLock <- struct{}{}
+	defer func() { <-l.flushLock }()
 	err := l.write(func() error {
 		if x := l.active().idx.Load(); x != nil {
 			x.complete()
 		}
-		if err := l.active().giveBack(); err != nil {
+		if err := l.active().releaseUnused(); err != nil {
 			return l.failWrite("flush", 0, err)
 		}
 		return l.replaceSnapshot()

@@ -21,19 +21,19 @@ import (
 // swap.
 
 // swapState is a swap whose files are all renamed to .swap, but do not have their final names yet.
-type exchange struct {
+type swapState struct {
 	old     []*segment
 	by      *segment
 	removed bool // the old segments' files are removed
 }
 
 // errSwapPending means that a full disk has interrupted a swap. finishSwap completes it later.
-var errNameless = errors.New("storage: the compacted segment has no name yet")
+var errSwapPending = errors.New("storage: the compacted segment has no name yet")
 
 // swap replaces the old segments with a compacted one. Its disk I/O blocks flushes, but not appends.
 func (l *Log) swap(old []*segment, s *segment) error {
-	l.flushing <- struct{}{}
-	defer func() { <-l.flushing }()
+	l.flushLock <- struct{}{}
+	defer func() { <-l.flushLock }()
 	p := l.view()
 	if p.ended != nil {
 		return p.ended
@@ -52,27 +52,29 @@ func (l *Log) swap(old []*segment, s *segment) error {
 	if err := l.fs.SyncDir(s.dir); err != nil {
 		return l.fail("compaction", err)
 	}
-	l.nameless = &exchange{old: old, by: s}
-	if err := l.takeNames(l.nameless); err != nil {
-		if !errors.Is(err, errNameless) {
-			l.nameless = nil
+	l.pendingSwap = &swapState{old: old, by: s}
+	if err := l.renameSwapped(l.pendingSwap); err != nil {
+		if !errors.Is(err, errSwapPending) {
+			l.pendingSwap = nil
 		}
 		return err
 	}
-	l.writing <- struct{}{}
-	defer func() { <-l.writing }()
+	l.writeLock <- struct{}{}
+	defer func() { <-l.writeLock }()
 	return l.publishSwap()
 }
 
 // isBeingReplaced reports whether s is a source of a pending swap. Its files may be gone, and its records are durable
 // in the new segment. The caller holds flushLock.
-func (l *Log) leaves(s *segment) bool { return l.nameless != nil && slices.Contains(l.nameless.old, s) }
+func (l *Log) isBeingReplaced(s *segment) bool {
+	return l.pendingSwap != nil && slices.Contains(l.pendingSwap.old, s)
+}
 
 // publishSwap publishes the compacted segment after its files have their final names. The caller holds flushLock and
 // writeLock.
 func (l *Log) publishSwap() error {
-	x := l.nameless
-	l.nameless = nil
+	x := l.pendingSwap
+	l.pendingSwap = nil
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_, err := l.replace(x.old, x.by) // the log may have rolled meanwhile
@@ -82,11 +84,11 @@ func (l *Log) publishSwap() error {
 // finishSwap completes a swap that a full disk has interrupted. Call it before changing or removing the files of
 // finished segments. The caller holds flushLock and writeLock.
 func (l *Log) finishSwap() error {
-	x := l.nameless
+	x := l.pendingSwap
 	if x == nil {
 		return nil
 	}
-	if err := l.takeNames(x); err != nil {
+	if err := l.renameSwapped(x); err != nil {
 		return l.failWrite("compaction", 0, err)
 	}
 	if err := l.publishSwap(); err != nil {
@@ -100,7 +102,7 @@ func (l *Log) finishSwap() error {
 
 // renameSwapped removes the old files and gives the new ones their final names. It can be repeated. On a full disk it
 // returns errSwapPending; any other error takes the log offline.
-func (l *Log) takeNames(x *exchange) error {
+func (l *Log) renameSwapped(x *swapState) error {
 	err := l.removeOld(x)
 	if err == nil {
 		err = x.by.renameFrom(swapSuffix, "")
@@ -112,14 +114,14 @@ func (l *Log) takeNames(x *exchange) error {
 	case err == nil:
 		return nil
 	case vfs.IsFull(err):
-		return errors.Join(errNameless, err)
+		return errors.Join(errSwapPending, err)
 	}
 	return l.fail("compaction", err)
 }
 
 // removeOld removes the files of the old segments. It does so only once, because afterwards the new segment may have
 // their names. The producer snapshot at the first base offset stays, for the new segment.
-func (l *Log) removeOld(x *exchange) error {
+func (l *Log) removeOld(x *swapState) error {
 	if x.removed {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 // the high watermark. A smaller offset changes nothing. The log start may lie inside a batch. The next
 // DeleteOldSegments deletes whole segments below it. See SyncLogStarts.
 func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
-	l.wake()
+	l.ensureOpen()
 	var start int64
 	err := l.write(func() error {
 		l.mu.Lock()
@@ -35,7 +35,7 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 // RaiseLogStart adopts the leader's log start offset on a follower, which may
 // be above the follower's high watermark but not above its log end.
 func (l *Log) RaiseLogStart(offset int64) error {
-	l.wake()
+	l.ensureOpen()
 	return l.write(func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -65,8 +65,8 @@ func (l *Log) raiseStart(offset int64) {
 // On return, the truncation and a lowered recovery point are durable. Otherwise a power cut could mix new records with
 // truncated ones. After an error, call it again before any append.
 func (l *Log) TruncateTo(offset int64, now time.Time) error {
-	l.wake()
-	err := l.alone(func() error {
+	l.ensureOpen()
+	err := l.withAllLocks(func() error {
 		if offset >= l.end {
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -160,8 +160,8 @@ func (l *Log) truncate(offset int64, now time.Time) error {
 
 // TruncateFullyAndStartAt drops everything; the log begins and ends at offset.
 func (l *Log) TruncateFullyAndStartAt(offset int64, now time.Time) error {
-	l.wake()
-	err := l.alone(func() error {
+	l.ensureOpen()
+	err := l.withAllLocks(func() error {
 		if err := l.finishSwap(); err != nil {
 			return err
 		}
@@ -174,7 +174,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64, now time.Time) error {
 }
 
 func (l *Log) restartAt(offset int64, now time.Time) error {
-	if err := l.roomForSegment(offset); err != nil {
+	if err := l.probeFreeSpace(offset); err != nil {
 		return l.failWrite("new start", 0, err)
 	}
 	if err := l.dirtyFrom(0); err != nil {
@@ -186,7 +186,7 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 			return l.fail("truncate", err)
 		}
 	}
-	if err := l.forget(); err != nil {
+	if err := l.removeStateFiles(); err != nil {
 		return l.fail("truncate", err)
 	}
 	s, err := l.createSegment(offset, now)
@@ -203,7 +203,7 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 	l.lowerRecoveryPoint(offset)
 	l.epochs = checkpoint.EpochCache{}
 	l.epochsFile.outdate()
-	l.epochsFile.evident.Store(true)
+	l.epochsFile.optional.Store(true)
 	l.producers.reset(offset)
 	l.producers.lastSnap = offset
 	l.noteUnstable()
@@ -215,7 +215,7 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 
 // probeFreeSpace checks that a file can be created. Once the old segments are gone, a log that cannot create a new one
 // would go offline.
-func (l *Log) roomForSegment(base int64) error {
+func (l *Log) probeFreeSpace(base int64) error {
 	name := segmentFile(l.dir, base, logSuffix) + ".tmp" // after a crash, startup removes it
 	f, err := l.fs.Open(name, vfs.Create)
 	if err != nil {
@@ -226,7 +226,7 @@ func (l *Log) roomForSegment(base int64) error {
 
 // removeStateFiles removes the producer snapshots and the leader epoch checkpoint, so that a new first segment does not
 // inherit them.
-func (l *Log) forget() error {
+func (l *Log) removeStateFiles() error {
 	return errors.Join(l.removeSnapshots(func(int64) bool { return true }), l.removeNames([]string{checkpoint.LeaderEpochFile}))
 }
 

@@ -84,11 +84,11 @@ type ManagerOptions struct {
 //	Tick                        periodic work, on one goroutine
 //	Close                       clean shutdown
 type Manager struct {
-	opts    ManagerOptions
-	codecs  *codecs
-	dirs    []*logDir  // fixed after NewManager
-	quota   *vfs.Quota // nil unless the logs are in memory
-	stirred stirred
+	opts      ManagerOptions
+	codecs    *codecs
+	dirs      []*logDir  // fixed after NewManager
+	quota     *vfs.Quota // nil unless the logs are in memory
+	tickQueue tickQueue
 
 	mu          sync.Mutex // guards the fields below; never held during I/O
 	logs        map[TopicPartition]*Log
@@ -99,10 +99,10 @@ type Manager struct {
 	retirements uint64                           // counts the calls of noteRetired
 	closed      bool
 
-	cleaners cleaners
-	movers   map[TopicPartition]*mover // guarded by mu
-	moves    sync.WaitGroup
-	pace     pace // of all moves
+	cleaners     cleaners
+	movers       map[TopicPartition]*mover // guarded by mu
+	moves        sync.WaitGroup
+	moveThrottle moveThrottle // of all moves
 }
 
 // NewManager locks the log dirs, and opens no log yet. It fails if a log dir is in use or belongs to another cluster or
@@ -115,7 +115,7 @@ func NewManager(opts ManagerOptions, now time.Time) (*Manager, error) {
 		opts: opts, codecs: newCodecs(), quota: vfs.QuotaOf(opts.FS),
 		logs: make(map[TopicPartition]*Log), making: make(map[TopicPartition]chan struct{}), movers: make(map[TopicPartition]*mover),
 	}
-	m.cleaners.busy, m.pace.limit = make(map[*Log]bool), opts.MoveRate
+	m.cleaners.busy, m.moveThrottle.limit = make(map[*Log]bool), opts.MoveRate
 	if err := m.adoptClusterID(); err != nil {
 		return nil, err
 	}
@@ -287,7 +287,7 @@ func (m *Manager) Delete(p TopicPartition, now time.Time) error {
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		d.doomed = append(d.doomed, doomedDir{due: millis(now) + l.Config().FileDeleteDelayMs, path: path})
+		d.pendingDeletes = append(d.pendingDeletes, deletedDir{due: millis(now) + l.Config().FileDeleteDelayMs, path: path})
 	})
 }
 
@@ -340,10 +340,10 @@ func (l *Log) retire(unique wire.UUID, suffix string) (path string, err error) {
 		l.mu.Unlock()
 		return nil
 	}
-	if l.dismiss(errDeleted(l.partition)) {
+	if l.finishUnopened(errDeleted(l.partition)) {
 		return path, rename()
 	}
-	err = l.alone(rename)
+	err = l.withAllLocks(rename)
 	l.releaseFiles()
 	return path, err
 }

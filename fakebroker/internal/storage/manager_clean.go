@@ -62,10 +62,10 @@ func (m *Manager) claimDirtiest(d *logDir, threads int, now time.Time) *Log {
 	most := -1.0
 	for _, l := range m.logsIn(d) {
 		cfg := l.config.Load()
-		if !cfg.CleanupCompact || l.spoilt.Load() || m.isBusy(l) || !l.stirs(now) {
+		if !cfg.CleanupCompact || l.uncleanable.Load() || m.isBusy(l) || !l.mayNeedCleanup(now) {
 			continue
 		}
-		if x, err := l.dirt(now); err == nil && x.due(cfg) && x.ratio() > most {
+		if x, err := l.measureDirty(now); err == nil && x.due(cfg) && x.ratio() > most {
 			dirtiest, most = l, x.ratio()
 		}
 	}

@@ -83,7 +83,7 @@ func TestDirtyLogsAreCompactedByThemselves(t *testing.T) {
 		m = testManager(t, disk)
 		l, _ := m.Log(busy.Partition())
 		l.SetConfig(cfg)
-		d, err := l.dirt(time.Now())
+		d, err := l.measureDirty(time.Now())
 		require.NoError(t, err)
 		require.Zero(t, d.dirty, "the checkpoint says what was compacted")
 		require.NoError(t, m.Close(-1, time.Now()))

@@ -56,7 +56,7 @@ func (m *Manager) closeLogs(d *logDir, now time.Time) error {
 	}
 	logs := m.logsIn(d)
 	all := make([]*closing, len(logs))
-	sideBySide(m.opts.FS, len(logs), func(i int) {
+	forEachParallel(m.opts.FS, len(logs), func(i int) {
 		all[i] = logs[i].beginClose(now)
 		progress()
 	})
@@ -73,7 +73,7 @@ const closers = 8
 
 // forEachParallel calls f for 0 to n-1 and waits for all calls. In memory it calls them in order, so that a seeded run
 // repeats.
-func sideBySide(fs vfs.FS, n int, f func(i int)) {
+func forEachParallel(fs vfs.FS, n int, f func(i int)) {
 	var next atomic.Int64
 	work := func() {
 		for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {

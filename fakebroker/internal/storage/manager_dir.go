@@ -33,13 +33,13 @@ type logDir struct {
 	space         space
 
 	// Guarded by Manager.mu.
-	failed   error
-	count    int                       // logs in it
-	order    []*Log                    // sorted by topic and partition; nil if stale
-	unsynced bool                      // a log was deleted since its last SyncDir
-	retired  map[TopicPartition]uint64 // deleted logs that the checkpoint files may still list, with the value of Manager.retirements
-	doomed   []doomedDir
-	cleaning int // logs that are being compacted
+	failed         error
+	count          int                       // logs in it
+	order          []*Log                    // sorted by topic and partition; nil if stale
+	unsynced       bool                      // a log was deleted since its last SyncDir
+	retired        map[TopicPartition]uint64 // deleted logs that the checkpoint files may still list, with the value of Manager.retirements
+	pendingDeletes []deletedDir
+	cleaning       int // logs that are being compacted
 
 	receiving chan struct{} // a lock, held while a log is moved here
 
@@ -51,7 +51,7 @@ type logDir struct {
 }
 
 // deletedDir is the renamed directory of a deleted log, which waits for file.delete.delay.ms.
-type doomedDir struct {
+type deletedDir struct {
 	due  int64 // ms
 	path string
 }
@@ -67,7 +67,7 @@ func (m *Manager) takeDir(path string, now time.Time) error {
 		receiving: make(chan struct{}, 1), schedule: newSchedule(&m.opts, now)}
 	err := m.openDir(d)
 	if err == nil && d.blank && (first || m.dirs[0].blank) { // a new broker
-		err = m.brand(d, now)
+		err = m.formatDir(d, now)
 	}
 	var wrong misuse
 	if err != nil && (first || vfs.IsOutOfFiles(err) || errors.Is(err, vfs.ErrLocked) || errors.As(err, &wrong)) {
@@ -138,7 +138,7 @@ func (m *Manager) identify(d *logDir) error {
 }
 
 // formatDir gives a log dir a new directory id and writes meta.properties.
-func (m *Manager) brand(d *logDir, now time.Time) error {
+func (m *Manager) formatDir(d *logDir, now time.Time) error {
 	id := m.newDirectoryID()
 	p := checkpoint.MetaProperties{NodeID: m.opts.NodeID, ClusterID: m.opts.ClusterID, DirectoryID: id}
 	err := vfs.WriteFileAtomic(m.opts.FS, vfs.Join(d.path, checkpoint.MetaPropertiesFile), checkpoint.AppendMetaProperties(nil, p, now), true)
@@ -150,7 +150,7 @@ func (m *Manager) brand(d *logDir, now time.Time) error {
 
 // formatBlankDirs formats the log dirs that were added to log.dirs. An empty mount point of a missing disk looks the
 // same. It is recognized because partitions are assigned to a directory id that no log dir has, and it goes offline.
-func (m *Manager) brandBlank(now time.Time) error {
+func (m *Manager) formatBlankDirs(now time.Time) error {
 	var missing []wire.UUID
 	if m.opts.DirsInUse != nil {
 		missing = slices.DeleteFunc(m.opts.DirsInUse(), func(id wire.UUID) bool {
@@ -165,7 +165,7 @@ func (m *Manager) brandBlank(now time.Time) error {
 			m.fail(d.path, fmt.Errorf("it is empty, and partitions are in the log dir with the id %s, which is missing: mount its disk and start again", missing[0]))
 			continue
 		}
-		if err := m.brand(d, now); vfs.IsOutOfFiles(err) {
+		if err := m.formatDir(d, now); vfs.IsOutOfFiles(err) {
 			return fmt.Errorf("log dir %s: %w", d.path, err)
 		} else if err != nil {
 			m.fail(d.path, err)

@@ -15,7 +15,7 @@ import (
 // them. Otherwise each is opened on first use (log_lazy_open.go). Logs whose topic id no longer exists become strays.
 // Tick later removes the directories of deleted logs.
 func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) error {
-	if err := m.brandBlank(now); err != nil {
+	if err := m.formatBlankDirs(now); err != nil {
 		return err
 	}
 	var moves []interrupted
@@ -60,11 +60,11 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 		}
 		dir := vfs.Join(d.path, info.Name)
 		if strings.HasSuffix(info.Name, deleteDirSuffix) {
-			d.doomed = append(d.doomed, doomedDir{due: millis(now), path: dir})
+			d.pendingDeletes = append(d.pendingDeletes, deletedDir{due: millis(now), path: dir})
 			continue
 		}
 		if p, ok := parseFutureName(info.Name); ok {
-			*moves = append(*moves, interrupted{partition: p, to: d, folder: dir})
+			*moves = append(*moves, interrupted{partition: p, to: d, futureDir: dir})
 			continue
 		}
 		p, ok := parseDirName(info.Name)
@@ -88,7 +88,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 		opts.Compacted = cleaned[p] > 0
 		var l *Log
 		if closed && (d.clean || m.opts.Copied) && !id.IsZero() {
-			l = sleepingLog(opts, watermarks[p], cleaned[p], now, m.openNew)
+			l = unopenedLog(opts, watermarks[p], cleaned[p], now, m.openNew)
 		} else if l, err = OpenLog(opts, now); err == nil {
 			l.SetHighWatermark(watermarks[p])
 			l.adoptCleaned(cleaned[p])

@@ -21,8 +21,8 @@ func (m *Manager) Move(p TopicPartition, path string, now time.Time) error {
 		return refuse(errcode.LogDirNotFound, "%s is no log dir of this broker", path)
 	}
 	unique := m.opts.NewUUID()
-	folder := fmt.Sprintf("%s.%x%s", p, unique[:], futureDirSuffix)
-	if len(folder) > maxDirName {
+	futureDir := fmt.Sprintf("%s.%x%s", p, unique[:], futureDirSuffix)
+	if len(futureDir) > maxDirName {
 		return refuse(errcode.InvalidTopicException, "the name of topic %s is too long to move it", p.Topic)
 	}
 	for _, d := range m.Dirs() { // as in Apache Kafka: an offline log dir might hold another copy
@@ -43,7 +43,7 @@ func (m *Manager) Move(p TopicPartition, path string, now time.Time) error {
 	if m.cordoned(to) {
 		return refuse(errcode.InvalidReplicaAssignment, "log dir %s takes no new logs: see cordoned.log.dirs", path)
 	}
-	return m.startMove(&mover{log: l, to: to, pace: &m.pace, dir: vfs.Join(path, folder), unique: unique, done: make(chan struct{}), copied: make(map[*segment]int64)}, now)
+	return m.startMove(&mover{log: l, to: to, throttle: &m.moveThrottle, dir: vfs.Join(path, futureDir), unique: unique, done: make(chan struct{}), copied: make(map[*segment]int64)}, now)
 }
 
 // stopMove cancels the move of a log, unless its destination is unlessTo. It reports whether a move continues.
@@ -92,7 +92,7 @@ func (m *Manager) move(c *mover, now time.Time) {
 	if err == nil {
 		from.count--
 		c.to.count++
-		from.doomed = append(from.doomed, doomedDir{due: millis(now) + c.log.Config().FileDeleteDelayMs, path: old})
+		from.pendingDeletes = append(from.pendingDeletes, deletedDir{due: millis(now) + c.log.Config().FileDeleteDelayMs, path: old})
 		m.reorder()
 	}
 	stopping := m.closed
@@ -145,7 +145,7 @@ func (m *Manager) stopMoves() {
 type interrupted struct {
 	partition TopicPartition
 	to        *logDir
-	folder    string
+	futureDir string
 }
 
 // parseFutureName returns the partition of a -future directory.
@@ -167,7 +167,7 @@ func (m *Manager) resumeMoves(all []interrupted, now time.Time) {
 		}
 	}
 	for _, x := range all {
-		if err := m.opts.FS.RemoveAll(x.folder); err != nil {
+		if err := m.opts.FS.RemoveAll(x.futureDir); err != nil {
 			m.failWrite(x.to, "move of "+x.partition.String(), err)
 			continue
 		}

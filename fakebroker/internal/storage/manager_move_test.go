@@ -21,7 +21,7 @@ func twoDirs(o *ManagerOptions) { o.Dirs = []string{"d1", "d2"} }
 func moved(m *Manager) { m.moves.Wait() }
 
 // logDirs lists the directories of the logs in a log dir.
-func folders(t *testing.T, fs vfs.FS, dir string) (names []string) {
+func logDirs(t *testing.T, fs vfs.FS, dir string) (names []string) {
 	for _, info := range must(fs.List(dir)) {
 		if info.Dir {
 			names = append(names, info.Name)
@@ -32,8 +32,8 @@ func folders(t *testing.T, fs vfs.FS, dir string) (names []string) {
 
 func TestALogMovesWhileItIsWrittenAndRead(t *testing.T) {
 	fileSystems(t, func(t *testing.T, fs vfs.FS) {
-		var told []TopicPartition
-		m := testManager(t, fs, twoDirs, func(o *ManagerOptions) { o.OnMove = func(p TopicPartition) { told = append(told, p) } })
+		var notified []TopicPartition
+		m := testManager(t, fs, twoDirs, func(o *ManagerOptions) { o.OnMove = func(p TopicPartition) { notified = append(notified, p) } })
 		cfg := DefaultLogConfig()
 		cfg.SegmentBytes, cfg.IndexIntervalBytes, cfg.FileDeleteDelayMs = 2000, 100, 0
 		l, err := m.Create(orders, testUUID(50), cfg, t0)
@@ -58,7 +58,7 @@ func TestALogMovesWhileItIsWrittenAndRead(t *testing.T) {
 		require.NoError(t, m.Move(orders, "d2", t0))
 		<-writing
 		moved(m)
-		require.Equal(t, []TopicPartition{orders}, told)
+		require.Equal(t, []TopicPartition{orders}, notified)
 		require.Equal(t, "d2", l.LogDir())
 		write(10)
 		require.NoError(t, l.Flush(t0))
@@ -81,8 +81,8 @@ func TestALogMovesWhileItIsWrittenAndRead(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, at.Offset)
 		m.Tick(t0.Add(time.Hour))
-		require.Empty(t, folders(t, fs, "d1"))
-		require.Equal(t, []string{"orders-0"}, folders(t, fs, "d2"))
+		require.Empty(t, logDirs(t, fs, "d1"))
+		require.Equal(t, []string{"orders-0"}, logDirs(t, fs, "d2"))
 
 		require.NoError(t, m.Close(7, t0))
 		m = testManager(t, fs, twoDirs)
@@ -111,7 +111,7 @@ func TestWhatCannotBeMoved(t *testing.T) {
 	require.NoError(t, m.Move(orders, "d2", t0))
 	moved(m)
 	require.Equal(t, "d1", l.LogDir())
-	require.Empty(t, folders(t, fs, "d2"))
+	require.Empty(t, logDirs(t, fs, "d2"))
 	appendOK(t, l, batchOf("b"))
 	fs.Set(nil)
 
@@ -131,7 +131,7 @@ func TestWhatCannotBeMoved(t *testing.T) {
 	require.NoError(t, m.Move(orders, "d3", t0), "another place")
 	moved(m)
 	require.Equal(t, "d3", l.LogDir())
-	require.Empty(t, folders(t, fs, "d2"))
+	require.Empty(t, logDirs(t, fs, "d2"))
 
 	fs.Set(broken("d2", vfs.OpMkdir))
 	require.Equal(t, errcode.KafkaStorageError, CodeOf(m.Move(orders, "d2", t0)))
@@ -183,7 +183,7 @@ func TestAMoveSurvivesACrashAtEachStep(t *testing.T) {
 			require.Equal(t, []string{"0", "1", "2", "3", "4"}, values(t, readBatches(t, l, 0, 5, BoundLogEnd)), "step %d", at)
 			appendOK(t, l, batchOf("5"))
 			require.NoError(t, m.Close(7, t0))
-			for _, name := range append(folders(t, disk, "d1"), folders(t, disk, "d2")...) {
+			for _, name := range append(logDirs(t, disk, "d1"), logDirs(t, disk, "d2")...) {
 				require.False(t, strings.HasSuffix(name, futureDirSuffix), "step %d: %s", at, name)
 			}
 		}

@@ -24,8 +24,8 @@ func (m *Manager) put(l *Log) {
 	m.logs[l.partition] = l
 	m.added = append(m.added, l.partition)
 	m.reorder()
-	l.stirred = &m.stirred
-	l.stir()
+	l.tickQueue = &m.tickQueue
+	l.queueTick()
 }
 
 // reorder invalidates the sorted lists after a log was added or removed. The caller holds mu.
@@ -78,30 +78,30 @@ func (m *Manager) logsIn(d *logDir) []*Log {
 }
 
 // tickQueue is the set of logs that were written, opened or reconfigured since the last tick.
-type stirred struct {
+type tickQueue struct {
 	mu    sync.Mutex
 	names map[TopicPartition]struct{} // not the logs: a deleted one must not stay in memory
 }
 
 // queueTick makes the next tick visit the log.
-func (l *Log) stir() {
-	if l.stirred == nil || l.isStirred.Load() || l.isStirred.Swap(true) {
+func (l *Log) queueTick() {
+	if l.tickQueue == nil || l.queuedForTick.Load() || l.queuedForTick.Swap(true) {
 		return
 	}
-	l.stirred.mu.Lock()
-	defer l.stirred.mu.Unlock()
-	if l.stirred.names == nil {
-		l.stirred.names = make(map[TopicPartition]struct{})
+	l.tickQueue.mu.Lock()
+	defer l.tickQueue.mu.Unlock()
+	if l.tickQueue.names == nil {
+		l.tickQueue.names = make(map[TopicPartition]struct{})
 	}
-	l.stirred.names[l.partition] = struct{}{}
+	l.tickQueue.names[l.partition] = struct{}{}
 }
 
 // takeTickQueue dequeues the logs of a log dir, sorted by topic and partition.
-func (m *Manager) takeStirred(d *logDir) (logs []*Log) {
-	m.stirred.mu.Lock()
-	names := m.stirred.names
-	m.stirred.names = nil
-	m.stirred.mu.Unlock()
+func (m *Manager) takeTickQueue(d *logDir) (logs []*Log) {
+	m.tickQueue.mu.Lock()
+	names := m.tickQueue.names
+	m.tickQueue.names = nil
+	m.tickQueue.mu.Unlock()
 	if len(names) == 0 {
 		return nil
 	}
@@ -110,10 +110,10 @@ func (m *Manager) takeStirred(d *logDir) (logs []*Log) {
 		if !ok {
 			continue
 		}
-		if l.isStirred.Store(false); len(m.dirs) == 1 || l.LogDir() == d.path {
+		if l.queuedForTick.Store(false); len(m.dirs) == 1 || l.LogDir() == d.path {
 			logs = append(logs, l)
 		} else {
-			l.stir() // for the tick of its own log dir
+			l.queueTick() // for the tick of its own log dir
 		}
 	}
 	return logs

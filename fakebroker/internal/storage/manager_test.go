@@ -188,7 +188,7 @@ func TestDeletedLogIsGoneAtOnceAndItsFilesLater(t *testing.T) {
 
 	again := create(t, m, "orders", 0)
 	require.Zero(t, again.LogEndOffset())
-	folders := func() (n int) {
+	dirs := func() (n int) {
 		for _, info := range must(fs.List("data")) {
 			if strings.HasSuffix(info.Name, deleteDirSuffix) {
 				n++
@@ -197,9 +197,9 @@ func TestDeletedLogIsGoneAtOnceAndItsFilesLater(t *testing.T) {
 		return n
 	}
 	m.Tick(t0.Add(59 * time.Second))
-	require.Equal(t, 1, folders())
+	require.Equal(t, 1, dirs())
 	m.Tick(t0.Add(61 * time.Second))
-	require.Zero(t, folders())
+	require.Zero(t, dirs())
 }
 
 func TestFoldersOfDeletedLogsAreRemovedAfterARestart(t *testing.T) {
@@ -320,10 +320,10 @@ func TestHighWatermarkIsWrittenBeforeTheLogStart(t *testing.T) {
 
 func TestDiskErrorEndsAllLogsOfItsDir(t *testing.T) {
 	fs := vfs.NewFault(vfs.NewMem())
-	var told []string
+	var notified []string
 	m := testManager(t, fs, func(o *ManagerOptions) {
 		o.Dirs = []string{"d1", "d2"}
-		o.OnDirFailure = func(dir string, _ error) { told = append(told, dir) }
+		o.OnDirFailure = func(dir string, _ error) { notified = append(notified, dir) }
 	})
 	var logs []*Log
 	for p := range int32(4) {
@@ -338,7 +338,7 @@ func TestDiskErrorEndsAllLogsOfItsDir(t *testing.T) {
 	})
 	_, err := logs[0].AppendAsLeader(batchOf("a"), 0, FromClient, t0)
 	require.ErrorIs(t, err, errcode.KafkaStorageError)
-	require.Equal(t, []string{bad}, told)
+	require.Equal(t, []string{bad}, notified)
 	for _, l := range logs {
 		_, err := l.AppendAsLeader(batchOf("a"), 0, FromClient, t0)
 		require.Equal(t, l.LogDir() == bad, err != nil)

@@ -24,13 +24,13 @@ const (
 )
 
 // periodicTask is the timer of one kind of periodic work.
-type chore struct {
+type periodicTask struct {
 	every int64 // ms
 	next  int64 // ms
 }
 
 // due reports whether the task is due. If so, it schedules the next run.
-func (c *chore) due(now int64) bool {
+func (c *periodicTask) due(now int64) bool {
 	if now < c.next {
 		return false
 	}
@@ -42,16 +42,16 @@ func (c *chore) due(now int64) bool {
 // lock.
 type schedule struct {
 	busy                                                                                    chan struct{}
-	retention, producers, recovery, starts, watermarks, flush, removal, cleaning, idleFiles chore
+	retention, producers, recovery, starts, watermarks, flush, removal, cleaning, idleFiles periodicTask
 	pressed                                                                                 int64 // see Manager.memoryPressure
 }
 
 func newSchedule(o *ManagerOptions, now time.Time) schedule {
-	plan := func(every, otherwise int64) chore {
+	plan := func(every, otherwise int64) periodicTask {
 		if every <= 0 {
 			every = otherwise
 		}
-		return chore{every: every, next: millis(now) + every}
+		return periodicTask{every: every, next: millis(now) + every}
 	}
 	return schedule{
 		busy:       make(chan struct{}, 1),
@@ -67,13 +67,13 @@ func newSchedule(o *ManagerOptions, now time.Time) schedule {
 	}
 }
 
-func (s *schedule) chores() []*chore {
-	return []*chore{&s.retention, &s.producers, &s.recovery, &s.starts, &s.watermarks, &s.flush, &s.removal, &s.cleaning, &s.idleFiles}
+func (s *schedule) tasks() []*periodicTask {
+	return []*periodicTask{&s.retention, &s.producers, &s.recovery, &s.starts, &s.watermarks, &s.flush, &s.removal, &s.cleaning, &s.idleFiles}
 }
 
 // skipDue reschedules all due tasks without running them, for an offline log dir.
-func (s *schedule) rest(now int64) {
-	for _, c := range s.chores() {
+func (s *schedule) skipDue(now int64) {
+	for _, c := range s.tasks() {
 		c.due(now)
 	}
 }
@@ -94,10 +94,10 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 	defer func() { <-d.schedule.busy }()
 	s, ms := &d.schedule, millis(now)
 	if m.dirFailed(d) != nil {
-		s.rest(ms)
+		s.skipDue(ms)
 		return
 	}
-	scarce := m.pressed(d)
+	scarce := m.memoryPressure(d)
 	retention, expire := s.retention.due(ms) || scarce, s.producers.due(ms)
 	flush, removal := s.flush.due(ms), s.removal.due(ms)
 	if retention || expire || flush || removal {
@@ -105,12 +105,12 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 		if m.opts.TimeOfDay != nil {
 			shown = m.opts.TimeOfDay(now)
 		}
-		logs := m.takeStirred(d)
+		logs := m.takeTickQueue(d)
 		if retention || expire {
 			logs = m.logsIn(d)
 		}
 		for _, l := range logs {
-			if !retention && !expire && !l.restless() {
+			if !retention && !expire && !l.needsTick() {
 				continue
 			}
 			// Errors need no handling. A disk error has already taken the log dir offline, and a log may have been
@@ -122,7 +122,7 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 		}
 	}
 	if removal {
-		m.removeDoomed(d, ms)
+		m.removeDeleted(d, ms)
 	}
 	clean := s.cleaning.due(ms)
 	watermarks := s.watermarks.due(ms)
@@ -142,30 +142,30 @@ func (m *Manager) Deadline(dir int) time.Time {
 	s.busy <- struct{}{}
 	defer func() { <-s.busy }()
 	next := int64(math.MaxInt64)
-	for _, c := range s.chores() {
+	for _, c := range s.tasks() {
 		next = min(next, c.next)
 	}
 	return time.UnixMilli(next)
 }
 
 // removeDeleted removes the directories of deleted logs whose delay is over.
-func (m *Manager) removeDoomed(d *logDir, now int64) {
+func (m *Manager) removeDeleted(d *logDir, now int64) {
 	m.mu.Lock()
-	var due, later []doomedDir
-	for _, x := range d.doomed {
+	var due, later []deletedDir
+	for _, x := range d.pendingDeletes {
 		if x.due <= now {
 			due = append(due, x)
 		} else {
 			later = append(later, x)
 		}
 	}
-	d.doomed = later
+	d.pendingDeletes = later
 	m.mu.Unlock()
 	for _, x := range due {
 		switch err := m.opts.FS.RemoveAll(x.path); {
 		case vfs.IsFull(err):
 			m.mu.Lock()
-			d.doomed = append(d.doomed, x) // some file systems need free space to remove a file
+			d.pendingDeletes = append(d.pendingDeletes, x) // some file systems need free space to remove a file
 			m.mu.Unlock()
 		case err != nil:
 			m.fail(d.path, err)
@@ -193,16 +193,16 @@ func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bo
 	allWritten := m.beginCheckpoints(d)
 	var err error
 	if recovery {
-		err = m.writeCheckpoint(d, checkpoint.RecoveryPointFile, (*Log).recoveryToCheck)
+		err = m.writeCheckpoint(d, checkpoint.RecoveryPointFile, (*Log).recoveryPointEntry)
 	}
 	if starts {
 		err = errors.Join(err, m.writeStarts(d))
 	}
 	if watermarks {
-		err = errors.Join(err, m.writeCheckpoint(d, checkpoint.HighWatermarkFile, (*Log).watermarkToCheck))
+		err = errors.Join(err, m.writeCheckpoint(d, checkpoint.HighWatermarkFile, (*Log).highWatermarkEntry))
 	}
 	if cleaned {
-		err = errors.Join(err, m.writeCheckpoint(d, checkpoint.CleanerFile, (*Log).cleanedToCheck))
+		err = errors.Join(err, m.writeCheckpoint(d, checkpoint.CleanerFile, (*Log).cleanerEntry))
 	}
 	if err != nil {
 		m.failWrite(d, "checkpoint", err)
@@ -218,7 +218,7 @@ func (m *Manager) checkpointDir(dir string) error {
 	d := m.dir(dir)
 	d.schedule.busy <- struct{}{}
 	defer func() { <-d.schedule.busy }()
-	err := m.writeCheckpoint(d, checkpoint.RecoveryPointFile, (*Log).recoveryToCheck)
+	err := m.writeCheckpoint(d, checkpoint.RecoveryPointFile, (*Log).recoveryPointEntry)
 	if err == nil {
 		err = m.writeStarts(d)
 	}
@@ -232,9 +232,9 @@ func (m *Manager) checkpointDir(dir string) error {
 // writeStarts writes the log start offsets if they have changed. It writes the high watermarks first, because Apache
 // Kafka rejects a high watermark below the log start offset.
 func (m *Manager) writeStarts(d *logDir) error {
-	starts := m.checkpointed(d, (*Log).startToCheck)
+	starts := m.checkpointed(d, (*Log).logStartEntry)
 	if d.written[checkpoint.LogStartFile] != string(starts) {
-		if err := m.writeCheckpoint(d, checkpoint.HighWatermarkFile, (*Log).watermarkToCheck); err != nil {
+		if err := m.writeCheckpoint(d, checkpoint.HighWatermarkFile, (*Log).highWatermarkEntry); err != nil {
 			return err
 		}
 	}
@@ -279,9 +279,9 @@ func (m *Manager) writeIfNew(d *logDir, name string, content []byte) error {
 	return nil
 }
 
-func (l *Log) recoveryToCheck() (int64, bool) { return l.RecoveryPoint(), true }
+func (l *Log) recoveryPointEntry() (int64, bool) { return l.RecoveryPoint(), true }
 
-func (l *Log) watermarkToCheck() (int64, bool) {
+func (l *Log) highWatermarkEntry() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.highWatermark, true
@@ -289,7 +289,7 @@ func (l *Log) watermarkToCheck() (int64, bool) {
 
 // logStartEntry returns the log's entry of the log start checkpoint. There is none if the offset equals the first
 // segment's base.
-func (l *Log) startToCheck() (int64, bool) {
+func (l *Log) logStartEntry() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.segments) == 0 { // not opened yet

@@ -60,10 +60,10 @@ func (l *Log) admit(bytes int, origin Origin) error {
 
 // provesFreeSpace reports whether a successful append shows that space is available again. An append that may have used
 // the reserve does not.
-func (l *Log) hasRoom(origin Origin) bool { return l.quota == nil || origin == FromClient }
+func (l *Log) provesFreeSpace(origin Origin) bool { return l.quota == nil || origin == FromClient }
 
 // memoryPressure reports whether memory was scarce at an append since the last call. The caller holds d.schedule.busy.
-func (m *Manager) pressed(d *logDir) bool {
+func (m *Manager) memoryPressure(d *logDir) bool {
 	if m.quota == nil {
 		return false
 	}

@@ -9,7 +9,7 @@ import (
 
 // moveThrottle limits all moves between log dirs together to replica.alter.log.dirs.io.max.bytes.per.second. A new
 // limit applies at once.
-type pace struct {
+type moveThrottle struct {
 	limit func() float64 // bytes a second; nil: none. 0 stops all moves
 
 	mu   sync.Mutex
@@ -21,12 +21,12 @@ type pace struct {
 const paceCheck = 100 * time.Millisecond
 
 // spend waits until n more bytes fit the limit, or the move is stopped.
-func (p *pace) spend(ctx context.Context, n int) {
+func (p *moveThrottle) spend(ctx context.Context, n int) {
 	if p.limit == nil {
 		return
 	}
-	p.settle(float64(n))
-	for wait := p.settle(0); wait > 0 && ctx.Err() == nil; wait = p.settle(0) {
+	p.charge(float64(n))
+	for wait := p.charge(0); wait > 0 && ctx.Err() == nil; wait = p.charge(0) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(min(wait, paceCheck)):
@@ -35,7 +35,7 @@ func (p *pace) spend(ctx context.Context, n int) {
 }
 
 // charge adds copied bytes, and returns how long to sleep, at most paceCheck.
-func (p *pace) settle(bytes float64) time.Duration {
+func (p *moveThrottle) charge(bytes float64) time.Duration {
 	rate, now := p.limit(), time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()

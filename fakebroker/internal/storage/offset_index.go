@@ -30,7 +30,7 @@ func (e OffsetEntry) position() int64 { return int64(e.Position) }
 
 const offsetEntrySize = 8
 
-var offsetForm = form[OffsetEntry]{suffix: indexSuffix, size: offsetEntrySize, put: AppendOffsetIndex, get: offsetEntry}
+var offsetFormat = entryFormat[OffsetEntry]{suffix: indexSuffix, size: offsetEntrySize, put: AppendOffsetIndex, get: offsetEntry}
 
 func offsetEntry(b []byte) OffsetEntry {
 	return OffsetEntry{RelativeOffset: int32(binary.BigEndian.Uint32(b)), Position: int32(binary.BigEndian.Uint32(b[4:]))}

@@ -34,7 +34,7 @@ func (s *segment) reserve(size int64) error {
 }
 
 // releaseUnused truncates the file after the last batch.
-func (s *segment) giveBack() error {
+func (s *segment) releaseUnused() error {
 	if !s.reserved {
 		return s.trim()
 	}
@@ -62,7 +62,7 @@ func (s *segment) unwritten(pos int64) bool {
 
 // truncateFile truncates the file at pos and syncs it at once. Otherwise, after a kill the next process would see
 // nothing to repair, and a later power cut would bring the rest back.
-func (s *segment) cut(pos int64) error {
+func (s *segment) truncateFile(pos int64) error {
 	if err := errors.Join(s.log.file.Truncate(pos), s.log.file.Sync()); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *segment) cut(pos int64) error {
 
 // truncateZeros removes the preallocated zeros of a rolled segment that was flushed up to end. They remain if a power
 // cut came before the file's truncation was durable.
-func (s *segment) cutUnwritten(end int64) error {
+func (s *segment) truncateZeros(end int64) error {
 	c := newCursor(s.log.file, 0, s.size.Load())
 	defer c.release()
 	var h record.BatchHeader
@@ -83,7 +83,7 @@ func (s *segment) cutUnwritten(end int64) error {
 		c.skip(&h)
 	}
 	if errors.Is(err, errBadBatch) && next == end && s.unwritten(c.pos) {
-		return s.cut(c.pos)
+		return s.truncateFile(c.pos)
 	}
 	return nil // reads report any other damage
 }

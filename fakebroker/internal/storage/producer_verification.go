@@ -114,7 +114,7 @@ func (s *producerState) checkFirst(h *record.BatchHeader) error {
 // sequence is the batch's first sequence, or -1 for a coordinator. bumps is true if the producer's epoch changes with
 // each transaction. A stale epoch is InvalidProducerEpoch.
 func (l *Log) StartVerification(id int64, epoch int16, sequence int32, bumps bool, now time.Time) (guard uint64, err error) {
-	l.wake()
+	l.ensureOpen()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ended != nil {

@@ -31,7 +31,7 @@ type segment struct {
 	reserved   bool  // the file is longer than size: preallocate.go
 	next       int64 // offset after the last batch, cached while the log is opened; 0 if unknown
 
-	late atomic.Bool // the indexes changed since the last sync, and no append will cause another flush
+	needsSync atomic.Bool // the indexes changed since the last sync, and no append will cause another flush
 }
 
 // place locates the files of a segment.
@@ -82,7 +82,7 @@ func (s *segment) index() (*segmentIndex, error) {
 		return x, nil
 	}
 	x, err := openSegmentIndex(s.place, s.size.Load())
-	if err == nil && x.offsets.len() > 0 && !s.names(x.offsets.last) {
+	if err == nil && x.offsets.len() > 0 && !s.matchesOffsetEntry(x.offsets.last) {
 		err = errCorruptIndex
 	}
 	if errors.Is(err, errCorruptIndex) {
@@ -99,7 +99,7 @@ func (s *segment) index() (*segmentIndex, error) {
 func (s *segment) holdIndex() error {
 	x, err := s.index()
 	if err == nil {
-		err = x.hold()
+		err = x.loadAll()
 	}
 	if errors.Is(err, errCorruptIndex) {
 		if x, err = s.rebuildIndex(); err == nil {
@@ -113,7 +113,7 @@ func (s *segment) holdIndex() error {
 // segment: see Log.verifiedTxns.
 func (s *segment) rebuildIndex() (*segmentIndex, error) {
 	x := newSegmentIndex(s.place)
-	x.unproven.Store(true)
+	x.unverified.Store(true)
 	x.damaged.Store(true)
 	interval := DefaultLogConfig().IndexIntervalBytes
 	if s.config != nil {
@@ -156,7 +156,7 @@ func (s *segment) append(p []byte, headers []record.BatchHeader, interval int32)
 		return 0, err
 	}
 	if pos == 0 {
-		s.showIndexes()
+		s.createIndexFiles()
 	}
 	for i := range headers {
 		h := &headers[i]
@@ -168,11 +168,11 @@ func (s *segment) append(p []byte, headers []record.BatchHeader, interval int32)
 
 // createIndexFiles creates empty index files for a segment on disk, because Apache Kafka's tools expect them. The first
 // flush writes their entries and reports any error.
-func (s *segment) showIndexes() {
+func (s *segment) createIndexFiles() {
 	if _, inMemory := vfs.AsSlicer(s.log.file); inMemory {
 		return
 	}
-	for _, suffix := range []string{offsetForm.suffix, timeForm.suffix} {
+	for _, suffix := range []string{offsetFormat.suffix, timeFormat.suffix} {
 		if f, err := s.fs.Open(segmentFile(s.dir, s.base, suffix), vfs.Create); err == nil {
 			_ = f.Close()
 		}
@@ -272,11 +272,11 @@ func (s *segment) truncateTo(offset int64, now time.Time) (int64, error) {
 	if pos == 0 {
 		s.created, s.knowsFirst = now.UnixMilli(), false
 	}
-	return size - pos, s.remember(x)
+	return size - pos, s.rescanMaxTimestamp(x)
 }
 
 // rescanMaxTimestamp updates the largest timestamp from the batches after the last index entry.
-func (s *segment) remember(x *segmentIndex) error {
+func (s *segment) rescanMaxTimestamp(x *segmentIndex) error {
 	offsets, _, _ := x.columns()
 	c, _ := s.scanFrom(x, offsets.last, 0, s.size.Load())
 	defer c.release()
@@ -334,14 +334,14 @@ func (s *segment) rollingBase() (int64, bool) {
 
 // sync makes the .log and the indexes durable. An index that was never loaded has not changed.
 func (s *segment) sync() error {
-	late := s.late.Swap(false)
+	late := s.needsSync.Swap(false)
 	x := s.idx.Load()
 	err := s.log.file.Sync()
 	if err == nil && x != nil {
 		err = x.save(true)
 	}
 	if err != nil && late {
-		s.late.Store(true)
+		s.needsSync.Store(true)
 	}
 	return err
 }

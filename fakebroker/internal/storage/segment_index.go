@@ -26,18 +26,18 @@ type segmentIndex struct {
 	maxTimestamp int64
 	maxOffset    int64
 
-	unproven atomic.Bool // txns was read from a file, and is not compared with the log yet
-	fromFile int         // number of entries of txns that came from the file
-	damaged  atomic.Bool // the files do not match the log and must be rewritten
+	unverified atomic.Bool // txns was read from a file, and is not compared with the log yet
+	fromFile   int         // number of entries of txns that came from the file
+	damaged    atomic.Bool // the files do not match the log and must be rewritten
 }
 
 // newSegmentIndex returns an empty index. Saving it overwrites existing files.
 func newSegmentIndex(in place) *segmentIndex {
 	return &segmentIndex{
 		in: in, maxTimestamp: noTimestamp, maxOffset: in.base,
-		offsets: column[OffsetEntry]{form: &offsetForm, filed: -1},
-		times:   column[TimeEntry]{form: &timeForm, filed: -1},
-		txns:    column[TxnEntry]{form: &txnForm, filed: -1},
+		offsets: column[OffsetEntry]{form: &offsetFormat, filed: -1},
+		times:   column[TimeEntry]{form: &timeFormat, filed: -1},
+		txns:    column[TxnEntry]{form: &txnFormat, filed: -1},
 	}
 }
 
@@ -94,7 +94,7 @@ func (x *segmentIndex) columns() (column[OffsetEntry], column[TimeEntry], column
 func (x *segmentIndex) floorOffset(relative int64) (OffsetEntry, error) {
 	offsets, _, _ := x.columns()
 	e, _, err := offsets.floor(&x.in, OffsetEntry.offset, relative)
-	return e, x.without(err)
+	return e, x.tolerateCorrupt(err)
 }
 
 // floorPosition returns the last entry whose position is not above pos; the
@@ -102,7 +102,7 @@ func (x *segmentIndex) floorOffset(relative int64) (OffsetEntry, error) {
 func (x *segmentIndex) floorPosition(pos int64) (OffsetEntry, error) {
 	offsets, _, _ := x.columns()
 	e, _, err := offsets.floor(&x.in, OffsetEntry.position, pos)
-	return e, x.without(err)
+	return e, x.tolerateCorrupt(err)
 }
 
 // floorTimestamp returns the last entry that is not younger than ts; false if
@@ -110,12 +110,12 @@ func (x *segmentIndex) floorPosition(pos int64) (OffsetEntry, error) {
 func (x *segmentIndex) floorTimestamp(ts int64) (TimeEntry, bool, error) {
 	_, times, _ := x.columns()
 	e, ok, err := times.floor(&x.in, TimeEntry.timestamp, ts)
-	return e, ok, x.without(err)
+	return e, ok, x.tolerateCorrupt(err)
 }
 
 // tolerateCorrupt marks the index as damaged if err is an errCorruptIndex, and then returns nil. Lookups scan the log
 // until the files are rewritten.
-func (x *segmentIndex) without(err error) error {
+func (x *segmentIndex) tolerateCorrupt(err error) error {
 	if errors.Is(err, errCorruptIndex) {
 		x.damaged.Store(true)
 		return nil
@@ -142,7 +142,7 @@ func (x *segmentIndex) aborted(dst []AbortedTxn, from, to int64) (_ []AbortedTxn
 
 // verifyTxns replaces the aborted transactions below end with txns, which were found in the log. It reports whether
 // they differed.
-func (x *segmentIndex) prove(txns []TxnEntry, end int64) (changed bool, err error) {
+func (x *segmentIndex) verifyTxns(txns []TxnEntry, end int64) (changed bool, err error) {
 	for {
 		_, _, c := x.columns()
 		have, err := c.all(&x.in)
@@ -159,7 +159,7 @@ func (x *segmentIndex) prove(txns []TxnEntry, end int64) (changed bool, err erro
 			continue // a transaction was aborted meanwhile
 		}
 		defer x.mu.Unlock()
-		defer x.unproven.Store(false)
+		defer x.unverified.Store(false)
 		for known < len(have) && have[known].LastOffset < end { // entries added since startup are correct, but txns covers those below end
 			known++
 		}
@@ -175,13 +175,13 @@ func (x *segmentIndex) prove(txns []TxnEntry, end int64) (changed bool, err erro
 // lacksTxns reports whether the transaction index file is invalid and has not been rebuilt from the log yet.
 func (x *segmentIndex) lacksTxns() bool {
 	_, _, txns := x.columns()
-	return x.unproven.Load() && (txns.filed < 0 || txns.loose)
+	return x.unverified.Load() && (txns.filed < 0 || txns.hasExcess)
 }
 
 // replaceTxns replaces the aborted transactions, and the next save rewrites the file. The caller holds mu, or is the
 // only user of the index.
 func (x *segmentIndex) replaceTxns(txns []TxnEntry) {
-	x.txns = column[TxnEntry]{form: &txnForm, filed: -1, tail: txns}
+	x.txns = column[TxnEntry]{form: &txnFormat, filed: -1, tail: txns}
 	if n := len(txns); n > 0 {
 		x.txns.last = txns[n-1]
 	}
@@ -192,14 +192,14 @@ func (x *segmentIndex) truncate(offset int64) error {
 	relative := offset - x.in.base
 	offsets, times, txns := x.columns()
 	err := errors.Join(
-		offsets.cut(&x.in, OffsetEntry.offset, relative-1),
-		times.cut(&x.in, TimeEntry.offset, relative-1),
-		txns.cut(&x.in, TxnEntry.marker, offset-1))
+		offsets.truncate(&x.in, OffsetEntry.offset, relative-1),
+		times.truncate(&x.in, TimeEntry.offset, relative-1),
+		txns.truncate(&x.in, TxnEntry.marker, offset-1))
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.offsets, x.times, x.txns = offsets, times, txns
 	x.fromFile = min(x.fromFile, txns.len())
-	x.remember()
+	x.resetMaxTimestamp()
 	return err
 }
 
@@ -211,17 +211,17 @@ func (x *segmentIndex) forgetTimes() error {
 	if offsets.len() > 0 {
 		last = offsets.last.offset()
 	}
-	err := times.cut(&x.in, TimeEntry.offset, last)
+	err := times.truncate(&x.in, TimeEntry.offset, last)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.times = times
-	x.remember()
+	x.resetMaxTimestamp()
 	return err
 }
 
 // resetMaxTimestamp takes the largest timestamp from the time index. The caller holds mu, or is the only user of the
 // index.
-func (x *segmentIndex) remember() {
+func (x *segmentIndex) resetMaxTimestamp() {
 	x.maxTimestamp, x.maxOffset = noTimestamp, x.in.base
 	if x.times.len() > 0 {
 		x.maxTimestamp, x.maxOffset = x.times.last.Timestamp, x.in.base+int64(x.times.last.RelativeOffset)
@@ -249,9 +249,9 @@ func (x *segmentIndex) largest() (timestamp, offset int64) {
 }
 
 // loadAll reads the entries that are only in the files into memory.
-func (x *segmentIndex) hold() error {
+func (x *segmentIndex) loadAll() error {
 	offsets, times, txns := x.columns()
-	if err := errors.Join(offsets.hold(&x.in), times.hold(&x.in), txns.hold(&x.in)); err != nil {
+	if err := errors.Join(offsets.loadAll(&x.in), times.loadAll(&x.in), txns.loadAll(&x.in)); err != nil {
 		return err
 	}
 	x.mu.Lock()
@@ -265,37 +265,37 @@ func (x *segmentIndex) hold() error {
 // caller rebuilds all three.
 func openSegmentIndex(in place, logSize int64) (x *segmentIndex, err error) {
 	x = newSegmentIndex(in)
-	if x.offsets, err = openColumn(&in, &offsetForm); err != nil {
+	if x.offsets, err = openColumn(&in, &offsetFormat); err != nil {
 		return nil, err
 	}
 	if last := x.offsets.last; int64(last.Position) >= max(logSize, 1) || last.Position < 0 || last.RelativeOffset < 0 {
 		return nil, fmt.Errorf("%w: last entry (relative offset %d, position %d) in a log of %d bytes", errCorruptIndex, last.RelativeOffset, last.Position, logSize)
 	}
-	if x.times, err = openColumn(&in, &timeForm); err != nil {
+	if x.times, err = openColumn(&in, &timeFormat); err != nil {
 		return nil, err
 	}
 	if logSize > 0 && x.times.last == (TimeEntry{}) || x.times.last.RelativeOffset < 0 {
 		return nil, fmt.Errorf("%w: no timestamps", errCorruptIndex) // or the records have no timestamps
 	}
-	x.remember()
+	x.resetMaxTimestamp()
 	return x, x.openTxns()
 }
 
 // openTxns counts the entries of the transaction index file. They are read on first use: see Log.verifiedTxns.
 func (x *segmentIndex) openTxns() error {
-	txns, err := openColumn(&x.in, &txnForm)
+	txns, err := openColumn(&x.in, &txnFormat)
 	switch {
 	case errors.Is(err, vfs.ErrNotExist):
 		x.txns.filed = 0
 		return nil
 	case errors.Is(err, errCorruptIndex):
-		x.unproven.Store(true) // verification rewrites the file
+		x.unverified.Store(true) // verification rewrites the file
 		return nil
 	case err != nil:
 		return err
 	}
 	x.txns, x.fromFile = txns, txns.len()
-	x.unproven.Store(txns.len() > 0 || txns.loose)
+	x.unverified.Store(txns.len() > 0 || txns.hasExcess)
 	return nil
 }
 
@@ -317,9 +317,9 @@ func loadSegmentIndex(in place, logSize int64) (*segmentIndex, error) {
 	if err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return nil, err
 	}
-	x.unproven.Store(err == nil)
+	x.unverified.Store(err == nil)
 	x.fromFile = x.txns.len()
-	x.remember()
+	x.resetMaxTimestamp()
 	return x, nil
 }
 
@@ -338,19 +338,19 @@ func (x *segmentIndex) saveAs(suffix string, durable bool) error {
 		txns, err = txns.replace(&x.in, durable)
 	} else if err == nil && txns.len() > 0 {
 		txns, err = txns.save(&x.in, suffix, durable)
-	} else if err == nil && (txns.filed != 0 || txns.loose) {
+	} else if err == nil && (txns.filed != 0 || txns.hasExcess) {
 		name := segmentFile(x.in.dir, x.in.base, txnIndexSuffix) + suffix
 		if err = x.in.fs.Remove(name); errors.Is(err, vfs.ErrNotExist) {
 			err = nil
 		}
 		if err == nil {
-			txns.filed, txns.loose = 0, false
+			txns.filed, txns.hasExcess = 0, false
 		}
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.offsets.settle(offsets)
-	x.times.settle(times)
-	x.txns.settle(txns)
-	return x.without(err)
+	x.offsets.markSaved(offsets)
+	x.times.markSaved(times)
+	x.txns.markSaved(txns)
+	return x.tolerateCorrupt(err)
 }

@@ -26,23 +26,23 @@ type space struct {
 	logger *slog.Logger
 	full   atomic.Bool
 
-	mu     sync.Mutex // guards what follows
-	told   bool       // the full disk was logged
-	toldAt time.Time
-	ofDisk bool // the disk is full, as opposed to memory or the limit of open files
+	mu       sync.Mutex // guards what follows
+	logged   bool       // the full disk was logged
+	loggedAt time.Time
+	ofDisk   bool // the disk is full, as opposed to memory or the limit of open files
 }
 
 // fullLogInterval limits the messages about a disk that alternates between full and not full.
-const tellFullEvery = time.Minute
+const fullLogInterval = time.Minute
 
 // refused records a write that failed for lack of space. bytes is 0 where the size does not matter.
 func (s *space) refused(dir, what string, bytes int, err error) {
 	now := time.Now()
 	s.mu.Lock()
 	s.full.Store(true)
-	silent := s.told || !s.toldAt.IsZero() && now.Sub(s.toldAt) < tellFullEvery
+	silent := s.logged || !s.loggedAt.IsZero() && now.Sub(s.loggedAt) < fullLogInterval
 	if !silent {
-		s.told, s.toldAt, s.ofDisk = true, now, vfs.Lack(err) == ""
+		s.logged, s.loggedAt, s.ofDisk = true, now, vfs.Lack(err) == ""
 	}
 	s.mu.Unlock()
 	if !silent {
@@ -61,7 +61,7 @@ func refusal(err error) string {
 }
 
 // isExhausted reports whether err is a lack of space or of file descriptors. Such an error leaves the disk intact.
-func lacksRoom(err error) bool {
+func isExhausted(err error) bool {
 	return vfs.IsFull(err) || vfs.IsOutOfFiles(err)
 }
 
@@ -72,19 +72,19 @@ func (s *space) wrote(dir string) {
 	}
 	s.mu.Lock()
 	s.full.Store(false)
-	told, ofDisk := s.told, s.ofDisk
-	s.told = false
+	logged, ofDisk := s.logged, s.ofDisk
+	s.logged = false
 	s.mu.Unlock()
-	if told && ofDisk {
+	if logged && ofDisk {
 		s.logger.Info("the disk has room again, writes go on", "dir", dir)
-	} else if told {
+	} else if logged {
 		s.logger.Info("there is room again, writes go on", "dir", dir)
 	}
 }
 
 // failWrite classifies a write error. On a full disk only this write fails. Any other error takes the log offline.
 func (l *Log) failWrite(op string, bytes int, err error) error {
-	if !lacksRoom(err) {
+	if !isExhausted(err) {
 		return l.fail(op, err)
 	}
 	l.space.refused(l.LogDir(), op+" of "+l.partition.String(), bytes, err)
@@ -105,7 +105,7 @@ func (l *Log) postpone(op string, err error) error {
 
 // failWrite is Log.failWrite for the files of the log dir itself.
 func (m *Manager) failWrite(d *logDir, op string, err error) {
-	if !lacksRoom(err) {
+	if !isExhausted(err) {
 		m.fail(d.path, err)
 		return
 	}

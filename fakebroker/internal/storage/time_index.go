@@ -27,7 +27,7 @@ func (e TimeEntry) offset() int64    { return int64(e.RelativeOffset) }
 
 const timeEntrySize = 12
 
-var timeForm = form[TimeEntry]{suffix: timeIndexSuffix, size: timeEntrySize, put: AppendTimeIndex, get: timeEntry}
+var timeFormat = entryFormat[TimeEntry]{suffix: timeIndexSuffix, size: timeEntrySize, put: AppendTimeIndex, get: timeEntry}
 
 func timeEntry(b []byte) TimeEntry {
 	return TimeEntry{Timestamp: int64(binary.BigEndian.Uint64(b)), RelativeOffset: int32(binary.BigEndian.Uint32(b[8:]))}

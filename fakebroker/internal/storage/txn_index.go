@@ -33,7 +33,7 @@ const (
 	txnIndexVersion = 0
 )
 
-var txnForm = form[TxnEntry]{suffix: txnIndexSuffix, size: txnEntrySize, put: AppendTxnIndex, get: txnEntry}
+var txnFormat = entryFormat[TxnEntry]{suffix: txnIndexSuffix, size: txnEntrySize, put: AppendTxnIndex, get: txnEntry}
 
 // txnEntry parses one entry. An unknown version gives an entry that matches no transaction.
 func txnEntry(b []byte) TxnEntry {

@@ -68,11 +68,11 @@ func TestOutputEqualsThatOfDumpLogSegments(t *testing.T) {
 }
 
 // dataDir matches the directory of the dumped files.
-var folder = regexp.MustCompile(`/\S*/data/`)
+var dataDir = regexp.MustCompile(`/\S*/data/`)
 
 // usual removes the data directory's path, and what Kafka prints about every file that does not begin at offset 0.
 func usual(dumped []byte) []byte {
-	s := folder.ReplaceAllString(string(dumped), "")
+	s := dataDir.ReplaceAllString(string(dumped), "")
 	lines := strings.SplitAfter(s, "\n")
 	for i, line := range lines {
 		if strings.HasPrefix(line, "  -1 is followed by") {
