@@ -10,21 +10,23 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Submit takes a request to the active controller. done is called once, with the answer or an error. channel.Controller has it.
+// Submit sends a request to the active controller, and calls done once with the response or an error.
+// channel.Controller implements it.
 type Submit func(req message.Request, done func(message.Response, error))
 
-// alterPause is how long to wait before a request is sent again that was refused as a whole.
+// alterBackoff is how long to wait before a failed AlterPartition is sent again.
 const alterPause = 50 * time.Millisecond
 
-// Alterations takes proposed ISRs to the controller: one request at a time, with everything that has come meanwhile, until there is an
-// answer for each. Its method Propose is for Options.Alter. It has no goroutine of its own.
+// Alterations sends proposed ISR changes to the controller, like Kafka's AlterPartitionManager. One request is in
+// flight at a time, and it carries all queued proposals. Each is retried until it gets a result. Use Propose as
+// Options.Alter. Alterations has no goroutine of its own.
 type Alterations struct {
 	machine *machine.Options
 	submit  Submit
 
 	mu      sync.Mutex
-	waiting []proposal // at most two of a partition: one under way, and a newer one
-	sent    int        // so many of them, the oldest, are under way
+	waiting []proposal // at most two per partition: one in flight, and a newer one
+	sent    int        // number of entries at the front of waiting that are in flight
 	paused  *time.Timer
 	closed  bool
 }
@@ -34,12 +36,12 @@ type proposal struct {
 	a *machine.Alteration
 }
 
-// NewAlterations returns Alterations of a broker. Close ends them.
+// NewAlterations returns the Alterations of a broker. Close stops it.
 func NewAlterations(o *machine.Options, submit Submit) *Alterations {
 	return &Alterations{machine: o, submit: submit}
 }
 
-// Propose takes the newest proposal of a partition. An older one that has not been sent yet is forgotten.
+// Propose queues a partition's newest proposal. It replaces an older one that is not sent yet.
 func (l *Alterations) Propose(p *Partition, a *machine.Alteration) {
 	l.mu.Lock()
 	unsent := slices.DeleteFunc(slices.Clone(l.waiting[l.sent:]), func(o proposal) bool { return o.p == p })
@@ -47,7 +49,7 @@ func (l *Alterations) Propose(p *Partition, a *machine.Alteration) {
 	l.next()
 }
 
-// Close ends it. Answers that are under way are ignored.
+// Close stops sending. Responses that arrive later are ignored.
 func (l *Alterations) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,7 +59,7 @@ func (l *Alterations) Close() {
 	}
 }
 
-// next sends what waits, if nothing is under way, and gives mu back.
+// sendAndUnlock sends the queued proposals unless a request is in flight or a backoff is running. It unlocks mu.
 func (l *Alterations) next() {
 	if l.closed || l.sent > 0 || l.paused != nil || len(l.waiting) == 0 {
 		l.mu.Unlock()
@@ -87,7 +89,7 @@ func (l *Alterations) request(list []proposal) *message.AlterPartitionRequest {
 	return req
 }
 
-// answered hands out the answers. What has none is sent again.
+// handleResponse passes each result to its partition, and retries the proposals without one.
 func (l *Alterations) answered(resp message.Response, err error) {
 	answer, ok := resp.(*message.AlterPartitionResponse)
 	refused := err != nil || !ok || errcode.Code(answer.ErrorCode) != errcode.None
@@ -128,7 +130,7 @@ func (l *Alterations) answered(resp message.Response, err error) {
 	}
 }
 
-// again puts proposals back that have no answer, but for those whose partitions have newer ones, and sends them after a pause.
+// retry requeues proposals and sends them after a backoff. It drops those whose partition has a newer proposal.
 func (l *Alterations) again(list []proposal) {
 	newer := l.waiting
 	list = slices.DeleteFunc(slices.Clone(list), func(x proposal) bool {

@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// controller answers AlterPartition when the test says so.
+// controller responds to AlterPartition when the test says so.
 type controller struct {
 	requests []*message.AlterPartitionRequest
 	done     []func(message.Response, error)
@@ -28,7 +28,7 @@ func (c *controller) submit(req message.Request, done func(message.Response, err
 	c.requests, c.done = append(c.requests, req.(*message.AlterPartitionRequest)), append(c.done, done)
 }
 
-// applied answers the last request, but for some partitions.
+// applied responds to the last request with success, and omits the given partitions.
 func (c *controller) applied(but ...int32) {
 	req, resp := c.requests[len(c.requests)-1], message.NewAlterPartitionResponse()
 	for _, t := range req.Topics {

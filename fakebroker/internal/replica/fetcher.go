@@ -8,33 +8,33 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Send carries a request to another broker. done is called once, with the answer or an error, on a goroutine that may wait for a
-// disk.
+// Send sends a request to another broker. It calls done once, with the response or an error, on a goroutine that may
+// block on disk I/O.
 type Send func(to int32, req message.Request, timeout time.Duration, done func(message.Response, error))
 
-// Fetcher copies partitions from one broker: the driver of machine.Fetcher. It has no goroutine of its own. Whoever brings an event
-// (an answer, the timer, new metadata) takes the slot, steps the machine and writes to the logs; the next request leaves when the slot
-// is free again. Its methods may be called from any goroutine.
+// Fetcher replicates partitions from one leader. It is the driver of machine.Fetcher, and is safe for concurrent use.
+// It has no goroutine of its own: the goroutine that delivers a response, a timer or new metadata takes stepLock, steps
+// the machine and writes to the logs. The next request is sent after the lock is released.
 type Fetcher struct {
 	o    *Options
 	send Send
 
-	slot   chan struct{} // held while a step is carried out, also over the disk
+	slot   chan struct{} // held during a step, including its disk I/O
 	m      *machine.Fetcher
 	parts  map[machine.Key]*Partition
 	timer  *time.Timer
 	closed bool
 
-	mu    sync.Mutex               // guards moved; taken also while the slot is held
+	mu    sync.Mutex               // guards moved; may be taken under stepLock
 	moved map[machine.Key]struct{} // logs whose start has moved since the last step
 }
 
-// NewFetcher makes a fetcher for what a broker leads. It does nothing until there are partitions. Close ends it.
+// NewFetcher returns a fetcher for the partitions of one leader. It is idle until Follow adds some. Close stops it.
 func NewFetcher(o *Options, leader int32, send Send) *Fetcher {
 	return &Fetcher{o: o, send: send, slot: make(chan struct{}, 1), m: machine.NewFetcher(&o.Machine, leader), parts: map[machine.Key]*Partition{}}
 }
 
-// Follow begins to copy partitions, or goes on in their new leader epochs. They have become followers before.
+// Follow starts to fetch partitions, or continues in their new leader epochs. Make them followers first.
 func (f *Fetcher) Follow(now time.Time, parts ...*Partition) {
 	f.step(now, func() machine.FetcherEffects {
 		copies := make([]machine.Copy, len(parts))
@@ -47,7 +47,7 @@ func (f *Fetcher) Follow(now time.Time, parts ...*Partition) {
 	})
 }
 
-// Leave stops copying partitions. When it returns, nothing is written to their logs any more.
+// Leave stops fetching partitions. After it returns, the fetcher does not write to their logs.
 func (f *Fetcher) Leave(now time.Time, parts ...*Partition) {
 	f.step(now, func() machine.FetcherEffects {
 		keys := make([]machine.Key, len(parts))
@@ -60,7 +60,7 @@ func (f *Fetcher) Leave(now time.Time, parts ...*Partition) {
 	})
 }
 
-// Close ends the fetcher. When it returns, it writes to no log any more. An answer that is under way is ignored.
+// Close stops the fetcher. After it returns, the fetcher writes to no log, and ignores a response that is in flight.
 func (f *Fetcher) Close() {
 	f.slot <- struct{}{}
 	f.closed = true
@@ -70,7 +70,7 @@ func (f *Fetcher) Close() {
 	<-f.slot
 }
 
-// step has the machine take an event, and carries out what it wants, in the order of FetcherEffects.
+// step passes an event to the machine, and applies the resulting FetcherEffects in order.
 func (f *Fetcher) step(now time.Time, event func() machine.FetcherEffects) {
 	f.slot <- struct{}{}
 	if f.closed {
@@ -106,7 +106,7 @@ func (f *Fetcher) step(now time.Time, event func() machine.FetcherEffects) {
 	}
 }
 
-// noteMoved has the next request say where a log begins. Retention calls it at any time.
+// noteMoved makes the next Fetch report a log's new start offset. Retention may call it at any time.
 func (f *Fetcher) noteMoved(k machine.Key) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

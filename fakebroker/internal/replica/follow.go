@@ -9,11 +9,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// follow carries out what a Fetcher wants to be done to the log, unless the partition does not follow in that epoch any more.
+// follow applies a fetcher's write to the log, unless the partition is no longer a follower in that leader epoch.
 func (p *Partition) follow(now time.Time, w *machine.Write) {
 	p.lock()
 	if p.m.Role() != machine.Follower || p.m.Registration().LeaderEpoch != w.LeaderEpoch {
-		if w.Err = errcode.FencedLeaderEpoch; p.failed { // until the fetcher is told of the change, it tries again only after a pause
+		if w.Err = errcode.FencedLeaderEpoch; p.failed { // the fetcher backs off until it learns of the change
 			w.Err = errcode.KafkaStorageError
 		}
 		p.mu.Unlock()
@@ -37,7 +37,8 @@ func (p *Partition) follow(now time.Time, w *machine.Write) {
 	}
 }
 
-// errMissedMarker comes of a leader that does not have followers start over: Apache Kafka.
+// errMissedMarker occurs when the leader is Apache Kafka, which does not make a follower start over after it has purged
+// a marker.
 var errMissedMarker error = &storage.Error{Code: errcode.InvalidTxnState,
 	Message: "the leader has compacted the marker of an open transaction away, so this replica starts over"}
 
@@ -53,7 +54,7 @@ func (p *Partition) change(now time.Time, w *machine.Write) (err error) {
 		var info storage.AppendInfo
 		info, err = p.Log.AppendFetched(w.Records, w.Watermark, now)
 		p.showLog(w.Records)
-		// Only once in a leader epoch: the leader's own log may be like that.
+		// Start over only once per leader epoch, because the leader's own log may have the same defect.
 		if info.MissedMarker && p.missedMarkerIn.Swap(int64(w.LeaderEpoch)+1) != int64(w.LeaderEpoch)+1 {
 			err = cmp.Or(p.Log.TruncateFullyAndStartAt(0, now), errMissedMarker)
 		}
@@ -67,7 +68,8 @@ func (p *Partition) change(now time.Time, w *machine.Write) (err error) {
 // warnEvery is how often a follower repeats that it cannot append.
 const warnEvery = time.Minute
 
-// refusal reports whether the outcome of a write needs a warning. The log dir reports errors of the disk itself. mu is held.
+// shouldWarn reports whether a failed write needs a warning now. The log dir logs disk errors itself. The caller holds
+// mu.
 func (p *Partition) refusal(now time.Time, w *machine.Write) bool {
 	switch storage.CodeOf(w.Err) {
 	case errcode.None, errcode.KafkaStorageError, errcode.UnknownTopicOrPartition:
@@ -80,8 +82,8 @@ func (p *Partition) refusal(now time.Time, w *machine.Write) bool {
 	return true
 }
 
-// syncLogStarts makes the log starts durable that writes have raised. The next Fetch reports them, and the leader then confirms
-// DeleteRecords. An error has taken the log dir offline.
+// syncLogStarts makes the log start offsets durable that the writes have raised. The next Fetch reports them, and the
+// leader then completes DeleteRecords. An error has already taken the log dir offline.
 func (f *Fetcher) syncLogStarts(writes []machine.Write) {
 	var logs []*storage.Log
 	for i := range writes {

@@ -17,35 +17,36 @@ import (
 type Options struct {
 	Machine machine.Options
 	Logger  *slog.Logger
-	// Changed is called when a leader's log has grown, and when the high watermark of a partition has moved, or its role or log start:
-	// everything that waits for the partition has to look again. No lock is held. It must not block.
+	// Changed is called when a leader's log has grown, or a partition's high watermark, role or log start offset has
+	// changed. Every delayed request on the partition must then recheck. It is called without a lock, and must not
+	// block.
 	Changed func(p *Partition)
-	// Alter sends a proposed ISR to the controller, again and again until there is an answer. That goes to Partition.Altered. It
-	// must not block.
+	// Alter sends a proposed ISR to the controller, and retries until there is a result for Partition.Altered. It must
+	// not block.
 	Alter func(p *Partition, a *machine.Alteration)
-	// Copied is told how many bytes a follower has got from its leader. It must not block. Nil: nobody.
+	// Copied is called with the number of bytes that a follower has fetched. It must not block, and may be nil.
 	Copied func(k machine.Key, bytes int)
-	// Observer is for tests. Nil: nobody.
+	// Observer is for tests, and may be nil.
 	Observer Observer
 }
 
-// Observer sees what happens to the replicas of a broker. Tests hand it on to package invariants.
+// Observer watches the replicas of a broker. Tests pass what it sees to package invariants.
 type Observer interface {
 	// Wrote is called for a new Partition, and after each change of its log. It may read the log. copied is what a follower has appended.
 	Wrote(p *Partition, copied []byte)
-	// Decided is called with the lock of the partition, before anybody hears of the effects.
+	// Decided is called with the partition's lock held, before the effects become visible.
 	Decided(p *Partition, m *machine.Partition, e machine.Effects)
 }
 
-// showLog tells the Observer that the log has changed. No lock is held.
+// observeWrite notifies the Observer that the log has changed. The caller holds no lock.
 func (p *Partition) showLog(copied []byte) {
 	if p.o.Observer != nil {
 		p.o.Observer.Wrote(p, copied)
 	}
 }
 
-// Partition is this broker's replica of a partition: its log and what is decided about it. All methods may be called from any
-// goroutine. Those that only ask never wait, so a purgatory can call them.
+// Partition is this broker's replica of a partition: its log and its replication state. It is safe for concurrent use.
+// Read-only methods never block, so a purgatory can call them.
 type Partition struct {
 	Key    machine.Key
 	Topic  string
@@ -53,17 +54,17 @@ type Partition struct {
 	o      *Options
 	shared atomic.Bool // other brokers have replicas, too
 
-	missedMarkerIn atomic.Int64              // the leader epoch in which it has started over for that reason, plus one
-	watchers       atomic.Pointer[[]Watcher] // replaced under mu, never changed
-	fetcher        atomic.Pointer[Fetcher]   // that copies it; nil for none
+	missedMarkerIn atomic.Int64              // 1 + the last leader epoch in which a missed marker made it start over
+	watchers       atomic.Pointer[[]Watcher] // copied on write, under mu
+	fetcher        atomic.Pointer[Fetcher]   // the fetcher that replicates it, or nil
 
-	mu       sync.Mutex // for work in memory only
+	mu       sync.Mutex // never held during I/O
 	m        *machine.Partition
 	failed   bool          // Offline was called
-	warnedAt time.Time     // that it cannot append
-	writers  int           // to the log, at present
-	changing chan struct{} // closed when a change of the role is over; nil if there is none
-	idle     chan struct{} // closed when the last writer is done, for the change that waits
+	warnedAt time.Time     // time of the last warning about a failed append
+	writers  int           // number of log writes in progress
+	changing chan struct{} // non-nil during a role change, and closed at its end
+	idle     chan struct{} // closed when the last write ends, for a role change that waits
 }
 
 // NewPartition makes a replica that does nothing until Become.
@@ -78,7 +79,7 @@ func NewPartition(o *Options, key machine.Key, topic string, log *storage.Log, m
 // Shared reports whether other brokers have replicas, too.
 func (p *Partition) Shared() bool { return p.shared.Load() }
 
-// lock takes mu when no change of the role is under way.
+// lock takes mu, after any role change in progress has ended.
 func (p *Partition) lock() {
 	for {
 		p.mu.Lock()
@@ -91,7 +92,7 @@ func (p *Partition) lock() {
 	}
 }
 
-// done carries out effects and gives mu back.
+// applyAndUnlock applies effects and unlocks mu.
 func (p *Partition) done(e machine.Effects) {
 	if p.o.Observer != nil {
 		p.o.Observer.Decided(p, p.m, e)
@@ -103,7 +104,7 @@ func (p *Partition) done(e machine.Effects) {
 	p.tell(e)
 }
 
-// tell is the part of the effects that others hear of.
+// notify applies the effects that run without the lock: logging, Options.Changed and Options.Alter.
 func (p *Partition) tell(e machine.Effects) {
 	if e.Notable {
 		p.o.Logger.Log(context.Background(), loggers.Notice, "partition "+e.Note, "topic", p.Topic, "partition", p.Key.Index)
@@ -118,8 +119,8 @@ func (p *Partition) tell(e machine.Effects) {
 	}
 }
 
-// Become takes what a new metadata image says. It waits until nobody writes to the log. After an error of the disk the partition is
-// offline.
+// Become applies the partition's state from a new metadata image. It waits for the log writes in progress. A disk error
+// takes the partition offline.
 func (p *Partition) Become(now time.Time, r machine.Registration) error {
 	p.lock()
 	p.changing = make(chan struct{})
@@ -133,7 +134,7 @@ func (p *Partition) Become(now time.Time, r machine.Registration) error {
 	if len(r.Replicas) > 1 {
 		p.mu.Unlock()
 		p.shared.Store(true)
-		p.Log.LogEndOffset() // opens the log if it is not open: that must not happen under a lock
+		p.Log.LogEndOffset() // opens an unopened log, which must not happen under the lock
 		p.mu.Lock()
 	}
 	e := p.m.Become(now, r)
@@ -150,11 +151,12 @@ func (p *Partition) Become(now time.Time, r machine.Registration) error {
 	close(p.changing)
 	p.changing = nil
 	p.done(e)
-	p.Stir() // also for another ISR
+	p.Stir() // also if only the ISR has changed
 	return err
 }
 
-// Offline ends the replica for good: its disk has failed, or it is not here any more. It waits for nobody, so a writer may call it.
+// Offline takes the replica offline for good, because its disk has failed or it was removed from this broker. It does
+// not wait for writes, so a writer may call it.
 func (p *Partition) Offline() {
 	p.mu.Lock()
 	p.failed = true
@@ -162,15 +164,16 @@ func (p *Partition) Offline() {
 	p.dismissWatchers()
 }
 
-// Appended is what came of an append.
+// Appended is the result of Partition.Append.
 type Appended struct {
 	storage.AppendInfo
-	Epoch     int32 // the leader epoch that it was appended in; -1 if this broker may not write, and write was not called
-	Committed bool  // the high watermark is behind it already
+	Epoch     int32 // leader epoch of the append; -1 if it was rejected before write was called
+	Committed bool  // the high watermark is past the records already
 }
 
-// Append has write append something to the log if this broker leads the partition. write gets the leader epoch, which stays the same
-// until it returns. What is not committed yet is when the high watermark is behind LastOffset; Acknowledged tells.
+// Append calls write to append to the log, if this broker leads the partition. write gets the leader epoch, which
+// cannot change until it returns. The records are committed when the high watermark passes LastOffset; Acknowledged
+// reports that.
 func (p *Partition) Append(now time.Time, acksAll bool, write func(epoch int32) (storage.AppendInfo, error)) (a Appended, err error) {
 	p.lock()
 	if code := p.m.MayWrite(acksAll); code != errcode.None {
@@ -196,7 +199,7 @@ func (p *Partition) Append(now time.Time, acksAll bool, write func(epoch int32) 
 	return a, err
 }
 
-// wrote notes the end of a write. mu is held.
+// endWrite records the end of a log write. The caller holds mu.
 func (p *Partition) wrote() {
 	if p.writers--; p.writers == 0 && p.idle != nil {
 		close(p.idle)
@@ -204,28 +207,28 @@ func (p *Partition) wrote() {
 	}
 }
 
-// Acknowledged tells whether a producer with acks=all can be answered, and how; see machine.Partition.
+// Acknowledged reports whether a produce with acks=all is complete, and its error code; see machine.Partition.
 func (p *Partition) Acknowledged(epoch int32, end int64) (bool, errcode.Code) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.m.Acknowledged(epoch, end)
 }
 
-// MayRead judges a consumer's request, and a follower's that has waited; see machine.Partition.
+// MayRead validates a consumer's fetch, or a follower's delayed fetch; see machine.Partition.
 func (p *Partition) MayRead(epoch int32, leaderOnly bool) errcode.Code {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.m.MayRead(epoch, leaderOnly)
 }
 
-// Settled is false while a new leader cannot tell the latest offset yet; see machine.Partition.
+// Settled is false while a new leader does not know the latest committed offset yet; see machine.Partition.
 func (p *Partition) Settled() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.m.Settled()
 }
 
-// Awaited returns the replicas in sync that have not fetched from this leader yet; see machine.Partition.
+// Awaited returns the in-sync replicas that have not fetched from this leader yet; see machine.Partition.
 func (p *Partition) Awaited() []int32 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -239,46 +242,47 @@ func (p *Partition) LowWatermark() int64 {
 	return p.m.LowWatermark()
 }
 
-// ReadReplica is the replica that a consumer in a rack had better read from, machine.NoBroker for the leader.
+// ReadReplica returns the preferred read replica for a consumer in a rack (KIP-392), or machine.NoBroker for the
+// leader.
 func (p *Partition) ReadReplica(rack string, offset int64) int32 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.m.ReadReplica(rack, offset)
 }
 
-// SetMinInSync takes a new min.insync.replicas.
+// SetMinInSync sets min.insync.replicas.
 func (p *Partition) SetMinInSync(now time.Time, n int) {
 	p.lock()
 	p.done(p.m.SetMinInSync(now, n))
 }
 
-// Fetched takes a follower's fetch, before the log is read for it.
+// Fetched records a follower's fetch. Call it before reading the log for that fetch.
 func (p *Partition) Fetched(now time.Time, q *machine.Fetch) machine.FetchAnswer {
 	p.lock()
 	before := p.m.Position(q.Replica)
 	a, e := p.m.Fetched(now, q)
 	moved := p.m.Position(q.Replica) != before
 	p.done(e)
-	if moved && e.Watermark == 0 { // consumers may be sent to the follower now
+	if moved && e.Watermark == 0 { // the follower may have become a preferred read replica
 		p.Stir()
 	}
 	return a
 }
 
-// Tick has replicas leave the ISR that lag. Call it at least twice in replica.lag.time.max.ms.
+// Tick proposes to remove lagging replicas from the ISR. Call it at least twice per replica.lag.time.max.ms.
 func (p *Partition) Tick(now time.Time) {
 	p.lock()
 	p.done(p.m.Tick(now))
 }
 
-// Altered takes the controller's answer to a proposed ISR.
+// Altered applies the controller's result for a proposed ISR.
 func (p *Partition) Altered(now time.Time, id uint64, a machine.AlterAnswer) {
 	p.lock()
 	p.done(p.m.Altered(now, id, a))
 	p.Stir()
 }
 
-// Registration returns what the controller has decided, as far as this broker knows.
+// Registration returns the partition's latest state from the controller that this broker knows.
 func (p *Partition) Registration() machine.Registration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -52,10 +52,10 @@ func newBroker(t *testing.T, id int32) *broker {
 	return b
 }
 
-// send has the other broker answer, after a millisecond.
+// send makes the other broker respond after a millisecond.
 func (b *broker) send(to int32, req message.Request, _ time.Duration, done func(message.Response, error)) {
 	require.Equal(b.t, b.other.id, to)
-	go func() { // ends with its answer
+	go func() { // ends after the response
 		time.Sleep(time.Millisecond)
 		if b.cut.Load() || b.other.cut.Load() {
 			done(nil, errors.New("no way"))
@@ -69,7 +69,7 @@ func (b *broker) send(to int32, req message.Request, _ time.Duration, done func(
 	}()
 }
 
-// serve answers a Fetch without a session; it waits for records.
+// serve handles a Fetch without a session. It waits for records.
 func (b *broker) serve(req *message.FetchRequest) message.Response {
 	q := &req.Topics[0].Partitions[0]
 	var d message.FetchResponsePartitionData

@@ -9,13 +9,14 @@ import (
 
 // A Watcher is a fetch session that reads a partition only after it has changed. Its methods must not block.
 type Watcher interface {
-	// Stirred is called after each change that a read could show, without a lock. After one with last, no other comes.
+	// Stirred is called after each change that a fetch could see, without a lock. last marks the final call.
 	Stirred(last bool)
-	// LastFetch returns the broker whose session it is, and when its last Fetch arrived; machine.NoBroker for a consumer. It takes no lock.
+	// LastFetch returns the session's follower, or machine.NoBroker for a consumer, and the arrival time of its last
+	// Fetch. It takes no lock.
 	LastFetch() (broker int32, at time.Time)
 }
 
-// Watch has w told of all changes from now on.
+// Watch notifies w of all changes from now on.
 func (p *Partition) Watch(w Watcher) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -39,14 +40,15 @@ func (p *Partition) watching() []Watcher {
 	return nil
 }
 
-// Stir tells the watchers of a change. Options.Changed has to call it; the partition does for changes that nobody else waits for.
+// Stir notifies the watchers of a change. Options.Changed must call it. The partition calls it itself for changes that
+// concern only watchers.
 func (p *Partition) Stir() {
 	for _, w := range p.watching() {
 		w.Stirred(false)
 	}
 }
 
-// dismissWatchers tells them that the replica has ended.
+// dismissWatchers sends the watchers their final notification and removes them.
 func (p *Partition) dismissWatchers() {
 	p.mu.Lock()
 	all := p.watching()
@@ -57,7 +59,7 @@ func (p *Partition) dismissWatchers() {
 	}
 }
 
-// logMoved is called when the log start has moved, or the log was cut or has ended.
+// logMoved is called when the log start offset moves, or the log is truncated or becomes unusable.
 func (p *Partition) logMoved() {
 	p.Stir()
 	if f := p.fetcher.Load(); f != nil {
@@ -65,7 +67,7 @@ func (p *Partition) logMoved() {
 	}
 }
 
-// countFetches tells the machine of the fetches that have left this partition out, before its log grows. mu is held.
+// countFetches records the incremental fetches that omitted this partition. Call it before the log grows, with mu held.
 func (p *Partition) countFetches() {
 	if !p.Shared() {
 		return

@@ -5,8 +5,8 @@ import (
 	"sort"
 )
 
-// chain is a log from offset 0 on. Each batch has the sum of everything up to its end, so two chains that have the same sum at
-// one offset are the same below it.
+// chain is a log as a hash chain, from offset 0 on. Each batch has the hash of the log up to its end. So two chains
+// with the same hash at an offset are equal below it.
 type chain struct{ batches []batch }
 
 type batch struct {
@@ -22,7 +22,7 @@ func (c *chain) end() int64 {
 	return 0
 }
 
-// sumAt is the sum up to an offset; false if no batch ends there.
+// sumAt returns the hash of the log up to offset, or false if no batch ends there.
 func (c *chain) sumAt(offset int64) (uint64, bool) {
 	i := sort.Search(len(c.batches), func(i int) bool { return c.batches[i].end >= offset })
 	if i == len(c.batches) || c.batches[i].end != offset {
@@ -36,8 +36,8 @@ func (c *chain) cut(offset int64) {
 	c.batches = c.batches[:i]
 }
 
-// agrees tells whether two chains are the same up to an offset, as far as both go. Where one ends the other has the end of a
-// batch, or they are different.
+// agrees reports whether two chains are equal up to an offset, or to the end of the shorter one. Both must have a batch
+// boundary at that point.
 func (c *chain) agrees(o *chain, upTo int64) bool {
 	at := min(upTo, c.end(), o.end())
 	if at == 0 {
@@ -48,7 +48,7 @@ func (c *chain) agrees(o *chain, upTo int64) bool {
 	return ok && both && a == b
 }
 
-// learn makes the chain as long as another one up to an offset. It is false if they are not the same below.
+// learn extends the chain with o's batches up to an offset. It returns false if the chains differ below it.
 func (c *chain) learn(o *chain, upTo int64) bool {
 	if !c.agrees(o, upTo) {
 		return false

@@ -11,17 +11,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// A Promise is one line of the package's list, P1 to P10.
+// An Invariant is one of P1 to P10, which the package comment lists.
 type Promise int
 
-// String is the name of the promise.
+// String returns the invariant's name, such as "P3".
 func (p Promise) String() string { return fmt.Sprintf("P%d", int(p)) }
 
-// Ledger is what the observer remembers. It may be used from any goroutine.
+// Checker records what the replicas do, and checks the invariants. It is safe for concurrent use.
 type Ledger struct {
-	// Broken is called with each promise that is broken, and what it was.
+	// Broken is called for each violation, with a description.
 	Broken func(p Promise, text string)
-	// Unsafe: more brokers may lose what was not synced than replication can bear, or elections may be unclean.
+	// Unsafe turns off P2, P3, P6 and P10. Set it if elections may be unclean, or too many brokers may lose unsynced
+	// data.
 	Unsafe bool
 
 	mu    sync.Mutex
@@ -33,7 +34,7 @@ type partition struct {
 	name   string
 	copies []*replica
 	reg    machine.Registration // the controller's newest
-	sums   map[place]uint64     // of a log up to the end of a batch
+	sums   map[place]uint64     // hash of a log up to the end of a batch
 	reigns map[int32]reign      // by leader epoch
 
 	committed    chain // below the high watermark of some leader
@@ -54,14 +55,14 @@ type place struct {
 	epoch  int32
 }
 
-// reign is who leads an epoch, and how far its high watermark is.
+// leadership is the leader of one epoch, and its high watermark.
 type reign struct {
 	broker int32
 	life   int
 	high   int64
 }
 
-// New returns an empty ledger.
+// New returns an empty Checker.
 func New(broken func(Promise, string)) *Ledger {
 	return &Ledger{Broken: broken, seed: maphash.MakeSeed(), parts: map[machine.Key]*partition{}}
 }
@@ -89,7 +90,7 @@ func (p *partition) replica(broker int32) *replica {
 	return p.copies[i]
 }
 
-// Appended takes batches that a broker has appended to its log.
+// Appended records batches that a broker has appended to its log.
 func (l *Ledger) Appended(k machine.Key, broker int32, batches []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -120,21 +121,21 @@ func (l *Ledger) Appended(k machine.Key, broker int32, batches []byte) {
 	}
 }
 
-// End returns where the log of a broker ends, as far as the ledger was told.
+// End returns a broker's log end offset according to the recorded events.
 func (l *Ledger) End(k machine.Key, broker int32) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.partition(k).replica(broker).end()
 }
 
-// Name gives a partition the name that reports have.
+// Name sets a partition's name in reports.
 func (l *Ledger) Name(k machine.Key, name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.partition(k).name = name
 }
 
-// Cut takes a truncation.
+// Truncated records a truncation.
 func (l *Ledger) Cut(k machine.Key, broker int32, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -145,8 +146,8 @@ func (l *Ledger) Cut(k machine.Key, broker int32, offset int64) {
 	l.inSync(p)
 }
 
-// StartedOver takes a log that has no records below an offset any more, and none above. What it had there does not count: it has
-// the leader's past now.
+// StartedOver records that a broker has dropped its log and restarts at offset. From then on, its history below offset
+// counts as the leader's.
 func (l *Ledger) StartedOver(k machine.Key, broker, leader int32, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,7 +159,7 @@ func (l *Ledger) StartedOver(k machine.Key, broker, leader int32, offset int64) 
 	r.cut(offset)
 }
 
-// Synced says that a log is on the disk up to an offset.
+// Synced records that a log is durable up to offset.
 func (l *Ledger) Synced(k machine.Key, broker int32, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,7 +167,7 @@ func (l *Ledger) Synced(k machine.Key, broker int32, offset int64) {
 	r.synced = max(r.synced, offset)
 }
 
-// Restarted says where the log of a broker ends that has started again.
+// Restarted records a broker's log end offset after a restart.
 func (l *Ledger) Restarted(k machine.Key, broker int32, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -181,7 +182,7 @@ func (l *Ledger) Restarted(k machine.Key, broker int32, end int64) {
 	}
 }
 
-// Decided takes a decision of the controller, and the partition epoch that it is based on.
+// Decided records a partition change by the controller. basis is the partition epoch that it was based on.
 func (l *Ledger) Decided(k machine.Key, basis int32, reg machine.Registration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -200,7 +201,8 @@ func (l *Ledger) Decided(k machine.Key, basis int32, reg machine.Registration) {
 	l.inSync(p)
 }
 
-// Registered takes a new registration of a broker, after the controller has taken it out of the ISRs where it may lack records.
+// Registered records a broker's new registration. Call it after the controller has removed the broker from the ISRs
+// where it may lack records.
 func (l *Ledger) Registered(broker int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -211,7 +213,7 @@ func (l *Ledger) Registered(broker int32) {
 	}
 }
 
-// Leads takes a broker that begins to lead; life counts its starts.
+// Leads records that a broker becomes the leader. life is the number of times it has started.
 func (l *Ledger) Leads(k machine.Key, broker int32, life int, epoch int32, high int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -232,7 +234,7 @@ func (l *Ledger) Leads(k machine.Key, broker int32, life int, epoch int32, high 
 	}
 }
 
-// Moved takes a new high watermark of a replica, and the ISR and its minimum as that replica knows them.
+// Moved records a replica's new high watermark, with the ISR and min.insync.replicas that the replica knows.
 func (l *Ledger) Moved(k machine.Key, broker int32, as *machine.Partition, high int64, minISR int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -274,7 +276,7 @@ func (l *Ledger) inSync(p *partition) {
 	}
 }
 
-// Acknowledged takes the answer to a producer that everything below an offset of a broker's log is on all in-sync replicas.
+// Acknowledged records a successful produce with acks=all, whose records end at the offset end.
 func (l *Ledger) Acknowledged(k machine.Key, broker int32, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -284,7 +286,7 @@ func (l *Ledger) Acknowledged(k machine.Key, broker int32, end int64) {
 	}
 }
 
-// Read takes what a consumer got from a broker: everything below an offset.
+// Read records that a consumer has read a broker's log up to the offset end.
 func (l *Ledger) Read(k machine.Key, broker int32, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,16 +1,17 @@
 package machine
 
-// Effects are what a Partition wants to be done, in the order of the fields. The zero value is nothing.
+// Effects are the actions that the driver must apply for a Partition, in the order of the fields. The zero value has
+// none.
 type Effects struct {
-	// EpochBegan: Log.AssignEpochStart with the new leader epoch, before anything is appended or a follower is answered.
+	// EpochBegan requires Log.AssignEpochStart with the new leader epoch, before any append or response to a follower.
 	EpochBegan bool
-	// Watermark is not 0 if the high watermark moves: Log.SetHighWatermark, then everything that waits for an offset of this
-	// partition looks whether it is there: fetches, producers with acks=all, coordinators. LogEnd means all there is.
+	// Watermark is the new high watermark, or 0 if it does not move. The driver calls Log.SetHighWatermark, then wakes
+	// the delayed fetches, produces and coordinators of the partition. LogEnd stands for the log end offset.
 	Watermark int64
-	// Recheck has everything that waits for this partition look again, for another reason than the watermark: a new leader
-	// epoch, a failed disk, a follower that has deleted records.
+	// Recheck wakes the partition's delayed requests for another reason, such as a new leader epoch, a failed disk or a
+	// follower's new log start offset.
 	Recheck bool
-	// Alter goes to the controller as AlterPartition, again and again until there is an answer, which comes back by Altered.
+	// Alter is sent to the controller in an AlterPartition request, and retried until there is a result for Altered.
 	Alter *Alteration
 	// Note is a line for the broker's log.
 	Note string
@@ -18,5 +19,6 @@ type Effects struct {
 	Notable bool
 }
 
-// LogEnd is Effects.Watermark of a leader without followers: the log knows where that is, also if it is not open.
+// LogEnd is the Effects.Watermark of a leader without followers. The log limits it to its end offset, even if it is not
+// open yet.
 const LogEnd int64 = 1<<63 - 1

@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// fetched takes the answer to a Fetch.
+// handleFetch processes a Fetch response.
 func (f *Fetcher) fetched(resp *message.FetchResponse) {
 	switch code := errcode.Code(resp.ErrorCode); {
 	case code == errcode.FetchSessionIdNotFound:
@@ -45,7 +45,7 @@ func (f *Fetcher) fetched(resp *message.FetchResponse) {
 	}
 }
 
-// take takes what the answer says about one partition.
+// handlePartition processes one partition of a Fetch response.
 func (f *Fetcher) take(c *copying, p *message.FetchResponsePartitionData) {
 	switch code := errcode.Code(p.ErrorCode); code {
 	case errcode.None:
@@ -56,7 +56,7 @@ func (f *Fetcher) take(c *copying, p *message.FetchResponsePartitionData) {
 		c.phase = fenced
 		return
 	default:
-		// Mostly the leader or this broker has older metadata than the other.
+		// Usually one of the two brokers has stale metadata.
 		pause := f.o.pause(&c.fails)
 		c.restUntil = f.now.Add(pause)
 		if pause == f.o.FetchBackoff {
@@ -67,15 +67,15 @@ func (f *Fetcher) take(c *copying, p *message.FetchResponsePartitionData) {
 	c.fails = 0
 	w := Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, LogStart: -1, Watermark: -1}
 	if p.DivergingEpoch.Epoch >= 0 {
-		// Nothing else of the answer counts yet: up to its watermark this log may have other records than the leader's.
+		// Ignore the rest of the response: below its high watermark, this log may differ from the leader's.
 		f.session.lost()
 		w.Cut, w.Offset = CutTo, f.agree(c, storage.EpochEnd{Epoch: p.DivergingEpoch.Epoch, EndOffset: p.DivergingEpoch.EndOffset})
 		if w.Offset < c.end && w.Offset <= p.LogStartOffset || c.cutsCompacted(w.Offset) {
-			// The leader has deleted all that would be left, so nobody can tell whether it was the same. Its log may begin inside
-			// a batch, where this one must not end. For the other reasons see compaction.go.
+			// The leader has deleted all records that would remain, so they cannot be compared. Its log may begin
+			// inside a batch, where this one must not end. compaction.go has the other reasons.
 			w.Cut, w.Offset = CutAll, p.LogStartOffset
 		}
-		if w.Offset < c.end { // else only an epoch without records goes
+		if w.Offset < c.end { // else only an epoch without records is dropped
 			f.note("partition %d of %s: truncating from offset %d to %d, to agree with broker %d", c.Index, c.TopicName, c.end, w.Offset, f.leader)
 		}
 		f.write(w)
@@ -84,7 +84,8 @@ func (f *Fetcher) take(c *copying, p *message.FetchResponsePartitionData) {
 	var next int64
 	if w.Records, next = f.whole(c, p.Records); len(w.Records) > 0 {
 		if first, err := record.ParseHeader(w.Records); err == nil && first.BaseOffset < c.end && max(p.LogStartOffset, c.Log.LogStartOffset()) >= c.end {
-			// One of the logs begins inside a batch (DeleteRecords), which is stored whole. This log has nothing that counts.
+			// After DeleteRecords, one of the logs starts inside a batch, which is stored whole. This log has no live
+			// records.
 			w.Cut, w.Offset = CutAll, first.BaseOffset
 		}
 		f.last(c)
@@ -97,15 +98,16 @@ func (f *Fetcher) take(c *copying, p *message.FetchResponsePartitionData) {
 		w.Watermark = p.HighWatermark
 	}
 	if start := c.Log.LogStartOffset(); w.Cut != NoCut || p.LogStartOffset > start {
-		w.LogStart = max(p.LogStartOffset, start) // a cut lowers it, and the leader does not tell the same offset twice
+		w.LogStart = max(p.LogStartOffset, start) // truncation lowers it, and the leader does not send an unchanged offset again
 	}
 	if len(w.Records) > 0 || w.Watermark >= 0 || w.LogStart >= 0 {
 		f.write(w)
 	}
 }
 
-// agree is where a log has to end to agree with the leader's, whose largest epoch up to this log's last one ends at an offset. If
-// this log does not know that epoch it goes back behind the largest one below, and the next answer says more.
+// truncationOffset returns the offset to truncate to, given the leader's diverging epoch and its end offset. If this
+// log does not have that epoch, it truncates to the end of the next lower one, and the next response may truncate
+// further.
 func (f *Fetcher) agree(c *copying, leader storage.EpochEnd) int64 {
 	to := min(leader.EndOffset, c.end)
 	if mine := c.Log.EndOffsetForEpoch(leader.Epoch); mine.Epoch == leader.Epoch {
@@ -116,8 +118,8 @@ func (f *Fetcher) agree(c *copying, leader storage.EpochEnd) int64 {
 	return to
 }
 
-// whole returns the batches that continue a log, without a last one that the size limit has cut, and the offset behind them.
-// Batches of an epoch that this broker has not heard of are left for later: who leads then may be another one.
+// appendable returns the whole batches that continue the log, and the offset after them. It stops at a partial batch.
+// It also stops at a leader epoch that this broker does not know yet, because that epoch may have another leader.
 func (f *Fetcher) whole(c *copying, records []byte) ([]byte, int64) {
 	size, next := 0, c.end
 	for rest := records; len(rest) > 0; {

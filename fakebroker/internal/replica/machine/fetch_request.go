@@ -8,19 +8,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// session is a fetch session (KIP-227), the follower's side: requests name only partitions that have changed, and answers those
-// with news. What the leader forgets costs one full request.
+// session is the follower's side of a fetch session (KIP-227). Requests and responses contain only the partitions that
+// have changed. If the leader evicts the session, that costs one full request.
 type session struct {
 	id     int32
-	epoch  int32 // of the next request; 0 asks for a new session
-	forget []Key // partitions that left
+	epoch  int32 // of the next request; 0 requests a new session
+	forget []Key // partitions to remove from the session
 }
 
-// lost ends the session, and the next request begins a new one. That is also necessary when something that the leader has told
-// was not used: it does not tell the same high watermark twice.
+// reset makes the next request start a new session. That is also needed after part of a response was discarded, because
+// the leader does not send an unchanged high watermark again.
 func (s *session) lost() { s.epoch, s.forget = 0, nil }
 
-// opened takes the answer to a full request.
+// opened records the session id from the response to a full request.
 func (s *session) opened(id int32) {
 	if s.id = id; id != 0 {
 		s.epoch = 1
@@ -34,7 +34,7 @@ func (s *session) next() {
 	s.epoch++
 }
 
-// fetch asks for all partitions that can take something. Without one there is no request. An incremental request looks only at the
+// fetch sends a Fetch for all partitions that are ready, if there are any. An incremental request examines only the
 // pending ones.
 func (f *Fetcher) fetch() {
 	full := f.session.epoch == 0
@@ -55,7 +55,7 @@ func (f *Fetcher) fetch() {
 	}
 	ready, throttled := len(f.byKey)-len(f.pending), false
 	for _, c := range f.pending {
-		// A replica in sync is never throttled: it would leave the ISR.
+		// An in-sync replica is never throttled, or it would drop out of the ISR.
 		slow := c.lagging && f.o.Throttled != nil && f.o.Throttled(c.Key)
 		throttled = throttled || slow
 		if slow || c.phase != fetching || !f.due(c.restUntil) {
@@ -66,7 +66,8 @@ func (f *Fetcher) fetch() {
 		}
 		ready++
 		if !c.member && left[c.Key] {
-			// It left and is back, and the leader does not know that it left. What was told before may not be here.
+			// The partition was removed and added again without the leader noticing. The leader would not resend what
+			// it sent before.
 			f.session.lost()
 			f.fetch()
 			return
@@ -108,7 +109,8 @@ func same(a, b *message.FetchRequestFetchPartition) bool {
 		a.LogStartOffset == b.LogStartOffset && a.PartitionMaxBytes == b.PartitionMaxBytes
 }
 
-// addPartition adds to the last topic, if that is the right one: the order of partitions is that of reading.
+// addPartition appends a partition to the request. It keeps the order, because the leader reads partitions in that
+// order.
 func addPartition(req *message.FetchRequest, topic [16]byte, q message.FetchRequestFetchPartition) {
 	n := len(req.Topics)
 	if n == 0 || req.Topics[n-1].TopicId != topic {

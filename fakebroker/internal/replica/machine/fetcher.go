@@ -15,7 +15,7 @@ type Key struct {
 	Index int32
 }
 
-// Copy is a partition that a Fetcher copies.
+// Copy is a partition that a Fetcher replicates.
 type Copy struct {
 	Key
 	TopicName   string // ListOffsets has no topic ids
@@ -23,18 +23,18 @@ type Copy struct {
 	Log         Log
 }
 
-// copying is a partition and how far it is.
+// fetchState is the state of one partition in a Fetcher.
 //
-//	            records, or a watermark: Write
+//	            records, or a high watermark: Write
 //	        ┌───────────────────────────────────┐
 //	        ▼                                   │
-//	Add ► fetching ──diverging epoch: Write─────┤
-//	        │ ▲                                 │
-//	        │ └── ListOffsets: start over ◄── lost ◄── OFFSET_OUT_OF_RANGE
+//	Add ► fetching ──diverging epoch: Write─────┘
+//	        │ ▲
+//	        │ └── ListOffsets ◄── outOfRange ◄── OFFSET_OUT_OF_RANGE
 //	        │
 //	        └──FENCED_LEADER_EPOCH──► fenced ── Add with a newer epoch ──► fetching
 //
-// After any other error it rests: see Options.pause.
+// After any other error the partition backs off: see Options.backoff.
 type copying struct {
 	Copy
 	phase     phase
@@ -44,11 +44,11 @@ type copying struct {
 
 	end       int64 // of its log
 	lastEpoch int32 // of its last record
-	leaderEnd int64 // lost: the leader's log end; -1 until ListOffsets has said it
+	leaderEnd int64 // when out of range: the leader's log end; -1 until ListOffsets returns it
 
-	member  bool // of the fetch session
+	member  bool // it is in the fetch session
 	asked   message.FetchRequestFetchPartition
-	turn    uint64 // who had records last is last: each gets its share of a small answer
+	turn    uint64 // read order; the last to get records goes last, so small responses are shared fairly
 	pending bool   // in Fetcher.pending
 }
 
@@ -56,37 +56,37 @@ type phase int8
 
 const (
 	fetching phase = iota
-	lost           // the leader's log does not have its offset
-	fenced         // the leader is in a newer epoch: the metadata says soon which
+	lost           // the leader's log does not have the fetch offset
+	fenced         // the leader has a newer epoch, which the metadata will bring
 	removed
 )
 
-// Fetcher copies partitions from one leader, as Apache Kafka's ReplicaFetcherThread does: one request at a time for all of them.
-// It must not be used from two goroutines at a time. Add and Remove may come while the driver writes; the next request leaves after
-// Written.
+// Fetcher fetches partitions from one leader, like Apache Kafka's ReplicaFetcherThread, with one request in flight for
+// all of them. It is not safe for concurrent use. Add and Remove may be called while the driver writes. The next
+// request is sent after Written.
 type Fetcher struct {
 	o      *Options
 	leader int32
 
 	byKey   map[Key]*copying
-	pending []*copying // those that the next request has to look at; the session has all others as they are
+	pending []*copying // partitions that the next request must examine; the session is current for all others
 	turns   uint64
 	session session
 	call    *Call
 	calls   uint64
-	writing bool // the driver has Writes
+	writing bool // the driver is applying Writes
 	rest    time.Time
-	fails   int // calls without an answer, in a row
+	fails   int // consecutive calls without a response
 	now     time.Time
 	wake    time.Time
 	out     FetcherEffects
 }
 
-// FetcherEffects are what a Fetcher wants to be done, in the order of the fields.
+// FetcherEffects are the actions that the driver must apply for a Fetcher, in the order of the fields.
 type FetcherEffects struct {
 	// Writes change logs. Carry out all of them, then call Written.
 	Writes []Write
-	// Call is a request to the leader. Its outcome comes by Answered or Failed.
+	// Call is a request to the leader. Report its outcome with Responded or Failed.
 	Call *Call
 	// Notes are lines for the broker's log.
 	Notes []string
@@ -100,23 +100,23 @@ type Call struct {
 	Timeout time.Duration
 }
 
-// Write changes one log, in the order of the fields. The driver leaves it out if the partition does not follow in LeaderEpoch any
-// more. It looks while the role cannot change.
+// Write changes one log, in the order of the fields. The driver skips it if the partition is no longer a follower in
+// LeaderEpoch. It must check that while the role cannot change.
 type Write struct {
 	Key
 	LeaderEpoch int32
 
 	Cut       Cut
-	Offset    int64  // of the cut
-	Records   []byte // whole batches for Log.AppendAsFollower; they belong to the answer
+	Offset    int64  // of the truncation
+	Records   []byte // whole batches for Log.AppendFetched; they alias the response
 	LogStart  int64  // for Log.RaiseLogStart; -1 for none
 	Watermark int64  // of the leader, for Partition.Replicated; -1 for none
 
-	// Err is what came of it. The driver fills it in.
+	// Err is the result, which the driver fills in.
 	Err error
 }
 
-// Cut says how a log is truncated before anything is appended.
+// Truncation says how a log is truncated before the append.
 type Cut int8
 
 // The ways to truncate a log.
@@ -134,15 +134,15 @@ func NewFetcher(o *Options, leader int32) *Fetcher {
 // Len returns how many partitions there are.
 func (f *Fetcher) Len() int { return len(f.byKey) }
 
-// Deadline is when Woke wants to be called; zero for never.
+// Deadline returns when the driver must call Woke, or zero for never.
 func (f *Fetcher) Deadline() time.Time { return f.wake }
 
 // Woke says that the deadline has passed.
 func (f *Fetcher) Woke(now time.Time) FetcherEffects { return f.finish(now) }
 
-// Add begins to copy partitions, at their logs' ends. For one that is there already it takes the new leader epoch. Until the
-// leader has compared the last record, nothing is appended: that is the only way a log is truncated. A high watermark is not
-// asked.
+// Add starts to fetch partitions from their log end offsets. For a known partition it updates the leader epoch. Nothing
+// is appended until the leader has checked the last fetched epoch. Only that check leads to truncation; the high
+// watermark never does.
 func (f *Fetcher) Add(now time.Time, parts ...Copy) FetcherEffects {
 	for _, p := range parts {
 		c := f.byKey[p.Key]
@@ -155,15 +155,15 @@ func (f *Fetcher) Add(now time.Time, parts ...Copy) FetcherEffects {
 			continue
 		}
 		c.Copy, c.phase, c.restUntil = p, fetching, time.Time{}
-		c.lagging = c.lagging || !c.member // the leader does not tell a member the same high watermark again
+		c.lagging = c.lagging || !c.member // the leader does not resend an unchanged high watermark within a session
 		f.touch(c)
 		c.measure()
 	}
 	return f.finish(now)
 }
 
-// Remove stops copying partitions. When it returns, no Write for them comes any more; one that the driver is carrying out has to
-// end before the partition can begin to lead.
+// Remove stops fetching partitions, and no further Write names them. A Write in progress must end before the partition
+// can become a leader.
 func (f *Fetcher) Remove(now time.Time, keys ...Key) FetcherEffects {
 	for _, k := range keys {
 		if c := f.byKey[k]; c != nil {
@@ -178,28 +178,29 @@ func (f *Fetcher) Remove(now time.Time, keys ...Key) FetcherEffects {
 	return f.finish(now)
 }
 
-// Moved says that a log begins at another offset, and not because of a Write. The next request tells the leader.
+// Moved says that a log's start offset has changed, other than by a Write. The next request reports it to the leader.
 func (f *Fetcher) Moved(k Key) {
 	if c := f.byKey[k]; c != nil {
 		f.touch(c)
 	}
 }
 
-// touch has the next request look at a partition. Whoever changes what a request says of it has to call it.
+// touch makes the next request examine a partition. Call it after every change that a request could show.
 func (f *Fetcher) touch(c *copying) {
 	if !c.pending {
 		c.pending, f.pending = true, append(f.pending, c)
 	}
 }
 
-// last has a partition read after all others.
+// moveToBack makes the leader read a partition after all others.
 func (f *Fetcher) last(c *copying) {
 	f.turns++
 	c.turn = f.turns
 }
 
-// Written takes back the Writes, with their errors. A partition with one tries again after replica.fetch.backoff.ms: a disk that
-// is full may have room then, and a damaged batch may arrive whole. If the disk has failed, the driver removes the partition.
+// Written reports the results of the Writes. A partition whose write failed retries after replica.fetch.backoff.ms: a
+// full disk may have space by then, and a damaged batch may arrive intact. If the disk has failed, the driver removes
+// the partition.
 func (f *Fetcher) Written(now time.Time, writes []Write) FetcherEffects {
 	f.writing = false
 	for i := range writes {
@@ -221,7 +222,7 @@ func (f *Fetcher) Written(now time.Time, writes []Write) FetcherEffects {
 	return f.finish(now)
 }
 
-// Failed says that a call has no answer.
+// Failed reports that a call got no response.
 func (f *Fetcher) Failed(now time.Time, call uint64) FetcherEffects {
 	if f.call != nil && f.call.ID == call {
 		f.call = nil
@@ -235,7 +236,7 @@ func (f *Fetcher) Failed(now time.Time, call uint64) FetcherEffects {
 	return f.finish(now)
 }
 
-// Answered takes the answer to a call. Its bytes are in use until Written.
+// Responded processes the response to a call. Its bytes are in use until Written.
 func (f *Fetcher) Answered(now time.Time, call uint64, resp message.Response) FetcherEffects {
 	if f.call == nil || f.call.ID != call {
 		return f.finish(now)
@@ -252,7 +253,7 @@ func (f *Fetcher) Answered(now time.Time, call uint64, resp message.Response) Fe
 	return f.finish(now)
 }
 
-// finish sends the next request, unless the driver still writes or the leader still has one.
+// finish sends the next request, unless the driver is still writing or a request is in flight.
 func (f *Fetcher) finish(now time.Time) FetcherEffects {
 	f.now, f.wake = now, time.Time{}
 	f.writing = f.writing || len(f.out.Writes) > 0
@@ -264,7 +265,7 @@ func (f *Fetcher) finish(now time.Time) FetcherEffects {
 	return out
 }
 
-// due tells whether t has come, and otherwise asks for a step then.
+// due reports whether t has come. If not, it schedules a wake-up for t.
 func (f *Fetcher) due(t time.Time) bool {
 	if !f.now.Before(t) {
 		return true
@@ -287,5 +288,5 @@ func (f *Fetcher) note(format string, args ...any) {
 	f.out.Notes = append(f.out.Notes, fmt.Sprintf(format, args...))
 }
 
-// measure reads from the log where the next fetch begins.
+// readLogEnd reads the next fetch offset and the last epoch from the log.
 func (c *copying) measure() { c.end, c.lastEpoch = c.Log.LogEndOffset(), c.Log.LatestEpoch() }

@@ -2,9 +2,9 @@ package machine
 
 import "time"
 
-// An incremental Fetch leaves out the partitions that have not changed, and the leader does not look at them either. That is safe for
-// a follower in sync that has the whole log, all of it committed: to take its Fetch again would only note the time. The driver
-// makes up for that before the log grows.
+// An incremental Fetch omits unchanged partitions, and the leader does not examine them either. That is safe for an
+// in-sync follower that has the whole log, all of it committed: processing its Fetch would only update a time. The
+// driver catches up on that before the log grows.
 
 // Position is what a leader knows of a follower's log. The zero value is nothing: it has not fetched in this leader epoch.
 type Position struct {
@@ -22,8 +22,8 @@ func (p *Partition) Position(broker int32) Position {
 	return Position{Start: f.start, End: f.end, Fetched: true, InSync: f.inSync}
 }
 
-// FetchedAgain takes a Fetch that left the partition out, so it asked for the same offset as the last one. If that is the log end,
-// the follower had caught up when the Fetch arrived.
+// FetchedAgain records a Fetch that omitted the partition, and so had the same offset as the previous one. If that is
+// the log end, the follower was caught up when the Fetch arrived.
 func (p *Partition) FetchedAgain(at time.Time, broker int32) {
 	if f := p.follower(broker); f != nil && f.fetched && at.After(f.fetchedAt) && f.end == p.log.LogEndOffset() {
 		f.fetchedAt, f.caughtUpAt = at, later(f.caughtUpAt, at)

@@ -8,16 +8,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Alteration is a change of the ISR that a leader asks the controller for. There is one at a time.
+// Alteration is an ISR change that a leader proposes to the controller. At most one is pending.
 //
 //	none ──Fetched, Tick──► sent ──applied, INELIGIBLE_REPLICA, Become──► none
 //	                         │ ▲
-//	                         └─┴── any other answer: it may have been applied or not, so both are reckoned with
+//	                         └─┴── any other result: the change may or may not have been applied
 //
-// Until it is known which ISR holds, the high watermark waits for every replica that may be in it: the maximal ISR. A replica
-// that joins counts at once, one that leaves counts until the end.
+// While a change is pending, the high watermark waits for every replica that may be in the ISR: Kafka's maximal ISR. A
+// joining replica counts at once, and a leaving one counts until the change is confirmed.
 type Alteration struct {
-	ID             uint64 // comes back with the answer
+	ID             uint64 // is passed back to Altered
 	LeaderEpoch    int32
 	PartitionEpoch int32 // on which it is based
 	ISR            []Member
@@ -27,14 +27,14 @@ type Alteration struct {
 // Member is one replica of a proposed ISR.
 type Member struct {
 	ID          int32
-	BrokerEpoch int64 // that the leader has seen it in; AnyEpoch if it has not fetched yet
+	BrokerEpoch int64 // from its last fetch; AnyEpoch if it has not fetched yet
 }
 
 func (a *Alteration) has(id int32) bool {
 	return slices.ContainsFunc(a.ISR, func(m Member) bool { return m.ID == id })
 }
 
-// AlterAnswer is the controller's answer for one partition, or for a whole request.
+// AlterResult is the controller's result for one partition, or for a whole AlterPartition request.
 type AlterAnswer struct {
 	Code           errcode.Code
 	LeaderEpoch    int32
@@ -42,15 +42,15 @@ type AlterAnswer struct {
 	ISR            []int32
 }
 
-// eligible tells whether a replica may be in the ISR at all (KIP-841, KIP-903).
+// eligible reports whether a replica may be in the ISR at all (KIP-841, KIP-903).
 func (p *Partition) eligible(f *follower) bool {
 	b := p.o.Broker(f.id)
 	return b.Known && !b.Fenced && !b.Stopping && f.fetched &&
 		(f.brokerEpoch == AnyEpoch || f.brokerEpoch == b.Epoch)
 }
 
-// expand proposes a follower for the ISR. It needs everything that is committed: what is below the high watermark, and, because a
-// new leader's own may still be behind, all that the leader had when its epoch began.
+// expand proposes to add a follower to the ISR if it has every committed record. A new leader's high watermark may
+// still be too low, so the follower must also have everything from before the leader's epoch.
 func (p *Partition) expand(f *follower, e *Effects) {
 	switch {
 	case p.sent != nil || f.inSync || !p.eligible(f):
@@ -64,8 +64,8 @@ func (p *Partition) expand(f *follower, e *Effects) {
 	p.propose(append(slices.Clone(p.reg.ISR), f.id), f.id, e)
 }
 
-// Tick proposes to take replicas out of the ISR that have not caught up for replica.lag.time.max.ms. Call it at least twice in
-// that time.
+// Tick proposes to remove the replicas from the ISR that have not caught up for replica.lag.time.max.ms. Call it at
+// least twice in that time.
 func (p *Partition) Tick(now time.Time) (e Effects) {
 	if p.role != Leader || p.sent != nil || len(p.followers) == 0 {
 		return e
@@ -101,7 +101,7 @@ func (p *Partition) propose(isr []int32, joins int32, e *Effects) {
 	p.sent, e.Alter = a, a
 }
 
-// Altered takes the controller's answer to a proposal. An answer to another one than the last is ignored.
+// Altered applies the controller's result for a proposal. It ignores results for any but the latest proposal.
 func (p *Partition) Altered(now time.Time, id uint64, a AlterAnswer) (e Effects) {
 	if p.role != Leader || p.sent == nil || p.sent.ID != id {
 		return e
@@ -109,7 +109,7 @@ func (p *Partition) Altered(now time.Time, id uint64, a AlterAnswer) (e Effects)
 	switch a.Code {
 	case errcode.None:
 		if a.LeaderEpoch != p.reg.LeaderEpoch || a.PartitionEpoch < p.reg.PartitionEpoch {
-			return e // the metadata says soon what holds
+			return e // stale; the metadata will bring the current state
 		}
 		p.sent, p.reg.ISR, p.reg.PartitionEpoch = nil, a.ISR, a.PartitionEpoch
 		for i := range p.followers {
@@ -123,15 +123,15 @@ func (p *Partition) Altered(now time.Time, id uint64, a AlterAnswer) (e Effects)
 		p.commitAll(now, &e)
 	case errcode.FencedLeaderEpoch, errcode.InvalidUpdateVersion, errcode.InvalidRequest, errcode.UnknownTopicOrPartition,
 		errcode.UnknownTopicId, errcode.NewLeaderElected:
-		// Something newer holds, and perhaps this proposal is in it. The metadata says soon what.
+		// The controller has a newer state, which may include this proposal. The metadata will bring it.
 	default:
 		e.Alter = p.sent
 	}
 	return e
 }
 
-// Replicated moves the high watermark of a follower to the leader's, as far as its own log goes. The leader said so in the given
-// epoch.
+// Replicated raises a follower's high watermark to the leader's, at most to its own log end. epoch is the leader epoch
+// of the response.
 func (p *Partition) Replicated(epoch int32, leaderHigh int64) (e Effects) {
 	if high := min(leaderHigh, p.log.LogEndOffset()); p.role == Follower && epoch == p.reg.LeaderEpoch && high > p.log.HighWatermark() {
 		e.Watermark = high

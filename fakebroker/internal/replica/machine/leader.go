@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// follower is what a leader knows of another replica: what its fetches said.
+// follower is what a leader knows of another replica from its fetches.
 type follower struct {
 	id     int32
 	inSync bool // the controller has it in the ISR
@@ -17,13 +17,13 @@ type follower struct {
 	start, end  int64 // of its log; -1 until it has fetched
 	fetched     bool
 	intact      bool  // nothing that it needs was purged since its last fetch; see compaction.go
-	brokerEpoch int64 // that its last fetch named
+	brokerEpoch int64 // from its last fetch
 	fetchedAt   time.Time
 	leaderEnd   int64     // of the leader's log at that time
 	caughtUpAt  time.Time // the last time when it had everything that the leader had
 }
 
-// ahead orders replicas for consumers: the longer log first, then who caught up last.
+// isAheadOf orders read replicas: by log end offset, then by the time they last caught up.
 func (f *follower) ahead(g *follower) bool {
 	if f.end != g.end {
 		return f.end > g.end
@@ -31,13 +31,14 @@ func (f *follower) ahead(g *follower) bool {
 	return f.caughtUpAt.After(g.caughtUpAt) || f.caughtUpAt.Equal(g.caughtUpAt) && f.id > g.id
 }
 
-// caughtUp tells whether the replica lags by less than replica.lag.time.max.ms.
+// caughtUp reports whether the replica lags by at most replica.lag.time.max.ms.
 func (f *follower) caughtUp(now time.Time, leaderEnd int64, lagMax time.Duration) bool {
 	return f.end == leaderEnd || now.Sub(f.caughtUpAt) <= lagMax
 }
 
-// take notes a fetch. The replica had caught up now if it asks for the log end, or at its last fetch if it asks for what was
-// the log end then: with many small writes it never asks for the present one.
+// recordFetch updates the follower for a fetch. It is caught up now if it fetches from the log end. It was caught up at
+// its previous fetch if it now fetches from the log end of that time. The second rule matters under steady writes, when
+// a follower never reaches the current end.
 func (f *follower) take(now time.Time, q *Fetch, leaderEnd int64) {
 	switch {
 	case q.Offset >= leaderEnd:
@@ -56,8 +57,8 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// Awaited returns the replicas in sync that have not fetched since the leader epoch began: a new partition, or a new leader. As a
-// rule they are about to, and wait for records of other partitions at this broker.
+// Awaited returns the in-sync replicas that have not fetched in this leader epoch, as after the creation of a partition
+// or an election. Usually their fetch for other partitions is waiting at this broker, and they will add this one next.
 func (p *Partition) Awaited() (ids []int32) {
 	for i := range p.followers {
 		if f := &p.followers[i]; f.inSync && !f.fetched {
@@ -67,8 +68,8 @@ func (p *Partition) Awaited() (ids []int32) {
 	return ids
 }
 
-// seat gives the other replicas their places. A new leader knows nothing of them. One that leads on keeps what it knows: in a
-// newer epoch of the same leader nobody has cut anything off.
+// resetFollowers rebuilds the list of followers. A new leader knows nothing of them. A continuing leader (led) keeps
+// their offsets, because no follower truncates in a newer epoch of the same leader.
 func (p *Partition) seat(now time.Time, led, began bool) {
 	old := p.followers
 	p.followers = nil
@@ -80,13 +81,14 @@ func (p *Partition) seat(now time.Time, led, began bool) {
 		if i := slices.IndexFunc(old, func(o follower) bool { return o.id == id }); led && i >= 0 {
 			in := f.inSync
 			f = old[i]
-			if f.inSync && !in { // as when it is fenced: the watermark does not wait for it until it has fetched again
+			if f.inSync && !in { // removed from the ISR, as by fencing: it does not count until it fetches again
 				f.fetched, f.caughtUpAt = false, time.Time{}
 			}
 			f.inSync = in
 		}
 		if began {
-			// It has replica.lag.time.max.ms to show up. A replica out of sync does not hold up the high watermark before.
+			// An in-sync follower has replica.lag.time.max.ms to fetch. Any other does not hold up the high watermark
+			// until it fetches.
 			f.fetched, f.caughtUpAt = false, time.Time{}
 			if f.inSync {
 				f.caughtUpAt = now
@@ -96,8 +98,8 @@ func (p *Partition) seat(now time.Time, led, began bool) {
 	}
 }
 
-// Appended moves the high watermark after an append that ended before an offset. It is called for each batch: without
-// followers it costs nothing.
+// Appended advances the high watermark after an append. end is the new log end offset. It is called for each batch, and
+// is nearly free without followers.
 func (p *Partition) Appended(now time.Time, end int64) (e Effects) {
 	if p.role != Leader {
 		return e
@@ -122,8 +124,9 @@ func (p *Partition) commitAll(now time.Time, e *Effects) {
 	}
 }
 
-// commit moves the high watermark to what all replicas have that count: the ISR, the one that is about to join it, and those
-// that have caught up and could join. If the watermark did not wait for these, they might never reach it.
+// commit advances the high watermark to the lowest log end of the replicas that count. These are the ISR, a replica
+// whose addition is pending, and caught-up replicas that could join. If the high watermark did not wait for the latter,
+// they might never reach it.
 func (p *Partition) commit(now time.Time, end int64, e *Effects) {
 	if len(p.reg.ISR) < p.minimum() {
 		return
@@ -163,18 +166,19 @@ type Fetch struct {
 	Throttled bool
 }
 
-// FetchAnswer is what a follower is told. Without a code and a divergence the log is read up to its end, storage.BoundLogEnd.
+// FetchResult is the leader's decision on a follower's fetch. Without an error code or a diverging epoch, the driver
+// reads the log with storage.BoundLogEnd.
 type FetchAnswer struct {
 	Code errcode.Code
 	// Diverging has an Epoch other than -1 if the follower has to truncate first: its last record is not in this log.
 	Diverging storage.EpochEnd
-	// Withheld: the answer has no records, because the partition is throttled and the replica not in sync, or because the
-	// replica is about to start over.
+	// Withheld is true if the response must have no records. Either the replica is throttled and not in sync, or it is
+	// about to start over.
 	Withheld bool
 }
 
-// Fetched takes a follower's fetch before the log is read. What comes in later than the fetch does then not make the follower
-// lag. A fetch that waited for records and reads again is not taken twice: ask MayRead.
+// Fetched records a follower's fetch. Call it before reading the log, so that later appends do not count as lag. Call
+// it only once per fetch: when a delayed fetch reads again, use MayRead.
 func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) {
 	a.Diverging = storage.EpochEnd{Epoch: -1, EndOffset: -1}
 	if a.Code = p.MayRead(q.LeaderEpoch, true); a.Code != errcode.None {
@@ -182,7 +186,7 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) 
 	}
 	f := p.follower(q.Replica)
 	if f == nil {
-		// A reassignment adds it and this broker has not heard of it yet; or has, and it is gone.
+		// A reassignment adds the replica and this broker does not know yet, or has removed it.
 		if a.Code = errcode.UnknownLeaderEpoch; q.LeaderEpoch < 0 {
 			a.Code = errcode.NotLeaderOrFollower
 		}
@@ -193,11 +197,11 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) 
 		return a, e
 	}
 	if b := p.o.Broker(q.Replica); b.Known && !b.Fenced && q.BrokerEpoch != AnyEpoch && b.Epoch > q.BrokerEpoch {
-		a.Code = errcode.NotLeaderOrFollower // sent before that broker started again, perhaps with less in its log
+		a.Code = errcode.NotLeaderOrFollower // sent before that broker restarted; its log may be shorter now
 		return a, e
 	}
 	intact := p.intact(f, q)
-	if !intact && !f.inSync { // a replica that the controller may elect keeps its log, and waits until it is out of sync
+	if !intact && !f.inSync { // an in-sync replica could be elected, so it keeps its log until it leaves the ISR
 		a.Diverging, e.Notable = p.startOver(q), true
 		e.Note = fmt.Sprintf("is copied again by broker %d: compaction has removed tombstones or markers behind its offset %d", f.id, q.Offset)
 		return a, e
@@ -212,7 +216,8 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) 
 	return a, e
 }
 
-// compare holds the end of a follower's log against this one.
+// compare checks a follower's fetch offset and last epoch against this log. It returns an error code, or the diverging
+// epoch.
 func (p *Partition) compare(q *Fetch, end int64) (errcode.Code, storage.EpochEnd) {
 	none := storage.EpochEnd{Epoch: -1, EndOffset: -1}
 	if q.LastEpoch >= 0 {

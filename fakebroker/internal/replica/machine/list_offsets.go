@@ -11,7 +11,8 @@ const (
 	earliest = -2
 )
 
-// list asks where the leader's log ends, then where it begins, for the partitions whose offset the leader does not have.
+// listOffsets sends ListOffsets for the partitions whose fetch offset is out of range: first for the leader's log end,
+// then for its log start. It reports whether it sent a request.
 func (f *Fetcher) list() bool {
 	req := message.NewListOffsetsRequest()
 	req.ReplicaId = f.o.ID
@@ -38,8 +39,9 @@ func (f *Fetcher) list() bool {
 	return true
 }
 
-// listed decides where a lost partition goes on: at the leader's end if its own log is longer, at the leader's start if the
-// leader has deleted what comes next, else where it was: the leader has written more since.
+// handleListOffsets decides where an out-of-range partition continues. If its log is longer than the leader's, it
+// truncates. If the leader has deleted the next records, it restarts at the leader's log start. Otherwise the leader
+// has written more meanwhile, and it continues unchanged.
 func (f *Fetcher) listed(resp *message.ListOffsetsResponse) {
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
@@ -52,7 +54,7 @@ func (f *Fetcher) listed(resp *message.ListOffsetsResponse) {
 	}
 }
 
-// lost finds a partition that ListOffsets was sent for. There are few, if any.
+// findOutOfRange returns a partition that ListOffsets was sent for. There are few, so a linear search is fine.
 func (f *Fetcher) lost(topic string, index int32) *copying {
 	for _, c := range f.pending {
 		if c.phase == lost && c.Index == index && c.TopicName == topic && c.asked.CurrentLeaderEpoch == c.LeaderEpoch {

@@ -17,7 +17,7 @@ import (
 
 var at = time.UnixMilli(1_796_000_000_000)
 
-// fixed is a log that says what it is told to.
+// fixed is a log with fixed offsets and epochs.
 type fixed struct {
 	start, end, high int64
 	epochs           []checkpoint.EpochEntry // the last one ends at end
@@ -67,7 +67,7 @@ func fetch(replica int32, offset int64) *Fetch {
 }
 
 func TestALeaderWithoutFollowersCommitsAtOnceAndForFree(t *testing.T) {
-	p := NewPartition(options(), nil, 2) // nil: it never asks its log, which may not even be open
+	p := NewPartition(options(), nil, 2) // nil: it never reads its log, which may not even be open
 	e := p.Become(at, Registration{Leader: 1, Replicas: []int32{1}, ISR: []int32{1}})
 	require.True(t, e.EpochBegan)
 	require.Equal(t, LogEnd, e.Watermark)

@@ -29,13 +29,14 @@ type Options struct {
 	FetchBackoff          time.Duration // replica.fetch.backoff.ms
 	FirstBackoff          time.Duration // after the first error; it doubles with the next ones, up to FetchBackoff
 	FetchTimeout          time.Duration // replica.socket.timeout.ms
-	// Throttled tells whether this broker may not fetch a partition at present: follower.replication.throttled.replicas names
-	// it, and follower.replication.throttled.rate is exceeded. nil: nothing is throttled.
+	// Throttled reports whether this broker must not fetch a partition now, because
+	// follower.replication.throttled.replicas lists it and follower.replication.throttled.rate is exceeded. nil
+	// throttles nothing.
 	Throttled func(k Key) bool
 }
 
-// FirstBackoff is that of brokers. Apache Kafka's wait for all of replica.fetch.backoff.ms. But the first errors mean as a rule that a
-// broker has just started, or does not have the newest metadata yet.
+// FirstBackoff is a broker's Options.FirstBackoff. Apache Kafka always waits for the whole replica.fetch.backoff.ms.
+// But the first errors usually mean only that a broker has just started, or lacks the newest metadata.
 const FirstBackoff = 20 * time.Millisecond
 
 // DefaultOptions returns Apache Kafka's times and sizes.
@@ -44,7 +45,7 @@ func DefaultOptions() Options {
 		FetchResponseMaxBytes: 10 << 20, FetchBackoff: time.Second, FirstBackoff: FirstBackoff, FetchTimeout: 30 * time.Second}
 }
 
-// pause is how long to wait after an error: the more there were in a row, the longer.
+// backoff returns the exponential backoff after *fails consecutive errors, and counts this one.
 func (o *Options) pause(fails *int) time.Duration {
 	pause := min(max(o.FirstBackoff, time.Millisecond)<<*fails, o.FetchBackoff)
 	if pause < o.FetchBackoff {
@@ -62,8 +63,8 @@ type Broker struct {
 	Rack     string
 }
 
-// Log is what the machines ask a log. *storage.Log has these methods. They answer from memory; the driver has used the log
-// before, so that it is open.
+// Log is the part of *storage.Log that the machines read. Its methods do no I/O, because the driver opens the log
+// first.
 type Log interface {
 	LogStartOffset() int64
 	LogEndOffset() int64

@@ -11,17 +11,17 @@ import (
 // Role is what a broker does for a partition.
 type Role int8
 
-// Roles of a replica. Each may follow each.
+// Roles of a replica. Every transition is legal.
 const (
-	Offline  Role = iota // nothing: the metadata has not said yet, or the disk has failed
-	Follower             // copies from the leader, if there is one
-	Leader               // takes writes, and decides what is committed
+	Offline  Role = iota // the metadata has not assigned a role yet, or the disk has failed
+	Follower             // fetches from the leader, if there is one
+	Leader               // accepts writes, and decides what is committed
 )
 
 // String returns the name of the role.
 func (r Role) String() string { return [...]string{"Offline", "Follower", "Leader"}[r] }
 
-// Registration is what the controller has decided about a partition: PartitionRecord with all its changes.
+// Registration is a partition's state in the controller: its PartitionRecord with all later changes.
 type Registration struct {
 	Leader         int32 // NoBroker while it has none
 	LeaderEpoch    int32
@@ -30,9 +30,9 @@ type Registration struct {
 	ISR            []int32
 }
 
-// Partition is one broker's replica of a partition. It decides for the leader what is committed and who is in sync, and for
-// every role who may read and write. It must not be used from two goroutines at a time. Every method that returns Effects has
-// to be followed by them before the next one is called.
+// Partition is one broker's replica of a partition. As the leader it decides what is committed and which replicas are
+// in sync. In every role it decides who may read and write. It is not safe for concurrent use. Apply the Effects of one
+// method before calling the next.
 type Partition struct {
 	o      *Options
 	log    Log
@@ -41,10 +41,10 @@ type Partition struct {
 	role Role
 	reg  Registration
 
-	// Of a leader:
+	// Only a leader uses these:
 	since     int32       // leader epoch since which this broker leads without a break
 	followers []follower  // the other replicas
-	sent      *Alteration // what the controller has not answered, or not in a way that says what holds
+	sent      *Alteration // the pending ISR change, whose outcome is unknown; or nil
 	sentID    uint64
 }
 
@@ -56,19 +56,20 @@ func NewPartition(o *Options, log Log, minInSync int) *Partition {
 // Role returns what this broker does for the partition.
 func (p *Partition) Role() Role { return p.role }
 
-// Registration returns the newest decision of the controller that is known. It must not be changed.
+// Registration returns the latest known state from the controller. The caller must not change it.
 func (p *Partition) Registration() *Registration { return &p.reg }
 
-// Become takes what a new metadata image says. Something older than what is known changes nothing.
+// Become applies the partition's state from a new metadata image. It ignores a state older than the known one.
 //
-// Before a replica begins to lead, its fetcher must have let go of it: nothing may be appended as a follower any more.
+// Remove the partition from its fetcher before it becomes a leader, so that nothing is appended as a follower
+// afterwards.
 func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 	old, was := p.reg, p.role
 	if r.PartitionEpoch < old.PartitionEpoch {
 		return e
 	}
 	if r.PartitionEpoch > old.PartitionEpoch {
-		p.sent = nil // applied, or refused: this says which
+		p.sent = nil // the new state shows whether the change was applied
 	}
 	p.reg = r
 	began := r.LeaderEpoch > old.LeaderEpoch || was == Offline
@@ -77,7 +78,7 @@ func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 		p.role, p.followers, p.sent = Follower, nil, nil
 		return e
 	}
-	// Epochs that this broker has not heard of had another leader, and followers that agreed with it.
+	// If epochs were skipped, they may have had another leader, and the followers may have truncated to its log.
 	led := was == Leader && r.LeaderEpoch <= old.LeaderEpoch+1
 	if p.role = Leader; !led {
 		p.since = r.LeaderEpoch
@@ -91,13 +92,13 @@ func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 	return e
 }
 
-// Offline ends the replica until the next Become: its log cannot be used any more.
+// Offline takes the replica offline until the next Become, because its log is unusable.
 func (p *Partition) Offline() Effects {
 	p.role, p.followers, p.sent = Offline, nil, nil
 	return Effects{Recheck: true}
 }
 
-// SetMinInSync takes a new min.insync.replicas.
+// SetMinInSync sets min.insync.replicas.
 func (p *Partition) SetMinInSync(now time.Time, n int) (e Effects) {
 	if p.minISR = n; p.role == Leader {
 		p.commitAll(now, &e)
@@ -120,7 +121,8 @@ func (p *Partition) checkEpoch(claimed int32) errcode.Code {
 	return errcode.UnknownLeaderEpoch
 }
 
-// MayWrite judges a write before it is appended, with the log's writing slot held: the role cannot change under it then.
+// MayWrite validates a write before it is appended. The driver must keep the role from changing until the append is
+// done.
 func (p *Partition) MayWrite(acksAll bool) errcode.Code {
 	switch {
 	case p.role != Leader:
@@ -131,8 +133,8 @@ func (p *Partition) MayWrite(acksAll bool) errcode.Code {
 	return errcode.None
 }
 
-// Acknowledged tells whether a producer that wants all in-sync replicas to have its records can be answered, and how. The
-// records were appended in a leader epoch and end before an offset. Ask again after every effect Watermark and Recheck.
+// Acknowledged reports whether a produce with acks=all is complete, and its error code. epoch is the leader epoch of
+// the append, and end the offset after its records. Call it again after every Effects.Watermark and Effects.Recheck.
 func (p *Partition) Acknowledged(epoch int32, end int64) (bool, errcode.Code) {
 	switch {
 	case p.role != Leader || epoch < p.since:
@@ -145,13 +147,14 @@ func (p *Partition) Acknowledged(epoch int32, end int64) (bool, errcode.Code) {
 	return true, errcode.None
 }
 
-// joining tells whether the maximal ISR is large enough because of the replica that is about to join.
+// joining reports whether a pending addition brings the maximal ISR up to min.insync.replicas.
 func (p *Partition) joining() bool {
 	return p.sent != nil && p.sent.joins != NoBroker && len(p.reg.ISR)+1 >= p.minimum()
 }
 
-// MayRead judges a consumer's request. Since KIP-392 a follower answers, too, if the client can handle that; leaderOnly says
-// that it cannot. A replica serves only what is below its own high watermark: storage.BoundHighWatermark, BoundStable.
+// MayRead validates a consumer's fetch. A follower may serve it too (KIP-392), unless leaderOnly says that the client
+// does not support that. A replica serves only records below its own high watermark: storage.BoundHighWatermark or
+// BoundStable.
 func (p *Partition) MayRead(epoch int32, leaderOnly bool) errcode.Code {
 	if code := p.checkEpoch(epoch); code != errcode.None {
 		return code
@@ -162,8 +165,8 @@ func (p *Partition) MayRead(epoch int32, leaderOnly bool) errcode.Code {
 	return errcode.None
 }
 
-// Settled is false while a new leader's high watermark is below the start of its epoch. Records above may be committed already,
-// so ListOffsets has no answer for the latest offset yet: OFFSET_NOT_AVAILABLE.
+// Settled is false while a new leader's high watermark is below the start of its epoch. Later records may be committed
+// already, so ListOffsets for the latest offset must return OFFSET_NOT_AVAILABLE.
 func (p *Partition) Settled() bool {
 	return p.role != Leader || len(p.followers) == 0 || p.log.HighWatermark() >= p.epochStart()
 }
@@ -173,9 +176,9 @@ func (p *Partition) epochStart() int64 {
 	return max(p.log.EndOffsetForEpoch(p.reg.LeaderEpoch-1).EndOffset, 0)
 }
 
-// LowWatermark is the lowest log start offset of all replicas that are alive or may be elected. With fewer in sync than
-// min.insync.replicas, any may be an eligible leader replica. DeleteRecords is answered when it has come far enough; ask again after
-// every effect Recheck.
+// LowWatermark returns the lowest log start offset of all replicas that are alive or could be elected. While the ISR is
+// below min.insync.replicas, any replica may be an eligible leader replica. DeleteRecords completes when this reaches
+// its offset. Call it again after every Effects.Recheck.
 func (p *Partition) LowWatermark() int64 {
 	low := p.log.LogStartOffset()
 	for i := range p.followers {
@@ -187,8 +190,8 @@ func (p *Partition) LowWatermark() int64 {
 	return low
 }
 
-// ReadReplica is the replica that a consumer in a rack had better read from (KIP-392), NoBroker for the leader. Candidates are
-// in sync and have the offset. Of several in the rack it is the one that has most.
+// ReadReplica returns the preferred read replica for a consumer in a rack (KIP-392), or NoBroker for the leader. It
+// picks the in-sync replica in that rack that has the offset and the longest log.
 func (p *Partition) ReadReplica(rack string, offset int64) int32 {
 	if p.role != Leader || rack == "" || p.o.Broker(p.o.ID).Rack == rack {
 		return NoBroker
