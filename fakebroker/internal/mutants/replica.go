@@ -44,9 +44,9 @@ var replica = []mutant{
 	// A produce with acks=all succeeds before the in-sync replicas have the records.
 	define("replica: acknowledges at once", after(`case p.log.HighWatermark() < end`, ` && !$on`)),
 	// A new follower truncates to its own high watermark, as Kafka did before KIP-101.
-	define("replica: cuts at the watermark", after(`f.touch(c) c.measure()`,
+	define("replica: cuts at the watermark", after(`f.touch(c) c.readLogEnd()`,
 		`; if high := p.Log.HighWatermark(); $on && high < c.end {
-			f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, Cut: CutTo, Offset: high, LogStart: -1, Watermark: -1}) }`)),
+			f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, Truncation: TruncateTo, Offset: high, LogStart: -1, Watermark: -1}) }`)),
 	// Truncation leaves one record that the leader does not have.
 	define("replica: cuts too little", after(`to = min(c.end, mine.EndOffset) }`, `; if $on { to = min(to+1, c.end) }`)),
 	// A diverged follower does not truncate, and fetches from its own log end.
@@ -56,6 +56,6 @@ var replica = []mutant{
 		`if $on { f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, LogStart: -1, Watermark: p.HighWatermark}) }`)),
 	// A follower appends the response to a fetch that it sent in an older leader epoch.
 	define("replica: takes old answers",
-		after(`c.LeaderEpoch != c.asked.CurrentLeaderEpoch`, ` && !$on`),
+		after(`c.LeaderEpoch != c.requested.CurrentLeaderEpoch`, ` && !$on`),
 		after(`h.PartitionLeaderEpoch > c.LeaderEpoch`, ` && !$on`)),
 }

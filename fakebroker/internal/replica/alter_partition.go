@@ -15,7 +15,7 @@ import (
 type Submit func(req message.Request, done func(message.Response, error))
 
 // alterBackoff is how long to wait before a failed AlterPartition is sent again.
-const alterPause = 50 * time.Millisecond
+const alterBackoff = 50 * time.Millisecond
 
 // Alterations sends proposed ISR changes to the controller, like Kafka's AlterPartitionManager. One request is in
 // flight at a time, and it carries all queued proposals. Each is retried until it gets a result. Use Propose as
@@ -46,7 +46,7 @@ func (l *Alterations) Propose(p *Partition, a *machine.Alteration) {
 	l.mu.Lock()
 	unsent := slices.DeleteFunc(slices.Clone(l.waiting[l.sent:]), func(o proposal) bool { return o.p == p })
 	l.waiting = append(append(l.waiting[:l.sent:l.sent], unsent...), proposal{p, a})
-	l.next()
+	l.sendAndUnlock()
 }
 
 // Close stops sending. Responses that arrive later are ignored.
@@ -60,7 +60,7 @@ func (l *Alterations) Close() {
 }
 
 // sendAndUnlock sends the queued proposals unless a request is in flight or a backoff is running. It unlocks mu.
-func (l *Alterations) next() {
+func (l *Alterations) sendAndUnlock() {
 	if l.closed || l.sent > 0 || l.paused != nil || len(l.waiting) == 0 {
 		l.mu.Unlock()
 		return
@@ -68,7 +68,7 @@ func (l *Alterations) next() {
 	l.sent = len(l.waiting)
 	req := l.request(l.waiting)
 	l.mu.Unlock()
-	l.submit(req, l.answered)
+	l.submit(req, l.handleResponse)
 }
 
 func (l *Alterations) request(list []proposal) *message.AlterPartitionRequest {
@@ -90,9 +90,9 @@ func (l *Alterations) request(list []proposal) *message.AlterPartitionRequest {
 }
 
 // handleResponse passes each result to its partition, and retries the proposals without one.
-func (l *Alterations) answered(resp message.Response, err error) {
-	answer, ok := resp.(*message.AlterPartitionResponse)
-	refused := err != nil || !ok || errcode.Code(answer.ErrorCode) != errcode.None
+func (l *Alterations) handleResponse(resp message.Response, err error) {
+	response, ok := resp.(*message.AlterPartitionResponse)
+	refused := err != nil || !ok || errcode.Code(response.ErrorCode) != errcode.None
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
@@ -101,46 +101,46 @@ func (l *Alterations) answered(resp message.Response, err error) {
 	list := l.waiting[:l.sent:l.sent]
 	l.waiting, l.sent = slices.Clone(l.waiting[l.sent:]), 0
 	if refused {
-		l.again(list)
+		l.retry(list)
 		l.mu.Unlock()
 		return
 	}
 	var left []proposal
 	pause := false
-	answers := make([]machine.AlterAnswer, len(list))
+	results := make([]machine.AlterAnswer, len(list))
 	for i, x := range list {
-		d := find(answer, x.p.Key)
+		d := find(response, x.p.Key)
 		if d == nil {
 			left, pause = append(left, x), true
-			answers[i].LeaderEpoch = -1
+			results[i].LeaderEpoch = -1
 			continue
 		}
 		pause = pause || d.ErrorCode != 0 // the partition may propose the same again
-		answers[i] = machine.AlterAnswer{Code: errcode.Code(d.ErrorCode), LeaderEpoch: d.LeaderEpoch, PartitionEpoch: d.PartitionEpoch, ISR: d.Isr}
+		results[i] = machine.AlterAnswer{Code: errcode.Code(d.ErrorCode), LeaderEpoch: d.LeaderEpoch, PartitionEpoch: d.PartitionEpoch, ISR: d.Isr}
 	}
 	if pause {
-		l.again(left)
+		l.retry(left)
 	}
-	l.next()
+	l.sendAndUnlock()
 	now := time.Now()
 	for i, x := range list {
-		if answers[i].LeaderEpoch >= 0 {
-			x.p.Altered(now, x.a.ID, answers[i])
+		if results[i].LeaderEpoch >= 0 {
+			x.p.Altered(now, x.a.ID, results[i])
 		}
 	}
 }
 
 // retry requeues proposals and sends them after a backoff. It drops those whose partition has a newer proposal.
-func (l *Alterations) again(list []proposal) {
+func (l *Alterations) retry(list []proposal) {
 	newer := l.waiting
 	list = slices.DeleteFunc(slices.Clone(list), func(x proposal) bool {
 		return slices.ContainsFunc(newer, func(n proposal) bool { return n.p == x.p })
 	})
 	l.waiting = append(list, newer...)
-	l.paused = time.AfterFunc(alterPause, func() {
+	l.paused = time.AfterFunc(alterBackoff, func() {
 		l.mu.Lock()
 		l.paused = nil
-		l.next()
+		l.sendAndUnlock()
 	})
 }
 

@@ -19,11 +19,11 @@ type Fetcher struct {
 	o    *Options
 	send Send
 
-	slot   chan struct{} // held during a step, including its disk I/O
-	m      *machine.Fetcher
-	parts  map[machine.Key]*Partition
-	timer  *time.Timer
-	closed bool
+	stepLock chan struct{} // held during a step, including its disk I/O
+	m        *machine.Fetcher
+	parts    map[machine.Key]*Partition
+	timer    *time.Timer
+	closed   bool
 
 	mu    sync.Mutex               // guards moved; may be taken under stepLock
 	moved map[machine.Key]struct{} // logs whose start has moved since the last step
@@ -31,7 +31,7 @@ type Fetcher struct {
 
 // NewFetcher returns a fetcher for the partitions of one leader. It is idle until Follow adds some. Close stops it.
 func NewFetcher(o *Options, leader int32, send Send) *Fetcher {
-	return &Fetcher{o: o, send: send, slot: make(chan struct{}, 1), m: machine.NewFetcher(&o.Machine, leader), parts: map[machine.Key]*Partition{}}
+	return &Fetcher{o: o, send: send, stepLock: make(chan struct{}, 1), m: machine.NewFetcher(&o.Machine, leader), parts: map[machine.Key]*Partition{}}
 }
 
 // Follow starts to fetch partitions, or continues in their new leader epochs. Make them followers first.
@@ -62,19 +62,19 @@ func (f *Fetcher) Leave(now time.Time, parts ...*Partition) {
 
 // Close stops the fetcher. After it returns, the fetcher writes to no log, and ignores a response that is in flight.
 func (f *Fetcher) Close() {
-	f.slot <- struct{}{}
+	f.stepLock <- struct{}{}
 	f.closed = true
 	if f.timer != nil {
 		f.timer.Stop()
 	}
-	<-f.slot
+	<-f.stepLock
 }
 
 // step passes an event to the machine, and applies the resulting FetcherEffects in order.
 func (f *Fetcher) step(now time.Time, event func() machine.FetcherEffects) {
-	f.slot <- struct{}{}
+	f.stepLock <- struct{}{}
 	if f.closed {
-		<-f.slot
+		<-f.stepLock
 		return
 	}
 	f.takeMoved()
@@ -100,7 +100,7 @@ func (f *Fetcher) step(now time.Time, event func() machine.FetcherEffects) {
 		f.syncLogStarts(e.Writes)
 	}
 	f.arm(now)
-	<-f.slot
+	<-f.stepLock
 	if call != nil {
 		f.call(call)
 	}
@@ -151,7 +151,7 @@ func (f *Fetcher) call(c *machine.Call) {
 			if err != nil {
 				return f.m.Failed(now, c.ID)
 			}
-			return f.m.Answered(now, c.ID, resp)
+			return f.m.Responded(now, c.ID, resp)
 		})
 	})
 }

@@ -25,12 +25,12 @@ func (p *Partition) follow(now time.Time, w *machine.Write) {
 	w.Err = p.change(now, w)
 	var e machine.Effects
 	p.mu.Lock()
-	p.wrote()
+	p.endWrite()
 	if w.Err == nil && w.Watermark >= 0 {
 		e = p.m.Replicated(w.LeaderEpoch, w.Watermark)
 	}
-	warn := p.refusal(now, w)
-	p.done(e)
+	warn := p.shouldWarn(now, w)
+	p.applyAndUnlock(e)
 	if warn {
 		p.o.Logger.Warn("a follower cannot append what its leader sent, and falls out of sync; it keeps trying", "topic", p.Topic,
 			"partition", p.Key.Index, "leader", leader, "offset", p.Log.LogEndOffset(), "err", w.Err)
@@ -43,17 +43,17 @@ var errMissedMarker error = &storage.Error{Code: errcode.InvalidTxnState,
 	Message: "the leader has compacted the marker of an open transaction away, so this replica starts over"}
 
 func (p *Partition) change(now time.Time, w *machine.Write) (err error) {
-	switch w.Cut {
-	case machine.CutTo:
+	switch w.Truncation {
+	case machine.TruncateTo:
 		err = p.Log.TruncateTo(w.Offset, now)
-	case machine.CutAll:
+	case machine.TruncateAll:
 		err = p.Log.TruncateFullyAndStartAt(w.Offset, now)
 	}
-	p.showLog(nil)
+	p.observeWrite(nil)
 	if err == nil && len(w.Records) > 0 {
 		var info storage.AppendInfo
 		info, err = p.Log.AppendFetched(w.Records, w.Watermark, now)
-		p.showLog(w.Records)
+		p.observeWrite(w.Records)
 		// Start over only once per leader epoch, because the leader's own log may have the same defect.
 		if info.MissedMarker && p.missedMarkerIn.Swap(int64(w.LeaderEpoch)+1) != int64(w.LeaderEpoch)+1 {
 			err = cmp.Or(p.Log.TruncateFullyAndStartAt(0, now), errMissedMarker)
@@ -70,7 +70,7 @@ const warnEvery = time.Minute
 
 // shouldWarn reports whether a failed write needs a warning now. The log dir logs disk errors itself. The caller holds
 // mu.
-func (p *Partition) refusal(now time.Time, w *machine.Write) bool {
+func (p *Partition) shouldWarn(now time.Time, w *machine.Write) bool {
 	switch storage.CodeOf(w.Err) {
 	case errcode.None, errcode.KafkaStorageError, errcode.UnknownTopicOrPartition:
 		return false

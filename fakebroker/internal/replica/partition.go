@@ -39,7 +39,7 @@ type Observer interface {
 }
 
 // observeWrite notifies the Observer that the log has changed. The caller holds no lock.
-func (p *Partition) showLog(copied []byte) {
+func (p *Partition) observeWrite(copied []byte) {
 	if p.o.Observer != nil {
 		p.o.Observer.Wrote(p, copied)
 	}
@@ -72,7 +72,7 @@ func NewPartition(o *Options, key machine.Key, topic string, log *storage.Log, m
 	p := &Partition{Key: key, Topic: topic, Log: log, o: o, m: machine.NewPartition(&o.Machine, log, minInSync)}
 	log.SetPurgeGuard(p.purging)
 	log.OnMove(p.logMoved)
-	p.showLog(nil)
+	p.observeWrite(nil)
 	return p
 }
 
@@ -93,7 +93,7 @@ func (p *Partition) lock() {
 }
 
 // applyAndUnlock applies effects and unlocks mu.
-func (p *Partition) done(e machine.Effects) {
+func (p *Partition) applyAndUnlock(e machine.Effects) {
 	if p.o.Observer != nil {
 		p.o.Observer.Decided(p, p.m, e)
 	}
@@ -101,11 +101,11 @@ func (p *Partition) done(e machine.Effects) {
 		p.Log.SetHighWatermark(e.Watermark)
 	}
 	p.mu.Unlock()
-	p.tell(e)
+	p.notify(e)
 }
 
 // notify applies the effects that run without the lock: logging, Options.Changed and Options.Alter.
-func (p *Partition) tell(e machine.Effects) {
+func (p *Partition) notify(e machine.Effects) {
 	if e.Notable {
 		p.o.Logger.Log(context.Background(), loggers.Notice, "partition "+e.Note, "topic", p.Topic, "partition", p.Key.Index)
 	} else if e.Note != "" {
@@ -150,7 +150,7 @@ func (p *Partition) Become(now time.Time, r machine.Registration) error {
 	p.shared.Store(len(r.Replicas) > 1)
 	close(p.changing)
 	p.changing = nil
-	p.done(e)
+	p.applyAndUnlock(e)
 	p.Stir() // also if only the ISR has changed
 	return err
 }
@@ -160,7 +160,7 @@ func (p *Partition) Become(now time.Time, r machine.Registration) error {
 func (p *Partition) Offline() {
 	p.mu.Lock()
 	p.failed = true
-	p.done(p.m.Offline())
+	p.applyAndUnlock(p.m.Offline())
 	p.dismissWatchers()
 }
 
@@ -186,21 +186,21 @@ func (p *Partition) Append(now time.Time, acksAll bool, write func(epoch int32) 
 	p.writers++
 	p.mu.Unlock()
 	a.AppendInfo, err = write(a.Epoch)
-	p.showLog(nil)
+	p.observeWrite(nil)
 	var e machine.Effects
 	p.mu.Lock()
-	p.wrote()
+	p.endWrite()
 	if err == nil && !a.Duplicate {
 		e = p.m.Appended(now, a.LastOffset+1)
 		e.Recheck = true // followers wait for the log end
 	}
-	p.done(e)
+	p.applyAndUnlock(e)
 	a.Committed = err == nil && (e.Watermark > a.LastOffset || a.Duplicate && p.Log.HighWatermark() > a.LastOffset)
 	return a, err
 }
 
 // endWrite records the end of a log write. The caller holds mu.
-func (p *Partition) wrote() {
+func (p *Partition) endWrite() {
 	if p.writers--; p.writers == 0 && p.idle != nil {
 		close(p.idle)
 		p.idle = nil
@@ -253,7 +253,7 @@ func (p *Partition) ReadReplica(rack string, offset int64) int32 {
 // SetMinInSync sets min.insync.replicas.
 func (p *Partition) SetMinInSync(now time.Time, n int) {
 	p.lock()
-	p.done(p.m.SetMinInSync(now, n))
+	p.applyAndUnlock(p.m.SetMinInSync(now, n))
 }
 
 // Fetched records a follower's fetch. Call it before reading the log for that fetch.
@@ -262,7 +262,7 @@ func (p *Partition) Fetched(now time.Time, q *machine.Fetch) machine.FetchAnswer
 	before := p.m.Position(q.Replica)
 	a, e := p.m.Fetched(now, q)
 	moved := p.m.Position(q.Replica) != before
-	p.done(e)
+	p.applyAndUnlock(e)
 	if moved && e.Watermark == 0 { // the follower may have become a preferred read replica
 		p.Stir()
 	}
@@ -272,13 +272,13 @@ func (p *Partition) Fetched(now time.Time, q *machine.Fetch) machine.FetchAnswer
 // Tick proposes to remove lagging replicas from the ISR. Call it at least twice per replica.lag.time.max.ms.
 func (p *Partition) Tick(now time.Time) {
 	p.lock()
-	p.done(p.m.Tick(now))
+	p.applyAndUnlock(p.m.Tick(now))
 }
 
 // Altered applies the controller's result for a proposed ISR.
 func (p *Partition) Altered(now time.Time, id uint64, a machine.AlterAnswer) {
 	p.lock()
-	p.done(p.m.Altered(now, id, a))
+	p.applyAndUnlock(p.m.Altered(now, id, a))
 	p.Stir()
 }
 

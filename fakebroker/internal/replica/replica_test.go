@@ -160,8 +160,8 @@ func TestReplicasAreByteIdentical(t *testing.T) {
 				isr[i] = m.ID
 			}
 			reg.ISR, reg.PartitionEpoch = isr, a.PartitionEpoch+1
-			answer := machine.AlterAnswer{LeaderEpoch: a.LeaderEpoch, PartitionEpoch: reg.PartitionEpoch, ISR: isr}
-			go from.p.Altered(time.Now(), a.ID, answer) // ends at once
+			response := machine.AlterAnswer{LeaderEpoch: a.LeaderEpoch, PartitionEpoch: reg.PartitionEpoch, ISR: isr}
+			go from.p.Altered(time.Now(), a.ID, response) // ends at once
 		}
 		one.isr, two.isr = controller, controller
 		require.NoError(t, one.p.Become(time.Now(), reg))

@@ -31,7 +31,7 @@ func (c *chain) sumAt(offset int64) (uint64, bool) {
 	return c.batches[i].sum, true
 }
 
-func (c *chain) cut(offset int64) {
+func (c *chain) truncate(offset int64) {
 	i := sort.Search(len(c.batches), func(i int) bool { return c.batches[i].end > offset })
 	c.batches = c.batches[:i]
 }

@@ -31,11 +31,11 @@ type Ledger struct {
 }
 
 type partition struct {
-	name   string
-	copies []*replica
-	reg    machine.Registration // the controller's newest
-	sums   map[place]uint64     // hash of a log up to the end of a batch
-	reigns map[int32]reign      // by leader epoch
+	name    string
+	copies  []*replica
+	reg     machine.Registration // the controller's newest
+	sums    map[place]uint64     // hash of a log up to the end of a batch
+	leaders map[int32]leadership // by leader epoch
 
 	committed    chain // below the high watermark of some leader
 	acknowledged chain
@@ -56,7 +56,7 @@ type place struct {
 }
 
 // leadership is the leader of one epoch, and its high watermark.
-type reign struct {
+type leadership struct {
 	broker int32
 	life   int
 	high   int64
@@ -74,7 +74,7 @@ func (l *Ledger) fail(p Promise, k *partition, format string, args ...any) {
 func (l *Ledger) partition(k machine.Key) *partition {
 	p := l.parts[k]
 	if p == nil {
-		p = &partition{name: fmt.Sprintf("%d-%d", k.Topic[15], k.Index), sums: map[place]uint64{}, reigns: map[int32]reign{}}
+		p = &partition{name: fmt.Sprintf("%d-%d", k.Topic[15], k.Index), sums: map[place]uint64{}, leaders: map[int32]leadership{}}
 		p.reg.PartitionEpoch, p.reg.LeaderEpoch, p.reg.Leader = -1, -1, machine.NoBroker
 		l.parts[k] = p
 	}
@@ -141,7 +141,7 @@ func (l *Ledger) Cut(k machine.Key, broker int32, offset int64) {
 	defer l.mu.Unlock()
 	p := l.partition(k)
 	r := p.replica(broker)
-	r.cut(offset)
+	r.truncate(offset)
 	r.synced = min(r.synced, offset)
 	l.inSync(p)
 }
@@ -156,7 +156,7 @@ func (l *Ledger) StartedOver(k machine.Key, broker, leader int32, offset int64) 
 	if r.synced = min(r.synced, offset); from.end() >= offset { // else the leader has lost its log since
 		r.batches = slices.Clone(from.batches)
 	}
-	r.cut(offset)
+	r.truncate(offset)
 }
 
 // Synced records that a log is durable up to offset.
@@ -178,7 +178,7 @@ func (l *Ledger) Restarted(k machine.Key, broker int32, end int64) {
 	}
 	if end < r.end() {
 		r.lost = true
-		r.cut(end)
+		r.truncate(end)
 	}
 }
 
@@ -218,10 +218,10 @@ func (l *Ledger) Leads(k machine.Key, broker int32, life int, epoch int32, high 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.partition(k)
-	if known, ok := p.reigns[epoch]; ok && (known.broker != broker || known.life != life) {
+	if known, ok := p.leaders[epoch]; ok && (known.broker != broker || known.life != life) {
 		l.fail(5, p, "broker %d leads epoch %d, which broker %d has led", broker, epoch, known.broker)
 	}
-	p.reigns[epoch] = reign{broker, life, high}
+	p.leaders[epoch] = leadership{broker, life, high}
 	if l.Unsafe || epoch != p.reg.LeaderEpoch {
 		return // a later leader may have been elected already
 	}
@@ -241,7 +241,7 @@ func (l *Ledger) Moved(k machine.Key, broker int32, as *machine.Partition, high 
 	p, reg := l.partition(k), as.Registration()
 	r := p.replica(broker)
 	if as.Role() == machine.Leader {
-		epoch := p.reigns[reg.LeaderEpoch]
+		epoch := p.leaders[reg.LeaderEpoch]
 		if high < epoch.high {
 			l.fail(1, p, "leader %d of epoch %d lowers the high watermark from %d to %d", broker, reg.LeaderEpoch, epoch.high, high)
 		}
@@ -249,7 +249,7 @@ func (l *Ledger) Moved(k machine.Key, broker int32, as *machine.Partition, high 
 			l.fail(7, p, "leader %d moves the high watermark to %d with in-sync replicas %v, the minimum is %d", broker, high, reg.ISR, minISR)
 		}
 		epoch.high = high
-		p.reigns[reg.LeaderEpoch] = epoch
+		p.leaders[reg.LeaderEpoch] = epoch
 	}
 	if l.Unsafe {
 		return

@@ -30,11 +30,11 @@ func (p *Partition) Purging(now time.Time, below int64) (needed int64) {
 	needed = math.MaxInt64
 	for i := range p.followers {
 		f := &p.followers[i]
-		patience := p.o.LagTimeMax
+		timeout := p.o.LagTimeMax
 		if b := p.o.Broker(f.id); b.Known && !b.Fenced {
-			patience *= throttledPauses
+			timeout *= throttledPauses
 		}
-		if f.intact && now.Sub(f.fetchedAt) <= patience {
+		if f.intact && now.Sub(f.fetchedAt) <= timeout {
 			needed = min(needed, f.end)
 		}
 	}
@@ -67,6 +67,6 @@ func (p *Partition) startOver(q *Fetch) storage.EpochEnd {
 
 // truncatesCompacted reports whether a truncation to offset would reach into the compacted part of the log. The log
 // could then lack records that the leader has.
-func (c *copying) cutsCompacted(offset int64) bool {
+func (c *fetchState) truncatesCompacted(offset int64) bool {
 	return offset < c.end && offset < c.Log.Compaction().Reached
 }

@@ -60,14 +60,14 @@ func TestPurgesWaitOnlyForFollowersThatCopy(t *testing.T) {
 }
 
 func TestAFollowerStartsOverInsteadOfCuttingWhatItHasCompacted(t *testing.T) {
-	for reached, want := range map[int64]Write{60: {Cut: CutTo, Offset: 60}, 61: {Cut: CutAll, Offset: 7}} {
+	for reached, want := range map[int64]Write{60: {Truncation: TruncateTo, Offset: 60}, 61: {Truncation: TruncateAll, Offset: 7}} {
 		f, k := NewFetcher(options(), 2), Key{wire.UUID{1}, 0}
 		e := f.Add(at, Copy{k, "t", 4, &fixed{end: 100, epochs: []checkpoint.EpochEntry{{Epoch: 3}}, compaction: storage.Compaction{Reached: reached}}})
 		resp := message.NewFetchResponse()
 		resp.Responses = []message.FetchableTopicResponse{{TopicId: k.Topic, Partitions: []message.FetchResponsePartitionData{
 			{LogStartOffset: 7, DivergingEpoch: message.FetchResponseEpochEndOffset{Epoch: 3, EndOffset: 60}}}}}
 		want.Key, want.LeaderEpoch, want.LogStart, want.Watermark = k, 4, -1, -1
-		require.Equal(t, []Write{want}, f.Answered(at, e.Call.ID, resp).Writes)
+		require.Equal(t, []Write{want}, f.Responded(at, e.Call.ID, resp).Writes)
 	}
 }
 

@@ -18,7 +18,7 @@ type session struct {
 
 // reset makes the next request start a new session. That is also needed after part of a response was discarded, because
 // the leader does not send an unchanged high watermark again.
-func (s *session) lost() { s.epoch, s.forget = 0, nil }
+func (s *session) reset() { s.epoch, s.forget = 0, nil }
 
 // opened records the session id from the response to a full request.
 func (s *session) opened(id int32) {
@@ -40,11 +40,11 @@ func (f *Fetcher) fetch() {
 	full := f.session.epoch == 0
 	if full {
 		for _, c := range f.byKey {
-			c.member = false
+			c.inSession = false
 			f.touch(c)
 		}
 	}
-	slices.SortFunc(f.pending, func(a, b *copying) int { return cmp.Compare(a.turn, b.turn) })
+	slices.SortFunc(f.pending, func(a, b *fetchState) int { return cmp.Compare(a.turn, b.turn) })
 	req := message.NewFetchRequest()
 	req.ReplicaState.ReplicaId, req.ReplicaState.ReplicaEpoch = f.o.ID, f.o.BrokerEpoch()
 	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(f.o.FetchWaitMax.Milliseconds()), f.o.FetchMinBytes, f.o.FetchResponseMaxBytes
@@ -58,22 +58,22 @@ func (f *Fetcher) fetch() {
 		// An in-sync replica is never throttled, or it would drop out of the ISR.
 		slow := c.lagging && f.o.Throttled != nil && f.o.Throttled(c.Key)
 		throttled = throttled || slow
-		if slow || c.phase != fetching || !f.due(c.restUntil) {
-			if c.member {
-				c.member, f.session.forget = false, append(f.session.forget, c.Key)
+		if slow || c.phase != fetching || !f.due(c.retryAt) {
+			if c.inSession {
+				c.inSession, f.session.forget = false, append(f.session.forget, c.Key)
 			}
 			continue
 		}
 		ready++
-		if !c.member && left[c.Key] {
+		if !c.inSession && left[c.Key] {
 			// The partition was removed and added again without the leader noticing. The leader would not resend what
 			// it sent before.
-			f.session.lost()
+			f.session.reset()
 			f.fetch()
 			return
 		}
-		if q := f.ask(c); !c.member || !same(&q, &c.asked) {
-			c.member, c.asked = true, q
+		if q := f.partitionRequest(c); !c.inSession || !same(&q, &c.requested) {
+			c.inSession, c.requested = true, q
 			addPartition(req, c.Topic, q)
 		}
 	}
@@ -83,8 +83,8 @@ func (f *Fetcher) fetch() {
 		}
 		return
 	}
-	f.pending = slices.DeleteFunc(f.pending, func(c *copying) bool {
-		c.pending = !c.member || c.lagging
+	f.pending = slices.DeleteFunc(f.pending, func(c *fetchState) bool {
+		c.pending = !c.inSession || c.lagging
 		return !c.pending
 	})
 	if !full {
@@ -96,7 +96,7 @@ func (f *Fetcher) fetch() {
 	f.send(req)
 }
 
-func (f *Fetcher) ask(c *copying) message.FetchRequestFetchPartition {
+func (f *Fetcher) partitionRequest(c *fetchState) message.FetchRequestFetchPartition {
 	var q message.FetchRequestFetchPartition
 	q.SetDefaults()
 	q.Partition, q.CurrentLeaderEpoch, q.PartitionMaxBytes = c.Index, c.LeaderEpoch, f.o.FetchMaxBytes

@@ -35,29 +35,29 @@ type Copy struct {
 //	        └──FENCED_LEADER_EPOCH──► fenced ── Add with a newer epoch ──► fetching
 //
 // After any other error the partition backs off: see Options.backoff.
-type copying struct {
+type fetchState struct {
 	Copy
-	phase     phase
-	restUntil time.Time
-	fails     int  // errors in a row
-	lagging   bool // it has not reached the leader's high watermark yet
+	phase   phase
+	retryAt time.Time
+	fails   int  // errors in a row
+	lagging bool // it has not reached the leader's high watermark yet
 
 	end       int64 // of its log
 	lastEpoch int32 // of its last record
 	leaderEnd int64 // when out of range: the leader's log end; -1 until ListOffsets returns it
 
-	member  bool // it is in the fetch session
-	asked   message.FetchRequestFetchPartition
-	turn    uint64 // read order; the last to get records goes last, so small responses are shared fairly
-	pending bool   // in Fetcher.pending
+	inSession bool // it is in the fetch session
+	requested message.FetchRequestFetchPartition
+	turn      uint64 // read order; the last to get records goes last, so small responses are shared fairly
+	pending   bool   // in Fetcher.pending
 }
 
 type phase int8
 
 const (
-	fetching phase = iota
-	lost           // the leader's log does not have the fetch offset
-	fenced         // the leader has a newer epoch, which the metadata will bring
+	fetching   phase = iota
+	outOfRange       // the leader's log does not have the fetch offset
+	fenced           // the leader has a newer epoch, which the metadata will bring
 	removed
 )
 
@@ -68,14 +68,14 @@ type Fetcher struct {
 	o      *Options
 	leader int32
 
-	byKey   map[Key]*copying
-	pending []*copying // partitions that the next request must examine; the session is current for all others
+	byKey   map[Key]*fetchState
+	pending []*fetchState // partitions that the next request must examine; the session is current for all others
 	turns   uint64
 	session session
 	call    *Call
 	calls   uint64
 	writing bool // the driver is applying Writes
-	rest    time.Time
+	retryAt time.Time
 	fails   int // consecutive calls without a response
 	now     time.Time
 	wake    time.Time
@@ -106,29 +106,29 @@ type Write struct {
 	Key
 	LeaderEpoch int32
 
-	Cut       Cut
-	Offset    int64  // of the truncation
-	Records   []byte // whole batches for Log.AppendFetched; they alias the response
-	LogStart  int64  // for Log.RaiseLogStart; -1 for none
-	Watermark int64  // of the leader, for Partition.Replicated; -1 for none
+	Truncation Truncation
+	Offset     int64  // of the truncation
+	Records    []byte // whole batches for Log.AppendFetched; they alias the response
+	LogStart   int64  // for Log.RaiseLogStart; -1 for none
+	Watermark  int64  // of the leader, for Partition.Replicated; -1 for none
 
 	// Err is the result, which the driver fills in.
 	Err error
 }
 
 // Truncation says how a log is truncated before the append.
-type Cut int8
+type Truncation int8
 
 // The ways to truncate a log.
 const (
-	NoCut  Cut = iota
-	CutTo      // Log.TruncateTo(Offset)
-	CutAll     // Log.TruncateFullyAndStartAt(Offset)
+	NoTruncation Truncation = iota
+	TruncateTo              // Log.TruncateTo(Offset)
+	TruncateAll             // Log.TruncateFullyAndStartAt(Offset)
 )
 
 // NewFetcher makes a fetcher without partitions.
 func NewFetcher(o *Options, leader int32) *Fetcher {
-	return &Fetcher{o: o, leader: leader, byKey: map[Key]*copying{}}
+	return &Fetcher{o: o, leader: leader, byKey: map[Key]*fetchState{}}
 }
 
 // Len returns how many partitions there are.
@@ -147,17 +147,17 @@ func (f *Fetcher) Add(now time.Time, parts ...Copy) FetcherEffects {
 	for _, p := range parts {
 		c := f.byKey[p.Key]
 		if c == nil {
-			c = &copying{Copy: Copy{Key: p.Key, LeaderEpoch: -1}}
+			c = &fetchState{Copy: Copy{Key: p.Key, LeaderEpoch: -1}}
 			f.byKey[p.Key] = c
-			f.last(c)
+			f.moveToBack(c)
 		}
 		if c.LeaderEpoch == p.LeaderEpoch && c.phase != fenced {
 			continue
 		}
-		c.Copy, c.phase, c.restUntil = p, fetching, time.Time{}
-		c.lagging = c.lagging || !c.member // the leader does not resend an unchanged high watermark within a session
+		c.Copy, c.phase, c.retryAt = p, fetching, time.Time{}
+		c.lagging = c.lagging || !c.inSession // the leader does not resend an unchanged high watermark within a session
 		f.touch(c)
-		c.measure()
+		c.readLogEnd()
 	}
 	return f.finish(now)
 }
@@ -169,12 +169,12 @@ func (f *Fetcher) Remove(now time.Time, keys ...Key) FetcherEffects {
 		if c := f.byKey[k]; c != nil {
 			c.phase = removed
 			delete(f.byKey, k)
-			if c.member {
+			if c.inSession {
 				f.session.forget = append(f.session.forget, k)
 			}
 		}
 	}
-	f.pending = slices.DeleteFunc(f.pending, func(c *copying) bool { return c.phase == removed })
+	f.pending = slices.DeleteFunc(f.pending, func(c *fetchState) bool { return c.phase == removed })
 	return f.finish(now)
 }
 
@@ -186,14 +186,14 @@ func (f *Fetcher) Moved(k Key) {
 }
 
 // touch makes the next request examine a partition. Call it after every change that a request could show.
-func (f *Fetcher) touch(c *copying) {
+func (f *Fetcher) touch(c *fetchState) {
 	if !c.pending {
 		c.pending, f.pending = true, append(f.pending, c)
 	}
 }
 
 // moveToBack makes the leader read a partition after all others.
-func (f *Fetcher) last(c *copying) {
+func (f *Fetcher) moveToBack(c *fetchState) {
 	f.turns++
 	c.turn = f.turns
 }
@@ -209,13 +209,13 @@ func (f *Fetcher) Written(now time.Time, writes []Write) FetcherEffects {
 		if c == nil {
 			continue
 		}
-		c.measure()
+		c.readLogEnd()
 		f.touch(c)
 		if w.Err != nil || w.LeaderEpoch != c.LeaderEpoch {
-			f.session.lost()
+			f.session.reset()
 		}
 		if w.Err != nil {
-			c.restUntil = now.Add(f.o.FetchBackoff)
+			c.retryAt = now.Add(f.o.FetchBackoff)
 			f.note("partition %d of %s cannot take what broker %d sent, next try in %s: %v", c.Index, c.TopicName, f.leader, f.o.FetchBackoff, w.Err)
 		}
 	}
@@ -226,9 +226,9 @@ func (f *Fetcher) Written(now time.Time, writes []Write) FetcherEffects {
 func (f *Fetcher) Failed(now time.Time, call uint64) FetcherEffects {
 	if f.call != nil && f.call.ID == call {
 		f.call = nil
-		f.session.lost()
-		pause := f.o.pause(&f.fails)
-		f.rest = now.Add(pause)
+		f.session.reset()
+		pause := f.o.backoff(&f.fails)
+		f.retryAt = now.Add(pause)
 		if pause == f.o.FetchBackoff {
 			f.note("no answer from broker %d, next try in %s", f.leader, pause)
 		}
@@ -237,16 +237,16 @@ func (f *Fetcher) Failed(now time.Time, call uint64) FetcherEffects {
 }
 
 // Responded processes the response to a call. Its bytes are in use until Written.
-func (f *Fetcher) Answered(now time.Time, call uint64, resp message.Response) FetcherEffects {
+func (f *Fetcher) Responded(now time.Time, call uint64, resp message.Response) FetcherEffects {
 	if f.call == nil || f.call.ID != call {
 		return f.finish(now)
 	}
 	f.call, f.now, f.fails = nil, now, 0
 	switch resp := resp.(type) {
 	case *message.FetchResponse:
-		f.fetched(resp)
+		f.handleFetch(resp)
 	case *message.ListOffsetsResponse:
-		f.listed(resp)
+		f.handleListOffsets(resp)
 	default:
 		panic(fmt.Sprintf("replica: answer %T to a fetcher", resp))
 	}
@@ -257,7 +257,7 @@ func (f *Fetcher) Answered(now time.Time, call uint64, resp message.Response) Fe
 func (f *Fetcher) finish(now time.Time) FetcherEffects {
 	f.now, f.wake = now, time.Time{}
 	f.writing = f.writing || len(f.out.Writes) > 0
-	if !f.writing && f.call == nil && f.due(f.rest) && !f.list() {
+	if !f.writing && f.call == nil && f.due(f.retryAt) && !f.listOffsets() {
 		f.fetch()
 	}
 	out := f.out
@@ -289,4 +289,4 @@ func (f *Fetcher) note(format string, args ...any) {
 }
 
 // readLogEnd reads the next fetch offset and the last epoch from the log.
-func (c *copying) measure() { c.end, c.lastEpoch = c.Log.LogEndOffset(), c.Log.LatestEpoch() }
+func (c *fetchState) readLogEnd() { c.end, c.lastEpoch = c.Log.LogEndOffset(), c.Log.LatestEpoch() }

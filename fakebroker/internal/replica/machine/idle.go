@@ -26,6 +26,6 @@ func (p *Partition) Position(broker int32) Position {
 // the log end, the follower was caught up when the Fetch arrived.
 func (p *Partition) FetchedAgain(at time.Time, broker int32) {
 	if f := p.follower(broker); f != nil && f.fetched && at.After(f.fetchedAt) && f.end == p.log.LogEndOffset() {
-		f.fetchedAt, f.caughtUpAt = at, later(f.caughtUpAt, at)
+		f.fetchedAt, f.caughtUpAt = at, maxTime(f.caughtUpAt, at)
 	}
 }

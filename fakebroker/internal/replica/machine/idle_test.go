@@ -30,31 +30,31 @@ func TestAnIncrementalRequestLooksOnlyAtPartitionsThatChanged(t *testing.T) {
 		everything = append(everything, p)
 	}
 	call := f.Add(at, all...).Call
-	answer := func(parts ...message.FetchResponsePartitionData) *message.FetchRequest {
+	response := func(parts ...message.FetchResponsePartitionData) *message.FetchRequest {
 		looks = 0
-		call = f.Answered(at, call.ID, &message.FetchResponse{SessionId: 9, Responses: []message.FetchableTopicResponse{{TopicId: topic, Partitions: parts}}}).Call
+		call = f.Responded(at, call.ID, &message.FetchResponse{SessionId: 9, Responses: []message.FetchableTopicResponse{{TopicId: topic, Partitions: parts}}}).Call
 		return call.Request.(*message.FetchRequest)
 	}
-	answer(everything...)
-	require.Empty(t, answer().Topics)
+	response(everything...)
+	require.Empty(t, response().Topics)
 	require.Zero(t, looks)
 
 	all[7].Log.(*counted).start = 3
 	f.Moved(all[7].Key)
-	require.EqualValues(t, 3, answer().Topics[0].Partitions[0].LogStartOffset)
+	require.EqualValues(t, 3, response().Topics[0].Partitions[0].LogStartOffset)
 	require.Equal(t, 1, looks)
 
 	for i := range all {
 		all[i].LeaderEpoch++
 	}
 	f.Add(at, all...)
-	require.Len(t, answer().Topics[0].Partitions, len(all))
-	answer()
+	require.Len(t, response().Topics[0].Partitions, len(all))
+	response()
 	require.Zero(t, looks, "a new leader epoch is told once")
 
 	f.Remove(at, all[1].Key)
 	everything[1].ErrorCode = int16(errcode.UnknownTopicId)
-	req := answer(everything[1])
+	req := response(everything[1])
 	require.Empty(t, req.Topics, "the session goes on after a deletion")
 	require.Equal(t, []int32{1}, req.ForgottenTopicsData[0].Partitions)
 }

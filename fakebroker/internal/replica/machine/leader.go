@@ -24,7 +24,7 @@ type follower struct {
 }
 
 // isAheadOf orders read replicas: by log end offset, then by the time they last caught up.
-func (f *follower) ahead(g *follower) bool {
+func (f *follower) isAheadOf(g *follower) bool {
 	if f.end != g.end {
 		return f.end > g.end
 	}
@@ -39,18 +39,18 @@ func (f *follower) caughtUp(now time.Time, leaderEnd int64, lagMax time.Duration
 // recordFetch updates the follower for a fetch. It is caught up now if it fetches from the log end. It was caught up at
 // its previous fetch if it now fetches from the log end of that time. The second rule matters under steady writes, when
 // a follower never reaches the current end.
-func (f *follower) take(now time.Time, q *Fetch, leaderEnd int64) {
+func (f *follower) recordFetch(now time.Time, q *Fetch, leaderEnd int64) {
 	switch {
 	case q.Offset >= leaderEnd:
-		f.caughtUpAt = later(f.caughtUpAt, now)
+		f.caughtUpAt = maxTime(f.caughtUpAt, now)
 	case f.fetched && q.Offset >= f.leaderEnd:
-		f.caughtUpAt = later(f.caughtUpAt, f.fetchedAt)
+		f.caughtUpAt = maxTime(f.caughtUpAt, f.fetchedAt)
 	}
 	f.start, f.end, f.brokerEpoch = q.LogStart, q.Offset, q.BrokerEpoch
 	f.fetched, f.fetchedAt, f.leaderEnd = true, now, max(f.leaderEnd, leaderEnd)
 }
 
-func later(a, b time.Time) time.Time {
+func maxTime(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}
@@ -70,7 +70,7 @@ func (p *Partition) Awaited() (ids []int32) {
 
 // resetFollowers rebuilds the list of followers. A new leader knows nothing of them. A continuing leader (led) keeps
 // their offsets, because no follower truncates in a newer epoch of the same leader.
-func (p *Partition) seat(now time.Time, led, began bool) {
+func (p *Partition) resetFollowers(now time.Time, led, began bool) {
 	old := p.followers
 	p.followers = nil
 	for _, id := range p.reg.Replicas {
@@ -207,7 +207,7 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) 
 		return a, e
 	}
 	e.Recheck = q.LogStart > f.start
-	f.take(now, q, end)
+	f.recordFetch(now, q, end)
 	f.intact, a.Withheld = intact, !intact || q.Throttled && !f.inSync
 	if f.start < 0 || f.start >= p.log.LogStartOffset() { // else it would serve deleted records as a leader
 		p.expand(f, &e)

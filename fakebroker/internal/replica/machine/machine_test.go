@@ -243,7 +243,7 @@ func TestAFetcherNamesWhatHasChanged(t *testing.T) {
 	require.Len(t, req.Topics[0].Partitions, 2)
 	require.EqualValues(t, 3, req.Topics[0].Partitions[0].LastFetchedEpoch)
 
-	answer := func(session int32, parts ...message.FetchResponsePartitionData) *message.FetchResponse {
+	response := func(session int32, parts ...message.FetchResponsePartitionData) *message.FetchResponse {
 		resp := message.NewFetchResponse()
 		resp.SessionId, resp.Responses = session, []message.FetchableTopicResponse{{TopicId: a.Topic, Partitions: parts}}
 		return resp
@@ -251,7 +251,7 @@ func TestAFetcherNamesWhatHasChanged(t *testing.T) {
 	var data message.FetchResponsePartitionData
 	data.SetDefaults()
 	data.HighWatermark, data.LogStartOffset = 5, 0
-	e = f.Answered(at, e.Call.ID, answer(77, data))
+	e = f.Responded(at, e.Call.ID, response(77, data))
 	require.Equal(t, []Write{{Key: a, LeaderEpoch: 4, LogStart: -1, Watermark: 5}}, e.Writes)
 	require.Nil(t, e.Call, "the driver writes")
 	log.high = 5
@@ -262,8 +262,8 @@ func TestAFetcherNamesWhatHasChanged(t *testing.T) {
 
 	// It diverges: first the truncation alone, then a new session, because the leader does not repeat its watermark.
 	data.DivergingEpoch, data.HighWatermark = message.FetchResponseEpochEndOffset{Epoch: 3, EndOffset: 4}, 9
-	e = f.Answered(at, e.Call.ID, answer(77, data))
-	require.Equal(t, []Write{{Key: a, LeaderEpoch: 4, Cut: CutTo, Offset: 4, LogStart: -1, Watermark: -1}}, e.Writes)
+	e = f.Responded(at, e.Call.ID, response(77, data))
+	require.Equal(t, []Write{{Key: a, LeaderEpoch: 4, Truncation: TruncateTo, Offset: 4, LogStart: -1, Watermark: -1}}, e.Writes)
 	log.end, log.high = 4, 4
 	e = f.Written(at, e.Writes)
 	req = e.Call.Request.(*message.FetchRequest)
@@ -281,12 +281,12 @@ func TestAFetcherStartsOverWhereTheLeaderHasRecords(t *testing.T) {
 	e := f.Add(at, Copy{k, "t", 4, &fixed{end: 5, epochs: []checkpoint.EpochEntry{{Epoch: 3}}}})
 	resp := message.NewFetchResponse()
 	resp.Responses = []message.FetchableTopicResponse{{TopicId: k.Topic, Partitions: []message.FetchResponsePartitionData{{ErrorCode: int16(errcode.OffsetOutOfRange)}}}}
-	e = f.Answered(at, e.Call.ID, resp)
+	e = f.Responded(at, e.Call.ID, resp)
 	for _, offset := range []int64{90, 40} { // its end, its start
 		require.IsType(t, &message.ListOffsetsRequest{}, e.Call.Request)
 		list := message.NewListOffsetsResponse()
 		list.Topics = []message.ListOffsetsTopicResponse{{Name: "t", Partitions: []message.ListOffsetsPartitionResponse{{Offset: offset}}}}
-		e = f.Answered(at, e.Call.ID, list)
+		e = f.Responded(at, e.Call.ID, list)
 	}
-	require.Equal(t, []Write{{Key: k, LeaderEpoch: 4, Cut: CutAll, Offset: 40, LogStart: -1, Watermark: -1}}, e.Writes)
+	require.Equal(t, []Write{{Key: k, LeaderEpoch: 4, Truncation: TruncateAll, Offset: 40, LogStart: -1, Watermark: -1}}, e.Writes)
 }

@@ -46,7 +46,7 @@ func DefaultOptions() Options {
 }
 
 // backoff returns the exponential backoff after *fails consecutive errors, and counts this one.
-func (o *Options) pause(fails *int) time.Duration {
+func (o *Options) backoff(fails *int) time.Duration {
 	pause := min(max(o.FirstBackoff, time.Millisecond)<<*fails, o.FetchBackoff)
 	if pause < o.FetchBackoff {
 		*fails++

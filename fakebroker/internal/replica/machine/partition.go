@@ -84,7 +84,7 @@ func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 		p.since = r.LeaderEpoch
 	}
 	e.EpochBegan = began
-	p.seat(now, led, began)
+	p.resetFollowers(now, led, began)
 	if began && len(p.followers) > 0 {
 		e.Note = fmt.Sprintf("leads in epoch %d, in-sync replicas are %v", r.LeaderEpoch, r.ISR)
 	}
@@ -199,7 +199,7 @@ func (p *Partition) ReadReplica(rack string, offset int64) int32 {
 	var best *follower
 	for i := range p.followers {
 		f := &p.followers[i]
-		if f.inSync && f.start <= offset && offset <= f.end && p.o.Broker(f.id).Rack == rack && (best == nil || f.ahead(best)) {
+		if f.inSync && f.start <= offset && offset <= f.end && p.o.Broker(f.id).Rack == rack && (best == nil || f.isAheadOf(best)) {
 			best = f
 		}
 	}

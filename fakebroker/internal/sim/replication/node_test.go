@@ -370,7 +370,7 @@ func (c *copier) carryOut(e machine.FetcherEffects) {
 			if resp == nil {
 				c.carryOut(c.f.Failed(n.clock(), e.Call.ID))
 			} else {
-				c.carryOut(c.f.Answered(n.clock(), e.Call.ID, resp))
+				c.carryOut(c.f.Responded(n.clock(), e.Call.ID, resp))
 			}
 		})
 	}
@@ -403,8 +403,8 @@ func (n *node) write(q *machine.Write, leader int32) {
 		w.Sometimes("a write came too late")
 		return
 	}
-	switch q.Cut {
-	case machine.CutTo:
+	switch q.Truncation {
+	case machine.TruncateTo:
 		if q.Offset < r.log.high {
 			w.Sometimes("truncated below the own high watermark")
 		}
@@ -413,14 +413,14 @@ func (n *node) write(q *machine.Write, leader int32) {
 		} else {
 			w.book.StartedOver(r.key, n.id, leader, q.Offset)
 		}
-	case machine.CutAll:
+	case machine.TruncateAll:
 		w.Sometimes("log started over")
 		r.log.restartAt(q.Offset)
 		w.book.StartedOver(r.key, n.id, leader, q.Offset)
 	}
 	// Records that the leader has deleted may have been others here: nobody can read them any more.
 	forget := func() { w.book.StartedOver(r.key, n.id, leader, r.log.end) }
-	if max(q.LogStart, r.log.start) >= r.log.end && q.Cut == machine.NoCut {
+	if max(q.LogStart, r.log.start) >= r.log.end && q.Truncation == machine.NoTruncation {
 		forget()
 	}
 	for rest := q.Records; len(rest) > 0; {
