@@ -9,11 +9,11 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// catchingUpFile is empty. It lies beside the log of a static voter that began without records, until the voter has all that is
-// committed: a restart in between must not make half a log look whole. See machine/catch_up.go.
+// catchingUpFile is an empty marker file. A static voter that starts without records keeps it until it has every
+// committed record. So a restart in between cannot make a partial log look complete. See machine/catch_up.go.
 const catchingUpFile = "catching-up"
 
-// checkCatchingUp reads or writes the file.
+// checkCatchingUp sets History.CatchingUp from the marker file, and creates the file for an empty static voter.
 func (n *Node) checkCatchingUp() error {
 	o, h := &n.o, &n.history
 	switch {
@@ -40,7 +40,7 @@ func (n *Node) checkCatchingUp() error {
 	return errors.Join(f.Close(), o.FS.SyncDir(o.Dir))
 }
 
-// caughtUp removes the file.
+// caughtUp removes the catching-up marker file.
 func (n *Node) caughtUp() error {
 	err := n.o.FS.Remove(n.o.path(catchingUpFile))
 	switch {
@@ -52,5 +52,5 @@ func (n *Node) caughtUp() error {
 	return n.o.FS.SyncDir(n.o.Dir)
 }
 
-// CatchingUp reports whether this voter began with an empty log, and does not have all that is committed yet.
+// CatchingUp reports whether this voter began with an empty log, and does not have every committed record yet.
 func (n *Node) CatchingUp() bool { return n.now().catchingUp }

@@ -9,14 +9,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// Suffixes of checkpoint files: a finished one, one being written, and one that comes from the leader.
+// Suffixes of snapshot files: a finished one, one being written, and one being fetched from the leader.
 const (
 	checkpointSuffix = ".checkpoint"
 	partSuffix       = ".checkpoint.part"
 	fetchedSuffix    = ".fetched" + partSuffix
 )
 
-// CheckpointFile is one finished checkpoint in the folder.
+// CheckpointFile is one finished snapshot in the metadata log's directory.
 type CheckpointFile struct {
 	ID      CheckpointID
 	Size    int64 // bytes
@@ -33,11 +33,11 @@ func parseCheckpointName(name string) (id CheckpointID, ok bool) {
 	o, err1 := strconv.ParseInt(offset, 10, 64)
 	e, err2 := strconv.ParseInt(epoch, 10, 32)
 	id = CheckpointID{Offset: o, Epoch: int32(e)}
-	return id, err1 == nil && err2 == nil && id.String() == stem // a sign is a number, and no name of ours
+	return id, err1 == nil && err2 == nil && id.String() == stem // reject a sign, which ParseInt accepts
 }
 
-// ListCheckpoints returns the finished checkpoints of a folder that nobody uses, oldest first, and removes what a crash left half
-// written.
+// ListCheckpoints returns the finished snapshots in a directory, oldest first. It removes the partial ones that a crash
+// has left, so the directory must not be in use.
 func ListCheckpoints(fsys vfs.FS, dir string) ([]CheckpointFile, error) {
 	infos, err := fsys.List(dir)
 	if err != nil {
@@ -53,8 +53,8 @@ func ListCheckpoints(fsys vfs.FS, dir string) ([]CheckpointFile, error) {
 	return finished(infos), nil
 }
 
-// finished are the checkpoints of a folder in use, oldest first. Others may be under way: one that the state machine writes, one
-// that comes from the leader.
+// finished returns the finished snapshots of a listing, oldest first. It ignores those that are still being written or
+// fetched.
 func finished(infos []vfs.Info) (files []CheckpointFile) {
 	for _, info := range infos {
 		if id, ok := parseCheckpointName(info.Name); ok {
@@ -65,14 +65,13 @@ func finished(infos []vfs.Info) (files []CheckpointFile) {
 	return files
 }
 
-// Retention is how much of the past is kept: metadata.max.retention.bytes and metadata.max.retention.ms, -1 for no
-// limit.
+// Retention is metadata.max.retention.bytes and metadata.max.retention.ms. -1 means no limit.
 type Retention struct {
 	Bytes int64
 	Age   time.Duration
 }
 
-// expired returns how many of the oldest checkpoints may go, given the size of the log. The newest always stays.
+// expired returns how many of the oldest snapshots may be deleted, given the size of the log. The newest always stays.
 func (r Retention) expired(files []CheckpointFile, logSize int64, now time.Time) int {
 	total := logSize
 	for _, f := range files {

@@ -2,16 +2,17 @@ package raft
 
 import "errors"
 
-// damagedSuffix is behind the name of a checkpoint that was set aside.
+// damagedSuffix is appended to the name of a damaged snapshot.
 const damagedSuffix = ".damaged"
 
-// damageError is what ReadCheckpoint says about a file whose content is wrong, not about a disk that does not read it.
+// damageError is ReadCheckpoint's error for invalid content, as opposed to a read error.
 type damageError struct{ error }
 
 func (e *damageError) Unwrap() error { return e.error }
 
-// newestWhole finds the newest checkpoint that is not damaged, and returns its voters. An older one and the log behind it say the
-// same, as long as the log reaches back that far. Those that are damaged get another name: Apache Kafka does not start beside them.
+// newestWhole finds the newest undamaged snapshot and returns its voters. An older snapshot plus the log after it is
+// equivalent, if the log reaches back that far. Damaged snapshots are renamed, because Apache Kafka does not start with
+// them.
 func (n *Node) newestWhole() (Voters, error) {
 	var first error
 	for i := len(n.files); i > 0; i-- {
@@ -33,7 +34,7 @@ func (n *Node) newestWhole() (Voters, error) {
 	return nil, first
 }
 
-// setAside renames the checkpoints from the i-th on.
+// setAside renames the snapshots from the i-th on to .damaged.
 func (n *Node) setAside(i int, why error) error {
 	for _, f := range n.files[i:] {
 		name := n.o.path(f.ID.String() + checkpointSuffix)

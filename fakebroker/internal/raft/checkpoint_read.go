@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// ReadCheckpoint reads a whole checkpoint: its data batches go to yield, unless that is nil, and its voters (nil under
-// kraft.version 0) are returned. One without header or footer is damaged.
+// ReadCheckpoint reads a whole snapshot. It passes the data batches to yield, which may be nil, and returns the voters,
+// which are nil under kraft.version 0. A snapshot without a header or footer is damaged.
 func ReadCheckpoint(fsys vfs.FS, dir string, id CheckpointID, yield func(Batch) error) (voters Voters, err error) {
 	return readCheckpoint(fsys, dir, id.String()+checkpointSuffix, yield)
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// maxCheckpointBatch bounds the data batches of a checkpoint.
+// maxCheckpointBatch limits the size of a snapshot's data batches.
 const maxCheckpointBatch = 1 << 20
 
-// writeCheckpoint writes a checkpoint durably. voters is nil under kraft.version 0. timestamp is when it is written,
-// lastTimestamp that of the last record it covers, both in ms. next returns the values one by one; they are not kept.
+// writeCheckpoint writes a snapshot durably. voters is nil under kraft.version 0. timestamp is the current time, and
+// lastTimestamp that of the last record in the snapshot, both in ms. next returns the values one by one; they are not
+// kept.
 func writeCheckpoint(fsys vfs.FS, dir string, id CheckpointID, voters Voters, timestamp, lastTimestamp int64,
 	next func() (value []byte, ok bool, err error)) error {
 	name := dir + "/" + id.String()

@@ -11,11 +11,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// disk carries out the first half of a step; see machine.Disk.
+// disk applies the disk effects of one step. It implements machine.Disk.
 type disk struct {
 	n    *Node
 	now  time.Time
-	full error // why an append was refused
+	full error // the error of an append that found the disk full
 }
 
 func (d *disk) WriteElection(e machine.Election) error {
@@ -30,7 +30,7 @@ func (d *disk) CaughtUp() error { return d.n.caughtUp() }
 
 func (d *disk) Cut(offset int64) error { return d.n.o.Log.Truncate(offset, d.now) }
 
-// Append implements machine.Disk: if the disk is only full nothing was written, and the next records may be.
+// Append implements machine.Disk. On a full disk nothing is written, and a later append may succeed.
 func (d *disk) Append(batches []byte) (full bool, err error) {
 	if err = d.n.catchUp(d.now); err == nil {
 		err = d.n.o.Log.Append(batches, d.now)
@@ -45,8 +45,8 @@ func (d *disk) Append(batches []byte) (full bool, err error) {
 
 func (d *disk) Flush() error { return d.n.o.Log.Flush(d.now) }
 
-// WritePiece implements machine.Disk. A checkpoint has its name when it is whole and synced; a start in between goes on from
-// there.
+// WritePiece implements machine.Disk. A snapshot gets its final name when it is complete and synced. If the process
+// dies before the log is reset, the next startup does that.
 func (d *disk) WritePiece(p *machine.Piece) (*machine.Fetched, error) {
 	n := d.n
 	name := n.o.path(p.ID.String())
@@ -82,7 +82,7 @@ func (d *disk) WritePiece(p *machine.Piece) (*machine.Fetched, error) {
 	return fetched, errors.Join(n.adopt(name), n.restartLog(p.ID, d.now))
 }
 
-// dropPart closes the file of a checkpoint that is fetched.
+// dropPart closes the file of the snapshot that is being fetched.
 func (n *Node) dropPart() error {
 	if n.part == nil {
 		return nil
@@ -99,7 +99,7 @@ func (n *Node) adopt(name string) error {
 	return n.o.FS.SyncDir(n.o.Dir)
 }
 
-// restartLog has the log begin behind a checkpoint; older ones say nothing any more.
+// restartLog empties the log so that it begins at the end of a snapshot, and removes the older snapshots.
 func (n *Node) restartLog(id CheckpointID, now time.Time) (err error) {
 	if err := n.o.Log.RestartAt(id.Offset, now); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (n *Node) list() error {
 	return err
 }
 
-// fill reads into an answer what the machine has no access to.
+// fill reads the log or snapshot bytes into a response, because the machine does no I/O.
 func (n *Node) fill(a *machine.Answer) error {
 	if a.Read == nil {
 		return nil

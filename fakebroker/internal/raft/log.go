@@ -8,25 +8,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Log is the log that a quorum writes to. Package storage implements it as an ordinary partition log. Reads may come from
-// another goroutine than the rest.
+// Log is the log that a quorum writes to. Package storage implements it as an ordinary partition log. Reads may run
+// concurrently with the other methods.
 type Log interface {
-	// Append appends batches, which carry their offsets and leader epochs already. Written, not yet durable.
+	// Append appends batches that already have their offsets and leader epochs. It does not sync them.
 	Append(batches []byte, now time.Time) error
 	// Flush makes everything up to the end durable.
 	Flush(now time.Time) error
-	// Read appends whole batches from the one that holds offset from on to dst, about maxBytes of them but at least one
-	// if there is one.
+	// Read appends whole batches to dst, beginning with the one that contains the offset from. It reads about maxBytes,
+	// but at least one batch if there is any.
 	Read(dst []byte, from int64, maxBytes int) ([]byte, error)
 	StartOffset() int64
 	EndOffset() int64
 	// Epochs are the leader epochs in the log, by rising offset.
 	Epochs() []machine.EpochStart
-	// SetHighWatermark tells the log what is committed: retention and readers go by it.
+	// SetHighWatermark sets the committed offset, which limits retention and reads.
 	SetHighWatermark(offset int64)
 	// Size is how many bytes the log has on the disk.
 	Size() int64
-	// DeleteBefore drops what a checkpoint covers: the files that hold nothing else are removed.
+	// DeleteBefore deletes the segments that lie wholly below offset, which a snapshot covers.
 	DeleteBefore(offset int64) error
 	// Truncate drops everything from an offset on, durably.
 	Truncate(offset int64, now time.Time) error
@@ -38,7 +38,7 @@ type Log interface {
 // readSize is how much of the log is read at a time.
 const readSize = 1 << 20
 
-// ReplayLog hands the batches of a log from an offset to an end to yield, one after the other.
+// ReplayLog calls yield for each batch of a log in the offset range [from, end).
 func ReplayLog(log Log, from, end int64, yield func(batch []byte, h *record.BatchHeader) error) error {
 	for from < end {
 		data, err := log.Read(nil, from, readSize)

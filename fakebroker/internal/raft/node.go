@@ -15,33 +15,33 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Node is a replica of the metadata log with its disk and its timer: the driver of machine.Machine. Its methods may be called
-// from any goroutine. Whoever has something for the machine takes the slot, steps it, and writes what it wants written; so
-// there is no goroutine that a quorum of one would have to wait for. Messages leave when the slot is free again.
+// Node is a replica of the metadata log with its disk and its timer: the driver of machine.Machine. It is safe for
+// concurrent use. Each caller takes stepLock, steps the machine and does the disk writes itself, so a single-node
+// quorum never waits for another goroutine. Messages are sent after the lock is released.
 type Node struct {
 	o        Options
 	election *machine.Election // before Start
 	history  machine.History   // before Start; then the machine's
 
-	slot    chan struct{} // held while a step is carried out, also over the disk
+	slot    chan struct{} // held during a step, including its disk I/O
 	m       *machine.Machine
 	files   []CheckpointFile
 	timer   *time.Timer
-	waiting map[uint64]func(message.Response, error) // who asked, by ticket
+	waiting map[uint64]func(message.Response, error) // callbacks of unfinished requests, by ticket
 	ticket  uint64
-	part    vfs.File // a checkpoint that is fetched
-	leave   []func() // what goes out when the slot is free
-	putOff  putOff   // by a start on a full disk
-	failed  error    // of the disk: the end
+	part    vfs.File // the snapshot that is being fetched
+	leave   []func() // callbacks to run after stepLock is released
+	putOff  putOff   // writes that a startup on a full disk has deferred
+	failed  error    // the disk error that stopped the node
 	closed  bool
 	seldom  loggers.Seldom
-	stopped chan struct{} // closed when nobody needs this node any more
+	stopped chan struct{} // closed when Close need not wait for a new leader any more
 
-	mu   sync.Mutex // of view; nothing is done under it
+	mu   sync.Mutex // guards view only
 	view view
 }
 
-// view is what the state machine sees.
+// view is the state that the controller reads without stepLock.
 type view struct {
 	leader    LeaderAndEpoch
 	end, high int64
@@ -52,7 +52,7 @@ type view struct {
 	catchingUp bool
 }
 
-// Start begins: a node alone leads when it returns.
+// Start starts the replica. A single node is the leader when it returns.
 func (n *Node) Start(now time.Time) error {
 	n.slot <- struct{}{}
 	n.putOff.allowed = n.o.Transport == nil && n.history.End > 0
@@ -74,13 +74,13 @@ func (n *Node) key() machine.Replica {
 	return machine.Replica{ID: n.o.Self.ID, DirectoryID: n.o.Self.DirectoryID}
 }
 
-// step has the machine take an event. The slot is held.
+// step passes an event to the machine and applies the effects. The caller holds stepLock.
 func (n *Node) step(now time.Time, ev machine.Event) error {
 	return n.carryOut(now, ev, n.m.Step(now, ev))
 }
 
-// carryOut does what a step wants: first the disk, then the others. An error of the disk is the end of the node: what it
-// promised is not known any more.
+// applyEffects applies a step's effects: first those on the disk, then the messages. A disk error stops the node,
+// because it no longer knows what it has acknowledged.
 func (n *Node) carryOut(now time.Time, ev machine.Event, e machine.Effects) error {
 	var full error
 	for {
@@ -109,7 +109,7 @@ func (n *Node) carryOut(now time.Time, ev machine.Event, e machine.Effects) erro
 	return full
 }
 
-// tell notes the second half of a step.
+// queueOutput handles the effects that follow the disk writes. It logs notes, and queues the responses and requests.
 func (n *Node) tell(e *machine.Effects) {
 	for _, note := range e.Notes {
 		if note.Warn && n.seldom.Due(note.Text, time.Now()) {
@@ -137,7 +137,7 @@ func (n *Node) tell(e *machine.Effects) {
 	n.look()
 }
 
-// look shows the state machine what has changed.
+// updateView publishes the machine's state, and queues Options.Changed if the leader or the high watermark has changed.
 func (n *Node) look() {
 	e := n.m.Election()
 	v := view{LeaderAndEpoch{e.Leader, e.Epoch}, n.m.Log().End, n.m.HighWatermark(), n.m.KRaftVersion(), n.m.Voters(), nil, n.m.CatchingUp()}
@@ -165,7 +165,7 @@ func isClosed(c chan struct{}) bool {
 	}
 }
 
-// release frees the slot, and lets go out what the step has brought.
+// release releases stepLock, and then runs the queued callbacks.
 func (n *Node) release() {
 	list := n.leave
 	n.leave = nil
@@ -175,7 +175,7 @@ func (n *Node) release() {
 	}
 }
 
-// arm sets the timer for the machine's deadline. A node alone has none.
+// arm sets the timer for the machine's deadline. A single node has none.
 func (n *Node) arm(now time.Time) {
 	at := n.m.Deadline()
 	switch {
@@ -192,11 +192,11 @@ func (n *Node) arm(now time.Time) {
 
 func (n *Node) wake() { n.event(machine.Woke{}) }
 
-// event steps the machine with something that came by itself.
+// event steps the machine for a timer or a response.
 func (n *Node) event(ev machine.Event) {
 	n.slot <- struct{}{}
 	if !n.closed && n.failed == nil {
-		_ = n.step(time.Now(), ev) // fail has noted it
+		_ = n.step(time.Now(), ev) // fail has recorded the error
 	}
 	n.release()
 }
@@ -215,9 +215,9 @@ func (n *Node) call(c machine.Call) {
 	})
 }
 
-// Handle answers a request of the quorum: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot of the metadata log,
-// DescribeQuorum, AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter. done runs once, now or later, and must not block; with an
-// error when the node has ended.
+// Handle handles a request of the quorum: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot of the
+// metadata log, DescribeQuorum, AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter. done is called once, now or later,
+// and must not block. It gets an error if the node has stopped.
 func (n *Node) Handle(req message.Request, done func(message.Response, error)) {
 	n.slot <- struct{}{}
 	switch {
@@ -234,7 +234,7 @@ func (n *Node) Handle(req message.Request, done func(message.Response, error)) {
 	n.release()
 }
 
-// fail ends the node after an error of its disk.
+// fail stops the node after a disk error.
 func (n *Node) fail(err error) {
 	n.failed = fmt.Errorf("raft: the metadata log failed, restart the node: %w", err)
 	n.o.Logger.Error("metadata log failed", "dir", n.o.Dir, "err", err)
@@ -247,7 +247,7 @@ func (n *Node) fail(err error) {
 	}
 }
 
-// end gives everybody who waits an error.
+// end fails all unfinished requests with err.
 func (n *Node) end(err error) {
 	if n.timer != nil {
 		n.timer.Stop()
@@ -271,13 +271,13 @@ func (n *Node) EndOffset() int64 { return n.now().end }
 // HighWatermark implements Quorum.
 func (n *Node) HighWatermark() int64 { return n.now().high }
 
-// KRaftVersion is 1 when the voters stand in the log, 0 with a static quorum.
+// KRaftVersion is 1 if the voters are stored in the log, and 0 for a static quorum.
 func (n *Node) KRaftVersion() int16 { return n.now().version }
 
-// Voters are those that count now, with where they are reached.
+// Voters returns the current voters, with their endpoints.
 func (n *Node) Voters() Voters { return n.now().voters }
 
-// Err is the error of the disk that has ended this node; nil while it works.
+// Err returns the disk error that has stopped this node, or nil.
 func (n *Node) Err() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

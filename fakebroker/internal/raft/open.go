@@ -11,7 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Format writes what makes a folder part of a new cluster: checkpoint 0-0 with the values given (the feature levels).
+// Format prepares a directory for a new cluster. It writes the snapshot 0-0 with the given values, which are the
+// feature levels.
 func Format(now time.Time, o Options, values [][]byte) error {
 	o.complete()
 	var voters Voters
@@ -29,7 +30,7 @@ func Format(now time.Time, o Options, values [][]byte) error {
 	return writeCheckpoint(o.FS, o.Dir, CheckpointID{}, voters, now.UnixMilli(), now.UnixMilli(), next)
 }
 
-// Formatted reports whether a folder holds a checkpoint or a quorum-state, that is, whether it belongs to a cluster already.
+// Formatted reports whether a directory already belongs to a cluster: whether it has a snapshot or a quorum-state.
 func Formatted(fsys vfs.FS, dir string) (bool, error) {
 	files, err := ListCheckpoints(fsys, dir)
 	if err != nil || len(files) > 0 {
@@ -39,8 +40,9 @@ func Formatted(fsys vfs.FS, dir string) (bool, error) {
 	return found, err
 }
 
-// Open reads what the folder says of the quorum. It writes nothing that another cluster could miss: the node does nothing
-// before Start. Until then Read gives what is known to be committed, which in a quorum of one is everything.
+// Open reads the quorum's state from the directory. The node is passive until Start, so opening another cluster's
+// directory does no harm. Until then, Read returns the records that are known to be committed; for a single node, all
+// of them.
 func Open(now time.Time, o Options) (*Node, error) {
 	o.complete()
 	n := &Node{o: o, slot: make(chan struct{}, 1)}
@@ -75,7 +77,7 @@ func Open(now time.Time, o Options) (*Node, error) {
 		if n.view.high = n.history.Start; len(n.files) > 0 {
 			n.view.high = max(n.view.high, n.files[len(n.files)-1].ID.Offset)
 		}
-		// What a killed process has written may still be in memory only, and other nodes are about to be told of it.
+		// A killed process may have left writes in the page cache, and other nodes are about to rely on them.
 		if err := o.Log.Flush(now); err != nil {
 			return nil, err
 		}
@@ -83,7 +85,8 @@ func Open(now time.Time, o Options) (*Node, error) {
 	return n, nil
 }
 
-// checkStart has the log begin behind a checkpoint that was fetched when the process ended. A node alone never fetches one.
+// checkStart checks that the log and the newest snapshot fit together. If the process died after fetching a snapshot,
+// it resets the log to that snapshot's end. A single node never fetches one.
 func (n *Node) checkStart(now time.Time) error {
 	if start := n.o.Log.StartOffset(); start > 0 && (len(n.files) == 0 || n.files[len(n.files)-1].ID.Offset < start) {
 		advice := "restore it from a backup"
@@ -108,7 +111,7 @@ func (n *Node) checkStart(now time.Time) error {
 	return log.RestartAt(newest.Offset, now)
 }
 
-// scan finds the voters: those of the newest checkpoint, and others in the log behind it.
+// scan builds the log's History. It takes the voters from the newest snapshot and from the records after it.
 func (n *Node) scan(voters Voters) (machine.History, error) {
 	log := n.o.Log
 	h := machine.History{Start: log.StartOffset(), End: log.EndOffset(), Checkpoints: sizes(n.files)}
@@ -134,8 +137,8 @@ func sizes(files []CheckpointFile) []machine.Checkpoint {
 	return list
 }
 
-// checkVoters refuses a folder with other voters than this node was told of: they would go on without it, and the metadata
-// would have two histories.
+// checkVoters rejects a directory whose voters differ from the configured ones. The stored voters would continue
+// without this node, and the metadata would fork.
 func (n *Node) checkVoters(state *QuorumState, found bool) error {
 	me, o := n.o.Self, &n.o
 	if h := n.history.Voters; len(h) > 0 {
@@ -165,7 +168,7 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 	return nil
 }
 
-// static are the voters as long as the log names none. Any folder of theirs will do.
+// static returns the configured voters, which apply while the log names none. They match any directory id.
 func (n *Node) static() Voters {
 	voters := slices.Clone(n.o.Voters)
 	for i := range voters {

@@ -11,46 +11,47 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// Options say where and as whom a Node lives.
+// Options configure a Node.
 type Options struct {
 	FS  vfs.FS
-	Dir string // folder of the metadata log
+	Dir string // directory of the metadata log
 	Log Log    // opened in Dir
 
 	ClusterID string
 	// Self is this replica, with the endpoints where the others reach it.
 	Self Voter
-	// Voters are controller.quorum.voters, or, with Dynamic, the first voters of a new folder; nil for this node alone. A
-	// folder that names voters decides for itself.
+	// Voters are controller.quorum.voters or, with Dynamic, the initial voters of a new directory. nil means this node
+	// alone. Voters stored in the log take precedence.
 	Voters Voters
-	// Dynamic gives a new folder kraft.version 1: its voters stand in the log.
+	// Dynamic formats a new directory with kraft.version 1, which stores the voters in the log.
 	Dynamic bool
 	// Bootstrap is controller.quorum.bootstrap.servers.
 	Bootstrap []Endpoint
 	Retention Retention
 
-	// Transport reaches the other nodes. Without it this node is a quorum of its own, and refuses a folder with other
-	// voters.
+	// Transport reaches the other nodes. Without it, this node is a quorum of its own, and rejects a directory with
+	// other voters.
 	Transport Transport
-	// CampaignAtOnce has the first voter of a new cluster stand for election without waiting for a leader first.
+	// CampaignAtOnce makes the first voter of a new cluster start an election without waiting for its election timeout.
 	CampaignAtOnce bool
-	// NewCluster is the operator's word that no voter has metadata: a majority elects this one. Open refuses a log with records.
+	// NewCluster is the operator's statement that no voter has metadata, so a majority may elect this one. Open then
+	// rejects a log with records.
 	NewCluster bool
-	// AutoJoin has an observer ask to become a voter.
+	// AutoJoin makes an observer request to become a voter.
 	AutoJoin bool
-	// Changed is called after another node leads, more is committed, or the disk has failed. It must not block, and must not
-	// call the Node.
+	// Changed is called after the leader or the high watermark has changed, or the disk has failed. It must not block,
+	// and must not call the Node.
 	Changed func()
-	// Observer is told every step, for tests; see package invariants.
+	// Observer sees every step, for tests; see package invariants.
 	Observer Observer
-	// Patience replaces Apache Kafka's timeouts; only those fields count. Nil for the defaults.
+	// Timeouts replaces Apache Kafka's default timeouts and sizes. Its other fields are ignored. It may be nil.
 	Patience *machine.Options
 	// Rand returns a number in [0, n), for election timeouts; nil for any.
 	Rand   func(n int64) int64
 	Logger *slog.Logger // nil: silent
 }
 
-// Observer is somebody who looks on. A invariants.Ledger is one.
+// Observer watches a Node in tests. invariants.Checker implements it.
 type Observer interface {
 	Started(who machine.Replica, e *machine.Election, log *machine.History, read func(from int64) []byte)
 	Cutting(who machine.Replica, offset int64)
@@ -70,7 +71,7 @@ func (o *Options) complete() {
 	}
 }
 
-// machine is what the machine has to know. static are the voters if the folder names none.
+// machine returns the machine's options. static are the voters to use if the log names none.
 func (o *Options) machine(static Voters) machine.Options {
 	m := machine.DefaultOptions()
 	if o.Patience != nil {

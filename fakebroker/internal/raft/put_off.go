@@ -7,17 +7,18 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// A node alone writes a little whenever it starts: its vote, the record of its leadership, and what the controller says of this
-// start. On a full disk that is put off, so that the records there are can be read:
+// A single node writes a little at every startup: its vote, the LeaderChange record, and the controller's records about
+// the startup. On a full disk it defers these writes, so that the stored data can still be read:
 //
-//	Start ... Started   no room: kept in memory, and taken for written
-//	after that          no room: refused; what was put off is written first, in its order
+//	from Start to Started   a write that finds the disk full is kept in memory, and counts as written
+//	after Started           such a write is rejected; the deferred writes go first, in their order
 //
-// If the process ends before there is room, the next start writes the same again, in the same epoch. Nobody else has heard of it,
-// and the log has no record of that epoch. The leader epochs of partitions are given again, too; their only replica is here.
-// With other nodes nothing is put off: they go by what this one has promised.
+// If the process ends before there is space, the next startup writes the same again, in the same epoch. That is safe
+// because no other node has seen the epoch, and the log has no record of it. The partitions' leader epochs are reused
+// too, and their only replica is on this node. With several nodes nothing is deferred, because the others rely on what
+// this one has acknowledged.
 
-// putOff is what a start on a full disk still has to write.
+// deferredWrites are the writes that a startup on a full disk still has to make.
 type putOff struct {
 	allowed bool
 	state   *QuorumState
@@ -26,7 +27,7 @@ type putOff struct {
 
 func (p *putOff) some() bool { return p.state != nil || len(p.batches) > 0 }
 
-// vote keeps a state that had no room.
+// vote defers a write of quorum-state that failed with err, if the disk is full and deferring is allowed.
 func (p *putOff) vote(s QuorumState, err error) error {
 	if !p.allowed || !vfs.IsFull(err) {
 		return err
@@ -35,7 +36,7 @@ func (p *putOff) vote(s QuorumState, err error) error {
 	return nil
 }
 
-// append keeps batches that had no room.
+// append defers an append that failed with err, if the disk is full and deferring is allowed.
 func (p *putOff) append(batches []byte, err error) error {
 	if !p.allowed || !vfs.IsFull(err) {
 		return err
@@ -44,7 +45,7 @@ func (p *putOff) append(batches []byte, err error) error {
 	return nil
 }
 
-// catchUp writes what was put off. The slot is held.
+// writeDeferred makes the deferred writes. The caller holds stepLock.
 func (n *Node) catchUp(now time.Time) error {
 	p := &n.putOff
 	if !p.some() {
@@ -69,7 +70,7 @@ func (n *Node) catchUp(now time.Time) error {
 	return nil
 }
 
-// Started says that the start is over: from now on a full disk refuses records.
+// Started marks the end of the startup. From now on, a full disk rejects records.
 func (n *Node) Started() {
 	n.slot <- struct{}{}
 	defer n.release()
@@ -80,14 +81,14 @@ func (n *Node) Started() {
 	}
 }
 
-// Behind reports whether a start on a full disk has still to be written. CatchUp tries that.
+// HasDeferred reports whether a startup on a full disk has left writes for WriteDeferred.
 func (n *Node) Behind() bool {
 	n.slot <- struct{}{}
 	defer n.release()
 	return n.putOff.some() && n.failed == nil && !n.closed
 }
 
-// CatchUp writes what the start has put off, if there is room now.
+// WriteDeferred makes the writes that the startup has deferred, if the disk has space now.
 func (n *Node) CatchUp(now time.Time) error {
 	n.slot <- struct{}{}
 	defer n.release()

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// stateFile is the name of the quorum-state file within the metadata log's folder.
+// stateFile is the name of the quorum-state file in the metadata log's directory.
 const stateFile = "quorum-state"
 
 // QuorumState is what a voter must not forget: the newest epoch it knows, that epoch's leader, and its own vote. It is
@@ -72,8 +72,8 @@ func (s QuorumState) Encode() []byte {
 	return b
 }
 
-// ParseQuorumState reads the content of the file. A state that cannot be trusted is an error: guessing an epoch could make
-// two leaders.
+// ParseQuorumState parses the content of the file. Any doubt is an error, because a guessed epoch could lead to two
+// leaders.
 func ParseQuorumState(b []byte) (QuorumState, error) {
 	var head struct {
 		DataVersion *int `json:"data_version"`
@@ -123,7 +123,7 @@ func strict(b []byte, v any) error {
 	return d.Decode(v)
 }
 
-// readState returns the state of a folder; found is false in one that has never been part of a quorum.
+// readState reads quorum-state. found is false if the directory has never been part of a quorum.
 func readState(fsys vfs.FS, dir string) (s QuorumState, found bool, err error) {
 	b, err := vfs.ReadFile(fsys, dir+"/"+stateFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -136,7 +136,7 @@ func readState(fsys vfs.FS, dir string) (s QuorumState, found bool, err error) {
 	return s, err == nil, err
 }
 
-// writeState replaces the state, durably: it has to be on disk before anybody hears of the epoch or the vote.
+// writeState replaces quorum-state durably. It must be on disk before any other node learns of the epoch or the vote.
 func writeState(fsys vfs.FS, dir string, s QuorumState) error {
 	return vfs.WriteFileAtomic(fsys, dir+"/"+stateFile, s.Encode(), true)
 }

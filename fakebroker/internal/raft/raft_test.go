@@ -94,7 +94,7 @@ func options(t testing.TB, log Log, fsys vfs.FS) Options {
 		Self: Voter{ID: 1, DirectoryID: wire.UUID{15: 9}, Endpoints: []Endpoint{{Name: "CONTROLLER", Host: "127.0.0.1", Port: 9093}}, MaxKRaftVersion: 1}}
 }
 
-// start opens a folder and starts a node alone on it, as the driver of the controller does.
+// start opens a directory and starts a single node on it, as the controller's driver does.
 func start(o Options, load func(Batch) error) (n *Node, fresh bool, err error) {
 	if n, err = Open(at, o); err != nil {
 		return nil, false, err
@@ -395,7 +395,7 @@ func ExampleOpen() {
 	// Output: {1 1} true <nil>
 }
 
-// A node that runs a quorum of its own would fork the metadata of the cluster that the folder belongs to.
+// A single-node quorum would fork the metadata of the cluster that the directory belongs to.
 func TestAFolderOfAnotherQuorumIsNotTakenOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		state  QuorumState

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// What the state machine above the quorum does with it: read what is committed, write while it leads, and replace the past by
-// checkpoints.
+// These methods serve the state machine above the quorum. It reads committed records, appends while it leads, and
+// writes snapshots.
 
 // Read implements Quorum.
 func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error) {
@@ -23,7 +23,7 @@ func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error)
 			return yield(b)
 		}); err != nil {
 			if newer, ok := n.checkpointFor(from); ok && newer != id && errors.Is(err, fs.ErrNotExist) {
-				return n.Read(from, yield) // a fetched one has replaced it
+				return n.Read(from, yield) // a fetched snapshot has replaced it
 			}
 			return from, err
 		}
@@ -44,14 +44,14 @@ func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error)
 	})
 	if errors.Is(err, errcode.OffsetOutOfRange) || errors.Is(err, errcode.KafkaStorageError) { // the offset is gone, or its file
 		if id, ok := n.checkpointFor(next); ok && id.Offset > next {
-			return next, nil // a fetched checkpoint has replaced the log meanwhile: the next Read begins with it
+			return next, nil // a fetched snapshot has replaced the log meanwhile; the next Read begins with it
 		}
 	}
 	return next, err
 }
 
-// checkpointFor is the newest checkpoint, if a reader has to begin with it: it has read nothing yet, or the log has been cut
-// off before it came there.
+// checkpointFor returns the newest snapshot if a read from this offset must begin with it. That is so if nothing was
+// read yet, or the log starts after the offset.
 func (n *Node) checkpointFor(from int64) (id CheckpointID, ok bool) {
 	n.slot <- struct{}{}
 	defer func() { <-n.slot }()
@@ -61,14 +61,13 @@ func (n *Node) checkpointFor(from int64) (id CheckpointID, ok bool) {
 	return n.files[len(n.files)-1].ID, true
 }
 
-// Append implements Quorum. A disk that is only full refuses the records and keeps the rest (vfs.IsFull); every other error of
-// the disk ends the node.
+// Append implements Quorum. A full disk only rejects the records (vfs.IsFull). Any other disk error stops the node.
 func (n *Node) Append(now time.Time, epoch int32, values [][]byte) (last int64, err error) {
 	return n.AppendAt(now, epoch, -1, values)
 }
 
-// AppendAt is Append for records that contain their own offset: the first gets base, or nothing is appended and the error is
-// ErrMoved. A change of the voters is a record of the log, too, and may have come since EndOffset was asked.
+// AppendAt is Append for records that contain their own offset. The first record gets the offset base, or the error is
+// ErrMoved. That can happen because a voter change may have been appended since the call of EndOffset.
 func (n *Node) AppendAt(now time.Time, epoch int32, base int64, values [][]byte) (last int64, err error) {
 	n.slot <- struct{}{}
 	defer n.release()
@@ -109,14 +108,14 @@ func (n *Node) Upgrade(now time.Time, epoch int32, validateOnly bool) error {
 	return n.carryOut(now, nil, e)
 }
 
-// WriteCheckpoint implements Quorum, and removes what retention does not keep. The quorum goes on meanwhile.
+// WriteCheckpoint implements Quorum, and then applies retention. The quorum keeps running meanwhile.
 func (n *Node) WriteCheckpoint(now time.Time, id CheckpointID, lastTimestamp int64, next func() ([]byte, bool, error)) error {
 	if high := n.HighWatermark(); id.Offset > high {
 		panic(fmt.Sprintf("raft: checkpoint %s ahead of the high watermark %d", id, high))
 	}
 	n.slot <- struct{}{}
 	voters := n.m.Log().VotersBelow(id.Offset)
-	err := n.catchUp(now) // a checkpoint must not be ahead of the log
+	err := n.catchUp(now) // a snapshot must not be ahead of the log
 	<-n.slot
 	if err != nil {
 		return err
@@ -129,7 +128,7 @@ func (n *Node) WriteCheckpoint(now time.Time, id CheckpointID, lastTimestamp int
 	return n.clean(now)
 }
 
-// clean removes expired checkpoints, then the part of the log that only they needed.
+// clean removes the expired snapshots, and then the part of the log that only they needed.
 func (n *Node) clean(now time.Time) (err error) {
 	if err := n.list(); err != nil {
 		return err
@@ -148,14 +147,14 @@ func (n *Node) clean(now time.Time) (err error) {
 	return err
 }
 
-// Close implements Quorum. A leader of others tells them, and waits until one of them leads, for one request's patience at
-// most.
+// Close implements Quorum. A leader with other voters resigns, and waits for a new leader, at most for one request
+// timeout.
 func (n *Node) Close(now time.Time) error { return n.close(now, n.o.Transport != nil) }
 
-// CloseWithAll is Close when all nodes of the quorum end: nobody is to take over.
+// CloseWithAll is Close for when all nodes of the quorum stop. It does not hand over the leadership.
 func (n *Node) CloseWithAll(now time.Time) error { return n.close(now, false) }
 
-// GiveUp ends the wait of Close for another leader: too few voters are left to elect one.
+// GiveUp stops Close from waiting for a new leader. Call it when too few voters are left to elect one.
 func (n *Node) GiveUp() {
 	n.slot <- struct{}{}
 	defer n.release()

@@ -8,12 +8,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Transport takes requests to other nodes: Kafka's own, over connections to their controller listeners.
+// Transport sends Kafka requests to the controller listeners of other nodes.
 type Transport interface {
-	// Send returns at once. done runs once, on another goroutine: with the answer, or with an error when there is none in
-	// time. Requests to one node may overtake each other.
+	// Send returns at once. It calls done once, on another goroutine, with the response or with an error such as a
+	// timeout. Requests to one node may be reordered.
 	Send(to machine.Node, req message.Request, timeout time.Duration, done func(message.Response, error))
 }
 
-// ErrClosed is what somebody gets who still waits for an answer when a node closes.
+// ErrClosed is the error of a request that is unfinished when the node closes.
 var ErrClosed = errors.New("raft: closed")

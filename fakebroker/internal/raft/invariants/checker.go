@@ -10,27 +10,27 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// A Promise is one line of the package's list, R1 to R10.
+// An Invariant is one of R1 to R10, which the package comment lists.
 type Promise int
 
-// String is the name of the promise.
+// String returns the invariant's name, such as "R3".
 func (p Promise) String() string { return fmt.Sprintf("R%d", int(p)) }
 
-// Ledger is what the onlooker remembers. It may be used from any goroutine.
+// Checker records what the replicas do, and checks the invariants. It is safe for concurrent use.
 type Ledger struct {
-	// Broken is called with the first promise that is broken, and what it was.
+	// Broken is called on a violation, with a description.
 	Broken func(p Promise, text string)
 
 	mu        sync.Mutex
 	seed      maphash.Seed
 	copies    map[machine.Replica]*copied
 	leaders   map[int32]reign            // by epoch
-	votes     map[ballot]machine.Replica // that were given, whatever the disk says
-	sums      map[place]uint64           // of a log up to a batch
-	committed map[int64]uint64           // of the log up to an offset
+	votes     map[ballot]machine.Replica // votes that were sent, whatever the disk says
+	sums      map[place]uint64           // hash of a log up to the end of a batch
+	committed map[int64]uint64           // hash of the committed log up to an offset
 	highs     map[int32]int64            // what the leader of an epoch has committed
 	high      int64                      // the highest offset that was ever committed
-	states    map[int64]uint64           // of state machines, by offset
+	states    map[int64]uint64           // hash of the state machines, by offset
 }
 
 // place is where a batch is.
@@ -45,7 +45,7 @@ type ballot struct {
 	epoch int32
 }
 
-// reign is who led an epoch, and in which life.
+// leadership is the leader of an epoch, and the number of times it had started.
 type reign struct {
 	who  machine.Replica
 	life int
@@ -55,20 +55,20 @@ type reign struct {
 type copied struct {
 	life     int // counts its starts
 	election machine.Election
-	start    int64 // a checkpoint stands for everything below
+	start    int64 // a snapshot covers everything below
 	batches  []batch
 	high     int64
-	counted  int64 // up to here its log was held against what is committed
+	counted  int64 // its log was compared with the committed log up to here
 }
 
 type batch struct {
 	base, end int64
 	epoch     int32
-	sum       uint64 // of the log up to its end
+	sum       uint64 // hash of the log up to the batch's end
 	durable   bool
 }
 
-// New returns an empty ledger.
+// New returns an empty Checker.
 func New(broken func(Promise, string)) *Ledger {
 	return &Ledger{Broken: broken, seed: maphash.MakeSeed(), copies: map[machine.Replica]*copied{}, leaders: map[int32]reign{}, votes: map[ballot]machine.Replica{},
 		sums: map[place]uint64{}, committed: map[int64]uint64{0: 0}, highs: map[int32]int64{}, states: map[int64]uint64{}}
@@ -78,8 +78,8 @@ func (l *Ledger) fail(p Promise, format string, args ...any) {
 	l.Broken(p, fmt.Sprintf(format, args...))
 }
 
-// Started begins a life of a replica, with what its folder holds. What the log has lost since the last life was not on the
-// disk. What it has more was written when it ended; read returns that, from an offset on.
+// Started records the startup of a replica, with the state in its directory. Records that its log has lost must not
+// have been durable. Extra records were written just before it died; read returns the log from an offset on.
 func (l *Ledger) Started(who machine.Replica, e *machine.Election, log *machine.History, read func(from int64) []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +93,7 @@ func (l *Ledger) Started(who machine.Replica, e *machine.Election, log *machine.
 		if log.Start > l.high {
 			l.fail(8, "replica %d begins behind a checkpoint of offsets below %d, committed are %d", who.ID, log.Start, l.high)
 		}
-		c.start, c.batches, c.counted = log.Start, nil, log.Start // it had fetched a checkpoint when it ended
+		c.start, c.batches, c.counted = log.Start, nil, log.Start // it had fetched a snapshot just before it died
 	}
 	if end := c.end(); log.End < end {
 		if i := c.find(log.End); i < len(c.batches) && c.batches[i].durable {
@@ -123,7 +123,7 @@ func (l *Ledger) Complete(who machine.Replica) bool {
 	return c != nil && l.holds(c, l.high, l.committed[l.high])
 }
 
-// Lost forgets a replica whose disk is gone. Epochs that no other disk has heard of may then be used again.
+// Lost forgets a replica whose disk is gone. Epochs that no other disk knows may then be used again.
 func (l *Ledger) Lost(who machine.Replica) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,7 +144,7 @@ func (c *copied) end() int64 {
 	return c.start
 }
 
-// find is the index of the first batch that ends behind an offset.
+// find returns the index of the first batch that ends after offset.
 func (c *copied) find(offset int64) int {
 	i := len(c.batches)
 	for i > 0 && c.batches[i-1].end > offset {
@@ -155,7 +155,7 @@ func (c *copied) find(offset int64) int {
 
 func (c *copied) cut(offset int64) { c.batches = c.batches[:c.find(offset)] }
 
-// sumAt is the sum of the log up to an offset; false if it is not there.
+// sumAt returns the hash of a log up to offset, or false if no batch ends there.
 func (l *Ledger) sumAt(c *copied, offset int64) (uint64, bool) {
 	if offset <= c.start {
 		sum, ok := l.committed[offset]
@@ -167,7 +167,8 @@ func (l *Ledger) sumAt(c *copied, offset int64) (uint64, bool) {
 	return 0, false
 }
 
-// Cutting comes before a replica cuts its log. If it ends in the middle, what it did not know to be committed may be gone without a step.
+// Truncating is called before a replica truncates its log. If it dies during the truncation, records that it did not
+// know to be committed may be gone without a step.
 func (l *Ledger) Cutting(who machine.Replica, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -177,8 +178,8 @@ func (l *Ledger) Cutting(who machine.Replica, offset int64) {
 	}
 }
 
-// Stepped takes a step of a replica, after the first half of its effects is on the disk and before the second half leaves. next
-// is what Persist returned.
+// Stepped records a step of a replica. Call it after the disk effects are durable, and before the messages are sent.
+// next is the result of Persist.
 func (l *Ledger) Stepped(who machine.Replica, m *machine.Machine, ev machine.Event, e *machine.Effects, next machine.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -246,7 +247,7 @@ func (l *Ledger) append(who machine.Replica, c *copied, batches []byte, durable 
 	}
 }
 
-// changed checks R7 for voters that a leader has written behind an offset.
+// changed checks R7 for a voter set that a leader has written at or after from.
 func (l *Ledger) changed(who machine.Replica, m *machine.Machine, from int64) {
 	all := m.Log().Voters
 	if len(all) < 2 || all[len(all)-1].Offset < from {
@@ -255,7 +256,7 @@ func (l *Ledger) changed(who machine.Replica, m *machine.Machine, from int64) {
 	last, before := all[len(all)-1], all[len(all)-2]
 	n := difference(last.Voters, before.Voters) + difference(before.Voters, last.Voters)
 	if n == 0 {
-		return // endpoints
+		return // only endpoints changed
 	}
 	if n > 1 {
 		l.fail(7, "leader %d changes the voters from %v to %v at once", who.ID, before.Voters.IDs(), last.Voters.IDs())
@@ -277,7 +278,7 @@ func difference(a, b machine.Voters) (n int) {
 	return n
 }
 
-// restarted checks R8 and R4 when a checkpoint takes the place of a log.
+// restarted checks R8 and R4 when a snapshot replaces a log.
 func (l *Ledger) restarted(who machine.Replica, c *copied, m *machine.Machine, id machine.CheckpointID) {
 	if m.Role() == machine.Leader {
 		l.fail(8, "leader %d replaces its log by checkpoint %s", who.ID, id)
@@ -291,7 +292,7 @@ func (l *Ledger) restarted(who machine.Replica, c *copied, m *machine.Machine, i
 	c.start, c.batches, c.counted = id.Offset, nil, id.Offset
 }
 
-// Checkpointed takes a checkpoint that a replica has written.
+// Checkpointed records a snapshot that a replica has written.
 func (l *Ledger) Checkpointed(who machine.Replica, id machine.CheckpointID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -300,7 +301,7 @@ func (l *Ledger) Checkpointed(who machine.Replica, id machine.CheckpointID) {
 	}
 }
 
-// Applied takes the state of a state machine that has read everything below an offset.
+// Applied records the hash of a state machine that has applied everything below offset.
 func (l *Ledger) Applied(who machine.Replica, offset int64, state uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -26,21 +26,22 @@ func (l *Ledger) elected(who machine.Replica, c *copied, ev machine.Event, e mac
 	if !ok || !req.Topics[0].Partitions[0].PreVote {
 		return
 	}
-	// Its own timeout may have passed in the same step: then it begins the next epoch, perhaps with its own vote.
+	// The replica's own timeout may have expired in the same step. Then it begins the next epoch, perhaps with its own
+	// vote.
 	r := &req.Topics[0].Partitions[0]
 	if e.Epoch > max(old.Epoch+1, r.ReplicaEpoch) || e.Voted.ID != machine.NoVote && e.Voted != who && e.Voted != old.Voted {
 		l.fail(10, "replica %d was asked whether it would vote for %d in epoch %d, and wrote %+v", who.ID, r.ReplicaId, r.ReplicaEpoch, e)
 	}
 }
 
-// Left takes what leaves a replica, for drivers that let it go before Stepped.
+// Left records a replica's outgoing messages, for drivers that send them before Stepped.
 func (l *Ledger) Left(who machine.Replica, m *machine.Machine, ev machine.Event, e *machine.Effects) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.voted(who, m, ev, e)
 }
 
-// voted checks R2 for the votes themselves: a candidate's for itself, and those that others are told of.
+// voted checks R2 for the votes themselves: a candidate's own, and those in Vote responses.
 func (l *Ledger) voted(who machine.Replica, m *machine.Machine, ev machine.Event, e *machine.Effects) {
 	if m.Role() == machine.Candidate {
 		l.vote(who, m.Election().Epoch, who)
@@ -81,7 +82,7 @@ func (l *Ledger) leads(who machine.Replica, c *copied, m *machine.Machine) {
 		return
 	}
 	l.leaders[epoch] = now
-	// Leaders of later epochs may have committed more already: this one does not know yet that it is over.
+	// Count only earlier epochs: a later leader may have committed more already, unknown to this one.
 	high := int64(0)
 	for e, h := range l.highs {
 		if e < epoch {
@@ -117,7 +118,7 @@ func (l *Ledger) moved(who machine.Replica, c *copied, m *machine.Machine, high 
 	l.high = max(l.high, high)
 }
 
-// committedBy checks that a leader may call that committed.
+// committedBy checks that a leader may move its high watermark to high.
 func (l *Ledger) committedBy(who machine.Replica, c *copied, m *machine.Machine, high int64) {
 	i := c.find(high - 1)
 	if i == len(c.batches) || c.batches[i].end != high || c.batches[i].epoch != m.Election().Epoch {

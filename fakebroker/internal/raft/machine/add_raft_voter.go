@@ -8,17 +8,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// caughtUpWithin is how fresh an observer has to be to become a voter.
+// caughtUpWithin is how recently an observer must have fetched to become a voter.
 const caughtUpWithin = time.Hour
 
-// kraftFeature is the feature whose level says where the voters stand.
+// kraftFeature is the feature whose level says whether the voters are static or stored in the log.
 const kraftFeature = "kraft.version"
 
 func addVoterResponse(code errcode.Code, text string) message.Response {
 	return &message.AddRaftVoterResponse{ErrorCode: int16(code), ErrorMessage: textOf(code, text)}
 }
 
-// addVoter makes an observer a voter. First it is asked what it supports.
+// addVoter starts to make an observer a voter. It first sends it ApiVersions, to learn its supported kraft.version.
 func (m *Machine) addVoter(ticket uint64, req *message.AddRaftVoterRequest) {
 	v := Voter{ID: req.VoterId, DirectoryID: req.VoterDirectoryId}
 	for _, l := range req.Listeners {
@@ -61,7 +61,7 @@ func (m *Machine) checkNewVoter(req *message.AddRaftVoterRequest, v *Voter) (err
 	return errcode.None, ""
 }
 
-// listener is the one on which voters talk to each other.
+// listener returns the name of the listener that voters use among themselves.
 func (m *Machine) listener() string {
 	if len(m.o.Self.Endpoints) == 0 {
 		return ""
@@ -78,7 +78,7 @@ func (m *Machine) reachable(at []Endpoint) bool {
 	return false
 }
 
-// newVoterAnswered goes on when the new voter has said what it supports.
+// handleNewVoterVersions continues AddRaftVoter with the new voter's ApiVersions response.
 func (m *Machine) newVoterAnswered(call uint64, resp *message.ApiVersionsResponse) bool {
 	if m.role != Leader || m.leading.change == nil || m.leading.change.call != call {
 		return true
@@ -102,7 +102,7 @@ func (m *Machine) newVoterAnswered(call uint64, resp *message.ApiVersionsRespons
 		m.endChange(errcode.RequestTimedOut, fmt.Sprintf("node %d is not caught up: it has %d of %d offsets", c.add.ID, max(p.end, 0), m.log.End))
 		return true
 	}
-	m.leading.change = nil // mayChange asks about others
+	m.leading.change = nil // hide this change, so that mayChange checks only the other conditions
 	if code, text := m.mayChange("adding"); code != errcode.None {
 		m.answer(c.ticket, c.newResp(code, text))
 		return true

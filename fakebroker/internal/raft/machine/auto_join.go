@@ -5,11 +5,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// wantsToJoin tells whether this observer asks to become a voter by itself (controller.quorum.auto.join.enable).
+// wantsToJoin reports whether this observer should request to become a voter (controller.quorum.auto.join.enable).
 func (m *Machine) wantsToJoin() bool { return m.o.AutoJoin && m.KRaftVersion() > 0 && !m.isVoter() }
 
-// join asks the leader for a vote, and tells whether it did. A voter with this node's id and another folder is removed first: its disk
-// was replaced.
+// join sends AddRaftVoter to the leader, and reports whether it sent a request. If a voter has this node's id and
+// another directory id, the disk was replaced, and join removes that voter first.
 func (m *Machine) join() bool {
 	if !m.free(m.election.Leader) {
 		return false
@@ -20,7 +20,8 @@ func (m *Machine) join() bool {
 		m.call(leader, &message.RemoveRaftVoterRequest{ClusterId: &m.o.ClusterID, VoterId: old.ID, VoterDirectoryId: old.DirectoryID})
 		return true
 	}
-	// The answer must not wait for the commit: that may need a fetch of this replica, which waits for the answer.
+	// The response must not wait for the commit. The commit may need a fetch from this replica, which is waiting for
+	// the response.
 	req := &message.AddRaftVoterRequest{ClusterId: &m.o.ClusterID, TimeoutMs: int32(m.o.RequestTimeout.Milliseconds()),
 		VoterId: me.ID, VoterDirectoryId: me.DirectoryID, AckWhenCommitted: false}
 	for _, e := range me.Endpoints {
@@ -30,7 +31,8 @@ func (m *Machine) join() bool {
 	return true
 }
 
-// joined takes the leader's answer. Only the log says who is a voter, so a refusal is only noted.
+// handleJoinResponse handles the response to a request of join. Only the log decides who is a voter, so an error is
+// just logged.
 func (m *Machine) joined(code int16, text *string) bool {
 	switch c := errcode.Code(code); {
 	case c == errcode.None:

@@ -24,7 +24,7 @@ type Control struct {
 	Body wire.Message
 }
 
-// AppendControls appends one batch of several control records: KRaft, unlike transactions, puts them together.
+// AppendControls appends one batch of control records. Unlike transactions, KRaft puts several into a batch.
 func AppendControls(dst []byte, base int64, epoch int32, timestamp int64, controls ...Control) ([]byte, error) {
 	start := len(dst)
 	var b record.Builder

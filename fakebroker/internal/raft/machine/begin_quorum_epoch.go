@@ -5,7 +5,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// beginRequest tells a voter who leads now. It is repeated until the voter fetches.
+// beginRequest builds the BeginQuorumEpoch request for a voter. The leader repeats it until the voter fetches.
 func (m *Machine) beginRequest(to *Voter) *message.BeginQuorumEpochRequest {
 	req := message.NewBeginQuorumEpochRequest()
 	req.ClusterId, req.VoterId = &m.o.ClusterID, to.ID
@@ -47,7 +47,7 @@ func (m *Machine) beginQuorumEpoch(req *message.BeginQuorumEpochRequest) *messag
 	return resp
 }
 
-// heardFrom follows a leader that says so itself.
+// observeLeaderRequest handles a request in which a leader names itself.
 func (m *Machine) heardFrom(a leaderOf) {
 	if len(a.at) == 0 {
 		if v := m.Voters().find(a.leader); v != nil {

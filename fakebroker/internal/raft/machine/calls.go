@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// calls are the requests under way, one for each node at most: a request that nobody answers holds up no other node, and a
-// node that fails is left alone for a moment. A change of role forgets them all, and their answers mean nothing any more.
+// calls tracks the requests in flight, at most one for each node. So a silent node delays no other. After a failure, a
+// node gets a backoff. A role change forgets all calls, and their responses are ignored.
 type calls struct {
 	list []call
 	last uint64
@@ -17,7 +17,7 @@ type calls struct {
 type call struct {
 	node  int32
 	id    uint64    // 0: it failed
-	since time.Time // it was sent, or failed
+	since time.Time // when it was sent, or failed
 }
 
 func (c *calls) reset() { c.list = c.list[:0] }
@@ -31,7 +31,7 @@ func (c *calls) of(node int32) *call {
 	return nil
 }
 
-// fail leaves a node alone for a moment.
+// fail starts the retry backoff for a node.
 func (c *calls) fail(node int32, now time.Time) {
 	c.drop(node)
 	c.list = append(c.list, call{node: node, since: now})
@@ -46,7 +46,7 @@ func (c *calls) drop(node int32) {
 	}
 }
 
-// ends is when a call is over at the latest, or a node may be asked again after a failure.
+// ends returns when a call times out, or when the backoff after a failure is over.
 func (m *Machine) ends(c *call) time.Time {
 	if c.id == 0 {
 		return c.since.Add(m.o.RetryBackoff)
@@ -54,13 +54,13 @@ func (m *Machine) ends(c *call) time.Time {
 	return c.since.Add(m.o.RequestTimeout)
 }
 
-// free tells whether a node can be asked something now, and otherwise asks for a step when it can.
+// free reports whether a request can be sent to a node now. If not, it schedules a wake-up for that time.
 func (m *Machine) free(node int32) bool {
 	c := m.calls.of(node)
 	return c == nil || m.due(m.ends(c))
 }
 
-// busy tells whether any request is under way, and then asks for a step when it has timed out.
+// busy reports whether any request is in flight. If so, it schedules a wake-up for its timeout.
 func (m *Machine) busy() bool {
 	for i := range m.calls.list {
 		if c := &m.calls.list[i]; c.id != 0 && !m.due(m.ends(c)) {
@@ -78,7 +78,7 @@ func (m *Machine) call(to Node, req message.Request) {
 	m.at(m.now.Add(m.o.RequestTimeout))
 }
 
-// node is where a voter is reached.
+// node returns the voter's id and first endpoint.
 func (v *Voter) node() Node {
 	n := Node{ID: v.ID}
 	if len(v.Endpoints) > 0 {
@@ -87,7 +87,7 @@ func (v *Voter) node() Node {
 	return n
 }
 
-// pending is the call with an id, nil if it does not matter any more.
+// pending returns the call with an id, or nil if it was forgotten.
 func (c *calls) pending(id uint64) *call {
 	for i := range c.list {
 		if c.list[i].id == id {
@@ -113,8 +113,8 @@ func (m *Machine) failed(ev Failed) {
 
 func (m *Machine) backOff(node int32) { m.calls.fail(node, m.now) }
 
-// answered takes the answer to a call. An answer that brings nothing new makes its node wait, or two nodes without news
-// would ask each other without a pause.
+// handleResponse handles the response to a call. If the response brings no progress, its node gets a backoff. Otherwise
+// two nodes could exchange requests in a busy loop.
 func (m *Machine) answered(ev Answered) {
 	c := m.calls.pending(ev.Call)
 	if c == nil {
@@ -147,7 +147,7 @@ func (m *Machine) answered(ev Answered) {
 		news = m.newVoterAnswered(ev.Call, resp)
 	}
 	switch {
-	case m.turns != turns: // all calls are forgotten
+	case m.turns != turns: // the role changed, which forgot all calls
 	case news:
 		m.calls.drop(from)
 	default:
@@ -155,7 +155,7 @@ func (m *Machine) answered(ev Answered) {
 	}
 }
 
-// leaderOf is the part of an answer that tells who leads.
+// leaderHint is what a request or response says about the leader.
 type leaderOf struct {
 	code   errcode.Code
 	leader int32
@@ -163,7 +163,8 @@ type leaderOf struct {
 	at     []Endpoint // may be empty
 }
 
-// learn takes what an answer says about the leader. done means that there is nothing else in the answer for this replica.
+// learnLeader applies what a response says about the leader. done is true if the rest of the response must be ignored.
+// progress is true if this replica's state changed.
 func (m *Machine) learn(a leaderOf) (done, news bool) {
 	if len(a.at) == 0 && a.leader >= 0 {
 		if v := m.Voters().find(a.leader); v != nil {
@@ -188,15 +189,15 @@ func (m *Machine) learn(a leaderOf) (done, news bool) {
 	return false, false
 }
 
-// heard follows whoever leads the newest epoch. It tells whether that changed anything.
+// observeLeader follows the leader of the newest epoch. It reports whether anything changed.
 func (m *Machine) heard(a leaderOf) bool {
 	mine := m.election
 	switch {
 	case a.leader == m.o.Self.ID && m.role != Leader:
 		if a.epoch <= mine.Epoch {
-			return false // somebody has not heard that this replica resigned
+			return false // the sender does not know that this replica resigned
 		}
-		a.leader = NoLeader // the folder has forgotten that epoch
+		a.leader = NoLeader // this replica's directory has lost that epoch
 	case a.epoch == mine.Epoch && a.leader >= 0 && mine.Leader != NoLeader && mine.Leader != a.leader:
 		m.warn("two leaders in epoch %d: %d and %d", a.epoch, mine.Leader, a.leader)
 		return false

@@ -1,25 +1,26 @@
 package machine
 
-// A static voter is known only by its node id. On an empty data directory it looks like the voter that it was, and has forgotten
-// what that one had promised. Two such voters of three would elect each other, and the third would drop its log. So a voter that
-// began with an empty log is "catching up" until it has all that is committed, and meanwhile:
+// A static voter is known only by its node id. With an empty data directory it looks like the same voter, but has lost
+// the records that it had acknowledged. Two such voters of three could elect each other, and the third would drop its
+// log. So a voter that began with an empty log is "catching up" until it has every committed record. Meanwhile:
 //
-//   - it is elected only by all voters, not by a majority. One voter with a longer log says no. A new cluster is the case in which
-//     none has any.
-//   - it votes for a log only when it has heard where the logs of all other voters end, and none is longer. It hears that from their
-//     own requests for votes. So its vote counts only if the rest cannot elect a leader by themselves.
+//	- It needs the votes of all voters, not of a majority, so one voter with a longer log blocks it. In a new
+//	  cluster no voter has a log.
+//	- It votes for a candidate only if it knows the log ends of all other voters, and none is longer. It learns
+//	  them from their Vote requests. So its vote matters only if the others cannot elect a leader without it.
 //
-// A dynamic quorum needs none of this: an empty directory has a new id, and is no voter.
+// A dynamic quorum needs none of this: an empty directory has a new directory id, and so is not a voter.
 
-// CatchingUp tells whether this voter may lack records that it has once promised to keep.
+// CatchingUp reports whether this voter may lack records that it once acknowledged.
 func (m *Machine) CatchingUp() bool { return m.log.CatchingUp }
 
-// needsAllVotes is also true of a founder that has no record yet: voters that are catching up trust an empty log to need all votes.
+// needsAllVotes reports whether this replica needs a unanimous vote. That includes a founding voter without records,
+// because voters that are catching up rely on every empty candidate needing all votes.
 func (m *Machine) needsAllVotes() bool {
 	return m.log.CatchingUp || m.log.End == 0 && m.KRaftVersion() == 0 && !m.o.NewCluster
 }
 
-// heardLog notes where the log of a candidate ends.
+// noteLogEnd records where a candidate's log ends.
 func (m *Machine) heardLog(id int32, end CheckpointID) {
 	if !m.log.CatchingUp || m.Voters().find(id) == nil {
 		return
@@ -30,7 +31,7 @@ func (m *Machine) heardLog(id int32, end CheckpointID) {
 	m.logEnds[id] = end
 }
 
-// vouches tells whether a log that ends here has everything that this replica may have forgotten.
+// coversForgotten reports whether a log with this end has every record that this replica may have lost.
 func (m *Machine) vouches(end CheckpointID) bool {
 	if !m.log.CatchingUp || end.Offset == 0 { // a candidate without records needs all votes itself
 		return true
@@ -43,15 +44,16 @@ func (m *Machine) vouches(end CheckpointID) bool {
 	return true
 }
 
-// elected is told that the leader of the present epoch is known. If this replica has voted for it with both logs empty, the
-// cluster is new, and nothing was forgotten.
+// elected is called when the leader of the current epoch becomes known. If this replica voted for it while both logs
+// were empty, the cluster is new, and there is nothing to catch up on.
 func (m *Machine) elected(leader int32) {
 	if m.founding == (Election{m.election.Epoch, leader, noVote}) {
 		m.caughtUp()
 	}
 }
 
-// reached is told what the leader calls committed, after this log has been found to agree with the leader's.
+// reached is called with the leader's high watermark, once this log is known to match the leader's. It ends catching up
+// if the log is that long.
 func (m *Machine) reached(leaderHigh int64) {
 	if leaderHigh > 0 && m.log.End >= leaderHigh {
 		m.caughtUp()

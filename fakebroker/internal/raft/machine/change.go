@@ -9,21 +9,22 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// change is a change of the voters under way. There is one at a time, and the log decides when it is over, not this: whoever
-// asked may have given up long ago (KIP-853).
+// change is the AddRaftVoter or RemoveRaftVoter request in progress (KIP-853). There is at most one. The request may
+// time out while its record is still uncommitted, so the log, not this struct, says whether a voter change is pending.
 type change struct {
 	ticket  uint64
 	add     *Voter // nil: a voter is removed
 	call    uint64 // ApiVersions, to the new voter
-	early   bool   // the answer does not wait for the commit
-	acked   bool   // the answer went out already
+	early   bool   // respond without waiting for the commit
+	acked   bool   // the response was sent already
 	offset  int64  // of the record, -1 before it is written
 	until   time.Time
 	newResp func(code errcode.Code, text string) message.Response
 }
 
-// mayChange tells whether the voters may be changed now. One change has to be committed before the next, and a record of this
-// epoch before the first: otherwise two majorities might have no voter in common. doing is for the text, which is Apache Kafka's.
+// mayChange returns an error if the voters cannot be changed now. The previous change must be committed, and so must a
+// record of this epoch. Otherwise two majorities might have no voter in common. doing is the verb for Apache Kafka's
+// error text.
 func (m *Machine) mayChange(doing string) (errcode.Code, string) {
 	l, at := m.leading, m.log.latest()
 	switch {
@@ -39,7 +40,7 @@ func (m *Machine) mayChange(doing string) (errcode.Code, string) {
 	return errcode.None, ""
 }
 
-// write has the log name new voters, who count from now on.
+// write appends a voters record. The new voters apply at once, before it is committed.
 func (m *Machine) write(voters Voters) int64 {
 	m.note("voters %v -> %v at offset %d", m.Voters().IDs(), voters.IDs(), m.log.End)
 	offset := m.log.End
@@ -47,7 +48,7 @@ func (m *Machine) write(voters Voters) int64 {
 	return offset
 }
 
-// endChange answers who asked for the change, if nobody has yet.
+// endChange ends the request in progress, and sends its response unless that was sent already.
 func (m *Machine) endChange(code errcode.Code, text string) {
 	c := m.leading.change
 	if c == nil {
@@ -59,7 +60,8 @@ func (m *Machine) endChange(code errcode.Code, text string) {
 	}
 }
 
-// changeCommitted ends a change when the high watermark has passed it. A leader that is no voter any more goes.
+// changeCommitted completes a voter change that the high watermark has passed. A leader that is no longer a voter then
+// resigns.
 func (m *Machine) changeCommitted() {
 	if c := m.leading.change; c != nil && c.offset >= 0 && m.leading.high > c.offset {
 		m.endChange(errcode.None, "")

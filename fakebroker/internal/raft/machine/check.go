@@ -4,12 +4,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// What several requests have in common: who may ask, and who leads.
+// These checks are shared by several requests.
 
 // sameCluster accepts a request without a cluster id.
 func (m *Machine) sameCluster(id *string) bool { return id == nil || *id == m.o.ClusterID }
 
-// checkVoter refuses requests between voters that come from the past.
+// checkVoter rejects a request between voters that has a stale epoch or no sender.
 func (m *Machine) checkVoter(from, epoch int32) errcode.Code {
 	switch {
 	case epoch < m.election.Epoch:
@@ -20,7 +20,7 @@ func (m *Machine) checkVoter(from, epoch int32) errcode.Code {
 	return errcode.None
 }
 
-// checkLeader refuses what only the leader of that epoch can answer.
+// checkLeader returns an error unless this replica is the leader of that epoch.
 func (m *Machine) checkLeader(epoch int32) errcode.Code {
 	switch {
 	case epoch < m.election.Epoch:
@@ -35,7 +35,7 @@ func (m *Machine) checkLeader(epoch int32) errcode.Code {
 	return errcode.None
 }
 
-// isMe tells whether a request is meant for this replica: the id and, if named, the folder.
+// isMe reports whether a request is addressed to this replica: by node id and, if it has one, by directory id.
 func (m *Machine) isMe(id int32, r Replica) bool {
 	return id < 0 || r.ID == m.o.Self.ID && (r.DirectoryID.IsZero() || r.DirectoryID == m.o.Self.DirectoryID)
 }
@@ -54,7 +54,7 @@ func (m *Machine) leaderEndpoint() (Endpoint, bool) {
 
 func (m *Machine) refused(what string, code int16) {
 	if c := errcode.Code(code); c == errcode.InconsistentClusterId {
-		m.note("%s was refused: %s", what, c.Name()) // the node warns: it knows the address
+		m.note("%s was refused: %s", what, c.Name()) // the driver logs the warning, because it knows the address
 	} else if c != errcode.BrokerNotAvailable {
 		m.warn("%s was refused: %s", what, c)
 	}

@@ -8,19 +8,18 @@ type Batch struct {
 	Epoch      int32
 	Timestamp  int64    // ms, when the leader appended it
 	Values     [][]byte // offsets follow each other; they stay as they are and may be kept
-	// Checkpoint is set for batches of a checkpoint: offsets count within its file, and all its content together stands
-	// for the log below Checkpoint.Offset.
+	// Checkpoint is set for the batches of a snapshot. Their offsets count within its file, and together they replace
+	// the log below Checkpoint.Offset.
 	Checkpoint *CheckpointID
 }
 
-// CheckpointID names a checkpoint: it holds the content of all offsets below Offset, and Epoch is that of the last of
-// them.
+// CheckpointID identifies a snapshot. It covers all offsets below Offset, and Epoch is the epoch of the last of them.
 type CheckpointID struct {
 	Offset int64
 	Epoch  int32
 }
 
-// String is the name of the checkpoint's file without its suffix.
+// String returns the name of the snapshot's file without its suffix.
 func (id CheckpointID) String() string { return fmt.Sprintf("%020d-%010d", id.Offset, id.Epoch) }
 
 // Compare orders checkpoints by offset, then epoch.
@@ -41,7 +40,7 @@ func sign(less bool) int {
 	return 1
 }
 
-// Checkpoint is a finished checkpoint in the folder.
+// Checkpoint is a finished snapshot on disk.
 type Checkpoint struct {
 	ID   CheckpointID
 	Size int64 // bytes

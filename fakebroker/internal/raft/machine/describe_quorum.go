@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// describeQuorum tells who votes, who only reads, and how far each is. Only the leader knows.
+// describeQuorum lists the voters and observers with their progress. Only the leader can respond.
 func (m *Machine) describeQuorum(req *message.DescribeQuorumRequest) *message.DescribeQuorumResponse {
 	none := ""
 	resp := &message.DescribeQuorumResponse{ErrorMessage: &none}
@@ -46,7 +46,7 @@ func (m *Machine) states(list []*progress) []message.DescribeQuorumResponseRepli
 	return out
 }
 
-// millis is -1 for a time that has not come yet.
+// millis returns t as a Kafka timestamp, or -1 for the zero time.
 func millis(t time.Time) int64 {
 	if t.IsZero() {
 		return -1
@@ -54,7 +54,7 @@ func millis(t time.Time) int64 {
 	return t.UnixMilli()
 }
 
-// refuseQuorum answers every named partition with UNKNOWN_TOPIC_OR_PARTITION.
+// refuseQuorum returns UNKNOWN_TOPIC_OR_PARTITION for every requested partition.
 func refuseQuorum(req *message.DescribeQuorumRequest, resp *message.DescribeQuorumResponse) *message.DescribeQuorumResponse {
 	for _, t := range req.Topics {
 		answer := message.DescribeQuorumResponseTopicData{TopicName: t.TopicName}

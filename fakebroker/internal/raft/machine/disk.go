@@ -1,22 +1,22 @@
 package machine
 
-// Disk is where a driver carries out the first half of Effects. Everything is durable when a method returns, but for Append,
-// which Flush makes durable. An error is the end of the replica: what is on the disk is not known any more.
+// Disk applies the disk effects of a step. Every method syncs before it returns, except Append, which needs Flush. An
+// error stops the replica, because the content of the disk is then unknown.
 type Disk interface {
 	WriteElection(e Election) error
-	// Cut has the log end at an offset.
+	// Truncate removes the records from offset on.
 	Cut(offset int64) error
-	// WritePiece writes a part of a checkpoint. With the last one it returns what became of the file.
+	// WritePiece writes a chunk of a snapshot. After the last chunk it returns the outcome.
 	WritePiece(p *Piece) (*Fetched, error)
-	// Append returns full if the disk had no room, and then nothing was written.
+	// Append appends batches. full is true if the disk had no space; then nothing was written.
 	Append(batches []byte) (full bool, err error)
 	Flush() error
 	// CaughtUp ends History.CatchingUp.
 	CaughtUp() error
 }
 
-// Persist carries out the first half. Only then may the second half leave. If next is not nil, it has to be the machine's next
-// event, after the second half.
+// Persist applies the disk effects. The driver may send the messages only afterwards. If next is not nil, it must be
+// the machine's next event, after the messages are queued.
 func (e *Effects) Persist(d Disk) (next Event, err error) {
 	if e.Election != nil {
 		if err := d.WriteElection(*e.Election); err != nil {

@@ -1,13 +1,14 @@
-// Package machine decides what a replica of the metadata log does: KRaft, as Apache Kafka 4.4 has it. It holds no goroutine, no
-// lock, no disk and no clock. An event goes in, with the time; out come Effects, which the driver carries out in their order:
-// first what has to be on the disk, then what others may hear of.
+// Package machine makes the decisions of one replica of the metadata log: KRaft, as in Apache Kafka 4.4. It has no
+// goroutines, locks, disk or clock. Step takes an event and the time, and returns Effects. The driver applies them in
+// order: first the disk writes, then the messages.
 //
-//	now, Event ─► Machine.Step ─► Effects ─► disk:   Election, Cut, Piece, Append, Flush
-//	    ▲         Machine.Deadline: Woke     others: Watermark, Answers, Calls
+//	now, Event ─► Machine.Step ─► Effects ─► disk:     Election, Truncate, Piece, Append, Flush
+//	    ▲         Machine.Deadline: Woke     messages: Watermark, Replies, Calls
 //	    └────────────────────────────────────────── Written, Fetched
 //
-// Messages are those of wire/message: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchSnapshot, DescribeQuorum, AddRaftVoter,
-// RemoveRaftVoter, UpdateRaftVoter. sim/quorum/testdata tells stories of whole quorums, with everything that happens in them.
+// The messages are those of wire/message: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchSnapshot, DescribeQuorum,
+// AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter. The scripts in sim/quorum/testdata show whole quorums, step by
+// step. A checkpoint is a KRaft snapshot, and a piece is one chunk of it.
 //
 // # Roles
 //
@@ -24,39 +25,18 @@
 //	                                                                                              ▼
 //	                                                                                          Unattached
 //
-// A candidate that loses waits for the rest of its timeout and becomes Prospective again. An observer (no voter) is Unattached or
-// Follower only; it may give its vote, because it may be a voter in a newer set than it knows. A voter alone passes through to
-// Leader in its first step.
+// A candidate that loses waits for the rest of its timeout and becomes Prospective again. An observer is only ever
+// Unattached or Follower. It may still grant a vote, because it may be a voter in a newer voter set than it knows. A
+// single voter becomes Leader in its first step.
 //
-// # Map
+// # Differences from Apache Kafka
 //
-//   - machine.go     Machine: Step, what a start goes on from, who answers which request
-//   - state.go       Role, the transitions that there are
-//   - event.go, effects.go, disk.go   what goes in, what comes out, and the order of carrying it out
-//   - options.go     identity and patience
-//   - inspect.go     what may be asked
-//   - vote.go        elections: requests, answers, the count
-//   - catch_up.go    a static voter that begins with an empty log
-//   - begin_quorum_epoch.go, end_quorum_epoch.go   a leader says so, a leader goes
-//   - leader.go      what a leader knows of the others; the high watermark; appends
-//   - fetch.go       Fetch, the leader's side
-//   - follower.go    Fetch, the other side: append, cut, who to ask
-//   - write.go       an append that is not on the disk yet, or does not fit there
-//   - fetch_snapshot.go   both sides
-//   - change.go, add_raft_voter.go, remove_raft_voter.go, update_raft_voter.go   the voters of KIP-853
-//   - upgrade.go, auto_join.go   static voters become dynamic ones; an observer asks to become a voter
-//   - describe_quorum.go
-//   - check.go       what requests have in common
-//   - calls.go       requests under way, and what every answer says of the leader
-//   - history.go     epochs, voters and checkpoints of the log, without its records
-//   - voter.go, checkpoint.go, batch.go   Voters, CheckpointID, record batches
-//
-// # What differs from Apache Kafka
-//
-// A leader counts its own copy when it is synced; there it may count before. Followers of one leader wait up to a tenth longer
-// than the fetch timeout, each its own while, so that two of them do not stand for election at the same moment. Who heard that
-// its leader resigned grants pre-votes at once. A node whose answer brings nothing new is asked again after
-// controller.quorum.retry.backoff.ms; there at once. What makes a replica there stop with an error (two leaders in one epoch, a
-// leader that lacks committed records) is a warning here, and the replica takes nothing from that leader. A static voter with an
-// empty log needs all votes, and gives its own only after it has heard of all logs; there a majority of empty voters elects a leader.
+//   - A leader counts its own copy only after it is synced. Apache Kafka may count it before.
+//   - Each follower adds up to a tenth to the fetch timeout, at random, so that two do not start elections together.
+//   - A follower whose leader has resigned grants pre-votes at once.
+//   - After a response without progress, the next request waits for controller.quorum.retry.backoff.ms.
+//   - Two leaders in one epoch, or a leader that lacks committed records, cause a warning, and the replica ignores
+//     that leader. Apache Kafka stops with an error.
+//   - A static voter with an empty log needs all votes, and votes only when it knows all other logs (catch_up.go).
+//     In Apache Kafka a majority of empty voters can elect a leader.
 package machine

@@ -13,7 +13,7 @@ type Election struct {
 	Voted  Replica
 }
 
-// NoLeader is the leader's id while there is none, and NoVote that of the vote.
+// NoLeader is the leader id while there is no leader. NoVote is the voted id while no vote was given.
 const (
 	NoLeader int32 = -1
 	NoVote   int32 = -1
@@ -22,28 +22,28 @@ const (
 // noVote is Election.Voted when no vote was given in the epoch.
 var noVote = Replica{ID: NoVote}
 
-// Effects are what has to be done after a step, in this order. Nothing of the second half may happen before all of the first
-// half is on the disk: that is what makes a quorum safe.
+// Effects are the actions that the driver must apply after a step, in the order of the fields. No message may be sent
+// before all disk effects are durable. The safety of the quorum depends on that.
 type Effects struct {
-	// On the disk, one after the other:
+	// Disk effects, in this order:
 	Election *Election // replaces quorum-state
 	CaughtUp bool      // History.CatchingUp ends
-	Cut      *int64    // the log ends here
-	Piece    *Piece    // of a checkpoint that is fetched
+	Cut      *int64    // truncate the log to this offset
+	Piece    *Piece    // a chunk of a snapshot that is being fetched
 	Append   []byte    // whole batches at the log's end; Written follows
-	Flush    bool      // the log is synced
+	Flush    bool      // sync the log
 
-	// To others:
-	Watermark *int64 // everything below is committed, for ever
+	// Messages:
+	Watermark *int64 // the new high watermark
 	Answers   []Answer
 	Calls     []Call
 
-	// Notes say in words what happened, for the log of the process.
+	// Notes are lines for the broker's log.
 	Notes []Note
 }
 
-// Piece is a part of a checkpoint. With the last one the driver checks the file, gives it its name, has the log begin
-// behind it, and reports by Fetched.
+// Piece is one chunk of a snapshot. After the last one, the driver verifies and renames the file, resets the log to the
+// snapshot's end, and reports Fetched.
 type Piece struct {
 	ID       CheckpointID
 	Position int64
@@ -51,7 +51,7 @@ type Piece struct {
 	Last     bool
 }
 
-// Answer goes to whoever asked with that ticket.
+// Reply is the response to the request with that ticket.
 type Answer struct {
 	Ticket   uint64
 	Response message.Response
@@ -65,7 +65,7 @@ type Read struct {
 	Checkpoint *CheckpointID
 }
 
-// Call is a request to another node. Its outcome comes as Answered or Failed.
+// Call is a request to another node. The driver reports its outcome as Responded or Failed.
 type Call struct {
 	ID      uint64
 	To      Node
@@ -79,7 +79,7 @@ type Node struct {
 	Endpoint Endpoint
 }
 
-// Note is one line for the log of the process.
+// Note is one line for the broker's log.
 type Note struct {
 	Text string
 	Warn bool // something that should not happen

@@ -10,10 +10,11 @@ import (
 // resigned is what a replica remembers of the epoch that it led.
 type resigned struct {
 	successors []Replica // the one with the longest log first
-	unaware    Voters    // who have not confirmed the end
+	unaware    Voters    // voters that have not acknowledged EndQuorumEpoch
 }
 
-// pollResigned tells the voters that the epoch is over. When nobody took over in time, the next one begins without a leader.
+// pollResigned sends EndQuorumEpoch to the voters. If no new leader appears in time, it moves to the next epoch without
+// one.
 func (m *Machine) pollResigned() {
 	for i := range m.resigned.unaware {
 		if v := &m.resigned.unaware[i]; m.free(v.ID) {
@@ -60,7 +61,7 @@ func (m *Machine) endQuorumEpoch(req *message.EndQuorumEpochRequest) *message.En
 		m.heardFrom(a)
 		if m.role == Follower && m.election.Leader == r.LeaderId {
 			m.timeout = m.now.Add(m.patience(r))
-			m.following.fetched, m.following.over = false, true // others may be elected
+			m.following.fetched, m.following.over = false, true // from now on, grant pre-votes
 		}
 	}
 	resp.Topics = []message.EndQuorumEpochResponseTopicData{{TopicName: topic, Partitions: []message.EndQuorumEpochResponsePartitionData{{
@@ -90,8 +91,8 @@ func (m *Machine) ended(from int32, resp *message.EndQuorumEpochResponse) bool {
 	return true
 }
 
-// patience is how long a follower waits before it stands for election after its leader's end: the first successor not at
-// all, each further one twice as long as the one before.
+// successorBackoff returns how long a follower waits before it starts an election after EndQuorumEpoch. The first
+// preferred successor does not wait, and each further one waits twice as long as the one before.
 func (m *Machine) patience(r *message.EndQuorumEpochRequestPartitionData) time.Duration {
 	n, position := len(r.PreferredCandidates), 0
 	if n > 0 {

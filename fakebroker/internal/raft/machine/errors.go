@@ -2,6 +2,6 @@ package machine
 
 import "errors"
 
-// ErrNotLeader is returned by Append when this node does not lead the epoch that the records were made in. Nothing was
-// appended; whoever waits has to ask the new leader.
+// ErrNotLeader is returned by Append if this node does not lead the records' epoch. Nothing was appended, and the
+// request must go to the new leader.
 var ErrNotLeader = errors.New("raft: not the leader of this epoch")

@@ -8,37 +8,38 @@ type Event interface{ event() }
 type (
 	// Woke says that the deadline has passed.
 	Woke struct{}
-	// Asked is a request from another node, or from an administrator. Its answer comes with the same ticket, now or later.
+	// Requested is a request from another node or from an administrator. Its Reply has the same ticket, and comes now
+	// or later.
 	Asked struct {
 		Ticket  uint64
 		Request message.Request
 	}
-	// Answered is the answer to a Call.
+	// Responded is the response to a Call.
 	Answered struct {
 		Call     uint64
 		Response message.Response
 	}
-	// Failed is a Call without an answer.
+	// Failed is a Call that got no response.
 	Failed struct {
 		Call uint64
 		// Unsupported: the other node does not have the version that the request needs.
 		Unsupported bool
 	}
-	// Written says that the effects with Append are on the disk; it has to follow them before any other event. Only then does
-	// anybody hear of the records.
+	// Written reports the outcome of Effects.Append, and must be the next event after it. Only then can other nodes
+	// learn of the records.
 	Written struct {
-		// Full: the disk had no room and nothing was appended. It may have some later.
+		// Full is true if the disk had no space, so nothing was appended. A later append may succeed.
 		Full bool
 	}
-	// Fetched says what became of a checkpoint after its last piece was written: with its voters, or nil if it is damaged.
+	// Fetched reports that the last chunk of a snapshot was written. Whole is false if the snapshot is damaged.
 	Fetched struct {
 		ID     CheckpointID
 		Whole  bool
 		Voters Voters // nil under kraft.version 0
 	}
-	// Resign has a leader give up its epoch.
+	// Resign makes the leader of Epoch resign.
 	Resign struct{ Epoch int32 }
-	// Stop has the replica leave its office: a leader resigns, nobody campaigns any more.
+	// Stop begins a graceful shutdown: a leader resigns, and the replica starts no more elections.
 	Stop struct{}
 )
 

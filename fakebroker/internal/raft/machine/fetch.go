@@ -7,14 +7,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Fetch, as the leader answers it. An offset in a request is a promise: the replica has everything below on its disk.
+// This is the leader's side of Fetch. A fetch offset acknowledges that the replica has everything below it on disk.
 
-// held is a fetch without news.
+// delayedFetch is a fetch that waits for new records or a new high watermark.
 type held struct {
 	ticket   uint64
 	until    time.Time
 	offset   int64
-	epoch    int32 // of the record before
+	epoch    int32 // the last fetched epoch
 	maxBytes int32
 }
 
@@ -54,10 +54,10 @@ func (m *Machine) fetch(ticket uint64, req *message.FetchRequest) {
 	m.leading.waiting = append(m.leading.waiting, h)
 }
 
-// progressed notes how far a replica is.
+// progressed records a replica's log end offset from its fetch.
 func (m *Machine) progressed(who Replica, end int64) {
 	if who.ID < 0 {
-		return // somebody who only reads
+		return // a reader that is no replica
 	}
 	l := m.leading
 	me, _ := m.progressOf(m.o.key())
@@ -66,7 +66,7 @@ func (m *Machine) progressed(who Replica, end int64) {
 	case end >= me.end:
 		p.caughtUp = m.now
 	case p.leaderEnd > 0 && end >= p.leaderEnd:
-		p.caughtUp = p.fetchedAt // it has what there was when it fetched last
+		p.caughtUp = p.fetchedAt // it has everything that existed at its previous fetch
 	}
 	p.leaderEnd, p.fetchedAt, p.end = me.end, m.now, end
 	m.quorumFetched(who)
@@ -85,7 +85,8 @@ func (m *Machine) compare(h *held) (match, CheckpointID) {
 	return m.log.compare(h.offset, h.epoch)
 }
 
-// release answers a fetch with what there is now. The log may have lost its beginning since the fetch came.
+// release responds to a fetch with the current state. It compares the logs again, because the log start may have moved
+// while the fetch waited.
 func (m *Machine) release(h held) {
 	resp := m.fetchResponse(errcode.None)
 	a, p := Answer{Ticket: h.ticket, Response: resp}, &resp.Responses[0].Partitions[0]

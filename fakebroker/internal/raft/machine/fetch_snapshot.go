@@ -5,7 +5,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// FetchSnapshot brings a checkpoint to a replica that is so far behind that the leader's log does not go back that far.
+// FetchSnapshot transfers a snapshot to a replica whose log ends before the leader's log starts.
 
 func (m *Machine) fetchSnapshot(ticket uint64, req *message.FetchSnapshotRequest) {
 	if !m.sameCluster(req.ClusterId) {
@@ -69,7 +69,7 @@ func (m *Machine) pieceRequest() *message.FetchSnapshotRequest {
 func (m *Machine) receivedPiece(resp *message.FetchSnapshotResponse) bool {
 	if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		m.refused("FetchSnapshot", resp.ErrorCode)
-		m.following.checkpoint = nil // Apache Kafka 4.4.0 answers like that when it has removed the checkpoint
+		m.following.checkpoint = nil // Apache Kafka 4.4.0 responds like this after it has deleted the snapshot
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
@@ -101,7 +101,7 @@ func (m *Machine) receivedPiece(resp *message.FetchSnapshotResponse) bool {
 	return true
 }
 
-// fetchedCheckpoint goes on behind a checkpoint, which takes the place of everything that the log had.
+// fetchedCheckpoint replaces the whole log with a fetched snapshot, unless that is damaged.
 func (m *Machine) fetchedCheckpoint(ev Fetched) {
 	c := m.following.checkpoint
 	m.following.checkpoint, m.following.storing = nil, false

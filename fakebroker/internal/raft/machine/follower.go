@@ -10,13 +10,13 @@ import (
 
 // following is what a follower knows of its leader.
 type following struct {
-	fetched    bool // from it
-	over       bool // it has resigned
+	fetched    bool // a fetch from this leader has succeeded
+	over       bool // the leader has resigned
 	grace      time.Duration
-	checkpoint *Checkpoint // that it fetches; Size is how much of it is there
-	storing    bool        // the driver checks it
-	restUntil  time.Time   // the disk is full
-	reviewAt   time.Time   // when to look whether the voters' record about this replica is right
+	checkpoint *Checkpoint // the snapshot being fetched; Size counts the bytes so far
+	storing    bool        // the driver is verifying that snapshot
+	restUntil  time.Time   // end of the backoff after a full disk
+	reviewAt   time.Time   // when to check whether this replica's voter record is up to date
 	introduced bool        // the leader knows this replica's endpoints, under kraft.version 0
 }
 
@@ -43,7 +43,8 @@ func (m *Machine) pollFollower() {
 	}
 }
 
-// fetchFromBest asks the leader; while that does not answer, others may know a new one.
+// fetchFromBest fetches from the leader. While the leader does not respond, it tries other nodes, which may know a new
+// one.
 func (m *Machine) fetchFromBest() {
 	to := Node{m.election.Leader, m.leaderAt[0]}
 	c := m.calls.of(to.ID)
@@ -62,7 +63,7 @@ func (m *Machine) fetchFromBest() {
 	}
 }
 
-// fetchFromAnybody asks a node that may know the leader, one at a time.
+// fetchFromAny sends a Fetch to a random node that may know the leader. Only one is in flight at a time.
 func (m *Machine) fetchFromAnybody() {
 	nodes := m.known()
 	if m.busy() || len(nodes) == 0 || m.stopping {
@@ -77,14 +78,14 @@ func (m *Machine) fetchFromAnybody() {
 	}
 }
 
-// known are the nodes to ask for the leader.
+// known returns the nodes that can be queried for the leader.
 func (m *Machine) known() (nodes []Node) {
 	for i, e := range m.o.Bootstrap {
 		if len(m.o.Self.Endpoints) == 0 || e.Host != m.o.Self.Endpoints[0].Host || e.Port != m.o.Self.Endpoints[0].Port {
 			nodes = append(nodes, Node{int32(-2 - i), e})
 		}
 	}
-	if len(nodes) > 0 { // the first voter of a cluster has only its own address there
+	if len(nodes) > 0 { // the first voter's bootstrap list may have only its own address
 		return nodes
 	}
 	for _, v := range m.others() {
@@ -106,7 +107,7 @@ func (m *Machine) fetchRequest() *message.FetchRequest {
 	return req
 }
 
-// received takes the answer to a fetch: records, or how to agree with the leader first.
+// handleFetchResponse handles records, a diverging epoch or a snapshot id from the leader.
 func (m *Machine) received(resp *message.FetchResponse) bool {
 	if resp.ErrorCode != 0 || len(resp.Responses) != 1 || len(resp.Responses[0].Partitions) != 1 {
 		m.refused("Fetch", resp.ErrorCode)
@@ -148,7 +149,7 @@ func (m *Machine) received(resp *message.FetchResponse) bool {
 	return true
 }
 
-// upTo is as much of what the leader calls committed as this log has.
+// upTo limits the leader's high watermark to this log's end.
 func (m *Machine) upTo(high int64) int64 {
 	return min(high, m.log.End)
 }
@@ -157,7 +158,7 @@ func (m *Machine) heardLeader() {
 	m.following.fetched, m.timeout = true, m.now.Add(m.o.FetchTimeout+m.following.grace)
 }
 
-// agree cuts off what the leader does not have. What is committed it must have.
+// truncateToLeader truncates the records that the leader does not have. It refuses to truncate committed records.
 func (m *Machine) agree(end CheckpointID) bool {
 	to := end.Offset
 	if mine := m.log.endOf(end.Epoch); mine.Epoch != end.Epoch || mine.Offset < to {
@@ -173,13 +174,13 @@ func (m *Machine) agree(end CheckpointID) bool {
 	return true
 }
 
-// take appends what the leader sent, as far as it is whole and continues the log. It tells whether there was any.
+// appendFetched appends the whole, valid batches that continue the log. It reports whether there were any.
 func (m *Machine) take(batches []byte) bool {
 	end, from := 0, m.log.End
 	for rest := batches; len(rest) > 0; {
 		one, after, err := record.Next(rest)
 		if err != nil {
-			break // cut off by the size limit
+			break // a partial batch at the size limit
 		}
 		h, err := record.ParseHeader(one)
 		if err == nil {

@@ -15,25 +15,26 @@ type EpochStart struct {
 	Offset int64
 }
 
-// VotersAt is a set of voters and where it stands: in a record of the log, or, one below its end, in a checkpoint. The
-// checkpoint of an empty log has -1.
+// VotersAt is a voter set and the offset of its record. For a set from a snapshot, the offset is the snapshot's end -
+// 1, which is -1 for an empty log.
 type VotersAt struct {
 	Offset int64
 	Voters Voters
 }
 
-// History is what a machine knows of the log without reading it. Whoever opens a folder fills it in; from then on it is the
-// machine's.
+// History is what a machine knows of the log without reading it. The driver fills it in when it opens the directory.
+// From then on the machine owns it.
 type History struct {
 	Start, End  int64
 	Epochs      []EpochStart // both rise
 	Checkpoints []Checkpoint // oldest first
 	Voters      []VotersAt   // oldest first; none under kraft.version 0
-	// CatchingUp says that the log of a static voter has been empty, and has not had all that is committed since. See catch_up.go.
+	// CatchingUp is true if a static voter's log was empty, and has not had every committed record since. See
+	// catch_up.go.
 	CatchingUp bool
 }
 
-// latest is the voters that count now: those last written, committed or not.
+// latest returns the voter set in force: the last one written, committed or not.
 func (h *History) latest() *VotersAt {
 	if n := len(h.Voters); n > 0 {
 		return &h.Voters[n-1]
@@ -41,7 +42,7 @@ func (h *History) latest() *VotersAt {
 	return nil
 }
 
-// VotersBelow is the voters that a checkpoint of all offsets below end has to hold; nil under kraft.version 0.
+// VotersBelow returns the voters for a snapshot of all offsets below end. It is nil under kraft.version 0.
 func (h *History) VotersBelow(end int64) Voters {
 	for i := len(h.Voters) - 1; i >= 0; i-- {
 		if h.Voters[i].Offset < end {
@@ -51,7 +52,7 @@ func (h *History) VotersBelow(end int64) Voters {
 	return nil
 }
 
-// lastEpoch is the epoch of the last record, which may be in a checkpoint; 0 if there is none.
+// lastEpoch returns the epoch of the last record, which may be in a snapshot, or 0 if there is none.
 func (h *History) lastEpoch() int32 {
 	if n := len(h.Epochs); n > 0 {
 		return h.Epochs[n-1].Epoch
@@ -62,8 +63,8 @@ func (h *History) lastEpoch() int32 {
 	return 0
 }
 
-// endOf is where an epoch ends. For one that the log does not have it is the end of the largest below it, and for one
-// older than all where the log begins.
+// endOf returns where an epoch ends. For an epoch that the log lacks, it uses the largest one below. For an epoch older
+// than all, it returns the start of the first.
 func (h *History) endOf(epoch int32) CheckpointID {
 	n := len(h.Epochs)
 	if n == 0 || epoch >= h.Epochs[n-1].Epoch {
@@ -77,20 +78,20 @@ func (h *History) endOf(epoch int32) CheckpointID {
 	return CheckpointID{h.Epochs[0].Offset, epoch}
 }
 
-// What a follower has to do before it can go on at the offset that it asks for.
+// match is what a follower must do before it can continue at its fetch offset.
 type match int8
 
 const (
 	matches  match = iota
-	diverges       // cut its log at the end of an epoch
-	lacks          // fetch a checkpoint: the log does not go back that far
+	diverges       // truncate its log to the end of an epoch
+	lacks          // fetch a snapshot, because the log does not reach back that far
 )
 
-// compare holds the end of a follower's log against this one.
+// compare checks a follower's fetch offset and last epoch against this log.
 func (h *History) compare(offset int64, epoch int32) (match, CheckpointID) {
 	n := len(h.Checkpoints)
 	if n > 0 && offset == 0 && h.Checkpoints[n-1].ID != (CheckpointID{}) {
-		return lacks, h.Checkpoints[n-1].ID // faster than the whole log
+		return lacks, h.Checkpoints[n-1].ID // a snapshot is faster than the whole log
 	}
 	if h.Start == 0 && offset == 0 {
 		return matches, CheckpointID{}
@@ -107,7 +108,8 @@ func (h *History) compare(offset int64, epoch int32) (match, CheckpointID) {
 	return matches, CheckpointID{}
 }
 
-// oldest is the first checkpoint that the log reaches back to. One that a fetched checkpoint has overtaken can still lie beside it.
+// oldest returns the first snapshot that the log reaches back to. Older ones, which a fetched snapshot has superseded,
+// may still be on disk.
 func (h *History) oldest() CheckpointID {
 	list := h.Checkpoints
 	for len(list) > 1 && list[0].ID.Offset < h.Start {
@@ -116,7 +118,7 @@ func (h *History) oldest() CheckpointID {
 	return list[0].ID
 }
 
-// grow takes batches that are appended.
+// grow records appended batches.
 func (h *History) grow(batches []byte) error {
 	for len(batches) > 0 {
 		one, rest, err := record.Next(batches)
@@ -135,7 +137,7 @@ func (h *History) grow(batches []byte) error {
 	return nil
 }
 
-// Note takes one batch of the log, in order.
+// Note records one batch of the log. Call it in log order.
 func (h *History) Note(batch []byte, b *record.BatchHeader) error {
 	if n := len(h.Epochs); n == 0 || h.Epochs[n-1].Epoch < b.PartitionLeaderEpoch {
 		h.Epochs = append(h.Epochs, EpochStart{b.PartitionLeaderEpoch, b.BaseOffset})
@@ -167,7 +169,7 @@ func (h *History) control(offset int64, kind record.ControlType, value []byte) e
 	return nil
 }
 
-// cut drops everything from an offset on, and with it the voters that stood there.
+// truncate drops the epochs and voter sets from offset on.
 func (h *History) cut(offset int64) {
 	h.End = offset
 	for n := len(h.Epochs); n > 0 && h.Epochs[n-1].Offset >= offset; n-- {
@@ -178,7 +180,7 @@ func (h *History) cut(offset int64) {
 	}
 }
 
-// restart has the log begin behind a checkpoint that takes the place of everything.
+// restart replaces the whole log with a snapshot.
 func (h *History) restart(c Checkpoint, voters Voters) {
 	*h = History{Start: c.ID.Offset, End: c.ID.Offset, Checkpoints: []Checkpoint{c}, CatchingUp: h.CatchingUp}
 	if voters != nil {
@@ -186,7 +188,7 @@ func (h *History) restart(c Checkpoint, voters Voters) {
 	}
 }
 
-// keep notes what is left of the past after checkpoints were written or removed.
+// keep updates the log start and the snapshots after retention.
 func (h *History) keep(start int64, checkpoints []Checkpoint) {
 	h.Start, h.Checkpoints = start, checkpoints
 	for len(h.Epochs) > 1 && h.Epochs[1].Offset <= start {

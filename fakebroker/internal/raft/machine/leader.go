@@ -12,17 +12,17 @@ import (
 
 // leading is what a leader knows about the replicas that fetch from it.
 type leading struct {
-	began     int64       // offset of its first record
+	began     int64       // offset of the epoch's first record
 	high      int64       // unknown (-1) until a record of this epoch is committed
 	voters    []*progress // by rising id
 	observers []*progress // in the order in which they came
-	waiting   []held      // fetches without news, the oldest first
+	waiting   []held      // delayed fetches, the oldest first
 
-	remindAt time.Time // BeginQuorumEpoch to whom does not fetch
-	quorumBy time.Time // until then a majority has to fetch
-	fetched  []int32   // voters that did
-	change   *change   // of the voters, under way
-	resign   bool      // a committed change has left this replica out
+	remindAt time.Time // when to send BeginQuorumEpoch to voters that do not fetch
+	quorumBy time.Time // check quorum: a majority must fetch before this time
+	fetched  []int32   // voters that have fetched since quorumBy was set
+	change   *change   // the voter change in progress
+	resign   bool      // a committed change has removed this replica from the voters
 
 	introduced Voters // what static voters have said about themselves, for Upgrade
 }
@@ -30,19 +30,19 @@ type leading struct {
 // progress is one replica's log, as its leader sees it.
 type progress struct {
 	Replica
-	end       int64 // it has everything below; -1: nobody knows
+	end       int64 // its log end offset; -1 if unknown
 	fetchedAt time.Time
 	caughtUp  time.Time // when it had everything that the leader had
-	leaderEnd int64     // of the leader, when it fetched last
+	leaderEnd int64     // the leader's log end offset at this replica's last fetch
 }
 
-// lead begins an epoch: the first record says who leads. Until it is committed, nothing else is: a record of an older epoch
-// that is on a majority of disks can still be cut off.
+// lead becomes the leader, and appends the epoch's LeaderChange record. Nothing is committed until that record is: a
+// record of an older epoch can still be truncated even if a majority has it.
 func (m *Machine) lead() {
 	grants := m.tally
 	m.election.Leader, m.election.Voted = m.o.Self.ID, noVote
 	m.become(Leader)
-	m.caughtUp() // all voters have said that they have no more
+	m.caughtUp() // all voters have confirmed that their logs are no longer
 	m.leaderAt = m.o.Self.Endpoints
 	m.leading = &leading{began: m.log.End, high: -1, remindAt: m.now, quorumBy: m.now.Add(m.quorumTimeout())}
 
@@ -55,7 +55,7 @@ func (m *Machine) lead() {
 		}
 	}
 	controls := []Control{{record.ControlLeaderChange, change}}
-	// The voters of the first checkpoint have to stand in the log, too, and so does a new endpoint of this one.
+	// The log must also hold the voters of the bootstrap snapshot, and a changed endpoint of this voter.
 	if at := m.log.latest(); at != nil {
 		if old := at.Voters.find(m.o.Self.ID); at.Offset < 0 || !old.equal(&m.o.Self) {
 			controls = append(controls, VotersControls(at.Voters.with(m.o.Self))...)
@@ -114,7 +114,7 @@ func (l *leading) voter(id int32) *progress {
 	return nil
 }
 
-// progressOf finds what is known of a replica; observers are noted when they come.
+// progressOf returns the progress of a replica. It adds an unknown replica as an observer.
 func (m *Machine) progressOf(r Replica) (c *progress, voter bool) {
 	if v := m.leading.voter(r.ID); v != nil && (v.DirectoryID.IsZero() || v.DirectoryID == r.DirectoryID) {
 		return v, true
@@ -129,8 +129,8 @@ func (m *Machine) progressOf(r Replica) (c *progress, voter bool) {
 	return c, false
 }
 
-// seat has the voters of the log take their places: what is known of a replica stays known when it becomes a voter, or is
-// none any more.
+// syncVoters brings the leader's lists in line with the current voter set. A replica keeps its progress when it becomes
+// a voter or an observer.
 func (m *Machine) seat() {
 	l := m.leading
 	var voters []*progress
@@ -153,7 +153,7 @@ func (m *Machine) seat() {
 	l.voters = voters
 }
 
-// commit moves the high watermark to what a majority of the voters has on its disks.
+// commit advances the high watermark to the offset that a majority of the voters has on disk.
 func (m *Machine) commit() {
 	l := m.leading
 	ends := make([]int64, len(l.voters))
@@ -168,7 +168,7 @@ func (m *Machine) commit() {
 	l.high = high
 	m.commitTo(high)
 	m.changeCommitted()
-	m.releaseAll() // all want to know
+	m.releaseAll() // delayed fetches carry the new high watermark
 }
 
 func (m *Machine) commitTo(high int64) {
@@ -191,7 +191,7 @@ func (m *Machine) successors() []Replica {
 	return out
 }
 
-// endLeadership answers everybody who waits for this leader.
+// endLeadership fails the voter change in progress and all delayed fetches.
 func (m *Machine) endLeadership() {
 	m.endChange(errcode.NotLeaderOrFollower, "")
 	for _, h := range m.leading.waiting {
@@ -199,7 +199,8 @@ func (m *Machine) endLeadership() {
 	}
 }
 
-// quorumFetched notes that a voter fetched; a majority of them, with the leader, proves that it is not cut off.
+// quorumFetched records a voter's fetch. Once a majority has fetched, counting the leader, the leader knows that it is
+// not partitioned.
 func (m *Machine) quorumFetched(r Replica) {
 	l := m.leading
 	if v := l.voter(r.ID); v == nil || !v.DirectoryID.IsZero() && v.DirectoryID != r.DirectoryID || slices.Contains(l.fetched, r.ID) {
@@ -215,7 +216,7 @@ func (m *Machine) quorumFetched(r Replica) {
 	}
 }
 
-// Append has a leader write values as one batch, all or none, in the given epoch, and returns the offset of the last. They are
+// Append appends values atomically as one batch in the given epoch, and returns the offset of the last. They are
 // committed when the high watermark passes it. The values are not kept.
 func (m *Machine) Append(now time.Time, epoch int32, values [][]byte) (last int64, eff Effects, err error) {
 	if m.role != Leader || epoch != m.election.Epoch {
@@ -230,12 +231,12 @@ func (m *Machine) Append(now time.Time, epoch int32, values [][]byte) (last int6
 func (m *Machine) appendControls(controls ...Control) {
 	batches, err := AppendControls(m.batches(), m.log.End, m.election.Epoch, m.now.UnixMilli(), controls...)
 	if err != nil {
-		panic("raft: " + err.Error()) // structs that are ours
+		panic("raft: " + err.Error()) // these records always encode
 	}
 	m.appended(batches)
 }
 
-// appended takes the batches that m.out.Append has grown by.
+// appended replaces m.out.Append with batches, which extends it, and records the new batches.
 func (m *Machine) appended(batches []byte) {
 	if m.out.Append == nil {
 		m.writing = &writing{from: m.log.End}
@@ -247,7 +248,7 @@ func (m *Machine) appended(batches []byte) {
 	m.seat()
 }
 
-// countOwn counts this replica's own copy: it is on the disk.
+// countOwn counts the leader's own copy towards the majority, once it is on disk.
 func (m *Machine) countOwn() {
 	me, _ := m.progressOf(m.o.key())
 	me.end = m.log.End
@@ -255,7 +256,7 @@ func (m *Machine) countOwn() {
 	m.releaseAll()
 }
 
-// batches is where the next batch is appended to. The memory of the last ones is used again: they are on the disk.
+// batches returns the buffer for the next batch. It reuses the memory of the previous step, whose batches are on disk.
 func (m *Machine) batches() []byte {
 	if m.out.Append == nil {
 		return m.spare[:0]

@@ -7,15 +7,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Machine is one replica of the metadata log. It is owned by one goroutine; every step gives effects, which have to be
-// carried out, in their order, before the next step.
+// Machine is one replica of the metadata log. It is not safe for concurrent use. Apply the effects of one step, in
+// order, before the next step.
 type Machine struct {
 	o   Options
 	log History
 
 	role     Role
-	election Election // what quorum-state has to say
-	saved    Election // what it says
+	election Election // the current state
+	saved    Election // the state in the file quorum-state
 	leaderAt []Endpoint
 	timeout  time.Time // of the role: election or fetch timeout
 	high     int64     // everything below is committed, as far as this replica knows
@@ -26,23 +26,23 @@ type Machine struct {
 	following following // Follower
 
 	logEnds  map[int32]CheckpointID // of the other voters, while this one is catching up
-	founding Election               // the candidate without records that has got its last vote
+	founding Election               // the last candidate with an empty log that this replica voted for
 
 	calls    calls
-	writing  *writing // until the next event
+	writing  *writing // the append whose Written is outstanding
 	stopping bool
 
 	now   time.Time
 	wake  time.Time
 	turns int // counts changes of role
 	out   Effects
-	spare []byte // of the last batches
+	spare []byte // the buffer of the last append, for reuse
 
 	warned   string // the last warning's format
 	warnedAt time.Time
 }
 
-// New starts a replica. election is nil if the folder has no quorum-state yet.
+// New starts a replica. election is nil if the directory has no quorum-state yet.
 func New(now time.Time, o Options, election *Election, log History) (*Machine, Effects) {
 	m := &Machine{o: o, log: log, now: now, election: Election{0, NoLeader, noVote}, saved: Election{Epoch: -1}, high: log.Start}
 	if n := len(log.Checkpoints); n > 0 {
@@ -55,8 +55,8 @@ func New(now time.Time, o Options, election *Election, log History) (*Machine, E
 	return m, m.finish()
 }
 
-// restore goes on in the role that the folder tells of. Who led may have written records that a crash took away: it does not
-// lead the same epoch again, or two records could have one offset and one epoch.
+// restore resumes the role that quorum-state implies. A former leader does not lead the same epoch again. A crash may
+// have lost records that it had sent, and two different records could then share an offset and an epoch.
 func (m *Machine) restore() {
 	me := m.o.key()
 	last := m.log.lastEpoch()
@@ -83,7 +83,7 @@ func (m *Machine) restore() {
 	}
 }
 
-// Step takes one event.
+// Step handles one event.
 func (m *Machine) Step(now time.Time, ev Event) Effects {
 	if _, ok := ev.(Written); !ok && m.writing != nil {
 		panic(fmt.Sprintf("raft: %T before the outcome of an append", ev))
@@ -111,7 +111,7 @@ func (m *Machine) Step(now time.Time, ev Event) Effects {
 	return m.finish()
 }
 
-// finish lets the role do what is due, and hands out the effects.
+// finish runs what is due for the current role, and returns the step's effects.
 func (m *Machine) finish() Effects {
 	for turns := -1; turns != m.turns; {
 		turns, m.wake = m.turns, time.Time{}
@@ -141,17 +141,17 @@ func (m *Machine) poll() {
 	}
 }
 
-// Deadline is when Step wants to be called with Woke; zero for never.
+// Deadline returns when the driver must step the machine with Woke, or zero for never.
 func (m *Machine) Deadline() time.Time { return m.wake }
 
-// at asks for a step at t, if nothing is due earlier.
+// wakeAt schedules a wake-up for t, unless an earlier one is scheduled.
 func (m *Machine) at(t time.Time) {
 	if m.wake.IsZero() || t.Before(m.wake) {
 		m.wake = t
 	}
 }
 
-// due tells whether t has come, and otherwise asks for a step then.
+// due reports whether t has come. If not, it schedules a wake-up for t.
 func (m *Machine) due(t time.Time) bool {
 	if m.now.Before(t) {
 		m.at(t)
@@ -164,7 +164,8 @@ func (m *Machine) note(format string, args ...any) {
 	m.out.Notes = append(m.out.Notes, Note{Text: fmt.Sprintf(format, args...)})
 }
 
-// warn notes what should not happen. What goes on happening is noted once a second: a request that is refused comes again soon.
+// warn adds a warning to the notes. The same warning appears at most once a second, because a rejected request is soon
+// retried.
 func (m *Machine) warn(format string, args ...any) {
 	if format == m.warned && m.now.Sub(m.warnedAt) < time.Second {
 		return
@@ -173,7 +174,7 @@ func (m *Machine) warn(format string, args ...any) {
 	m.out.Notes = append(m.out.Notes, Note{Text: fmt.Sprintf(format, args...), Warn: true})
 }
 
-// asked answers a request, at once or later.
+// handleRequest handles a request. The response may follow in a later step.
 func (m *Machine) asked(ticket uint64, req message.Request) {
 	var resp message.Response
 	switch req := req.(type) {

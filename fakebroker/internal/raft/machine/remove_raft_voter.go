@@ -11,8 +11,8 @@ func removeVoterResponse(code errcode.Code, text string) message.Response {
 	return &message.RemoveRaftVoterResponse{ErrorCode: int16(code), ErrorMessage: textOf(code, text)}
 }
 
-// removeVoter makes a voter an observer, or forgets one that is gone. It may be this leader: it then leads without a vote, until
-// the change is committed.
+// removeVoter makes a voter an observer. The leader may remove itself. It then leads without counting towards the
+// majority until the change is committed.
 func (m *Machine) removeVoter(ticket uint64, req *message.RemoveRaftVoterRequest) {
 	old := Replica{req.VoterId, req.VoterDirectoryId}
 	if code, text := m.checkOldVoter(req, old); code != errcode.None {

@@ -11,8 +11,8 @@ type Role int8
 // Roles of a replica. An observer is never more than Unattached or Follower.
 const (
 	Unattached  Role = iota // knows of no leader, or not where it is
-	Prospective             // asks whether it would be elected (KIP-996)
-	Candidate               // asks for votes
+	Prospective             // requests pre-votes (KIP-996)
+	Candidate               // requests votes
 	Leader                  // writes the log
 	Follower                // fetches from the leader
 	Resigned                // led this epoch and does not any more
@@ -23,7 +23,7 @@ var roleNames = [...]string{"Unattached", "Prospective", "Candidate", "Leader", 
 // String returns Kafka's name of the role.
 func (r Role) String() string { return roleNames[r] }
 
-// transitions are all that there are; doc.go draws them.
+// transitions lists the legal role changes. doc.go draws them.
 var transitions = [...][]Role{
 	Unattached:  {Unattached, Prospective, Follower},
 	Prospective: {Unattached, Candidate, Follower},
@@ -33,7 +33,8 @@ var transitions = [...][]Role{
 	Resigned:    {Unattached, Prospective, Follower},
 }
 
-// become changes the role. What belonged to the old one ends, and who waits for it hears of the new leader.
+// become changes the role and drops the old role's state. Requests that wait for a former leader fail, and name the new
+// one.
 func (m *Machine) become(r Role) {
 	legal := false
 	for _, to := range transitions[m.role] {
@@ -53,7 +54,7 @@ func (m *Machine) become(r Role) {
 	m.calls.reset()
 }
 
-// unattached waits for news of a leader. In a new epoch there is neither a vote nor a leader yet.
+// unattached becomes Unattached, and waits to learn of a leader. A new epoch starts without a vote.
 func (m *Machine) unattached(epoch, leader int32) {
 	keep := m.role == Unattached || m.role == Candidate || m.role == Resigned || m.role == Prospective && !m.tally.lost()
 	if epoch > m.election.Epoch {
@@ -68,7 +69,7 @@ func (m *Machine) unattached(epoch, leader int32) {
 	}
 }
 
-// prospective asks the voters whether they would elect this replica. Nothing of it is on the disk.
+// prospective becomes Prospective, and requests pre-votes. It writes nothing to disk.
 func (m *Machine) prospective() {
 	m.become(Prospective)
 	m.timeout = m.electionTimeout()
@@ -78,7 +79,7 @@ func (m *Machine) prospective() {
 	}
 }
 
-// candidate stands for election in the next epoch, with its own vote.
+// candidate becomes Candidate in the next epoch, and votes for itself.
 func (m *Machine) candidate() {
 	m.leaderAt = nil
 	m.election = Election{m.election.Epoch + 1, NoLeader, m.o.key()}
@@ -90,7 +91,7 @@ func (m *Machine) candidate() {
 	}
 }
 
-// follower fetches from a leader that it can reach.
+// follower becomes a Follower of leader, or Unattached if it has no endpoint for it.
 func (m *Machine) follower(epoch, leader int32, at []Endpoint) {
 	if len(at) == 0 {
 		m.unattached(epoch, leader)
@@ -104,14 +105,14 @@ func (m *Machine) follower(epoch, leader int32, at []Endpoint) {
 	m.leaderAt = at
 	m.become(Follower)
 	m.elected(leader)
-	// Followers of one leader hear from it at the same moment. With the same patience they would stand for election together,
-	// and nobody would win.
+	// All followers hear from their leader at the same moment. With equal timeouts they would start elections together
+	// and split the vote.
 	m.following.grace = time.Duration(m.o.Rand(int64(m.o.FetchTimeout)/10 + 1))
 	m.timeout = m.now.Add(m.o.FetchTimeout + m.following.grace)
 	m.following.reviewAt = m.now.Add(m.o.FetchTimeout)
 }
 
-// resign gives up leadership, and tells the voters, the best of them first.
+// resign gives up the leadership. It prefers the voters with the longest logs as successors.
 func (m *Machine) resign() {
 	successors := m.successors()
 	m.become(Resigned)
@@ -119,7 +120,7 @@ func (m *Machine) resign() {
 	m.resigned = &resigned{successors: successors, unaware: m.others()}
 }
 
-// electionTimeout is drawn anew each time, so that candidates do not meet for ever.
+// electionTimeout returns a random election deadline, so that candidates do not keep splitting the vote.
 func (m *Machine) electionTimeout() time.Time {
 	t := max(m.o.ElectionTimeout, time.Millisecond)
 	return m.now.Add(t + time.Duration(m.o.Rand(int64(t))))

@@ -5,10 +5,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// UpdateRaftVoter: a voter that finds its record out of date, because it was started with another endpoint or version, tells
-// the leader.
+// A voter sends UpdateRaftVoter to the leader when its record is out of date, because it was started with another
+// endpoint or version.
 
-// introduce sends what this voter is, if the leader does not know. It tells whether it did.
+// introduce sends UpdateRaftVoter if the leader lacks this voter's current endpoints and versions. It reports whether
+// it sent a request.
 func (m *Machine) introduce() bool {
 	f := &m.following
 	f.reviewAt = m.now.Add(m.o.FetchTimeout)
@@ -70,7 +71,7 @@ func (m *Machine) tryUpdate(req *message.UpdateRaftVoterRequest) errcode.Code {
 	}
 	if level > 0 {
 		m.write(m.Voters().with(v))
-	} else { // static voters are where the configuration says
+	} else { // static voters come from the configuration; keep the directory id for Upgrade
 		m.leading.introduced = m.leading.introduced.with(v)
 	}
 	m.quorumFetched(who)

@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Upgrade has a leader raise kraft.version from 0 to 1: it writes the static voters into the log, with their directory ids. Each voter
-// tells its id by UpdateRaftVoter, so all of them have to run. With validateOnly nothing is written.
+// Upgrade raises kraft.version from 0 to 1: the leader writes the static voters to the log, with their directory ids.
+// Each voter reports its id by UpdateRaftVoter, so all of them must be running. With validateOnly nothing is written.
 func (m *Machine) Upgrade(now time.Time, epoch int32, validateOnly bool) (Effects, error) {
 	if !m.Leads() || epoch != m.election.Epoch {
 		return Effects{}, fmt.Errorf("%w: upgrade in epoch %d, this replica is %s in epoch %d", ErrNotLeader, epoch, m.role, m.election.Epoch)

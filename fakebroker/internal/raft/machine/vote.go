@@ -5,7 +5,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// tally counts the votes of one election, or of the question that goes before it.
+// tally counts the votes of one election or pre-vote round.
 type tally struct {
 	ballots   []ballot
 	unanimous bool // see catch_up.go
@@ -54,8 +54,8 @@ func (t *tally) needed() int {
 func (t *tally) won() bool  { return t.count(granted) >= t.needed() }
 func (t *tally) lost() bool { return t.count(granted)+t.count(open) < t.needed() }
 
-// pollElection asks the voters that have not answered. A candidate that loses waits for the rest of its timeout, so that
-// others can win.
+// pollElection sends Vote to the voters that have not responded. A candidate that has lost waits for the rest of its
+// timeout, so that another can win.
 func (m *Machine) pollElection() {
 	if !m.stopping && m.due(m.timeout) {
 		if m.role == Candidate {
@@ -75,7 +75,7 @@ func (m *Machine) pollElection() {
 	}
 }
 
-// withdraw ends a candidacy that has not begun: back to the leader, if there was one.
+// withdraw ends a failed pre-vote round. The replica returns to its leader, if it had one.
 func (m *Machine) withdraw() {
 	if m.election.Leader != NoLeader && len(m.leaderAt) > 0 && m.election.Leader != m.o.Self.ID {
 		m.follower(m.election.Epoch, m.election.Leader, m.leaderAt)
@@ -93,7 +93,7 @@ func (m *Machine) voteRequest(to *Voter) *message.VoteRequest {
 	return req
 }
 
-// vote answers whether this replica votes for another, or, before an election, whether it would.
+// vote handles a Vote request, for a vote or a pre-vote.
 func (m *Machine) vote(req *message.VoteRequest) *message.VoteResponse {
 	resp := message.NewVoteResponse()
 	if !m.sameCluster(req.ClusterId) {
@@ -139,7 +139,7 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 		if end.Offset == 0 {
 			m.founding = Election{m.election.Epoch, who.ID, noVote}
 		}
-		m.timeout = m.electionTimeout() // whoever gets a vote has a good chance
+		m.timeout = m.electionTimeout() // give the candidate time to win
 		if m.role == Prospective {
 			m.tally = m.newTally()
 		}
@@ -147,12 +147,13 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 	return true, errcode.None
 }
 
-// upTo tells whether a log that ends here has all that one with that end can have committed.
+// atLeast reports whether a log that ends at id is at least as up to date as one that ends at o.
 func (id CheckpointID) upTo(o CheckpointID) bool {
 	return id.Epoch > o.Epoch || id.Epoch == o.Epoch && id.Offset >= o.Offset
 }
 
-// grants decides by role. Pre-Vote costs nothing and is granted by everybody who does not hear from a leader.
+// grants reports whether this replica grants a vote in its current role. Any replica that is not in contact with a
+// leader grants a pre-vote to an up-to-date log.
 func (m *Machine) grants(who Replica, upToDate, preVote bool) bool {
 	if preVote {
 		return upToDate && m.role != Leader && (m.role != Follower || !m.following.fetched)
@@ -166,7 +167,7 @@ func (m *Machine) grants(who Replica, upToDate, preVote bool) bool {
 	return m.election.Leader == NoLeader && upToDate
 }
 
-// voted counts an answer.
+// handleVoteResponse counts a vote or a pre-vote.
 func (m *Machine) voted(from int32, resp *message.VoteResponse) bool {
 	if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		m.refused("Vote", resp.ErrorCode)

@@ -11,12 +11,13 @@ import (
 
 // Endpoint is where a controller listener is reached.
 type Endpoint struct {
-	Name string // listener, CONTROLLER as a rule
+	Name string // the listener's name, usually CONTROLLER
 	Host string
 	Port uint16
 }
 
-// Replica is a copy of the log: a node and its folder. Two folders of one node are two replicas (KIP-853).
+// Replica identifies a copy of the log by node id and directory id. Two directories of one node are two replicas
+// (KIP-853).
 type Replica struct {
 	ID          int32
 	DirectoryID wire.UUID // zero when unknown
@@ -25,13 +26,13 @@ type Replica struct {
 // Voter is a member of the quorum. Under kraft.version 1 voters are records of the log.
 type Voter struct {
 	ID          int32
-	DirectoryID wire.UUID // zero for static voters: any folder of the node is the voter
+	DirectoryID wire.UUID // zero for a static voter, which matches any directory
 	Endpoints   []Endpoint
 	// The levels of kraft.version that the voter can run with.
 	MinKRaftVersion, MaxKRaftVersion int16
 }
 
-// is tells whether a replica is this voter.
+// is reports whether a replica is this voter.
 func (v *Voter) is(r Replica) bool {
 	return v.ID == r.ID && (v.DirectoryID.IsZero() || v.DirectoryID == r.DirectoryID)
 }
@@ -41,7 +42,7 @@ func (v *Voter) equal(o *Voter) bool {
 		v.MinKRaftVersion == o.MinKRaftVersion && v.MaxKRaftVersion == o.MaxKRaftVersion
 }
 
-// Voters is a set of voters, by rising id. It never changes: a change makes a new one.
+// Voters is an immutable set of voters, sorted by id.
 type Voters []Voter
 
 func (s Voters) find(id int32) *Voter {
@@ -53,7 +54,7 @@ func (s Voters) find(id int32) *Voter {
 	return nil
 }
 
-// Has tells whether a replica is a voter.
+// Has reports whether a replica is a voter.
 func (s Voters) Has(r Replica) bool {
 	v := s.find(r.ID)
 	return v != nil && v.is(r)

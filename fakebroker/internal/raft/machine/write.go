@@ -6,16 +6,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// writing is an append that is not on the disk yet. The next event says what became of it.
+// writing is an append that is not on disk yet. The next event reports its outcome.
 type writing struct {
 	from int64 // where it begins
-	high int64 // a follower's: what the leader says is committed
+	high int64 // for a follower: the leader's high watermark
 }
 
-// fullPause is how long a follower waits for room on its disk before it fetches again.
+// fullPause is how long a follower with a full disk waits before it fetches again.
 const fullPause = 500 * time.Millisecond
 
-// written goes on after an append: a leader counts its own copy, a follower asks for more.
+// written handles the outcome of an append. A leader counts its own copy, and a follower advances its high watermark.
 func (m *Machine) written(ev Written) {
 	w := m.writing
 	m.writing = nil
@@ -31,7 +31,7 @@ func (m *Machine) written(ev Written) {
 	}
 }
 
-// unwritten forgets an append that the disk had no room for.
+// unwritten rolls back an append that failed on a full disk.
 func (m *Machine) unwritten(w *writing) {
 	m.warn("disk full: offsets %d to %d are not appended", w.from, m.log.End-1)
 	m.log.cut(w.from)
@@ -42,7 +42,7 @@ func (m *Machine) unwritten(w *writing) {
 			m.endChange(errcode.KafkaStorageError, "the disk of the leader is full")
 		}
 		if w.from == m.leading.began {
-			m.leading.resign = true // without its first record nothing will ever be committed
+			m.leading.resign = true // without the epoch's first record, nothing can be committed
 		}
 	case Follower:
 		m.following.restUntil = m.now.Add(fullPause)
