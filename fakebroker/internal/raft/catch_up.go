@@ -53,4 +53,4 @@ func (n *Node) caughtUp() error {
 }
 
 // CatchingUp reports whether this voter began with an empty log, and does not have every committed record yet.
-func (n *Node) CatchingUp() bool { return n.now().catchingUp }
+func (n *Node) CatchingUp() bool { return n.currentView().catchingUp }

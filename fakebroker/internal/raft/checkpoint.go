@@ -26,8 +26,8 @@ type CheckpointFile struct {
 // parseCheckpointName reads <20 digits>-<10 digits>.checkpoint.
 func parseCheckpointName(name string) (id CheckpointID, ok bool) {
 	stem, ok := strings.CutSuffix(name, checkpointSuffix)
-	offset, epoch, cut := strings.Cut(stem, "-")
-	if !ok || !cut || len(offset) != 20 || len(epoch) != 10 {
+	offset, epoch, found := strings.Cut(stem, "-")
+	if !ok || !found || len(offset) != 20 || len(epoch) != 10 {
 		return id, false
 	}
 	o, err1 := strconv.ParseInt(offset, 10, 64)

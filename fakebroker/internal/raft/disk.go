@@ -23,19 +23,19 @@ func (d *disk) WriteElection(e machine.Election) error {
 	if d.n.m.KRaftVersion() == 0 {
 		s.Version, s.VotedDirectoryID, s.CurrentVoters = 0, wire.UUID{}, d.n.m.Voters().IDs()
 	}
-	return d.n.putOff.vote(s, writeState(d.n.o.FS, d.n.o.Dir, s))
+	return d.n.deferred.vote(s, writeState(d.n.o.FS, d.n.o.Dir, s))
 }
 
 func (d *disk) CaughtUp() error { return d.n.caughtUp() }
 
-func (d *disk) Cut(offset int64) error { return d.n.o.Log.Truncate(offset, d.now) }
+func (d *disk) Truncate(offset int64) error { return d.n.o.Log.Truncate(offset, d.now) }
 
 // Append implements machine.Disk. On a full disk nothing is written, and a later append may succeed.
 func (d *disk) Append(batches []byte) (full bool, err error) {
-	if err = d.n.catchUp(d.now); err == nil {
+	if err = d.n.writeDeferred(d.now); err == nil {
 		err = d.n.o.Log.Append(batches, d.now)
 	}
-	err = d.n.putOff.append(batches, err)
+	err = d.n.deferred.append(batches, err)
 	if vfs.IsFull(err) {
 		d.full = err
 		return true, nil
@@ -123,7 +123,7 @@ func (n *Node) list() error {
 }
 
 // fill reads the log or snapshot bytes into a response, because the machine does no I/O.
-func (n *Node) fill(a *machine.Answer) error {
+func (n *Node) fill(a *machine.Reply) error {
 	if a.Read == nil {
 		return nil
 	}

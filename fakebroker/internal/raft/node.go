@@ -23,19 +23,19 @@ type Node struct {
 	election *machine.Election // before Start
 	history  machine.History   // before Start; then the machine's
 
-	slot    chan struct{} // held during a step, including its disk I/O
-	m       *machine.Machine
-	files   []CheckpointFile
-	timer   *time.Timer
-	waiting map[uint64]func(message.Response, error) // callbacks of unfinished requests, by ticket
-	ticket  uint64
-	part    vfs.File // the snapshot that is being fetched
-	leave   []func() // callbacks to run after stepLock is released
-	putOff  putOff   // writes that a startup on a full disk has deferred
-	failed  error    // the disk error that stopped the node
-	closed  bool
-	seldom  loggers.Seldom
-	stopped chan struct{} // closed when Close need not wait for a new leader any more
+	stepLock    chan struct{} // held during a step, including its disk I/O
+	m           *machine.Machine
+	files       []CheckpointFile
+	timer       *time.Timer
+	waiting     map[uint64]func(message.Response, error) // callbacks of unfinished requests, by ticket
+	ticket      uint64
+	part        vfs.File       // the snapshot that is being fetched
+	afterUnlock []func()       // callbacks to run after stepLock is released
+	deferred    deferredWrites // writes that a startup on a full disk has deferred
+	failed      error          // the disk error that stopped the node
+	closed      bool
+	seldom      loggers.Seldom
+	stopped     chan struct{} // closed when Close need not wait for a new leader any more
 
 	mu   sync.Mutex // guards view only
 	view view
@@ -54,8 +54,8 @@ type view struct {
 
 // Start starts the replica. A single node is the leader when it returns.
 func (n *Node) Start(now time.Time) error {
-	n.slot <- struct{}{}
-	n.putOff.allowed = n.o.Transport == nil && n.history.End > 0
+	n.stepLock <- struct{}{}
+	n.deferred.allowed = n.o.Transport == nil && n.history.End > 0
 	n.waiting, n.stopped = map[uint64]func(message.Response, error){}, make(chan struct{})
 	if n.o.Observer != nil {
 		n.o.Observer.Started(n.key(), n.election, &n.history, func(from int64) []byte {
@@ -65,7 +65,7 @@ func (n *Node) Start(now time.Time) error {
 	}
 	m, e := machine.New(now, n.o.machine(n.static()), n.election, n.history)
 	n.m = m
-	err := n.carryOut(now, nil, e)
+	err := n.applyEffects(now, nil, e)
 	n.release()
 	return err
 }
@@ -76,16 +76,16 @@ func (n *Node) key() machine.Replica {
 
 // step passes an event to the machine and applies the effects. The caller holds stepLock.
 func (n *Node) step(now time.Time, ev machine.Event) error {
-	return n.carryOut(now, ev, n.m.Step(now, ev))
+	return n.applyEffects(now, ev, n.m.Step(now, ev))
 }
 
 // applyEffects applies a step's effects: first those on the disk, then the messages. A disk error stops the node,
 // because it no longer knows what it has acknowledged.
-func (n *Node) carryOut(now time.Time, ev machine.Event, e machine.Effects) error {
+func (n *Node) applyEffects(now time.Time, ev machine.Event, e machine.Effects) error {
 	var full error
 	for {
-		if e.Cut != nil && n.o.Observer != nil {
-			n.o.Observer.Cutting(n.key(), *e.Cut)
+		if e.Truncate != nil && n.o.Observer != nil {
+			n.o.Observer.Cutting(n.key(), *e.Truncate)
 		}
 		d := disk{n, now, nil}
 		next, err := e.Persist(&d)
@@ -99,7 +99,7 @@ func (n *Node) carryOut(now time.Time, ev machine.Event, e machine.Effects) erro
 		if d.full != nil {
 			full = d.full
 		}
-		n.tell(&e)
+		n.queueOutput(&e)
 		if next == nil {
 			break
 		}
@@ -110,7 +110,7 @@ func (n *Node) carryOut(now time.Time, ev machine.Event, e machine.Effects) erro
 }
 
 // queueOutput handles the effects that follow the disk writes. It logs notes, and queues the responses and requests.
-func (n *Node) tell(e *machine.Effects) {
+func (n *Node) queueOutput(e *machine.Effects) {
 	for _, note := range e.Notes {
 		if note.Warn && n.seldom.Due(note.Text, time.Now()) {
 			n.o.Logger.Warn("quorum: " + note.Text)
@@ -121,35 +121,35 @@ func (n *Node) tell(e *machine.Effects) {
 	if e.Watermark != nil {
 		n.o.Log.SetHighWatermark(*e.Watermark)
 	}
-	for _, a := range e.Answers {
+	for _, a := range e.Replies {
 		done := n.waiting[a.Ticket]
 		delete(n.waiting, a.Ticket)
 		if err := n.fill(&a); err != nil {
 			n.o.Logger.Error("metadata log cannot be read", "err", err)
-			n.leave = append(n.leave, func() { done(nil, err) })
+			n.afterUnlock = append(n.afterUnlock, func() { done(nil, err) })
 			continue
 		}
-		n.leave = append(n.leave, func() { done(a.Response, nil) })
+		n.afterUnlock = append(n.afterUnlock, func() { done(a.Response, nil) })
 	}
 	for _, c := range e.Calls {
-		n.leave = append(n.leave, func() { n.call(c) })
+		n.afterUnlock = append(n.afterUnlock, func() { n.call(c) })
 	}
-	n.look()
+	n.updateView()
 }
 
 // updateView publishes the machine's state, and queues Options.Changed if the leader or the high watermark has changed.
-func (n *Node) look() {
+func (n *Node) updateView() {
 	e := n.m.Election()
 	v := view{LeaderAndEpoch{e.Leader, e.Epoch}, n.m.Log().End, n.m.HighWatermark(), n.m.KRaftVersion(), n.m.Voters(), nil, n.m.CatchingUp()}
 	if e.Leader == n.o.Self.ID && !n.m.Leads() {
 		v.leader.LeaderID = NoLeader
 	}
 	n.mu.Lock()
-	news := v.leader != n.view.leader || v.high != n.view.high
+	changed := v.leader != n.view.leader || v.high != n.view.high
 	n.view = v
 	n.mu.Unlock()
-	if news && n.o.Changed != nil {
-		n.leave = append(n.leave, n.o.Changed)
+	if changed && n.o.Changed != nil {
+		n.afterUnlock = append(n.afterUnlock, n.o.Changed)
 	}
 	if n.m.Stopped() && !isClosed(n.stopped) {
 		close(n.stopped)
@@ -167,9 +167,9 @@ func isClosed(c chan struct{}) bool {
 
 // release releases stepLock, and then runs the queued callbacks.
 func (n *Node) release() {
-	list := n.leave
-	n.leave = nil
-	<-n.slot
+	list := n.afterUnlock
+	n.afterUnlock = nil
+	<-n.stepLock
 	for _, f := range list {
 		f()
 	}
@@ -194,7 +194,7 @@ func (n *Node) wake() { n.event(machine.Woke{}) }
 
 // event steps the machine for a timer or a response.
 func (n *Node) event(ev machine.Event) {
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	if !n.closed && n.failed == nil {
 		_ = n.step(time.Now(), ev) // fail has recorded the error
 	}
@@ -211,7 +211,7 @@ func (n *Node) call(c machine.Call) {
 			n.event(machine.Failed{Call: c.ID, Unsupported: errors.Is(err, wire.ErrUnsupportedVersion)})
 			return
 		}
-		n.event(machine.Answered{Call: c.ID, Response: resp})
+		n.event(machine.Responded{Call: c.ID, Response: resp})
 	})
 }
 
@@ -219,17 +219,17 @@ func (n *Node) call(c machine.Call) {
 // metadata log, DescribeQuorum, AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter. done is called once, now or later,
 // and must not block. It gets an error if the node has stopped.
 func (n *Node) Handle(req message.Request, done func(message.Response, error)) {
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	switch {
 	case n.closed:
-		n.leave = append(n.leave, func() { done(nil, ErrClosed) })
+		n.afterUnlock = append(n.afterUnlock, func() { done(nil, ErrClosed) })
 	case n.failed != nil:
 		err := n.failed
-		n.leave = append(n.leave, func() { done(nil, err) })
+		n.afterUnlock = append(n.afterUnlock, func() { done(nil, err) })
 	default:
 		n.ticket++
 		n.waiting[n.ticket] = done
-		_ = n.step(time.Now(), machine.Asked{Ticket: n.ticket, Request: req})
+		_ = n.step(time.Now(), machine.Requested{Ticket: n.ticket, Request: req})
 	}
 	n.release()
 }
@@ -243,7 +243,7 @@ func (n *Node) fail(err error) {
 	n.view.failed = err
 	n.mu.Unlock()
 	if n.o.Changed != nil {
-		n.leave = append(n.leave, n.o.Changed)
+		n.afterUnlock = append(n.afterUnlock, n.o.Changed)
 	}
 }
 
@@ -254,7 +254,7 @@ func (n *Node) end(err error) {
 	}
 	for _, ticket := range slices.Sorted(maps.Keys(n.waiting)) {
 		done := n.waiting[ticket]
-		n.leave = append(n.leave, func() { done(nil, err) })
+		n.afterUnlock = append(n.afterUnlock, func() { done(nil, err) })
 	}
 	clear(n.waiting)
 	n.mu.Lock()
@@ -263,19 +263,19 @@ func (n *Node) end(err error) {
 }
 
 // Leader implements Quorum.
-func (n *Node) Leader() LeaderAndEpoch { return n.now().leader }
+func (n *Node) Leader() LeaderAndEpoch { return n.currentView().leader }
 
 // EndOffset implements Quorum.
-func (n *Node) EndOffset() int64 { return n.now().end }
+func (n *Node) EndOffset() int64 { return n.currentView().end }
 
 // HighWatermark implements Quorum.
-func (n *Node) HighWatermark() int64 { return n.now().high }
+func (n *Node) HighWatermark() int64 { return n.currentView().high }
 
 // KRaftVersion is 1 if the voters are stored in the log, and 0 for a static quorum.
-func (n *Node) KRaftVersion() int16 { return n.now().version }
+func (n *Node) KRaftVersion() int16 { return n.currentView().version }
 
 // Voters returns the current voters, with their endpoints.
-func (n *Node) Voters() Voters { return n.now().voters }
+func (n *Node) Voters() Voters { return n.currentView().voters }
 
 // Err returns the disk error that has stopped this node, or nil.
 func (n *Node) Err() error {
@@ -284,7 +284,7 @@ func (n *Node) Err() error {
 	return n.view.failed
 }
 
-func (n *Node) now() view {
+func (n *Node) currentView() view {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.view

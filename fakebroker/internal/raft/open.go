@@ -45,7 +45,7 @@ func Formatted(fsys vfs.FS, dir string) (bool, error) {
 // of them.
 func Open(now time.Time, o Options) (*Node, error) {
 	o.complete()
-	n := &Node{o: o, slot: make(chan struct{}, 1)}
+	n := &Node{o: o, stepLock: make(chan struct{}, 1)}
 	state, found, err := readState(o.FS, o.Dir)
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ type Options struct {
 	// Observer sees every step, for tests; see package invariants.
 	Observer Observer
 	// Timeouts replaces Apache Kafka's default timeouts and sizes. Its other fields are ignored. It may be nil.
-	Patience *machine.Options
+	Timeouts *machine.Options
 	// Rand returns a number in [0, n), for election timeouts; nil for any.
 	Rand   func(n int64) int64
 	Logger *slog.Logger // nil: silent
@@ -74,8 +74,8 @@ func (o *Options) complete() {
 // machine returns the machine's options. static are the voters to use if the log names none.
 func (o *Options) machine(static Voters) machine.Options {
 	m := machine.DefaultOptions()
-	if o.Patience != nil {
-		m = *o.Patience
+	if o.Timeouts != nil {
+		m = *o.Timeouts
 	}
 	m.ClusterID, m.Self, m.Static, m.Bootstrap = o.ClusterID, o.Self, static, o.Bootstrap
 	m.CampaignAtOnce, m.NewCluster, m.AutoJoin, m.Rand = o.CampaignAtOnce, o.NewCluster, o.AutoJoin, o.Rand

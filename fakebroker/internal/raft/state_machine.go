@@ -53,8 +53,8 @@ func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error)
 // checkpointFor returns the newest snapshot if a read from this offset must begin with it. That is so if nothing was
 // read yet, or the log starts after the offset.
 func (n *Node) checkpointFor(from int64) (id CheckpointID, ok bool) {
-	n.slot <- struct{}{}
-	defer func() { <-n.slot }()
+	n.stepLock <- struct{}{}
+	defer func() { <-n.stepLock }()
 	if len(n.files) == 0 || from > 0 && from >= n.o.Log.StartOffset() {
 		return id, false
 	}
@@ -69,7 +69,7 @@ func (n *Node) Append(now time.Time, epoch int32, values [][]byte) (last int64, 
 // AppendAt is Append for records that contain their own offset. The first record gets the offset base, or the error is
 // ErrMoved. That can happen because a voter change may have been appended since the call of EndOffset.
 func (n *Node) AppendAt(now time.Time, epoch int32, base int64, values [][]byte) (last int64, err error) {
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	defer n.release()
 	switch {
 	case n.closed:
@@ -85,7 +85,7 @@ func (n *Node) AppendAt(now time.Time, epoch int32, base int64, values [][]byte)
 	if err != nil {
 		return 0, err
 	}
-	if err := n.carryOut(now, nil, e); err != nil {
+	if err := n.applyEffects(now, nil, e); err != nil {
 		return 0, err
 	}
 	return last, nil
@@ -93,7 +93,7 @@ func (n *Node) AppendAt(now time.Time, epoch int32, base int64, values [][]byte)
 
 // Upgrade raises kraft.version to 1; see machine.Machine.Upgrade. The change is committed with the next record at the latest.
 func (n *Node) Upgrade(now time.Time, epoch int32, validateOnly bool) error {
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	defer n.release()
 	switch {
 	case n.closed:
@@ -105,7 +105,7 @@ func (n *Node) Upgrade(now time.Time, epoch int32, validateOnly bool) error {
 	if err != nil {
 		return err
 	}
-	return n.carryOut(now, nil, e)
+	return n.applyEffects(now, nil, e)
 }
 
 // WriteCheckpoint implements Quorum, and then applies retention. The quorum keeps running meanwhile.
@@ -113,17 +113,17 @@ func (n *Node) WriteCheckpoint(now time.Time, id CheckpointID, lastTimestamp int
 	if high := n.HighWatermark(); id.Offset > high {
 		panic(fmt.Sprintf("raft: checkpoint %s ahead of the high watermark %d", id, high))
 	}
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	voters := n.m.Log().VotersBelow(id.Offset)
-	err := n.catchUp(now) // a snapshot must not be ahead of the log
-	<-n.slot
+	err := n.writeDeferred(now) // a snapshot must not be ahead of the log
+	<-n.stepLock
 	if err != nil {
 		return err
 	}
 	if err := writeCheckpoint(n.o.FS, n.o.Dir, id, voters, now.UnixMilli(), lastTimestamp, next); err != nil {
 		return err
 	}
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	defer n.release()
 	return n.clean(now)
 }
@@ -156,7 +156,7 @@ func (n *Node) CloseWithAll(now time.Time) error { return n.close(now, false) }
 
 // GiveUp stops Close from waiting for a new leader. Call it when too few voters are left to elect one.
 func (n *Node) GiveUp() {
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	defer n.release()
 	if !isClosed(n.stopped) {
 		close(n.stopped)
@@ -164,22 +164,22 @@ func (n *Node) GiveUp() {
 }
 
 func (n *Node) close(now time.Time, handOver bool) error {
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	if n.closed {
 		n.release()
 		return nil
 	}
 	if n.m != nil && n.failed == nil && handOver {
 		_ = n.step(now, machine.Stop{}) // fail has noted it
-		stopped, patience := n.stopped, n.o.machine(nil).RequestTimeout
+		stopped, timeout := n.stopped, n.o.machine(nil).RequestTimeout
 		n.release()
-		timer := time.NewTimer(patience)
+		timer := time.NewTimer(timeout)
 		select {
 		case <-stopped:
 		case <-timer.C:
 		}
 		timer.Stop()
-		n.slot <- struct{}{}
+		n.stepLock <- struct{}{}
 	}
 	n.closed = true
 	n.end(ErrClosed)

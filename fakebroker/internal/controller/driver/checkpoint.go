@@ -89,7 +89,7 @@ func (d *Driver) catchUp(now time.Time) {
 		return
 	}
 	d.behind = now
-	if err := d.quorum.CatchUp(now); !vfs.IsFull(err) {
+	if err := d.quorum.WriteDeferred(now); !vfs.IsFull(err) {
 		d.behind = time.Time{}
 	}
 }

@@ -130,7 +130,7 @@ func (d *Driver) Follow(publish func(*image.Image, *image.Delta)) error {
 		publish(d.img, image.Between(image.Empty(), d.img))
 		d.publish = append(d.publish, publish)
 		d.quorum.Started()
-		if d.quorum.Behind() {
+		if d.quorum.HasDeferred() {
 			d.behind = time.Now()
 		}
 	}); err != nil {

@@ -110,7 +110,7 @@ func (d *Driver) replica(dir string) raft.Options {
 		p.RequestTimeout, p.RetryBackoff = ms(c.Int("controller.quorum.request.timeout.ms")), ms(c.Int("controller.quorum.retry.backoff.ms"))
 		p.BackoffMax = ms(c.Int("controller.quorum.election.backoff.max.ms"))
 		p.FetchMaxBytes, p.SnapshotMaxBytes = int32(c.Int("controller.quorum.fetch.max.bytes")), int32(c.Int("controller.quorum.fetch.snapshot.max.bytes"))
-		ro.Patience = &p
+		ro.Timeouts = &p
 	}
 	return ro
 }

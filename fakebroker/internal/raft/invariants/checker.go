@@ -23,8 +23,8 @@ type Ledger struct {
 
 	mu        sync.Mutex
 	seed      maphash.Seed
-	copies    map[machine.Replica]*copied
-	leaders   map[int32]reign            // by epoch
+	copies    map[machine.Replica]*replicaLog
+	leaders   map[int32]leadership       // by epoch
 	votes     map[ballot]machine.Replica // votes that were sent, whatever the disk says
 	sums      map[place]uint64           // hash of a log up to the end of a batch
 	committed map[int64]uint64           // hash of the committed log up to an offset
@@ -46,13 +46,13 @@ type ballot struct {
 }
 
 // leadership is the leader of an epoch, and the number of times it had started.
-type reign struct {
+type leadership struct {
 	who  machine.Replica
 	life int
 }
 
-// copied is the log of one replica, as it is on its disk.
-type copied struct {
+// replicaLog is the log of one replica, as it is on its disk.
+type replicaLog struct {
 	life     int // counts its starts
 	election machine.Election
 	start    int64 // a snapshot covers everything below
@@ -70,7 +70,7 @@ type batch struct {
 
 // New returns an empty Checker.
 func New(broken func(Promise, string)) *Ledger {
-	return &Ledger{Broken: broken, seed: maphash.MakeSeed(), copies: map[machine.Replica]*copied{}, leaders: map[int32]reign{}, votes: map[ballot]machine.Replica{},
+	return &Ledger{Broken: broken, seed: maphash.MakeSeed(), copies: map[machine.Replica]*replicaLog{}, leaders: map[int32]leadership{}, votes: map[ballot]machine.Replica{},
 		sums: map[place]uint64{}, committed: map[int64]uint64{0: 0}, highs: map[int32]int64{}, states: map[int64]uint64{}}
 }
 
@@ -85,7 +85,7 @@ func (l *Ledger) Started(who machine.Replica, e *machine.Election, log *machine.
 	defer l.mu.Unlock()
 	c := l.copies[who]
 	if c == nil {
-		c = &copied{election: machine.Election{Epoch: -1}}
+		c = &replicaLog{election: machine.Election{Epoch: -1}}
 		l.copies[who] = c
 	}
 	c.life++
@@ -99,7 +99,7 @@ func (l *Ledger) Started(who machine.Replica, e *machine.Election, log *machine.
 		if i := c.find(log.End); i < len(c.batches) && c.batches[i].durable {
 			l.fail(4, "replica %d lost offset %d, which was on its disk", who.ID, c.batches[i].base)
 		}
-		c.cut(log.End)
+		c.truncate(log.End)
 	}
 	if log.End > c.end() {
 		l.append(who, c, read(c.end()), true)
@@ -132,12 +132,12 @@ func (l *Ledger) Lost(who machine.Replica) {
 	for _, c := range l.copies {
 		known = max(known, c.election.Epoch)
 	}
-	maps.DeleteFunc(l.leaders, func(epoch int32, _ reign) bool { return epoch > known })
+	maps.DeleteFunc(l.leaders, func(epoch int32, _ leadership) bool { return epoch > known })
 	maps.DeleteFunc(l.sums, func(at place, _ uint64) bool { return at.epoch > known })
 	maps.DeleteFunc(l.votes, func(b ballot, _ machine.Replica) bool { return b.epoch > known })
 }
 
-func (c *copied) end() int64 {
+func (c *replicaLog) end() int64 {
 	if n := len(c.batches); n > 0 {
 		return c.batches[n-1].end
 	}
@@ -145,7 +145,7 @@ func (c *copied) end() int64 {
 }
 
 // find returns the index of the first batch that ends after offset.
-func (c *copied) find(offset int64) int {
+func (c *replicaLog) find(offset int64) int {
 	i := len(c.batches)
 	for i > 0 && c.batches[i-1].end > offset {
 		i--
@@ -153,10 +153,10 @@ func (c *copied) find(offset int64) int {
 	return i
 }
 
-func (c *copied) cut(offset int64) { c.batches = c.batches[:c.find(offset)] }
+func (c *replicaLog) truncate(offset int64) { c.batches = c.batches[:c.find(offset)] }
 
 // sumAt returns the hash of a log up to offset, or false if no batch ends there.
-func (l *Ledger) sumAt(c *copied, offset int64) (uint64, bool) {
+func (l *Ledger) sumAt(c *replicaLog, offset int64) (uint64, bool) {
 	if offset <= c.start {
 		sum, ok := l.committed[offset]
 		return sum, ok
@@ -188,14 +188,14 @@ func (l *Ledger) Stepped(who machine.Replica, m *machine.Machine, ev machine.Eve
 		l.elected(who, c, ev, *e.Election)
 	}
 	l.voted(who, m, ev, e)
-	if e.Cut != nil {
-		if *e.Cut < c.high {
-			l.fail(4, "replica %d cuts its log at %d, committed are %d", who.ID, *e.Cut, c.high)
+	if e.Truncate != nil {
+		if *e.Truncate < c.high {
+			l.fail(4, "replica %d cuts its log at %d, committed are %d", who.ID, *e.Truncate, c.high)
 		}
-		if sets := m.Log().Voters; len(sets) > 0 && sets[len(sets)-1].Offset >= *e.Cut {
-			l.fail(7, "replica %d cuts its log at %d, and goes on with the voters of offset %d", who.ID, *e.Cut, sets[len(sets)-1].Offset)
+		if sets := m.Log().Voters; len(sets) > 0 && sets[len(sets)-1].Offset >= *e.Truncate {
+			l.fail(7, "replica %d cuts its log at %d, and goes on with the voters of offset %d", who.ID, *e.Truncate, sets[len(sets)-1].Offset)
 		}
-		c.cut(*e.Cut)
+		c.truncate(*e.Truncate)
 	}
 	if f, ok := ev.(machine.Fetched); ok && f.Whole {
 		l.restarted(who, c, m, f.ID)
@@ -216,7 +216,7 @@ func (l *Ledger) Stepped(who machine.Replica, m *machine.Machine, ev machine.Eve
 }
 
 // append checks R3.
-func (l *Ledger) append(who machine.Replica, c *copied, batches []byte, durable bool) {
+func (l *Ledger) append(who machine.Replica, c *replicaLog, batches []byte, durable bool) {
 	for rest := batches; len(rest) > 0; {
 		one, after, err := record.Next(rest)
 		if err != nil {
@@ -279,7 +279,7 @@ func difference(a, b machine.Voters) (n int) {
 }
 
 // restarted checks R8 and R4 when a snapshot replaces a log.
-func (l *Ledger) restarted(who machine.Replica, c *copied, m *machine.Machine, id machine.CheckpointID) {
+func (l *Ledger) restarted(who machine.Replica, c *replicaLog, m *machine.Machine, id machine.CheckpointID) {
 	if m.Role() == machine.Leader {
 		l.fail(8, "leader %d replaces its log by checkpoint %s", who.ID, id)
 	}

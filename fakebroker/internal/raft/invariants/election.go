@@ -6,7 +6,7 @@ import (
 )
 
 // elected checks R2 and R10.
-func (l *Ledger) elected(who machine.Replica, c *copied, ev machine.Event, e machine.Election) {
+func (l *Ledger) elected(who machine.Replica, c *replicaLog, ev machine.Event, e machine.Election) {
 	old := c.election
 	c.election = e
 	switch {
@@ -18,11 +18,11 @@ func (l *Ledger) elected(who machine.Replica, c *copied, ev machine.Event, e mac
 	case old.Voted.ID != machine.NoVote && e.Voted != old.Voted && (e.Leader != who.ID || old.Voted != who):
 		l.fail(2, "replica %d votes for %d and then for %d in epoch %d", who.ID, old.Voted.ID, e.Voted.ID, e.Epoch)
 	}
-	asked, ok := ev.(machine.Asked)
+	request, ok := ev.(machine.Requested)
 	if !ok {
 		return
 	}
-	req, ok := asked.Request.(*message.VoteRequest)
+	req, ok := request.Request.(*message.VoteRequest)
 	if !ok || !req.Topics[0].Partitions[0].PreVote {
 		return
 	}
@@ -46,15 +46,15 @@ func (l *Ledger) voted(who machine.Replica, m *machine.Machine, ev machine.Event
 	if m.Role() == machine.Candidate {
 		l.vote(who, m.Election().Epoch, who)
 	}
-	asked, ok := ev.(machine.Asked)
+	request, ok := ev.(machine.Requested)
 	if !ok {
 		return
 	}
-	req, ok := asked.Request.(*message.VoteRequest)
+	req, ok := request.Request.(*message.VoteRequest)
 	if !ok {
 		return
 	}
-	for _, a := range e.Answers {
+	for _, a := range e.Replies {
 		resp, ok := a.Response.(*message.VoteResponse)
 		if r := &req.Topics[0].Partitions[0]; ok && !r.PreVote && len(resp.Topics) > 0 && resp.Topics[0].Partitions[0].VoteGranted {
 			l.vote(who, r.ReplicaEpoch, machine.Replica{ID: r.ReplicaId, DirectoryID: r.ReplicaDirectoryId})
@@ -71,9 +71,9 @@ func (l *Ledger) vote(who machine.Replica, epoch int32, candidate machine.Replic
 }
 
 // leads checks R1, and R5 when the leader is new.
-func (l *Ledger) leads(who machine.Replica, c *copied, m *machine.Machine) {
+func (l *Ledger) leads(who machine.Replica, c *replicaLog, m *machine.Machine) {
 	epoch := m.Election().Epoch
-	now := reign{who, c.life}
+	now := leadership{who, c.life}
 	before, known := l.leaders[epoch]
 	if known && before != now {
 		l.fail(1, "replica %d leads epoch %d, and %d did", who.ID, epoch, before.who.ID)
@@ -95,7 +95,7 @@ func (l *Ledger) leads(who machine.Replica, c *copied, m *machine.Machine) {
 }
 
 // moved checks R4 and R6.
-func (l *Ledger) moved(who machine.Replica, c *copied, m *machine.Machine, high int64) {
+func (l *Ledger) moved(who machine.Replica, c *replicaLog, m *machine.Machine, high int64) {
 	if high < c.high {
 		l.fail(6, "the high watermark of replica %d goes back from %d to %d", who.ID, c.high, high)
 	}
@@ -119,7 +119,7 @@ func (l *Ledger) moved(who machine.Replica, c *copied, m *machine.Machine, high 
 }
 
 // committedBy checks that a leader may move its high watermark to high.
-func (l *Ledger) committedBy(who machine.Replica, c *copied, m *machine.Machine, high int64) {
+func (l *Ledger) committedBy(who machine.Replica, c *replicaLog, m *machine.Machine, high int64) {
 	i := c.find(high - 1)
 	if i == len(c.batches) || c.batches[i].end != high || c.batches[i].epoch != m.Election().Epoch {
 		l.fail(6, "leader %d of epoch %d moves the high watermark to %d, where no record of its own ends", who.ID, m.Election().Epoch, high)
@@ -141,7 +141,7 @@ func (l *Ledger) committedBy(who machine.Replica, c *copied, m *machine.Machine,
 	}
 }
 
-func (l *Ledger) holds(c *copied, end int64, sum uint64) bool {
+func (l *Ledger) holds(c *replicaLog, end int64, sum uint64) bool {
 	if end <= c.start {
 		return true
 	}

@@ -25,16 +25,16 @@ func (m *Machine) addVoter(ticket uint64, req *message.AddRaftVoterRequest) {
 		v.Endpoints = append(v.Endpoints, Endpoint{l.Name, l.Host, l.Port})
 	}
 	if code, text := m.checkNewVoter(req, &v); code != errcode.None {
-		m.answer(ticket, addVoterResponse(code, text))
+		m.reply(ticket, addVoterResponse(code, text))
 		return
 	}
 	if !m.free(v.ID) {
-		m.answer(ticket, addVoterResponse(errcode.RequestTimedOut, fmt.Sprintf("node %d is busy with another request", v.ID)))
+		m.reply(ticket, addVoterResponse(errcode.RequestTimedOut, fmt.Sprintf("node %d is busy with another request", v.ID)))
 		return
 	}
-	ask := message.NewApiVersionsRequest()
-	ask.ClientSoftwareName, ask.ClientSoftwareVersion = "ottla", "kraft"
-	m.call(v.node(), ask)
+	versions := message.NewApiVersionsRequest()
+	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "ottla", "kraft"
+	m.call(v.node(), versions)
 	m.leading.change = &change{ticket: ticket, add: &v, call: m.calls.last, early: !req.AckWhenCommitted, offset: -1,
 		until: m.now.Add(m.o.RequestTimeout), newResp: addVoterResponse}
 }
@@ -79,7 +79,7 @@ func (m *Machine) reachable(at []Endpoint) bool {
 }
 
 // handleNewVoterVersions continues AddRaftVoter with the new voter's ApiVersions response.
-func (m *Machine) newVoterAnswered(call uint64, resp *message.ApiVersionsResponse) bool {
+func (m *Machine) handleNewVoterVersions(call uint64, resp *message.ApiVersionsResponse) bool {
 	if m.role != Leader || m.leading.change == nil || m.leading.change.call != call {
 		return true
 	}
@@ -104,7 +104,7 @@ func (m *Machine) newVoterAnswered(call uint64, resp *message.ApiVersionsRespons
 	}
 	m.leading.change = nil // hide this change, so that mayChange checks only the other conditions
 	if code, text := m.mayChange("adding"); code != errcode.None {
-		m.answer(c.ticket, c.newResp(code, text))
+		m.reply(c.ticket, c.newResp(code, text))
 		return true
 	}
 	m.leading.change = c
@@ -112,7 +112,7 @@ func (m *Machine) newVoterAnswered(call uint64, resp *message.ApiVersionsRespons
 	m.write(m.Voters().with(*c.add))
 	if c.early && m.leading.change == c {
 		c.acked = true
-		m.answer(c.ticket, c.newResp(errcode.None, ""))
+		m.reply(c.ticket, c.newResp(errcode.None, ""))
 	}
 	return true
 }

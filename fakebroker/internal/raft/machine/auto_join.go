@@ -33,7 +33,7 @@ func (m *Machine) join() bool {
 
 // handleJoinResponse handles the response to a request of join. Only the log decides who is a voter, so an error is
 // just logged.
-func (m *Machine) joined(code int16, text *string) bool {
+func (m *Machine) handleJoinResponse(code int16, text *string) bool {
 	switch c := errcode.Code(code); {
 	case c == errcode.None:
 	case c.Retriable():

@@ -30,11 +30,11 @@ func (m *Machine) beginQuorumEpoch(req *message.BeginQuorumEpochRequest) *messag
 	r := &req.Topics[0].Partitions[0]
 	code := m.checkVoter(r.LeaderId, r.LeaderEpoch)
 	if code == errcode.None {
-		a := leaderOf{leader: r.LeaderId, epoch: r.LeaderEpoch}
+		a := leaderHint{leader: r.LeaderId, epoch: r.LeaderEpoch}
 		for _, e := range req.LeaderEndpoints {
 			a.at = append(a.at, Endpoint{e.Name, e.Host, e.Port})
 		}
-		m.heardFrom(a)
+		m.observeLeaderRequest(a)
 		if !m.isMe(req.VoterId, Replica{req.VoterId, r.VoterDirectoryId}) {
 			code = errcode.InvalidVoterKey
 		}
@@ -48,25 +48,25 @@ func (m *Machine) beginQuorumEpoch(req *message.BeginQuorumEpochRequest) *messag
 }
 
 // observeLeaderRequest handles a request in which a leader names itself.
-func (m *Machine) heardFrom(a leaderOf) {
+func (m *Machine) observeLeaderRequest(a leaderHint) {
 	if len(a.at) == 0 {
 		if v := m.Voters().find(a.leader); v != nil {
 			a.at = v.Endpoints
 		}
 	}
-	m.heard(a)
+	m.observeLeader(a)
 }
 
-func (m *Machine) begun(resp *message.BeginQuorumEpochResponse) bool {
+func (m *Machine) handleBeginEpochResponse(resp *message.BeginQuorumEpochResponse) bool {
 	if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		m.refused("BeginQuorumEpoch", resp.ErrorCode)
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
-	a := leaderOf{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
+	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
 	for _, e := range resp.NodeEndpoints {
 		a.at = append(a.at, Endpoint{Host: e.Host, Port: e.Port})
 	}
-	done, news := m.learn(a)
-	return !done || news
+	done, progress := m.learnLeader(a)
+	return !done || progress
 }

@@ -75,7 +75,7 @@ func (m *Machine) call(to Node, req message.Request) {
 	m.calls.last++
 	m.calls.list = append(m.calls.list, call{to.ID, m.calls.last, m.now})
 	m.out.Calls = append(m.out.Calls, Call{m.calls.last, to, req, m.o.RequestTimeout})
-	m.at(m.now.Add(m.o.RequestTimeout))
+	m.wakeAt(m.now.Add(m.o.RequestTimeout))
 }
 
 // node returns the voter's id and first endpoint.
@@ -115,40 +115,40 @@ func (m *Machine) backOff(node int32) { m.calls.fail(node, m.now) }
 
 // handleResponse handles the response to a call. If the response brings no progress, its node gets a backoff. Otherwise
 // two nodes could exchange requests in a busy loop.
-func (m *Machine) answered(ev Answered) {
+func (m *Machine) handleResponse(ev Responded) {
 	c := m.calls.pending(ev.Call)
 	if c == nil {
 		return
 	}
-	from, turns := c.node, m.turns
-	news := false
+	from, turns := c.node, m.roleChanges
+	progress := false
 	switch resp := ev.Response.(type) {
 	case *message.VoteResponse:
 		if errcode.Code(resp.ErrorCode) == errcode.UnsupportedVersion && m.role == Prospective {
 			m.candidate()
 			return
 		}
-		news = m.voted(from, resp)
+		progress = m.handleVoteResponse(from, resp)
 	case *message.BeginQuorumEpochResponse:
-		news = m.begun(resp)
+		progress = m.handleBeginEpochResponse(resp)
 	case *message.EndQuorumEpochResponse:
-		news = m.ended(from, resp)
+		progress = m.handleEndEpochResponse(from, resp)
 	case *message.FetchResponse:
-		news = m.received(resp)
+		progress = m.handleFetchResponse(resp)
 	case *message.FetchSnapshotResponse:
-		news = m.receivedPiece(resp)
+		progress = m.handleSnapshotResponse(resp)
 	case *message.UpdateRaftVoterResponse:
-		news = m.updated(resp)
+		progress = m.handleUpdateVoterResponse(resp)
 	case *message.AddRaftVoterResponse:
-		news = m.joined(resp.ErrorCode, resp.ErrorMessage)
+		progress = m.handleJoinResponse(resp.ErrorCode, resp.ErrorMessage)
 	case *message.RemoveRaftVoterResponse:
-		news = m.joined(resp.ErrorCode, resp.ErrorMessage)
+		progress = m.handleJoinResponse(resp.ErrorCode, resp.ErrorMessage)
 	case *message.ApiVersionsResponse:
-		news = m.newVoterAnswered(ev.Call, resp)
+		progress = m.handleNewVoterVersions(ev.Call, resp)
 	}
 	switch {
-	case m.turns != turns: // the role changed, which forgot all calls
-	case news:
+	case m.roleChanges != turns: // the role changed, which forgot all calls
+	case progress:
 		m.calls.drop(from)
 	default:
 		m.backOff(from)
@@ -156,7 +156,7 @@ func (m *Machine) answered(ev Answered) {
 }
 
 // leaderHint is what a request or response says about the leader.
-type leaderOf struct {
+type leaderHint struct {
 	code   errcode.Code
 	leader int32
 	epoch  int32
@@ -165,7 +165,7 @@ type leaderOf struct {
 
 // learnLeader applies what a response says about the leader. done is true if the rest of the response must be ignored.
 // progress is true if this replica's state changed.
-func (m *Machine) learn(a leaderOf) (done, news bool) {
+func (m *Machine) learnLeader(a leaderHint) (done, progress bool) {
 	if len(a.at) == 0 && a.leader >= 0 {
 		if v := m.Voters().find(a.leader); v != nil {
 			a.at = v.Endpoints
@@ -176,10 +176,10 @@ func (m *Machine) learn(a leaderOf) (done, news bool) {
 	case a.epoch < mine || a.code == errcode.UnknownLeaderEpoch:
 		return true, false
 	case a.epoch > mine || a.code == errcode.FencedLeaderEpoch || a.code == errcode.NotLeaderOrFollower:
-		return true, m.heard(a)
+		return true, m.observeLeader(a)
 	case a.leader >= 0 && (m.election.Leader == NoLeader || m.role == Unattached && len(a.at) > 0):
-		news = m.heard(a)
-		return a.code != errcode.None || !news, news
+		progress = m.observeLeader(a)
+		return a.code != errcode.None || !progress, progress
 	case a.code != errcode.None && a.code != errcode.SnapshotNotFound:
 		if a.code != errcode.BrokerNotAvailable {
 			m.warn("a request in epoch %d was refused: %s", mine, a.code)
@@ -190,7 +190,7 @@ func (m *Machine) learn(a leaderOf) (done, news bool) {
 }
 
 // observeLeader follows the leader of the newest epoch. It reports whether anything changed.
-func (m *Machine) heard(a leaderOf) bool {
+func (m *Machine) observeLeader(a leaderHint) bool {
 	mine := m.election
 	switch {
 	case a.leader == m.o.Self.ID && m.role != Leader:

@@ -21,7 +21,7 @@ func (m *Machine) needsAllVotes() bool {
 }
 
 // noteLogEnd records where a candidate's log ends.
-func (m *Machine) heardLog(id int32, end CheckpointID) {
+func (m *Machine) noteLogEnd(id int32, end CheckpointID) {
 	if !m.log.CatchingUp || m.Voters().find(id) == nil {
 		return
 	}
@@ -32,12 +32,12 @@ func (m *Machine) heardLog(id int32, end CheckpointID) {
 }
 
 // coversForgotten reports whether a log with this end has every record that this replica may have lost.
-func (m *Machine) vouches(end CheckpointID) bool {
+func (m *Machine) coversForgotten(end CheckpointID) bool {
 	if !m.log.CatchingUp || end.Offset == 0 { // a candidate without records needs all votes itself
 		return true
 	}
 	for _, v := range m.others() {
-		if other, heard := m.logEnds[v.ID]; !heard || !end.upTo(other) {
+		if other, heard := m.logEnds[v.ID]; !heard || !end.atLeast(other) {
 			return false
 		}
 	}

@@ -56,7 +56,7 @@ func (m *Machine) endChange(code errcode.Code, text string) {
 	}
 	m.leading.change = nil
 	if !c.acked {
-		m.answer(c.ticket, c.newResp(code, text))
+		m.reply(c.ticket, c.newResp(code, text))
 	}
 }
 

@@ -57,12 +57,12 @@ func millis(t time.Time) int64 {
 // refuseQuorum returns UNKNOWN_TOPIC_OR_PARTITION for every requested partition.
 func refuseQuorum(req *message.DescribeQuorumRequest, resp *message.DescribeQuorumResponse) *message.DescribeQuorumResponse {
 	for _, t := range req.Topics {
-		answer := message.DescribeQuorumResponseTopicData{TopicName: t.TopicName}
+		result := message.DescribeQuorumResponseTopicData{TopicName: t.TopicName}
 		for _, p := range t.Partitions {
-			answer.Partitions = append(answer.Partitions, message.DescribeQuorumResponsePartitionData{PartitionIndex: p.PartitionIndex,
+			result.Partitions = append(result.Partitions, message.DescribeQuorumResponsePartitionData{PartitionIndex: p.PartitionIndex,
 				ErrorCode: int16(errcode.UnknownTopicOrPartition), ErrorMessage: new("This server does not host this topic-partition.")})
 		}
-		resp.Topics = append(resp.Topics, answer)
+		resp.Topics = append(resp.Topics, result)
 	}
 	return resp
 }

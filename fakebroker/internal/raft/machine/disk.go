@@ -5,7 +5,7 @@ package machine
 type Disk interface {
 	WriteElection(e Election) error
 	// Truncate removes the records from offset on.
-	Cut(offset int64) error
+	Truncate(offset int64) error
 	// WritePiece writes a chunk of a snapshot. After the last chunk it returns the outcome.
 	WritePiece(p *Piece) (*Fetched, error)
 	// Append appends batches. full is true if the disk had no space; then nothing was written.
@@ -28,8 +28,8 @@ func (e *Effects) Persist(d Disk) (next Event, err error) {
 			return nil, err
 		}
 	}
-	if e.Cut != nil {
-		if err := d.Cut(*e.Cut); err != nil {
+	if e.Truncate != nil {
+		if err := d.Truncate(*e.Truncate); err != nil {
 			return nil, err
 		}
 	}

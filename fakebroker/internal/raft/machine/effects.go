@@ -28,14 +28,14 @@ type Effects struct {
 	// Disk effects, in this order:
 	Election *Election // replaces quorum-state
 	CaughtUp bool      // History.CatchingUp ends
-	Cut      *int64    // truncate the log to this offset
+	Truncate *int64    // truncate the log to this offset
 	Piece    *Piece    // a chunk of a snapshot that is being fetched
 	Append   []byte    // whole batches at the log's end; Written follows
 	Flush    bool      // sync the log
 
 	// Messages:
 	Watermark *int64 // the new high watermark
-	Answers   []Answer
+	Replies   []Reply
 	Calls     []Call
 
 	// Notes are lines for the broker's log.
@@ -52,7 +52,7 @@ type Piece struct {
 }
 
 // Reply is the response to the request with that ticket.
-type Answer struct {
+type Reply struct {
 	Ticket   uint64
 	Response message.Response
 	Read     *Read // what the driver has to read into Response

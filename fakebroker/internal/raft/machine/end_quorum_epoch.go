@@ -54,13 +54,13 @@ func (m *Machine) endQuorumEpoch(req *message.EndQuorumEpochRequest) *message.En
 	r := &req.Topics[0].Partitions[0]
 	code := m.checkVoter(r.LeaderId, r.LeaderEpoch)
 	if code == errcode.None {
-		a := leaderOf{leader: r.LeaderId, epoch: r.LeaderEpoch}
+		a := leaderHint{leader: r.LeaderId, epoch: r.LeaderEpoch}
 		for _, e := range req.LeaderEndpoints {
 			a.at = append(a.at, Endpoint{e.Name, e.Host, e.Port})
 		}
-		m.heardFrom(a)
+		m.observeLeaderRequest(a)
 		if m.role == Follower && m.election.Leader == r.LeaderId {
-			m.timeout = m.now.Add(m.patience(r))
+			m.timeout = m.now.Add(m.successorBackoff(r))
 			m.following.fetched, m.following.over = false, true // from now on, grant pre-votes
 		}
 	}
@@ -72,18 +72,18 @@ func (m *Machine) endQuorumEpoch(req *message.EndQuorumEpochRequest) *message.En
 	return resp
 }
 
-func (m *Machine) ended(from int32, resp *message.EndQuorumEpochResponse) bool {
+func (m *Machine) handleEndEpochResponse(from int32, resp *message.EndQuorumEpochResponse) bool {
 	if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		m.refused("EndQuorumEpoch", resp.ErrorCode)
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
-	a := leaderOf{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
+	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
 	for _, e := range resp.NodeEndpoints {
 		a.at = append(a.at, Endpoint{Host: e.Host, Port: e.Port})
 	}
-	if done, news := m.learn(a); done {
-		return news
+	if done, progress := m.learnLeader(a); done {
+		return progress
 	}
 	if m.role == Resigned {
 		m.resigned.unaware = m.resigned.unaware.without(from)
@@ -93,7 +93,7 @@ func (m *Machine) ended(from int32, resp *message.EndQuorumEpochResponse) bool {
 
 // successorBackoff returns how long a follower waits before it starts an election after EndQuorumEpoch. The first
 // preferred successor does not wait, and each further one waits twice as long as the one before.
-func (m *Machine) patience(r *message.EndQuorumEpochRequestPartitionData) time.Duration {
+func (m *Machine) successorBackoff(r *message.EndQuorumEpochRequestPartitionData) time.Duration {
 	n, position := len(r.PreferredCandidates), 0
 	if n > 0 {
 		for position < n && !m.isMe(0, Replica{r.PreferredCandidates[position].CandidateId, r.PreferredCandidates[position].CandidateDirectoryId}) {

@@ -10,12 +10,12 @@ type (
 	Woke struct{}
 	// Requested is a request from another node or from an administrator. Its Reply has the same ticket, and comes now
 	// or later.
-	Asked struct {
+	Requested struct {
 		Ticket  uint64
 		Request message.Request
 	}
 	// Responded is the response to a Call.
-	Answered struct {
+	Responded struct {
 		Call     uint64
 		Response message.Response
 	}
@@ -43,11 +43,11 @@ type (
 	Stop struct{}
 )
 
-func (Woke) event()     {}
-func (Asked) event()    {}
-func (Answered) event() {}
-func (Failed) event()   {}
-func (Written) event()  {}
-func (Fetched) event()  {}
-func (Resign) event()   {}
-func (Stop) event()     {}
+func (Woke) event()      {}
+func (Requested) event() {}
+func (Responded) event() {}
+func (Failed) event()    {}
+func (Written) event()   {}
+func (Fetched) event()   {}
+func (Resign) event()    {}
+func (Stop) event()      {}

@@ -10,7 +10,7 @@ import (
 // This is the leader's side of Fetch. A fetch offset acknowledges that the replica has everything below it on disk.
 
 // delayedFetch is a fetch that waits for new records or a new high watermark.
-type held struct {
+type delayedFetch struct {
 	ticket   uint64
 	until    time.Time
 	offset   int64
@@ -20,25 +20,25 @@ type held struct {
 
 func (m *Machine) fetch(ticket uint64, req *message.FetchRequest) {
 	if !m.sameCluster(req.ClusterId) {
-		m.answer(ticket, &message.FetchResponse{ErrorCode: int16(errcode.InconsistentClusterId)})
+		m.reply(ticket, &message.FetchResponse{ErrorCode: int16(errcode.InconsistentClusterId)})
 		return
 	}
 	if len(req.Topics) != 1 || req.Topics[0].Topic != topic && req.Topics[0].TopicId != topicID || len(req.Topics[0].Partitions) != 1 ||
 		req.Topics[0].Partitions[0].Partition != 0 {
-		m.answer(ticket, &message.FetchResponse{ErrorCode: int16(errcode.InvalidRequest)})
+		m.reply(ticket, &message.FetchResponse{ErrorCode: int16(errcode.InvalidRequest)})
 		return
 	}
 	r := &req.Topics[0].Partitions[0]
 	who := Replica{max(req.ReplicaId, req.ReplicaState.ReplicaId), r.ReplicaDirectoryId}
 	if req.MaxWaitMs < 0 || r.FetchOffset < 0 || r.LastFetchedEpoch < 0 || r.LastFetchedEpoch > r.CurrentLeaderEpoch || who.ID == m.o.Self.ID {
-		m.answer(ticket, m.fetchResponse(errcode.InvalidRequest))
+		m.reply(ticket, m.fetchResponse(errcode.InvalidRequest))
 		return
 	}
 	if code := m.checkLeader(r.CurrentLeaderEpoch); code != errcode.None {
-		m.answer(ticket, m.fetchResponse(code))
+		m.reply(ticket, m.fetchResponse(code))
 		return
 	}
-	h := held{ticket, m.now.Add(time.Duration(req.MaxWaitMs) * time.Millisecond), r.FetchOffset, r.LastFetchedEpoch, req.MaxBytes}
+	h := delayedFetch{ticket, m.now.Add(time.Duration(req.MaxWaitMs) * time.Millisecond), r.FetchOffset, r.LastFetchedEpoch, req.MaxBytes}
 	how, _ := m.compare(&h)
 	if how == matches {
 		m.progressed(who, r.FetchOffset)
@@ -81,15 +81,15 @@ func (m *Machine) progressed(who Replica, end int64) {
 	}
 }
 
-func (m *Machine) compare(h *held) (match, CheckpointID) {
+func (m *Machine) compare(h *delayedFetch) (match, CheckpointID) {
 	return m.log.compare(h.offset, h.epoch)
 }
 
 // release responds to a fetch with the current state. It compares the logs again, because the log start may have moved
 // while the fetch waited.
-func (m *Machine) release(h held) {
+func (m *Machine) release(h delayedFetch) {
 	resp := m.fetchResponse(errcode.None)
-	a, p := Answer{Ticket: h.ticket, Response: resp}, &resp.Responses[0].Partitions[0]
+	a, p := Reply{Ticket: h.ticket, Response: resp}, &resp.Responses[0].Partitions[0]
 	switch how, id := m.compare(&h); {
 	case how == diverges:
 		p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset = id.Epoch, id.Offset
@@ -98,7 +98,7 @@ func (m *Machine) release(h held) {
 	case h.offset < m.log.End:
 		a.Read = &Read{From: h.offset, MaxBytes: h.maxBytes}
 	}
-	m.out.Answers = append(m.out.Answers, a)
+	m.out.Replies = append(m.out.Replies, a)
 }
 
 func (m *Machine) releaseAll() {

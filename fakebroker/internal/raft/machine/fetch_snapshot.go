@@ -9,11 +9,11 @@ import (
 
 func (m *Machine) fetchSnapshot(ticket uint64, req *message.FetchSnapshotRequest) {
 	if !m.sameCluster(req.ClusterId) {
-		m.answer(ticket, &message.FetchSnapshotResponse{ErrorCode: int16(errcode.InconsistentClusterId)})
+		m.reply(ticket, &message.FetchSnapshotResponse{ErrorCode: int16(errcode.InconsistentClusterId)})
 		return
 	}
 	if len(req.Topics) != 1 || len(req.Topics[0].Partitions) != 1 {
-		m.answer(ticket, &message.FetchSnapshotResponse{ErrorCode: int16(errcode.InvalidRequest)})
+		m.reply(ticket, &message.FetchSnapshotResponse{ErrorCode: int16(errcode.InvalidRequest)})
 		return
 	}
 	r := &req.Topics[0].Partitions[0]
@@ -23,7 +23,7 @@ func (m *Machine) fetchSnapshot(ticket uint64, req *message.FetchSnapshotRequest
 	if e, ok := m.leaderEndpoint(); ok {
 		resp.NodeEndpoints = []message.FetchSnapshotResponseNodeEndpoint{{NodeId: m.election.Leader, Host: e.Host, Port: e.Port}}
 	}
-	a := Answer{Ticket: ticket, Response: resp}
+	a := Reply{Ticket: ticket, Response: resp}
 	if req.Topics[0].Name != topic || r.Partition != 0 {
 		p.ErrorCode = int16(errcode.UnknownTopicOrPartition)
 	} else {
@@ -33,7 +33,7 @@ func (m *Machine) fetchSnapshot(ticket uint64, req *message.FetchSnapshotRequest
 			p.ErrorCode = int16(code)
 		}
 	}
-	m.out.Answers = append(m.out.Answers, a)
+	m.out.Replies = append(m.out.Replies, a)
 }
 
 func (m *Machine) piece(req *message.FetchSnapshotRequest, r *message.FetchSnapshotRequestPartitionSnapshot,
@@ -66,19 +66,19 @@ func (m *Machine) pieceRequest() *message.FetchSnapshotRequest {
 	return req
 }
 
-func (m *Machine) receivedPiece(resp *message.FetchSnapshotResponse) bool {
+func (m *Machine) handleSnapshotResponse(resp *message.FetchSnapshotResponse) bool {
 	if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		m.refused("FetchSnapshot", resp.ErrorCode)
 		m.following.checkpoint = nil // Apache Kafka 4.4.0 responds like this after it has deleted the snapshot
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
-	a := leaderOf{code: errcode.Code(p.ErrorCode), leader: p.CurrentLeader.LeaderId, epoch: p.CurrentLeader.LeaderEpoch}
+	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.CurrentLeader.LeaderId, epoch: p.CurrentLeader.LeaderEpoch}
 	for _, e := range resp.NodeEndpoints {
 		a.at = append(a.at, Endpoint{Host: e.Host, Port: e.Port})
 	}
-	if done, news := m.learn(a); done {
-		return news
+	if done, progress := m.learnLeader(a); done {
+		return progress
 	}
 	c := m.following.checkpoint
 	if m.role != Follower || c == nil {
@@ -86,7 +86,7 @@ func (m *Machine) receivedPiece(resp *message.FetchSnapshotResponse) bool {
 	}
 	if a.code == errcode.SnapshotNotFound {
 		m.following.checkpoint = nil // the leader has removed it; the next Fetch names another
-		m.heardLeader()
+		m.resetFetchTimeout()
 		return true
 	}
 	if (CheckpointID{p.SnapshotId.EndOffset, p.SnapshotId.Epoch}) != c.ID || p.Position != c.Size || len(p.UnalignedRecords) == 0 {
@@ -97,7 +97,7 @@ func (m *Machine) receivedPiece(resp *message.FetchSnapshotResponse) bool {
 	c.Size += int64(len(p.UnalignedRecords))
 	m.following.storing = c.Size >= p.Size
 	m.out.Piece = &Piece{c.ID, p.Position, p.UnalignedRecords, m.following.storing}
-	m.heardLeader()
+	m.resetFetchTimeout()
 	return true
 }
 

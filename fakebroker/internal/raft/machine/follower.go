@@ -15,7 +15,7 @@ type following struct {
 	grace      time.Duration
 	checkpoint *Checkpoint // the snapshot being fetched; Size counts the bytes so far
 	storing    bool        // the driver is verifying that snapshot
-	restUntil  time.Time   // end of the backoff after a full disk
+	retryAt    time.Time   // end of the backoff after a full disk
 	reviewAt   time.Time   // when to check whether this replica's voter record is up to date
 	introduced bool        // the leader knows this replica's endpoints, under kraft.version 0
 }
@@ -25,7 +25,7 @@ func (m *Machine) pollUnattached() {
 		m.prospective()
 		return
 	}
-	m.fetchFromAnybody()
+	m.fetchFromAny()
 }
 
 func (m *Machine) pollFollower() {
@@ -38,7 +38,7 @@ func (m *Machine) pollFollower() {
 		m.prospective()
 	case m.isVoter() && m.due(m.following.reviewAt) && m.introduce():
 	case m.wantsToJoin() && m.due(m.following.reviewAt) && m.join():
-	case m.due(m.following.restUntil):
+	case m.due(m.following.retryAt):
 		m.fetchFromBest()
 	}
 }
@@ -51,10 +51,10 @@ func (m *Machine) fetchFromBest() {
 	switch {
 	case c != nil && !m.now.Before(m.ends(c)) && c.id != 0:
 		m.calls.drop(to.ID)
-		m.fetchFromAnybody()
+		m.fetchFromAny()
 	case c != nil && c.id == 0 && m.now.Before(m.ends(c)):
-		m.at(m.ends(c))
-		m.fetchFromAnybody()
+		m.wakeAt(m.ends(c))
+		m.fetchFromAny()
 	case m.busy():
 	case m.following.checkpoint != nil:
 		m.call(to, m.pieceRequest())
@@ -64,7 +64,7 @@ func (m *Machine) fetchFromBest() {
 }
 
 // fetchFromAny sends a Fetch to a random node that may know the leader. Only one is in flight at a time.
-func (m *Machine) fetchFromAnybody() {
+func (m *Machine) fetchFromAny() {
 	nodes := m.known()
 	if m.busy() || len(nodes) == 0 || m.stopping {
 		return
@@ -108,25 +108,25 @@ func (m *Machine) fetchRequest() *message.FetchRequest {
 }
 
 // handleFetchResponse handles records, a diverging epoch or a snapshot id from the leader.
-func (m *Machine) received(resp *message.FetchResponse) bool {
+func (m *Machine) handleFetchResponse(resp *message.FetchResponse) bool {
 	if resp.ErrorCode != 0 || len(resp.Responses) != 1 || len(resp.Responses[0].Partitions) != 1 {
 		m.refused("Fetch", resp.ErrorCode)
 		return false
 	}
 	p := &resp.Responses[0].Partitions[0]
-	a := leaderOf{code: errcode.Code(p.ErrorCode), leader: p.CurrentLeader.LeaderId, epoch: p.CurrentLeader.LeaderEpoch}
+	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.CurrentLeader.LeaderId, epoch: p.CurrentLeader.LeaderEpoch}
 	for _, e := range resp.NodeEndpoints {
 		a.at = append(a.at, Endpoint{Host: e.Host, Port: uint16(e.Port)})
 	}
-	if done, news := m.learn(a); done {
-		return news
+	if done, progress := m.learnLeader(a); done {
+		return progress
 	}
 	if m.role != Follower {
 		return false
 	}
 	switch {
 	case p.DivergingEpoch.Epoch >= 0:
-		if !m.agree(CheckpointID{p.DivergingEpoch.EndOffset, p.DivergingEpoch.Epoch}) {
+		if !m.truncateToLeader(CheckpointID{p.DivergingEpoch.EndOffset, p.DivergingEpoch.Epoch}) {
 			return false
 		}
 	case p.SnapshotId.Epoch >= 0 && p.SnapshotId.EndOffset >= 0:
@@ -138,28 +138,28 @@ func (m *Machine) received(resp *message.FetchResponse) bool {
 		m.note("fetching checkpoint %s from leader %d", id, m.election.Leader)
 		m.following.checkpoint = &Checkpoint{ID: id}
 	default:
-		if m.take(p.Records) {
+		if m.appendFetched(p.Records) {
 			m.writing.high = p.HighWatermark
 		} else {
 			m.commitTo(m.upTo(p.HighWatermark))
 			m.reached(p.HighWatermark)
 		}
 	}
-	m.heardLeader()
+	m.resetFetchTimeout()
 	return true
 }
 
-// upTo limits the leader's high watermark to this log's end.
+// atLeast limits the leader's high watermark to this log's end.
 func (m *Machine) upTo(high int64) int64 {
 	return min(high, m.log.End)
 }
 
-func (m *Machine) heardLeader() {
+func (m *Machine) resetFetchTimeout() {
 	m.following.fetched, m.timeout = true, m.now.Add(m.o.FetchTimeout+m.following.grace)
 }
 
 // truncateToLeader truncates the records that the leader does not have. It refuses to truncate committed records.
-func (m *Machine) agree(end CheckpointID) bool {
+func (m *Machine) truncateToLeader(end CheckpointID) bool {
 	to := end.Offset
 	if mine := m.log.endOf(end.Epoch); mine.Epoch != end.Epoch || mine.Offset < to {
 		to = mine.Offset
@@ -169,13 +169,13 @@ func (m *Machine) agree(end CheckpointID) bool {
 		return false
 	}
 	m.note("log cut from %d to %d, to agree with leader %d", m.log.End, to, m.election.Leader)
-	m.log.cut(to)
-	m.out.Cut = &to
+	m.log.truncate(to)
+	m.out.Truncate = &to
 	return true
 }
 
 // appendFetched appends the whole, valid batches that continue the log. It reports whether there were any.
-func (m *Machine) take(batches []byte) bool {
+func (m *Machine) appendFetched(batches []byte) bool {
 	end, from := 0, m.log.End
 	for rest := batches; len(rest) > 0; {
 		one, after, err := record.Next(rest)

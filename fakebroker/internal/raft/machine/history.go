@@ -170,7 +170,7 @@ func (h *History) control(offset int64, kind record.ControlType, value []byte) e
 }
 
 // truncate drops the epochs and voter sets from offset on.
-func (h *History) cut(offset int64) {
+func (h *History) truncate(offset int64) {
 	h.End = offset
 	for n := len(h.Epochs); n > 0 && h.Epochs[n-1].Offset >= offset; n-- {
 		h.Epochs = h.Epochs[:n-1]

@@ -12,11 +12,11 @@ import (
 
 // leading is what a leader knows about the replicas that fetch from it.
 type leading struct {
-	began     int64       // offset of the epoch's first record
-	high      int64       // unknown (-1) until a record of this epoch is committed
-	voters    []*progress // by rising id
-	observers []*progress // in the order in which they came
-	waiting   []held      // delayed fetches, the oldest first
+	began     int64          // offset of the epoch's first record
+	high      int64          // unknown (-1) until a record of this epoch is committed
+	voters    []*progress    // by rising id
+	observers []*progress    // in the order in which they came
+	waiting   []delayedFetch // delayed fetches, the oldest first
 
 	remindAt time.Time // when to send BeginQuorumEpoch to voters that do not fetch
 	quorumBy time.Time // check quorum: a majority must fetch before this time
@@ -80,7 +80,7 @@ func (m *Machine) pollLeader() {
 	if l.change != nil && m.due(l.change.until) {
 		m.endChange(errcode.RequestTimedOut, "")
 	}
-	l.waiting = slices.DeleteFunc(l.waiting, func(h held) bool {
+	l.waiting = slices.DeleteFunc(l.waiting, func(h delayedFetch) bool {
 		over := m.due(h.until)
 		if over {
 			m.release(h)
@@ -102,7 +102,7 @@ func (m *Machine) remind() {
 		}
 	}
 	l.remindAt = m.now.Add(pause)
-	m.at(l.remindAt)
+	m.wakeAt(l.remindAt)
 }
 
 func (l *leading) voter(id int32) *progress {
@@ -131,7 +131,7 @@ func (m *Machine) progressOf(r Replica) (c *progress, voter bool) {
 
 // syncVoters brings the leader's lists in line with the current voter set. A replica keeps its progress when it becomes
 // a voter or an observer.
-func (m *Machine) seat() {
+func (m *Machine) syncVoters() {
 	l := m.leading
 	var voters []*progress
 	for _, v := range m.Voters() {
@@ -195,7 +195,7 @@ func (m *Machine) successors() []Replica {
 func (m *Machine) endLeadership() {
 	m.endChange(errcode.NotLeaderOrFollower, "")
 	for _, h := range m.leading.waiting {
-		m.answer(h.ticket, m.fetchResponse(errcode.NotLeaderOrFollower))
+		m.reply(h.ticket, m.fetchResponse(errcode.NotLeaderOrFollower))
 	}
 }
 
@@ -245,7 +245,7 @@ func (m *Machine) appended(batches []byte) {
 		panic("raft: " + err.Error())
 	}
 	m.out.Append, m.out.Flush, m.spare = batches, true, batches
-	m.seat()
+	m.syncVoters()
 }
 
 // countOwn counts the leader's own copy towards the majority, once it is on disk.

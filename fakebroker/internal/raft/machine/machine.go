@@ -32,11 +32,11 @@ type Machine struct {
 	writing  *writing // the append whose Written is outstanding
 	stopping bool
 
-	now   time.Time
-	wake  time.Time
-	turns int // counts changes of role
-	out   Effects
-	spare []byte // the buffer of the last append, for reuse
+	now         time.Time
+	wake        time.Time
+	roleChanges int // counts changes of role
+	out         Effects
+	spare       []byte // the buffer of the last append, for reuse
 
 	warned   string // the last warning's format
 	warnedAt time.Time
@@ -91,10 +91,10 @@ func (m *Machine) Step(now time.Time, ev Event) Effects {
 	m.now = now
 	switch ev := ev.(type) {
 	case Woke:
-	case Asked:
-		m.asked(ev.Ticket, ev.Request)
-	case Answered:
-		m.answered(ev)
+	case Requested:
+		m.handleRequest(ev.Ticket, ev.Request)
+	case Responded:
+		m.handleResponse(ev)
 	case Failed:
 		m.failed(ev)
 	case Written:
@@ -113,8 +113,8 @@ func (m *Machine) Step(now time.Time, ev Event) Effects {
 
 // finish runs what is due for the current role, and returns the step's effects.
 func (m *Machine) finish() Effects {
-	for turns := -1; turns != m.turns; {
-		turns, m.wake = m.turns, time.Time{}
+	for turns := -1; turns != m.roleChanges; {
+		turns, m.wake = m.roleChanges, time.Time{}
 		m.poll()
 	}
 	if e := m.election; e != m.saved {
@@ -145,7 +145,7 @@ func (m *Machine) poll() {
 func (m *Machine) Deadline() time.Time { return m.wake }
 
 // wakeAt schedules a wake-up for t, unless an earlier one is scheduled.
-func (m *Machine) at(t time.Time) {
+func (m *Machine) wakeAt(t time.Time) {
 	if m.wake.IsZero() || t.Before(m.wake) {
 		m.wake = t
 	}
@@ -154,7 +154,7 @@ func (m *Machine) at(t time.Time) {
 // due reports whether t has come. If not, it schedules a wake-up for t.
 func (m *Machine) due(t time.Time) bool {
 	if m.now.Before(t) {
-		m.at(t)
+		m.wakeAt(t)
 		return false
 	}
 	return true
@@ -175,7 +175,7 @@ func (m *Machine) warn(format string, args ...any) {
 }
 
 // handleRequest handles a request. The response may follow in a later step.
-func (m *Machine) asked(ticket uint64, req message.Request) {
+func (m *Machine) handleRequest(ticket uint64, req message.Request) {
 	var resp message.Response
 	switch req := req.(type) {
 	case *message.VoteRequest:
@@ -203,9 +203,9 @@ func (m *Machine) asked(ticket uint64, req message.Request) {
 	default:
 		panic(fmt.Sprintf("raft: %s is no request of the quorum", req.Key()))
 	}
-	m.answer(ticket, resp)
+	m.reply(ticket, resp)
 }
 
-func (m *Machine) answer(ticket uint64, resp message.Response) {
-	m.out.Answers = append(m.out.Answers, Answer{Ticket: ticket, Response: resp})
+func (m *Machine) reply(ticket uint64, resp message.Response) {
+	m.out.Replies = append(m.out.Replies, Reply{Ticket: ticket, Response: resp})
 }

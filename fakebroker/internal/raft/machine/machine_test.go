@@ -69,14 +69,14 @@ func TestFetchSnapshotAnswers(t *testing.T) {
 		r.Topics = []message.FetchSnapshotRequestTopicSnapshot{{Name: topic, Partitions: []message.FetchSnapshotRequestPartitionSnapshot{{CurrentLeaderEpoch: epoch,
 			SnapshotId: message.FetchSnapshotRequestSnapshotId{EndOffset: id.Offset, Epoch: id.Epoch}}}}}
 		change(r, &r.Topics[0].Partitions[0])
-		e := m.Step(at, Asked{7, r})
-		require.Len(t, e.Answers, 1)
-		require.EqualValues(t, 7, e.Answers[0].Ticket)
-		resp := e.Answers[0].Response.(*message.FetchSnapshotResponse)
+		e := m.Step(at, Requested{7, r})
+		require.Len(t, e.Replies, 1)
+		require.EqualValues(t, 7, e.Replies[0].Ticket)
+		resp := e.Replies[0].Response.(*message.FetchSnapshotResponse)
 		if len(resp.Topics) == 0 {
 			return errcode.Code(resp.ErrorCode), nil
 		}
-		return errcode.Code(resp.Topics[0].Partitions[0].ErrorCode), e.Answers[0].Read
+		return errcode.Code(resp.Topics[0].Partitions[0].ErrorCode), e.Replies[0].Read
 	}
 	type request = message.FetchSnapshotRequest
 	type part = message.FetchSnapshotRequestPartitionSnapshot

@@ -16,7 +16,7 @@ func removeVoterResponse(code errcode.Code, text string) message.Response {
 func (m *Machine) removeVoter(ticket uint64, req *message.RemoveRaftVoterRequest) {
 	old := Replica{req.VoterId, req.VoterDirectoryId}
 	if code, text := m.checkOldVoter(req, old); code != errcode.None {
-		m.answer(ticket, removeVoterResponse(code, text))
+		m.reply(ticket, removeVoterResponse(code, text))
 		return
 	}
 	m.leading.change = &change{ticket: ticket, offset: m.log.End, until: m.now.Add(m.o.RequestTimeout), newResp: removeVoterResponse}

@@ -48,7 +48,7 @@ func (m *Machine) become(r Role) {
 	}
 	m.note("%s -> %s in epoch %d", m.role, r, m.election.Epoch)
 	m.role = r
-	m.turns++
+	m.roleChanges++
 	m.tally, m.leading, m.resigned = nil, nil, nil
 	m.following = following{}
 	m.calls.reset()

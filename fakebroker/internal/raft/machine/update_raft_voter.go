@@ -78,21 +78,21 @@ func (m *Machine) tryUpdate(req *message.UpdateRaftVoterRequest) errcode.Code {
 	return errcode.None
 }
 
-func (m *Machine) updated(resp *message.UpdateRaftVoterResponse) bool {
+func (m *Machine) handleUpdateVoterResponse(resp *message.UpdateRaftVoterResponse) bool {
 	code := errcode.Code(resp.ErrorCode)
-	a := leaderOf{code: code, leader: resp.CurrentLeader.LeaderId, epoch: resp.CurrentLeader.LeaderEpoch}
+	a := leaderHint{code: code, leader: resp.CurrentLeader.LeaderId, epoch: resp.CurrentLeader.LeaderEpoch}
 	if resp.CurrentLeader.Host != "" {
 		a.at = []Endpoint{{Host: resp.CurrentLeader.Host, Port: uint16(resp.CurrentLeader.Port)}}
 	}
 	if code == errcode.UnsupportedVersion {
 		a.code = errcode.None
 	}
-	if done, news := m.learn(a); done {
-		return news
+	if done, progress := m.learnLeader(a); done {
+		return progress
 	}
 	if m.role == Follower {
 		m.following.introduced = true
-		m.heardLeader()
+		m.resetFetchTimeout()
 	}
 	return true
 }

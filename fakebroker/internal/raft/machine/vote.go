@@ -129,8 +129,8 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 	}
 	who := Replica{r.ReplicaId, r.ReplicaDirectoryId}
 	end := CheckpointID{r.LastOffset, r.LastOffsetEpoch}
-	m.heardLog(who.ID, end)
-	upToDate := end.upTo(CheckpointID{m.log.End, m.log.lastEpoch()}) && m.vouches(end)
+	m.noteLogEnd(who.ID, end)
+	upToDate := end.atLeast(CheckpointID{m.log.End, m.log.lastEpoch()}) && m.coversForgotten(end)
 	if !m.grants(who, upToDate, r.PreVote) {
 		return false, errcode.None
 	}
@@ -148,7 +148,7 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 }
 
 // atLeast reports whether a log that ends at id is at least as up to date as one that ends at o.
-func (id CheckpointID) upTo(o CheckpointID) bool {
+func (id CheckpointID) atLeast(o CheckpointID) bool {
 	return id.Epoch > o.Epoch || id.Epoch == o.Epoch && id.Offset >= o.Offset
 }
 
@@ -168,18 +168,18 @@ func (m *Machine) grants(who Replica, upToDate, preVote bool) bool {
 }
 
 // handleVoteResponse counts a vote or a pre-vote.
-func (m *Machine) voted(from int32, resp *message.VoteResponse) bool {
+func (m *Machine) handleVoteResponse(from int32, resp *message.VoteResponse) bool {
 	if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		m.refused("Vote", resp.ErrorCode)
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
-	a := leaderOf{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
+	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
 	for _, e := range resp.NodeEndpoints {
 		a.at = append(a.at, Endpoint{Host: e.Host, Port: e.Port})
 	}
-	if done, news := m.learn(a); done {
-		return news
+	if done, progress := m.learnLeader(a); done {
+		return progress
 	}
 	if m.role != Prospective && m.role != Candidate {
 		return true

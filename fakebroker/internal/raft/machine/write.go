@@ -34,10 +34,10 @@ func (m *Machine) written(ev Written) {
 // unwritten rolls back an append that failed on a full disk.
 func (m *Machine) unwritten(w *writing) {
 	m.warn("disk full: offsets %d to %d are not appended", w.from, m.log.End-1)
-	m.log.cut(w.from)
+	m.log.truncate(w.from)
 	switch m.role {
 	case Leader:
-		m.seat()
+		m.syncVoters()
 		if c := m.leading.change; c != nil && c.offset >= w.from {
 			m.endChange(errcode.KafkaStorageError, "the disk of the leader is full")
 		}
@@ -45,6 +45,6 @@ func (m *Machine) unwritten(w *writing) {
 			m.leading.resign = true // without the epoch's first record, nothing can be committed
 		}
 	case Follower:
-		m.following.restUntil = m.now.Add(fullPause)
+		m.following.retryAt = m.now.Add(fullPause)
 	}
 }

@@ -67,7 +67,7 @@ func (d *disk) CaughtUp() error {
 	return nil
 }
 
-func (d *disk) Cut(offset int64) error {
+func (d *disk) Truncate(offset int64) error {
 	if err := d.burn(); err != nil {
 		return err
 	}

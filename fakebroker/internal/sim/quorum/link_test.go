@@ -47,7 +47,7 @@ func (w *world) at(e machine.Endpoint) *node {
 // send carries out the second half of a step.
 func (n *node) send(e *machine.Effects) {
 	w := n.w
-	for _, a := range e.Answers {
+	for _, a := range e.Replies {
 		if a.Read != nil {
 			n.fill(&a)
 		}
@@ -64,7 +64,7 @@ func (n *node) send(e *machine.Effects) {
 }
 
 // fill reads what an answer has to contain.
-func (n *node) fill(a *machine.Answer) {
+func (n *node) fill(a *machine.Reply) {
 	switch resp := a.Response.(type) {
 	case *message.FetchResponse:
 		resp.Responses[0].Partitions[0].Records = n.disk.read(a.Read.From, a.Read.MaxBytes)
@@ -126,7 +126,7 @@ func (n *node) call(c machine.Call) {
 					if err := resp.ReadFrom(wire.NewReader(back), version); err != nil {
 						w.fail("answer to %s does not decode: %v", key, err)
 					}
-					end(machine.Answered{Call: c.ID, Response: resp})
+					end(machine.Responded{Call: c.ID, Response: resp})
 				})
 			})
 		})
@@ -150,6 +150,6 @@ func (n *node) receive(key wire.Key, version int16, body []byte, done func(answe
 	n.do(func() {
 		n.w.tickets++
 		n.w.asked[n.w.tickets] = done
-		n.step(machine.Asked{Ticket: n.w.tickets, Request: req})
+		n.step(machine.Requested{Ticket: n.w.tickets, Request: req})
 	})
 }

@@ -151,7 +151,7 @@ func (n *node) carryOut(ev machine.Event, e machine.Effects) {
 			})
 		})
 	}
-	wrote := e.Election != nil || e.Append != nil || e.Piece != nil || e.Cut != nil
+	wrote := e.Election != nil || e.Append != nil || e.Piece != nil || e.Truncate != nil
 	next, err := e.Persist(n.disk)
 	if err == errCrash {
 		n.crash()

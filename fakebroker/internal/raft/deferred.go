@@ -19,16 +19,16 @@ import (
 // this one has acknowledged.
 
 // deferredWrites are the writes that a startup on a full disk still has to make.
-type putOff struct {
+type deferredWrites struct {
 	allowed bool
 	state   *QuorumState
 	batches [][]byte
 }
 
-func (p *putOff) some() bool { return p.state != nil || len(p.batches) > 0 }
+func (p *deferredWrites) pending() bool { return p.state != nil || len(p.batches) > 0 }
 
 // vote defers a write of quorum-state that failed with err, if the disk is full and deferring is allowed.
-func (p *putOff) vote(s QuorumState, err error) error {
+func (p *deferredWrites) vote(s QuorumState, err error) error {
 	if !p.allowed || !vfs.IsFull(err) {
 		return err
 	}
@@ -37,7 +37,7 @@ func (p *putOff) vote(s QuorumState, err error) error {
 }
 
 // append defers an append that failed with err, if the disk is full and deferring is allowed.
-func (p *putOff) append(batches []byte, err error) error {
+func (p *deferredWrites) append(batches []byte, err error) error {
 	if !p.allowed || !vfs.IsFull(err) {
 		return err
 	}
@@ -46,9 +46,9 @@ func (p *putOff) append(batches []byte, err error) error {
 }
 
 // writeDeferred makes the deferred writes. The caller holds stepLock.
-func (n *Node) catchUp(now time.Time) error {
-	p := &n.putOff
-	if !p.some() {
+func (n *Node) writeDeferred(now time.Time) error {
+	p := &n.deferred
+	if !p.pending() {
 		return nil
 	}
 	if p.state != nil {
@@ -72,30 +72,30 @@ func (n *Node) catchUp(now time.Time) error {
 
 // Started marks the end of the startup. From now on, a full disk rejects records.
 func (n *Node) Started() {
-	n.slot <- struct{}{}
+	n.stepLock <- struct{}{}
 	defer n.release()
-	first := n.putOff.allowed
-	if n.putOff.allowed = false; first && n.putOff.some() {
+	first := n.deferred.allowed
+	if n.deferred.allowed = false; first && n.deferred.pending() {
 		n.o.Logger.Error("the disk is full: the start is written to the metadata log when there is room, until then the metadata cannot change; free some space",
 			"dir", n.o.Dir)
 	}
 }
 
 // HasDeferred reports whether a startup on a full disk has left writes for WriteDeferred.
-func (n *Node) Behind() bool {
-	n.slot <- struct{}{}
+func (n *Node) HasDeferred() bool {
+	n.stepLock <- struct{}{}
 	defer n.release()
-	return n.putOff.some() && n.failed == nil && !n.closed
+	return n.deferred.pending() && n.failed == nil && !n.closed
 }
 
 // WriteDeferred makes the writes that the startup has deferred, if the disk has space now.
-func (n *Node) CatchUp(now time.Time) error {
-	n.slot <- struct{}{}
+func (n *Node) WriteDeferred(now time.Time) error {
+	n.stepLock <- struct{}{}
 	defer n.release()
 	if n.failed != nil || n.closed {
 		return n.failed
 	}
-	err := n.catchUp(now)
+	err := n.writeDeferred(now)
 	if err != nil && !vfs.IsFull(err) {
 		n.fail(err)
 	}
