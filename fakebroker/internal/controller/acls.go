@@ -15,7 +15,7 @@ import (
 // maxRemovedACLs bounds what one DeleteAcls removes, as in Apache Kafka.
 const maxRemovedACLs = 10_000
 
-// createACLs adds rules. One that exists already is no error, and is not written again.
+// createACLs adds ACLs. An existing one is no error, and is not written again.
 func (c *Controller) createACLs(v View, r *message.CreateAclsRequest) Result {
 	resp := &message.CreateAclsResponse{Results: make([]message.AclCreationResult, len(r.Creations))}
 	there := make(map[acl.ACL]bool)
@@ -44,7 +44,7 @@ func aclOf(r *message.AclCreation) acl.ACL {
 		Resource: acl.Resource{Type: acl.ResourceType(r.ResourceType), Name: r.ResourceName, Pattern: acl.Pattern(r.ResourcePatternType)}}
 }
 
-// checkACL refuses rules that cannot be. The texts are Apache Kafka's.
+// checkACL rejects an invalid ACL, with Apache Kafka's texts.
 func checkACL(i *image.Image, a acl.ACL) apiError {
 	bad := func(format string, args ...any) apiError { return refuse(errcode.InvalidRequest, format, args...) }
 	switch {
@@ -75,7 +75,8 @@ func checkACL(i *image.Image, a acl.ACL) apiError {
 	return apiError{}
 }
 
-// deleteACLs removes the rules that filters match. What two filters match is in both answers and removed once.
+// deleteACLs removes the ACLs that the filters match. An ACL that two filters match is in both results, and is removed
+// once.
 func (c *Controller) deleteACLs(v View, r *message.DeleteAclsRequest) Result {
 	resp := &message.DeleteAclsResponse{FilterResults: make([]message.DeleteAclsFilterResult, len(r.Filters))}
 	stored := v.Image.StoredACLs()
@@ -117,7 +118,8 @@ func unknownFilter(f *message.DeleteAclsFilter) bool {
 		f.PermissionType < int8(acl.AnyPermission)
 }
 
-// FilterOf returns what a filter of the protocol lets pass. Null is everything, an empty name only the empty name.
+// FilterOf converts a filter of the protocol into a predicate. A null field matches everything, and an empty string
+// matches nothing.
 func FilterOf(f *message.DeleteAclsFilter) func(acl.ACL) bool {
 	empty := func(s *string) bool { return s != nil && *s == "" }
 	if empty(f.ResourceNameFilter) || empty(f.PrincipalFilter) || empty(f.HostFilter) {

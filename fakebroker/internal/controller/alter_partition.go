@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// alterPartition changes ISRs as their leaders ask for it. A change can complete a reassignment, and that can take the leadership away from
-// who asked.
+// alterPartition applies the ISR changes that leaders propose. A change can complete a reassignment, which can move the
+// leadership away from the sender.
 func (c *Controller) alterPartition(v View, r *message.AlterPartitionRequest) Result {
 	resp := message.NewAlterPartitionResponse()
 	if err := checkEpoch(v.Image, r.BrokerId, r.BrokerEpoch); err.failed() {
@@ -56,7 +56,7 @@ func (s *changes) alter(t *image.Topic, leader int32, asked *message.AlterPartit
 	result.Isr, result.LeaderRecoveryState = p.ISR, p.LeaderRecoveryState
 }
 
-// wantedISR is the new ISR with the epochs of its brokers, which version 2 does not have.
+// wantedISR returns the proposed ISR with broker epochs. Version 2 has none, so they are anyEpoch.
 func wantedISR(asked *message.AlterPartitionRequestPartitionData) []message.BrokerState {
 	if len(asked.NewIsr) == 0 {
 		return asked.NewIsrWithEpochs
@@ -78,8 +78,8 @@ func brokerIDs(isr []message.BrokerState) []int32 {
 	return ids
 }
 
-// checkISR judges a new ISR. The order counts: an epoch that is ahead means that this controller has missed something, one that is behind that
-// the leader has.
+// checkISR validates a proposed ISR. The order of the checks matters: a higher epoch means that this controller is
+// stale, and a lower one that the leader is.
 func checkISR(i *image.Image, p *image.Partition, leader int32, asked *message.AlterPartitionRequestPartitionData, isr []message.BrokerState) errcode.Code {
 	ids := brokerIDs(isr)
 	switch {
@@ -98,7 +98,7 @@ func checkISR(i *image.Image, p *image.Partition, leader int32, asked *message.A
 	case asked.LeaderRecoveryState != recovered && asked.LeaderRecoveryState != recovering:
 		return errcode.InvalidRequest
 	case asked.LeaderRecoveryState == recovering && (len(ids) > 1 || p.LeaderRecoveryState == recovered):
-		return errcode.InvalidRequest // only the leader has what a leader that is recovering has
+		return errcode.InvalidRequest // a recovering leader is the only replica with its data
 	case slices.ContainsFunc(isr, func(b message.BrokerState) bool { return !mayBeInSync(i, b) }):
 		return errcode.IneligibleReplica
 	}
@@ -114,8 +114,8 @@ func hasDuplicates(ids []int32) bool {
 	return false
 }
 
-// mayBeInSync refuses brokers that are on their way out, and those that have restarted since the leader heard of them: they may have lost
-// what the leader thinks they have.
+// mayBeInSync rejects a broker that is fenced or shutting down. It also rejects one that has restarted since the leader
+// last saw it, because it may have lost records.
 func mayBeInSync(i *image.Image, s message.BrokerState) bool {
 	b := i.Broker(s.BrokerId)
 	return b != nil && b.Active() && (s.BrokerEpoch == anyEpoch || s.BrokerEpoch == b.Epoch)

@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// assignReplicas notes in which log dirs of a broker its replicas are, as the broker says (KIP-858). When one of the log dirs
-// fails, the controller knows which partitions have lost a replica.
+// assignReplicas records which log dir holds each of a broker's replicas (KIP-858). So when a log dir fails, the
+// controller knows which partitions have lost a replica.
 func (c *Controller) assignReplicas(v View, r *message.AssignReplicasToDirsRequest) Result {
 	resp := message.NewAssignReplicasToDirsResponse()
 	if !v.Image.MetadataVersion().AssignedDirs() {

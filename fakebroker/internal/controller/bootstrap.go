@@ -6,8 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 
-// FormatRecords are the metadata records of the checkpoint 0-0 that a log dir is formatted with: the level of each
-// feature.
+// FormatRecords returns the records of the bootstrap snapshot 0-0: the level of each feature.
 func FormatRecords(levels []image.FeatureRange) []image.Record {
 	records := make([]image.Record, 0, len(levels))
 	for _, l := range levels {
@@ -16,9 +15,9 @@ func FormatRecords(levels []image.FeatureRange) []image.Record {
 	return records
 }
 
-// Bootstrap returns what the first active controller of a cluster writes when it finds nothing but the format's
-// checkpoint: the same feature levels, now in the log, in one metadata transaction. With ELR the cluster needs an explicit
-// min.insync.replicas, since the static one could differ from node to node.
+// Bootstrap returns the records that the first active controller of a cluster writes. They repeat the feature levels of
+// the bootstrap snapshot, in one metadata transaction. With ELR they also set a cluster-wide min.insync.replicas,
+// because the static value could differ between nodes.
 func (c *Controller) Bootstrap(levels []image.FeatureRange) []image.Record {
 	name := "Bootstrap records"
 	records := []image.Record{{Record: &logrecord.BeginTransactionRecord{Name: &name}}}

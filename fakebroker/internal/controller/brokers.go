@@ -29,9 +29,10 @@ func checkEpoch(i *image.Image, id int32, epoch int64) apiError {
 	return apiError{}
 }
 
-// registerBroker registers a new incarnation of a broker, fenced. What the previous one still was part of is taken from it:
-// as after a clean shutdown when the broker knows its last epoch, else its data may be incomplete and it is no eligible leader any
-// more. Registering the same incarnation again (a retry, or other listeners) keeps its epoch and state.
+// registerBroker registers a new incarnation of a broker as fenced, and removes the previous one from its ISRs and
+// leaderships. If the request has the previous broker epoch, the shutdown was clean. Otherwise the broker may have lost
+// data, and also stops being an eligible leader. Registering the same incarnation again, as a retry or with other
+// listeners, keeps its epoch and state.
 func (c *Controller) registerBroker(now time.Time, v View, r *message.BrokerRegistrationRequest) Result {
 	old := v.Image.Broker(r.BrokerId)
 	if code := c.checkRegistration(now, v.Image, old, r); code != errcode.None {
@@ -55,7 +56,7 @@ func (c *Controller) registerBroker(now time.Time, v View, r *message.BrokerRegi
 	return Result{Records: records, Response: &message.BrokerRegistrationResponse{BrokerEpoch: b.Epoch}, MaySplit: true}
 }
 
-// checkRegistration refuses a broker that cannot take part, and one whose id somebody else has who was heard of lately.
+// checkRegistration rejects an incompatible broker, and a broker id whose current incarnation still has a session.
 func (c *Controller) checkRegistration(now time.Time, i *image.Image, old *image.Broker, r *message.BrokerRegistrationRequest) errcode.Code {
 	switch {
 	case c.opts.ClusterID != "" && r.ClusterId != c.opts.ClusterID:
@@ -89,7 +90,7 @@ func checkFeatures(i *image.Image, supported []message.BrokerRegistrationRequest
 	for _, f := range supported {
 		named[f.Name] = true
 		level := i.Feature(f.Name)
-		if f.Name != image.KRaftFeature && (level < f.MinSupportedVersion || level > f.MaxSupportedVersion) { // the quorum has that level
+		if f.Name != image.KRaftFeature && (level < f.MinSupportedVersion || level > f.MaxSupportedVersion) { // the quorum keeps the level of kraft.version
 			return errcode.UnsupportedVersion
 		}
 	}
@@ -105,7 +106,7 @@ func checkFeatures(i *image.Image, supported []message.BrokerRegistrationRequest
 	return errcode.None
 }
 
-// unregisterBroker forgets a broker and what it held.
+// unregisterBroker removes a broker's registration, and removes it from all ISRs and ELRs.
 func (c *Controller) unregisterBroker(v View, r *message.UnregisterBrokerRequest) Result {
 	resp := message.NewUnregisterBrokerResponse()
 	b := v.Image.Broker(r.BrokerId)

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 
-// changes collects the records that change partitions for one reason.
+// changes collects the PartitionChangeRecords of one request or task.
 type changes struct {
 	image   *image.Image
 	layers  *config.Layers
@@ -18,7 +18,7 @@ type changes struct {
 	now     time.Time // of a task
 	records []image.Record
 
-	// The topic that was looked at last, and its configs.
+	// The configs of the topic that was visited last.
 	topic      *image.Topic
 	minISR     int
 	uncleanToo bool
@@ -28,7 +28,7 @@ func (c *Controller) changes(i *image.Image) *changes {
 	return &changes{image: i, layers: c.layers(i), elr: i.Feature(image.ELRFeature) > 0, version: i.MetadataVersion()}
 }
 
-// of begins a change of a partition; nothing is wanted yet.
+// of starts a change of a partition, with its current state as the target.
 func (s *changes) of(t *image.Topic, p *image.Partition) *partitionChange {
 	if s.topic != t {
 		overrides := s.image.Configs(config.Resource{Type: config.TopicResource, Name: t.Name})

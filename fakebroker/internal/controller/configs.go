@@ -24,8 +24,8 @@ const (
 
 var opNames = map[int8]string{opAppend: "APPEND", opSubtract: "SUBTRACT"}
 
-// minISR is the config that ELR depends on: changing it forgets the eligible replicas, and while ELR is on it has to be
-// set for the cluster and for no single broker.
+// minISR is the config that eligible leader replicas (ELR) depend on. Changing it clears the ELR. While ELR is enabled,
+// it must be set for the cluster, and not for a single broker.
 const minISR = "min.insync.replicas"
 
 func configRecord(r config.Resource, name string, value *string) image.Record {
@@ -61,7 +61,7 @@ func (c *Controller) incrementalAlterConfigs(v View, r *message.IncrementalAlter
 		resource := config.Resource{Type: config.ResourceType(res.ResourceType), Name: res.ResourceName}
 		var err apiError
 		switch {
-		case unknownOp: // Apache Kafka trips over it and fails the whole request, without a text
+		case unknownOp: // Apache Kafka fails the whole request, without a message
 			err = apiError{code: errcode.UnknownServerError}
 		case counts[resource] > 1:
 			err = refuse(errcode.InvalidRequest, "Duplicate resource.")
@@ -108,8 +108,8 @@ type change struct {
 	value *string
 }
 
-// incremental applies operations to the configs of a resource as they are. Broker configs get a record even when the
-// value stays: that is how an administrator makes brokers read their key stores again.
+// incremental applies operations to a resource's current configs. A broker config gets a record even if its value is
+// unchanged, because that is how an administrator makes brokers reload their key stores.
 func (a *alteration) incremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig) apiError {
 	current := a.view.Image.Configs(r)
 	var changes []change
@@ -152,7 +152,7 @@ func same(value *string, old string, had bool) bool {
 	return had && *value == old
 }
 
-// listOf splits the value that a list operation starts from: what is set, else the default of the table.
+// listOf splits the value that a list operation starts from: the current one, or else the key's default.
 func listOf(k *config.Key, old string, had bool) (parts []string) {
 	if !had {
 		if k.Default == nil {
@@ -183,7 +183,7 @@ func editList(parts []string, add bool, value *string) string {
 	return strings.Join(parts, ",")
 }
 
-// replace makes the configs of a resource what the request says: those it does not name are removed.
+// replace sets a resource's configs to those of the request, and removes all others.
 func (a *alteration) replace(r config.Resource, configs []message.AlterConfigsRequestAlterableConfig) apiError {
 	current := a.view.Image.Configs(r)
 	var changes []change
@@ -203,7 +203,8 @@ func (a *alteration) replace(r config.Resource, configs []message.AlterConfigsRe
 	return a.propose(r, changes)
 }
 
-// propose checks what a resource's configs would become, then that the resource exists, in Apache Kafka's order.
+// propose adds the records of the changes. Like Apache Kafka, it first validates the new configs, and then checks that
+// the resource exists.
 func (a *alteration) propose(r config.Resource, changes []change) apiError {
 	next := make(map[string]string)
 	maps.Copy(next, a.view.Image.Configs(r))
@@ -247,7 +248,7 @@ func (a *alteration) checkMinISR(r config.Resource, c change) apiError {
 	return apiError{}
 }
 
-// clearELR: with another minimum the eligible replicas may not be what they were noted for.
+// clearELR clears the eligible leader replicas, which were valid only for the old min.insync.replicas.
 func (a *alteration) clearELR(r config.Resource) {
 	if !a.elr() || r.Type != config.TopicResource && r.Type != config.BrokerResource {
 		return

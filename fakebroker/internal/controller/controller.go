@@ -11,27 +11,27 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Options are what a Controller goes by.
+// Options configure a Controller.
 type Options struct {
 	NodeID    int32
 	ClusterID string // registrations of other clusters' brokers are refused; "" accepts all
 	// Config holds the server properties; dynamic configs come from the image of each View.
 	Config *config.Layers
-	// NewUUID makes topic ids. It must not return ids that mean something (zero, the metadata topic's).
+	// NewUUID returns new topic ids. It must not return reserved ones, such as zero or the metadata topic's.
 	NewUUID func() wire.UUID
 	// Rand returns a number in [0, n): where the placement of a topic's replicas starts.
 	Rand func(n int) int
 }
 
-// Controller proposes changes of metadata. What it goes by is in the View; only when it last heard of each broker does it know
-// by itself, and it may forget that at any time. One goroutine owns a Controller.
+// Controller proposes changes of the metadata. It bases its decisions on a View. Its only own state is broker sessions
+// and task timers, which it may lose at any time. It is not safe for concurrent use.
 type Controller struct {
 	opts     Options
 	sessions sessions
 	tasks    tasks
 }
 
-// New returns a controller. It judges requests right away, and watches brokers after Activate.
+// New returns a controller. It handles requests at once, but tracks broker sessions only after Activate.
 func New(opts Options) *Controller {
 	return &Controller{opts: opts, sessions: sessions{timeout: opts.millis("broker.session.timeout.ms")}, tasks: newTasks(&opts)}
 }
@@ -40,8 +40,8 @@ func (o *Options) millis(name string) time.Duration {
 	return time.Duration(o.Config.Int(name)) * time.Millisecond
 }
 
-// View is what a request is judged against: the image including everything proposed so far, committed or not, and the
-// offset that the next record will get.
+// View is the state that a request is validated against. It has the image with every record proposed so far, committed
+// or not, and the offset of the next record.
 type View struct {
 	Image      *image.Image
 	NextOffset int64
@@ -49,16 +49,16 @@ type View struct {
 	KRaftVersion int16
 }
 
-// Result is a proposal. Without records the response holds already.
+// Result is a proposal: records, and the response to send once they are committed. There may be no records.
 type Result struct {
 	Records  []image.Record
 	Response message.Response // nil for a proposal of Tick
-	// MaySplit says that the records may go into several batches, cut between any two of them; when the later batches get lost, no
-	// harm is done. Otherwise they must be appended together or not at all, and are no more than MaxBatchRecords.
+	// MaySplit is true if the records may be split into several batches at any point, and losing the later batches does
+	// no harm. Otherwise they must be appended atomically, and are at most MaxBatchRecords.
 	MaySplit bool
 	Why      string // of a proposal of Tick, for the log
-	Warn     bool   // Why is a fault
-	// RaiseKRaft says that the quorum has to raise kraft.version first. If it cannot, the answer is KRaftNotRaised.
+	Warn     bool   // log Why as a warning
+	// RaiseKRaft is true if the quorum must raise kraft.version first. If it cannot, the response is KRaftNotRaised.
 	RaiseKRaft bool
 }
 
@@ -68,8 +68,8 @@ const (
 	MaxBatchBytes   = 8 << 20
 )
 
-// Handle proposes what req asks for. It changes nothing. Requests are taken in their newest version; what a client may do
-// at all (authorization) was decided before. An error means that req is not a request for controllers.
+// Handle proposes the records and the response for a request. It changes no metadata. It expects requests in their
+// newest version, and already authorized. An error means that req is not a request for a controller.
 func (c *Controller) Handle(now time.Time, v View, req message.Request) (Result, error) {
 	r, err := c.decide(now, v, req)
 	if !r.MaySplit && len(r.Records) > MaxBatchRecords {
@@ -137,8 +137,7 @@ func (c *Controller) layers(i *image.Image) *config.Layers {
 	return c.opts.Config.With(i.Configs(own), i.Configs(all))
 }
 
-// apiError is a refusal on its way into a response: code and text for the client. The zero value is success. A nil
-// message is null on the wire.
+// apiError is an error code and message for a response. The zero value is success. A nil message is null on the wire.
 type apiError struct {
 	code    errcode.Code
 	message *string

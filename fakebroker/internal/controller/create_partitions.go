@@ -53,7 +53,7 @@ func (c *Controller) createPartitions(v View, r *message.CreatePartitionsRequest
 func (c *Controller) morePartitions(i *image.Image, r *message.CreatePartitionsTopic) ([]*image.Partition, apiError) {
 	t := i.Topic(r.Name)
 	if t == nil {
-		return nil, apiError{code: errcode.UnknownTopicOrPartition} // without a text, as Apache Kafka answers
+		return nil, apiError{code: errcode.UnknownTopicOrPartition} // without a message, as in Apache Kafka
 	}
 	have, add := len(t.Partitions), int(r.Count)-len(t.Partitions)
 	switch {

@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// createTopics judges the topics one by one, all against the image before the request: a topic that fails does not stop
-// the others. With validateOnly the answers are the same and no record is proposed.
+// createTopics validates each topic against the image from before the request, so a topic that fails does not stop the
+// others. With ValidateOnly the response is the same, and there are no records.
 func (c *Controller) createTopics(v View, r *message.CreateTopicsRequest) Result {
 	resp := &message.CreateTopicsResponse{Topics: make([]message.CreatableTopicResult, 0, len(r.Topics))}
 	var records []image.Record
@@ -25,7 +25,7 @@ func (c *Controller) createTopics(v View, r *message.CreateTopicsRequest) Result
 		return failAll(r, tooManyPartitions)
 	}
 	metadataNamed := false
-	var plain []message.CreatableTopicConfigs // what topics without configs have
+	var plain []message.CreatableTopicConfigs // effective configs of topics without overrides
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		if twice[t.Name] {
@@ -121,7 +121,7 @@ func (c *Controller) createTopic(i *image.Image, l *config.Layers, t *message.Cr
 	records := make([]image.Record, 0, 1+len(t.Configs)+len(partitions))
 	records = append(records, image.Record{Record: &logrecord.TopicRecord{Name: t.Name, TopicId: id}})
 	for _, set := range t.Configs {
-		if value, ok := overrides[set.Name]; ok { // the last of several values of a config counts, once
+		if value, ok := overrides[set.Name]; ok { // if a config is repeated, its last value is written once
 			records = append(records, configRecord(config.Resource{Type: config.TopicResource, Name: t.Name}, set.Name, &value))
 			delete(overrides, set.Name)
 		}
@@ -170,7 +170,7 @@ func newOverrides(l *config.Layers, configs []message.CreatableTopicConfig) (map
 	return overrides, apiError{}
 }
 
-// newPartitions works out the partitions of a new topic: as assigned by hand, or placed.
+// newPartitions returns the partitions of a new topic, from a manual assignment or from the placer.
 func (c *Controller) newPartitions(i *image.Image, l *config.Layers, t *message.CreatableTopic) ([]*image.Partition, apiError) {
 	if len(t.Assignments) > 0 {
 		return assignedPartitions(i, t)
@@ -191,17 +191,17 @@ func (c *Controller) newPartitions(i *image.Image, l *config.Layers, t *message.
 	return c.placedPartitions(i, 0, n, factor)
 }
 
-// maxPartitions is how many partitions Apache Kafka makes in one request.
+// maxPartitions is how many partitions Apache Kafka creates in one request, at most.
 const maxPartitions = 10_000
 
-// Texts of POLICY_VIOLATION beyond the bounds. The whole request gets it.
+// Messages of POLICY_VIOLATION for a request that exceeds a limit. The whole request fails.
 const (
 	tooManyPartitions = "Excessively large number of partitions per request."
 	tooManyMore       = "Excessively large number of additional partitions per request."
 	tooManyRecords    = "Unable to perform excessively large batch operation."
 )
 
-// failAll is the answer of a request that is refused as a whole.
+// failAll returns POLICY_VIOLATION for every topic of the request.
 func failAll(r *message.CreateTopicsRequest, why string) Result {
 	resp := &message.CreateTopicsResponse{}
 	for i := range r.Topics {
@@ -215,7 +215,7 @@ func refusedTopic(name string, e apiError) message.CreatableTopicResult {
 		NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreatableTopicConfigs{}}
 }
 
-// placedPartitions returns n new partitions on brokers that the controller chooses; the topic has those before from.
+// placedPartitions returns n new partitions, numbered from the index from, on brokers that the placer chooses.
 func (c *Controller) placedPartitions(i *image.Image, from, n, factor int) ([]*image.Partition, apiError) {
 	cannot := func(why string) apiError {
 		return refuse(errcode.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): %s", factor, why)

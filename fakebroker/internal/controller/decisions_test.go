@@ -22,7 +22,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// decision is one thing that Apache Kafka's controller was asked for, and what came of it: see testdata/decisions/README.md.
+// decision is one request to Apache Kafka's controller, with its outcome: see testdata/decisions/README.md.
 type decision struct {
 	Do                string
 	Ms, Offset        int64
@@ -33,8 +33,8 @@ type decision struct {
 	Records           []string
 }
 
-// TestApacheKafkaDecidesTheSame gives the controller what Apache Kafka's was given, and wants the same answers and records. OTTLA_DECISIONS names
-// another file of that kind.
+// TestApacheKafkaDecidesTheSame replays the inputs of Apache Kafka's controller, and expects the same responses and
+// records. OTTLA_DECISIONS names another file of that kind.
 func TestApacheKafkaDecidesTheSame(t *testing.T) {
 	path := "testdata/decisions/kafka-4.4.0.jsonl.gz"
 	if other := os.Getenv("OTTLA_DECISIONS"); other != "" {
@@ -252,7 +252,7 @@ func (r *replayed) texts(records []image.Record, theirs bool) string {
 	return out.String()
 }
 
-// forComparison is the part of an answer that the recorded one has, in an order that does not depend on a hash table.
+// forComparison returns the part of a response that was recorded, in a deterministic order.
 func forComparison(resp message.Response) string {
 	switch x := resp.(type) {
 	case *message.DeleteTopicsResponse, *message.IncrementalAlterConfigsResponse:
@@ -274,8 +274,8 @@ func forComparison(resp message.Response) string {
 	return strings.ReplaceAll(asText(resp), "null", "[]")
 }
 
-// keepsOldLists tells whether Apache Kafka would keep a list of a reassignment that the request replaces, against the new target.
-// It then removes a replica that the target has, or waits for ever for one that it removes. See DIFFERENCES.md.
+// keepsOldLists reports whether Apache Kafka would keep a list of a replaced reassignment that contradicts the new
+// target. It then removes a replica of the target, or waits for ever for one that it removes. See DIFFERENCES.md.
 func keepsOldLists(img *image.Image, req *message.AlterPartitionReassignmentsRequest) bool {
 	for _, t := range req.Topics {
 		for _, to := range t.Partitions {

@@ -15,24 +15,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A TokenRequest is a request about delegation tokens, with who has sent it: that decides what it may do.
+// A TokenRequest is a delegation token request with its sender, whose identity decides what is allowed.
 type TokenRequest struct {
 	message.Request
 	Principal string // such as User:alice
 }
 
-// TokenSecret is what proves that somebody has a token (KIP-48). It is not in the metadata: whoever has the key can work it out.
+// TokenSecret returns a delegation token's HMAC (KIP-48). It is not stored in the metadata: every node with the secret
+// key can compute it.
 func TokenSecret(key, id string) []byte {
 	h := hmac.New(sha512.New, []byte(key))
 	h.Write([]byte(id))
 	return h.Sum(nil)
 }
 
-// delegationToken answers the requests that change tokens.
+// delegationToken handles the requests that change delegation tokens.
 //
 //	Create   DelegationTokenRecord
-//	Renew    the same with another end, which is never after the token's last one
-//	Expire   likewise, or RemoveDelegationTokenRecord at once
+//	Renew    the same record with a new expiry time, at most the token's maximum
+//	Expire   the same, or RemoveDelegationTokenRecord to expire it at once
 func (c *Controller) delegationToken(now time.Time, v View, r *TokenRequest) Result {
 	layers := c.layers(v.Image)
 	key := layers.String("delegation.token.secret.key")
@@ -98,7 +99,8 @@ func (c *Controller) createToken(now time.Time, layers *config.Layers, key strin
 	return Result{Records: []image.Record{{Record: t}}, Response: resp}
 }
 
-// findToken finds the token of a secret, for its owner or one who may renew it. It goes through all tokens: only their ids are kept.
+// findToken returns the token with this HMAC, if principal is its owner or a renewer. It scans all tokens, because only
+// their ids are stored.
 func findToken(i *image.Image, key string, secret []byte, principal string, now time.Time, alive bool) (*logrecord.DelegationTokenRecord, errcode.Code) {
 	if key == "" {
 		return nil, errcode.DelegationTokenAuthDisabled
@@ -121,14 +123,14 @@ func ended(t *logrecord.DelegationTokenRecord, now time.Time) bool {
 	return min(t.MaxTimestamp, t.ExpirationTimestamp) < now.UnixMilli()
 }
 
-// ending returns the token with another end.
+// withExpiry returns a copy of the token that expires at the given time, or at its maximum if that is earlier.
 func ending(t *logrecord.DelegationTokenRecord, at int64) *logrecord.DelegationTokenRecord {
 	changed := *t
 	changed.ExpirationTimestamp = min(t.MaxTimestamp, at)
 	return &changed
 }
 
-// later is a time some milliseconds from now; the last one that there is if that is too long.
+// addMillis returns now + ms as a Kafka timestamp, or math.MaxInt64 on overflow.
 func later(now time.Time, ms int64) int64 {
 	if at := now.UnixMilli(); at < math.MaxInt64-ms {
 		return at + ms
@@ -136,7 +138,7 @@ func later(now time.Time, ms int64) int64 {
 	return math.MaxInt64
 }
 
-// sweepTokens removes the tokens that have ended.
+// sweepTokens removes the expired tokens.
 func (s *changes) sweepTokens() {
 	for _, t := range s.image.Tokens() {
 		if ended(t, s.now) && len(s.records) < maxElections {

@@ -14,7 +14,7 @@ const (
 	unknownTopicIDText = "This server does not host this topic ID."
 )
 
-// deletion collects the topics of a request that may be named in two lists, by name or by id.
+// deletion is the state of one DeleteTopics request, which may name topics by name or by id.
 type deletion struct {
 	image   *image.Image
 	resp    *message.DeleteTopicsResponse
@@ -47,7 +47,7 @@ func (c *Controller) deleteTopics(v View, r *message.DeleteTopicsRequest) Result
 	return Result{Records: d.records, Response: d.resp, MaySplit: true}
 }
 
-// sort answers what is malformed and returns the names and ids to look at, each once, in the order of the request.
+// sort rejects malformed entries. It returns the distinct names and ids, in the order of the request.
 func (d *deletion) sort(r *message.DeleteTopicsRequest) (names []string, ids []wire.UUID) {
 	addName := func(n string) {
 		if d.names[n]++; d.names[n] == 1 {
@@ -81,7 +81,7 @@ func (d *deletion) deleteID(id wire.UUID) {
 		d.answer(nil, id, refuse(errcode.InvalidRequest, "Duplicate topic id."))
 	case t == nil:
 		d.answer(nil, id, refuse(errcode.UnknownTopicId, unknownTopicIDText))
-	case d.names[t.Name] == 1: // answered under its name
+	case d.names[t.Name] == 1: // deleteName adds the result
 		d.chosen[id] = true
 	default:
 		d.remove(t)

@@ -12,8 +12,8 @@ const (
 	electUnclean   int8 = 1
 )
 
-// electLeaders has the preferred replicas lead, or gives partitions without a leader one that may lack records. Without a list it looks at
-// all partitions, and leaves out of the answer those that need nothing.
+// electLeaders runs preferred or unclean leader elections. Without a list of partitions it tries all, and omits those
+// that need no election from the response.
 func (c *Controller) electLeaders(v View, r *message.ElectLeadersRequest) Result {
 	resp := message.NewElectLeadersResponse()
 	if r.ElectionType != electPreferred && r.ElectionType != electUnclean {
@@ -77,7 +77,7 @@ func (s *changes) electOne(t *image.Topic, p *image.Partition, kind int8) apiErr
 	return apiError{}
 }
 
-// electPreferred gives leaderships back to the preferred replicas, as far as these are in sync.
+// electPreferred elects the preferred replica of each partition where it is in sync.
 func (s *changes) electPreferred() {
 	for _, t := range sortedTopics(s.image) {
 		for _, p := range t.Partitions {
@@ -88,7 +88,7 @@ func (s *changes) electPreferred() {
 	}
 }
 
-// electAnybody gives partitions without a leader one that may lack records, where the topic's configs allow that.
+// electUncleanly runs an unclean election for each leaderless partition whose topic allows it.
 func (s *changes) electAnybody() {
 	for _, t := range s.image.TopicsOn(image.NoLeader) {
 		for _, p := range t.Partitions {

@@ -6,17 +6,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
-// election says whom an election takes when it has a choice.
+// election is the kind of a leader election.
 type election int8
 
 const (
-	stay       election = iota // the present leader if it may stay, else the first replica that is in sync
-	preferred                  // the first replica if it is in sync, else as above
-	anyReplica                 // as stay; when nobody is in sync any active replica, whatever it has
+	stay       election = iota // the current leader if it may stay, else the first in-sync replica
+	preferred                  // the first replica if it is in sync, else as stay
+	anyReplica                 // as stay; if no replica is in sync, any active one (unclean)
 )
 
-// elect chooses the leader among the replicas that are in sync; when there are none, among the eligible ones; when there are none of
-// those either, the last known leader, uncleanly.
+// elect chooses a leader from the ISR or, if that is empty, from the eligible leader replicas. If there are none of
+// those either, it elects the last known leader uncleanly.
 func (p *partitionChange) elect(elr []int32) (leader int32, unclean bool) {
 	valid := func(id int32) bool {
 		may := slices.Contains(p.isr, id) || len(p.isr) == 0 && slices.Contains(elr, id)
@@ -31,7 +31,7 @@ func (p *partitionChange) elect(elr []int32) (leader int32, unclean bool) {
 	if at := slices.IndexFunc(p.replicas, valid); at >= 0 {
 		return p.replicas[at], false
 	}
-	// A reassignment leaves the replicas that it removes among the eligible ones. Nobody waits for those: they never come back.
+	// A reassignment leaves its removed replicas in the ELR. Do not wait for those: they never come back.
 	awaited := slices.ContainsFunc(elr, func(id int32) bool { return slices.Contains(p.replicas, id) })
 	if last := p.old.LastKnownELR; p.elr && len(p.isr) == 0 && !awaited && len(last) == 1 && p.mayLead(last[0]) {
 		return last[0], true
@@ -44,7 +44,7 @@ func (p *partitionChange) elect(elr []int32) (leader int32, unclean bool) {
 	return image.NoLeader, false
 }
 
-// allowUnclean has a change elect any active replica when nobody else may lead, if the topic's configs allow that.
+// allowUnclean permits an unclean election in this change, if the topic has unclean.leader.election.enable.
 func (p *partitionChange) allowUnclean() {
 	if p.uncleanToo {
 		p.election = anyReplica

@@ -18,8 +18,8 @@ const (
 	unsafeDowngrade int8 = 3
 )
 
-// updateFeatures changes finalised levels: all or none. Since version 2 an error stands at the top only, with the text
-// of the first feature that failed.
+// updateFeatures changes finalized feature levels, all or none. Since version 2 there is only a top-level error, with
+// the message of the first feature that failed.
 func (c *Controller) updateFeatures(v View, r *message.UpdateFeaturesRequest) Result {
 	resp := &message.UpdateFeaturesResponse{}
 	var records []image.Record
@@ -44,7 +44,7 @@ func (c *Controller) updateFeatures(v View, r *message.UpdateFeaturesRequest) Re
 	if r.ValidateOnly {
 		records = nil
 	}
-	for i := range r.FeatureUpdates { // versions before 2 list what went well, with the name of the error that there is not
+	for i := range r.FeatureUpdates { // versions before 2 list each success, with the message "NONE"
 		resp.Results = append(resp.Results, message.UpdatableFeatureResult{Feature: r.FeatureUpdates[i].Feature, ErrorMessage: new("NONE")})
 	}
 	return Result{Records: records, Response: resp, RaiseKRaft: raise}
@@ -55,7 +55,7 @@ func featuresRefused(err apiError) message.Response {
 		ErrorMessage: new("The update failed for all features since the following feature had an error: " + *err.message)}
 }
 
-// KRaftNotRaised is the answer when the quorum refuses Result.RaiseKRaft.
+// KRaftNotRaised returns the response for when the quorum rejects Result.RaiseKRaft.
 func KRaftNotRaised(why error) message.Response {
 	return featuresRefused(refuse(errcode.InvalidUpdateVersion, "Invalid update version 1 for feature %s. %v", image.KRaftFeature, why))
 }
@@ -68,7 +68,8 @@ func (v View) level(feature string) int16 {
 	return v.Image.Feature(feature)
 }
 
-// fixMinISR gives the whole cluster one min.insync.replicas: with eligible leader replicas it may not differ from broker to broker.
+// fixMinISR sets a cluster-wide min.insync.replicas and removes those of single brokers. Eligible leader replicas need
+// the same value everywhere.
 func (c *Controller) fixMinISR(i *image.Image) (records []image.Record) {
 	all := config.Resource{Type: config.BrokerResource}
 	if _, ok := i.Configs(all)[minISR]; !ok {
@@ -132,7 +133,7 @@ func metadataVersionAfter(i *image.Image, all []message.FeatureUpdateKey) image.
 	return i.MetadataVersion()
 }
 
-// checkMetadataVersion refuses to go back to a level that lacks something which may stand in the log.
+// checkMetadataVersion rejects a downgrade to a level that cannot represent everything that the log may contain.
 func checkMetadataVersion(now, next image.MetadataVersion, kind int8) apiError {
 	if next >= now || !next.Lacks(now) {
 		return apiError{}
@@ -144,7 +145,8 @@ func checkMetadataVersion(now, next image.MetadataVersion, kind int8) apiError {
 	return refuse(errcode.InvalidUpdateVersion, "Unsupported metadata.version downgrade from %d to %d. %s", now, next, why)
 }
 
-// unsupported says which node does not know a level of a feature, "" when all do: this one, brokers, other controllers.
+// unsupported describes the first node that does not support a feature level, or returns "". It checks this controller,
+// the brokers, then the other controllers.
 func (c *Controller) unsupported(i *image.Image, feature string, level int16) string {
 	check := func(who string, features []image.FeatureRange) string {
 		at := slices.IndexFunc(features, func(f image.FeatureRange) bool { return f.Name == feature })

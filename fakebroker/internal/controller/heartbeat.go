@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// brokerState is what a broker is told to be, see the package's doc.
+// brokerState is a broker's state in the controller; the package comment draws the transitions.
 type brokerState int8
 
 const (
@@ -20,7 +20,7 @@ const (
 	stopped      // it may end its process
 )
 
-// heartbeat notes that a broker lives, and moves it between its states.
+// heartbeat renews a broker's session, and moves it to its next state.
 func (c *Controller) heartbeat(now time.Time, v View, r *message.BrokerHeartbeatRequest) Result {
 	resp := &message.BrokerHeartbeatResponse{IsFenced: true}
 	if err := checkEpoch(v.Image, r.BrokerId, r.BrokerEpoch); err.failed() {
@@ -40,11 +40,11 @@ func (c *Controller) heartbeat(now time.Time, v View, r *message.BrokerHeartbeat
 
 	s.until, s.again, s.read = now.Add(c.sessions.timeout), time.Time{}, r.CurrentMetadataOffset
 	if changesRegistration(records) {
-		s.read = unknown // until it says that it has read that, too
+		s.read = unknown // until the broker reports that it has read these records, too
 	}
 	if next != shuttingDown {
 		s.shutdown = unknown
-	} else if before != shuttingDown { // also when it was tried before and the records did not get into the log
+	} else if before != shuttingDown { // also if an earlier attempt's records did not reach the log
 		s.shutdown = v.NextOffset + int64(len(records)) - 1
 	}
 	c.sessions.set(b.ID, s)
@@ -55,8 +55,8 @@ func (c *Controller) heartbeat(now time.Time, v View, r *message.BrokerHeartbeat
 	return Result{Records: records, Response: resp, MaySplit: true}
 }
 
-// nextState is what a broker is and becomes. It is unfenced when it has read the log up to its registration, so that it knows what it
-// is asked to lead. It may stop when it leads nothing any more and all active brokers know that.
+// nextState returns a broker's current and next state. A broker is unfenced once it has read the log up to its
+// registration, so that it knows its partitions. It may stop once it leads nothing and all active brokers know that.
 func (c *Controller) nextState(i *image.Image, b *image.Broker, s session, r *message.BrokerHeartbeatRequest) (before, next brokerState) {
 	switch {
 	case b.Fenced:
@@ -82,7 +82,7 @@ func (c *Controller) nextState(i *image.Image, b *image.Broker, s session, r *me
 	return unfenced, unfenced
 }
 
-// enter returns the records of a change between two states.
+// enter returns the records of a transition between two states.
 func (c *Controller) enter(i *image.Image, b *image.Broker, before, next brokerState) []image.Record {
 	if next == before {
 		return nil
@@ -123,7 +123,7 @@ func registrationChange(b *image.Broker) *logrecord.BrokerRegistrationChangeReco
 	return r
 }
 
-// loseDirs takes from a broker what was in log dirs that have failed since it registered.
+// loseDirs returns the records that take a broker's newly failed log dirs and their replicas offline.
 func (c *Controller) loseDirs(i *image.Image, b *image.Broker, offline []wire.UUID) []image.Record {
 	online := slices.DeleteFunc(slices.Clone(b.Directories), func(id wire.UUID) bool { return slices.Contains(offline, id) })
 	if len(online) == len(b.Directories) {
@@ -140,7 +140,7 @@ func (c *Controller) loseDirs(i *image.Image, b *image.Broker, offline []wire.UU
 	return append(s.records, image.Record{Record: change, Version: 2})
 }
 
-// cordon notes the log dirs that take no new replicas, when the broker says something new about them.
+// cordon returns a record if the broker's set of cordoned log dirs has changed.
 func cordon(b *image.Broker, dirs []wire.UUID) []image.Record {
 	if dirs == nil || b.CordonedDirectories != nil && containsAll(dirs, b.CordonedDirectories) && containsAll(b.CordonedDirectories, dirs) {
 		return nil

@@ -7,21 +7,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// What becomes of partitions when a broker comes or goes. Topics are in the order of their ids.
+// These functions change partitions when a broker joins or leaves. They visit topics in the order of their ids.
 
 // leave takes a broker out of the ISRs and leaderships that it has.
 func (s *changes) leave(broker int32) {
 	s.reelect(broker, func(p *image.Partition) bool { return slices.Contains(p.ISR, broker) }, reason{left: broker, joined: noBroker, unclean: noBroker})
 }
 
-// forget takes a broker that is gone for good out of the eligible leaders, too.
+// forget is leave for an unregistered broker. It also removes it from the eligible leader replicas.
 func (s *changes) forget(broker int32) {
 	s.leave(broker)
 	s.reelect(broker, func(p *image.Partition) bool { return slices.Contains(p.ELR, broker) }, reason{left: broker, joined: noBroker, unclean: noBroker})
 }
 
-// restart is for a new incarnation of a broker. When the old one did not stop cleanly it may have lost data that it had
-// acknowledged, and may not lead because of what it once had.
+// restart handles a new incarnation of a broker. After an unclean shutdown it may have lost acknowledged records, so it
+// also stops being an eligible leader replica.
 func (s *changes) restart(broker int32, clean bool) {
 	if clean || !s.elr {
 		s.leave(broker)
@@ -32,7 +32,7 @@ func (s *changes) restart(broker int32, clean bool) {
 	s.reelect(broker, func(p *image.Partition) bool { return slices.Contains(p.ELR, broker) }, why)
 }
 
-// join looks for leaders of all partitions that have none, when a broker becomes active.
+// join runs an election for every leaderless partition, when a broker becomes active.
 func (s *changes) join(broker int32) {
 	s.reelect(image.NoLeader, func(p *image.Partition) bool { return p.Leader == image.NoLeader }, reason{left: noBroker, joined: broker, unclean: noBroker})
 }
@@ -42,10 +42,12 @@ func (s *changes) loseDir(broker int32, dir wire.UUID) {
 	s.reelect(broker, func(p *image.Partition) bool { return p.Directory(broker) == dir }, reason{left: broker, joined: noBroker, unclean: noBroker})
 }
 
-// reason says which broker is not active any more, or will be, or may have lost data: what the image does not know yet.
+// reason names the broker that becomes inactive, becomes active, or may have lost data. The image does not show that
+// change yet.
 type reason struct{ left, joined, unclean int32 }
 
-// reelect changes the partitions that a broker holds (NoLeader: that nobody leads) and that touched picks.
+// reelect runs reelectOne on the partitions that touched selects, in the topics with a replica on holder. NoLeader as
+// holder selects the topics with a leaderless partition.
 func (s *changes) reelect(holder int32, touched func(*image.Partition) bool, why reason) {
 	for _, t := range s.image.TopicsOn(holder) {
 		for _, p := range t.Partitions {

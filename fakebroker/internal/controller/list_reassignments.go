@@ -7,8 +7,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// listReassignments lists partitions that are on the way to other brokers: all, or those named. Brokers ask the controller: their own
-// metadata may lack a reassignment that has just begun, and a tool would take it for complete.
+// listReassignments lists the reassignments in progress: all, or those of the named partitions. Brokers forward this
+// request, because their own metadata may lack a reassignment that has just begun, and a tool would take it for
+// complete.
 func listReassignments(img *image.Image, req *message.ListPartitionReassignmentsRequest) Result {
 	resp := message.NewListPartitionReassignmentsResponse()
 	resp.ErrorMessage, resp.Topics = nil, []message.OngoingTopicReassignment{}

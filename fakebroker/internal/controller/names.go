@@ -6,10 +6,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// metadataTopic is the quorum's own log; nobody may create it.
+// metadataTopic is the quorum's own log. Clients may not create it.
 const metadataTopic = "__cluster_metadata"
 
-// ValidateTopicName returns why a topic may not be called so, in Apache Kafka's words; "" for a valid name.
+// ValidateTopicName returns Apache Kafka's message for an invalid topic name, or "" for a valid one.
 func ValidateTopicName(name string) string {
 	const invalid = "Topic name is invalid: "
 	switch {

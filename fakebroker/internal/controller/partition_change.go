@@ -8,24 +8,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// partitionChange works out what becomes of one partition. Every change of an existing partition goes through build, in
-// this order: reassignment that is complete, eligible leader replicas, election, leader epoch, record.
+// partitionChange computes the next state of one partition, like Kafka's PartitionChangeBuilder. Every change of an
+// existing partition goes through build, in this order: completing a reassignment, eligible leader replicas, election,
+// leader epoch, record.
 type partitionChange struct {
 	image *image.Image
 	topic *image.Topic
 	old   *image.Partition
 
-	replicas, adding, removing, isr []int32 // wanted
-	recovery                        int8    // wanted LeaderRecoveryState
-	moved                           int32   // broker whose replica is in another log dir than was known, noBroker for none
+	replicas, adding, removing, isr []int32 // the target state
+	recovery                        int8    // the target LeaderRecoveryState
+	moved                           int32   // broker whose replica has a new log dir, or noBroker
 	movedTo                         wire.UUID
 
 	election   election
-	uncleanToo bool             // the topic's configs allow any active replica to lead when nobody else may
-	mayLead    func(int32) bool // active and with a good log dir, or about to be
+	uncleanToo bool             // unclean.leader.election.enable of the topic
+	mayLead    func(int32) bool // the broker is active and its log dir is online, counting this change
 	unclean    int32            // broker whose data may be incomplete, noBroker for none
 	minISR     int
-	elr        bool // KIP-966 is finalised
+	elr        bool // eligible leader replicas (KIP-966) are enabled
 	version    image.MetadataVersion
 }
 
@@ -37,7 +38,7 @@ const (
 	recovering int8 = 1
 )
 
-// Values of PartitionChangeRecord that say "as it was".
+// Values of PartitionChangeRecord that mean "unchanged".
 const (
 	sameLeader   int32 = -2
 	sameRecovery int8  = -1
@@ -69,7 +70,7 @@ func (p *partitionChange) build() *logrecord.PartitionChangeRecord {
 	if !p.elr {
 		elr = nil
 	}
-	if r.Isr == nil && (len(p.isr) > 0 || p.elr) { // without ELR the last replica in sync stays there, offline
+	if r.Isr == nil && (len(p.isr) > 0 || p.elr) { // without ELR, the last in-sync replica stays in the ISR while offline
 		set(&r.Isr, p.old.ISR, p.isr)
 	}
 	if r.Leader == sameLeader && r.Isr != nil && p.version.ShrinkBumpsEpoch() && !containsAll(r.Isr, p.old.ISR) {
@@ -117,9 +118,9 @@ func (p *partitionChange) completeReassignment() {
 	}
 }
 
-// eligible works out the eligible leader replicas that go with the wanted ISR: while it is below the minimum, those that leave it
-// stay eligible, because everything that was acknowledged is on them. A broker that came back from an unclean stop may
-// have lost data and is not; nor is one that gets the partition anew, whatever it had before.
+// eligible computes the eligible leader replicas for the target ISR. While the ISR is below min.insync.replicas,
+// replicas that leave it stay eligible, because they have every acknowledged record. A broker that had an unclean
+// shutdown is not eligible, and neither is one that is newly assigned the partition.
 func (p *partitionChange) eligible() (elr []int32) {
 	if !p.elr {
 		return p.old.ELR
@@ -137,7 +138,8 @@ func (p *partitionChange) eligible() (elr []int32) {
 	return elr
 }
 
-// setLastKnown remembers the leader of a partition that has none any more: whom to elect when nobody is known to have everything.
+// setLastKnown records the last leader of a partition that loses its leader. That broker is elected if no replica is
+// known to have all records.
 func (p *partitionChange) setLastKnown(r *logrecord.PartitionChangeRecord) {
 	switch {
 	case r.Leader == image.NoLeader && len(p.old.LastKnownELR) == 0:

@@ -10,10 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// placer chooses the brokers of new partitions. It goes around the racks: partition after partition starts one rack further on, and its
-// replicas take one broker of each rack in turn. Within a rack the brokers take turns, too. The first replica, which leads, is on a broker
-// that is not fenced; fenced ones come last in their rack. When as many partitions are placed as there are brokers to lead, racks and brokers are
-// shuffled, so that not the same brokers follow each other for ever.
+// placer chooses the brokers of new partitions, like Kafka's StripedReplicaPlacer. Each partition starts one rack
+// further on, and takes one broker from each rack in turn. Within a rack the brokers rotate, too. The first replica,
+// the leader, is on an unfenced broker; fenced ones come last in their rack. After as many partitions as there are
+// unfenced brokers, racks and brokers are shuffled, so that the same brokers do not always share partitions.
 type placer struct {
 	racks   []*rack
 	rand    func(int) int
@@ -28,13 +28,14 @@ type rack struct {
 	unfenced, fenced carousel
 }
 
-// carousel hands out each broker once a turn, and begins one further on in the next.
+// carousel yields each broker once per turn, and starts one broker further on in the next turn.
 type carousel struct {
 	brokers            []int32
 	given, first, turn int
 }
 
-// newPlacer looks at the brokers that may get replicas: those that are not shutting down and have a log dir that is not cordoned.
+// newPlacer returns a placer for the brokers that may get replicas: those that are not shutting down and have an
+// uncordoned log dir.
 func (c *Controller) newPlacer(i *image.Image) *placer {
 	p := &placer{rand: c.opts.Rand}
 	for _, b := range i.Brokers() {
@@ -76,7 +77,7 @@ func (p *placer) rack(name *string) *rack {
 	return p.racks[len(p.racks)-1]
 }
 
-// check says why partitions cannot have so many replicas, "" when they can.
+// check returns why this replication factor cannot be reached, or "" if it can.
 func (p *placer) check(factor int) string {
 	switch {
 	case factor <= 0:
@@ -107,7 +108,7 @@ func (p *placer) place(factor int) []int32 {
 		lead = (lead + 1) % len(p.racks)
 	}
 	for at := p.from; len(replicas) < factor; at = (at + 1) % len(p.racks) {
-		if at == lead { // it has its replica of the first round
+		if at == lead { // the leader is this rack's replica of the first round
 			lead = -1
 			continue
 		}
@@ -166,7 +167,8 @@ func allCordoned(b *image.Broker) bool {
 	return len(b.Directories) > 0 && containsAll(b.CordonedDirectories, b.Directories)
 }
 
-// directory is the log dir that a new replica on a broker is assigned to: the only one there is, else the broker's choice.
+// directory returns the log dir for a new replica on a broker. If the broker has several, it is DirUnassigned and the
+// broker chooses.
 func directory(i *image.Image, broker int32) wire.UUID {
 	b := i.Broker(broker)
 	switch {
@@ -180,8 +182,8 @@ func directory(i *image.Image, broker int32) wire.UUID {
 	return image.DirUnassigned
 }
 
-// newPartition is the registration of a new partition on these replicas: those active are in sync, the first of them
-// leads. It returns nil when none is active.
+// newPartition returns a new partition on these replicas. The active ones form the ISR, and the first of them leads. It
+// returns nil if none is active.
 func newPartition(i *image.Image, id int32, replicas []int32) *image.Partition {
 	p := &image.Partition{ID: id, Replicas: replicas, Directories: make([]wire.UUID, len(replicas))}
 	for n, r := range replicas {

@@ -9,7 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// producerIDBlock is how many producer ids a broker gets at a time. Ids of a block that its broker loses are never used.
+// producerIDBlock is how many producer ids a broker gets at a time. When a broker restarts, the rest of its block is
+// never used.
 const producerIDBlock = 1000
 
 // allocateProducerIDs hands the next block to a broker.

@@ -77,7 +77,7 @@ func entityOf(parts []message.AlterClientQuotasRequestEntityData) (e quota.Entit
 	return e, apiError{}
 }
 
-// quotaChanges are the records that change something.
+// quotaChanges returns a record for each operation that changes a quota.
 func quotaChanges(i *image.Image, e quota.Entity, ops []message.OpData) (records []image.Record, _ apiError) {
 	there := i.Quotas(e)
 	seen := make(map[string]bool, len(ops))
@@ -105,7 +105,7 @@ func quotaChanges(i *image.Image, e quota.Entity, ops []message.OpData) (records
 	return records, apiError{}
 }
 
-// checkQuota holds a value against the type of its key. The texts are Apache Kafka's.
+// checkQuota checks a value against the type of its key. The messages are Apache Kafka's.
 func checkQuota(e quota.Entity, key string, value float64) apiError {
 	bad := func(format string) apiError { return refuse(errcode.InvalidRequest, format, key) }
 	kind, ok := quota.Keys(e)[key]

@@ -8,8 +8,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A reassignment moves a partition to other brokers. First the new replicas are added, at the front of those that it will not have any more;
-// when they are in sync, the change of the ISR that says so ends the reassignment (partitionChange.completeReassignment).
+// A reassignment moves a partition to other brokers. First the replica list becomes the target replicas, followed by
+// those to be removed. The ISR change that brings the last new replica in sync completes it
+// (partitionChange.completeReassignment).
 //
 //	replicas 1 2 3 ──► 4 2 1 3, adding 4, removing 1 3 ──AlterPartition, ISR 1 2 3 4──► 4 2
 //	    ▲                            │
@@ -51,7 +52,7 @@ func (s *changes) reassign(topic string, r message.ReassignablePartition, otherF
 	}
 	change := s.of(t, p)
 	change.adding, change.removing = except(r.Replicas, p.Replicas), except(p.Replicas, r.Replicas)
-	if len(change.adding) == 0 { // it may replace another reassignment, and waits for those of its new replicas that stay
+	if len(change.adding) == 0 { // when replacing a reassignment, keep waiting for its added replicas that stay
 		change.adding = except(p.AddingReplicas, change.removing)
 	}
 	slices.Sort(change.adding)

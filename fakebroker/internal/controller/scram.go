@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// alterScram sets and removes credentials. A user who is named twice gets an error, also for
-// two mechanisms, and nothing of it is done.
+// alterScram sets and removes SCRAM credentials. A user who is named twice, even for two mechanisms, gets an error and
+// no change.
 func (c *Controller) alterScram(v View, r *message.AlterUserScramCredentialsRequest) Result {
 	named := make(map[string]int)
 	for i := range r.Deletions {

@@ -77,7 +77,7 @@ func (s *script) assign(broker int32, dir wire.UUID, partitions []string) messag
 		Directories: []message.AssignReplicasToDirsRequestDirectoryData{d}}
 }
 
-// alterPartition asks for an ISR as the leader of the partition would.
+// alterPartition proposes an ISR as the partition's leader would.
 func (s *script) alterPartition(args []string) message.Request {
 	topic, partition, _ := strings.Cut(args[0], ":")
 	t := s.img.Topic(topic)

@@ -20,8 +20,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// TestScripts runs the stories in testdata: each line that starts with a letter is a request, the lines behind it are
-// the answer and the records that it proposed, which then are applied. OTTLA_UPDATE=1 go test writes them anew.
+// TestScripts runs the scripts in testdata. Each line that starts with a letter is a request. The lines after it are
+// the response and the proposed records, which are then applied. OTTLA_UPDATE=1 go test rewrites them.
 //
 //	cluster brokers=3 racks=a,b,c [dirs=2] [prop key=value]   a new cluster with active brokers
 //	create NAME partitions=3 rf=1 [assign=1,2;2,3] [key=value ...] [validate]   (several: separated by +)
@@ -29,7 +29,7 @@ import (
 //	set|del|append|subtract TYPE NAME key=value ...    replace TYPE NAME key=value ...
 //	fence|unfence|stop|unregister BROKER    clean|unclean BROKER [DIR ...]    ids BROKER    feature NAME LEVEL [safe|unsafe]
 //	lose BROKER DIR ...    assign BROKER DIR TOPIC:PARTITION ...    (log dirs are numbered from 0)
-//	isr TOPIC:PARTITION 1,2,3 [recovering]    as the leader asks for it    elect preferred|unclean [TOPIC:PARTITION ...]
+//	isr TOPIC:PARTITION 1,2,3 [recovering]    as the leader proposes it    elect preferred|unclean [TOPIC:PARTITION ...]
 //	move TOPIC:PARTITION 1,2,3 [keep]    keep: with as many replicas as before    cancel TOPIC:PARTITION
 //	activate    the controller begins to watch brokers    beat BROKER ...    wait SECONDS
 //	show TOPIC
@@ -184,7 +184,7 @@ func (s *script) beat(id int32) *message.BrokerHeartbeatRequest {
 	return r
 }
 
-// response prints codes and texts, one line per element of the answer's innermost array.
+// response prints error codes and messages, one line for each element of the response's innermost array.
 func (s *script) response(v reflect.Value) {
 	found := false
 	for i := range v.NumField() {

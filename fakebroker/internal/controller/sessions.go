@@ -9,9 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
-// sessions is what an active controller knows about brokers and no log holds: when each was last heard of, and how far it has read
-// the metadata log. It may be lost at any time. A controller that becomes active starts with a full session for every
-// broker that is not fenced.
+// sessions is the active controller's soft state about brokers: each one's last heartbeat and metadata offset. It is in
+// no log, and may be lost at any time. A new active controller gives every unfenced broker a full session.
 type sessions struct {
 	active  bool
 	timeout time.Duration
@@ -21,8 +20,8 @@ type sessions struct {
 // session belongs to one incarnation of a broker. Another epoch makes it void.
 type session struct {
 	epoch    int64
-	until    time.Time // when the broker is fenced unless it is heard of before
-	again    time.Time // when to fence it again, should the first try not get into the log; zero before that
+	until    time.Time // the broker is fenced then, unless it sends a heartbeat
+	again    time.Time // when to retry the fencing, in case its records do not reach the log; zero before the first try
 	read     int64     // the newest offset of the metadata log that the broker has; unknown until its next heartbeat
 	shutdown int64     // offset of the records that moved its leaderships away; unknown unless it is shutting down
 }
@@ -63,7 +62,7 @@ func (s *sessions) set(broker int32, next session) {
 	s.brokers[broker] = next
 }
 
-// restart is for a broker that registers once more: what it has read is to be told anew.
+// restart forgets the metadata offset and shutdown of a broker that registers again.
 func (s *sessions) restart(b *image.Broker) {
 	if one, ok := s.brokers[b.ID]; ok {
 		one.read, one.shutdown = unknown, unknown
@@ -71,7 +70,7 @@ func (s *sessions) restart(b *image.Broker) {
 	}
 }
 
-// alive reports whether a broker was heard of within its session. A controller that is not active cannot know.
+// alive reports whether a broker's session is still valid. It is false on an inactive controller, which cannot know.
 func (s *sessions) alive(now time.Time, b *image.Broker) bool {
 	return s.active && now.Before(s.of(b).until)
 }
@@ -87,8 +86,8 @@ func (s *sessions) deadline() (first time.Time) {
 	return first
 }
 
-// expired returns a broker whose session has ended, nil when there is none, and forgets sessions that nobody has any more. The
-// records that fence the broker may not get into the log: then it is returned again, a while later.
+// expired returns a broker whose session has ended, or nil. It also drops obsolete sessions. If the fencing records do
+// not reach the log, it returns the same broker again a little later.
 func (s *sessions) expired(now time.Time, i *image.Image) *image.Broker {
 	for _, id := range slices.Sorted(maps.Keys(s.brokers)) {
 		one := s.brokers[id]
@@ -111,7 +110,8 @@ func (s *sessions) expired(now time.Time, i *image.Image) *image.Broker {
 	return nil
 }
 
-// leaving reports whether a broker is shutting down and other brokers take its place. A new controller has to be told so again.
+// leaving reports whether a broker is in a controlled shutdown. A new controller learns that only from the broker's
+// next heartbeat.
 func (s *sessions) leaving(b *image.Broker) bool {
 	return b.InControlledShutdown && !b.Fenced && s.of(b).shutdown != unknown
 }

@@ -7,20 +7,21 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
-// Activate begins the work of an active controller: brokers whose sessions end are fenced, leaderships go back to where they belong. Call
-// it when this node has become the leader of the quorum and i holds all records there are. Every broker gets a full session.
+// Activate starts the periodic work of an active controller: fencing brokers whose sessions end, and leader elections.
+// Call it when this node leads the quorum and i has all records. Every broker gets a full session.
 func (c *Controller) Activate(now time.Time, i *image.Image) {
 	c.sessions.start(now, i)
 	c.tasks.start(now)
 }
 
-// Resign ends what Activate has begun, and forgets what is known of brokers. It may be called at any time.
+// Resign stops the work that Activate started, and drops all broker sessions. It may be called at any time.
 func (c *Controller) Resign() {
 	c.sessions.stop()
 	c.tasks.stop()
 }
 
-// EndSession says that a broker's process is known to have ended. So it is replaced at once, and can come back.
+// EndSession ends the session of a broker whose process is known to have stopped. So it is fenced at once, and can
+// register again.
 func (c *Controller) EndSession(now time.Time, b *image.Broker) {
 	if s := c.sessions.of(b); c.sessions.active && now.Before(s.until) {
 		s.until = now
@@ -38,7 +39,7 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// Tick does one thing whose time has come, if any; call it again until Deadline is after now. The result has no response.
+// Tick runs one piece of work that is due, if any. Call it until Deadline is after now. The result has no response.
 func (c *Controller) Tick(now time.Time, v View) Result {
 	if !c.sessions.active {
 		return Result{}
@@ -50,13 +51,14 @@ func (c *Controller) Tick(now time.Time, v View) Result {
 	return c.tasks.run(now, c.changes(v.Image))
 }
 
-// maxElections is how many leaders a task changes at a time. When there are more it goes on a moment later, so that requests come in between.
+// maxElections is how many records a task writes at a time. It continues a moment later, so that requests can run in
+// between.
 const (
 	maxElections = 1000
 	moment       = 10 * time.Millisecond
 )
 
-// A task is done again and again while a controller is active.
+// A task is periodic work of the active controller.
 type task struct {
 	every time.Duration // 0: never
 	next  time.Time

@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Unwritten turns the response of a proposal into a refusal, because the disk had no room for its records: what the
-// response says was done was not. False if there is no such answer; then the request has none.
+// Unwritten turns the successes in a response into KAFKA_STORAGE_ERROR, because the disk was too full for its records.
+// It returns false if the response has no way to say that.
 func Unwritten(resp message.Response) bool {
 	text := "The disk of the controller is full, nothing was changed. Free some space and try again."
 	return outcomes(resp, func(code *int16, msg **string) {
@@ -17,8 +17,8 @@ func Unwritten(resp message.Response) bool {
 	})
 }
 
-// Unquoted makes a response fit for being sent. The text of an error quotes what was wrong, and together they may be longer than
-// a string may be. Apache Kafka then says of everything in the request that it failed, and no more.
+// Unquoted makes a response encodable. An error message that quotes the request can exceed the protocol's limit for a
+// string. Like Apache Kafka, Unquoted then fails every entry with UNKNOWN_SERVER_ERROR and no message.
 func Unquoted(resp message.Response) {
 	long := false
 	outcomes(resp, func(_ *int16, msg **string) { long = long || *msg != nil && len(**msg) > wire.MaxString })
@@ -31,7 +31,8 @@ func Unquoted(resp message.Response) {
 	}
 }
 
-// outcomes calls f with the error of each thing that a response speaks of. False if the response is none of the controller's.
+// outcomes calls f with the error code and message of each entry of a response. It returns false for a type that it
+// does not know.
 func outcomes(resp message.Response, f func(code *int16, msg **string)) bool {
 	switch r := resp.(type) {
 	case *message.CreateTopicsResponse:

@@ -10,9 +10,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// checkpointIfDue writes the image to a checkpoint when enough was written since the last one
-// (metadata.log.max.record.bytes.between.snapshots) or the last one is old (metadata.log.max.snapshot.interval.ms, 0 =
-// never) and something was written at all. It takes a moment per million partitions, during which requests wait.
+// checkpointIfDue writes a snapshot of the image after metadata.log.max.record.bytes.between.snapshots of new records,
+// or after metadata.log.max.snapshot.interval.ms (0 means never) if there are any. Requests wait meanwhile; even a
+// million partitions take only a moment.
 func (d *Driver) checkpointIfDue(now time.Time) {
 	if d.written == 0 || d.broken != nil {
 		return
@@ -23,7 +23,7 @@ func (d *Driver) checkpointIfDue(now time.Time) {
 		return
 	}
 	if err := d.checkpoint(now); err != nil {
-		// The log holds everything: try again after the next interval rather than at every record.
+		// The log still has everything, so retry after the next interval, not on every record.
 		d.o.Logger.Error("metadata checkpoint failed", "err", err)
 		d.checkpointed(now)
 	}
@@ -51,7 +51,7 @@ func (d *Driver) checkpoint(now time.Time) error {
 
 func (d *Driver) checkpointed(now time.Time) { d.written, d.checkpointAt = 0, now }
 
-// checkpointDue is when the next checkpoint is due by time; zero for never.
+// checkpointDue returns when the next snapshot is due by time, or zero for never.
 func (d *Driver) checkpointDue() time.Time {
 	interval := ms(d.o.Config.Int("metadata.log.max.snapshot.interval.ms"))
 	if interval <= 0 || d.written == 0 {
@@ -60,7 +60,8 @@ func (d *Driver) checkpointDue() time.Time {
 	return d.checkpointAt.Add(interval)
 }
 
-// noOpDue is when the active controller owes a NoOp record; zero for never. Only one that was told to writes them.
+// noOpDue returns when the active controller must write a NoOpRecord, or zero for never. It writes them only if
+// metadata.max.idle.interval.ms is set explicitly.
 func (d *Driver) noOpDue() time.Time {
 	if d.lead == nil {
 		return time.Time{}
@@ -75,7 +76,7 @@ func (d *Driver) noOpDue() time.Time {
 	return d.idleSince.Add(interval)
 }
 
-// catchUpDue is when there may be room again for what the start had to write; zero for never.
+// deferredDue returns when to retry the writes that a startup on a full disk has deferred, or zero for never.
 func (d *Driver) catchUpDue() time.Time {
 	if d.behind.IsZero() {
 		return time.Time{}
@@ -83,7 +84,7 @@ func (d *Driver) catchUpDue() time.Time {
 	return d.behind.Add(time.Second)
 }
 
-// catchUp writes it. An error of the disk has ended the quorum, as the next record finds.
+// retryDeferred retries those writes when due. Any other disk error stops the quorum, which the next append reports.
 func (d *Driver) catchUp(now time.Time) {
 	if t := d.catchUpDue(); t.IsZero() || now.Before(t) {
 		return

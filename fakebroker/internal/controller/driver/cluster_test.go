@@ -58,7 +58,7 @@ func (c *drivers) close() {
 	}
 }
 
-// controller waits until one of the nodes, but not that one, answers as the active controller.
+// controller waits until a node other than but responds as the active controller.
 func (c *drivers) controller(but int) int {
 	for range 10_000 {
 		for i, d := range c.drivers {
@@ -85,8 +85,8 @@ func quota(user string) *message.AlterClientQuotasRequest {
 		Ops:    []message.OpData{{Key: "producer_byte_rate", Value: 1}}}}}
 }
 
-// TestTheNextControllerHasAllThatWasAnswered: the active controller is cut off while proposals are under way. What it has answered
-// is known to the next one. The others are told once that it is not the controller any more.
+// The active controller is partitioned while proposals are in flight. The next one has every change that was
+// acknowledged. Each other request fails once with ErrNotController.
 func TestTheNextControllerHasAllThatWasAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()

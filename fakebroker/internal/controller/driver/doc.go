@@ -1,42 +1,30 @@
-// Package driver runs a node's part in the metadata of the cluster. Every node has a Driver, whatever its role: it reads what is
-// committed out of the node's own copy of the metadata log, and publishes it to the broker. While the node leads the quorum, its
-// Driver also is the active controller: the goroutine, inbox and timer around the pure machine of package controller.
+// Package driver runs a node's part in the cluster's metadata. Every node has a Driver, whatever its role. It reads the
+// committed records from the node's copy of the metadata log, and publishes them to the broker. While the node leads
+// the quorum, its Driver is also the active controller: the goroutine, inbox and timer around package controller.
 //
 //	                                             ┌─► publish ─► the broker of this node
 //	raft: committed records ─► committed image ──┤
-//	             ▲                               └─► checkpoints
-//	             │ high watermark: let go, in order
+//	             ▲                               └─► snapshots
+//	             │ high watermark: release, in order
 //	             │
-//	           queue of (end offset, delta, answer)
+//	           queue of (end offset, delta, response)
 //	             ▲
 //	Submit ─► controller.Handle(proposed image) ─► raft.Append
 //
-// # Map
-//
-//   - options.go   what a Driver is made of
-//   - open.go      first start (format) and every start: checkpoint, log, quorum
-//   - driver.go    the loop, Submit, Follow, Close
-//   - follow.go    the committed image
-//   - lead.go      the proposed image, from the first record of a new active controller to the loss of the lead
-//   - voters.go    requests about the quorum itself: its voters, kraft.version
-//   - sessions.go  a broker that has stopped cleanly starts again at once
-//   - inbox.go     what waits for the goroutine
-//   - checkpoint.go  when the committed image is written to a checkpoint
-//   - log.go       storage.Log as the quorum's log
-//
 // # Two images
 //
-// A request is judged by all that was proposed before it, committed or not. Its answer leaves after its records are committed and
-// published: whoever is told of a topic finds it on this node. Records are applied once, when they are appended. In a quorum of one
-// that is the moment when they are committed, so the queue is empty again at once.
+// A request is validated against all earlier proposals, committed or not. Its response is sent after its records are
+// committed and published, so a client that learns of a topic finds it on this node. Records are applied once, when
+// they are appended. A single node commits them at that moment, so its queue is always empty again at once.
 //
-// When the node loses the lead, the queue is dropped, and with it the proposed image. This costs nothing, because images are
-// values. Whoever waited gets ErrNotController. Its records may be committed all the same: the next leader may have them.
+// When the node loses the leadership, it drops the queue and the proposed image. That costs nothing, because images are
+// immutable. Waiting requests get ErrNotController. Their records may still be committed by the next leader.
 //
-// # What differs from a controller of Apache Kafka
+// # Differences from Apache Kafka
 //
-// NoOp records are written only if metadata.max.idle.interval.ms is set.
+// NoOpRecords are written only if metadata.max.idle.interval.ms is set.
 //
-// The broker of the node follows an image on the goroutine that also is the active controller. So a disk that is slow to make new
-// logs holds up heartbeats of other brokers, though not votes, which raft.Node answers. Apache Kafka has a thread for each.
+// The node's broker applies each image on the goroutine that is also the active controller; Apache Kafka has a thread
+// for each. So a disk that is slow to create logs delays other brokers' heartbeats. It does not delay votes, which
+// raft.Node handles.
 package driver

@@ -17,15 +17,15 @@ import (
 )
 
 var (
-	// ErrClosed is what Submit answers once the driver is closing.
+	// ErrClosed is Submit's error once the driver is closing.
 	ErrClosed = errors.New("controller: closed")
-	// ErrNotController is what Submit answers when another node is the active controller, or none. If the lead was lost while the
-	// request was under way, its records may still be committed.
+	// ErrNotController is Submit's error if this node is not the active controller. If it lost the leadership during
+	// the request, the records may still be committed.
 	ErrNotController = fmt.Errorf("controller: this node is not the active controller: %w", errcode.NotController)
 )
 
-// A Driver follows the metadata log of this node and, while the node leads the quorum, is the active controller. Its methods may
-// be called from any goroutine; its state belongs to its own.
+// A Driver follows this node's metadata log, and is the active controller while the node leads the quorum. Its methods
+// are safe for concurrent use. Its state belongs to its own goroutine.
 type Driver struct {
 	o       Options
 	machine *controller.Controller
@@ -33,7 +33,7 @@ type Driver struct {
 
 	// The committed metadata. While this node leads, loader belongs to lead.
 	loader  *image.Loader
-	next    int64 // offset from which on the log has still to be read
+	next    int64 // the next offset to read
 	img     *image.Image
 	publish []func(*image.Image, *image.Delta)
 
@@ -42,13 +42,13 @@ type Driver struct {
 
 	incarnation wire.UUID // of this controller
 
-	broken error // nothing is accepted any more: closed, or the metadata log failed
+	broken error // set once the driver is closed or the metadata log has failed
 
-	beginAt time.Time // when it is tried again to become the active controller; zero: that is not needed
+	beginAt time.Time // when to retry becoming the active controller; zero if not needed
 
-	behind time.Time // when it was last tried to write a start for which the disk had no room; zero: it is written
+	behind time.Time // last attempt at the writes that a full disk has deferred; zero if there are none
 
-	// Checkpoints: what was committed since the last one, and when that was.
+	// For snapshots: the bytes committed since the last one, and its time.
 	written       int64
 	lastTimestamp int64 // ms, of the last batch
 	checkpointAt  time.Time
@@ -64,10 +64,10 @@ type Driver struct {
 	once   sync.Once
 	result error // of Close
 
-	newest   atomic.Pointer[image.Image] // img, for others
+	newest   atomic.Pointer[image.Image] // img, for other goroutines
 	position atomic.Int64                // see Read
 	mu       sync.Mutex
-	news     chan struct{} // closed when these change; nil while nobody waits
+	news     chan struct{} // closed when newest or position changes; nil without a waiter
 }
 
 // Image returns the newest committed metadata that this node has read.
@@ -76,7 +76,7 @@ func (d *Driver) Image() *image.Image { return d.newest.Load() }
 // Read is the offset up to which this node has read the committed metadata log.
 func (d *Driver) Read() int64 { return d.position.Load() }
 
-// Await returns when check says so. It is called again when Image or Read have changed.
+// Await blocks until check returns true. It calls check again whenever Image or Read changes.
 func (d *Driver) Await(ctx context.Context, check func() bool) error {
 	for {
 		d.mu.Lock()
@@ -98,7 +98,7 @@ func (d *Driver) Await(ctx context.Context, check func() bool) error {
 	}
 }
 
-// reached notes how far the log has been read, and wakes who waits for that.
+// reached records how far the log has been read, and wakes Await.
 func (d *Driver) reached(offset int64) {
 	d.position.Store(offset)
 	d.mu.Lock()
@@ -112,12 +112,12 @@ func (d *Driver) reached(offset int64) {
 // Quorum is this node's replica of the metadata log. Requests of other nodes to it do not go through the driver.
 func (d *Driver) Quorum() *raft.Node { return d.quorum }
 
-// KRaftVersion is the level of kraft.version: 1 when the voters stand in the log.
+// KRaftVersion is the level of kraft.version: 1 if the voters are stored in the log.
 func (d *Driver) KRaftVersion() int16 { return d.quorum.KRaftVersion() }
 
-// Follow has publish called with each new image and what changed, in order, on the driver's goroutine, and before the response of
-// the request that brought the change. First, before Follow returns, it gets everything there is, as a delta from the empty
-// image. It must not call Submit and wait. Those who follow are told in the order of their calls of Follow.
+// Follow subscribes publish to each new image and its delta. publish is called in order, on the driver's goroutine,
+// before the response to the request that caused the change. Before Follow returns, it gets the current image as a
+// delta from the empty one. It must not wait for Submit. Subscribers are called in the order in which they subscribed.
 func (d *Driver) Follow(publish func(*image.Image, *image.Delta)) error {
 	var failed error
 	began := make(chan struct{})
@@ -144,8 +144,9 @@ func (d *Driver) Follow(publish func(*image.Image, *image.Delta)) error {
 	}
 }
 
-// Submit proposes req. done runs exactly once, on the driver's goroutine as a rule, and must not block: with the response
-// after all its effects are visible to the broker, or with an error when this node is not the active controller.
+// Submit proposes req. done is called exactly once, usually on the driver's goroutine, and must not block. It gets the
+// response once all effects are visible to the broker, or an error, for example if this node is not the active
+// controller.
 func (d *Driver) Submit(req message.Request, done func(resp message.Response, err error)) {
 	if err := d.inbox.post(func() { d.propose(req, done) }); errors.Is(err, ErrClosed) {
 		done(nil, d.ended())
@@ -154,7 +155,7 @@ func (d *Driver) Submit(req message.Request, done func(resp message.Response, er
 	}
 }
 
-// EndSession says that the process of a broker is known to have ended. It is of use at the active controller only.
+// EndSession reports that a broker's process has stopped. It has an effect only on the active controller.
 func (d *Driver) EndSession(broker int32) {
 	_ = d.inbox.post(func() {
 		if b := d.img.Broker(broker); b != nil && d.lead != nil {
@@ -190,7 +191,8 @@ func (d *Driver) run() {
 	}
 }
 
-// ended is what requests get after Close. Other nodes are to look for another controller.
+// ended returns the error of requests after Close. In a quorum it includes NOT_CONTROLLER, so that other nodes look for
+// a new controller.
 func (d *Driver) ended() error {
 	if d.o.Quorum == nil {
 		return ErrClosed
@@ -198,11 +200,11 @@ func (d *Driver) ended() error {
 	return fmt.Errorf("%w: %w", ErrClosed, errcode.NotController)
 }
 
-// EndsWithAll says that all nodes of the cluster end now: Close then waits for nobody who takes over.
+// EndsWithAll announces that the whole cluster is stopping, so Close does not wait for a new leader.
 func (d *Driver) EndsWithAll() { d.withAll.Store(true) }
 
-// Close gives up the lead, if this node has it, and closes the metadata log. Waiting requests are answered with ErrClosed. It
-// returns when the goroutine has ended; more calls return the same error.
+// Close resigns the leadership, if this node has it, and closes the metadata log. Waiting requests get ErrClosed. It
+// returns when the goroutine has ended. Further calls return the same error.
 func (d *Driver) Close() error {
 	d.once.Do(func() {
 		close(d.stop)
@@ -212,7 +214,7 @@ func (d *Driver) Close() error {
 		}
 		d.broken = errors.Join(d.broken, d.ended())
 		for _, f := range d.inbox.close() {
-			f() // propose answers with broken
+			f() // propose fails them with d.broken
 		}
 		if d.withAll.Load() {
 			d.result = d.quorum.CloseWithAll(time.Now())

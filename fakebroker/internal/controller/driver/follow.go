@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 )
 
-// follow takes over what the quorum has decided since it was last looked at.
+// follow catches up with the quorum's commits and leadership, and writes a snapshot if one is due.
 func (d *Driver) follow(now time.Time) {
 	if d.broken != nil {
 		return
@@ -25,7 +25,8 @@ func (d *Driver) follow(now time.Time) {
 	d.checkpointIfDue(now)
 }
 
-// look finds out what is committed, and who leads. A new leader has to know first all that was committed before.
+// pollQuorum reads the committed records and the current leader. A new leader reads all of them before it becomes the
+// active controller.
 func (d *Driver) look(now time.Time) error {
 	d.beginAt = time.Time{}
 	if d.lead != nil {
@@ -37,7 +38,7 @@ func (d *Driver) look(now time.Time) error {
 	leader := d.quorum.Leader()
 	if q := d.o.Quorum; q != nil && q.NewLeader != nil && leader != d.leader {
 		d.leader = leader
-		defer q.NewLeader(leader) // it may be this one, which begins first
+		defer q.NewLeader(leader) // deferred: if this node is the leader, it activates first
 	}
 	if err := d.read(false); err != nil {
 		d.fail(err)
@@ -56,7 +57,7 @@ func (d *Driver) read(first bool) error {
 	}
 	again := false
 	next, err := d.quorum.Read(d.next, func(b raft.Batch) error {
-		if b.Checkpoint != nil && !again { // it stands for everything before it
+		if b.Checkpoint != nil && !again { // a snapshot replaces all earlier state
 			again, d.loader = true, image.NewLoader(image.Empty())
 		}
 		return d.load(b)
@@ -90,12 +91,13 @@ func (d *Driver) load(b raft.Batch) error {
 	return nil
 }
 
-// tell makes an image the committed one, and publishes it. There is none to tell within a metadata transaction.
+// publishImage makes img the committed image and publishes it. Inside a metadata transaction delta is nil, and nothing
+// happens.
 func (d *Driver) tell(delta *image.Delta, img *image.Image) {
 	if delta == nil {
 		return
 	}
-	if delta.Base() != d.img { // it comes out of a checkpoint
+	if delta.Base() != d.img { // the image was loaded from a snapshot
 		delta = image.Between(d.img, img)
 	}
 	d.img = img
@@ -105,7 +107,7 @@ func (d *Driver) tell(delta *image.Delta, img *image.Image) {
 	}
 }
 
-// fail is the end of the driver: what is on disk is not known any more, and only a restart finds out.
+// fail stops the driver after an error of the metadata log. The content of the disk is unknown until a restart.
 func (d *Driver) fail(err error) {
 	if errors.Is(err, raft.ErrClosed) {
 		return

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// ErrBusy is what Submit answers when too many requests wait. Nothing was changed.
+// ErrBusy is Submit's error when too many requests are waiting. Nothing was changed.
 var ErrBusy = errors.New("controller: too many requests wait for it, try again")
 
-// most bounds what waits for the driver's goroutine, and what it has proposed and is not committed yet. It is above
-// max.connections, and a connection has one request at a time.
+// maxQueued limits both the inbox and the uncommitted proposals. It is above max.connections, and a connection has one
+// request at a time.
 const most = 16_384
 
-// inbox is what the driver's goroutine still has to do. Posting never blocks.
+// inbox is the work queue of the driver's goroutine. Posting never blocks.
 type inbox struct {
 	mu     sync.Mutex
 	queue  []func()
 	closed bool
-	wake   chan struct{} // one slot: there is something in queue, or news of the quorum
+	wake   chan struct{} // capacity 1; signals work in queue, or a change in the quorum
 }
 
 func newInbox() inbox { return inbox{wake: make(chan struct{}, 1)} }
@@ -40,7 +40,7 @@ func (b *inbox) post(f func()) error {
 	return nil
 }
 
-// poke has the goroutine look at the quorum again.
+// poke wakes the goroutine, which then polls the quorum.
 func (b *inbox) poke() {
 	select {
 	case b.wake <- struct{}{}:

@@ -16,10 +16,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// lead is what an active controller knows more than the others: what it has proposed.
+// lead is the state that only the active controller has: its uncommitted proposals.
 type lead struct {
 	epoch  int32
-	loader *image.Loader // the proposed metadata, which new requests are judged by
+	loader *image.Loader // the proposed metadata, against which new requests are validated
 	queue  []proposal    // not committed yet, in the order of the log
 }
 
@@ -34,20 +34,21 @@ type proposal struct {
 	done     func(message.Response, error) // nil for the driver's own
 }
 
-// take makes this node the active controller of an epoch. It has read all that was committed before. After an error it is not.
+// activate makes this node the active controller of an epoch. All committed records must have been read. After an
+// error, the node is not active.
 func (d *Driver) take(now time.Time, epoch int32) error {
 	d.lead = &lead{epoch: epoch, loader: d.loader}
 	err := d.begin(now)
 	if err != nil && d.lead != nil {
 		d.lose(err)
 	}
-	if err == nil && d.o.Quorum != nil { // a broker alone with its controller is not watched
+	if err == nil && d.o.Quorum != nil { // a single node does not track its own broker's session
 		d.machine.Activate(now, d.lead.loader.Image())
 	}
 	return err
 }
 
-// work does what an active controller does by itself: fence brokers that are silent, elect leaders.
+// work runs the active controller's periodic work: fencing brokers without heartbeats, and leader elections.
 func (d *Driver) work(now time.Time) {
 	for d.lead != nil {
 		if t := d.machine.Deadline(); t.IsZero() || now.Before(t) {
@@ -70,9 +71,9 @@ func (d *Driver) work(now time.Time) {
 	}
 }
 
-// begin writes what a new active controller has to say.
+// begin writes the first records of a new active controller.
 func (d *Driver) begin(now time.Time) error {
-	if d.lead.loader.InTransaction() { // the last one had no time to end its transaction
+	if d.lead.loader.InTransaction() { // the previous controller did not finish its metadata transaction
 		if err := d.write(now, []image.Record{{Record: &logrecord.AbortTransactionRecord{}}}); err != nil {
 			return err
 		}
@@ -83,7 +84,7 @@ func (d *Driver) begin(now time.Time) error {
 		}
 	}
 	v := d.view()
-	if d.o.Quorum != nil || !v.Image.MetadataVersion().Controllers() { // among others each controller asks to be registered
+	if d.o.Quorum != nil || !v.Image.MetadataVersion().Controllers() { // in a quorum, each controller sends its own registration request
 		return nil
 	}
 	result, err := d.machine.Handle(now, v, d.ControllerRegistration())
@@ -93,8 +94,8 @@ func (d *Driver) begin(now time.Time) error {
 	return d.write(now, result.Records)
 }
 
-// levels are those of the first records of a cluster: what the format's checkpoint has, which may be Apache Kafka's with other
-// ones than ours. metadata.version comes first, the others by name.
+// levels returns the feature levels for a cluster's first records. They come from the bootstrap snapshot, which Apache
+// Kafka may have written with other levels. metadata.version is first, and the others follow by name.
 func (d *Driver) levels() []image.FeatureRange {
 	if d.img.Feature(image.MetadataFeature) == 0 {
 		return d.o.Levels
@@ -108,7 +109,7 @@ func (d *Driver) levels() []image.FeatureRange {
 	return levels
 }
 
-// lose goes back to the committed metadata. Whoever waits gets an error, and does not know what became of the request.
+// deactivate goes back to the committed metadata. Waiting requests get err, and their outcome is unknown.
 func (d *Driver) lose(err error) {
 	queue := d.lead.queue
 	offset, _ := d.img.Offset()
@@ -121,7 +122,7 @@ func (d *Driver) lose(err error) {
 	}
 }
 
-// propose takes one request from the question to the log. Its answer leaves when its records are committed.
+// propose handles one request and appends its records. The response is sent when they are committed.
 func (d *Driver) propose(req message.Request, done func(message.Response, error)) {
 	switch {
 	case d.broken != nil:
@@ -161,7 +162,7 @@ func (d *Driver) propose(req message.Request, done func(message.Response, error)
 	d.checkpointIfDue(now)
 }
 
-// write proposes records of the driver's own. Nobody waits for them; after an error this node may have lost the lead.
+// write proposes the driver's own records, which have no response. After an error this node may no longer be active.
 func (d *Driver) write(now time.Time, records []image.Record) error {
 	err := d.append(now, d.quorum.EndOffset(), controller.Result{Records: records}, proposal{})
 	if err == nil && d.lead == nil {
@@ -170,9 +171,9 @@ func (d *Driver) write(now time.Time, records []image.Record) error {
 	return err
 }
 
-// append writes the records of a result from base on, and queues p until they are committed. Without records p waits for what was
-// proposed before, because that is what it was judged by. After an error p is not taken. If the disk is only full, or the log has
-// grown meanwhile (raft.ErrMoved), the next records may be appended.
+// append writes a result's records from the offset base on, and queues p until they are committed. Without records, p
+// waits for the earlier proposals, because it was validated against them. On an error p is not queued. After a full
+// disk or raft.ErrMoved, later appends may succeed.
 func (d *Driver) append(now time.Time, base int64, r controller.Result, p proposal) error {
 	l := d.lead
 	if len(r.Records) == 0 {
@@ -200,7 +201,8 @@ func (d *Driver) append(now time.Time, base int64, r controller.Result, p propos
 		d.idleSince = now
 		for i, rec := range r.Records[from:to] {
 			if err := l.loader.Apply(base+int64(from+i), l.epoch, rec); err != nil {
-				// The controller proposed what its own image refuses: a bug, and every node would stop here.
+				// The controller proposed a record that its own image rejects. That is a bug, and every node would stop
+				// here.
 				panic("controller: " + err.Error())
 			}
 		}
@@ -234,7 +236,7 @@ func batch(values [][]byte) int {
 // recordOverhead is what a batch needs for a record besides its value, at most.
 const recordOverhead = 32
 
-// notAppended says what became of an append that failed.
+// notAppended handles a failed append, and returns the error for the request.
 func (d *Driver) notAppended(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrMoved):
@@ -249,8 +251,8 @@ func (d *Driver) notAppended(err error) error {
 	return d.broken
 }
 
-// release lets go what is committed. The high watermark is asked for first: if this node still leads the epoch afterwards, what is
-// below it are this node's records.
+// release publishes the committed proposals and sends their responses. It reads the high watermark before the leader:
+// if this node still leads the epoch afterwards, the records below it are its own.
 func (d *Driver) release() {
 	l, high := d.lead, d.quorum.HighWatermark()
 	if d.quorum.Leader() != (raft.LeaderAndEpoch{LeaderID: d.o.NodeID, Epoch: l.epoch}) {

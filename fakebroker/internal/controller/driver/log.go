@@ -20,8 +20,8 @@ type metadataLog struct {
 	log *storage.Log
 }
 
-// OpenLog opens the metadata log in its folder, for a raft.Node. It always scans what follows the last checkpoint, which is short:
-// after a crash there may be half a batch at the end. Everything before it was committed, and so durable.
+// OpenLog opens the metadata log in its directory, for a raft.Node. It always recovers the short part after the last
+// snapshot, where a crash may have left a partial batch. Everything before that was committed, and so is durable.
 func OpenLog(fsys vfs.FS, dir string, properties *config.Layers, logger *slog.Logger, now time.Time) (raft.Log, error) {
 	checkpoints, err := raft.ListCheckpoints(fsys, dir)
 	if err != nil {
@@ -38,8 +38,8 @@ func OpenLog(fsys vfs.FS, dir string, properties *config.Layers, logger *slog.Lo
 	}
 	cfg.SegmentMs = properties.Int("metadata.log.segment.ms")
 	cfg.MaxMessageBytes = maxBatch
-	cfg.RetentionMs, cfg.RetentionBytes = -1, -1 // checkpoints decide what may go
-	cfg.FileDeleteDelayMs = 0                    // there is no Tick to come back for the files
+	cfg.RetentionMs, cfg.RetentionBytes = -1, -1 // snapshots decide what is deleted
+	cfg.FileDeleteDelayMs = 0                    // no Tick would remove the files later
 	log, err := storage.OpenLog(storage.LogOptions{
 		FS: fsys, Dir: dir, Partition: storage.TopicPartition{Topic: storage.MetadataTopic}, TopicID: metadataTopicID,
 		Config: cfg, Logger: logger, RecoveryPoint: committed,

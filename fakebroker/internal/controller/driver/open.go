@@ -17,9 +17,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Open formats a new folder, or replays what an old one holds, and joins the quorum. A node alone is the active controller when
-// Open returns, and Image is the cluster's metadata. With others Image is what was known to be committed when this node
-// stopped; more comes when there is a leader. Close ends the driver.
+// Open formats a new directory or replays an existing one, and joins the quorum. A single node is the active controller
+// when Open returns, and Image is the cluster's metadata. With several nodes, Image is what was known to be committed
+// at the last shutdown; the rest arrives once there is a leader. Close stops the driver.
 func Open(o Options) (*Driver, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -85,13 +85,13 @@ func (d *Driver) open(now time.Time) error {
 		return fmt.Errorf("controller: metadata log: %w", err)
 	}
 	if d.o.Quorum == nil {
-		d.next = q.HighWatermark() // there is only the start's own record behind what was read, and perhaps no room for it on the disk
+		d.next = q.HighWatermark() // only this startup's own record follows, and a full disk may have deferred it
 	}
 	d.checkpointed(now)
 	return d.look(now)
 }
 
-// replica says as whom this node takes part in the quorum.
+// replica returns this node's options for the quorum.
 func (d *Driver) replica(dir string) raft.Options {
 	e, c := d.o.Controller, d.o.Config
 	ro := raft.Options{FS: d.o.FS, Dir: dir, ClusterID: d.o.ClusterID, Dynamic: !d.o.StaticQuorum, Logger: loggers.Named(d.o.Logger, loggers.Raft),
@@ -122,7 +122,7 @@ func ms(n int64) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-// format makes a new folder part of the cluster. An observer gets everything from the leader.
+// format writes the bootstrap snapshot into a voter's new directory. An observer gets everything from the leader.
 func (d *Driver) format(now time.Time, ro raft.Options) error {
 	if d.o.Quorum != nil && d.o.Quorum.Founder {
 		ro.Voters = nil // this node
@@ -140,7 +140,8 @@ func (d *Driver) format(now time.Time, ro raft.Options) error {
 	return raft.Format(now, ro, values)
 }
 
-// ControllerRegistration says where this controller is reached, and what it supports. The active controller takes it.
+// ControllerRegistration returns the request that registers this controller's endpoint and features with the active
+// controller.
 func (d *Driver) ControllerRegistration() *message.ControllerRegistrationRequest {
 	e := d.o.Controller
 	req := &message.ControllerRegistrationRequest{ControllerId: d.o.NodeID, IncarnationId: d.incarnation}

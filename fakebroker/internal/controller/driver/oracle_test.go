@@ -20,8 +20,8 @@ import (
 
 const metadataDir = "/data/__cluster_metadata-0"
 
-// realFolder is the metadata log of a broker of Apache Kafka 4.4.0 that made, changed and deleted topics and wrote
-// checkpoints on its way (testdata/README.md).
+// kafkaDir returns the metadata log of an Apache Kafka 4.4.0 broker that created, changed and deleted topics, and wrote
+// snapshots (testdata/README.md).
 func realFolder(t testing.TB) *vfs.MemFS {
 	f, err := os.Open("testdata/metadata-4.4.0.tar.gz")
 	require.NoError(t, err)
@@ -95,7 +95,7 @@ func replayTo(t *testing.T, log raft.Log, end int64) *image.Image {
 	return img
 }
 
-// TestABrokerGoesOnFromApacheKafkasFolder: its topics, configs and ids are there, and a new epoch is led.
+// A node that starts on Apache Kafka's directory has its topics, configs and ids, and leads a new epoch.
 func TestABrokerGoesOnFromApacheKafkasFolder(t *testing.T) {
 	o := options(t, realFolder(t), nil)
 	var err error

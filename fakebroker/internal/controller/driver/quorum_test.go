@@ -198,7 +198,7 @@ func (c *trio) serve(conn net.Conn, from, to int) {
 		return
 	}
 	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
-	_, _ = conn.Write(out) // who asked may have given up
+	_, _ = conn.Write(out) // the client may have given up
 }
 
 func readFrame(conn net.Conn) ([]byte, error) {
@@ -249,8 +249,8 @@ func TestThreeNodesGoOnWithoutTheirLeader(t *testing.T) {
 	})
 }
 
-// TestAFollowerFarBehindFetchesACheckpoint: the leader's log does not go back to where the follower stopped. Its disk then lost its
-// power twice: while it was away, and right after it had the checkpoint.
+// The leader's log does not reach back to where the follower stopped. The follower's disk loses power twice: while it
+// is down, and right after it has fetched the snapshot.
 func TestAFollowerFarBehindFetchesACheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t)

@@ -7,11 +7,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// handle has the machine judge a request. Apache Kafka keeps the session of a broker that has stopped cleanly, and its next process waits
-// for up to broker.session.timeout.ms. Here the session ends as soon as the stop is known.
+// handle passes a request to the controller, and ends a broker's session as soon as its clean shutdown is known. Apache
+// Kafka keeps that session, so the broker's next process waits for up to broker.session.timeout.ms.
 func (d *Driver) handle(now time.Time, v controller.View, req message.Request) (controller.Result, error) {
 	if r, ok := req.(*message.BrokerRegistrationRequest); ok {
-		// Only a clean stop leaves the epoch in the data directory. The controller may have missed the last heartbeat.
+		// Only a clean shutdown leaves the epoch in the data directory. The controller may have missed the last
+		// heartbeat.
 		if b := v.Image.Broker(r.BrokerId); b != nil && b.Epoch == r.PreviousBrokerEpoch && b.IncarnationID != r.IncarnationId {
 			d.machine.EndSession(now, b)
 		}

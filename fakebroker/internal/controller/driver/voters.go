@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// toQuorum passes on a request that the quorum answers, and reports whether it is one.
+// toQuorum forwards a request that the quorum itself handles. It returns false for any other.
 func (d *Driver) toQuorum(req message.Request, done func(message.Response, error)) bool {
 	switch req.(type) {
 	case *message.DescribeQuorumRequest, *message.RemoveRaftVoterRequest:
@@ -28,7 +28,8 @@ func (d *Driver) toQuorum(req message.Request, done func(message.Response, error
 	return true
 }
 
-// decide judges a request. If that raises kraft.version, the quorum writes its records here, before those of the result.
+// decide handles a request. If that raises kraft.version, the quorum writes its records here, before those of the
+// result.
 func (d *Driver) decide(now time.Time, req message.Request) (controller.View, controller.Result, error) {
 	v := d.view()
 	result, err := d.handle(now, v, req)
@@ -41,7 +42,7 @@ func (d *Driver) decide(now time.Time, req message.Request) (controller.View, co
 		return v, controller.Result{Response: controller.KRaftNotRaised(err)}, nil
 	case err != nil:
 		return v, result, d.notAppended(err)
-	case !validateOnly: // the answer waits for this record, and so for the quorum's
+	case !validateOnly: // the response waits for this record, and so for the quorum's
 		result.Records = append(result.Records, image.Record{Record: &logrecord.NoOpRecord{}})
 	}
 	return d.view(), result, nil
