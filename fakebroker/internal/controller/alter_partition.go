@@ -19,32 +19,32 @@ func (c *Controller) alterPartition(v View, r *message.AlterPartitionRequest) Re
 	s := c.changes(v.Image)
 	for i := range r.Topics {
 		t := v.Image.TopicByID(r.Topics[i].TopicId)
-		answer := message.AlterPartitionResponseTopicData{TopicId: r.Topics[i].TopicId}
+		topicResult := message.AlterPartitionResponseTopicData{TopicId: r.Topics[i].TopicId}
 		for j := range r.Topics[i].Partitions {
-			asked := &r.Topics[i].Partitions[j]
-			result := message.AlterPartitionResponsePartitionData{PartitionIndex: asked.PartitionIndex}
+			requested := &r.Topics[i].Partitions[j]
+			result := message.AlterPartitionResponsePartitionData{PartitionIndex: requested.PartitionIndex}
 			if t == nil {
 				result.ErrorCode = int16(errcode.UnknownTopicId)
 			} else {
-				s.alter(t, r.BrokerId, asked, &result)
+				s.alter(t, r.BrokerId, requested, &result)
 			}
-			answer.Partitions = append(answer.Partitions, result)
+			topicResult.Partitions = append(topicResult.Partitions, result)
 		}
-		resp.Topics = append(resp.Topics, answer)
+		resp.Topics = append(resp.Topics, topicResult)
 	}
 	return Result{Records: s.records, Response: resp, MaySplit: true}
 }
 
-func (s *changes) alter(t *image.Topic, leader int32, asked *message.AlterPartitionRequestPartitionData, result *message.AlterPartitionResponsePartitionData) {
-	p := t.Partition(asked.PartitionIndex)
-	isr := wantedISR(asked)
-	if code := checkISR(s.image, p, leader, asked, isr); code != errcode.None {
+func (s *changes) alter(t *image.Topic, leader int32, requested *message.AlterPartitionRequestPartitionData, result *message.AlterPartitionResponsePartitionData) {
+	p := t.Partition(requested.PartitionIndex)
+	isr := wantedISR(requested)
+	if code := checkISR(s.image, p, leader, requested, isr); code != errcode.None {
 		result.ErrorCode = int16(code)
 		return
 	}
 	change := s.of(t, p)
 	change.allowUnclean()
-	change.isr, change.recovery = brokerIDs(isr), asked.LeaderRecoveryState
+	change.isr, change.recovery = brokerIDs(isr), requested.LeaderRecoveryState
 	if record := s.add(change); record != nil {
 		p = p.Merge(record)
 		if record.Leader != sameLeader && record.Leader != leader {
@@ -57,12 +57,12 @@ func (s *changes) alter(t *image.Topic, leader int32, asked *message.AlterPartit
 }
 
 // wantedISR returns the proposed ISR with broker epochs. Version 2 has none, so they are anyEpoch.
-func wantedISR(asked *message.AlterPartitionRequestPartitionData) []message.BrokerState {
-	if len(asked.NewIsr) == 0 {
-		return asked.NewIsrWithEpochs
+func wantedISR(requested *message.AlterPartitionRequestPartitionData) []message.BrokerState {
+	if len(requested.NewIsr) == 0 {
+		return requested.NewIsrWithEpochs
 	}
-	isr := make([]message.BrokerState, len(asked.NewIsr))
-	for n, id := range asked.NewIsr {
+	isr := make([]message.BrokerState, len(requested.NewIsr))
+	for n, id := range requested.NewIsr {
 		isr[n] = message.BrokerState{BrokerId: id, BrokerEpoch: anyEpoch}
 	}
 	return isr
@@ -80,24 +80,24 @@ func brokerIDs(isr []message.BrokerState) []int32 {
 
 // checkISR validates a proposed ISR. The order of the checks matters: a higher epoch means that this controller is
 // stale, and a lower one that the leader is.
-func checkISR(i *image.Image, p *image.Partition, leader int32, asked *message.AlterPartitionRequestPartitionData, isr []message.BrokerState) errcode.Code {
+func checkISR(i *image.Image, p *image.Partition, leader int32, requested *message.AlterPartitionRequestPartitionData, isr []message.BrokerState) errcode.Code {
 	ids := brokerIDs(isr)
 	switch {
 	case p == nil:
 		return errcode.UnknownTopicOrPartition
-	case asked.LeaderEpoch > p.LeaderEpoch, asked.PartitionEpoch > p.PartitionEpoch:
+	case requested.LeaderEpoch > p.LeaderEpoch, requested.PartitionEpoch > p.PartitionEpoch:
 		return errcode.NotController
-	case asked.LeaderEpoch < p.LeaderEpoch:
+	case requested.LeaderEpoch < p.LeaderEpoch:
 		return errcode.FencedLeaderEpoch
 	case leader != p.Leader:
 		return errcode.InvalidRequest
-	case asked.PartitionEpoch < p.PartitionEpoch:
+	case requested.PartitionEpoch < p.PartitionEpoch:
 		return errcode.InvalidUpdateVersion
 	case !containsAll(p.Replicas, ids), hasDuplicates(ids), !slices.Contains(ids, leader):
 		return errcode.InvalidRequest
-	case asked.LeaderRecoveryState != recovered && asked.LeaderRecoveryState != recovering:
+	case requested.LeaderRecoveryState != recovered && requested.LeaderRecoveryState != recovering:
 		return errcode.InvalidRequest
-	case asked.LeaderRecoveryState == recovering && (len(ids) > 1 || p.LeaderRecoveryState == recovered):
+	case requested.LeaderRecoveryState == recovering && (len(ids) > 1 || p.LeaderRecoveryState == recovered):
 		return errcode.InvalidRequest // a recovering leader is the only replica with its data
 	case slices.ContainsFunc(isr, func(b message.BrokerState) bool { return !mayBeInSync(i, b) }):
 		return errcode.IneligibleReplica

@@ -28,12 +28,12 @@ func (c *Controller) assignReplicas(v View, r *message.AssignReplicasToDirsReque
 	var lost []replica // in log dirs that have failed
 	for i := range r.Directories {
 		d := &r.Directories[i]
-		answer := message.AssignReplicasToDirsResponseDirectoryData{Id: d.Id}
+		dirResult := message.AssignReplicasToDirsResponseDirectoryData{Id: d.Id}
 		for j := range d.Topics {
 			t := &d.Topics[j]
 			topic := message.AssignReplicasToDirsResponseTopicData{TopicId: t.TopicId}
-			for _, asked := range t.Partitions {
-				p, code := replicaOf(v.Image, t.TopicId, asked.PartitionIndex, r.BrokerId)
+			for _, requested := range t.Partitions {
+				p, code := replicaOf(v.Image, t.TopicId, requested.PartitionIndex, r.BrokerId)
 				if code == errcode.None {
 					held := replica{v.Image.TopicByID(t.TopicId), p}
 					change := s.of(held.topic, held.partition)
@@ -43,11 +43,11 @@ func (c *Controller) assignReplicas(v View, r *message.AssignReplicasToDirsReque
 						lost = append(lost, held)
 					}
 				}
-				topic.Partitions = append(topic.Partitions, message.AssignReplicasToDirsResponsePartitionData{PartitionIndex: asked.PartitionIndex, ErrorCode: int16(code)})
+				topic.Partitions = append(topic.Partitions, message.AssignReplicasToDirsResponsePartitionData{PartitionIndex: requested.PartitionIndex, ErrorCode: int16(code)})
 			}
-			answer.Topics = append(answer.Topics, topic)
+			dirResult.Topics = append(dirResult.Topics, topic)
 		}
-		resp.Directories = append(resp.Directories, answer)
+		resp.Directories = append(resp.Directories, dirResult)
 	}
 	for _, held := range lost {
 		s.reelectOne(held.topic, held.partition, reason{left: r.BrokerId, joined: noBroker, unclean: noBroker})

@@ -36,7 +36,7 @@ func BenchmarkCreateThousandTopics(b *testing.B) {
 
 func BenchmarkHeartbeat(b *testing.B) {
 	s := big(b)
-	beat := s.beat(2)
+	beat := s.heartbeat(2)
 	for b.Loop() {
 		s.must(beat)
 	}
@@ -46,7 +46,7 @@ func BenchmarkHeartbeat(b *testing.B) {
 func BenchmarkFence(b *testing.B) {
 	s := big(b)
 	whole, offset := s.img, s.offset
-	beat := s.beat(2)
+	beat := s.heartbeat(2)
 	beat.WantFence = true
 	for b.Loop() {
 		s.img, s.offset = whole, offset

@@ -19,9 +19,9 @@ type changes struct {
 	records []image.Record
 
 	// The configs of the topic that was visited last.
-	topic      *image.Topic
-	minISR     int
-	uncleanToo bool
+	topic          *image.Topic
+	minISR         int
+	uncleanAllowed bool
 }
 
 func (c *Controller) changes(i *image.Image) *changes {
@@ -34,10 +34,10 @@ func (s *changes) of(t *image.Topic, p *image.Partition) *partitionChange {
 		overrides := s.image.Configs(config.Resource{Type: config.TopicResource, Name: t.Name})
 		s.topic = t
 		s.minISR = min(int(s.layers.TopicValue(minISR, overrides).Int), len(t.Partitions[0].Replicas))
-		s.uncleanToo = s.layers.TopicValue("unclean.leader.election.enable", overrides).Bool
+		s.uncleanAllowed = s.layers.TopicValue("unclean.leader.election.enable", overrides).Bool
 	}
 	return &partitionChange{image: s.image, topic: t, old: p, replicas: p.Replicas, adding: p.AddingReplicas, removing: p.RemovingReplicas,
-		isr: p.ISR, recovery: p.LeaderRecoveryState, moved: noBroker, unclean: noBroker, uncleanToo: s.uncleanToo, minISR: s.minISR, elr: s.elr, version: s.version,
+		isr: p.ISR, recovery: p.LeaderRecoveryState, moved: noBroker, unclean: noBroker, uncleanAllowed: s.uncleanAllowed, minISR: s.minISR, elr: s.elr, version: s.version,
 		mayLead: func(id int32) bool { return canLead(s.image, p, id) }}
 }
 

@@ -11,13 +11,13 @@ import (
 // createPartitions adds partitions to topics, each topic on its own.
 func (c *Controller) createPartitions(v View, r *message.CreatePartitionsRequest) Result {
 	resp := &message.CreatePartitionsResponse{Results: make([]message.CreatePartitionsTopicResult, 0, len(r.Topics))}
-	answer := func(name string, e apiError) {
+	addResult := func(name string, e apiError) {
 		resp.Results = append(resp.Results, message.CreatePartitionsTopicResult{Name: name, ErrorCode: int16(e.code), ErrorMessage: e.message})
 	}
 	name := func(t *message.CreatePartitionsTopic) string { return t.Name }
 	twice := duplicates(r.Topics, name)
 	for _, n := range inOrder(r.Topics, twice, name) {
-		answer(n, refuse(errcode.InvalidRequest, "Duplicate topic name."))
+		addResult(n, refuse(errcode.InvalidRequest, "Duplicate topic name."))
 	}
 	total := 0
 	for i := range r.Topics {
@@ -28,7 +28,7 @@ func (c *Controller) createPartitions(v View, r *message.CreatePartitionsRequest
 	if total > maxPartitions {
 		resp.Results = resp.Results[:0]
 		for i := range r.Topics {
-			answer(r.Topics[i].Name, refuse(errcode.PolicyViolation, tooManyMore))
+			addResult(r.Topics[i].Name, refuse(errcode.PolicyViolation, tooManyMore))
 		}
 		return Result{Response: resp}
 	}
@@ -42,7 +42,7 @@ func (c *Controller) createPartitions(v View, r *message.CreatePartitionsRequest
 		if !err.failed() {
 			records = appendPartitions(records, v.Image, v.Image.Topic(t.Name).ID, partitions)
 		}
-		answer(t.Name, err)
+		addResult(t.Name, err)
 	}
 	if r.ValidateOnly {
 		records = nil

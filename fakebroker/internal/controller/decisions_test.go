@@ -131,13 +131,13 @@ func (r *replayed) do(d *decision) bool {
 		s := r.c.changes(r.img)
 		if s.electPreferred(); d.Do == "unclean" {
 			s = r.c.changes(r.img)
-			s.electAnybody()
+			s.electUncleanly()
 		}
 		got.Records = s.records
 	case "request":
-		req, answer := message.NewRequest(d.API), message.NewRequest(d.API).NewResponse()
+		req, response := message.NewRequest(d.API), message.NewRequest(d.API).NewResponse()
 		r.read(req, d.Version, d.Request)
-		r.read(answer, d.Version, d.Response)
+		r.read(response, d.Version, d.Response)
 		what = fmt.Sprintf("%T %s", req, asText(req))
 		r.topics = nil
 		for _, w := range want {
@@ -148,11 +148,11 @@ func (r *replayed) do(d *decision) bool {
 		var err error
 		got, err = r.c.Handle(now, view, req)
 		require.NoError(r.t, err)
-		if a, b := forComparison(answer), forComparison(got.Response); a != b {
+		if a, b := forComparison(response), forComparison(got.Response); a != b {
 			r.t.Errorf("%s\nApache Kafka answers %s\nthis controller     %s", what, a, b)
 			return false
 		}
-		if x, ok := answer.(*message.CreatePartitionsResponse); ok && x.Results[0].ErrorCode != 0 {
+		if x, ok := response.(*message.CreatePartitionsResponse); ok && x.Results[0].ErrorCode != 0 {
 			require.Empty(r.t, got.Records)
 			got.Records = want // it says no and makes some of the partitions nevertheless
 		}

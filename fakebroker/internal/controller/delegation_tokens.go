@@ -48,7 +48,7 @@ func (c *Controller) delegationToken(now time.Time, v View, r *TokenRequest) Res
 		if req.RenewPeriodMs > 0 {
 			period = min(period, req.RenewPeriodMs)
 		}
-		changed := ending(t, later(now, period))
+		changed := withExpiry(t, addMillis(now, period))
 		resp.ExpiryTimestampMs = changed.ExpirationTimestamp
 		return Result{Records: []image.Record{{Record: changed}}, Response: resp}
 	case *message.ExpireDelegationTokenRequest:
@@ -61,7 +61,7 @@ func (c *Controller) delegationToken(now time.Time, v View, r *TokenRequest) Res
 			resp.ExpiryTimestampMs = now.UnixMilli()
 			return Result{Records: []image.Record{{Record: &logrecord.RemoveDelegationTokenRecord{TokenId: t.TokenId}}}, Response: resp}
 		}
-		changed := ending(t, later(now, req.ExpiryTimePeriodMs))
+		changed := withExpiry(t, addMillis(now, req.ExpiryTimePeriodMs))
 		resp.ExpiryTimestampMs = changed.ExpirationTimestamp
 		return Result{Records: []image.Record{{Record: changed}}, Response: resp}
 	}
@@ -92,8 +92,8 @@ func (c *Controller) createToken(now time.Time, layers *config.Layers, key strin
 	if r.MaxLifetimeMs > 0 {
 		life = min(life, r.MaxLifetimeMs)
 	}
-	t.MaxTimestamp = later(now, life)
-	t.ExpirationTimestamp = min(t.MaxTimestamp, later(now, layers.Int("delegation.token.expiry.time.ms")))
+	t.MaxTimestamp = addMillis(now, life)
+	t.ExpirationTimestamp = min(t.MaxTimestamp, addMillis(now, layers.Int("delegation.token.expiry.time.ms")))
 	resp.IssueTimestampMs, resp.MaxTimestampMs, resp.ExpiryTimestampMs = t.IssueTimestamp, t.MaxTimestamp, t.ExpirationTimestamp
 	resp.TokenId, resp.Hmac = t.TokenId, TokenSecret(key, t.TokenId)
 	return Result{Records: []image.Record{{Record: t}}, Response: resp}
@@ -124,14 +124,14 @@ func ended(t *logrecord.DelegationTokenRecord, now time.Time) bool {
 }
 
 // withExpiry returns a copy of the token that expires at the given time, or at its maximum if that is earlier.
-func ending(t *logrecord.DelegationTokenRecord, at int64) *logrecord.DelegationTokenRecord {
+func withExpiry(t *logrecord.DelegationTokenRecord, at int64) *logrecord.DelegationTokenRecord {
 	changed := *t
 	changed.ExpirationTimestamp = min(t.MaxTimestamp, at)
 	return &changed
 }
 
 // addMillis returns now + ms as a Kafka timestamp, or math.MaxInt64 on overflow.
-func later(now time.Time, ms int64) int64 {
+func addMillis(now time.Time, ms int64) int64 {
 	if at := now.UnixMilli(); at < math.MaxInt64-ms {
 		return at + ms
 	}

@@ -30,10 +30,10 @@ func (c *Controller) deleteTopics(v View, r *message.DeleteTopicsRequest) Result
 		ids: make(map[wire.UUID]int), chosen: make(map[wire.UUID]bool)}
 	if !c.layers(v.Image).Bool("delete.topic.enable") {
 		for _, n := range r.TopicNames {
-			d.answer(&n, wire.UUID{}, refuse(errcode.TopicDeletionDisabled, "Topic deletion is disabled."))
+			d.addResult(&n, wire.UUID{}, refuse(errcode.TopicDeletionDisabled, "Topic deletion is disabled."))
 		}
 		for _, t := range r.Topics {
-			d.answer(t.Name, t.TopicId, refuse(errcode.TopicDeletionDisabled, "Topic deletion is disabled."))
+			d.addResult(t.Name, t.TopicId, refuse(errcode.TopicDeletionDisabled, "Topic deletion is disabled."))
 		}
 		return Result{Response: d.resp}
 	}
@@ -60,7 +60,7 @@ func (d *deletion) sort(r *message.DeleteTopicsRequest) (names []string, ids []w
 	for _, t := range r.Topics {
 		switch {
 		case t.Name == nil && t.TopicId.IsZero():
-			d.answer(nil, t.TopicId, refuse(errcode.InvalidRequest, "Neither topic name nor id were specified."))
+			d.addResult(nil, t.TopicId, refuse(errcode.InvalidRequest, "Neither topic name nor id were specified."))
 		case t.Name == nil:
 			if d.ids[t.TopicId]++; d.ids[t.TopicId] == 1 {
 				ids = append(ids, t.TopicId)
@@ -68,7 +68,7 @@ func (d *deletion) sort(r *message.DeleteTopicsRequest) (names []string, ids []w
 		case t.TopicId.IsZero():
 			addName(*t.Name)
 		default:
-			d.answer(t.Name, t.TopicId, refuse(errcode.InvalidRequest, "You may not specify both topic name and topic id."))
+			d.addResult(t.Name, t.TopicId, refuse(errcode.InvalidRequest, "You may not specify both topic name and topic id."))
 		}
 	}
 	return names, ids
@@ -78,9 +78,9 @@ func (d *deletion) deleteID(id wire.UUID) {
 	t := d.image.TopicByID(id)
 	switch {
 	case d.ids[id] > 1:
-		d.answer(nil, id, refuse(errcode.InvalidRequest, "Duplicate topic id."))
+		d.addResult(nil, id, refuse(errcode.InvalidRequest, "Duplicate topic id."))
 	case t == nil:
-		d.answer(nil, id, refuse(errcode.UnknownTopicId, unknownTopicIDText))
+		d.addResult(nil, id, refuse(errcode.UnknownTopicId, unknownTopicIDText))
 	case d.names[t.Name] == 1: // deleteName adds the result
 		d.chosen[id] = true
 	default:
@@ -92,11 +92,11 @@ func (d *deletion) deleteName(name string) {
 	t := d.image.Topic(name)
 	switch {
 	case d.names[name] > 1:
-		d.answer(&name, wire.UUID{}, refuse(errcode.InvalidRequest, "Duplicate topic name."))
+		d.addResult(&name, wire.UUID{}, refuse(errcode.InvalidRequest, "Duplicate topic name."))
 	case t == nil:
-		d.answer(&name, wire.UUID{}, refuse(errcode.UnknownTopicOrPartition, unknownTopicText))
+		d.addResult(&name, wire.UUID{}, refuse(errcode.UnknownTopicOrPartition, unknownTopicText))
 	case d.chosen[t.ID]:
-		d.answer(&name, t.ID, refuse(errcode.InvalidRequest, "The provided topic name maps to an ID that was already supplied."))
+		d.addResult(&name, t.ID, refuse(errcode.InvalidRequest, "The provided topic name maps to an ID that was already supplied."))
 	default:
 		d.remove(t)
 	}
@@ -104,9 +104,9 @@ func (d *deletion) deleteName(name string) {
 
 func (d *deletion) remove(t *image.Topic) {
 	d.records = append(d.records, image.Record{Record: &logrecord.RemoveTopicRecord{TopicId: t.ID}})
-	d.answer(&t.Name, t.ID, apiError{})
+	d.addResult(&t.Name, t.ID, apiError{})
 }
 
-func (d *deletion) answer(name *string, id wire.UUID, e apiError) {
+func (d *deletion) addResult(name *string, id wire.UUID, e apiError) {
 	d.resp.Responses = append(d.resp.Responses, message.DeletableTopicResult{Name: name, TopicId: id, ErrorCode: int16(e.code), ErrorMessage: e.message})
 }

@@ -34,16 +34,16 @@ func (c *Controller) electLeaders(v View, r *message.ElectLeadersRequest) Result
 		}
 	}
 	for i := range r.TopicPartitions {
-		asked := &r.TopicPartitions[i]
-		named := message.ReplicaElectionResult{Topic: asked.Topic}
-		t := v.Image.Topic(asked.Topic)
-		for _, n := range asked.Partitions {
+		requested := &r.TopicPartitions[i]
+		named := message.ReplicaElectionResult{Topic: requested.Topic}
+		t := v.Image.Topic(requested.Topic)
+		for _, n := range requested.Partitions {
 			var err apiError
 			switch p := t.Partition(n); {
 			case t == nil:
-				err = refuse(errcode.UnknownTopicOrPartition, "No such topic as %s", asked.Topic)
+				err = refuse(errcode.UnknownTopicOrPartition, "No such topic as %s", requested.Topic)
 			case p == nil:
-				err = refuse(errcode.UnknownTopicOrPartition, "No such partition as %s-%d", asked.Topic, n)
+				err = refuse(errcode.UnknownTopicOrPartition, "No such partition as %s-%d", requested.Topic, n)
 			default:
 				err = s.electOne(t, p, r.ElectionType)
 			}
@@ -89,10 +89,10 @@ func (s *changes) electPreferred() {
 }
 
 // electUncleanly runs an unclean election for each leaderless partition whose topic allows it.
-func (s *changes) electAnybody() {
+func (s *changes) electUncleanly() {
 	for _, t := range s.image.TopicsOn(image.NoLeader) {
 		for _, p := range t.Partitions {
-			if p != nil && p.Leader == image.NoLeader && s.of(t, p).uncleanToo && len(s.records) < maxElections {
+			if p != nil && p.Leader == image.NoLeader && s.of(t, p).uncleanAllowed && len(s.records) < maxElections {
 				s.electOne(t, p, electUnclean)
 			}
 		}

@@ -46,7 +46,7 @@ func (p *partitionChange) elect(elr []int32) (leader int32, unclean bool) {
 
 // allowUnclean permits an unclean election in this change, if the topic has unclean.leader.election.enable.
 func (p *partitionChange) allowUnclean() {
-	if p.uncleanToo {
+	if p.uncleanAllowed {
 		p.election = anyReplica
 	}
 }

@@ -19,18 +19,18 @@ func listReassignments(img *image.Image, req *message.ListPartitionReassignments
 		}
 	}
 	for i := range req.Topics {
-		asked := req.Topics[i].PartitionIndexes
+		requested := req.Topics[i].PartitionIndexes
 		if t := img.Topic(req.Topics[i].Name); t != nil {
-			appendReassignments(resp, t, func(p int32) bool { return slices.Contains(asked, p) })
+			appendReassignments(resp, t, func(p int32) bool { return slices.Contains(requested, p) })
 		}
 	}
 	return Result{Response: resp}
 }
 
-func appendReassignments(resp *message.ListPartitionReassignmentsResponse, t *image.Topic, asked func(int32) bool) {
+func appendReassignments(resp *message.ListPartitionReassignmentsResponse, t *image.Topic, requested func(int32) bool) {
 	out := message.OngoingTopicReassignment{Name: t.Name}
 	for _, p := range t.Partitions {
-		if p != nil && asked(p.ID) && len(p.AddingReplicas)+len(p.RemovingReplicas) > 0 {
+		if p != nil && requested(p.ID) && len(p.AddingReplicas)+len(p.RemovingReplicas) > 0 {
 			out.Partitions = append(out.Partitions, message.OngoingPartitionReassignment{PartitionIndex: p.ID, Replicas: p.Replicas,
 				AddingReplicas: p.AddingReplicas, RemovingReplicas: p.RemovingReplicas})
 		}

@@ -21,13 +21,13 @@ type partitionChange struct {
 	moved                           int32   // broker whose replica has a new log dir, or noBroker
 	movedTo                         wire.UUID
 
-	election   election
-	uncleanToo bool             // unclean.leader.election.enable of the topic
-	mayLead    func(int32) bool // the broker is active and its log dir is online, counting this change
-	unclean    int32            // broker whose data may be incomplete, noBroker for none
-	minISR     int
-	elr        bool // eligible leader replicas (KIP-966) are enabled
-	version    image.MetadataVersion
+	election       election
+	uncleanAllowed bool             // unclean.leader.election.enable of the topic
+	mayLead        func(int32) bool // the broker is active and its log dir is online, counting this change
+	unclean        int32            // broker whose data may be incomplete, noBroker for none
+	minISR         int
+	elr            bool // eligible leader replicas (KIP-966) are enabled
+	version        image.MetadataVersion
 }
 
 const noBroker int32 = -1

@@ -23,12 +23,12 @@ func (c *Controller) reassign(v View, r *message.AlterPartitionReassignmentsRequ
 	s := c.changes(v.Image)
 	for i := range r.Topics {
 		t := &r.Topics[i]
-		answer := message.ReassignableTopicResponse{Name: t.Name}
+		topicResult := message.ReassignableTopicResponse{Name: t.Name}
 		for _, p := range t.Partitions {
 			err := s.reassign(t.Name, p, r.AllowReplicationFactorChange)
-			answer.Partitions = append(answer.Partitions, message.ReassignablePartitionResponse{PartitionIndex: p.PartitionIndex, ErrorCode: int16(err.code), ErrorMessage: err.message})
+			topicResult.Partitions = append(topicResult.Partitions, message.ReassignablePartitionResponse{PartitionIndex: p.PartitionIndex, ErrorCode: int16(err.code), ErrorMessage: err.message})
 		}
-		resp.Responses = append(resp.Responses, answer)
+		resp.Responses = append(resp.Responses, topicResult)
 	}
 	return Result{Records: s.records, Response: resp}
 }

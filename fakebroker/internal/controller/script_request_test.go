@@ -48,7 +48,7 @@ func (s *script) request(verb string, args []string) message.Request {
 	id := number(args[0])
 	switch verb {
 	case "lose":
-		r := s.beat(id)
+		r := s.heartbeat(id)
 		for _, n := range args[1:] {
 			r.OfflineLogDirs = append(r.OfflineLogDirs, logDir(id, int(number(n))))
 		}
@@ -123,7 +123,7 @@ func (s *script) brokerRequest(verb string, id int32) message.Request {
 	case "unclean":
 		return s.registration(id, -1)
 	}
-	r := s.beat(id)
+	r := s.heartbeat(id)
 	switch verb {
 	case "fence":
 		r.WantFence = true

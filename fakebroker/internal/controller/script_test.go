@@ -85,14 +85,14 @@ func (s *script) line(words []string) {
 		s.wait(time.Duration(number(words[1])) * time.Second)
 	case "beat":
 		for _, id := range words[1:] {
-			s.ask(s.beat(number(id)))
+			s.submit(s.heartbeat(number(id)))
 		}
 	default:
-		s.ask(s.request(words[0], words[1:]))
+		s.submit(s.request(words[0], words[1:]))
 	}
 }
 
-func (s *script) ask(req message.Request) {
+func (s *script) submit(req message.Request) {
 	r := s.must(req)
 	s.response(reflect.ValueOf(r.Response).Elem())
 	s.apply(r.Records, true)
@@ -153,7 +153,7 @@ func (s *script) cluster(args []string) {
 			reg.Rack = &racks[id-1]
 		}
 		s.apply(s.must(reg).Records, false)
-		s.apply(s.must(s.beat(int32(id))).Records, false)
+		s.apply(s.must(s.heartbeat(int32(id))).Records, false)
 	}
 }
 
@@ -178,7 +178,7 @@ func (s *script) registration(id int32, previous int64) *message.BrokerRegistrat
 
 func logDir(broker int32, n int) wire.UUID { return wire.UUID{14: 0xd, 15: byte(n<<4) | byte(broker)} }
 
-func (s *script) beat(id int32) *message.BrokerHeartbeatRequest {
+func (s *script) heartbeat(id int32) *message.BrokerHeartbeatRequest {
 	r := message.NewBrokerHeartbeatRequest()
 	r.BrokerId, r.BrokerEpoch, r.CurrentMetadataOffset = id, s.img.Broker(id).Epoch, s.offset
 	return r
@@ -196,11 +196,11 @@ func (s *script) response(v reflect.Value) {
 		}
 	}
 	if !found {
-		fmt.Fprintf(&s.out, "  = %s\n", s.answer(v))
+		fmt.Fprintf(&s.out, "  = %s\n", s.printResult(v))
 	}
 }
 
-func (s *script) answer(v reflect.Value) string {
+func (s *script) printResult(v reflect.Value) string {
 	var parts []string
 	for i := range v.NumField() {
 		f, name := v.Field(i), v.Type().Field(i).Name

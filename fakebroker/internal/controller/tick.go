@@ -69,7 +69,7 @@ type task struct {
 type tasks []task
 
 func newTasks(o *Options) tasks {
-	all := tasks{{every: o.millis("unclean.leader.election.interval.ms"), elect: (*changes).electAnybody,
+	all := tasks{{every: o.millis("unclean.leader.election.interval.ms"), elect: (*changes).electUncleanly,
 		why: "partitions without a leader get one that may lack records (unclean.leader.election.enable)"}}
 	if o.Config.Bool("auto.leader.rebalance.enable") {
 		all = append(all, task{every: time.Duration(o.Config.Int("leader.imbalance.check.interval.seconds")) * time.Second,

@@ -67,7 +67,7 @@ func (w *walk) step() {
 	var req message.Request
 	switch dice := w.r.IntN(20); {
 	case dice < 6:
-		beat := w.beat(id)
+		beat := w.heartbeat(id)
 		beat.WantShutDown = w.r.IntN(12) == 0
 		if w.r.IntN(25) == 0 {
 			beat.OfflineLogDirs = []wire.UUID{logDir(id, 0)}

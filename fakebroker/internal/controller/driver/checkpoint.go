@@ -77,21 +77,21 @@ func (d *Driver) noOpDue() time.Time {
 }
 
 // deferredDue returns when to retry the writes that a startup on a full disk has deferred, or zero for never.
-func (d *Driver) catchUpDue() time.Time {
-	if d.behind.IsZero() {
+func (d *Driver) deferredDue() time.Time {
+	if d.deferredAt.IsZero() {
 		return time.Time{}
 	}
-	return d.behind.Add(time.Second)
+	return d.deferredAt.Add(time.Second)
 }
 
 // retryDeferred retries those writes when due. Any other disk error stops the quorum, which the next append reports.
-func (d *Driver) catchUp(now time.Time) {
-	if t := d.catchUpDue(); t.IsZero() || now.Before(t) {
+func (d *Driver) retryDeferred(now time.Time) {
+	if t := d.deferredDue(); t.IsZero() || now.Before(t) {
 		return
 	}
-	d.behind = now
+	d.deferredAt = now
 	if err := d.quorum.WriteDeferred(now); !vfs.IsFull(err) {
-		d.behind = time.Time{}
+		d.deferredAt = time.Time{}
 	}
 }
 
@@ -100,7 +100,7 @@ func (d *Driver) deadline() (next time.Time) {
 	if d.broken != nil {
 		return next
 	}
-	for _, t := range []time.Time{d.checkpointDue(), d.noOpDue(), d.catchUpDue(), d.beginAt, d.machine.Deadline()} {
+	for _, t := range []time.Time{d.checkpointDue(), d.noOpDue(), d.deferredDue(), d.beginAt, d.machine.Deadline()} {
 		if !t.IsZero() && (next.IsZero() || t.Before(next)) {
 			next = t
 		}
@@ -109,7 +109,7 @@ func (d *Driver) deadline() (next time.Time) {
 }
 
 func (d *Driver) tick(now time.Time) {
-	d.catchUp(now)
+	d.retryDeferred(now)
 	if t := d.noOpDue(); !t.IsZero() && !now.Before(t) && d.broken == nil {
 		d.idleSince = now
 		if err := d.write(now, []image.Record{{Record: &logrecord.NoOpRecord{}}}); err != nil {

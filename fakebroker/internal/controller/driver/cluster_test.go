@@ -62,7 +62,7 @@ func (c *drivers) close() {
 func (c *drivers) controller(but int) int {
 	for range 10_000 {
 		for i, d := range c.drivers {
-			if _, err := ask(d, &message.DeleteTopicsRequest{}); i != but && err == nil {
+			if _, err := send(d, &message.DeleteTopicsRequest{}); i != but && err == nil {
 				return i
 			}
 		}
@@ -72,10 +72,10 @@ func (c *drivers) controller(but int) int {
 	return 0
 }
 
-func ask(d *Driver, req message.Request) (resp message.Response, err error) {
-	answered := make(chan struct{})
-	d.Submit(req, func(r message.Response, e error) { resp, err = r, e; close(answered) })
-	<-answered
+func send(d *Driver, req message.Request) (resp message.Response, err error) {
+	responded := make(chan struct{})
+	d.Submit(req, func(r message.Response, e error) { resp, err = r, e; close(responded) })
+	<-responded
 	return resp, err
 }
 
@@ -96,14 +96,14 @@ func TestTheNextControllerHasAllThatWasAnswered(t *testing.T) {
 		require.Less(t, time.Since(began), 100*time.Millisecond)
 
 		const all = 400
-		answers, answered := make([][]error, all), make([]bool, all)
+		responses, responded := make([][]error, all), make([]bool, all)
 		for i := range all {
 			c.drivers[first].Submit(quota(fmt.Sprint("user-", i)), func(resp message.Response, err error) {
 				if err == nil {
 					err = errcode.Code(resp.(*message.AlterClientQuotasResponse).Entries[0].ErrorCode).Err()
 				}
-				answers[i] = append(answers[i], err)
-				answered[i] = err == nil
+				responses[i] = append(responses[i], err)
+				responded[i] = err == nil
 			})
 			if i%20 == 0 {
 				time.Sleep(time.Millisecond)
@@ -116,18 +116,18 @@ func TestTheNextControllerHasAllThatWasAnswered(t *testing.T) {
 		time.Sleep(5 * time.Second) // until the first one has noticed
 		img, good := c.drivers[second].Image(), 0
 		for i := range all {
-			require.Len(t, answers[i], 1, "request %d", i)
-			if answered[i] {
+			require.Len(t, responses[i], 1, "request %d", i)
+			if responded[i] {
 				good++
 				require.NotNil(t, quotasOf(img, fmt.Sprint("user-", i)), "request %d", i)
 			} else {
-				require.ErrorIs(t, answers[i][0], errcode.NotController)
+				require.ErrorIs(t, responses[i][0], errcode.NotController)
 			}
 		}
 		require.Greater(t, good, 0)
 		require.Less(t, good, all)
 
-		_, err := ask(c.drivers[second], quota("late"))
+		_, err := send(c.drivers[second], quota("late"))
 		require.NoError(t, err)
 		c.cutOff(first, false)
 		time.Sleep(5 * time.Second)
@@ -155,19 +155,19 @@ func TestAFollowerGoesOnFromTheLeadersCheckpoint(t *testing.T) {
 		c := newDrivers(t, properties)
 		first := c.controller(-1)
 		far := 2
-		_, err := ask(c.drivers[first], quota("old"))
+		_, err := send(c.drivers[first], quota("old"))
 		require.NoError(t, err)
 		time.Sleep(time.Second)
 		require.NotNil(t, quotasOf(c.drivers[far].Image(), "old"))
 		c.cutOff(far, true)
 		remove := quota("old")
 		remove.Entries[0].Ops[0].Remove = true
-		_, err = ask(c.drivers[first], remove)
+		_, err = send(c.drivers[first], remove)
 		require.NoError(t, err)
 		for i := range 300 {
 			req := quota(fmt.Sprint("user-", i%3))
 			req.Entries[0].Ops[0].Value = float64(i + 1)
-			_, err := ask(c.drivers[first], req)
+			_, err := send(c.drivers[first], req)
 			require.NoError(t, err)
 		}
 		_, err = c.disks[first].Stat("/data/__cluster_metadata-0/00000000000000000000.log")

@@ -46,7 +46,7 @@ type Driver struct {
 
 	beginAt time.Time // when to retry becoming the active controller; zero if not needed
 
-	behind time.Time // last attempt at the writes that a full disk has deferred; zero if there are none
+	deferredAt time.Time // last attempt at the writes that a full disk has deferred; zero if there are none
 
 	// For snapshots: the bytes committed since the last one, and its time.
 	written       int64
@@ -67,7 +67,7 @@ type Driver struct {
 	newest   atomic.Pointer[image.Image] // img, for other goroutines
 	position atomic.Int64                // see Read
 	mu       sync.Mutex
-	news     chan struct{} // closed when newest or position changes; nil without a waiter
+	changed  chan struct{} // closed when newest or position changes; nil without a waiter
 }
 
 // Image returns the newest committed metadata that this node has read.
@@ -80,16 +80,16 @@ func (d *Driver) Read() int64 { return d.position.Load() }
 func (d *Driver) Await(ctx context.Context, check func() bool) error {
 	for {
 		d.mu.Lock()
-		if d.news == nil {
-			d.news = make(chan struct{})
+		if d.changed == nil {
+			d.changed = make(chan struct{})
 		}
-		news := d.news
+		changed := d.changed
 		d.mu.Unlock()
 		if check() {
 			return nil
 		}
 		select {
-		case <-news:
+		case <-changed:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-d.stop:
@@ -103,9 +103,9 @@ func (d *Driver) reached(offset int64) {
 	d.position.Store(offset)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.news != nil {
-		close(d.news)
-		d.news = nil
+	if d.changed != nil {
+		close(d.changed)
+		d.changed = nil
 	}
 }
 
@@ -131,7 +131,7 @@ func (d *Driver) Follow(publish func(*image.Image, *image.Delta)) error {
 		d.publish = append(d.publish, publish)
 		d.quorum.Started()
 		if d.quorum.HasDeferred() {
-			d.behind = time.Now()
+			d.deferredAt = time.Now()
 		}
 	}); err != nil {
 		return err
@@ -210,7 +210,7 @@ func (d *Driver) Close() error {
 		close(d.stop)
 		<-d.done
 		if d.lead != nil {
-			d.lose(d.ended())
+			d.deactivate(d.ended())
 		}
 		d.broken = errors.Join(d.broken, d.ended())
 		for _, f := range d.inbox.close() {

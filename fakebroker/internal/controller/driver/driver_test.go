@@ -69,19 +69,19 @@ func (n *node) register(previousEpoch int64) {
 		req.Features = append(req.Features, message.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
 	n.epoch = n.do(req).(*message.BrokerRegistrationResponse).BrokerEpoch
-	require.False(n.t, n.beat(false).IsFenced)
+	require.False(n.t, n.heartbeat(false).IsFenced)
 }
 
-func (n *node) beat(leave bool) *message.BrokerHeartbeatResponse {
-	beat := message.NewBrokerHeartbeatRequest()
-	beat.BrokerId, beat.BrokerEpoch, beat.WantShutDown = 1, n.epoch, leave
-	beat.CurrentMetadataOffset, _ = n.Image().Offset()
-	return n.do(beat).(*message.BrokerHeartbeatResponse)
+func (n *node) heartbeat(leave bool) *message.BrokerHeartbeatResponse {
+	heartbeat := message.NewBrokerHeartbeatRequest()
+	heartbeat.BrokerId, heartbeat.BrokerEpoch, heartbeat.WantShutDown = 1, n.epoch, leave
+	heartbeat.CurrentMetadataOffset, _ = n.Image().Offset()
+	return n.do(heartbeat).(*message.BrokerHeartbeatResponse)
 }
 
 // leave ends the driver after its broker has left the cluster.
 func (n *node) leave() {
-	for !n.beat(true).ShouldShutDown {
+	for !n.heartbeat(true).ShouldShutDown {
 	}
 	require.NoError(n.t, n.Close())
 }
@@ -94,9 +94,9 @@ func (n *node) do(req message.Request) message.Response {
 }
 
 func (n *node) submit(req message.Request) (resp message.Response, err error) {
-	answered := make(chan struct{})
-	n.Submit(req, func(r message.Response, e error) { resp, err = r, e; close(answered) })
-	<-answered
+	responded := make(chan struct{})
+	n.Submit(req, func(r message.Response, e error) { resp, err = r, e; close(responded) })
+	<-responded
 	return resp, err
 }
 
@@ -285,11 +285,11 @@ func TestADamagedCheckpointDoesNotStopAStart(t *testing.T) {
 
 func TestTheInboxHasABound(t *testing.T) {
 	b := newInbox()
-	for range most {
+	for range maxQueued {
 		require.NoError(t, b.post(func() {}))
 	}
 	require.ErrorIs(t, b.post(func() {}), ErrBusy)
-	require.Len(t, b.take(), most)
+	require.Len(t, b.take(), maxQueued)
 	require.NoError(t, b.post(func() {}))
 	require.Len(t, b.close(), 1)
 	require.ErrorIs(t, b.post(func() {}), ErrClosed)

@@ -18,7 +18,7 @@ func (d *Driver) follow(now time.Time) {
 		d.fail(err)
 		return
 	}
-	if err := d.look(now); err != nil && d.broken == nil && !errors.Is(err, ErrNotController) {
+	if err := d.pollQuorum(now); err != nil && d.broken == nil && !errors.Is(err, ErrNotController) {
 		d.o.Logger.Error("this node leads the quorum, and cannot begin to", "err", err)
 		d.beginAt = now.Add(time.Second)
 	}
@@ -27,7 +27,7 @@ func (d *Driver) follow(now time.Time) {
 
 // pollQuorum reads the committed records and the current leader. A new leader reads all of them before it becomes the
 // active controller.
-func (d *Driver) look(now time.Time) error {
+func (d *Driver) pollQuorum(now time.Time) error {
 	d.beginAt = time.Time{}
 	if d.lead != nil {
 		d.release()
@@ -47,7 +47,7 @@ func (d *Driver) look(now time.Time) error {
 	if leader.LeaderID != d.o.NodeID {
 		return nil
 	}
-	return d.take(now, leader.Epoch)
+	return d.activate(now, leader.Epoch)
 }
 
 // read applies what is committed and was not read yet.
@@ -66,7 +66,7 @@ func (d *Driver) read(first bool) error {
 		return fmt.Errorf("read the metadata log: %w", err)
 	}
 	d.next = next
-	d.tell(d.loader.Take())
+	d.publishImage(d.loader.Take())
 	d.reached(next)
 	return nil
 }
@@ -93,7 +93,7 @@ func (d *Driver) load(b raft.Batch) error {
 
 // publishImage makes img the committed image and publishes it. Inside a metadata transaction delta is nil, and nothing
 // happens.
-func (d *Driver) tell(delta *image.Delta, img *image.Image) {
+func (d *Driver) publishImage(delta *image.Delta, img *image.Image) {
 	if delta == nil {
 		return
 	}
@@ -114,7 +114,7 @@ func (d *Driver) fail(err error) {
 	}
 	d.broken = fmt.Errorf("controller: metadata log failed, restart the broker: %w", err)
 	if d.lead != nil {
-		d.lose(d.broken)
+		d.deactivate(d.broken)
 	}
 	d.o.Logger.Error("metadata log failed", "offset", d.quorum.EndOffset(), "err", err)
 	if d.o.OnFailure != nil {

@@ -11,7 +11,7 @@ var ErrBusy = errors.New("controller: too many requests wait for it, try again")
 
 // maxQueued limits both the inbox and the uncommitted proposals. It is above max.connections, and a connection has one
 // request at a time.
-const most = 16_384
+const maxQueued = 16_384
 
 // inbox is the work queue of the driver's goroutine. Posting never blocks.
 type inbox struct {
@@ -30,7 +30,7 @@ func (b *inbox) post(f func()) error {
 	case b.closed:
 		b.mu.Unlock()
 		return ErrClosed
-	case len(b.queue) >= most:
+	case len(b.queue) >= maxQueued:
 		b.mu.Unlock()
 		return ErrBusy
 	}

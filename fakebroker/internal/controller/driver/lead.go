@@ -36,11 +36,11 @@ type proposal struct {
 
 // activate makes this node the active controller of an epoch. All committed records must have been read. After an
 // error, the node is not active.
-func (d *Driver) take(now time.Time, epoch int32) error {
+func (d *Driver) activate(now time.Time, epoch int32) error {
 	d.lead = &lead{epoch: epoch, loader: d.loader}
 	err := d.begin(now)
 	if err != nil && d.lead != nil {
-		d.lose(err)
+		d.deactivate(err)
 	}
 	if err == nil && d.o.Quorum != nil { // a single node does not track its own broker's session
 		d.machine.Activate(now, d.lead.loader.Image())
@@ -110,7 +110,7 @@ func (d *Driver) levels() []image.FeatureRange {
 }
 
 // deactivate goes back to the committed metadata. Waiting requests get err, and their outcome is unknown.
-func (d *Driver) lose(err error) {
+func (d *Driver) deactivate(err error) {
 	queue := d.lead.queue
 	offset, _ := d.img.Offset()
 	d.lead, d.loader, d.next = nil, image.NewLoader(d.img), offset+1
@@ -131,7 +131,7 @@ func (d *Driver) propose(req message.Request, done func(message.Response, error)
 	case d.lead == nil:
 		done(nil, ErrNotController)
 		return
-	case len(d.lead.queue) >= most:
+	case len(d.lead.queue) >= maxQueued:
 		done(nil, ErrBusy)
 		return
 	}
@@ -244,7 +244,7 @@ func (d *Driver) notAppended(err error) error {
 	case vfs.IsFull(err):
 		return fmt.Errorf("controller: metadata log: %w", err)
 	case errors.Is(err, raft.ErrNotLeader):
-		d.lose(ErrNotController)
+		d.deactivate(ErrNotController)
 		return ErrNotController
 	}
 	d.fail(err)
@@ -256,7 +256,7 @@ func (d *Driver) notAppended(err error) error {
 func (d *Driver) release() {
 	l, high := d.lead, d.quorum.HighWatermark()
 	if d.quorum.Leader() != (raft.LeaderAndEpoch{LeaderID: d.o.NodeID, Epoch: l.epoch}) {
-		d.lose(ErrNotController)
+		d.deactivate(ErrNotController)
 		return
 	}
 	n := 0
@@ -268,7 +268,7 @@ func (d *Driver) release() {
 			d.commits.Add(1)
 			d.commitTime.Add(int64(time.Since(p.at)))
 		}
-		d.tell(p.delta, p.img)
+		d.publishImage(p.delta, p.img)
 		if p.done != nil {
 			p.done(p.response, nil)
 		}

@@ -88,7 +88,7 @@ func (d *Driver) open(now time.Time) error {
 		d.next = q.HighWatermark() // only this startup's own record follows, and a full disk may have deferred it
 	}
 	d.checkpointed(now)
-	return d.look(now)
+	return d.pollQuorum(now)
 }
 
 // replica returns this node's options for the quorum.

@@ -22,7 +22,7 @@ const metadataDir = "/data/__cluster_metadata-0"
 
 // kafkaDir returns the metadata log of an Apache Kafka 4.4.0 broker that created, changed and deleted topics, and wrote
 // snapshots (testdata/README.md).
-func realFolder(t testing.TB) *vfs.MemFS {
+func kafkaDir(t testing.TB) *vfs.MemFS {
 	f, err := os.Open("testdata/metadata-4.4.0.tar.gz")
 	require.NoError(t, err)
 	defer f.Close()
@@ -48,7 +48,7 @@ func realFolder(t testing.TB) *vfs.MemFS {
 // TestReplayingApacheKafkasLogGivesItsCheckpoints is invariant R9 against Apache Kafka: at the offset of each of its
 // checkpoints the image that we replayed from its log equals the image that the checkpoint holds.
 func TestReplayingApacheKafkasLogGivesItsCheckpoints(t *testing.T) {
-	fsys := realFolder(t)
+	fsys := kafkaDir(t)
 	o := options(t, fsys, nil)
 	log, err := OpenLog(o.FS, metadataDir, o.Config, o.Logger, time.UnixMilli(1_796_000_000_000))
 	require.NoError(t, err)
@@ -97,7 +97,7 @@ func replayTo(t *testing.T, log raft.Log, end int64) *image.Image {
 
 // A node that starts on Apache Kafka's directory has its topics, configs and ids, and leads a new epoch.
 func TestABrokerGoesOnFromApacheKafkasFolder(t *testing.T) {
-	o := options(t, realFolder(t), nil)
+	o := options(t, kafkaDir(t), nil)
 	var err error
 	o.DirectoryID, err = wire.ParseUUID("K8DxqwoeSvewdsbHSHa1MA") // of its meta.properties
 	require.NoError(t, err)

@@ -139,10 +139,10 @@ type pipes struct {
 }
 
 func (p pipes) Send(to machine.Node, req message.Request, timeout time.Duration, done func(message.Response, error)) {
-	go func() { done(p.ask(int(to.Endpoint.Port), req, timeout)) }() // ends by the deadline of the connection
+	go func() { done(p.send(int(to.Endpoint.Port), req, timeout)) }() // ends by the deadline of the connection
 }
 
-func (p pipes) ask(to int, req message.Request, timeout time.Duration) (message.Response, error) {
+func (p pipes) send(to int, req message.Request, timeout time.Duration) (message.Response, error) {
 	if p.c.reach(p.from, to) == nil {
 		return nil, errors.New("connection refused")
 	}
@@ -161,12 +161,12 @@ func (p pipes) ask(to int, req message.Request, timeout time.Duration) (message.
 	if _, err := client.Write(frame); err != nil {
 		return nil, err
 	}
-	answer, err := readFrame(client)
+	response, err := readFrame(client)
 	if err != nil {
 		return nil, err
 	}
 	resp := req.NewResponse()
-	return resp, resp.ReadFrom(wire.NewReader(answer), version)
+	return resp, resp.ReadFrom(wire.NewReader(response), version)
 }
 
 func (c *trio) serve(conn net.Conn, from, to int) {
@@ -186,9 +186,9 @@ func (c *trio) serve(conn net.Conn, from, to int) {
 		c.t.Error(err)
 		return
 	}
-	answer := make(chan message.Response, 1)
-	c.reach(to, to).Handle(req, func(resp message.Response, err error) { answer <- resp })
-	resp := <-answer
+	response := make(chan message.Response, 1)
+	c.reach(to, to).Handle(req, func(resp message.Response, err error) { response <- resp })
+	resp := <-response
 	if resp == nil || c.reach(from, to) == nil {
 		return
 	}

@@ -149,7 +149,7 @@ func (m *Machine) handleFetchResponse(resp *message.FetchResponse) bool {
 	return true
 }
 
-// atLeast limits the leader's high watermark to this log's end.
+// upTo limits the leader's high watermark to this log's end.
 func (m *Machine) upTo(high int64) int64 {
 	return min(high, m.log.End)
 }
