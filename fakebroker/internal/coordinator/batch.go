@@ -23,7 +23,7 @@ func newBatches(log logrecord.Log) *batches {
 	return &batches{decoder: logrecord.Decoder{Log: log}}
 }
 
-// encode makes one batch, of a producer's transaction if txn says so. It is valid until the next call.
+// encode returns one batch, which is transactional if txn is not nil. It is valid until the next call.
 func (e *batches) encode(records []Record, txn *TxnBatch, now time.Time) ([]byte, error) {
 	if e.b == nil {
 		e.b = record.NewBuilder(nil)
@@ -48,15 +48,14 @@ func (e *batches) encode(records []Record, txn *TxnBatch, now time.Time) ([]byte
 	}
 	stamp := record.NoProducer()
 	if txn != nil {
-		// Sequences begin anew in each batch, as in Apache Kafka: nobody checks them.
+		// Sequences start at 0 in each batch, as in Apache Kafka. The log does not check them.
 		stamp = record.Stamp{ProducerID: txn.ProducerID, ProducerEpoch: txn.ProducerEpoch, Transactional: true}
 	}
 	e.buf = e.b.Seal(stamp)
 	return e.buf, nil
 }
 
-// decode replays a batch into a machine. Types that this version does not know are passed over, as Apache Kafka does after
-// a downgrade.
+// decode replays a batch into a machine. It skips unknown record types, as Apache Kafka does after a downgrade.
 func (e *batches) decode(batch []byte, m Shard) (skipped int, err error) {
 	h, err := record.ParseHeader(batch)
 	if err != nil {
@@ -66,7 +65,7 @@ func (e *batches) decode(batch []byte, m Shard) (skipped int, err error) {
 		return e.records(batch, m.Replay)
 	}
 	t, ok := m.(TxnShard)
-	if !ok && h.Control() { // somebody named this partition when he wrote markers
+	if !ok && h.Control() { // a WriteTxnMarkers request named this partition
 		return 0, nil
 	}
 	if !ok {

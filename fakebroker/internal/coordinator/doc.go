@@ -1,32 +1,23 @@
-// Package coordinator runs coordinators: machines whose state is the replay of a partition of an internal topic
-// (__consumer_offsets for groups; transactions and share groups have theirs).
+// Package coordinator is the runtime of the group, transaction and share coordinators. Each is a state machine whose
+// state is the replay of one partition of an internal topic, such as __consumer_offsets.
 //
 // # Shape
 //
-// A [Shard] is the coordinator of one partition, a pure machine of the replicated kind:
+// A [Shard] is the coordinator of one partition, as a pure state machine:
 //
 //	request ──Handle(now)──► Result: records + replies
 //	                           │ Writer.Append: one batch, all or nothing
 //	                           ▼
-//	                        Replay(record)*          the only thing that changes what is durable, here and on loading
+//	                        Replay(record)*          the only change of durable state, here and on loading
 //	                           │ held until the high watermark has passed the batch
 //	                           ▼
-//	                        replies leave, effects run
+//	                        replies are sent, effects run
 //
-// The [Runtime] owns all shards of one topic: one goroutine, one inbox, one timer. A timeout is a request like any other:
-// the runtime sleeps until the nearest Deadline of its shards and calls Tick.
+// The [Runtime] owns all shards of one topic, with one goroutine, one inbox and one timer. It sleeps until the nearest
+// Deadline of its shards and then calls Tick. It loads small logs on that goroutine, and large ones on others.
 //
-// A result may be a batch of a producer's transaction: the machine, a [TxnShard], keeps what was written until the marker
-// comes, which WriteMarker appends. Transactions that are open in a log when it is loaded are open in the machine.
-//
-// # Map
-//
-//   - shard.go    Shard, TxnShard, Request, Result, Record: what a machine and the runtime say to each other
-//   - writer.go   Writer: what the runtime needs of the log; the server hands one in
-//   - runtime.go  Runtime: inbox, loop, timer, Submit, WriteMarker, Elect, Resign, Close
-//   - serve.go    one request from Handle to its replies
-//   - load.go     replay of a partition's log; small logs at once, big ones beside the loop and each other
-//   - batch.go    records to a batch and back
+// A result may be a batch of a producer's transaction. The machine, a [TxnShard], keeps those records pending until
+// WriteMarker appends the marker. Transactions that are open in the log stay open after loading.
 //
 // # States of a shard
 //
@@ -41,9 +32,10 @@
 //
 // # Failure
 //
-// Records are appended first and replayed when the log has them, so a refused append leaves nothing to take back: the
-// machine is told by Result.Failed and the requests get the error. What was appended under a leadership that is lost is
-// cut off the log by the next leader, and the whole shard is dropped with it: all that waits for the high watermark gets
-// NOT_COORDINATOR, and the next election replays what is left. Reads wait for the high watermark too, so nobody is told
-// of a state that could still be lost.
+// Records are replayed only after they are appended, so a failed append needs no rollback. The runtime calls
+// Result.Failed, and the requests get the error.
+//
+// When the broker loses a partition's leadership, the next leader may truncate uncommitted records, so the whole shard
+// is dropped. Everything that waits for the high watermark gets NOT_COORDINATOR, and the next election replays the log.
+// Reads also wait for the high watermark, so no client sees state that could still be lost.
 package coordinator

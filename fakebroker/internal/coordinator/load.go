@@ -7,11 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// loadAtOnce is how long a log may be, in bytes, to be loaded by the loop itself: a fraction of a millisecond, less than
-// a client would need to be told to come back.
+// loadAtOnce is the largest log, in bytes, that the loop loads itself. That takes a fraction of a millisecond, less
+// than a client's retry would.
 const loadAtOnce = 64 << 10
 
-// maxLoaders is how many logs are loaded side by side. Each holds what it has read of its log.
+// maxLoaders is how many logs are loaded concurrently. Each loader holds the data it has read in memory.
 const maxLoaders = 4
 
 var errStopped = errors.New("the runtime was closed")
@@ -60,14 +60,14 @@ func (r *Runtime) loadNext() {
 	}()
 }
 
-// replayed is how far a log was read, or why it was not.
+// replayed is the result of loading a log.
 type replayed struct {
 	end, committed int64
 	err            error
 }
 
-// replay reads the log of a shard into its machine, which nobody else touches before it is active. The shard's other
-// fields are the loop's, also while it is being loaded.
+// replay reads a shard's log into its machine, which no other goroutine uses before it is active. The shard's other
+// fields belong to the loop, also during loading.
 func (r *Runtime) replay(s *shard, decoder *batches) replayed {
 	skipped := 0
 	end, committed, err := r.o.Writer.Load(s.partition, s.epoch, func(batch []byte) error {
@@ -113,12 +113,12 @@ func (r *Runtime) loaded(s *shard, log replayed) {
 	}
 }
 
-// A Dropper is a Shard that keeps tickets: it is told when the shard is dropped and refuses them all with code.
+// A Dropper is a Shard that keeps tickets. Drop is called when the shard is dropped, and must fail them all with code.
 type Dropper interface {
 	Drop(code errcode.Code, out *Result)
 }
 
-// drop ends a shard: what it had promised but not committed, and what waited in the machine, is refused.
+// drop removes a shard. Its uncommitted replies, and the requests waiting in its machine, fail with code.
 func (r *Runtime) drop(partition int32, code errcode.Code) {
 	s := r.shards[partition]
 	if s == nil {
@@ -129,7 +129,7 @@ func (r *Runtime) drop(partition int32, code errcode.Code) {
 		switch {
 		case h.marker != nil:
 			h.marker(code)
-		case h.effect == nil: // what should have followed is not going to happen
+		case h.effect == nil: // an effect is simply dropped
 			r.answer(Reply{Ticket: h.reply.Ticket, Code: code})
 		}
 	}

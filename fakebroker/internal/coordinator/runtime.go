@@ -9,44 +9,44 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Options are what a Runtime is made of; all but Loaded and Timeout must be set.
+// Options configure a Runtime. All fields except Loaded and Timeout are required.
 type Options struct {
 	Log    logrecord.Log
 	Writer Writer
-	// NewShard makes the machine of a partition, empty, for the leader epoch that it is elected in. It is called on a
-	// goroutine of the runtime.
+	// NewShard returns an empty machine for a partition and its leader epoch. It is called on a goroutine of the
+	// runtime.
 	NewShard func(partition, epoch int32) Shard
-	// Loaded is told, on the runtime's goroutine, when the shard of a partition can be asked. It must not block.
+	// Loaded is called on the runtime's goroutine when a partition's shard accepts requests. It must not block.
 	Loaded func(partition int32)
-	// Timeout is how long a reply may wait for the high watermark. Then the client is told COORDINATOR_NOT_AVAILABLE, and does not
-	// know whether it will be committed. Zero: for ever.
+	// Timeout is how long a reply may wait for the high watermark; zero means for ever. After it, the client gets
+	// COORDINATOR_NOT_AVAILABLE, and the outcome is unknown.
 	Timeout time.Duration
 	Logger  *slog.Logger
 }
 
-// A Runtime runs the shards of one coordinator's topic on this broker. Methods may be called from any goroutine and never
-// block; what they ask for happens in the order of the calls.
+// A Runtime runs the shards of one coordinator topic on this broker. Its methods are safe for concurrent use, and
+// except for Close they never block. They take effect in the order of the calls.
 //
-// The inbox has no limit of its own: a connection has one request at a time, so it holds as many as there are clients.
+// The inbox has no limit of its own. A connection has one request at a time, so the number of clients bounds it.
 type Runtime struct {
 	o       Options
 	encoder *batches
 	shards  map[int32]*shard // of partitions that this broker leads
 
-	// Tickets that have not been answered.
+	// Tickets of unfinished requests.
 	lastTicket Ticket
 	waiting    map[Ticket]func(response any, code errcode.Code)
 
 	mu     sync.Mutex
 	queue  []func()
 	closed bool
-	wake   chan struct{} // one slot
+	wake   chan struct{} // capacity 1
 	stop   chan struct{} // closed by Close
 	done   chan struct{} // closed when the loop has ended
 
 	toLoad  []*shard       // big logs that wait for a loader
 	loading int            // loaders that run
-	loaders sync.WaitGroup // ends by itself, sooner when stop is closed
+	loaders sync.WaitGroup // a loader ends with its log, or early when stop is closed
 }
 
 // shard is one partition that this broker leads.
@@ -55,20 +55,20 @@ type shard struct {
 	epoch     int32
 	machine   Shard
 	active    bool
-	told      []any     // while it is being loaded: what it has to hear then
-	end       int64     // offset behind what was replayed
+	told      []any     // broadcasts that arrived during loading
+	end       int64     // offset after the last replayed record
 	committed int64     // high watermark
-	held      []held    // what waits for it, in order of offset
+	held      []held    // waiting for the high watermark, in order of offset
 	expires   time.Time // when the first reply in held has waited too long; zero if there is none
 }
 
-// held is what rests on everything below an offset: a reply, or one of the functions.
+// held is a reply, an effect or a marker's callback that waits until the high watermark reaches offset.
 type held struct {
 	offset int64
 	reply  Reply
 	effect func()
 	marker func(errcode.Code)
-	until  time.Time // for how long a reply may wait; set when it has to
+	until  time.Time // the reply's deadline; set once it has to wait
 }
 
 // New starts a runtime without shards. Close ends its goroutine.
@@ -86,40 +86,41 @@ func New(o Options) *Runtime {
 	return r
 }
 
-// Submit asks the shard of a partition. done runs exactly once, on the runtime's goroutine as a rule, and must not block:
-// with what the machine answered, or with a code. req.Ticket is filled in. req.Body must stay as it is until done.
+// Submit sends a request to a partition's shard. done is called exactly once, usually on the runtime's goroutine, with
+// the machine's response or an error code. It must not block. The runtime sets req.Ticket. req.Body must not change
+// until done is called.
 func (r *Runtime) Submit(partition int32, req Request, done func(response any, code errcode.Code)) {
 	if !r.post(func() { r.serve(partition, req, done) }) {
 		done(nil, errcode.CoordinatorNotAvailable)
 	}
 }
 
-// SubmitAll asks every shard there is and calls done once with all answers, by partition; those of shards that are
-// loading have a code.
+// SubmitAll sends a request to every shard, and calls done once with all replies, by partition. A shard that is loading
+// replies with an error code.
 func (r *Runtime) SubmitAll(req Request, done func(answers map[int32]Reply)) {
 	if !r.post(func() { r.serveAll(req, done) }) {
 		done(nil)
 	}
 }
 
-// Tell has every shard there is handle what concerns them all, in the order of the calls; those that are loading do when
-// they have loaded. Nobody waits for an answer.
+// Broadcast sends a request without a response to every shard, in the order of the calls. A shard that is loading
+// handles it afterwards.
 func (r *Runtime) Tell(body any) { r.post(func() { r.tell(body) }) }
 
-// WriteMarker ends a transaction in a partition's log. done runs once, on the runtime's goroutine as a rule, when the
-// marker is below the high watermark, or with a code: what the log refused it with, NOT_COORDINATOR or
-// COORDINATOR_LOAD_IN_PROGRESS. It must not block.
+// WriteMarker appends a transaction marker to a partition's log. done is called once, usually on the runtime's
+// goroutine, and must not block. It gets no error once the marker is below the high watermark. Otherwise it gets the
+// log's error, NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS.
 func (r *Runtime) WriteMarker(partition int32, m Marker, done func(errcode.Code)) {
 	if !r.post(func() { r.writeMarker(partition, m, done) }) {
 		done(errcode.CoordinatorNotAvailable)
 	}
 }
 
-// Elect makes this broker the coordinator of a partition under a leader epoch: its log is loaded. A lower or equal epoch
-// than the one that is known changes nothing.
+// Elect makes this broker the coordinator of a partition in a leader epoch, and loads its log. It ignores an epoch that
+// is not higher than the known one.
 func (r *Runtime) Elect(partition, epoch int32) { r.post(func() { r.elect(partition, epoch) }) }
 
-// Resign drops a partition: whoever waits gets NOT_COORDINATOR.
+// Resign drops a partition's shard. Waiting requests get NOT_COORDINATOR.
 func (r *Runtime) Resign(partition int32) {
 	r.post(func() { r.drop(partition, errcode.NotCoordinator) })
 }
@@ -137,7 +138,7 @@ func (r *Runtime) Reload(partition int32, done func()) {
 	}
 }
 
-// Committed tells that the high watermark of a partition has moved: replies that waited for it leave.
+// Committed reports a partition's new high watermark, which releases the replies that waited for it.
 func (r *Runtime) Committed(partition int32, highWatermark int64) {
 	r.post(func() {
 		if s := r.shards[partition]; s != nil {
@@ -147,8 +148,8 @@ func (r *Runtime) Committed(partition int32, highWatermark int64) {
 	})
 }
 
-// Close ends the runtime: whoever waits, or asks later, gets COORDINATOR_NOT_AVAILABLE. It returns when every goroutine
-// has ended. More calls do nothing.
+// Close stops the runtime. Waiting and later requests get COORDINATOR_NOT_AVAILABLE. It returns when every goroutine
+// has ended. Further calls do nothing.
 func (r *Runtime) Close() {
 	r.mu.Lock()
 	first := !r.closed
@@ -209,7 +210,7 @@ func (r *Runtime) run() {
 	}
 }
 
-// end answers everybody. What was posted before Close is served first: it may hold a done that has to run.
+// end fails all waiting requests. It also runs the work posted before Close, because that may have a callback to call.
 func (r *Runtime) end() {
 	for partition := range r.shards {
 		r.drop(partition, errcode.CoordinatorNotAvailable)
@@ -233,7 +234,7 @@ func (r *Runtime) deadline() (next time.Time) {
 	return next
 }
 
-// tick does what is due, each thing with a result of its own, so that one that cannot be written stops no other.
+// tick runs the due timers. Each gets its own Result, so one failed append does not affect the others.
 func (r *Runtime) tick() {
 	now := time.Now()
 	for _, s := range r.shards {

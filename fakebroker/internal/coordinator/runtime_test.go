@@ -192,7 +192,7 @@ func newRuntime(t *testing.T, w Writer) *Runtime {
 	return r
 }
 
-// ask submits and returns the answer when everything is idle: nil when it is not there yet.
+// submit sends a request and returns its reply once everything is idle, or nil if there is none yet.
 func ask(r *Runtime, partition int32, body any) *Reply {
 	var got *Reply
 	r.Submit(partition, Request{Body: body}, func(response any, code errcode.Code) { got = &Reply{Response: response, Code: code} })
@@ -353,7 +353,7 @@ func TestLogsAreLoadedSideBySide(t *testing.T) {
 	})
 }
 
-// News reach every shard: one that is being loaded was made by what was known before.
+// A broadcast reaches every shard. One that is loading was created with older state, and needs it too.
 func TestWhatIsToldWhileALogIsLoadedArrivesAfterwards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newMemory()

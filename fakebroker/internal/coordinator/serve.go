@@ -22,7 +22,7 @@ func (r *Runtime) serve(partition int32, req Request, done func(any, errcode.Cod
 	r.handle(s, req, done)
 }
 
-// ready returns the shard of a partition, or why it cannot be asked.
+// ready returns a partition's shard, or the error code if it is not active.
 func (r *Runtime) ready(partition int32) (*shard, errcode.Code) {
 	s := r.shards[partition]
 	switch {
@@ -94,8 +94,8 @@ func (r *Runtime) serveAll(req Request, done func(map[int32]Reply)) {
 	one()
 }
 
-// carryOut does what a result says, in this order: append, replay, Written (which may add to the result), replies and
-// Committed. A result of Written or Failed is carried out in turn.
+// applyResult applies a Result in this order: append, replay, queue the replies and Committed, call Written. Then it
+// applies the Result that Written or Failed produced.
 func (r *Runtime) carryOut(s *shard, now time.Time, out *Result) {
 	var next Result
 	if len(out.Records) > 0 {
@@ -125,7 +125,7 @@ func (r *Runtime) carryOut(s *shard, now time.Time, out *Result) {
 	r.follow(s, now, &next)
 }
 
-// follow carries out what Written or Failed added, if anything, and lets go what is committed.
+// follow applies the Result of Written or Failed, if it is not empty, and releases the committed replies.
 func (r *Runtime) follow(s *shard, now time.Time, next *Result) {
 	if len(next.Records)+len(next.Replies)+len(next.Written)+len(next.Committed) > 0 {
 		r.carryOut(s, now, next)
@@ -172,7 +172,7 @@ func (r *Runtime) write(s *shard, now time.Time, records []Record, txn *TxnBatch
 			level = slog.LevelDebug // the producer was late: its transaction has ended, or a newer instance has begun
 		}
 		if vfs.IsFull(err) {
-			level = slog.LevelDebug // storage says so, once
+			level = slog.LevelDebug // storage logs a full disk, once
 		}
 		if errors.Is(err, errcode.NotEnoughReplicas) || errors.Is(err, errcode.NotLeaderOrFollower) {
 			level = slog.LevelInfo // as in any restart; the node logs which replicas are missing
@@ -190,7 +190,7 @@ func (r *Runtime) write(s *shard, now time.Time, records []Record, txn *TxnBatch
 	return errcode.None
 }
 
-// writeMarker appends a marker and has the machine end the transaction.
+// writeMarker appends a marker and ends the transaction in the machine.
 func (r *Runtime) writeMarker(partition int32, m Marker, done func(errcode.Code)) {
 	s, code := r.ready(partition)
 	if code != errcode.None {
@@ -214,7 +214,7 @@ func (r *Runtime) writeMarker(partition int32, m Marker, done func(errcode.Code)
 	r.release(s)
 }
 
-// Code is what clients are told when an append failed, as Apache Kafka's coordinators map it.
+// Code maps the error of a failed append to the client's error code, as Apache Kafka's coordinators do.
 func Code(err error) errcode.Code {
 	var code errcode.Code
 	if !errors.As(err, &code) {
@@ -236,7 +236,7 @@ func (r *Runtime) hold(s *shard, reply Reply) {
 	s.held = append(s.held, held{offset: s.end, reply: reply})
 }
 
-// release lets go what is committed.
+// release sends the replies and runs the effects that the high watermark has passed.
 func (r *Runtime) release(s *shard) {
 	n := 0
 	for n < len(s.held) && s.held[n].offset <= s.committed {
@@ -258,7 +258,7 @@ func (r *Runtime) release(s *shard) {
 	r.limit(s)
 }
 
-// limit notes for how long the replies wait that cannot leave at once.
+// limit sets the deadlines of the replies that have to wait.
 func (r *Runtime) limit(s *shard) {
 	s.expires = time.Time{}
 	if r.o.Timeout == 0 {
@@ -273,7 +273,7 @@ func (r *Runtime) limit(s *shard) {
 	}
 }
 
-// expire answers those who have waited too long for the high watermark. What they asked for may still be committed.
+// expire fails the requests that have waited too long for the high watermark. Their records may still be committed.
 func (r *Runtime) expire(s *shard, now time.Time) {
 	if s.expires.IsZero() || now.Before(s.expires) {
 		return
@@ -298,7 +298,7 @@ func (r *Runtime) expire(s *shard, now time.Time) {
 	r.limit(s)
 }
 
-// answer ends a ticket. A machine that answers one twice is broken.
+// respond completes a ticket. Completing one twice is a bug of the machine.
 func (r *Runtime) answer(reply Reply) {
 	done, ok := r.waiting[reply.Ticket]
 	if !ok {

@@ -7,9 +7,9 @@ import (
 // A Writer is the log of a coordinator's topic. Methods are called from the runtime's goroutines and may wait for the
 // disk, but for nothing else.
 type Writer interface {
-	// Append appends one batch to a partition as its leader of an epoch, all of it or nothing, with acks=all semantics. It
-	// returns the offset behind the batch and the high watermark after it. The error carries a code (see Code): the
-	// machine and the clients are told of it. guard is that of a transactional batch (TxnBatch.Guard), else 0.
+	// Append appends one batch atomically to a partition, as its leader in that epoch, with acks=all semantics. It
+	// returns the offset after the batch, and the high watermark. An error has a code for the machine and the clients
+	// (see Code). guard is TxnBatch.Guard for a transactional batch, else 0.
 	Append(partition, epoch int32, batch []byte, guard uint64, now time.Time) (next, highWatermark int64, err error)
 	// AppendMarker appends the end of a transaction, like Append.
 	AppendMarker(partition, epoch int32, m Marker, now time.Time) (next, highWatermark int64, err error)

@@ -1,5 +1,5 @@
-// Package hooks leads to settings of fakebroker that only the tests and the command of this project use. So users do not read about them in
-// fakebroker.Settings.
+// Package hooks gives this project's tests and the command ottla access to private settings of package fakebroker. That
+// keeps them out of the public fakebroker.Settings.
 package hooks
 
 import (
@@ -12,23 +12,23 @@ import (
 
 // Lab holds settings for tests of the broker itself.
 type Lab struct {
-	// Watch returns who looks on at a broker that starts.
+	// Watch returns the observers for a broker that is starting.
 	Watch func(broker int32) Watchers
-	// Inside adds a listener in memory to each broker, for the registry and the console of 'ottla dev'. Its clients need no login and
-	// may do everything.
+	// Inside adds an in-memory listener to each broker, for the registry and the console of 'ottla dev'. Its clients
+	// need no authentication, and are authorized for everything.
 	Inside bool
 	// NewCluster is 'ottla serve --new-cluster'.
 	NewCluster bool
-	// Disk returns the file system for each start of the broker. before is the one of the last start, nil at the first.
+	// Disk returns the file system for each start of the broker. before is that of the previous start, or nil.
 	Disk func(before vfs.FS) vfs.FS
-	// Mesh is the network between several nodes of one cluster, each of which is a fakebroker.Cluster with a node.id of its own. Nil: a
-	// node alone.
+	// Mesh is the network between the nodes of one cluster, each of which is a fakebroker.Cluster with its own node.id.
+	// It is nil for a single node.
 	Mesh *network.Mesh
-	// Voters are those of the nodes that are controllers, too: controller.quorum.voters.
+	// Voters is controller.quorum.voters.
 	Voters string
 }
 
-// Watchers look on at one process of a broker. Each may be nil.
+// Watchers observe one process of a broker. Each may be nil.
 type Watchers struct {
 	Quorum   raft.Observer
 	Replicas replica.Observer

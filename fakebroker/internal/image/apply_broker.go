@@ -48,7 +48,7 @@ func sortedDirs(dirs []wire.UUID) []wire.UUID {
 	return slices.SortedFunc(slices.Values(dirs), wire.UUID.Compare)
 }
 
-// broker returns a copy of a registration for changing, after checking that the record is about this incarnation.
+// broker returns a mutable copy of a registration. It fails if the record has another broker epoch.
 func (d *Delta) broker(id int32, epoch int64) (*Broker, error) {
 	b := d.img.brokers[id]
 	if b == nil {
@@ -66,7 +66,7 @@ func (d *Delta) changeBroker(r *logrecord.BrokerRegistrationChangeRecord) error 
 	if err != nil {
 		return err
 	}
-	switch r.Fenced { // 1 fence, -1 unfence, 0 as it was
+	switch r.Fenced { // 1 fences, -1 unfences, 0 changes nothing
 	case 1:
 		b.Fenced = true
 	case -1:
@@ -130,7 +130,7 @@ func (d *Delta) registerController(r *logrecord.RegisterControllerRecord) error 
 	return nil
 }
 
-// sortFeatures makes equal sets equal lists: Apache Kafka registers with them in any order.
+// sortFeatures sorts features by name, so that equal sets are equal lists. Apache Kafka registers them in any order.
 func sortFeatures(f []FeatureRange) {
 	slices.SortFunc(f, func(a, b FeatureRange) int { return strings.Compare(a.Name, b.Name) })
 }

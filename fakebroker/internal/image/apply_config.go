@@ -48,7 +48,7 @@ func (d *Delta) removeConfigs(r config.Resource) {
 	}
 }
 
-// featureLevel finalises a level; 0 takes the feature back, except that metadata.version never is 0.
+// featureLevel finalizes a feature level. Level 0 removes the feature; metadata.version is never 0.
 func (d *Delta) featureLevel(r *logrecord.FeatureLevelRecord) error {
 	if !d.ownFeatures {
 		d.img.features, d.ownFeatures = maps.Clone(d.img.features), true

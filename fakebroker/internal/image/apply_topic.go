@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// PartitionChangeRecord fields that say "as it was".
+// Values of PartitionChangeRecord that mean "unchanged".
 const (
 	noLeaderChange   int32 = -2
 	noRecoveryChange int8  = -1
@@ -55,7 +55,7 @@ func (d *Delta) topic(r *logrecord.TopicRecord) error {
 	return nil
 }
 
-// removeTopic takes the topic's configs with it, as Apache Kafka's images do: no ConfigRecord says so.
+// removeTopic also removes the topic's configs, as Apache Kafka's images do. No ConfigRecord is written for them.
 func (d *Delta) removeTopic(r *logrecord.RemoveTopicRecord) error {
 	t, err := d.own(r.TopicId)
 	if err != nil {
@@ -71,8 +71,8 @@ func (d *Delta) removeTopic(r *logrecord.RemoveTopicRecord) error {
 	return nil
 }
 
-// setSimilar keeps the index behind Image.Similar. Groups are tiny: a second name only comes in by way of the one request that
-// creates both.
+// setSimilar updates the index of Image.Similar. Its groups are tiny: two colliding names exist only if one request
+// created both.
 func (d *Delta) setSimilar(name string, there bool) {
 	if !hasCollisionChars(name) {
 		return
@@ -119,8 +119,8 @@ func (d *Delta) partition(r *logrecord.PartitionRecord) error {
 	return nil
 }
 
-// maxGap bounds how far ahead of its predecessors a partition record may be, so that a broken log cannot ask for
-// gigabytes.
+// maxGap limits how far a partition's number may be ahead of the topic's known partitions, so that a corrupt log cannot
+// allocate gigabytes.
 const maxGap = 1 << 20
 
 // assignments fills up log dirs of a log that is older than KIP-858 with "not assigned".
@@ -144,8 +144,8 @@ func (d *Delta) partitionChange(r *logrecord.PartitionChangeRecord) error {
 	return nil
 }
 
-// Merge returns the registration after a change: absent fields stay, the partition epoch always grows, the leader epoch
-// grows when the record names a leader (the same one too: that is how a controller bumps it).
+// Merge returns the partition after a change. Absent fields keep their values, and the partition epoch always grows.
+// The leader epoch grows if the record names a leader, even the same one: that is how a controller bumps it.
 func (p *Partition) Merge(r *logrecord.PartitionChangeRecord) *Partition {
 	next := *p
 	next.PartitionEpoch++
@@ -170,7 +170,7 @@ func (p *Partition) Merge(r *logrecord.PartitionChangeRecord) *Partition {
 	if r.Directories != nil {
 		next.Directories = r.Directories
 	}
-	if len(next.Directories) != len(next.Replicas) { // other replicas, at a level that knows no log dirs
+	if len(next.Directories) != len(next.Replicas) { // the replicas changed, at a metadata.version without log dirs
 		next.Directories = make([]wire.UUID, len(next.Replicas))
 	}
 	return &next

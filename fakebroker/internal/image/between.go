@@ -8,9 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Between returns the changes from one image to another one, however many records lie between them: the first image that
-// a broker publishes, and one that came out of a checkpoint. It is for reading only. What was read again from a checkpoint
-// counts as changed, also if it says the same.
+// Between returns a read-only delta between any two images. It serves for the first image that a broker publishes, and
+// for one loaded from a snapshot. Anything reloaded from a snapshot counts as changed, even if it is equal.
 func Between(from, to *Image) *Delta {
 	d := &Delta{base: from, img: to, changedTopics: make(map[wire.UUID]bool), changedConfigs: make(map[config.Resource]bool), changedBrokers: make(map[int32]bool)}
 	for id, t := range to.topics.All() {

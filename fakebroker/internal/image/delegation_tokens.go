@@ -23,7 +23,7 @@ func (i *Image) Tokens() []*logrecord.DelegationTokenRecord {
 	return all
 }
 
-// token sets a delegation token, or changes when it ends.
+// token adds a delegation token, or changes its expiry.
 func (d *Delta) token(r *logrecord.DelegationTokenRecord) error {
 	d.editTokens()
 	d.security.tokens.Set(r.TokenId, r)

@@ -12,11 +12,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Delta is an image on its way to the next one: Apply adds records, Image ends it. It copies what it touches and shares
-// the rest with its base. One goroutine owns a Delta; after Image it may only be read.
+// Delta builds the next image from a base: Apply adds records, and Image returns the result. It copies what it changes
+// and shares the rest with its base. It is not safe for concurrent use, and is read-only after Image.
 type Delta struct {
 	base *Image
-	img  *Image // under construction: its own struct, its maps still base's until own* copied them
+	img  *Image // the result so far; it shares base's maps until they are copied
 
 	topics  *timeline.Edit[wire.UUID, *Topic]
 	names   *timeline.Edit[string, *Topic]
@@ -45,9 +45,9 @@ func NewDelta(base *Image) *Delta {
 // Base returns the image that the delta started from.
 func (d *Delta) Base() *Image { return d.base }
 
-// Apply changes the delta by one record that stands at offset under a leader epoch. It is the only way in which metadata
-// changes, on every node, when loading as well as live. An error means that the record makes no sense on this image (an
-// unknown topic id, for instance): a node that sees one has lost track and must not go on.
+// Apply applies one record, with its offset and leader epoch. It is the only way in which metadata changes, on every
+// node, both on loading and live. An error means that the record does not fit the image, for example because of an
+// unknown topic id. The node's metadata is then unreliable, and it must stop.
 func (d *Delta) Apply(offset int64, epoch int32, rec Record) error {
 	d.img.offset, d.img.epoch = offset, epoch
 	if err := d.apply(rec.Record); err != nil {
@@ -56,7 +56,7 @@ func (d *Delta) Apply(offset int64, epoch int32, rec Record) error {
 	return nil
 }
 
-// apply dispatches to the file of the record's noun. Transaction records are the Loader's.
+// apply dispatches a record by type. The Loader handles the records of metadata transactions.
 func (d *Delta) apply(rec logrecord.Record) error {
 	switch r := rec.(type) {
 	case *logrecord.NoOpRecord, *logrecord.ZkMigrationStateRecord:
@@ -165,7 +165,7 @@ func (d *Delta) Topics() []TopicChange {
 	var all []TopicChange
 	for id := range d.changedTopics {
 		c := TopicChange{Old: d.base.TopicByID(id), New: d.img.TopicByID(id)}
-		if c.Old != nil || c.New != nil { // made and deleted within the delta: nobody ever saw it
+		if c.Old != nil || c.New != nil { // skip a topic that was created and deleted within the delta
 			all = append(all, c)
 		}
 	}

@@ -1,40 +1,23 @@
-// Package image is the metadata of a cluster as one immutable value: brokers, topics, configs, features, producer ids,
-// access control, quotas.
-//
-// # Map
-//
-//   - image.go      Image and what can be asked of it
-//   - topic.go      Topic and Partition
-//   - hosts.go      which topics a broker holds
-//   - registration.go  Broker and controller registrations
-//   - security.go   ACLs, SCRAM credentials, client quotas
-//   - delta.go      Delta: changes on the way from one image to the next; Apply, the only thing that changes metadata
-//   - apply_*.go    what each record does, one noun a file
-//   - fork.go       a delta that may be dropped without a trace
-//   - between.go    what changed between any two images
-//   - loader.go     batches of the metadata log (and of a checkpoint) to images, with metadata transactions
-//   - version.go, features.go   metadata.version and what it decides; supported features
-//   - record.go     a record and its version; framing in the log
-//   - snapshot.go, snapshot_security.go   an image as records, for checkpoints
-//   - hash.go       a fingerprint of all content: equal images, equal hash
-//   - publish.go    who is told about a new image, in which order
+// Package image holds a cluster's metadata as one immutable value, like Kafka's MetadataImage: brokers, topics,
+// configs, features, producer ids, ACLs, credentials and quotas.
 //
 // # How metadata changes
 //
-// Nobody writes into an image. The controller proposes records; the quorum appends them to __cluster_metadata-0; and
-// the controller as well as each broker runs the same Delta.Apply over the same records, so that at equal offsets all
-// have equal images:
+// An image is never modified. The controller proposes records, and the quorum appends them to __cluster_metadata-0. The
+// controller and every broker run the same Delta.Apply on the same records, so their images are equal at equal offsets:
 //
-//	Image at offset n ──NewDelta──► Delta ──Apply(record)*──► Delta.Image(n+k) = Image at offset n+k
-//	      └── stays as it is, shared                └── what changed: topics, configs, brokers, features
+//	Image at offset n ──NewDelta──► Delta ──Apply(record)*──► Delta.Image() = Image at offset n+k
+//	      └── unchanged, shared                     └── what changed: topics, configs, brokers, features
 //
-// Big maps are persistent (package timeline), topics are copied when they first change within a delta: applying one
-// record to an image of a million partitions costs a few microseconds, and creating 1,000 partitions in one batch a
-// millisecond or so.
+// Loader does this for a stream of records, with metadata transactions. Image.Records turns an image back into the
+// records of a snapshot.
+//
+// Large maps are persistent (package timeline), and a topic is copied when it first changes in a delta. So applying one
+// record to an image of a million partitions takes a few microseconds, and creating 1,000 partitions in one batch about
+// a millisecond.
 //
 // # Order of publishing
 //
-// A broker learns of a new image in stages: configs and features first, then the partitions it hosts follow (created,
-// deleted, led), then coordinators, and the metadata cache that clients are answered from last: so a client never hears
-// of a leader that does not lead yet.
+// A broker applies a new image in stages: first configs and features, then its partitions, then its coordinators. The
+// metadata cache that serves clients comes last, so a client never learns of a leader that is not ready.
 package image

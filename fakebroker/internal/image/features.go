@@ -27,8 +27,9 @@ func DefaultLevels() []FeatureRange {
 	return levels
 }
 
-// ChosenLevels are DefaultLevels with some levels chosen by name. A feature of level 0 is not there at all, as in Apache
-// Kafka's format. metadata.version and kraft.version are not to be chosen: this broker writes the newest records only.
+// ChosenLevels returns DefaultLevels with some levels replaced, by name. A feature of level 0 is omitted, as when
+// Apache Kafka formats a directory. metadata.version and kraft.version cannot be chosen, because this broker writes
+// only the newest records.
 func ChosenLevels(chosen map[string]int16) ([]FeatureRange, error) {
 	ranges := make(map[string]FeatureRange)
 	for _, f := range SupportedFeatures() {

@@ -2,12 +2,12 @@ package image
 
 import "maps"
 
-// fork returns a delta that starts with everything d holds, from the same base, and can be dropped without a trace: a
-// metadata transaction. d must not be applied to any more if the fork is kept.
+// fork returns a copy of d for a metadata transaction, which can be dropped without affecting d. If the fork is kept,
+// apply no more records to d.
 func (d *Delta) fork() *Delta {
 	img := *d.Image()
 	f := &Delta{base: d.base, img: &img}
-	// Nothing of the fork's image is owned: whatever it changes is copied first. The lists of changes go along.
+	// The fork owns no part of its image, so it copies whatever it changes. It inherits the lists of changes.
 	f.changedBrokers = maps.Clone(d.changedBrokers)
 	f.changedConfigs = maps.Clone(d.changedConfigs)
 	f.changedTopics = maps.Clone(d.changedTopics)

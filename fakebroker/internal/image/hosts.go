@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// host is the index behind TopicsOn and Leads: what one broker holds. The entry of NoLeader has the partitions that nobody leads.
+// host indexes one broker's partitions, for TopicsOn and Leads. The entry of NoLeader has the leaderless partitions.
 type host struct {
 	topics timeline.Map[wire.UUID, int] // with the number of partitions
 	leads  int
@@ -16,8 +16,8 @@ type host struct {
 
 func newHost() host { return host{topics: timeline.NewMap[wire.UUID, int](timeline.UUID)} }
 
-// TopicsOn returns the topics that have a replica on a broker, or name it as an eligible leader, in order of their ids. For NoLeader it
-// returns those with a partition that nobody leads.
+// TopicsOn returns the topics that have a replica or an eligible leader replica on a broker, sorted by id. For NoLeader
+// it returns the topics with a leaderless partition.
 func (i *Image) TopicsOn(broker int32) []*Topic {
 	h := i.hosts[broker]
 	if h.topics.Len() == 0 {
@@ -45,7 +45,7 @@ type hostedTopic struct {
 	topic  wire.UUID
 }
 
-// replace takes note of a partition that becomes another one; nil is none.
+// replace records that the partition old becomes next. Either may be nil.
 func (e *hostEdit) replace(topic wire.UUID, old, next *Partition) {
 	if e.topics == nil {
 		e.topics, e.leads = make(map[hostedTopic]int), make(map[int32]int)
@@ -120,8 +120,8 @@ func (e *hostEdit) finish(i *Image) {
 	i.hosts, *e = hosts, hostEdit{}
 }
 
-// hosts are the brokers that have a replica or are eligible leaders. As a rule the latter have a replica, too; a reassignment can leave
-// one that has none any more.
+// hosts returns the brokers that are replicas or eligible leader replicas. The latter are usually replicas too, but a
+// reassignment can leave one that is not.
 func (p *Partition) hosts() []int32 {
 	if p == nil {
 		return nil

@@ -31,8 +31,8 @@ type Image struct {
 	names   timeline.Map[string, *Topic]
 	hosts   map[int32]host
 	configs timeline.Map[config.Resource, map[string]string]
-	// similar groups the names that hold a '.' or '_' by their form with all '_': names of one group would collide as
-	// names of metrics, so CreateTopics refuses to add to a group.
+	// similar groups the topic names that contain '.' or '_' by their form with only '_'. Names in one group would
+	// collide in metric names, so CreateTopics refuses to add to a group.
 	similar timeline.Map[string, []string]
 
 	nextProducerID int64 // first id that no block holds
@@ -67,8 +67,8 @@ func (i *Image) Offset() (offset int64, epoch int32) { return i.offset, i.epoch 
 // Feature returns the finalised level of a feature, 0 when it is not finalised.
 func (i *Image) Feature(name string) int16 { return i.features[name] }
 
-// Features returns all finalised levels and the epoch that ApiVersions tells clients: the offset of the image, as Apache Kafka's
-// brokers do, -1 for the empty image.
+// Features returns all finalized levels, and their epoch for ApiVersions. As in Apache Kafka's brokers, the epoch is
+// the image's offset, which is -1 for the empty image.
 func (i *Image) Features() (levels map[string]int16, epoch int64) { return i.features, i.offset }
 
 // Broker returns the registration of a broker, nil when it is not registered.
@@ -83,7 +83,8 @@ func (i *Image) Brokers() []*Broker {
 	return all
 }
 
-// Alive reports whether a broker is registered and not fenced: what Metadata lists, and what is no offline replica.
+// Alive reports whether a broker is registered and not fenced. Metadata responses list only such brokers, and count
+// replicas on others as offline.
 func (i *Image) Alive(id int32) bool {
 	b := i.brokers[id]
 	return b != nil && !b.Fenced

@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 
-// Loader turns the stream of committed records into images. Records of a metadata transaction (KIP-868) take effect
-// together at its end and are invisible before; what an aborted one wrote never was.
+// Loader turns the stream of committed records into images. The records of a metadata transaction (KIP-868) take effect
+// together at its end. Those of an aborted one never do.
 //
 //	         Begin                     End: the delta of the transaction becomes part of the image
 //	outside ───────► in transaction ───────────────────► outside
@@ -29,7 +29,7 @@ func (l *Loader) Image() *Image { return l.image }
 // InTransaction reports whether a metadata transaction is open.
 func (l *Loader) InTransaction() bool { return l.open }
 
-// Apply takes the next record. Errors are final: the loader has lost track.
+// Apply applies the next record. After an error the loader cannot be used.
 func (l *Loader) Apply(offset int64, epoch int32, rec Record) error {
 	switch rec.Record.(type) {
 	case *logrecord.BeginTransactionRecord:
@@ -55,8 +55,8 @@ func (l *Loader) Apply(offset int64, epoch int32, rec Record) error {
 	return d.Apply(offset, epoch, rec)
 }
 
-// current returns the delta that records go to now. A transaction works on a copy of the pending delta's result, which
-// keeps that delta's list of changes, so that aborting it costs nothing.
+// current returns the delta that receives records now. A transaction works on a fork of the pending delta, so aborting
+// it costs nothing.
 func (l *Loader) current() *Delta {
 	if l.delta == nil {
 		l.delta = NewDelta(l.image)
@@ -70,8 +70,8 @@ func (l *Loader) current() *Delta {
 	return l.tx
 }
 
-// Take ends the batch: it returns what has changed since the last Take and the image with it, or nil while there is
-// nothing to tell, because nothing came or a transaction is open.
+// Take returns the changes since the last Take, and the resulting image. It returns nil if there were no records, or
+// while a transaction is open.
 func (l *Loader) Take() (*Delta, *Image) {
 	if l.open || l.delta == nil {
 		return nil, l.image

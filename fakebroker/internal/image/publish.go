@@ -1,14 +1,14 @@
 package image
 
-// Stage is when a publisher is told about a new image, relative to the others of the same broker.
+// Stage orders the publishers of one broker.
 type Stage int8
 
-// The stages, in order. Within a stage publishers are told in order of registration.
+// The stages, in order. Within a stage, publishers are called in the order of their registration.
 const (
-	StageConfigs      Stage = iota // dynamic configs and features: what follows goes by them
+	StageConfigs      Stage = iota // dynamic configs and features, which later stages depend on
 	StageReplicas                  // partitions are made, deleted, led, followed
 	StageCoordinators              // coordinators start on the partitions led, stop on those lost
-	StageCache                     // what clients are answered from; always last
+	StageCache                     // the metadata cache that serves clients; always last
 	stages
 )
 
@@ -26,8 +26,8 @@ type PublisherFunc func(d *Delta, i *Image)
 // Publish calls f.
 func (f PublisherFunc) Publish(d *Delta, i *Image) { f(d, i) }
 
-// Publishers tells each of a broker's publishers about new images in the order of their stages. The zero value is
-// empty; add all before the first Publish.
+// Publishers passes each new image to a broker's publishers, in the order of their stages. The zero value is empty. Add
+// all publishers before the first Publish.
 type Publishers struct {
 	byStage [stages][]Publisher
 }
@@ -35,7 +35,7 @@ type Publishers struct {
 // Add registers a publisher.
 func (p *Publishers) Add(s Stage, to Publisher) { p.byStage[s] = append(p.byStage[s], to) }
 
-// Publish tells all of them, one after the other.
+// Publish calls each publisher in turn.
 func (p *Publishers) Publish(d *Delta, i *Image) {
 	for _, stage := range p.byStage {
 		for _, to := range stage {

@@ -17,8 +17,8 @@ func (r Record) AppendValue(dst []byte) ([]byte, error) {
 	return logrecord.AppendFramed(dst, r.Record, r.Version)
 }
 
-// ParseRecord reads the value of a metadata log record. Types and versions that Apache Kafka 4.4 does not have are errors, as are
-// bytes behind the message: skipping what is not understood would make two nodes differ.
+// ParseRecord parses the value of a metadata log record. Types and versions that Apache Kafka 4.4 does not have are
+// errors, and so are trailing bytes. Skipping anything would make two nodes differ.
 func ParseRecord(value []byte) (Record, error) {
 	rec, version, err := logrecord.ReadFramed(value)
 	return Record{Record: rec, Version: version}, err

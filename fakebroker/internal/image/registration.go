@@ -50,15 +50,15 @@ type FeatureRange struct {
 type Broker struct {
 	ID                   int32
 	Epoch                int64 // every restart gets a new one: an offset of the metadata log
-	Registered           int64 // offset of the newest registration record: later than Epoch when the same request wrote others before it
+	Registered           int64 // offset of the newest registration record; above Epoch if its request wrote other records first
 	IncarnationID        wire.UUID
 	Endpoints            []Endpoint
 	Features             []FeatureRange
 	Rack                 *string
-	Fenced               bool // registered, but not (or not any more) taking part
+	Fenced               bool // registered, but not active yet or any more
 	InControlledShutdown bool
 	Directories          []wire.UUID // its log dirs
-	CordonedDirectories  []wire.UUID // log dirs that take no new partitions; nil = never said
+	CordonedDirectories  []wire.UUID // log dirs that take no new partitions; nil if never reported
 }
 
 // Endpoint returns the broker's endpoint on a listener.
@@ -71,11 +71,11 @@ func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 	return Endpoint{}, false
 }
 
-// Ids of log dirs that say something about a replica instead of naming a log dir (KIP-858).
+// Reserved directory ids, which describe a replica's state instead of naming a log dir (KIP-858).
 var (
-	DirMigrating  = wire.UUID{}      // nobody has told
+	DirMigrating  = wire.UUID{}      // the log dir was never reported
 	DirUnassigned = wire.UUID{15: 1} // the broker chooses one
-	DirLost       = wire.UUID{15: 2} // it was in one that is gone for good
+	DirLost       = wire.UUID{15: 2} // the log dir is gone for good
 )
 
 // ReservedDir reports whether an id can never be that of a log dir: the first hundred ids are kept for such meanings.
@@ -94,7 +94,7 @@ func (b *Broker) HasOnlineDir(id wire.UUID) bool {
 	return len(b.Directories) == 0 || slices.Contains(b.Directories, id)
 }
 
-// Active reports whether the broker may lead and be placed on.
+// Active reports whether the broker may lead partitions and join ISRs.
 func (b *Broker) Active() bool { return !b.Fenced && !b.InControlledShutdown }
 
 // Controller is a controller's registration. It is immutable once it is part of an Image.

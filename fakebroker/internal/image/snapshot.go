@@ -9,10 +9,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Records writes the image as the records of a checkpoint, in Apache Kafka's order of parts: features, brokers,
-// controllers, topics with their partitions, configs, quotas, producer ids, access control, credentials, tokens. Applied
-// to the empty image they give this image again. Within a part the order is alphabetical, so that equal images give
-// equal checkpoints.
+// Records returns the image as the records of a snapshot, in Apache Kafka's order: features, brokers, controllers,
+// topics with their partitions, configs, quotas, producer ids, ACLs, credentials, tokens. Applying them to the empty
+// image restores this image. Each part is sorted, so equal images give equal snapshots.
 func (i *Image) Records() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		for _, part := range []func(func(Record) bool) bool{
@@ -121,7 +120,7 @@ func (p *Partition) Record(topic wire.UUID, v MetadataVersion) Record {
 	if v >= MetadataVersion37IV2 {
 		r.Directories = p.Directories
 	}
-	if v >= MetadataVersion40IV1 { // an empty list is left out, which is what null says
+	if v >= MetadataVersion40IV1 { // an empty list is written as null, which omits it
 		r.EligibleLeaderReplicas, r.LastKnownElr = orNull(p.ELR), orNull(p.LastKnownELR)
 	}
 	return Record{r, v.PartitionRecord()}
@@ -148,7 +147,8 @@ func (i *Image) configRecords(yield func(Record) bool) bool {
 	return true
 }
 
-// producerRecords names no broker: who held the last block does not matter any more.
+// producerRecords writes the next producer id. It names no broker, because the owner of the last block no longer
+// matters.
 func (i *Image) producerRecords(yield func(Record) bool) bool {
 	if !i.producerIDs {
 		return true

@@ -49,7 +49,7 @@ func Internal(topic string) bool {
 	return false
 }
 
-// Partition is the registration of a partition: who holds it, who leads it. It is immutable once it is part of an Image.
+// Partition is a partition's replicas, ISR and leader. It is immutable once it is part of an Image.
 type Partition struct {
 	ID          int32
 	Replicas    []int32     // broker ids; the first is the preferred leader
@@ -60,7 +60,7 @@ type Partition struct {
 	// PartitionEpoch grows with every change of the registration: AlterPartition must name the newest.
 	PartitionEpoch                   int32
 	AddingReplicas, RemovingReplicas []int32 // a reassignment under way
-	ELR, LastKnownELR                []int32 // KIP-966: may be elected though not in sync; last one standing
+	ELR, LastKnownELR                []int32 // KIP-966: eligible leader replicas, and the last known leader
 	LeaderRecoveryState              int8    // 1: elected uncleanly and still recovering
 }
 

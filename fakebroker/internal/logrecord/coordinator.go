@@ -7,11 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// ErrUnknownType is found in the error for a record whose type this module does not know. A coordinator skips such
-// records with a warning, since a newer broker may have written them before a downgrade.
+// ErrUnknownType is wrapped in the error for a record of an unknown type. A coordinator skips such records with a
+// warning, because a newer broker may have written them before a downgrade.
 var ErrUnknownType = errors.New("unknown record type")
 
-// Log names one of the internal topics that coordinators write; the numbers of record types are its own.
+// Log names one of the internal topics that coordinators write. Each numbers its record types separately.
 type Log uint8
 
 // The coordinators' logs.
@@ -92,7 +92,7 @@ func ReadValue(log Log, apiKey int16, b []byte) (Record, int16, error) {
 	return d.Value(apiKey, b)
 }
 
-// A Decoder reads many records of one log. It is ReadKey and ReadValue without garbage beside the records.
+// A Decoder reads many records of one log. It is like ReadKey and ReadValue, but allocates only the records.
 type Decoder struct {
 	Log    Log
 	reader wire.Reader

@@ -24,9 +24,9 @@ func AppendFramed(dst []byte, rec Record, version int16) ([]byte, error) {
 	return rec.AppendTo(dst, version)
 }
 
-// ReadFramed reads the value of a record in the metadata log and returns the metadata record and its version. Every
-// byte must be used: a broker that goes on after half a metadata record would disagree with the others about the
-// cluster, so there is no leniency here. Bytes fields of the record point into value.
+// ReadFramed parses the value of a record in the metadata log, and returns the metadata record and its version.
+// Trailing bytes are an error: a broker that ignored part of a record would disagree with the others about the cluster.
+// The record's byte fields point into value.
 func ReadFramed(value []byte) (Record, int16, error) {
 	r := wire.NewReader(value)
 	frame, key, version := r.Uvarint(), r.Uvarint(), r.Uvarint()

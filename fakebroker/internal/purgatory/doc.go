@@ -1,8 +1,8 @@
-// Package purgatory holds requests that wait for something: a fetch for bytes, a produce for replicas.
+// Package purgatory holds delayed requests, such as a fetch that waits for bytes or a produce that waits for replicas.
 //
-// An operation watches keys (partitions, mostly) and has one deadline. Whoever changes what a key stands for calls
-// Check(key); each waiting operation then looks again at the state it waits for. It is completed exactly once, by the
-// check that finds it satisfied, by its deadline, or by Close:
+// An operation watches keys, usually partitions, and has one deadline. After a change to what a key stands for, the
+// caller calls Check(key), and each operation on that key retries. An operation completes exactly once: in the Check
+// that satisfies it, at its deadline, or in Close.
 //
 //	Watch ──try──> satisfied at once ────────────────┐
 //	  │ not yet                                      v
@@ -10,7 +10,6 @@
 //	          │──deadline─────────────────────────> Done(Expired)
 //	          └──Close────────────────────────────> Done(Closed)
 //
-// Try is a function over memory that takes no lock for long and never blocks; Done must not block either (the network
-// exchange's Resume does not). Both run on the goroutine of whoever called Check, so an append does not pay for more
-// than a look per waiting request.
+// Try reads only memory and never blocks. Done must not block either; the network exchange's Resume does not. Both run
+// on the goroutine that calls Check, so an append pays for one Try per waiting request.
 package purgatory

@@ -20,11 +20,11 @@ const (
 
 // An Operation is one delayed request.
 type Operation struct {
-	// Try looks whether the wait is over. It is called by one goroutine at a time and never after it returned true or
-	// the operation ended.
+	// Try reports whether the wait is over. It is called by one goroutine at a time, and never after the operation has
+	// ended.
 	Try func() bool
-	// TryKey, if set, is what Check calls instead of Try. It looks only at one key, the i-th of Watch. Without it, an operation with
-	// thousands of keys looks at all of them whenever one changes.
+	// TryKey, if set, is what Check calls instead of Try. It examines only the i-th key of Watch. Without it, an
+	// operation with thousands of keys examines all of them on every change.
 	TryKey func(i int) bool
 	// Done runs exactly once, without any lock held.
 	Done func(Outcome)
@@ -33,7 +33,7 @@ type Operation struct {
 	ended bool
 	timer *time.Timer
 
-	place uint64 // among all that the purgatory has taken in; its lock guards it
+	place uint64 // arrival order; guarded by the purgatory's lock
 }
 
 // A Purgatory holds operations by key. Methods may be called from any goroutine.
@@ -51,7 +51,7 @@ type watcher struct {
 	i  int
 }
 
-// allKeys is the i of a look at everything.
+// allKeys is the key index that stands for all keys of an operation.
 const allKeys = -1
 
 // New returns an empty Purgatory.
@@ -82,7 +82,7 @@ func (p *Purgatory[K]) Watch(op *Operation, wait time.Duration, keys ...K) {
 		p.waiting[k] = append(p.waiting[k], watcher{op, i})
 	}
 	p.mu.Unlock()
-	// What was waited for may have come between the first try and the registration.
+	// The condition may have become true between the first try and the registration.
 	if op.attempt(allKeys) {
 		p.remove(op)
 		return
@@ -97,7 +97,7 @@ func (p *Purgatory[K]) Watch(op *Operation, wait time.Duration, keys ...K) {
 	}
 }
 
-// Check has every operation that waits for key look again and returns how many were satisfied.
+// Check retries every operation that waits for key, and returns how many completed.
 func (p *Purgatory[K]) Check(key K) int {
 	p.mu.Lock()
 	ops := p.waiting[key]
@@ -118,7 +118,7 @@ func (p *Purgatory[K]) Check(key K) int {
 	return satisfied
 }
 
-// Cancel takes an operation out; if it had not ended, Done never runs.
+// Cancel removes an operation. If it has not ended yet, Done is never called.
 func (p *Purgatory[K]) Cancel(op *Operation) {
 	op.mu.Lock()
 	if !op.ended {
@@ -135,7 +135,8 @@ func (p *Purgatory[K]) Len() int {
 	return len(p.all)
 }
 
-// Close ends every waiting operation with Closed, in the order in which they came; later ones end so at once.
+// Close ends every waiting operation with Closed, in arrival order. Later operations that would wait end with Closed at
+// once.
 func (p *Purgatory[K]) Close() {
 	p.mu.Lock()
 	p.closed = true

@@ -56,7 +56,7 @@ func TestACheckLooksOnlyAtItsKey(t *testing.T) {
 	var seen []int
 	w.op.TryKey = func(i int) bool { seen = append(seen, i); return i == 0 }
 	p.Watch(&w.op, time.Hour, "a", "b", "c")
-	w.ready.Store(true) // Try is not asked again
+	w.ready.Store(true) // Try is not called again
 	require.Zero(t, p.Check("c"))
 	require.Equal(t, 1, p.Check("a"))
 	require.Equal(t, []int{2, 0}, seen)

@@ -7,16 +7,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// AddPartitions makes partitions part of a producer's transaction, and begins it if need be. The answer is nil.
+// AddPartitions adds partitions to a producer's transaction, and begins the transaction if needed. The response is nil.
 type AddPartitions struct {
 	ID         string
 	Producer   Producer
 	Partitions []TopicPartition
-	// Version is the client's transaction.version as its request shows it: 0 or 2.
+	// Version is the client's transaction.version, as its request version implies: 0 or 2.
 	Version int16
 }
 
-// VerifyPartitions asks whether partitions are part of a producer's open transaction. The answer is a []errcode.Code, in
+// VerifyPartitions checks whether partitions are in a producer's open transaction. The response is a []errcode.Code, in
 // the order of the partitions.
 type VerifyPartitions struct {
 	ID         string
@@ -26,7 +26,7 @@ type VerifyPartitions struct {
 
 func (m *Machine) addPartitions(now time.Time, ticket coordinator.Ticket, r AddPartitions, out *coordinator.Result) {
 	if t := m.txns[r.ID]; t != nil && t.state.preparing() {
-		m.busy(now, r.ID, ticket, r, out) // whoever asks: an exhausted epoch may be on its way out
+		m.busy(now, r.ID, ticket, r, out) // before the producer check: an exhausted producer id may be about to change
 		return
 	}
 	t, code := m.find(r.ID, r.Producer.ID, r.Producer.Epoch)

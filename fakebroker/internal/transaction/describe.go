@@ -6,7 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Describe asks for one transactional id. The answer is a message.DescribeTransactionsResponseTransactionState.
+// Describe requests the state of one transactional id. The response is a
+// message.DescribeTransactionsResponseTransactionState.
 type Describe struct{ ID string }
 
 func (m *Machine) describe(ticket coordinator.Ticket, r Describe, out *coordinator.Result) {

@@ -8,15 +8,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// EndTxn commits or aborts a producer's transaction. The answer is a Producer: who the producer is from now on. It comes
-// when the outcome is decided for good; the markers follow.
+// EndTxn commits or aborts a producer's transaction. The response is the Producer to use from now on. It is sent once
+// the decision is committed to the log; the markers follow.
 type EndTxn struct {
 	ID       string
 	Producer Producer
 	Commit   bool
-	// Version is the client's transaction.version as its request shows it: 0, or 2, where every end bumps the epoch.
+	// Version is the client's transaction.version, as its request version implies: 0, or 2, where every EndTxn bumps
+	// the epoch.
 	Version       int16
-	NewProducerID int64 // for a round with NeedsProducerID; -1
+	NewProducerID int64 // -1, or the id that NeedsProducerID requested
 }
 
 func (m *Machine) endTxn(now time.Time, ticket coordinator.Ticket, r EndTxn, out *coordinator.Result) {
@@ -32,8 +33,8 @@ func (m *Machine) endTxn(now time.Time, ticket coordinator.Ticket, r EndTxn, out
 	}
 }
 
-// endSameEpoch is the end as it was before KIP-890: the epoch stays, so a repetition cannot be told from the end of the
-// next transaction, and one that comes late may hit it.
+// endSameEpoch is EndTxn before KIP-890. The epoch does not change, so a retry looks like the end of the next
+// transaction, and a late request may end that one.
 func (m *Machine) endSameEpoch(now time.Time, ticket coordinator.Ticket, t *txn, r EndTxn, out *coordinator.Result) {
 	code := errcode.None
 	switch {
@@ -60,17 +61,18 @@ func (m *Machine) endSameEpoch(now time.Time, ticket coordinator.Ticket, t *txn,
 	out.Reply(ticket, Producer{next.producerID, next.epoch})
 }
 
-// endBumping is the end of KIP-890: the epoch rises with it, so what belongs to this transaction cannot hit the next.
-// By state, and by whether the request's epoch is the current one or the one before (a repetition):
+// endBumping is EndTxn of KIP-890. It bumps the epoch, so requests of this transaction cannot affect the next. The
+// result depends on the state, and on whether the request has the current epoch or the previous one, which means a
+// retry:
 //
-//	                abort, before  abort, current   commit, before  commit, current
-//	Ongoing         fenced         PrepareAbort     fenced          PrepareCommit
-//	Empty           fenced         PrepareAbort     fenced          INVALID_TXN_STATE
-//	CompleteAbort   done           PrepareAbort     INVALID_...     INVALID_TXN_STATE
-//	CompleteCommit  INVALID_...    PrepareAbort     done            INVALID_TXN_STATE
-//	Prepare...      CONCURRENT_TRANSACTIONS, whoever asks
+//	                abort, previous  abort, current   commit, previous  commit, current
+//	Ongoing         fenced           PrepareAbort     fenced            PrepareCommit
+//	Empty           fenced           PrepareAbort     fenced            INVALID_TXN_STATE
+//	CompleteAbort   success          PrepareAbort     INVALID_...       INVALID_TXN_STATE
+//	CompleteCommit  INVALID_...      PrepareAbort     success           INVALID_TXN_STATE
+//	Prepare...      CONCURRENT_TRANSACTIONS for any producer
 func (m *Machine) endBumping(now time.Time, ticket coordinator.Ticket, t *txn, r EndTxn, out *coordinator.Result) {
-	// The producer id of an exhausted epoch changes with the end: who has both the old and the new name is one producer.
+	// Ending a transaction with an exhausted epoch changes the producer id. A retry then has the previous id.
 	overflow := t.previousID == r.Producer.ID && r.Producer.Epoch == exhausted && t.epoch == 0
 	again := overflow || int(t.epoch) == int(r.Producer.Epoch)+1
 	complete := t.state == CompleteCommit || t.state == CompleteAbort
@@ -110,7 +112,7 @@ func (m *Machine) endBumping(now time.Time, ticket coordinator.Ticket, t *txn, r
 	out.Reply(ticket, next.afterwards())
 }
 
-// decided is t with its outcome fixed, for a client of a transaction.version.
+// decided returns t in PrepareCommit or PrepareAbort, for a client with this transaction.version.
 func (t *txn) decided(stamp int64, commit bool, version int16) txn {
 	next := *t
 	next.state, next.updated, next.version, next.nextID = PrepareAbort, stamp, version, noProducerID
@@ -118,7 +120,7 @@ func (t *txn) decided(stamp int64, commit bool, version int16) txn {
 		next.state = PrepareCommit
 	}
 	if t.state != Ongoing {
-		next.start = next.updated // nothing was begun: an empty abort has to have some time
+		next.start = next.updated // no transaction was open, but an empty abort needs a start time
 	}
 	if version >= 2 {
 		next.lastEpoch = t.epoch
@@ -129,7 +131,7 @@ func (t *txn) decided(stamp int64, commit bool, version int16) txn {
 	return next
 }
 
-// afterwards is who the producer will be when t is complete.
+// nextProducer returns the producer id and epoch that apply once t is complete.
 func (t *txn) afterwards() Producer {
 	if t.version >= 2 && t.nextID != noProducerID {
 		return Producer{t.nextID, 0}
@@ -137,12 +139,11 @@ func (t *txn) afterwards() Producer {
 	return Producer{t.producerID, t.epoch}
 }
 
-// fence aborts an open transaction under an epoch that its producer does not have. It returns false when that takes a new
-// producer id. count notes the reason.
+// fence aborts an open transaction under a higher epoch than its producer's. It returns false if that needs a new
+// producer id. count records the reason.
 //
-// In a cluster of transaction.version 2 this is an end like any other: a producer that repeats what it said last learns
-// its new epoch. Below that a fenced producer must not be taken for one that repeats itself, so the epoch before is
-// forgotten.
+// With transaction.version 2 this is an ordinary abort: a producer that retries its last request learns its new epoch.
+// At lower levels a fenced producer must not pass for a retry, so the previous epoch is forgotten.
 func (m *Machine) fence(now time.Time, t *txn, newProducerID int64, count func(*counts), out *coordinator.Result) bool {
 	bumping := m.env.Level >= 2
 	if bumping && t.exhausted() && newProducerID < 0 {

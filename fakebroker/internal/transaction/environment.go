@@ -6,10 +6,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 )
 
-// An Environment is what a machine goes by that does not come from its log. A new one comes as a request.
+// An Environment holds a machine's inputs that are not in its log. Submit a new one as a request.
 type Environment struct {
-	// Level is the finalised level of transaction.version: 0, 1 (flexible records) or 2 (KIP-890: the epoch rises with
-	// every end).
+	// Level is the finalized level of transaction.version: 0, 1 (flexible records) or 2 (KIP-890: every EndTxn bumps
+	// the epoch).
 	Level  int16
 	Config *config.Layers
 }
@@ -30,7 +30,7 @@ func readSettings(c *config.Layers) settings {
 	}
 }
 
-// follow takes a new environment.
+// follow applies a new environment.
 func (m *Machine) follow(now time.Time, e Environment) {
 	m.env, m.set = e, readSettings(e.Config)
 	m.schedule(now)

@@ -12,12 +12,12 @@ import (
 // noTimeout is the timeout of a two-phase transaction (KIP-939): it never times out.
 const noTimeout = math.MaxInt32
 
-// TimeOut aborts an open transaction as if it had timed out. The answer is nil; INVALID_TXN_STATE when none is open.
+// TimeOut aborts an open transaction as if it had timed out. The response is nil, or INVALID_TXN_STATE if none is open.
 type TimeOut struct {
 	ID string
-	// Producer, when it is set, restricts it to that producer's transaction; NoProducer for whichever is open.
+	// Producer restricts the abort to that producer's transaction. NoProducer matches any.
 	Producer      Producer
-	NewProducerID int64 // for a round with NeedsProducerID; -1
+	NewProducerID int64 // -1, or the id that NeedsProducerID requested
 }
 
 func (m *Machine) timeOut(now time.Time, ticket coordinator.Ticket, r TimeOut, out *coordinator.Result) {
@@ -50,7 +50,7 @@ func (m *Machine) findTimedOut(now time.Time) {
 	}
 }
 
-// abortNext aborts one of them. If the log refuses, the next check finds it again.
+// abortNext aborts the next timed-out transaction. If the append fails, the next check finds it again.
 func (m *Machine) abortNext(now time.Time, out *coordinator.Result) {
 	id := m.due[0]
 	m.due = m.due[1:]

@@ -46,7 +46,7 @@ func FuzzRecords(f *testing.F) {
 	})
 }
 
-// serveAll asks everything of every id, has all markers written, and lets time pass.
+// serveAll sends every request for every id, completes all markers, and lets time pass.
 func serveAll(b *bench) {
 	for _, id := range b.m.sorted() {
 		for _, r := range requests {
@@ -84,9 +84,9 @@ func serveAll(b *bench) {
 	b.ask(f)
 }
 
-// FuzzStories has a machine and its clients do what the bytes say, and checks after every step that the log replays to
-// the same state, that epochs of a producer id never fall, and that nothing decided is forgotten; in the end everybody has been
-// answered.
+// FuzzStories runs a machine and its clients as the bytes say. After every step it checks that the log replays to the
+// same state, that a producer id's epoch never decreases, and that no decision is lost. In the end every request must
+// have a response.
 func FuzzStories(f *testing.F) {
 	f.Add([]byte{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11})
 	f.Add([]byte{0, 6, 12, 30, 31, 40, 77, 0, 6, 12, 200, 201, 99, 150, 3})

@@ -29,7 +29,7 @@ type bench struct {
 	tickets coordinator.Ticket
 	got     map[coordinator.Ticket]coordinator.Reply
 	refuse  errcode.Code                // for the next append
-	wait    time.Duration               // Patience
+	wait    time.Duration               // Options.ConcurrentWait
 	waits   map[coordinator.Ticket]bool // requests that it keeps
 	printf  func(format string, args ...any)
 }
@@ -77,7 +77,7 @@ func (b *bench) producerID() int64 {
 	return id
 }
 
-// ask serves one request, as often as it needs producer ids, and prints the last answer.
+// submit handles one request, again with a producer id if it needs one, and prints the last response.
 func (b *bench) ask(body any) coordinator.Reply {
 	for {
 		b.tickets++

@@ -8,15 +8,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// InitProducerID asks for the producer id and epoch of a transactional id. The answer is a Producer.
+// InitProducerID requests the producer id and epoch for a transactional id. The response is a Producer.
 type InitProducerID struct {
 	ID        string
 	TimeoutMs int32
-	// Expected is what the producer takes itself for, when it goes on after an error; ProducerID -1 for a new one.
+	// Expected is the producer's current id and epoch, when it recovers from an error. It is NoProducer for a new
+	// producer.
 	Expected Producer
 	// TwoPhase and KeepPrepared are KIP-939's.
 	TwoPhase, KeepPrepared bool
-	NewProducerID          int64 // for a round with NeedsProducerID; -1
+	NewProducerID          int64 // -1, or the id that NeedsProducerID requested
 }
 
 // A Producer is a producer id with its epoch.
@@ -25,16 +26,16 @@ type Producer struct {
 	Epoch int16
 }
 
-// NoProducer is nobody.
+// NoProducer is the producer id and epoch -1.
 var NoProducer = Producer{ID: noProducerID, Epoch: noProducerEpoch}
 
-// initProducerID gives a transactional id to a producer, and so takes it from the one before:
+// initProducerID gives a transactional id to a producer, and so fences the previous one:
 //
-//	nothing known             a new producer id, epoch 0
-//	no transaction open       epoch + 1; if that is exhausted, a new producer id
-//	the epoch before the bump the same answer again: it was lost
-//	a transaction is open     it is aborted under a higher epoch; CONCURRENT_TRANSACTIONS until that is done
-//	one is being ended        CONCURRENT_TRANSACTIONS
+//	unknown transactional id   a new producer id, epoch 0
+//	no transaction is open     epoch + 1; a new producer id if the epoch is exhausted
+//	the previous epoch         a retry: the same response again
+//	a transaction is open      abort it under a higher epoch; CONCURRENT_TRANSACTIONS until that is complete
+//	a transaction is ending    CONCURRENT_TRANSACTIONS
 func (m *Machine) initProducerID(now time.Time, ticket coordinator.Ticket, r InitProducerID, out *coordinator.Result) {
 	if r.TwoPhase {
 		r.TimeoutMs = noTimeout
@@ -71,7 +72,7 @@ func needForInit(r InitProducerID) NeedsProducerID {
 	return NeedsProducerID{With: func(id int64) any { r.NewProducerID = id; return r }}
 }
 
-// Check refuses what no coordinator would take.
+// Check validates the request without a coordinator.
 func (r *InitProducerID) Check(c *config.Layers) errcode.Code {
 	twoPhase := c.Bool("transaction.two.phase.commit.enable")
 	switch {
@@ -81,21 +82,21 @@ func (r *InitProducerID) Check(c *config.Layers) errcode.Code {
 		return errcode.TransactionalIdAuthorizationFailed
 	case r.KeepPrepared: // not in Apache Kafka 4.4 either
 		return errcode.UnsupportedVersion
-	case r.TwoPhase: // its timeout is not looked at
+	case r.TwoPhase: // a two-phase transaction has no timeout
 	case r.TimeoutMs <= 0 || int64(r.TimeoutMs) > c.Int("transaction.max.timeout.ms"):
 		return errcode.InvalidTransactionTimeout
 	}
 	return errcode.None
 }
 
-// accepts reports whether a producer that says who it is may go on: it is this one, or the one whose exhausted epoch led
-// here and that has not heard of it.
+// accepts reports whether a producer with this id and epoch may continue. It must have the current producer id, or the
+// previous one with an exhausted epoch, if it missed the change.
 func (t *txn) accepts(p Producer) bool {
 	return p == NoProducer || t.epoch == noProducerEpoch || p.ID == t.producerID ||
 		p.ID == t.previousID && p.Epoch >= exhausted
 }
 
-// bump gives t to the producer that asks. There is no transaction open.
+// bump gives t to the requesting producer, under a new epoch. No transaction is open.
 func (m *Machine) bump(now time.Time, ticket coordinator.Ticket, t *txn, r InitProducerID, out *coordinator.Result) {
 	next := *t
 	next.state, next.partitions, next.start, next.updated, next.timeoutMs = Empty, nil, noTime, m.stamp(now), r.TimeoutMs
@@ -110,7 +111,7 @@ func (m *Machine) bump(now time.Time, ticket coordinator.Ticket, t *txn, r InitP
 		if known {
 			next.lastEpoch = t.epoch
 		}
-	case t.exhausted(): // somebody is behind a producer that cannot be bumped any more
+	case t.exhausted(): // a stale epoch, while the current one cannot be bumped
 		out.Refuse(ticket, errcode.UnknownServerError)
 		return
 	case !known:

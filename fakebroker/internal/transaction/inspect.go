@@ -7,17 +7,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 )
 
-// Inspect asks for all that is known of an id. The answer is a *View, of state Dead when there is nothing.
+// Inspect requests the full state of a transactional id. The response is a *View, in state Dead for an unknown id.
 type Inspect struct{ ID string }
 
-// InspectAll asks for all ids of the partition. The answer is a []*View, by id.
+// InspectAll requests all transactional ids of the partition. The response is a []*View, sorted by id.
 type InspectAll struct{}
 
 // A View is a transactional id as its coordinator sees it at one moment.
 type View struct {
 	ID    string
 	State State
-	// ProducerID and ProducerEpoch are the producer's that has the id now.
+	// ProducerID and ProducerEpoch identify the current owner of the id.
 	ProducerID    int64
 	ProducerEpoch int16
 	// Timeout is transaction.timeout.ms of that producer.
@@ -28,10 +28,10 @@ type View struct {
 	Updated time.Time
 	// Partitions are in the open transaction, or still to be ended; those of __consumer_offsets too.
 	Partitions []TopicPartition
-	// Version is the protocol that the producer's last transaction was ended or begun by: 2 for KIP-890, else 0.
+	// Version is the protocol of the producer's last transaction: 2 for KIP-890, else 0.
 	Version int16
-	// Commits and Aborts count the transactions that were completed since the coordinator was loaded; TimeOuts and Fences
-	// the aborts that the coordinator itself decided, because of the timeout or for a new producer.
+	// Commits and Aborts count the transactions completed since the coordinator was loaded. TimeOuts and Fences count
+	// the aborts that the coordinator decided itself, after a timeout or for a new producer.
 	Commits, Aborts, TimeOuts, Fences int
 }
 

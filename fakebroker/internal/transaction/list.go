@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A Filter asks for the transactional ids that pass it. The answer is a
-// []message.ListTransactionsResponseTransactionState, by id.
+// A Filter requests the transactional ids that match it. The response is a
+// []message.ListTransactionsResponseTransactionState, sorted by id.
 type Filter struct {
 	producers  []int64
 	states     []State
@@ -20,7 +20,7 @@ type Filter struct {
 	pattern    *regexp.Regexp
 }
 
-// NewFilter reads the filters of a request. Names that are no states are returned; they match nothing.
+// NewFilter parses the filters of a request. It returns the unknown state names, which match nothing.
 func NewFilter(r *message.ListTransactionsRequest) (f Filter, unknown []string, code errcode.Code) {
 	f = Filter{producers: r.ProducerIdFilters, byState: len(r.StateFilters) > 0, durationMs: r.DurationFilter}
 	for _, name := range r.StateFilters {

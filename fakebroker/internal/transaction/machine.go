@@ -10,27 +10,28 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Options are what a Machine is made of. The functions are called on the runtime's goroutine and must not block.
+// Options configure a Machine. The functions are called on the runtime's goroutine and must not block.
 type Options struct {
 	Environment Environment
 	// CoordinatorEpoch is the leader epoch of the log's partition, which markers carry.
 	CoordinatorEpoch int32
-	// Incarnation tells this machine from those that had the same partition before, in the same epoch too. Orders carry it,
-	// and reports about another one's orders mean nothing.
+	// Incarnation distinguishes this machine from earlier ones of the same partition, even in the same epoch. Markers
+	// carry it, and a MarkersWritten with another incarnation is rejected.
 	Incarnation int64
-	// SendMarkers is called when the outcome of a transaction can no longer be lost. Whoever writes the markers comes back
-	// with MarkersWritten when all are there.
+	// SendMarkers is called once a transaction's outcome is committed to the log. The driver writes the markers, and
+	// then submits MarkersWritten.
 	SendMarkers func(Markers)
-	// AskProducerID has a request handed in again with a new producer id (NeedsProducerID.With), for what the machine does of
-	// its own accord.
+	// RequestProducerID is called when a timeout needs a new producer id. The driver gets one, and submits the request
+	// that n.With returns.
 	AskProducerID func(id string, n NeedsProducerID)
-	// Patience is how long a request waits for the end of the transaction before, instead of being told to come again; zero
-	// for not at all.
+	// ConcurrentWait is how long a request may wait for the previous transaction to complete, before it gets
+	// CONCURRENT_TRANSACTIONS. Zero means no wait.
 	Patience time.Duration
-	// Changed, when it is set, is called with each transactional id that has changed, after its record was replayed. Tests
-	// wait with it.
+	// Changed is called for each transactional id that has changed, after its record was replayed. Tests wait for it.
+	// It may be nil.
 	Changed func(id string)
-	// TimeOfDay returns what the clock shows at a time. The log has such times, and transactions time out by them. Nil: the same.
+	// TimeOfDay converts a time to this broker's wall clock, which records and transaction timeouts use. nil means no
+	// skew.
 	TimeOfDay func(time.Time) time.Time
 }
 
@@ -43,7 +44,7 @@ type Machine struct {
 	txns   map[string]*txn
 	open   int      // how many are Ongoing
 	due    []string // timed out, as of the last check
-	parked []parked // requests that wait for the end of a transaction, in order of their times
+	parked []parked // requests that wait for a transaction to complete, by deadline
 	loaded bool
 
 	nextAbortCheck, nextExpiryCheck time.Time // set once loaded
@@ -57,8 +58,9 @@ func New(o Options) *Machine {
 	return &Machine{o: o, env: o.Environment, set: readSettings(o.Environment.Config), txns: make(map[string]*txn)}
 }
 
-// NeedsProducerID is the answer to a request that can only go on with a new producer id. The asker gets one and hands in
-// what With returns: the machine judges it anew, for the world may have changed, and then may not need the id.
+// NeedsProducerID is the response to a request that needs a new producer id. The caller gets one, and submits the
+// request that With returns. The machine validates that again, because the state may have changed, and may not use the
+// id.
 type NeedsProducerID struct {
 	With func(producerID int64) (body any)
 }
@@ -94,9 +96,9 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 	}
 }
 
-// Loaded implements coordinator.Shard: what was decided before is finished, under the epoch of this election. A transaction
-// that seems to begin later begins now, for its timeout has to pass by this clock: that of a test in virtual time is years behind
-// the one by which a copied cluster was filled.
+// Loaded implements coordinator.Shard. It resends the markers of prepared transactions, under the new coordinator
+// epoch. A transaction that seems to start in the future starts now, so that it can time out. That happens in tests,
+// whose virtual time is years earlier than the clock of a copied cluster.
 func (m *Machine) Loaded(now time.Time, out *coordinator.Result) {
 	m.loaded = true
 	m.schedule(now)
@@ -112,7 +114,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Result) {
 	}
 }
 
-// schedule starts the periodic checks. Their phase means nothing to clients.
+// schedule starts the periodic checks. Clients do not depend on their exact timing.
 func (m *Machine) schedule(now time.Time) {
 	if m.loaded {
 		m.nextAbortCheck, m.nextExpiryCheck = now.Add(m.set.abortCheck), now.Add(m.set.expiryCheck)
@@ -122,7 +124,7 @@ func (m *Machine) schedule(now time.Time) {
 // Deadline implements coordinator.Shard. A machine with nothing to check sleeps.
 func (m *Machine) Deadline() (next time.Time) {
 	if len(m.due) > 0 {
-		return m.nextAbortCheck.Add(-m.set.abortCheck) // of the check that found them
+		return m.nextAbortCheck.Add(-m.set.abortCheck) // the time of the check that found them
 	}
 	if len(m.parked) > 0 {
 		next = m.parked[0].until
@@ -152,7 +154,7 @@ func (m *Machine) Tick(now time.Time, out *coordinator.Result) {
 	}
 }
 
-// stamp returns a time as the log has it.
+// stamp returns now as a timestamp for the log.
 func (m *Machine) stamp(now time.Time) int64 {
 	if m.o.TimeOfDay != nil {
 		now = m.o.TimeOfDay(now)
@@ -160,7 +162,7 @@ func (m *Machine) stamp(now time.Time) int64 {
 	return now.UnixMilli()
 }
 
-// put replaces what is known of an id.
+// put replaces the state of a transactional id.
 func (m *Machine) put(t *txn) {
 	m.remove(t.id)
 	m.txns[t.id] = t
@@ -178,7 +180,7 @@ func (m *Machine) remove(id string) {
 
 func (m *Machine) sorted() []string { return slices.Sorted(maps.Keys(m.txns)) }
 
-// find returns an id's transaction if it is the producer's that asks.
+// find returns the state of a transactional id, if this producer id and epoch own it.
 func (m *Machine) find(id string, producerID int64, epoch int16) (*txn, errcode.Code) {
 	t := m.txns[id]
 	switch {

@@ -7,43 +7,43 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Markers is an order: end this transaction in all its partitions. There may be none.
+// Markers tells the driver to write a transaction's markers to all its partitions. The list may be empty.
 type Markers struct {
 	ID               string
 	Producer         Producer
 	CoordinatorEpoch int32
 	Incarnation      int64
 	Commit           bool
-	// Version is the transaction.version that the transaction was ended by: from 2 on partitions insist on a higher epoch.
+	// Version is the transaction.version of the EndTxn. From 2 on, partitions require a bumped epoch.
 	Version    int16
 	Partitions []TopicPartition
 }
 
-// MarkersWritten reports that an order is carried out. The answer is nil; a code that can pass means that the report has
-// to come again.
+// MarkersWritten reports that all markers of a transaction are written. The response is nil. After a retriable error,
+// submit it again.
 type MarkersWritten struct {
 	ID          string
 	Producer    Producer
-	Incarnation int64 // of the machine that gave the order
+	Incarnation int64 // of the machine that sent the Markers
 	Commit      bool
-	// OnlyAsks changes nothing. The answer says whether the report is awaited.
+	// CheckOnly changes nothing. The response says whether the machine is waiting for this report.
 	OnlyAsks bool
 }
 
-// Written is the report that an order is carried out.
+// Written returns the report that these markers are written.
 func (m Markers) Written() MarkersWritten {
 	return MarkersWritten{ID: m.ID, Producer: m.Producer, Incarnation: m.Incarnation, Commit: m.Commit}
 }
 
-// sendMarkers orders the markers of a decided transaction, once the decision is safe.
+// sendMarkers calls Options.SendMarkers for a prepared transaction, once its record is committed.
 func (m *Machine) sendMarkers(t txn, out *coordinator.Result) {
 	order := Markers{ID: t.id, Producer: Producer{t.producerID, t.epoch}, CoordinatorEpoch: m.o.CoordinatorEpoch, Incarnation: m.o.Incarnation,
 		Commit: t.state == PrepareCommit, Version: t.version, Partitions: t.partitions}
 	out.Committed = append(out.Committed, func() { m.o.SendMarkers(order) })
 }
 
-// markersWritten completes a transaction. A report about another transaction than the one that is being ended, or to the
-// machine before this one, is late and means nothing.
+// markersWritten completes a transaction. It rejects a stale report: one for another transaction, or for an earlier
+// incarnation of the machine.
 func (m *Machine) markersWritten(now time.Time, ticket coordinator.Ticket, r MarkersWritten, out *coordinator.Result) {
 	t := m.txns[r.ID]
 	if t == nil || !t.state.preparing() || r.Incarnation != m.o.Incarnation ||

@@ -8,9 +8,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A parked request came while the transaction before was being ended. Apache Kafka answers CONCURRENT_TRANSACTIONS at
-// once, and its clients ask again 20 ms later; the markers take a fraction of that. With Options.Patience the request
-// waits for the end that long at most, and gets the same answer when that was not enough.
+// A parked request arrived while the previous transaction was being completed. Apache Kafka responds with
+// CONCURRENT_TRANSACTIONS at once, and its clients retry 20 ms later, although the markers take a fraction of that.
+// Here the request waits for up to Options.ConcurrentWait, and gets that error only afterwards.
 type parked struct {
 	id     string
 	until  time.Time
@@ -18,7 +18,7 @@ type parked struct {
 	body   any
 }
 
-// busy answers a request that cannot be served while a transaction is being ended.
+// busy parks or rejects a request that must wait for a transaction to complete.
 func (m *Machine) busy(now time.Time, id string, ticket coordinator.Ticket, body any, out *coordinator.Result) {
 	if m.o.Patience <= 0 || len(m.parked) >= mostParked {
 		out.Refuse(ticket, errcode.ConcurrentTransactions)
@@ -27,10 +27,11 @@ func (m *Machine) busy(now time.Time, id string, ticket coordinator.Ticket, body
 	m.parked = append(m.parked, parked{id: id, until: now.Add(m.o.Patience), ticket: ticket, body: body})
 }
 
-// mostParked bounds the requests that wait. There is one for each producer that goes on at once.
+// maxParked limits the parked requests. Each producer that begins its next transaction at once has one.
 const mostParked = 1000
 
-// resume serves the requests that wait for an id, until one has something to write: the others follow when that is done.
+// resume handles the parked requests of a transactional id, until one produces a record. The others follow after that
+// is written.
 func (m *Machine) resume(now time.Time, id string, out *coordinator.Result) {
 	for {
 		i := slices.IndexFunc(m.parked, func(p parked) bool { return p.id == id })
@@ -43,7 +44,7 @@ func (m *Machine) resume(now time.Time, id string, out *coordinator.Result) {
 	}
 }
 
-// refuseParked answers the request that has waited longest; the queue is in the order of their times.
+// refuseParked fails the request that has waited longest.
 func (m *Machine) refuseParked(code errcode.Code, out *coordinator.Result) {
 	out.Refuse(m.parked[0].ticket, code)
 	m.parked = m.parked[1:]

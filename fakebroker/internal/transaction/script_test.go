@@ -16,13 +16,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// TestScripts runs the stories in testdata: each line that starts with a letter is a command, the lines behind it are
+// TestScripts runs the scripts in testdata: each line that starts with a letter is a command, the lines after it are
 // what came of it. OTTLA_UPDATE=1 go test writes them anew.
 //
 //	broker level=2 [patience=20ms] [config=value ...]   a new coordinator
 //	init ID [timeout=MS] [as=PID/EPOCH]            InitProducerId
 //	add|add2 ID PID/EPOCH TOPIC:N ...              AddPartitionsToTxn of a client of transaction.version 0 or 2
-//	verify ID PID/EPOCH TOPIC:N ...                the same, asking only
+//	verify ID PID/EPOCH TOPIC:N ...                the same, verifying only
 //	commit|abort|commit2|abort2 ID PID/EPOCH       EndTxn
 //	written N                                      the markers of order N are written
 //	timeout ID                                     times out now
@@ -31,7 +31,7 @@ import (
 //	reload             replays the log into a new coordinator of the next epoch
 //	show ID            list [state=NAME] [producer=PID] [duration=MS] [pattern=RE]
 //
-// Lines: "= answer", "+ record", "! markers ordered", "? a producer id was needed".
+// Lines: "= response", "+ record", "! markers ordered", "? a producer id was needed".
 func TestScripts(t *testing.T) { wiretest.Stories(t, runScript) }
 
 type script struct {

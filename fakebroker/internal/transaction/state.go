@@ -2,18 +2,18 @@ package transaction
 
 import "slices"
 
-// A State of a transactional id, with the number that records have for it.
+// A State is the state of a transactional id. Its values are those in the log.
 type State int8
 
-// The states. PrepareEpochFence is never written: it is what a fence passes through on its way to PrepareAbort.
+// The states. PrepareEpochFence is never written: fencing passes through it on the way to PrepareAbort.
 const (
-	Empty             State = 0 // has never had a transaction since its producer started
+	Empty             State = 0 // no transaction since the producer's InitProducerId
 	Ongoing           State = 1
 	PrepareCommit     State = 2 // decided; the markers are being written
 	PrepareAbort      State = 3
 	CompleteCommit    State = 4 // the markers are written
 	CompleteAbort     State = 5
-	Dead              State = 6 // expired, on its way out; also what is said of an id that does not exist
+	Dead              State = 6 // expired; also reported for an unknown id
 	PrepareEpochFence State = 7
 )
 
@@ -42,7 +42,7 @@ var previous = [...][]State{
 // mayFollow reports whether a transition from one state to s is legal.
 func (s State) mayFollow(from State) bool { return slices.Contains(previous[s], from) }
 
-// valid reports whether a number from a record is a state that records may have.
+// valid reports whether s is a state that may appear in the log.
 func (s State) valid() bool { return s >= Empty && s <= CompleteAbort }
 
 var names = [...]string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead", "PrepareEpochFence"}
@@ -61,7 +61,7 @@ func stateNamed(name string) (State, bool) {
 	return State(i), i >= 0
 }
 
-// preparing reports whether the outcome is decided and not yet everywhere.
+// preparing reports whether the outcome is decided, but the markers are not all written.
 func (s State) preparing() bool { return s == PrepareCommit || s == PrepareAbort }
 
 // idle reports whether no transaction is open or being ended; only then may an id expire.

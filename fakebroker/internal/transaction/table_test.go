@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// asker is how a request names its producer.
+// senders are the ways in which a request can name its producer.
 var askers = []struct {
 	name string
 	of   func(t *txn) Producer
@@ -47,8 +47,8 @@ var requests = []struct {
 	{"markers", func(p Producer) any { return MarkersWritten{ID: "x", Producer: p, Commit: true} }},
 }
 
-// TestEveryRequestInEveryState puts every request to every state and compares what becomes of it with the table in
-// testdata. Whatever the answer, the log still replays to the same state, and a transition is a legal one.
+// TestEveryRequestInEveryState sends every request in every state, and compares the outcome with the table in testdata.
+// Whatever the response, the log must replay to the same state, and a transition must be legal.
 func TestEveryRequestInEveryState(t *testing.T) {
 	var out strings.Builder
 	for _, level := range []int16{2, 1} {
@@ -70,7 +70,7 @@ func TestEveryRequestInEveryState(t *testing.T) {
 	wiretest.Story(t, "testdata/requests.table", out.String())
 }
 
-// tryRequest says how a request is answered in a state, and what the id is afterwards.
+// tryRequest returns the response to a request in a state, and the id's state afterwards.
 func tryRequest(t *testing.T, level int16, s State, body func(*txn) any) string {
 	b := newBench(t, level, nil)
 	b.init("x")

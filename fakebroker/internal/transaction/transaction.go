@@ -15,8 +15,8 @@ const (
 	noProducerID    int64 = -1
 	noProducerEpoch int16 = -1
 	noTime          int64 = -1
-	// exhausted is the last epoch that a producer is given. The one above it, the highest there is, is the coordinator's:
-	// with it a producer can always be fenced.
+	// exhausted is the highest epoch that a producer is given. The one above it is reserved for the coordinator, so
+	// that it can always fence the producer.
 	exhausted int16 = math.MaxInt16 - 1
 )
 
@@ -30,15 +30,16 @@ func (p TopicPartition) compare(q TopicPartition) int {
 	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
 }
 
-// A txn is what is known of one transactional id. All but lastEpoch and the counts is in its newest record.
+// A txn is the state of one transactional id. Everything except lastEpoch and counts is in its newest record.
 type txn struct {
 	id         string
 	producerID int64
-	// previousID is the producer id before the last transition, nextID the one that the end of an exhausted epoch leads to.
+	// previousID is the producer id before the last transition. nextID replaces the producer id when a transaction with
+	// an exhausted epoch completes.
 	previousID, nextID int64
 	epoch              int16
-	// lastEpoch is the epoch before the last bump, by which a repeated InitProducerId is known. It is in no record: after a
-	// failover such a repetition is fenced, as in Apache Kafka.
+	// lastEpoch is the epoch before the last bump, which identifies a retried InitProducerId. It is in no record, so
+	// after a failover such a retry is fenced, as in Apache Kafka.
 	lastEpoch  int16
 	timeoutMs  int32
 	state      State
@@ -50,7 +51,7 @@ type txn struct {
 	counts counts
 }
 
-// counts say what has become of an id's transactions since the coordinator was loaded.
+// counts has the outcomes of an id's transactions since the coordinator was loaded.
 type counts struct{ committed, aborted, timedOut, fenced int }
 
 func (t *txn) has(p TopicPartition) bool {
@@ -71,11 +72,11 @@ func union(a, b []TopicPartition) []TopicPartition {
 
 func (t *txn) exhausted() bool { return t.epoch >= exhausted }
 
-// deadline is when the transaction times out: strictly after this many milliseconds.
+// deadline returns the timestamp after which the transaction has timed out.
 func (t *txn) deadline() int64 { return t.start + int64(t.timeoutMs) }
 
-// write proposes that t becomes next. The previous producer id of next is filled in. lastEpoch, which is in no record, is
-// taken over when the log has the record.
+// write proposes the transition from t to next, and sets next's previous producer id. lastEpoch is in no record, so it
+// is applied after the append.
 func (m *Machine) write(t *txn, next txn, out *coordinator.Result) {
 	if !next.state.mayFollow(t.state) {
 		panic(fmt.Sprintf("transaction: %q cannot go from %s to %s", t.id, t.state, next.state))
@@ -91,15 +92,15 @@ func (m *Machine) write(t *txn, next txn, out *coordinator.Result) {
 	})
 }
 
-// writable reports whether the log's records have room for a client's transaction.version. Clients see in ApiVersions
-// whether they may use theirs; in a cluster of level 0 one that does so all the same is told UNSUPPORTED_VERSION. (Apache
-// Kafka 4.4 fails on that record and answers CONCURRENT_TRANSACTIONS for the id from then on, until it is restarted.)
+// writable reports whether the log's record version can hold a client's transaction.version. Clients learn the level
+// from ApiVersions. One that uses KIP-890 at level 0 anyway gets UNSUPPORTED_VERSION. Apache Kafka 4.4 fails on that
+// record, and responds with CONCURRENT_TRANSACTIONS for the id until it is restarted.
 func (m *Machine) writable(client int16) bool { return m.env.Level >= 1 || client == 0 }
 
 // recordVersion is the version of TransactionLogValue at a level of transaction.version: flexible from 1 on.
 func recordVersion(level int16) int16 { return min(level, 1) }
 
-// record is the form of t in the log. Version 0 has no room for the ids before and after; what reads it does without.
+// record returns t as a log record. Version 0 has no fields for the previous and next producer ids.
 func (t *txn) record(level int16) *logrecord.TransactionLogValue {
 	v := logrecord.NewTransactionLogValue()
 	v.ProducerId, v.ProducerEpoch = t.producerID, t.epoch

@@ -1,6 +1,6 @@
-// Package clockwork is time and chance of a simulation: an event heap for time, named streams of one seed for chance, and a
-// trace of everything that happened, which two runs of a seed have to agree on. Tests are its only users; everything happens
-// on their goroutine.
+// Package clockwork provides the time and randomness of a simulation: an event queue, named random streams from one
+// seed, and a trace. Two runs of a seed must have the same trace. Only tests use the package, and everything runs on
+// the test's goroutine.
 package clockwork
 
 import (
@@ -15,7 +15,7 @@ import (
 // Epoch is when every simulation begins.
 var Epoch = time.Unix(1_800_000_000, 0)
 
-// A Failure is what Fail panics with; whoever runs a simulation turns it into a failed test.
+// A Failure is the value that Fail panics with. The simulation's runner turns it into a failed test.
 type Failure struct{ Text string }
 
 // A Clock is the time of one run.
@@ -52,13 +52,13 @@ func (q events) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
 func (q *events) Push(x any)   { *q = append(*q, x.(event)) }
 func (q *events) Pop() any     { x := (*q)[len(*q)-1]; *q = (*q)[:len(*q)-1]; return x }
 
-// After has f done after d.
+// After schedules f to run after d.
 func (c *Clock) After(d time.Duration, f func()) {
 	c.seq++
 	heap.Push(&c.queue, event{c.Now.Add(max(d, 0)), c.seq, f})
 }
 
-// Run lets time pass; every event is followed by check.
+// Run advances the time by d, and calls check after every event.
 func (c *Clock) Run(d time.Duration, check func()) {
 	end := c.Now.Add(d)
 	for len(c.queue) > 0 && !c.queue[0].at.After(end) {
@@ -80,7 +80,7 @@ func (c *Clock) Note(format string, args ...any) {
 	}
 }
 
-// Mix takes bytes into the trace.
+// Mix adds bytes to the trace.
 func (c *Clock) Mix(b []byte) {
 	h := fnv.New64a()
 	var head [16]byte
@@ -91,7 +91,7 @@ func (c *Clock) Mix(b []byte) {
 	c.Trace = h.Sum64()
 }
 
-// Sometimes counts that a place was reached.
+// Sometimes counts that a named situation has occurred, for coverage.
 func (c *Clock) Sometimes(place string) { c.Reach[place]++ }
 
 // Fail ends the run.
@@ -99,17 +99,18 @@ func (c *Clock) Fail(format string, args ...any) {
 	panic(Failure{fmt.Sprintf("at %.3f s: ", c.Now.Sub(Epoch).Seconds()) + fmt.Sprintf(format, args...)})
 }
 
-// Stream is a stream of chance of a seed, one for each purpose, so that a new draw of one does not shift the others.
+// Stream returns a seed's random stream for one purpose. Streams are independent, so a new draw from one does not shift
+// the others.
 func Stream(seed uint64, name string) *rand.Rand {
 	h := fnv.New64a()
 	h.Write([]byte(name))
 	return rand.New(rand.NewPCG(seed, h.Sum64()))
 }
 
-// Chance is true once in n.
+// Chance returns true with probability 1/n.
 func Chance(r *rand.Rand, n int) bool { return n > 0 && r.IntN(n) == 0 }
 
-// Between is a time from a to b.
+// Between returns a random duration from a to b.
 func Between(r *rand.Rand, a, b time.Duration) time.Duration {
 	return a + time.Duration(r.Int64N(int64(b-a)+1))
 }

@@ -147,7 +147,7 @@ func (d *disk) checkpoint(id machine.CheckpointID) *file {
 	return nil
 }
 
-// history is what a driver finds out when it opens the folder.
+// history returns what a driver would find when it opens the directory.
 func (d *disk) history() machine.History {
 	// A crash may have come between a fetched checkpoint and the log that begins behind it.
 	if n, log := len(d.files), len(d.log); n > 0 && (d.files[n-1].id.Offset > d.end() || log > 0 && d.files[n-1].id.Epoch > d.log[log-1].Epoch) {

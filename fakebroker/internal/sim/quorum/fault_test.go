@@ -80,8 +80,8 @@ var actions = []action{
 		return true
 	}},
 	{"new disk", func(w *world) bool { return w.menu.replace && w.dynamic }, func(w *world, n *node) bool {
-		// A disk that is gone is a voter that is gone, and with few voters the majority. So it has to be none, for good: nobody has
-		// asked for it, and its removal is committed.
+		// A lost disk is a lost voter, and with few voters a lost majority. So the node must be no voter, for good: no
+		// request to add it is pending, and its removal is committed.
 		l := w.leader()
 		if l == nil || l.m.Voters().Has(n.key()) || n.m == nil || n.invited {
 			return false

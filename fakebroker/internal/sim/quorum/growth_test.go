@@ -17,7 +17,7 @@ func TestGrowingQuorum(t *testing.T) {
 	runSeeds(t, usual, func(w *world) { w.grows = true }, []string{"upgrade", "upgrade refused", "upgrade written again", "a new disk took the vote of the old one"})
 }
 
-// upgrade asks every leader to raise kraft.version now and then, also one that is cut off.
+// upgrade makes every leader try to raise kraft.version now and then, even a partitioned one.
 func (w *world) upgrade() {
 	w.After(clockwork.Between(w.work, 0, 10*time.Second), func() {
 		for _, n := range w.nodes {

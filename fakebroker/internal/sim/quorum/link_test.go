@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// answer is what becomes of a request.
+// response is the outcome of a request.
 type answer struct {
 	resp message.Response
 	err  bool
@@ -63,7 +63,7 @@ func (n *node) send(e *machine.Effects) {
 	}
 }
 
-// fill reads what an answer has to contain.
+// fill reads the log or snapshot bytes into a response.
 func (n *node) fill(a *machine.Reply) {
 	switch resp := a.Response.(type) {
 	case *message.FetchResponse:
@@ -74,7 +74,7 @@ func (n *node) fill(a *machine.Reply) {
 	}
 }
 
-// call takes a request to another node as bytes, perhaps twice, and its answer back.
+// call sends a request to another node as bytes, perhaps twice, and carries its response back.
 func (n *node) call(c machine.Call) {
 	w, life, over := n.w, n.life, false
 	end := func(ev machine.Event) {

@@ -62,7 +62,7 @@ func (w *world) disaster() {
 	} else if lost > 0 {
 		w.Sometimes("a minority of the disks is lost")
 	}
-	w.menu.change = w.menu.change && !w.dynamic // a voter without a disk counts as failed, and nobody may remove the others
+	w.menu.change = w.menu.change && !w.dynamic // a voter without a disk counts as failed, so no other may be removed
 	w.quiet = w.Now.Add(3 * time.Second)
 	for _, n := range w.nodes {
 		w.After(clockwork.Between(w.fault, 3*time.Second, 10*time.Second), func() {

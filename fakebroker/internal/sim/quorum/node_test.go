@@ -27,11 +27,11 @@ type node struct {
 	paused  bool
 	backlog []func()
 	state   state
-	invited bool      // somebody has asked for it to be a voter
-	next    []float64 // stories: the next election timeouts, 0 shortest, 1 longest
+	invited bool      // an AddRaftVoter for it was sent
+	next    []float64 // in scripts: the next election timeouts, 0 shortest, 1 longest
 }
 
-// patience draws for a story: the higher the id, the longer the node waits, if the story does not say otherwise.
+// scriptedTimeout replaces the random timeouts in a script. Unless the script says otherwise, a higher id waits longer.
 func (n *node) patience(limit int64) int64 {
 	share := float64(n.id) / 10
 	if len(n.next) > 0 && limit > 1000 {
@@ -73,7 +73,7 @@ func (n *node) goOn() {
 	}
 }
 
-// start opens the folder.
+// start opens the node's directory.
 func (n *node) start() {
 	w := n.w
 	if w.Now.Before(w.quiet) {
@@ -285,7 +285,7 @@ func (n *node) crash() {
 	n.disk.crash()
 }
 
-// replaceDisk starts the node with an empty folder: another replica.
+// replaceDisk starts the node with an empty directory, which makes it another replica.
 func (n *node) replaceDisk() {
 	n.crash()
 	n.dir, n.disk = n.w.directory(), newDisk(n.w)

@@ -25,12 +25,12 @@ type world struct {
 
 	menu   menu
 	faulty bool
-	calm   bool // stories: every packet takes a millisecond, and patience is what the story says
+	calm   bool // in scripts: every packet takes a millisecond, and timeouts are not random
 	nodes  []*node
 	cuts   map[[2]int32]bool // from, to: nothing arrives
 	book   *invariants.Ledger
-	blind  invariants.Promise // that nobody checks
-	// Mistakes of a driver:
+	blind  invariants.Promise // is not checked
+	// Planted bugs of the driver:
 	late    bool // messages leave before the disk has what they promise
 	eager   bool // the state machine reads what is not committed
 	hasty   bool // so does a checkpoint
@@ -59,7 +59,7 @@ type broken struct {
 	text    string
 }
 
-// live is the promise that is no line of the ledger: when faults end, the quorum works.
+// live is the one invariant that the checker does not have: when the faults end, the quorum works.
 const live invariants.Promise = 0
 
 func (w *world) fail(format string, args ...any) {

@@ -15,7 +15,7 @@ import (
 
 var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first seeds that find each mistake, 500 at most")
 
-// mistaken is a mistake, which promise it breaks, and a seed that shows it.
+// plantedBug is a bug, the invariant that it violates, and a seed that shows it.
 type mistaken struct {
 	name    string
 	make    func(w *world)
@@ -91,7 +91,7 @@ func TestMutantsAreFound(t *testing.T) {
 	}
 }
 
-// TestScriptsFindMutants: random seeds hardly ever find these, so there is a story of each.
+// Random seeds hardly ever find these mutants, so each has a script.
 func TestScriptsFindMutants(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
 	for file, name := range map[string]string{
@@ -113,7 +113,7 @@ func TestScriptsFindMutants(t *testing.T) {
 	}
 }
 
-// TestMutantsNeedEveryCheck: each promise is the one that some mistake breaks first. If its check accepted everything,
+// Each invariant is the first one that some planted bug violates. So if its check accepted everything,
 // TestMutantsAreFound would fail.
 func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)

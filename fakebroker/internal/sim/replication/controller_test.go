@@ -69,7 +69,7 @@ func (c *controller) register(id int32, life int, clean bool) int64 {
 	b := &c.brokers[id]
 	switch {
 	case b.life == life:
-		return b.Epoch // it has not heard the answer
+		return b.Epoch // the broker did not get the response
 	case b.life > life, b.Known && !b.Fenced && !b.Stopping && !c.w.quick:
 		return -1
 	}
@@ -222,7 +222,7 @@ func (c *controller) elect(p *assigned, replicas, isr []int32, unclean int32) in
 	return machine.NoBroker
 }
 
-// alter answers AlterPartition.
+// alter handles AlterPartition.
 func (c *controller) alter(broker int32, epoch int64, part int, a *machine.Alteration) machine.AlterAnswer {
 	p := c.parts[part]
 	refuse := func(code errcode.Code) machine.AlterAnswer {
@@ -281,7 +281,7 @@ func (c *controller) reassign(p *assigned, target []int32) bool {
 	p.adding, p.removing = without(target, p.Replicas...), without(p.Replicas, target...)
 	next.Replicas = append(slices.Clone(target), p.removing...)
 	c.decide(p, p.PartitionEpoch, next)
-	c.change(p, p.ISR, -1) // nobody may have to join
+	c.change(p, p.ISR, -1) // there may be no replica that has to join
 	return true
 }
 

@@ -9,7 +9,7 @@ func (r *replica) deleteRecords(offset int64) {
 	r.answerDeletion()
 }
 
-// answerDeletion answers DeleteRecords if its wait is over.
+// completeDeletion responds to DeleteRecords if its wait is over.
 func (r *replica) answerDeletion() {
 	w := r.n.w
 	switch {

@@ -22,8 +22,8 @@ type menu struct {
 	traffic                      time.Duration // from one batch to the next
 }
 
-// budget says how many brokers may lose what. Kafka answers producers before anything is synced, so with the power of enough
-// brokers go acknowledged records.
+// budget says how many brokers may lose what. Kafka acknowledges records before they are synced, so a power cut at
+// enough brokers loses acknowledged records.
 type budget int8
 
 const (
@@ -158,7 +158,7 @@ func (w *world) heir(part int) int32 {
 	return machine.NoBroker
 }
 
-// affordable tells whether a broker may lose records now.
+// affordable reports whether a broker may lose records now.
 func (w *world) affordable(n *node) bool {
 	others := 0
 	for _, o := range w.nodes {
@@ -169,7 +169,7 @@ func (w *world) affordable(n *node) bool {
 	return others < w.minISR-1
 }
 
-// recovered tells whether a broker is back in sync everywhere, in a new life.
+// recovered reports whether a restarted broker is in sync again in all partitions.
 func (w *world) recovered(n *node) bool {
 	if !n.up || n.epoch < 0 || !w.ctl.active(n.id) || w.ctl.brokers[n.id].life != n.life {
 		return false

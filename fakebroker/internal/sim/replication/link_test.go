@@ -57,12 +57,12 @@ func (w *world) packet(from, to int32, arrive func()) {
 	}
 }
 
-// lag tells whether a broker does not hear of new metadata at once. It does with its next heartbeat, or a later one.
+// lag reports whether a broker misses new metadata for now. It gets it with a later heartbeat.
 func (w *world) lag(n *node) bool {
 	return w.Now.Before(n.deafUntil) || w.faulty && w.menu.lag && clockwork.Chance(w.net, 3)
 }
 
-// call takes a request to another broker as bytes, and its answer back. done gets nil if there is none.
+// call sends a request to another broker as bytes, and carries its response back. done gets nil if there is none.
 func (n *node) call(to int32, req message.Request, timeout time.Duration, done func(message.Response)) {
 	w, over := n.w, false
 	end := func(resp message.Response) {

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// memlog is a log as package storage has it, without files: what machine.Log asks, and what the effects of the machines do.
+// memlog is a storage.Log without files. It has what machine.Log reads, and what the machines' effects change.
 type memlog struct {
 	start, end, high int64
 	batches          []stored

@@ -48,7 +48,7 @@ type replica struct {
 	key      machine.Key
 	log      *memlog
 	m        *machine.Partition
-	reg      *machine.Registration // news that are not published yet
+	reg      *machine.Registration // a change that is not published yet
 	altering uint64
 	acks     []ack
 	deleting int64 // DeleteRecords waits for this low watermark; 0 for none
@@ -118,7 +118,7 @@ func (n *node) start() {
 	n.every(min(500*time.Millisecond, o.LagTimeMax/2), n.tick)
 }
 
-// register asks for a broker epoch until there is one.
+// register retries the registration until the broker has an epoch.
 func (n *node) register(clean bool) {
 	life := n.life
 	n.w.packet(n.id, 0, func() {
@@ -248,7 +248,7 @@ func (r *replica) carryOut(e machine.Effects) {
 	}
 }
 
-// alter sends a proposal until there is an answer, or another proposal.
+// alter retries a proposal until it gets a result or is replaced.
 func (r *replica) alter(a *machine.Alteration) {
 	n, w := r.n, r.n.w
 	if r.altering == a.ID && a.ID != 0 {
@@ -297,7 +297,7 @@ func (r *replica) produce(records int) bool {
 	return true
 }
 
-// answerProducers answers everybody whose wait is over.
+// completeProduces responds to the delayed produces whose wait is over.
 func (r *replica) answerProducers() {
 	w := r.n.w
 	r.acks = slices.DeleteFunc(r.acks, func(a ack) bool {
@@ -321,7 +321,7 @@ type copier struct {
 	alarm  time.Time
 }
 
-// copyFrom has a partition copied from a leader, and from nobody else.
+// copyFrom fetches a partition from this leader, and from no other.
 func (n *node) copyFrom(leader int32, r *replica, epoch int32) {
 	for _, c := range n.copiers {
 		if c.leader != leader {
@@ -418,7 +418,7 @@ func (n *node) write(q *machine.Write, leader int32) {
 		r.log.restartAt(q.Offset)
 		w.book.StartedOver(r.key, n.id, leader, q.Offset)
 	}
-	// Records that the leader has deleted may have been others here: nobody can read them any more.
+	// Records that the leader has deleted may have differed here, but no consumer can read them any more.
 	forget := func() { w.book.StartedOver(r.key, n.id, leader, r.log.end) }
 	if max(q.LogStart, r.log.start) >= r.log.end && q.Truncation == machine.NoTruncation {
 		forget()

@@ -16,21 +16,21 @@ type fetchSession struct {
 	parts     []*fetchPart
 }
 
-// fetchPart is one partition of a session: what was asked last, and what was told.
+// fetchPart is one partition of a session, with its last request and response.
 type fetchPart struct {
 	r           *replica
 	q           message.FetchRequestFetchPartition
 	high, start int64
 }
 
-// fetchWait is a Fetch without news.
+// fetchWait is a delayed fetch.
 type fetchWait struct {
 	s    *fetchSession
 	over func()
 	done bool
 }
 
-// serve answers a request of another broker.
+// serve handles a request from another broker.
 func (n *node) serve(req message.Request, reply func(message.Response)) {
 	switch req := req.(type) {
 	case *message.FetchRequest:
@@ -70,7 +70,7 @@ func (n *node) serveFetch(req *message.FetchRequest, reply func(message.Response
 	n.later(time.Duration(req.MaxWaitMs)*time.Millisecond, func() { n.do(wait.over) })
 }
 
-// answerFetches answers the fetches that have waited for what has just happened.
+// completeFetches responds to the delayed fetches whose wait is over.
 func (n *node) answerFetches() {
 	waits := n.waits
 	n.waits = nil
@@ -93,7 +93,7 @@ func (n *node) session(req *message.FetchRequest) (*fetchSession, errcode.Code) 
 	case req.SessionEpoch == 0:
 		delete(n.sessions, req.SessionId)
 		s = &fetchSession{epoch: 1}
-		if !clockwork.Chance(n.w.net, 10) { // else there is no room
+		if !clockwork.Chance(n.w.net, 10) { // else the session cache is full
 			s.id = 1 + n.w.net.Int32N(1<<30)
 			n.sessions[s.id] = s
 		}
@@ -133,8 +133,7 @@ func (n *node) readAll(s *fetchSession, req *message.FetchRequest) (read []messa
 	return read, news
 }
 
-// tell makes an answer of what was read from each partition of the session. Without a full answer it leaves out what the follower
-// knows.
+// response builds a response from what was read for each partition. An incremental one omits what the follower knows.
 func (s *fetchSession) tell(read []message.FetchResponsePartitionData, full bool) *message.FetchResponse {
 	resp := message.NewFetchResponse()
 	resp.SessionId = s.id
@@ -160,7 +159,7 @@ func (s *fetchSession) tell(read []message.FetchResponsePartitionData, full bool
 	return resp
 }
 
-// readPart reads one partition; worth says that the answer must not wait.
+// readPart reads one partition. worth is true if the response must not be delayed.
 func (n *node) readPart(p *fetchPart, req *message.FetchRequest, left int, first bool) (d message.FetchResponsePartitionData, worth bool) {
 	w, r := n.w, p.r
 	d.SetDefaults()

@@ -14,8 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// TestStories runs the stories in testdata: each line that starts with a letter is a command, the lines behind it are what came
-// of it, with the seconds since the beginning. OTTLA_UPDATE=1 go test writes them anew. All promises of package invariants hold
+// TestStories runs the scripts in testdata: each line that starts with a letter is a command, the lines after it are what came
+// of it, with the seconds since the beginning. OTTLA_UPDATE=1 go test writes them anew. All invariants hold
 // throughout. There is one partition.
 //
 //	brokers N min N             a new cluster with a replica on each broker, and min.insync.replicas

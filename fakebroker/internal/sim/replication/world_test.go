@@ -21,11 +21,11 @@ type world struct {
 
 	menu   menu
 	faulty bool
-	calm   bool // stories: every packet takes a millisecond
+	calm   bool // in scripts: every packet takes a millisecond
 	nodes  []*node
 	ctl    *controller
 	cuts   map[[2]int32]bool          // from, to: nothing arrives; 0 is the controller
-	late   map[[2]int32]time.Duration // stories: the next packet takes that long
+	late   map[[2]int32]time.Duration // in scripts: the delay of the next packet
 
 	minISR  int
 	elr     bool // eligible.leader.replicas.version=1
@@ -33,8 +33,8 @@ type world struct {
 	quick   bool // a broker may register while the session of its last life is not over
 
 	book  *invariants.Ledger
-	blind invariants.Promise // that nobody checks
-	// Mistakes of others:
+	blind invariants.Promise // is not checked
+	// Planted bugs of the environment:
 	deposes   bool // the controller takes a leader out of the ISR and leaves it the leader
 	gullible  bool // it applies a change that is based on an old state
 	hasty     bool // brokers lead before they know their own registration
@@ -64,7 +64,7 @@ type broken struct {
 	text    string
 }
 
-// live is the promise that is no line of the ledger: when faults end, everything is replicated.
+// live is the one invariant that the checker does not have: when the faults end, everything is replicated.
 const live invariants.Promise = 0
 
 func (w *world) fail(format string, args ...any) {

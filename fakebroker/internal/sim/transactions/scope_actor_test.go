@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// kind is what a producer may ask for.
+// kind is the type of a producer's request.
 type kind int8
 
 const (
@@ -19,7 +19,7 @@ const (
 	endTransaction
 )
 
-// ask is one request of an actor. What arrives is this, whatever has become of the actor.
+// request is one request of an actor. It arrives unchanged, whatever has happened to the actor meanwhile.
 type ask struct {
 	kind   kind
 	actor  int8
@@ -40,7 +40,7 @@ func (a *ask) key(b []byte) []byte {
 	return append(b, 0)
 }
 
-// wish is what an actor wants of a transaction, and what it is told.
+// wish is the outcome that an actor wants for a transaction, or the one reported to it.
 type wish int8
 
 const (
@@ -49,8 +49,8 @@ const (
 	aborts
 )
 
-// actor is a transactional producer: a few transactions of a record for each partition, one request at a time, and what a
-// client makes of an answer. It decides whether to commit when it comes to that; the search tries both.
+// actor models a transactional producer. It runs a few transactions with one record for each partition, one request at
+// a time. It decides at the end whether to commit, and the search tries both.
 type actor struct {
 	by      transaction.Producer
 	ready   bool // it has its producer id
@@ -61,7 +61,7 @@ type actor struct {
 	bump    bool // it has to take a new epoch first (KIP-360)
 	over    bool // all done
 	dead    bool // fenced, or in a state that it cannot go on from
-	waiting bool // for the answer to a record that is verified and not yet appended
+	waiting bool // for the response to a record that is verified and not yet appended
 	asked   [4]wish
 	told    [4]wish
 	acked   [4]int8 // records of each transaction that are acknowledged
@@ -97,12 +97,12 @@ func (a *actor) next(i int8, version int16) (r ask, undecided bool) {
 	return r, false
 }
 
-// answered takes an answer.
+// handleResponse applies a response to the actor.
 func (a *actor) answered(r *ask, code errcode.Code, now transaction.Producer, version int16, txns int8) {
 	switch code {
 	case errcode.None:
 	case errcode.ConcurrentTransactions, errcode.NotCoordinator, errcode.CoordinatorLoadInProgress, errcode.CoordinatorNotAvailable:
-		return // and it asks again
+		return // the actor retries
 	case errcode.ProducerFenced:
 		a.dead = true
 		return

@@ -128,8 +128,8 @@ func (st *state) quiet() bool {
 	return len(st.late)+len(st.pending)+len(st.orders) == 0
 }
 
-// settle lets time pass until every transaction is over, and checks the end: nothing is open, and every client was told the
-// truth.
+// settle lets time pass until every transaction is over. It checks that nothing is open, and that every reported
+// outcome is true.
 func (st *state) settle() error {
 	end := st.after("everybody is done; time passes")
 	for range 3 {

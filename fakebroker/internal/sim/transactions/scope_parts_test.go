@@ -19,9 +19,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// The parts of a scope's state that are the broker's own code: one transaction coordinator and two partitions. They cannot be
-// copied, but they are deterministic: each keeps what was done to it, and whoever wants to do something else to it makes it
-// anew. As long as nothing is done, states share it.
+// These parts of a scope's state are the broker's own code: one transaction coordinator and two partitions. They cannot
+// be copied, but they are deterministic. So each keeps its inputs, and a branch of the search rebuilds it by replaying
+// them. States share a part until it gets another input.
 
 const (
 	scopeID      = "tx"
@@ -156,7 +156,7 @@ func (c *coord) replay(r coordinator.Record) {
 	}
 }
 
-// key is what tells two coordinators apart: the newest record, and what the machine knows besides.
+// key identifies a coordinator's state: its newest record, and what the machine knows besides.
 func (c *coord) key(b []byte) []byte {
 	b = append(b, byte(c.epoch), byte(c.nPID))
 	if c.last.Value != nil {

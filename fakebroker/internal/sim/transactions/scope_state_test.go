@@ -21,7 +21,7 @@ type scope struct {
 	level    int16  // transaction.version
 	txns     []int8 // transactions of each actor; the second one is another instance with the same id
 	late     int8   // requests that arrive after their sender has sent them again
-	lost     int8   // answers that are lost
+	lost     int8   // responses that are lost
 	timeouts int8   // transactions that take too long
 	reloads  int8   // elections of the coordinator
 	markers  int8   // markers that are written twice, the first time without anybody knowing
@@ -48,7 +48,7 @@ type pending struct {
 	ask   ask
 	guard uint64
 	since int  // entries of the log then, which stands for what the guard has seen
-	owner bool // its actor waits for the answer
+	owner bool // its actor waits for the response
 }
 
 // order is an order of the coordinator's to end a transaction.
@@ -96,7 +96,7 @@ func (st *state) after(format string, args ...any) *state {
 	return &next
 }
 
-// note completes the last line of the story.
+// note completes the last line of the trace.
 func (st *state) note(format string, args ...any) {
 	st.step.text += fmt.Sprintf(format, args...)
 }
@@ -149,8 +149,8 @@ func (st *state) next() (all []*state) {
 	return all
 }
 
-// sent is what may become of a request: it is answered, its answer is lost, or it comes late, and in both of the latter cases
-// its actor sends it again.
+// sent adds the outcomes of a request: it gets a response, its response is lost, or it arrives late. In the last two
+// cases its actor retries.
 func (st *state) sent(all []*state, r ask) []*state {
 	decide := func(next *state) *actor {
 		a := &next.actors[r.actor]
@@ -165,7 +165,7 @@ func (st *state) sent(all []*state, r ask) []*state {
 	decide(next)
 	next.arrive(&r, true)
 	all = append(all, next)
-	if st.left.lost > 0 && r.kind != produceOne { // a record's answer is lost while it is pending
+	if st.left.lost > 0 && r.kind != produceOne { // a record's response is lost while it is pending
 		next := st.after("%s, answer lost", r)
 		decide(next)
 		next.left.lost--
@@ -198,7 +198,7 @@ func where(part int8) []transaction.TopicPartition {
 	return []transaction.TopicPartition{{Topic: "out", Partition: int32(part)}}
 }
 
-// arrive hands a request to whom it is for; answer: the actor gets the answer.
+// arrive delivers a request. If respond is set, the actor gets the response.
 func (st *state) arrive(r *ask, answer bool) {
 	var body any
 	version := int16(0)
@@ -249,8 +249,8 @@ func (st *state) complete(i int) {
 	}
 }
 
-// verify is a leader's first step with a transactional batch: it asks the coordinator, which adds the partition or only looks,
-// unless the transaction is known to be open here.
+// verify is a leader's first step with a transactional batch. Unless the transaction is known to be open here, the
+// coordinator adds the partition or verifies it.
 func (st *state) verify(r *ask, answer bool) {
 	guard, code := uint64(0), errcode.None
 	old := st.parts[r.part]
@@ -276,7 +276,7 @@ func (st *state) verify(r *ask, answer bool) {
 			code = codes[0]
 		}
 		if code == errcode.ProducerFenced {
-			code = errcode.InvalidProducerEpoch // as leaders answer
+			code = errcode.InvalidProducerEpoch // as a leader responds
 		}
 	}
 	st.note(": verification %t %s", needed, code.Name())
@@ -336,7 +336,7 @@ func (st *state) marked(all []*state, i int) []*state {
 			case twice > 0:
 				next.left.markers--
 				next.note(", answer lost")
-			case code != errcode.None: // somebody newer is at work
+			case code != errcode.None: // a newer producer is active
 				next.orders = slices.Delete(next.orders, i, i+1)
 			default:
 				next.orders[i].written[p] = true
@@ -357,7 +357,7 @@ func (st *state) timedOut() *state {
 	return next
 }
 
-// key is what tells states apart.
+// key identifies a state.
 func (st *state) key() uint64 {
 	b := make([]byte, 0, 512)
 	l := &st.left

@@ -91,8 +91,9 @@ func search(s *scope, limit int) (out searched) {
 	return out
 }
 
-// TestTransactionsInAllCourses searches small scopes to their end: the coordinator's machine and two logs, with transactions of
-// which requests come late or twice, answers are lost, the coordinator changes, markers are written twice, time runs out.
+// TestTransactionsInAllCourses searches small scopes exhaustively, with the coordinator's machine and two logs.
+// Requests arrive late or twice, responses are lost, the coordinator changes, markers are written twice, and
+// transactions time out.
 func TestTransactionsInAllCourses(t *testing.T) {
 	list := scopes
 	if *wide {

@@ -13,7 +13,7 @@ import (
 // offsetsPart stands beside the partitions of out.
 const offsetsPart = 2
 
-// ledger is what an onlooker knows who sees everything, and what he holds against the machines.
+// checker records everything that happens, and checks the machines against it.
 type ledger struct {
 	w      *world
 	where  map[label]int32 // partition that a record is in
@@ -123,7 +123,7 @@ func (l *ledger) marked(part int32, m *transaction.Markers) {
 	l.open[part][m.Producer.ID] = nil
 }
 
-// verdict: a session's producer says what became of a record.
+// recordResult records the result that a session's producer reports for a record.
 func (l *ledger) verdict(n *node, of label, v producing.Verdict) {
 	_, there := l.where[of]
 	l.w.Note("%s: %+v %s %s", n.name, of, v.Outcome, v.Code.Name())

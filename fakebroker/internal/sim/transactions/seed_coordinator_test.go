@@ -114,7 +114,7 @@ func (c *coordinating) replay(i int, e entry) {
 	}
 }
 
-// drop ends the shard, and cuts off what is not committed. silent: nobody is told.
+// drop removes the shard and truncates its uncommitted records. With silent, waiting requests get no response.
 func (c *coordinating) drop(silent bool) {
 	c.life++
 	if c.shard == nil {
@@ -144,7 +144,7 @@ func (c *coordinating) move(loading time.Duration) {
 	c.load(loading)
 }
 
-// ask hands a request to the shard; a new producer id is fetched if it needs one.
+// submit sends a request to the shard, and gets a new producer id if it needs one.
 func (c *coordinating) ask(body any, done func(any, errcode.Code)) {
 	if c.shard == nil {
 		done(nil, errcode.CoordinatorLoadInProgress)
@@ -259,7 +259,7 @@ func (c *coordinating) commit() {
 	c.w.After(lag, release)
 }
 
-// answer ends a ticket.
+// respond completes a ticket.
 func (c *coordinating) answer(r *coordinator.Reply) {
 	if r.Ticket == coordinator.NoTicket {
 		return
@@ -376,7 +376,7 @@ func (c *coordinating) marker(m *transaction.Markers, p transaction.TopicPartiti
 	})
 }
 
-// report tells the coordinator that all markers are there.
+// report submits MarkersWritten to the coordinator.
 func (c *coordinating) report(m *transaction.Markers) {
 	life := c.life
 	c.w.After(c.w.delay(), func() {

@@ -24,7 +24,7 @@ type menu struct {
 	pause   bool // processes stand still
 	cut     bool // processes lose the network, perhaps in one direction only
 	last    bool // the id is at the end of its epochs
-	slowISR bool // brokers answer REQUEST_TIMED_OUT to some of what they have appended
+	slowISR bool // brokers respond with REQUEST_TIMED_OUT to some batches that they have appended
 }
 
 func drawMenu(r *rand.Rand) menu {

@@ -50,7 +50,7 @@ func (p *leader) crash() {
 	p.held = nil
 }
 
-// produce appends a batch: the coordinator of its transaction is asked first, unless the transaction is known to be open here.
+// produce appends a batch. It verifies the transaction with the coordinator first, unless it is known to be open here.
 func (p *leader) produce(batch []byte, version int16, reply func(errcode.Code, int64)) {
 	w, life := p.w, p.life
 	h, err := record.ParseHeader(batch)
@@ -97,7 +97,7 @@ func (p *leader) produce(batch []byte, version int16, reply func(errcode.Code, i
 	})
 }
 
-// verify asks the coordinator about a partition for a leader, or has it added.
+// verify makes the coordinator verify or add a partition, for a leader.
 func (w *world) verify(tp transaction.TopicPartition, by transaction.Producer, add bool, done func(errcode.Code)) {
 	ask := func(answer func(errcode.Code)) {
 		if !w.up[w.coord.leader] {
@@ -219,7 +219,7 @@ func labelOf(batch []byte) label {
 	panic("an empty batch")
 }
 
-// handle answers a request that has arrived at a broker.
+// handle handles a request that has arrived at a broker.
 func (w *world) handle(to int32, req message.Request, version int16, reply func(message.Response)) {
 	switch req := req.(type) {
 	case *message.ProduceRequest:

@@ -10,10 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// lane is one connection of a session: bytes keep their order on it, in both directions, and the broker takes the next request
-// when it has answered the one before.
+// lane is one connection of a session. Bytes keep their order in both directions, and the broker handles one request at
+// a time.
 type lane struct {
-	out, in time.Time // when the last request, the last answer arrives
+	out, in time.Time // when the last request and the last response arrive
 	calls   []*call   // without an outcome
 	inbox   []func()  // at the broker
 	busy    bool
@@ -75,8 +75,8 @@ func (w *world) arrival(last *time.Time) time.Duration {
 	return at.Sub(w.Now)
 }
 
-// send carries a request to a broker as bytes, and its answer back; done runs once. When a request has no answer in time, or its
-// connection breaks, slot gets another connection.
+// send sends a request to a broker as bytes, and calls done once with its response. After a timeout or a broken
+// connection, slot gets a new connection.
 func (n *node) send(slot **lane, to int32, req message.Request, version int16, done func(message.Response, error)) {
 	w, l := n.w, *slot
 	body, err := req.AppendTo(nil, version)
@@ -108,7 +108,7 @@ func (n *node) send(slot **lane, to int32, req message.Request, version int16, d
 	w.After(w.arrival(&l.out), func() { l.enter(func() { n.arrive(c, body) }) })
 }
 
-// breaks ends a connection; who waits for answers on it is told.
+// breaks closes a connection, and fails its requests in flight.
 func (w *world) breaks(slot **lane, l *lane) {
 	if *slot == l {
 		*slot = &lane{}

@@ -35,7 +35,7 @@ type offsets struct {
 	l      *storage.Log
 	m      *group.Machine
 	life   int
-	expect int64 // what the group has committed, as the ledger knows it
+	expect int64 // the group's committed offset, according to the checker
 }
 
 func newOffsets(w *world) *offsets {
@@ -127,7 +127,7 @@ func (o *offsets) replay(batch []byte) error {
 	return it.Err()
 }
 
-// committed asks for the group's offset.
+// committed fetches the group's offset.
 func (o *offsets) committed() int64 {
 	var out coordinator.Result
 	ask := group.FetchOffsets{Group: message.OffsetFetchRequestGroup{GroupId: seedGroup, MemberEpoch: -1,

@@ -34,7 +34,7 @@ type node struct {
 	working bool
 	open    bool // records of the transaction are taken
 	made    int8 // records of it
-	pending int  // without a verdict
+	pending int  // records without a result
 	flush   int
 	wakeS   time.Time
 	wakeP   time.Time
@@ -230,7 +230,7 @@ func (n *node) work() {
 	}
 }
 
-// offset gives the group an offset that nobody else gives it.
+// offset sends a unique offset for the group.
 func (n *node) offset() {
 	of := label{n.index, int8(n.s.Serial()), offsetLabel}
 	n.w.ledger.submitted(of)
@@ -283,7 +283,7 @@ func (n *node) produceNow(e producing.Event) {
 	n.arm()
 }
 
-// flushed tells the session that nothing is without a verdict.
+// flushed notifies the session that every record has a result.
 func (n *node) flushed() {
 	if n.flush == 0 || n.pending > 0 {
 		return
@@ -361,7 +361,7 @@ func (n *node) request(r *machine.Request) {
 	})
 }
 
-// find asks any broker where a coordinator is. The answer may be out of date.
+// find sends FindCoordinator to any broker. The response may be stale.
 func (n *node) find(who machine.Coordinator) {
 	w := n.w
 	n.after(w.delay(), func() {

@@ -59,7 +59,8 @@ func scenario(seed uint64, level int16, log func(string, ...any)) (out outcome) 
 	return
 }
 
-// peace ends all faults. Whoever is there goes on for a while; then a last session comes, carries a transaction, and all rests.
+// peace ends all faults. The running sessions continue for a while. Then a last session runs one transaction, and
+// everything stops.
 func (w *world) peace() {
 	w.Note("-- peace")
 	w.faulty = false

@@ -67,7 +67,7 @@ func (w *world) delay() time.Duration {
 	return clockwork.Between(w.net, time.Millisecond, 20*time.Millisecond)
 }
 
-// lost tells whether a packet is lost.
+// lost reports whether a packet is lost.
 func (w *world) lost() bool {
 	if w.faulty && w.menu.loss && clockwork.Chance(w.net, 60) {
 		w.Sometimes("packet lost")
