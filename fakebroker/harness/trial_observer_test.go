@@ -86,7 +86,7 @@ func (w *watched) Stepped(who raftmachine.Replica, m *raftmachine.Machine, ev ra
 	if f, ok := ev.(raftmachine.Fetched); ok && f.Whole {
 		w.reach("a snapshot of the metadata is fetched")
 	}
-	if e.Cut != nil {
+	if e.Truncate != nil {
 		w.reach("the metadata log is truncated")
 	}
 	if e.Election != nil && e.Election.Leader == who.ID && e.Election.Epoch > 1 {

@@ -103,11 +103,11 @@ func (r *Runtime) loaded(s *shard, log replayed) {
 	now := time.Now()
 	var out Result
 	s.machine.Loaded(now, &out)
-	r.carryOut(s, now, &out)
-	for _, body := range s.told {
-		r.handle(s, Request{Body: body}, nobody)
+	r.applyResult(s, now, &out)
+	for _, body := range s.broadcasts {
+		r.handle(s, Request{Body: body}, ignoreReply)
 	}
-	s.told = nil
+	s.broadcasts = nil
 	if r.o.Loaded != nil {
 		r.o.Loaded(s.partition)
 	}
@@ -130,14 +130,14 @@ func (r *Runtime) drop(partition int32, code errcode.Code) {
 		case h.marker != nil:
 			h.marker(code)
 		case h.effect == nil: // an effect is simply dropped
-			r.answer(Reply{Ticket: h.reply.Ticket, Code: code})
+			r.respond(Reply{Ticket: h.reply.Ticket, Code: code})
 		}
 	}
 	if m, ok := s.machine.(Dropper); ok && s.active {
 		var out Result
 		m.Drop(code, &out)
 		for _, reply := range out.Replies {
-			r.answer(reply)
+			r.respond(reply)
 		}
 	}
 }

@@ -51,15 +51,15 @@ type Runtime struct {
 
 // shard is one partition that this broker leads.
 type shard struct {
-	partition int32
-	epoch     int32
-	machine   Shard
-	active    bool
-	told      []any     // broadcasts that arrived during loading
-	end       int64     // offset after the last replayed record
-	committed int64     // high watermark
-	held      []held    // waiting for the high watermark, in order of offset
-	expires   time.Time // when the first reply in held has waited too long; zero if there is none
+	partition  int32
+	epoch      int32
+	machine    Shard
+	active     bool
+	broadcasts []any     // broadcasts that arrived during loading
+	end        int64     // offset after the last replayed record
+	committed  int64     // high watermark
+	held       []held    // waiting for the high watermark, in order of offset
+	expires    time.Time // when the first reply in held has waited too long; zero if there is none
 }
 
 // held is a reply, an effect or a marker's callback that waits until the high watermark reaches offset.
@@ -97,7 +97,7 @@ func (r *Runtime) Submit(partition int32, req Request, done func(response any, c
 
 // SubmitAll sends a request to every shard, and calls done once with all replies, by partition. A shard that is loading
 // replies with an error code.
-func (r *Runtime) SubmitAll(req Request, done func(answers map[int32]Reply)) {
+func (r *Runtime) SubmitAll(req Request, done func(replies map[int32]Reply)) {
 	if !r.post(func() { r.serveAll(req, done) }) {
 		done(nil)
 	}
@@ -105,7 +105,7 @@ func (r *Runtime) SubmitAll(req Request, done func(answers map[int32]Reply)) {
 
 // Broadcast sends a request without a response to every shard, in the order of the calls. A shard that is loading
 // handles it afterwards.
-func (r *Runtime) Tell(body any) { r.post(func() { r.tell(body) }) }
+func (r *Runtime) Tell(body any) { r.post(func() { r.broadcast(body) }) }
 
 // WriteMarker appends a transaction marker to a partition's log. done is called once, usually on the runtime's
 // goroutine, and must not block. It gets no error once the marker is below the high watermark. Otherwise it gets the
@@ -246,7 +246,7 @@ func (r *Runtime) tick() {
 			}
 			var out Result
 			s.machine.Tick(now, &out)
-			r.carryOut(s, now, &out)
+			r.applyResult(s, now, &out)
 		}
 	}
 }

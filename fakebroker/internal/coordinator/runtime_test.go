@@ -193,7 +193,7 @@ func newRuntime(t *testing.T, w Writer) *Runtime {
 }
 
 // submit sends a request and returns its reply once everything is idle, or nil if there is none yet.
-func ask(r *Runtime, partition int32, body any) *Reply {
+func submit(r *Runtime, partition int32, body any) *Reply {
 	var got *Reply
 	r.Submit(partition, Request{Body: body}, func(response any, code errcode.Code) { got = &Reply{Response: response, Code: code} })
 	synctest.Wait()
@@ -204,18 +204,18 @@ func TestRecordsAreReplayedAndComeBackAfterAReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newMemory()
 		r := newRuntime(t, w)
-		require.Equal(t, errcode.NotCoordinator, ask(r, 0, "a").Code)
+		require.Equal(t, errcode.NotCoordinator, submit(r, 0, "a").Code)
 		r.Elect(0, 1)
 		for i := range 3 {
-			require.Equal(t, i+1, ask(r, 0, "a").Response)
+			require.Equal(t, i+1, submit(r, 0, "a").Response)
 		}
 		require.Equal(t, 3, w.appends)
 		r.Resign(0)
-		require.Equal(t, errcode.NotCoordinator, ask(r, 0, "a").Code)
+		require.Equal(t, errcode.NotCoordinator, submit(r, 0, "a").Code)
 		r.Elect(0, 2)
-		require.Equal(t, 4, ask(r, 0, "a").Response)
+		require.Equal(t, 4, submit(r, 0, "a").Response)
 		r.Reload(0, func() {})
-		require.Equal(t, 5, ask(r, 0, "a").Response)
+		require.Equal(t, 5, submit(r, 0, "a").Response)
 	})
 }
 
@@ -224,7 +224,7 @@ func TestOneRequestIsOneBatch(t *testing.T) {
 		w := newMemory()
 		r := newRuntime(t, w)
 		r.Elect(0, 1)
-		require.Equal(t, 1, ask(r, 0, []string{"a", "b", "c"}).Response, "Written sees the replayed state")
+		require.Equal(t, 1, submit(r, 0, []string{"a", "b", "c"}).Response, "Written sees the replayed state")
 		require.Equal(t, 1, w.appends)
 	})
 }
@@ -248,7 +248,7 @@ func TestRepliesWaitForTheHighWatermark(t *testing.T) {
 		r.Committed(0, 2)
 		synctest.Wait()
 		require.Equal(t, []string{"a", "b", "read"}, order)
-		last := ask(r, 0, "c")
+		last := submit(r, 0, "c")
 		require.Nil(t, last)
 		var lost errcode.Code
 		r.Submit(0, Request{Body: "d"}, func(_ any, code errcode.Code) { lost = code })
@@ -290,7 +290,7 @@ func TestARefusedAppendChangesNothing(t *testing.T) {
 		w := newMemory()
 		r := newRuntime(t, w)
 		r.Elect(0, 1)
-		ask(r, 0, "a")
+		submit(r, 0, "a")
 		for _, c := range []struct {
 			err  error
 			code errcode.Code
@@ -301,11 +301,11 @@ func TestARefusedAppendChangesNothing(t *testing.T) {
 			{errors.New("disk"), errcode.UnknownServerError},
 		} {
 			w.refuse = c.err
-			require.Equal(t, c.code, ask(r, 0, "a").Code)
-			require.Equal(t, c.code, ask(r, 0, []string{"a"}).Code, "Failed answers")
+			require.Equal(t, c.code, submit(r, 0, "a").Code)
+			require.Equal(t, c.code, submit(r, 0, []string{"a"}).Code, "Failed answers")
 		}
 		w.refuse = nil
-		require.Equal(t, 2, ask(r, 0, "a").Response)
+		require.Equal(t, 2, submit(r, 0, "a").Response)
 	})
 }
 
@@ -316,15 +316,15 @@ func TestLoadingAsksClientsToComeBack(t *testing.T) {
 		r := newRuntime(t, w)
 		r.Elect(0, 1)
 		r.Elect(1, 1)
-		require.Equal(t, errcode.CoordinatorLoadInProgress, ask(r, 0, "a").Code)
+		require.Equal(t, errcode.CoordinatorLoadInProgress, submit(r, 0, "a").Code)
 		var all map[int32]Reply
-		r.SubmitAll(Request{Body: 0}, func(answers map[int32]Reply) { all = answers })
+		r.SubmitAll(Request{Body: 0}, func(replies map[int32]Reply) { all = replies })
 		synctest.Wait()
 		require.Equal(t, errcode.CoordinatorLoadInProgress, all[1].Code)
 		close(w.slow)
 		synctest.Wait()
-		require.Equal(t, 1, ask(r, 0, "a").Response)
-		require.Equal(t, 1, ask(r, 1, "a").Response)
+		require.Equal(t, 1, submit(r, 0, "a").Response)
+		require.Equal(t, 1, submit(r, 1, "a").Response)
 	})
 }
 
@@ -347,7 +347,7 @@ func TestLogsAreLoadedSideBySide(t *testing.T) {
 		require.NotContains(t, w.loads, int32(maxLoaders))
 		for i := range int32(partitions) {
 			if i != maxLoaders {
-				require.Equal(t, 1, ask(r, i, "a").Response)
+				require.Equal(t, 1, submit(r, i, "a").Response)
 			}
 		}
 	})
@@ -365,9 +365,9 @@ func TestWhatIsToldWhileALogIsLoadedArrivesAfterwards(t *testing.T) {
 		synctest.Wait()
 		close(w.slow)
 		synctest.Wait()
-		require.Equal(t, 3, ask(r, 0, "news").Response)
+		require.Equal(t, 3, submit(r, 0, "news").Response)
 		r.Tell("news")
-		require.Equal(t, 5, ask(r, 0, "news").Response)
+		require.Equal(t, 5, submit(r, 0, "news").Response)
 	})
 }
 
@@ -377,14 +377,14 @@ func TestTheHighWatermarkMayMoveWhileALogIsLoaded(t *testing.T) {
 		w := newMemory()
 		r := newRuntime(t, w)
 		r.Elect(0, 1)
-		ask(r, 0, "a")
+		submit(r, 0, "a")
 		w.lag, w.slow, w.committed[0] = true, make(chan struct{}), 0
 		r.Elect(0, 2)
 		r.Committed(0, 1)
 		synctest.Wait()
 		close(w.slow)
 		synctest.Wait()
-		answer := ask(r, 0, 0)
+		answer := submit(r, 0, 0)
 		require.NotNil(t, answer, "it rests on what has been committed")
 		require.Equal(t, 1, answer.Response)
 	})
@@ -395,9 +395,9 @@ func TestALogThatMakesNoSenseIsNotServed(t *testing.T) {
 		w := newMemory()
 		r := newRuntime(t, w)
 		r.Elect(0, 1)
-		ask(r, 0, "poison")
+		submit(r, 0, "poison")
 		r.Elect(0, 2)
-		require.Equal(t, errcode.NotCoordinator, ask(r, 0, "a").Code)
+		require.Equal(t, errcode.NotCoordinator, submit(r, 0, "a").Code)
 	})
 }
 
@@ -423,7 +423,7 @@ func TestTimersAndTheEndAnswerEverybody(t *testing.T) {
 		r.Submit(0, Request{Body: wait{}}, take(&closed))
 		r.Close()
 		require.Equal(t, errcode.CoordinatorNotAvailable, closed.Load().Code)
-		require.Equal(t, errcode.CoordinatorNotAvailable, ask(r, 0, "a").Code)
+		require.Equal(t, errcode.CoordinatorNotAvailable, submit(r, 0, "a").Code)
 	})
 }
 
@@ -455,23 +455,23 @@ func TestTransactionsCountOnlyWhenTheyWereCommitted(t *testing.T) {
 			return code
 		}
 		for _, b := range []inTxn{{1, "committed"}, {2, "aborted"}, {1, "committed"}, {3, "open"}} {
-			require.Equal(t, "taken", ask(r, 0, b).Response)
+			require.Equal(t, "taken", submit(r, 0, b).Response)
 		}
 		require.Equal(t, []uint64{99, 99, 99, 99}, w.guards)
 		h, err := record.ParseHeader(w.batches[0][0])
 		require.NoError(t, err)
 		require.True(t, h.Transactional())
 		require.Equal(t, []any{int64(1), int16(7), int32(0)}, []any{h.ProducerID, h.ProducerEpoch, h.BaseSequence})
-		require.Equal(t, 0, ask(r, 0, 0).Response, "nothing has been committed")
+		require.Equal(t, 0, submit(r, 0, 0).Response, "nothing has been committed")
 		require.Equal(t, errcode.None, end(2, false))
-		require.Equal(t, 0, ask(r, 0, 0).Response)
+		require.Equal(t, 0, submit(r, 0, 0).Response)
 		require.Equal(t, errcode.None, end(1, true))
-		require.Equal(t, 1, ask(r, 0, 0).Response)
+		require.Equal(t, 1, submit(r, 0, 0).Response)
 		r.Reload(0, func() {})
-		require.Equal(t, 1, ask(r, 0, 0).Response, "one name is known")
+		require.Equal(t, 1, submit(r, 0, 0).Response, "one name is known")
 		require.Equal(t, errcode.None, end(3, true), "a transaction that was open when the log was loaded")
-		require.Equal(t, 2, ask(r, 0, 0).Response)
-		require.Equal(t, 3, ask(r, 0, "committed").Response)
+		require.Equal(t, 2, submit(r, 0, 0).Response)
+		require.Equal(t, 3, submit(r, 0, "committed").Response)
 		require.Equal(t, errcode.None, end(3, true), "a marker that ends nothing")
 	})
 }
@@ -527,19 +527,19 @@ func TestEffectsWaitForTheHighWatermark(t *testing.T) {
 		}})
 		defer r.Close()
 		r.Elect(0, 1)
-		ask(r, 0, effect("a"))
+		submit(r, 0, effect("a"))
 		require.Equal(t, []string{"a", "a later"}, m.effects)
 		w.lag = true
-		ask(r, 0, effect("b"))
+		submit(r, 0, effect("b"))
 		require.Len(t, m.effects, 2)
 		r.Committed(0, 2)
 		synctest.Wait()
 		require.Equal(t, []string{"a", "a later", "b", "b later"}, m.effects)
 		w.refuse = errcode.NotEnoughReplicas
-		require.Equal(t, errcode.CoordinatorNotAvailable, ask(r, 0, effect("refused")).Code)
+		require.Equal(t, errcode.CoordinatorNotAvailable, submit(r, 0, effect("refused")).Code)
 		w.refuse = nil
 		old := m
-		ask(r, 0, effect("lost"))
+		submit(r, 0, effect("lost"))
 		r.Elect(0, 2)
 		synctest.Wait()
 		require.Len(t, old.effects, 4, "what is refused or lost has no effect")

@@ -52,41 +52,41 @@ func (r *Runtime) handle(s *shard, req Request, done func(any, errcode.Code)) {
 	r.waiting[req.Ticket] = done
 	var out Result
 	s.machine.Handle(now, req, &out)
-	r.carryOut(s, now, &out)
+	r.applyResult(s, now, &out)
 }
 
-func (r *Runtime) tell(body any) {
+func (r *Runtime) broadcast(body any) {
 	if r.ended() {
 		return
 	}
 	for _, s := range r.shards {
 		if s.active {
-			r.handle(s, Request{Body: body}, nobody)
+			r.handle(s, Request{Body: body}, ignoreReply)
 		} else {
-			s.told = append(s.told, body)
+			s.broadcasts = append(s.broadcasts, body)
 		}
 	}
 }
 
-func nobody(any, errcode.Code) {}
+func ignoreReply(any, errcode.Code) {}
 
 func (r *Runtime) serveAll(req Request, done func(map[int32]Reply)) {
-	answers := make(map[int32]Reply, len(r.shards))
+	replies := make(map[int32]Reply, len(r.shards))
 	left := 1 // this function itself
 	one := func() {
 		if left--; left == 0 {
-			done(answers)
+			done(replies)
 		}
 	}
 	if !r.ended() {
 		for partition, s := range r.shards {
 			if !s.active {
-				answers[partition] = Reply{Code: errcode.CoordinatorLoadInProgress}
+				replies[partition] = Reply{Code: errcode.CoordinatorLoadInProgress}
 				continue
 			}
 			left++
 			r.handle(s, req, func(response any, code errcode.Code) {
-				answers[partition] = Reply{Response: response, Code: code}
+				replies[partition] = Reply{Response: response, Code: code}
 				one()
 			})
 		}
@@ -96,7 +96,7 @@ func (r *Runtime) serveAll(req Request, done func(map[int32]Reply)) {
 
 // applyResult applies a Result in this order: append, replay, queue the replies and Committed, call Written. Then it
 // applies the Result that Written or Failed produced.
-func (r *Runtime) carryOut(s *shard, now time.Time, out *Result) {
+func (r *Runtime) applyResult(s *shard, now time.Time, out *Result) {
 	var next Result
 	if len(out.Records) > 0 {
 		if code := r.writeAll(s, now, out); code != errcode.None {
@@ -128,7 +128,7 @@ func (r *Runtime) carryOut(s *shard, now time.Time, out *Result) {
 // follow applies the Result of Written or Failed, if it is not empty, and releases the committed replies.
 func (r *Runtime) follow(s *shard, now time.Time, next *Result) {
 	if len(next.Records)+len(next.Replies)+len(next.Written)+len(next.Committed) > 0 {
-		r.carryOut(s, now, next)
+		r.applyResult(s, now, next)
 		return
 	}
 	r.release(s)
@@ -246,7 +246,7 @@ func (r *Runtime) release(s *shard) {
 		case h.marker != nil:
 			h.marker(errcode.None)
 		default:
-			r.answer(h.reply)
+			r.respond(h.reply)
 		}
 		n++
 	}
@@ -292,14 +292,14 @@ func (r *Runtime) expire(s *shard, now time.Time) {
 		if h.marker != nil {
 			h.marker(errcode.CoordinatorNotAvailable)
 		} else {
-			r.answer(Reply{Ticket: h.reply.Ticket, Code: errcode.CoordinatorNotAvailable})
+			r.respond(Reply{Ticket: h.reply.Ticket, Code: errcode.CoordinatorNotAvailable})
 		}
 	}
 	r.limit(s)
 }
 
 // respond completes a ticket. Completing one twice is a bug of the machine.
-func (r *Runtime) answer(reply Reply) {
+func (r *Runtime) respond(reply Reply) {
 	done, ok := r.waiting[reply.Ticket]
 	if !ok {
 		panic("coordinator: a request was answered twice")

@@ -31,7 +31,7 @@ var transaction = []mutant{
 		next.start = t.start
 		m.put(&next)
 		m.sendMarkers(next, out)
-		out.Reply(ticket, next.afterwards())
+		out.Reply(ticket, next.nextProducer())
 		return }`)),
 	// The coordinator loads a prepared transaction and does not complete it.
 	define("prepare forgotten on load", after(loadPrepared, ` && !$on`)),

@@ -109,7 +109,7 @@ func (m *Machine) endBumping(now time.Time, ticket coordinator.Ticket, t *txn, r
 	}
 	m.write(t, next, out)
 	m.sendMarkers(next, out)
-	out.Reply(ticket, next.afterwards())
+	out.Reply(ticket, next.nextProducer())
 }
 
 // decided returns t in PrepareCommit or PrepareAbort, for a client with this transaction.version.
@@ -132,7 +132,7 @@ func (t *txn) decided(stamp int64, commit bool, version int16) txn {
 }
 
 // nextProducer returns the producer id and epoch that apply once t is complete.
-func (t *txn) afterwards() Producer {
+func (t *txn) nextProducer() Producer {
 	if t.version >= 2 && t.nextID != noProducerID {
 		return Producer{t.nextID, 0}
 	}

@@ -50,27 +50,27 @@ func FuzzRecords(f *testing.F) {
 func serveAll(b *bench) {
 	for _, id := range b.m.sorted() {
 		for _, r := range requests {
-			for _, a := range askers {
+			for _, a := range senders {
 				switch x := r.body(a.of(b.m.txns[id])).(type) {
 				case InitProducerID:
 					x.ID = id
-					b.ask(x)
+					b.submit(x)
 				case AddPartitions:
 					x.ID = id
-					b.ask(x)
+					b.submit(x)
 				case VerifyPartitions:
 					x.ID = id
-					b.ask(x)
+					b.submit(x)
 				case EndTxn:
 					x.ID = id
-					b.ask(x)
+					b.submit(x)
 				}
 			}
 		}
-		b.ask(Describe{ID: id})
+		b.submit(Describe{ID: id})
 	}
 	for len(b.orders) > 0 {
-		b.ask(b.orders[0].Written())
+		b.submit(b.orders[0].Written())
 		b.orders = b.orders[1:]
 	}
 	for range 200 {
@@ -79,9 +79,9 @@ func serveAll(b *bench) {
 		}
 		b.pass(max(b.m.Deadline().Sub(b.now), 0))
 	}
-	b.ask(InspectAll{})
+	b.submit(InspectAll{})
 	f, _, _ := NewFilter(message.NewListTransactionsRequest())
-	b.ask(f)
+	b.submit(f)
 }
 
 // FuzzStories runs a machine and its clients as the bytes say. After every step it checks that the log replays to the
@@ -97,7 +97,7 @@ func FuzzStories(f *testing.F) {
 		}
 		epochs := make(map[int64]int16)
 		for _, s := range steps[:min(len(steps), 200)] {
-			storyStep(b, s)
+			scriptStep(b, s)
 			for _, x := range b.m.txns {
 				if old, ok := epochs[x.producerID]; ok && x.epoch < old {
 					t.Fatalf("producer %d went from epoch %d to %d", x.producerID, old, x.epoch)
@@ -116,9 +116,9 @@ func FuzzStories(f *testing.F) {
 	})
 }
 
-func storyStep(b *bench, s byte) {
+func scriptStep(b *bench, s byte) {
 	id := [...]string{"a", "b"}[s&1]
-	x, a := b.m.txns[id], askers[int(s>>1)&3]
+	x, a := b.m.txns[id], senders[int(s>>1)&3]
 	p := NoProducer
 	if x != nil {
 		p = a.of(x)
@@ -128,23 +128,23 @@ func storyStep(b *bench, s byte) {
 		switch r := requests[k].body(p).(type) {
 		case InitProducerID:
 			r.ID = id
-			b.ask(r)
+			b.submit(r)
 		case AddPartitions:
 			r.ID = id
-			b.ask(r)
+			b.submit(r)
 		case VerifyPartitions:
 			r.ID = id
-			b.ask(r)
+			b.submit(r)
 		case EndTxn:
 			r.ID = id
-			b.ask(r)
+			b.submit(r)
 		}
 	case k < 12 && len(b.orders) > 0:
-		b.ask(b.orders[len(b.orders)-1].Written())
+		b.submit(b.orders[len(b.orders)-1].Written())
 	case k < 14:
-		b.ask(InitProducerID{ID: id, TimeoutMs: 1000, Expected: NoProducer, NewProducerID: noProducerID})
+		b.submit(InitProducerID{ID: id, TimeoutMs: 1000, Expected: NoProducer, NewProducerID: noProducerID})
 	case k < 16:
-		b.ask(TimeOut{ID: id, Producer: NoProducer, NewProducerID: noProducerID})
+		b.submit(TimeOut{ID: id, Producer: NoProducer, NewProducerID: noProducerID})
 	case k < 18:
 		b.reload()
 	case k < 20:

@@ -59,7 +59,7 @@ func (b *bench) machine(e Environment) *Machine {
 				m.Producer.ID, m.Producer.Epoch, m.Version, m.CoordinatorEpoch, m.Partitions)
 			b.orders = append(b.orders, m)
 		},
-		AskProducerID: func(_ string, n NeedsProducerID) { b.ask(n.With(b.producerID())) },
+		AskProducerID: func(_ string, n NeedsProducerID) { b.submit(n.With(b.producerID())) },
 	})
 }
 
@@ -78,7 +78,7 @@ func (b *bench) producerID() int64 {
 }
 
 // submit handles one request, again with a producer id if it needs one, and prints the last response.
-func (b *bench) ask(body any) coordinator.Reply {
+func (b *bench) submit(body any) coordinator.Reply {
 	for {
 		b.tickets++
 		ticket := b.tickets
@@ -97,12 +97,12 @@ func (b *bench) ask(body any) coordinator.Reply {
 			body = need.With(b.producerID())
 			continue
 		}
-		b.answer(reply)
+		b.printReply(reply)
 		return reply
 	}
 }
 
-func (b *bench) answer(r coordinator.Reply) {
+func (b *bench) printReply(r coordinator.Reply) {
 	switch a := r.Response.(type) {
 	case nil:
 		b.printf("= %s", r.Code.Name())
@@ -170,7 +170,7 @@ func (b *bench) reply(r coordinator.Reply) {
 	if b.waits[r.Ticket] {
 		delete(b.waits, r.Ticket)
 		b.printf("%d:", r.Ticket)
-		b.answer(r)
+		b.printReply(r)
 		return
 	}
 	b.got[r.Ticket] = r
@@ -274,12 +274,12 @@ func (b *bench) producer(id string) Producer {
 }
 
 func (b *bench) init(id string) Producer {
-	r := b.ask(InitProducerID{ID: id, TimeoutMs: 60_000, Expected: NoProducer, NewProducerID: noProducerID})
+	r := b.submit(InitProducerID{ID: id, TimeoutMs: 60_000, Expected: NoProducer, NewProducerID: noProducerID})
 	return r.Response.(Producer)
 }
 
 func (b *bench) add(id string) {
-	require.Equal(b.t, errcode.None, b.ask(AddPartitions{ID: id, Producer: b.producer(id), Partitions: []TopicPartition{{"t", 0}}, Version: b.client()}).Code)
+	require.Equal(b.t, errcode.None, b.submit(AddPartitions{ID: id, Producer: b.producer(id), Partitions: []TopicPartition{{"t", 0}}, Version: b.client()}).Code)
 }
 
 // client is the version of a client of the machine's time.
@@ -292,12 +292,12 @@ func (b *bench) client() int16 {
 
 func (b *bench) end(id string, commit bool) {
 	r := EndTxn{ID: id, Producer: b.producer(id), Commit: commit, Version: b.client(), NewProducerID: noProducerID}
-	require.Equal(b.t, errcode.None, b.ask(r).Code)
+	require.Equal(b.t, errcode.None, b.submit(r).Code)
 }
 
 // complete has the markers of the last order written.
 func (b *bench) complete() {
-	require.Equal(b.t, errcode.None, b.ask(b.orders[len(b.orders)-1].Written()).Code)
+	require.Equal(b.t, errcode.None, b.submit(b.orders[len(b.orders)-1].Written()).Code)
 }
 
 // sortedKeys lists the keys of a map in order.

@@ -57,7 +57,7 @@ func (m *Machine) markersWritten(now time.Time, ticket coordinator.Ticket, r Mar
 	}
 	next := *t
 	next.updated, next.partitions = m.stamp(now), nil
-	after := t.afterwards()
+	after := t.nextProducer()
 	next.producerID, next.epoch, next.nextID = after.ID, after.Epoch, noProducerID
 	if t.state == PrepareCommit {
 		next.state = CompleteCommit

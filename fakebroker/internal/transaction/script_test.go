@@ -120,25 +120,25 @@ func (s *script) line(words []string) {
 		if v, ok := options["as"]; ok {
 			r.Expected = producer(t, v)
 		}
-		s.ask(r)
+		s.submit(r)
 	case "add", "add2":
 		r := AddPartitions{ID: args[0], Producer: producer(t, args[1]), Partitions: partitions(t, args[2:])}
 		if name == "add2" {
 			r.Version = 2
 		}
-		s.ask(r)
+		s.submit(r)
 	case "verify":
-		s.ask(VerifyPartitions{ID: args[0], Producer: producer(t, args[1]), Partitions: partitions(t, args[2:])})
+		s.submit(VerifyPartitions{ID: args[0], Producer: producer(t, args[1]), Partitions: partitions(t, args[2:])})
 	case "commit", "abort", "commit2", "abort2":
 		r := EndTxn{ID: args[0], Producer: producer(t, args[1]), Commit: strings.HasPrefix(name, "commit"), NewProducerID: noProducerID}
 		if strings.HasSuffix(name, "2") {
 			r.Version = 2
 		}
-		s.ask(r)
+		s.submit(r)
 	case "written":
-		s.ask(s.orders[number(t, args[0])].Written())
+		s.submit(s.orders[number(t, args[0])].Written())
 	case "timeout":
-		s.ask(TimeOut{ID: args[0], Producer: NoProducer, NewProducerID: noProducerID})
+		s.submit(TimeOut{ID: args[0], Producer: NoProducer, NewProducerID: noProducerID})
 	default:
 		s.control(name, args)
 	}
@@ -152,7 +152,7 @@ func (s *script) control(name string, args []string) {
 		require.NoError(t, err)
 		s.pass(d)
 	case "level":
-		s.ask(Environment{Level: int16(number(t, args[0])), Config: s.m.env.Config})
+		s.submit(Environment{Level: int16(number(t, args[0])), Config: s.m.env.Config})
 	case "refuse":
 		s.refuse = codeNamed(t, args[0])
 	case "epoch":
@@ -160,7 +160,7 @@ func (s *script) control(name string, args []string) {
 	case "reload":
 		s.reload()
 	case "show":
-		s.ask(Describe{ID: args[0]})
+		s.submit(Describe{ID: args[0]})
 	case "list":
 		r := message.NewListTransactionsRequest()
 		for key, value := range pairs(args) {
@@ -183,7 +183,7 @@ func (s *script) control(name string, args []string) {
 		for _, name := range unknown {
 			s.printf("= unknown state %s", name)
 		}
-		s.ask(f)
+		s.submit(f)
 	default:
 		t.Fatalf("%q is no command", name)
 	}

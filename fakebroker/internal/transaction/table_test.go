@@ -12,7 +12,7 @@ import (
 )
 
 // senders are the ways in which a request can name its producer.
-var askers = []struct {
+var senders = []struct {
 	name string
 	of   func(t *txn) Producer
 }{
@@ -55,7 +55,7 @@ func TestEveryRequestInEveryState(t *testing.T) {
 		fmt.Fprintf(&out, "# transaction.version %d\n", level)
 		for _, s := range sortedKeys(states) {
 			for _, r := range requests {
-				for _, a := range askers {
+				for _, a := range senders {
 					fmt.Fprintf(&out, "%-14s | %-15s | %-7s | %s\n", s, r.name, a.name, tryRequest(t, level, s, func(x *txn) any { return r.body(a.of(x)) }))
 				}
 			}
@@ -78,22 +78,22 @@ func tryRequest(t *testing.T, level int16, s State, body func(*txn) any) string 
 	states[s](b)
 	require.Equal(t, s, b.m.txns["x"].state)
 	before, orders := *b.m.txns["x"], len(b.orders)
-	reply := b.ask(body(b.m.txns["x"]))
+	reply := b.submit(body(b.m.txns["x"]))
 	b.requireReplays()
 	after := b.m.txns["x"]
-	answer := reply.Code.Name()
+	response := reply.Code.Name()
 	switch r := reply.Response.(type) {
 	case Producer:
-		answer = fmt.Sprintf("epoch %+d", r.Epoch-before.epoch)
+		response = fmt.Sprintf("epoch %+d", r.Epoch-before.epoch)
 	case []errcode.Code:
-		answer = r[0].Name()
+		response = r[0].Name()
 	}
 	if after.state != before.state || after.epoch != before.epoch || len(after.partitions) != len(before.partitions) {
 		require.True(t, after.state.mayFollow(before.state))
-		answer += fmt.Sprintf(" -> %s %+d", after.state, after.epoch-before.epoch)
+		response += fmt.Sprintf(" -> %s %+d", after.state, after.epoch-before.epoch)
 	}
 	if len(b.orders) > orders {
-		answer += ", markers"
+		response += ", markers"
 	}
-	return answer
+	return response
 }

@@ -157,7 +157,7 @@ func (w *world) split(side []*node, d time.Duration) {
 
 func (n *node) pause(d time.Duration) {
 	n.paused = true
-	n.later(d, func() {
+	n.schedule(d, func() {
 		n.paused = false
 		n.goOn()
 	})
@@ -180,7 +180,7 @@ func (w *world) order(req message.Request, done func(message.Response)) bool {
 	if err != nil {
 		w.fail("%s does not encode: %v", req.Key(), err)
 	}
-	l.receive(req.Key(), version, body, func(a answer) {
+	l.receive(req.Key(), version, body, func(a response) {
 		if a.err {
 			return
 		}
@@ -189,7 +189,7 @@ func (w *world) order(req message.Request, done func(message.Response)) bool {
 	return true
 }
 
-func (w *world) answered(what string, n *node, code int16, text *string) {
+func (w *world) responded(what string, n *node, code int16, text *string) {
 	w.Sometimes(what + ": " + errcode.Code(code).Name())
 	if text == nil {
 		text = new("")
@@ -207,7 +207,7 @@ func (w *world) addVoter(n *node) bool {
 	}
 	return w.order(req, func(resp message.Response) {
 		r := resp.(*message.AddRaftVoterResponse)
-		w.answered("add voter", n, r.ErrorCode, r.ErrorMessage)
+		w.responded("add voter", n, r.ErrorCode, r.ErrorMessage)
 	})
 }
 
@@ -220,7 +220,7 @@ func (w *world) removeVoter(n *node) bool {
 	req.VoterId, req.VoterDirectoryId = n.id, n.dir
 	return w.order(req, func(resp message.Response) {
 		r := resp.(*message.RemoveRaftVoterResponse)
-		w.answered("remove voter", n, r.ErrorCode, r.ErrorMessage)
+		w.responded("remove voter", n, r.ErrorCode, r.ErrorMessage)
 	})
 }
 

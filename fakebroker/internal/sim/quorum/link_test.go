@@ -10,7 +10,7 @@ import (
 )
 
 // response is the outcome of a request.
-type answer struct {
+type response struct {
 	resp message.Response
 	err  bool
 }
@@ -51,12 +51,12 @@ func (n *node) send(e *machine.Effects) {
 		if a.Read != nil {
 			n.fill(&a)
 		}
-		done := w.asked[a.Ticket]
+		done := w.requests[a.Ticket]
 		if done == nil {
 			w.fail("node %d answers ticket %d twice, or to nobody", n.id, a.Ticket)
 		}
-		delete(w.asked, a.Ticket)
-		done(answer{resp: a.Response})
+		delete(w.requests, a.Ticket)
+		done(response{resp: a.Response})
 	}
 	for _, c := range e.Calls {
 		n.call(c)
@@ -107,7 +107,7 @@ func (n *node) call(c machine.Call) {
 			continue
 		}
 		w.After(w.delay(), func() {
-			to.receive(key, version, body, func(a answer) {
+			to.receive(key, version, body, func(a response) {
 				if a.err {
 					w.After(w.delay(), func() { end(machine.Failed{Call: c.ID}) })
 					return
@@ -134,9 +134,9 @@ func (n *node) call(c machine.Call) {
 }
 
 // receive hands a request to the process; done may never run.
-func (n *node) receive(key wire.Key, version int16, body []byte, done func(answer)) {
+func (n *node) receive(key wire.Key, version int16, body []byte, done func(response)) {
 	if n.m == nil {
-		done(answer{err: true}) // connection refused
+		done(response{err: true}) // connection refused
 		return
 	}
 	req := message.NewRequest(key)
@@ -144,12 +144,12 @@ func (n *node) receive(key wire.Key, version int16, body []byte, done func(answe
 		n.w.fail("%s does not decode: %v", key, err)
 	}
 	if key == wire.KeyApiVersions {
-		done(answer{resp: &message.ApiVersionsResponse{SupportedFeatures: []message.SupportedFeatureKey{{Name: "kraft.version", MaxVersion: 1}}}})
+		done(response{resp: &message.ApiVersionsResponse{SupportedFeatures: []message.SupportedFeatureKey{{Name: "kraft.version", MaxVersion: 1}}}})
 		return
 	}
 	n.do(func() {
 		n.w.tickets++
-		n.w.asked[n.w.tickets] = done
+		n.w.requests[n.w.tickets] = done
 		n.step(machine.Requested{Ticket: n.w.tickets, Request: req})
 	})
 }

@@ -32,7 +32,7 @@ type node struct {
 }
 
 // scriptedTimeout replaces the random timeouts in a script. Unless the script says otherwise, a higher id waits longer.
-func (n *node) patience(limit int64) int64 {
+func (n *node) scriptedTimeout(limit int64) int64 {
 	share := float64(n.id) / 10
 	if len(n.next) > 0 && limit > 1000 {
 		share, n.next = n.next[0], n.next[1:]
@@ -83,7 +83,7 @@ func (n *node) start() {
 	o.ClusterID, o.Self, o.Static, o.CampaignAtOnce = "cluster", n.voter(), n.static, n.id == 1
 	o.Rand = w.roles.Int64N
 	if w.calm {
-		o.Rand = n.patience
+		o.Rand = n.scriptedTimeout
 	}
 	o.FetchMaxBytes, o.SnapshotMaxBytes, o.AutoJoin = 600, 200, w.grows
 	if w.dynamic {
@@ -142,7 +142,7 @@ func (n *node) carryOut(ev machine.Event, e machine.Effects) {
 	}
 	if e.Election != nil && w.faulty && w.menu.crash && clockwork.Chance(w.disk, 10) {
 		w.Sometimes("crash soon after a vote or a new epoch")
-		n.later(clockwork.Between(w.disk, 0, 20*time.Millisecond), func() {
+		n.schedule(clockwork.Between(w.disk, 0, 20*time.Millisecond), func() {
 			n.crash()
 			w.After(clockwork.Between(w.disk, 0, 300*time.Millisecond), func() {
 				if n.m == nil {
@@ -187,15 +187,15 @@ func (n *node) carryOut(ev machine.Event, e machine.Effects) {
 	}
 	w.Sometimes("slow disk")
 	n.writing = true
-	n.later(clockwork.Between(w.disk, 0, 3*time.Second), func() {
+	n.schedule(clockwork.Between(w.disk, 0, 3*time.Second), func() {
 		n.writing = false
 		rest()
 		n.goOn()
 	})
 }
 
-// later does something to this life of the process.
-func (n *node) later(d time.Duration, f func()) {
+// schedule does something to this life of the process.
+func (n *node) schedule(d time.Duration, f func()) {
 	life := n.life
 	n.w.After(d, func() {
 		if n.m != nil && n.life == life {
@@ -214,7 +214,7 @@ func (n *node) arm() {
 		n.w.fail("node %d, %s, would wake for ever", n.id, n.m.Role())
 	}
 	n.alarm = at
-	n.later(time.Duration(float64(at.Sub(n.clock()))/n.rate)+time.Microsecond, func() {
+	n.schedule(time.Duration(float64(at.Sub(n.clock()))/n.rate)+time.Microsecond, func() {
 		n.do(func() {
 			if n.alarm.Equal(at) {
 				n.alarm = time.Time{}

@@ -31,20 +31,20 @@ type world struct {
 	book   *invariants.Ledger
 	blind  invariants.Promise // is not checked
 	// Planted bugs of the driver:
-	late    bool // messages leave before the disk has what they promise
-	eager   bool // the state machine reads what is not committed
-	hasty   bool // so does a checkpoint
-	dirs    byte
-	serial  int
-	tickets uint64
-	asked   map[uint64]func(answer)
-	written int
+	late     bool // messages leave before the disk has what they promise
+	eager    bool // the state machine reads what is not committed
+	hasty    bool // so does a checkpoint
+	dirs     byte
+	serial   int
+	tickets  uint64
+	requests map[uint64]func(response)
+	written  int
 }
 
 func newWorld(seed uint64, log func(string, ...any)) *world {
 	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
 	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"),
-		roles: stream("roles"), cuts: map[[2]int32]bool{}, asked: map[uint64]func(answer){}}
+		roles: stream("roles"), cuts: map[[2]int32]bool{}, requests: map[uint64]func(response){}}
 	w.book = invariants.New(func(p invariants.Promise, text string) {
 		if p != w.blind {
 			panic(broken{p, fmt.Sprintf("at %.3f s: %s", w.Now.Sub(clockwork.Epoch).Seconds(), text)})

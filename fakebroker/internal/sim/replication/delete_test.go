@@ -6,11 +6,11 @@ import "github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 func (r *replica) deleteRecords(offset int64) {
 	r.log.raiseStart(offset)
 	r.deleting = offset
-	r.answerDeletion()
+	r.completeDeletion()
 }
 
 // completeDeletion responds to DeleteRecords if its wait is over.
-func (r *replica) answerDeletion() {
+func (r *replica) completeDeletion() {
 	w := r.n.w
 	switch {
 	case r.deleting == 0:

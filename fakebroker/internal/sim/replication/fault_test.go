@@ -98,7 +98,7 @@ var actions = []action{
 			return false
 		}
 		n.paused = true
-		n.later(clockwork.Between(w.fault, 100*time.Millisecond, 8*time.Second), n.goOn)
+		n.schedule(clockwork.Between(w.fault, 100*time.Millisecond, 8*time.Second), n.goOn)
 		return true
 	}},
 	{"metadata late", func(w *world) bool { return w.menu.lag }, func(w *world, n *node, _ int) bool {
@@ -110,7 +110,7 @@ var actions = []action{
 			return false
 		}
 		n.stops = true
-		n.later(clockwork.Between(w.fault, 500*time.Millisecond, 2*time.Second), func() { n.do(n.stop) })
+		n.schedule(clockwork.Between(w.fault, 500*time.Millisecond, 2*time.Second), func() { n.do(n.stop) })
 		return true
 	}},
 	{"reassignment", func(w *world) bool { return w.menu.reassign }, func(w *world, _ *node, part int) bool {

@@ -71,7 +71,7 @@ func (n *node) call(to int32, req message.Request, timeout time.Duration, done f
 			done(resp)
 		}
 	}
-	n.later(timeout, func() { n.do(func() { end(nil) }) })
+	n.schedule(timeout, func() { n.do(func() { end(nil) }) })
 	key := req.Key()
 	_, version, _ := wire.Versions(key)
 	body, err := req.AppendTo(nil, version)

@@ -77,8 +77,8 @@ func (n *node) do(f func()) {
 	}
 }
 
-// later does something to this life of the process.
-func (n *node) later(d time.Duration, f func()) {
+// schedule does something to this life of the process.
+func (n *node) schedule(d time.Duration, f func()) {
 	life := n.life
 	n.w.After(d, func() {
 		if n.up && n.life == life {
@@ -89,7 +89,7 @@ func (n *node) later(d time.Duration, f func()) {
 
 // every does something again and again.
 func (n *node) every(d time.Duration, f func()) {
-	n.later(d, func() {
+	n.schedule(d, func() {
 		n.do(f)
 		n.every(d, f)
 	})
@@ -130,7 +130,7 @@ func (n *node) register(clean bool) {
 			}
 		})
 	})
-	n.later(300*time.Millisecond, func() {
+	n.schedule(300*time.Millisecond, func() {
 		if n.epoch < 0 {
 			n.do(func() { n.register(clean) })
 		}
@@ -239,9 +239,9 @@ func (r *replica) carryOut(e machine.Effects) {
 		}
 	}
 	if e.Watermark != 0 || e.Recheck {
-		r.answerProducers()
-		r.answerDeletion()
-		n.answerFetches()
+		r.completeProduces()
+		r.completeDeletion()
+		n.completeFetches()
 	}
 	if e.Alter != nil {
 		r.alter(e.Alter)
@@ -252,7 +252,7 @@ func (r *replica) carryOut(e machine.Effects) {
 func (r *replica) alter(a *machine.Alteration) {
 	n, w := r.n, r.n.w
 	if r.altering == a.ID && a.ID != 0 {
-		n.later(50*time.Millisecond, func() { n.do(func() { r.send(a) }) })
+		n.schedule(50*time.Millisecond, func() { n.do(func() { r.send(a) }) })
 		return
 	}
 	r.altering = a.ID
@@ -274,7 +274,7 @@ func (r *replica) send(a *machine.Alteration) {
 			}
 		})
 	})
-	n.later(time.Second, func() { n.do(func() { r.send(a) }) })
+	n.schedule(time.Second, func() { n.do(func() { r.send(a) }) })
 }
 
 // produce appends a batch that wants acks=all.
@@ -298,7 +298,7 @@ func (r *replica) produce(records int) bool {
 }
 
 // completeProduces responds to the delayed produces whose wait is over.
-func (r *replica) answerProducers() {
+func (r *replica) completeProduces() {
 	w := r.n.w
 	r.acks = slices.DeleteFunc(r.acks, func(a ack) bool {
 		done, code := r.m.Acknowledged(a.epoch, a.end)
@@ -360,7 +360,7 @@ func (c *copier) carryOut(e machine.FetcherEffects) {
 		}
 		if w.faulty && w.menu.slowDisk && clockwork.Chance(w.disk, 8) {
 			w.Sometimes("slow disk")
-			n.later(clockwork.Between(w.disk, 0, 3*time.Second), func() { n.do(write) })
+			n.schedule(clockwork.Between(w.disk, 0, 3*time.Second), func() { n.do(write) })
 		} else {
 			write()
 		}
@@ -384,7 +384,7 @@ func (c *copier) arm() {
 		return
 	}
 	c.alarm = at
-	n.later(time.Duration(float64(at.Sub(n.clock()))/n.rate)+time.Microsecond, func() {
+	n.schedule(time.Duration(float64(at.Sub(n.clock()))/n.rate)+time.Microsecond, func() {
 		n.do(func() {
 			if c.alarm.Equal(at) {
 				c.alarm = time.Time{}

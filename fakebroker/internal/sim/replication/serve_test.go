@@ -55,7 +55,7 @@ func (n *node) serveFetch(req *message.FetchRequest, reply func(message.Response
 	}
 	full := req.SessionEpoch == 0
 	if read, news := n.readAll(s, req); news {
-		reply(s.tell(read, full))
+		reply(s.response(read, full))
 		return
 	}
 	wait := &fetchWait{s: s}
@@ -63,15 +63,15 @@ func (n *node) serveFetch(req *message.FetchRequest, reply func(message.Response
 		if !wait.done {
 			wait.done = true
 			read, _ := n.readAll(s, nil)
-			reply(s.tell(read, full))
+			reply(s.response(read, full))
 		}
 	}
 	n.waits = append(n.waits, wait)
-	n.later(time.Duration(req.MaxWaitMs)*time.Millisecond, func() { n.do(wait.over) })
+	n.schedule(time.Duration(req.MaxWaitMs)*time.Millisecond, func() { n.do(wait.over) })
 }
 
 // completeFetches responds to the delayed fetches whose wait is over.
-func (n *node) answerFetches() {
+func (n *node) completeFetches() {
 	waits := n.waits
 	n.waits = nil
 	for _, wait := range waits {
@@ -134,7 +134,7 @@ func (n *node) readAll(s *fetchSession, req *message.FetchRequest) (read []messa
 }
 
 // response builds a response from what was read for each partition. An incremental one omits what the follower knows.
-func (s *fetchSession) tell(read []message.FetchResponsePartitionData, full bool) *message.FetchResponse {
+func (s *fetchSession) response(read []message.FetchResponsePartitionData, full bool) *message.FetchResponse {
 	resp := message.NewFetchResponse()
 	resp.SessionId = s.id
 	var first, last []*fetchPart

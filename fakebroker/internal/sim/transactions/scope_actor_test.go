@@ -20,7 +20,7 @@ const (
 )
 
 // request is one request of an actor. It arrives unchanged, whatever has happened to the actor meanwhile.
-type ask struct {
+type request struct {
 	kind   kind
 	actor  int8
 	by     transaction.Producer // of an initID: whom the actor takes itself for
@@ -30,7 +30,7 @@ type ask struct {
 	commit bool
 }
 
-func (a *ask) key(b []byte) []byte {
+func (a *request) key(b []byte) []byte {
 	b = append(b, byte(a.kind), byte(a.actor), byte(a.part), byte(a.seq), byte(a.of.txn), byte(a.of.index))
 	b = binary.BigEndian.AppendUint16(b, uint16(a.by.ID))
 	b = binary.BigEndian.AppendUint16(b, uint16(a.by.Epoch))
@@ -52,27 +52,27 @@ const (
 // actor models a transactional producer. It runs a few transactions with one record for each partition, one request at
 // a time. It decides at the end whether to commit, and the search tries both.
 type actor struct {
-	by      transaction.Producer
-	ready   bool // it has its producer id
-	txn     int8 // number of the transaction, from 1
-	at      int8 // step within it
-	seq     [2]int8
-	doomed  bool // only an abort is left
-	bump    bool // it has to take a new epoch first (KIP-360)
-	over    bool // all done
-	dead    bool // fenced, or in a state that it cannot go on from
-	waiting bool // for the response to a record that is verified and not yet appended
-	asked   [4]wish
-	told    [4]wish
-	acked   [4]int8 // records of each transaction that are acknowledged
+	by        transaction.Producer
+	ready     bool // it has its producer id
+	txn       int8 // number of the transaction, from 1
+	at        int8 // step within it
+	seq       [2]int8
+	mustAbort bool // only an abort is left
+	bump      bool // it has to take a new epoch first (KIP-360)
+	over      bool // all done
+	dead      bool // fenced, or in a state that it cannot go on from
+	waiting   bool // for the response to a record that is verified and not yet appended
+	asked     [4]wish
+	told      [4]wish
+	acked     [4]int8 // records of each transaction that are acknowledged
 }
 
 func (a *actor) idle() bool { return a.over || a.dead }
 
 // next is the actor's next request; an endTransaction is still to be decided, unless it was decided before or only one
 // outcome is left.
-func (a *actor) next(i int8, version int16) (r ask, undecided bool) {
-	r = ask{actor: i, by: a.by, of: label{i, a.txn, 0}}
+func (a *actor) next(i int8, version int16) (r request, undecided bool) {
+	r = request{actor: i, by: a.by, of: label{i, a.txn, 0}}
 	if !a.ready || a.bump {
 		r.kind = initID
 		if !a.ready {
@@ -85,10 +85,10 @@ func (a *actor) next(i int8, version int16) (r ask, undecided bool) {
 		part, add = a.at/2, a.at%2 == 0
 	}
 	switch {
-	case a.doomed || part >= 2 || a.asked[a.txn] != nothing:
+	case a.mustAbort || part >= 2 || a.asked[a.txn] != nothing:
 		r.kind = endTransaction
 		r.commit = a.asked[a.txn] == commits
-		return r, a.asked[a.txn] == nothing && !a.doomed
+		return r, a.asked[a.txn] == nothing && !a.mustAbort
 	case add:
 		r.kind, r.part = addPartitions, part
 	default:
@@ -98,7 +98,7 @@ func (a *actor) next(i int8, version int16) (r ask, undecided bool) {
 }
 
 // handleResponse applies a response to the actor.
-func (a *actor) answered(r *ask, code errcode.Code, now transaction.Producer, version int16, txns int8) {
+func (a *actor) handleResponse(r *request, code errcode.Code, now transaction.Producer, version int16, txns int8) {
 	switch code {
 	case errcode.None:
 	case errcode.ConcurrentTransactions, errcode.NotCoordinator, errcode.CoordinatorLoadInProgress, errcode.CoordinatorNotAvailable:
@@ -110,7 +110,7 @@ func (a *actor) answered(r *ask, code errcode.Code, now transaction.Producer, ve
 		if r.kind == initID || r.kind == endTransaction {
 			a.dead = true
 		}
-		a.doomed = true
+		a.mustAbort = true
 		return
 	}
 	switch r.kind {
@@ -131,11 +131,11 @@ func (a *actor) answered(r *ask, code errcode.Code, now transaction.Producer, ve
 		if r.commit {
 			a.told[a.txn] = commits
 		}
-		a.bump = version < 2 && a.doomed
+		a.bump = version < 2 && a.mustAbort
 		if now != a.by {
 			a.by, a.seq = now, [2]int8{}
 		}
-		a.txn, a.at, a.doomed = a.txn+1, 0, false
+		a.txn, a.at, a.mustAbort = a.txn+1, 0, false
 		a.rest(txns)
 	}
 }
@@ -145,7 +145,7 @@ func (a *actor) rest(txns int8) { a.over = !a.bump && a.txn > txns }
 
 func (a *actor) key(b []byte) []byte {
 	flags := byte(0)
-	for i, on := range []bool{a.ready, a.doomed, a.bump, a.over, a.dead, a.waiting} {
+	for i, on := range []bool{a.ready, a.mustAbort, a.bump, a.over, a.dead, a.waiting} {
 		if on {
 			flags |= 1 << i
 		}

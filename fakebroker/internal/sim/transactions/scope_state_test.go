@@ -36,7 +36,7 @@ type state struct {
 	c       *coord
 	parts   [2]*part
 	actors  []actor
-	late    []ask
+	late    []request
 	pending []pending
 	orders  []order
 	left    scope // what may still go wrong
@@ -45,10 +45,10 @@ type state struct {
 
 // pending is a record between the coordinator's word and the log: a request may be overtaken there.
 type pending struct {
-	ask   ask
-	guard uint64
-	since int  // entries of the log then, which stands for what the guard has seen
-	owner bool // its actor waits for the response
+	request request
+	guard   uint64
+	since   int  // entries of the log then, which stands for what the guard has seen
+	owner   bool // its actor waits for the response
 }
 
 // order is an order of the coordinator's to end a transaction.
@@ -151,7 +151,7 @@ func (st *state) next() (all []*state) {
 
 // sent adds the outcomes of a request: it gets a response, its response is lost, or it arrives late. In the last two
 // cases its actor retries.
-func (st *state) sent(all []*state, r ask) []*state {
+func (st *state) sent(all []*state, r request) []*state {
 	decide := func(next *state) *actor {
 		a := &next.actors[r.actor]
 		if r.kind == endTransaction {
@@ -182,7 +182,7 @@ func (st *state) sent(all []*state, r ask) []*state {
 	return all
 }
 
-func (r ask) String() string {
+func (r request) String() string {
 	switch r.kind {
 	case initID:
 		return fmt.Sprintf("actor %d InitProducerId as %v", r.actor, r.by)
@@ -199,7 +199,7 @@ func where(part int8) []transaction.TopicPartition {
 }
 
 // arrive delivers a request. If respond is set, the actor gets the response.
-func (st *state) arrive(r *ask, answer bool) {
+func (st *state) arrive(r *request, respond bool) {
 	var body any
 	version := int16(0)
 	if st.s.level >= 2 {
@@ -213,15 +213,15 @@ func (st *state) arrive(r *ask, answer bool) {
 	case endTransaction:
 		body = transaction.EndTxn{ID: scopeID, Producer: r.by, Commit: r.commit, Version: version, NewProducerID: -1}
 	case produceOne:
-		st.verify(r, answer)
+		st.verify(r, respond)
 		return
 	}
 	out := st.command(body)
 	now, _ := out.response.(transaction.Producer)
 	st.note(": %s %v", out.code.Name(), now)
-	if answer {
+	if respond {
 		a := &st.actors[r.actor]
-		a.answered(r, out.code, now, st.s.level, st.s.txns[r.actor])
+		a.handleResponse(r, out.code, now, st.s.level, st.s.txns[r.actor])
 	}
 }
 
@@ -251,7 +251,7 @@ func (st *state) complete(i int) {
 
 // verify is a leader's first step with a transactional batch. Unless the transaction is known to be open here, the
 // coordinator adds the partition or verifies it.
-func (st *state) verify(r *ask, answer bool) {
+func (st *state) verify(r *request, respond bool) {
 	guard, code := uint64(0), errcode.None
 	old := st.parts[r.part]
 	st.parts[r.part] = old.with(func(p *part) {
@@ -281,13 +281,13 @@ func (st *state) verify(r *ask, answer bool) {
 	}
 	st.note(": verification %t %s", needed, code.Name())
 	if code != errcode.None {
-		if answer {
-			st.actors[r.actor].answered(r, code, transaction.NoProducer, st.s.level, st.s.txns[r.actor])
+		if respond {
+			st.actors[r.actor].handleResponse(r, code, transaction.NoProducer, st.s.level, st.s.txns[r.actor])
 		}
 		return
 	}
-	st.pending = append(st.pending, pending{*r, guard, len(old.log), answer})
-	if answer {
+	st.pending = append(st.pending, pending{*r, guard, len(old.log), respond})
+	if respond {
 		st.actors[r.actor].waiting = true
 	}
 }
@@ -295,7 +295,7 @@ func (st *state) verify(r *ask, answer bool) {
 // appended is the second step: the log takes the batch or refuses it. Or its actor does not wait for it any more.
 func (st *state) appended(all []*state, i int) []*state {
 	w := st.pending[i]
-	r := &w.ask
+	r := &w.request
 	next := st.after("append: %s", r)
 	next.pending = slices.Delete(next.pending, i, i+1)
 	code := errcode.None
@@ -304,7 +304,7 @@ func (st *state) appended(all []*state, i int) []*state {
 	if w.owner {
 		a := &next.actors[r.actor]
 		a.waiting = false
-		a.answered(r, code, transaction.NoProducer, st.s.level, st.s.txns[r.actor])
+		a.handleResponse(r, code, transaction.NoProducer, st.s.level, st.s.txns[r.actor])
 	}
 	all = append(all, next)
 	if w.owner && st.left.lost > 0 {
@@ -383,7 +383,7 @@ func (st *state) key() uint64 {
 	part(len(st.late), func(i int) []byte { return st.late[i].key(nil) })
 	part(len(st.pending), func(i int) []byte {
 		w := &st.pending[i]
-		return append(w.ask.key(nil), byte(w.since), byte(cmp.Compare(w.guard, 0)), byte(b2i(w.owner)))
+		return append(w.request.key(nil), byte(w.since), byte(cmp.Compare(w.guard, 0)), byte(b2i(w.owner)))
 	})
 	part(len(st.orders), func(i int) []byte {
 		o := &st.orders[i]

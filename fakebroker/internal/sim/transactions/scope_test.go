@@ -52,7 +52,7 @@ var wideScopes = []scope{
 type searched struct {
 	states, quiet int
 	err           error
-	story         *step
+	trace         *step
 }
 
 // search goes through everything that can happen in a scope, the shortest courses first, until a state is wrong.
@@ -67,7 +67,7 @@ func search(s *scope, limit int) (out searched) {
 		if st.quiet() {
 			out.quiet++
 			if err := st.settle(); err != nil {
-				out.err, out.story = err, st.step
+				out.err, out.trace = err, st.step
 				return out
 			}
 		}
@@ -78,7 +78,7 @@ func search(s *scope, limit int) (out searched) {
 			}
 			known[k] = struct{}{}
 			if err := next.check(st); err != nil {
-				out.err, out.story = err, next.step
+				out.err, out.trace = err, next.step
 				return out
 			}
 			queue = append(queue, next)
@@ -107,7 +107,7 @@ func TestTransactionsInAllCourses(t *testing.T) {
 			out := search(s, 0)
 			total += out.states
 			t.Logf("%d states, %d of them final, %s", out.states, out.quiet, time.Since(start).Round(time.Millisecond))
-			require.NoError(t, out.err, "%s", out.story)
+			require.NoError(t, out.err, "%s", out.trace)
 		})
 	}
 	t.Logf("%d states", total)
@@ -118,7 +118,7 @@ func TestTransactionsInAllCourses(t *testing.T) {
 func TestOldTransactionsAreEndedByALateEnd(t *testing.T) {
 	out := search(&scope{level: 1, txns: []int8{2}, late: 1}, 0)
 	require.ErrorContains(t, out.err, "E6")
-	t.Logf("after %d states: %v\n%s", out.states, out.err, out.story)
+	t.Logf("after %d states: %v\n%s", out.states, out.err, out.trace)
 }
 
 // mutantsByScope lists the mutants that each scope finds. The others need offsets, several segments or a crash to show.

@@ -14,7 +14,7 @@ import (
 const offsetsPart = 2
 
 // checker records everything that happens, and checks the machines against it.
-type ledger struct {
+type checker struct {
 	w      *world
 	where  map[label]int32 // partition that a record is in
 	fate   map[label]wish
@@ -37,7 +37,7 @@ type carried struct {
 	end     wish
 }
 
-func (l *ledger) init(w *world) {
+func (l *checker) init(w *world) {
 	l.w, l.where, l.fate, l.txns = w, map[label]int32{}, map[label]wish{}, map[label]*carried{}
 	for i := range l.open {
 		l.open[i], l.fenced[i] = map[int64][]label{}, map[int64]int16{}
@@ -47,7 +47,7 @@ func (l *ledger) init(w *world) {
 	}
 }
 
-func (l *ledger) of(of label) *carried {
+func (l *checker) of(of label) *carried {
 	of.index = 0
 	t := l.txns[of]
 	if t == nil {
@@ -57,17 +57,17 @@ func (l *ledger) of(of label) *carried {
 	return t
 }
 
-func (l *ledger) current(n *node) *carried { return l.of(label{n.index, int8(n.s.Serial()), 0}) }
+func (l *checker) current(n *node) *carried { return l.of(label{n.index, int8(n.s.Serial()), 0}) }
 
-func (l *ledger) submitted(of label) {
+func (l *checker) submitted(of label) {
 	t := l.of(of)
 	t.records = append(t.records, of)
 }
 
-func (l *ledger) asked(n *node) { l.current(n).asked = true }
+func (l *checker) asked(n *node) { l.current(n).asked = true }
 
 // appended: a record is in a log, not as a duplicate.
-func (l *ledger) appended(part int32, by transaction.Producer, seq int32, of label) {
+func (l *checker) appended(part int32, by transaction.Producer, seq int32, of label) {
 	w := l.w
 	l.moved = true
 	if high, ok := l.fenced[part][by.ID]; ok && by.Epoch < high {
@@ -91,7 +91,7 @@ func (l *ledger) appended(part int32, by transaction.Producer, seq int32, of lab
 }
 
 // marked: a marker is in a log.
-func (l *ledger) marked(part int32, m *transaction.Markers) {
+func (l *checker) marked(part int32, m *transaction.Markers) {
 	w := l.w
 	l.moved = true
 	if high := l.fenced[part][m.Producer.ID]; m.Producer.Epoch < high {
@@ -124,7 +124,7 @@ func (l *ledger) marked(part int32, m *transaction.Markers) {
 }
 
 // recordResult records the result that a session's producer reports for a record.
-func (l *ledger) verdict(n *node, of label, v producing.Verdict) {
+func (l *checker) recordResult(n *node, of label, v producing.Verdict) {
 	_, there := l.where[of]
 	l.w.Note("%s: %+v %s %s", n.name, of, v.Outcome, v.Code.Name())
 	switch {
@@ -137,7 +137,7 @@ func (l *ledger) verdict(n *node, of label, v producing.Verdict) {
 	}
 }
 
-func (l *ledger) offsetsDone(n *node, job *machine.OffsetJob) {
+func (l *checker) offsetsDone(n *node, job *machine.OffsetJob) {
 	l.w.Note("%s offsets done: %v", n.name, job.Err)
 	if job.Err == nil {
 		of := label{n.index, int8(n.s.Serial()), offsetLabel}
@@ -146,7 +146,7 @@ func (l *ledger) offsetsDone(n *node, job *machine.OffsetJob) {
 }
 
 // finished: a session says what became of a transaction.
-func (l *ledger) finished(n *node, f *machine.Finish) {
+func (l *checker) finished(n *node, f *machine.Finish) {
 	t := l.of(label{n.index, int8(f.Serial), 0})
 	if t.told == machine.Committed || t.told == machine.Aborted {
 		l.w.Fail("%s says %s of transaction %d, and said %s before", n.name, f.Outcome, f.Serial, t.told)
@@ -173,7 +173,7 @@ func (l *ledger) finished(n *node, f *machine.Finish) {
 	}
 }
 
-func (l *ledger) over(n *node) {
+func (l *checker) over(n *node) {
 	if f := n.s.Err().Fence; f != nil {
 		l.w.Sometimes(fmt.Sprintf("session fenced, by %d", f.By))
 		return
@@ -183,7 +183,7 @@ func (l *ledger) over(n *node) {
 
 // check is what must hold after every event.
 func (w *world) check() {
-	l := &w.ledger
+	l := &w.checker
 	if !l.moved {
 		return
 	}
@@ -205,7 +205,7 @@ func (w *world) scan() map[label]bool {
 	visible := map[label]bool{}
 	for _, p := range w.leaders {
 		for _, of := range readCommitted(p.l) {
-			if w.ledger.fate[of] != commits {
+			if w.checker.fate[of] != commits {
 				w.Fail("E3: %+v is read, and its transaction is not committed", of)
 			}
 			visible[of] = true
@@ -216,7 +216,7 @@ func (w *world) scan() map[label]bool {
 
 // complete is what must hold when everything has come to rest.
 func (w *world) complete() {
-	l := &w.ledger
+	l := &w.checker
 	for i, p := range w.leaders {
 		if _, stable, high, end := p.l.Offsets(); stable != high || high != end {
 			w.Fail("E4: out-%d hangs: last stable offset %d, high watermark %d, end %d", i, stable, high, end)

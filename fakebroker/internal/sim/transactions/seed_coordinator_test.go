@@ -145,7 +145,7 @@ func (c *coordinating) move(loading time.Duration) {
 }
 
 // submit sends a request to the shard, and gets a new producer id if it needs one.
-func (c *coordinating) ask(body any, done func(any, errcode.Code)) {
+func (c *coordinating) submit(body any, done func(any, errcode.Code)) {
 	if c.shard == nil {
 		done(nil, errcode.CoordinatorLoadInProgress)
 		return
@@ -168,7 +168,7 @@ func (c *coordinating) withID(n transaction.NeedsProducerID, done func(any, errc
 	c.w.Sometimes("a producer id was needed")
 	c.w.After(c.w.delay(), func() {
 		c.producer++
-		c.ask(n.With(c.producer), done)
+		c.submit(n.With(c.producer), done)
 	})
 }
 
@@ -249,7 +249,7 @@ func (c *coordinating) commit() {
 				h.effect()
 				continue
 			}
-			c.answer(h.reply)
+			c.respond(h.reply)
 		}
 	}
 	if lag == 0 {
@@ -260,7 +260,7 @@ func (c *coordinating) commit() {
 }
 
 // respond completes a ticket.
-func (c *coordinating) answer(r *coordinator.Reply) {
+func (c *coordinating) respond(r *coordinator.Reply) {
 	if r.Ticket == coordinator.NoTicket {
 		return
 	}
@@ -383,7 +383,7 @@ func (c *coordinating) report(m *transaction.Markers) {
 		if life != c.life {
 			return
 		}
-		c.ask(m.Written(), func(_ any, code errcode.Code) {
+		c.submit(m.Written(), func(_ any, code errcode.Code) {
 			switch code {
 			case errcode.None, errcode.NotCoordinator, errcode.CoordinatorLoadInProgress:
 			default:

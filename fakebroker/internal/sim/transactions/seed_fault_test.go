@@ -150,7 +150,7 @@ func (w *world) crash(id int32, away time.Duration, takeover bool) {
 		for _, p := range w.leaders {
 			if p.broker == id {
 				p.open()
-				w.ledger.moved = true
+				w.checker.moved = true
 			}
 		}
 		if w.offsets.broker == id {

@@ -108,7 +108,7 @@ func (w *world) verify(tp transaction.TopicPartition, by transaction.Producer, a
 		if add {
 			body = transaction.AddPartitions{ID: seedID, Producer: by, Partitions: []transaction.TopicPartition{tp}, Version: 2}
 		}
-		w.coord.ask(body, func(r any, code errcode.Code) {
+		w.coord.submit(body, func(r any, code errcode.Code) {
 			if codes, ok := r.([]errcode.Code); ok && code == errcode.None {
 				code = codes[0]
 			}
@@ -156,7 +156,7 @@ func (p *leader) append(batch []byte, guard uint64, reply func(errcode.Code, int
 		w.Sometimes("duplicate batch recognised")
 	} else {
 		w.Note("out-%d offset %d: %+v of %d/%d sequence %d", p.index, info.FirstOffset, what, h.ProducerID, h.ProducerEpoch, h.BaseSequence)
-		w.ledger.appended(p.index, transaction.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, h.BaseSequence, what)
+		w.checker.appended(p.index, transaction.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, h.BaseSequence, what)
 	}
 	p.committed(func() {
 		if w.faulty && w.menu.slowISR && clockwork.Chance(w.net, 30) {
@@ -202,7 +202,7 @@ func (w *world) mark(m *transaction.Markers, tp transaction.TopicPartition) errc
 		return storage.CodeOf(err)
 	}
 	w.Note("out-%d offset %d: end of %v commit %t", p.index, info.FirstOffset, m.Producer, m.Commit)
-	w.ledger.marked(p.index, m)
+	w.checker.marked(p.index, m)
 	p.committed(func() {})
 	return errcode.None
 }
@@ -334,5 +334,5 @@ func (w *world) handleCoordinator(to int32, req message.Request, version int16, 
 		reply(answer(nil, errcode.NotCoordinator))
 		return
 	}
-	c.ask(body, func(r any, code errcode.Code) { reply(answer(r, code)) })
+	c.submit(body, func(r any, code errcode.Code) { reply(answer(r, code)) })
 }

@@ -192,7 +192,7 @@ func (o *offsets) write(req *message.TxnOffsetCommitRequest, version int16, guar
 		o.l.SetHighWatermark(o.l.LogEndOffset())
 		by, of := transaction.Producer{ID: req.ProducerId, Epoch: req.ProducerEpoch}, labelOfOffset(req.Topics[0].Partitions[0].CommittedOffset)
 		w.Note("offset of %+v of %v", of, by)
-		w.ledger.appended(offsetsPart, by, -1, of)
+		w.checker.appended(offsetsPart, by, -1, of)
 	}
 	for _, f := range out.Written {
 		var next coordinator.Result
@@ -251,10 +251,10 @@ func (o *offsets) mark(m *transaction.Markers) errcode.Code {
 	if err := o.m.EndTxn(info.FirstOffset, m.Producer.ID, m.Commit); err != nil {
 		w.Fail("offsets: %v", err)
 	}
-	if open := w.ledger.open[offsetsPart][m.Producer.ID]; m.Commit && len(open) > 0 {
+	if open := w.checker.open[offsetsPart][m.Producer.ID]; m.Commit && len(open) > 0 {
 		o.expect = open[len(open)-1].number()
 	}
-	w.ledger.marked(offsetsPart, m)
+	w.checker.marked(offsetsPart, m)
 	if got := o.committed(); got != o.expect {
 		w.Fail("E3: the group has committed %s, expected %s", offsetText(got), offsetText(o.expect))
 	}

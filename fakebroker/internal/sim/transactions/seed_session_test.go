@@ -139,10 +139,10 @@ func (n *node) stepNow(ev machine.Event) {
 	}
 	if f := eff.Finished; f != nil {
 		w.Note("%s transaction %d %s: %v", n.name, f.Serial, f.Outcome, f.Err)
-		w.ledger.finished(n, f)
+		w.checker.finished(n, f)
 	}
 	for _, job := range eff.Done {
-		w.ledger.offsetsDone(n, job)
+		w.checker.offsetsDone(n, job)
 	}
 	for _, who := range eff.Find {
 		n.find(who)
@@ -158,7 +158,7 @@ func (n *node) stepNow(ev machine.Event) {
 		case machine.Over:
 			n.over = true
 			w.Note("%s is over: %v", n.name, n.s.Err())
-			w.ledger.over(n)
+			w.checker.over(n)
 		}
 	}
 }
@@ -233,7 +233,7 @@ func (n *node) work() {
 // offset sends a unique offset for the group.
 func (n *node) offset() {
 	of := label{n.index, int8(n.s.Serial()), offsetLabel}
-	n.w.ledger.submitted(of)
+	n.w.checker.submitted(of)
 	n.step(machine.OffsetsGiven{Job: &machine.OffsetJob{Group: seedGroup, Generation: -1, Offsets: []machine.PartitionOffset{
 		{TopicPartition: client.TopicPartition{Topic: "in"}, Offset: of.number(), Epoch: -1}}}})
 }
@@ -243,7 +243,7 @@ func (n *node) submit(part int) {
 	of := label{n.index, int8(n.s.Serial()), n.made}
 	n.made++
 	n.pending++
-	n.w.ledger.submitted(of)
+	n.w.checker.submitted(of)
 	b := &producing.Batch{Owner: &sent{of}}
 	b.Reset()
 	b.Count, b.Size, b.Created = 1, 100, n.w.Now
@@ -258,7 +258,7 @@ func (n *node) produceNow(e producing.Event) {
 	eff := n.p.Step(w.Now, e)
 	for _, v := range eff.Verdicts {
 		n.pending--
-		w.ledger.verdict(n, v.Batch.Owner.(*sent).label, v)
+		w.checker.recordResult(n, v.Batch.Owner.(*sent).label, v)
 	}
 	for _, r := range eff.Send {
 		n.sendBatches(r)
@@ -342,7 +342,7 @@ func result(resp *message.ProduceResponse, part int32) producing.Result {
 // request sends a request of the session.
 func (n *node) request(r *machine.Request) {
 	if r.Commit() {
-		n.w.ledger.asked(n)
+		n.w.checker.asked(n)
 	}
 	_, version, _ := wire.Versions(r.Body.Key())
 	if r.MaxVersion > 0 {

@@ -37,7 +37,7 @@ type outcome struct {
 func scenario(seed uint64, level int16, log func(string, ...any)) (out outcome) {
 	w := newWorld(seed, level, log)
 	defer func() {
-		c := &w.ledger.count
+		c := &w.checker.count
 		out = outcome{trace: w.Trace, steps: w.Steps, reach: w.Reach, committed: c.committed, aborted: c.aborted, doubtful: c.doubtful, open: c.open}
 		switch r := recover().(type) {
 		case nil:

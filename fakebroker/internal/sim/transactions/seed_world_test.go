@@ -40,7 +40,7 @@ type world struct {
 	leaders [2]*leader // of out-0, out-1
 	offsets *offsets
 	nodes   []*node
-	ledger  ledger
+	checker checker
 }
 
 func newWorld(seed uint64, level int16, log func(string, ...any)) *world {
@@ -48,7 +48,7 @@ func newWorld(seed uint64, level int16, log func(string, ...any)) *world {
 	w := &world{Clock: clockwork.New(log), seed: seed, level: level, faulty: true, up: [3]bool{1: true, 2: true},
 		net: stream("net"), work: stream("work"), fault: stream("fault")}
 	w.menu = drawMenu(w.fault)
-	w.ledger.init(w)
+	w.checker.init(w)
 	w.coord = newCoordinating(w)
 	for i := range w.leaders {
 		w.leaders[i] = newLeader(w, int32(i), int32(i+1))

@@ -20,7 +20,7 @@ type parked struct {
 
 // busy parks or rejects a request that must wait for a transaction to complete.
 func (m *Machine) busy(now time.Time, id string, ticket coordinator.Ticket, body any, out *coordinator.Result) {
-	if m.o.Patience <= 0 || len(m.parked) >= mostParked {
+	if m.o.Patience <= 0 || len(m.parked) >= maxParked {
 		out.Refuse(ticket, errcode.ConcurrentTransactions)
 		return
 	}
@@ -28,7 +28,7 @@ func (m *Machine) busy(now time.Time, id string, ticket coordinator.Ticket, body
 }
 
 // maxParked limits the parked requests. Each producer that begins its next transaction at once has one.
-const mostParked = 1000
+const maxParked = 1000
 
 // resume handles the parked requests of a transactional id, until one produces a record. The others follow after that
 // is written.

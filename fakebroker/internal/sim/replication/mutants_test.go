@@ -16,7 +16,7 @@ import (
 var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first seeds that find each mistake, 500 at most")
 
 // plantedBug is a bug, the invariant that it violates, and a seed that shows it.
-type mistaken struct {
+type plantedBug struct {
 	name    string
 	make    func(w *world)
 	promise invariants.Promise
@@ -24,12 +24,12 @@ type mistaken struct {
 }
 
 // planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
-func planted(name string, p invariants.Promise, seed uint64) mistaken {
-	return mistaken{name, nil, p, seed}
+func planted(name string, p invariants.Promise, seed uint64) plantedBug {
+	return plantedBug{name, nil, p, seed}
 }
 
 // run runs one seed with the bug. blind is an invariant that is not checked, or 0.
-func (m mistaken) run(t *testing.T, seed uint64, blind invariants.Promise) outcome {
+func (m plantedBug) run(t *testing.T, seed uint64, blind invariants.Promise) outcome {
 	if m.make == nil {
 		defer mutants.Enable(t, m.name)()
 	}
@@ -41,7 +41,7 @@ func (m mistaken) run(t *testing.T, seed uint64, blind invariants.Promise) outco
 	}, nil)
 }
 
-var mistakes = []mistaken{
+var plantedBugs = []plantedBug{
 	planted("replica: commits alone", 3, 0),
 	planted("replica: commits below the minimum", 7, 0),
 	planted("replica: ignores who joins the ISR", 3, 35),
@@ -69,7 +69,7 @@ var mistakes = []mistaken{
 // TestMutantsAreFound holds every check to what it is there for.
 func TestMutantsAreFound(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	for _, m := range mistakes {
+	for _, m := range plantedBugs {
 		t.Run(m.name, func(t *testing.T) {
 			if !*bank {
 				out := m.run(t, m.seed, 0)
@@ -101,14 +101,14 @@ func TestScriptsFindMutants(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer mutants.Enable(t, name)()
-			story, err := os.ReadFile("testdata/" + file + ".txt")
+			script, err := os.ReadFile("testdata/" + file + ".txt")
 			require.NoError(t, err)
 			defer func() {
 				b, ok := recover().(broken)
 				require.True(t, ok, "the story ends as without the mistake")
 				require.Equal(t, invariants.Promise(3), b.promise, b.text)
 			}()
-			play(t, string(story), func(*world) {})
+			play(t, string(script), func(*world) {})
 		})
 	}
 }
@@ -119,7 +119,7 @@ func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
 	for p := invariants.Promise(1); p <= 10; p++ {
 		noticed := false
-		for _, m := range mistakes {
+		for _, m := range plantedBugs {
 			if m.promise == p {
 				out := m.run(t, m.seed, p)
 				noticed = noticed || out.broken == nil || out.broken.promise != p

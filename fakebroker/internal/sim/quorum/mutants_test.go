@@ -15,7 +15,7 @@ import (
 var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first seeds that find each mistake, 500 at most")
 
 // plantedBug is a bug, the invariant that it violates, and a seed that shows it.
-type mistaken struct {
+type plantedBug struct {
 	name    string
 	make    func(w *world)
 	promise invariants.Promise
@@ -23,12 +23,12 @@ type mistaken struct {
 }
 
 // planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
-func planted(name string, p invariants.Promise, seed uint64) mistaken {
-	return mistaken{name, nil, p, seed}
+func planted(name string, p invariants.Promise, seed uint64) plantedBug {
+	return plantedBug{name, nil, p, seed}
 }
 
 // run runs one seed with the bug. blind is an invariant that is not checked, or 0.
-func (m mistaken) run(t *testing.T, seed uint64, blind invariants.Promise) outcome {
+func (m plantedBug) run(t *testing.T, seed uint64, blind invariants.Promise) outcome {
 	if m.make == nil {
 		defer mutants.Enable(t, m.name)()
 	}
@@ -40,7 +40,7 @@ func (m mistaken) run(t *testing.T, seed uint64, blind invariants.Promise) outco
 	}, nil)
 }
 
-var mistakes = []mistaken{
+var plantedBugs = []plantedBug{
 	planted("raft: votes twice", 2, 33),
 	planted("raft: votes for a shorter log", 5, 0),
 	planted("raft: votes in memory", 2, 230),
@@ -67,7 +67,7 @@ var mistakes = []mistaken{
 // TestMutantsAreFound holds every check to what it is there for.
 func TestMutantsAreFound(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	for _, m := range mistakes {
+	for _, m := range plantedBugs {
 		t.Run(m.name, func(t *testing.T) {
 			if !*bank {
 				out := m.run(t, m.seed, 0)
@@ -95,7 +95,7 @@ func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
 	for p := invariants.Promise(1); p <= 10; p++ {
 		noticed := false
-		for _, m := range mistakes {
+		for _, m := range plantedBugs {
 			if m.promise == p {
 				out := m.run(t, m.seed, p)
 				noticed = noticed || out.broken == nil || out.broken.promise != p
