@@ -100,10 +100,10 @@ func (k *Cluster) createACLs(ctx context.Context) error {
 // aclAudit records the authorizer's decisions. It survives restarts of the brokers.
 type aclAudit struct {
 	mu  sync.Mutex
-	log authorizer.Ledger
+	log authorizer.AuditLog
 }
 
-func (q *aclAudit) add(k wire.Key, question authorizer.Question, d authorizer.Decision, need authorizer.Need) {
+func (q *aclAudit) add(k wire.Key, question authorizer.Action, d authorizer.Decision, need authorizer.Need) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.log.Add(k.String(), question, d, need)

@@ -119,7 +119,7 @@ func (n *Net) add(method string, nodes []int32, does func(from, to int32) networ
 // set applies the current faults to the mesh. n.mu must be held.
 func (n *Net) set() {
 	faults, paused := slices.Clone(n.faults), slices.Clone(n.paused)
-	n.k.mesh.Judge(func(from, to int32) (all network.Condition) {
+	n.k.mesh.SetConditions(func(from, to int32) (all network.Condition) {
 		all.Cut = slices.Contains(paused, from) || slices.Contains(paused, to)
 		for _, f := range faults {
 			one := f.does(from, to)

@@ -61,7 +61,7 @@ func TestAuthorizersDecideTheSame(t *testing.T) {
 		sets = append(sets, fmt.Sprintf("%v, %+v", rules, c))
 		for range each {
 			k := types[rnd.IntN(len(types))]
-			q := authorizer.Question{Principal: pick("User:alice", "User:bob", "User:carol", "Group:alice", "User:CN=alice,O=x"), Host: pick("127.0.0.1", "10.0.0.9", "10.1.2.3", "2001:db8:0:0:0:0:0:7"),
+			q := authorizer.Action{Principal: pick("User:alice", "User:bob", "User:carol", "Group:alice", "User:CN=alice,O=x"), Host: pick("127.0.0.1", "10.0.0.9", "10.1.2.3", "2001:db8:0:0:0:0:0:7"),
 				Operation: acl.Read + acl.Operation(rnd.IntN(9)), Type: k, Name: typed(k, name())}
 			line := fmt.Sprintf("%s\t%s\t%s\t%s\t%s", q.Principal, q.Host, q.Operation, q.Type, q.Name)
 			said.WriteString("ask\t" + line + "\n")

@@ -13,7 +13,7 @@ const anyName = "hardcode"
 // authorizeByResourceType, which lets a producer with WRITE on any topic be idempotent.
 //
 // An ALLOW rule counts unless a DENY rule covers all of its names. Unlike in Decide, implied operations do not count.
-func (a *Authorizer) May(q Question) Decision {
+func (a *Authorizer) May(q Action) Decision {
 	q.Name = anyName
 	if d := a.Decide(&q); d.Allowed || !a.loaded {
 		return d

@@ -12,12 +12,12 @@ type Need int8
 
 // The effects of a denial, from strongest to weakest.
 const (
-	Required Need = iota // the client gets an error
-	AnyTopic             // likewise, but the permission on any one topic is enough
-	Noted                // the response omits something
-	Shown                // likewise, and Apache Kafka does not log the denial
-	Instead              // other permissions are checked instead; not logged
-	Told                 // none: the client only lists its authorized operations
+	Required      Need = iota // the client gets an error
+	AnyTopic                  // likewise, but the permission on any one topic is enough
+	Noted                     // the response omits something
+	Shown                     // likewise, and Apache Kafka does not log the denial
+	Instead                   // other permissions are checked instead; not logged
+	Informational             // none: the client only lists its authorized operations
 )
 
 // maxEntries limits an AuditLog. Further distinct actions are not recorded.
@@ -25,7 +25,7 @@ const maxEntries = 100_000
 
 // An Entry is an action with its decision.
 type Entry struct {
-	Question
+	Action
 	Decision Decision
 	Need     Need
 	Request  string // the API that first caused the check, such as Fetch
@@ -33,19 +33,19 @@ type Entry struct {
 }
 
 // An AuditLog records each distinct authorization check once, with a count. The zero value is empty.
-type Ledger struct {
+type AuditLog struct {
 	entries []Entry
 	at      map[entryKey]int
 }
 
 type entryKey struct {
-	Question
+	Action
 	need    Need
 	allowed bool
 }
 
 // Add records a check.
-func (l *Ledger) Add(request string, q Question, d Decision, need Need) {
+func (l *AuditLog) Add(request string, q Action, d Decision, need Need) {
 	key := entryKey{q, need, d.Allowed}
 	if i, ok := l.at[key]; ok {
 		l.entries[i].Times++
@@ -62,7 +62,7 @@ func (l *Ledger) Add(request string, q Question, d Decision, need Need) {
 }
 
 // Denied returns, in order, the denials that caused an error or an omission that Apache Kafka logs.
-func (l *Ledger) Denied() []Entry {
+func (l *AuditLog) Denied() []Entry {
 	var denied []Entry
 	for _, e := range l.entries {
 		if !e.Decision.Allowed && e.Need <= Noted {
@@ -73,7 +73,7 @@ func (l *Ledger) Denied() []Entry {
 }
 
 // Needed returns the smallest set of rules under which no client would have got an error. Super users need none.
-func (l *Ledger) Needed() acl.Rules {
+func (l *AuditLog) Needed() acl.Rules {
 	var needed acl.Rules
 	idempotent := make(map[string]bool) // principals that write idempotently
 	for _, e := range l.entries {

@@ -48,7 +48,7 @@ type rule struct {
 }
 
 // isFor reports whether the rule matches q's principal and host.
-func (r *rule) isFor(q *Question) bool {
+func (r *rule) isFor(q *Action) bool {
 	if r.Principal != q.Principal && r.Principal != acl.Everybody {
 		return false
 	}
@@ -94,7 +94,7 @@ func New(c Config, rules iter.Seq[acl.ACL]) *Authorizer {
 }
 
 // An Action is an operation that a principal, from a host, attempts on a resource.
-type Question struct {
+type Action struct {
 	Principal string // such as User:alice
 	Host      string // address of the client, without port
 	Operation acl.Operation
@@ -122,7 +122,7 @@ type Decision struct {
 }
 
 // Decide authorizes an action. A DENY rule wins over any ALLOW rule.
-func (a *Authorizer) Decide(q *Question) Decision {
+func (a *Authorizer) Decide(q *Action) Decision {
 	if slices.Contains(a.config.SuperUsers, q.Principal) {
 		return Decision{Allowed: true, Reason: SuperUser}
 	}
@@ -150,7 +150,7 @@ func (a *Authorizer) Decide(q *Question) Decision {
 
 // search collects the rules that match one action.
 type search struct {
-	q           *Question
+	q           *Action
 	any         bool // the resource has ACLs, for any principal
 	deny, allow *rule
 }

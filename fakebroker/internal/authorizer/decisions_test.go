@@ -70,14 +70,14 @@ func TestDecisionsAreApacheKafkas(t *testing.T) {
 		require.NoError(t, json.Unmarshal(lines.Bytes(), &r))
 		a := r.authorizer(t)
 		for _, q := range r.Ask {
-			d := a.Decide(&Question{q[0].(string), q[1].(string), operation(t, q[2]), resource(t, q[3]), q[4].(string)})
+			d := a.Decide(&Action{q[0].(string), q[1].(string), operation(t, q[2]), resource(t, q[3]), q[4].(string)})
 			if q[5] != d.Allowed {
 				t.Errorf("%v of %s decided by %+v", q, r.ACLs, d)
 			}
 			asked++
 		}
 		for _, q := range r.Any {
-			d := a.May(Question{Principal: q[0].(string), Host: q[1].(string), Operation: operation(t, q[2]), Type: resource(t, q[3])})
+			d := a.May(Action{Principal: q[0].(string), Host: q[1].(string), Operation: operation(t, q[2]), Type: resource(t, q[3])})
 			if q[4] != d.Allowed {
 				t.Errorf("any: %v of %s decided by %+v", q, r.ACLs, d)
 			}
@@ -91,7 +91,7 @@ func TestDecisionsAreApacheKafkas(t *testing.T) {
 }
 
 // naive goes through all rules for each question, in the words of the documentation.
-func naive(c Config, rules []acl.ACL, q Question) bool {
+func naive(c Config, rules []acl.ACL, q Action) bool {
 	if slices.Contains(c.SuperUsers, q.Principal) {
 		return true
 	}
@@ -137,7 +137,7 @@ func TestRandomQuestionsEqualNaiveAnswers(t *testing.T) {
 		}
 		a := New(c, slices.Values(rules))
 		for range 100 {
-			q := Question{pick(rnd, "User:a", "User:b", "User:c"), pick(rnd, "1", "2"), acl.Read + acl.Operation(rnd.IntN(9)),
+			q := Action{pick(rnd, "User:a", "User:b", "User:c"), pick(rnd, "1", "2"), acl.Read + acl.Operation(rnd.IntN(9)),
 				acl.TopicType + acl.ResourceType(rnd.IntN(2)), name(rnd, "")}
 			d := a.Decide(&q)
 			if want := naive(c, rules, q); d.Allowed != want {
@@ -168,7 +168,7 @@ func name(rnd *rand.Rand, star string) string {
 
 func TestNobodyMayBeforeTheMetadataIsLoaded(t *testing.T) {
 	a := Unloaded(Config{SuperUsers: []string{"User:admin"}, AllowIfNone: true})
-	q := Question{"User:alice", "127.0.0.1", acl.Read, acl.TopicType, "orders"}
+	q := Action{"User:alice", "127.0.0.1", acl.Read, acl.TopicType, "orders"}
 	require.Equal(t, Decision{Reason: NotLoaded}, a.Decide(&q))
 	require.False(t, a.May(q).Allowed)
 	q.Principal = "User:admin"
@@ -183,7 +183,7 @@ func TestHostsMayBeRanges(t *testing.T) {
 	six[0].Host = "fd00::/8"
 	a := New(Config{}, slices.Values(append(ranged, six...)))
 	for host, want := range map[string]bool{"10.200.0.1": true, "11.0.0.1": false, "fd00:0:0:0:0:0:0:1": true, "fe00:0:0:0:0:0:0:1": false, "": false} {
-		require.Equal(t, want, a.Decide(&Question{"User:alice", host, acl.Read, acl.TopicType, "orders"}).Allowed, host)
+		require.Equal(t, want, a.Decide(&Action{"User:alice", host, acl.Read, acl.TopicType, "orders"}).Allowed, host)
 	}
 }
 
@@ -200,7 +200,7 @@ func BenchmarkDecide(b *testing.B) {
 		a := New(Config{}, slices.Values(rules))
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			b.ReportAllocs()
-			q := Question{"User:alice", "127.0.0.1", acl.Read, acl.TopicType, "orders-9"}
+			q := Action{"User:alice", "127.0.0.1", acl.Read, acl.TopicType, "orders-9"}
 			for b.Loop() {
 				if !a.Decide(&q).Allowed {
 					b.Fatal("refused")

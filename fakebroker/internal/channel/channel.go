@@ -66,8 +66,8 @@ type Options struct {
 	Watch *Watch
 	// KeepInFlight keeps a connection with a request in flight open when another connection to the same node is found
 	// dead. Use it for requests that should not be sent twice, or that have a short timeout anyway.
-	Patient bool
-	Logger  *slog.Logger // nil: no logging
+	KeepInFlight bool
+	Logger       *slog.Logger // nil: no logging
 }
 
 func (o *Options) complete() {
@@ -107,7 +107,7 @@ type Channel struct {
 
 // Rejection returns why another node rejects this one, as an error that matches ErrLogin. Any normal response resets it
 // to nil.
-func (c *Channel) Barred() error {
+func (c *Channel) Rejection() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.rejection

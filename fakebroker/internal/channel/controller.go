@@ -14,7 +14,7 @@ import (
 
 // DefaultTimeout is how long a request is retried until an active controller responds. Apache Kafka's brokers use the
 // same limit for forwarding.
-const Patience = time.Minute
+const DefaultTimeout = time.Minute
 
 // attemptTimeout limits one attempt at one controller (controller.socket.timeout.ms).
 const attemptTimeout = 30 * time.Second
@@ -88,7 +88,7 @@ func NewController(o ControllerOptions) *Controller {
 
 // Submit is SubmitTimeout with DefaultTimeout.
 func (c *Controller) Submit(req message.Request, done func(message.Response, error)) {
-	c.Ask(req, Patience, done)
+	c.SubmitTimeout(req, DefaultTimeout, done)
 }
 
 // SubmitUntil is like Submit, but stops retrying when ctx ends. After a network partition the node then does not resend
@@ -98,7 +98,7 @@ func (c *Controller) SubmitUntil(ctx context.Context, req message.Request, done 
 		c.o.Local.Submit(req, done)
 		return
 	}
-	c.begin(&controllerCall{req: req, frame: req, through: c.own, end: time.Now().Add(Patience), cancelled: ctx.Err, done: done})
+	c.begin(&controllerCall{req: req, frame: req, through: c.own, end: time.Now().Add(DefaultTimeout), cancelled: ctx.Err, done: done})
 }
 
 // SubmitTimeout sends a request of this node to the active controller. done runs once and must not block. It gets the
@@ -107,7 +107,7 @@ func (c *Controller) SubmitUntil(ctx context.Context, req message.Request, done 
 //
 // If this node is the active controller, timeout is ignored, and done runs after this node has applied the change.
 // Otherwise the change is committed when done runs, and this node applies it shortly afterwards.
-func (c *Controller) Ask(req message.Request, timeout time.Duration, done func(message.Response, error)) {
+func (c *Controller) SubmitTimeout(req message.Request, timeout time.Duration, done func(message.Response, error)) {
 	if c.o.Active == nil {
 		c.o.Local.Submit(req, done)
 		return
@@ -133,7 +133,7 @@ func (c *Controller) Forward(from Client, req message.Request, done func(message
 		}
 		done(resp, err)
 	}
-	c.begin(&controllerCall{req: req, frame: envelope, through: c.clients, end: time.Now().Add(Patience), done: unwrap})
+	c.begin(&controllerCall{req: req, frame: envelope, through: c.clients, end: time.Now().Add(DefaultTimeout), done: unwrap})
 }
 
 func (c *Controller) begin(q *controllerCall) {

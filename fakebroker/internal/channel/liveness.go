@@ -99,7 +99,7 @@ func (c *Channel) closeOlder(which func(Node) bool, before time.Time) {
 		}
 		p.retry = time.Time{}
 		for _, cn := range p.conns {
-			if !cn.created.After(before) && (cn.call == nil || !c.o.Patient) {
+			if !cn.created.After(before) && (cn.call == nil || !c.o.KeepInFlight) {
 				cn.hangUp()
 			}
 		}

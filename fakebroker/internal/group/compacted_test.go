@@ -58,7 +58,7 @@ func TestShareMembersOutliveCompaction(t *testing.T) {
 	epoch := b.shareHeartbeat("s", "a", 2).Response.MemberEpoch
 	moved := message.NewShareGroupHeartbeatRequest()
 	moved.GroupId, moved.MemberId, moved.MemberEpoch, moved.RackId = "s", "a", epoch, new("r2")
-	require.Zero(t, now[ShareBeat](b, 1, moved).Response.ErrorCode)
+	require.Zero(t, now[ShareHeartbeatResult](b, 1, moved).Response.ErrorCode)
 	require.NotEmpty(t, b.durable("s").Members[0].Assigned)
 	require.Equal(t, b.durable("s"), b.compacted().durable("s"))
 }

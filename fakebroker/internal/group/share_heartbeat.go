@@ -16,7 +16,7 @@ import (
 
 // A ShareHeartbeatResult is the result of a ShareGroupHeartbeatRequest. The caller must execute Order, if it is set,
 // before it sends Response. The next heartbeat can then assign the new partitions.
-type ShareBeat struct {
+type ShareHeartbeatResult struct {
 	Response *message.ShareGroupHeartbeatResponse
 	Order    *ShareOrder
 }
@@ -39,7 +39,7 @@ func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *mess
 	if bad != nil {
 		resp := message.NewShareGroupHeartbeatResponse()
 		resp.ErrorCode, resp.ErrorMessage = int16(bad.code), &bad.text
-		out.Reply(r.Ticket, ShareBeat{Response: resp})
+		out.Reply(r.Ticket, ShareHeartbeatResult{Response: resp})
 	}
 }
 
@@ -108,7 +108,7 @@ func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *messag
 				message.ShareGroupHeartbeatResponseTopicPartitions{TopicId: t, Partitions: after.assigned[t]})
 		}
 	}
-	out.Reply(r.Ticket, ShareBeat{Response: resp, Order: order})
+	out.Reply(r.Ticket, ShareHeartbeatResult{Response: resp, Order: order})
 	s.finish(now, before, after, out)
 	return nil
 }

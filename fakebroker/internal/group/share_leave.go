@@ -19,7 +19,7 @@ func (s *shareGroup) leave(r coordinator.Request, req *message.ShareGroupHeartbe
 	s.removeMembers([]string{req.MemberId}, MemberLeft, out)
 	resp := message.NewShareGroupHeartbeatResponse()
 	resp.MemberId, resp.MemberEpoch = &req.MemberId, leaveEpoch
-	out.Reply(r.Ticket, ShareBeat{Response: resp})
+	out.Reply(r.Ticket, ShareHeartbeatResult{Response: resp})
 	return nil
 }
 

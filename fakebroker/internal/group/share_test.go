@@ -10,11 +10,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func (b *bench) shareHeartbeat(id, member string, epoch int32, topics ...string) ShareBeat {
+func (b *bench) shareHeartbeat(id, member string, epoch int32, topics ...string) ShareHeartbeatResult {
 	b.t.Helper()
 	req := message.NewShareGroupHeartbeatRequest()
 	req.GroupId, req.MemberId, req.MemberEpoch, req.SubscribedTopicNames = id, member, epoch, topics
-	return now[ShareBeat](b, 1, req)
+	return now[ShareHeartbeatResult](b, 1, req)
 }
 
 // TestShareMembersGetWhatTheShareCoordinatorsKnow follows a group from its first member to a reload. Partitions are

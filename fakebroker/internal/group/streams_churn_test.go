@@ -39,7 +39,7 @@ func joinStreamsRequest(id, member, process string) *message.StreamsGroupHeartbe
 func (b *bench) work(r *message.StreamsGroupHeartbeatRequest) (*message.StreamsGroupHeartbeatResponse, errcode.Code) {
 	b.t.Helper()
 	switch answer := b.take(b.send(1, r)).(type) {
-	case StreamsBeat:
+	case StreamsHeartbeatResult:
 		missing := make(map[string]int32)
 		for _, t := range answer.Missing {
 			missing[t.Name] = t.NumPartitions

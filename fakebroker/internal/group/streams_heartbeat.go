@@ -10,7 +10,7 @@ import (
 )
 
 // StreamsHeartbeatResult is the result of a *message.StreamsGroupHeartbeatRequest.
-type StreamsBeat struct {
+type StreamsHeartbeatResult struct {
 	Response *message.StreamsGroupHeartbeatResponse
 	// Missing lists internal topics that the caller must create.
 	Missing []message.CreatableTopic
@@ -18,7 +18,7 @@ type StreamsBeat struct {
 
 // streamsHeartbeat handles StreamsGroupHeartbeat, with which members join, receive tasks and leave.
 func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) {
-	result, bad := (*StreamsBeat)(nil), validateStreamsHeartbeat(req)
+	result, bad := (*StreamsHeartbeatResult)(nil), validateStreamsHeartbeat(req)
 	if bad == nil {
 		if req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch {
 			var s *streamsGroup
@@ -31,7 +31,7 @@ func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *me
 		}
 	}
 	if bad != nil {
-		result = &StreamsBeat{Response: message.NewStreamsGroupHeartbeatResponse()}
+		result = &StreamsHeartbeatResult{Response: message.NewStreamsGroupHeartbeatResponse()}
 		result.Response.Status = []message.Status{}
 		result.Response.ErrorCode, result.Response.ErrorMessage = int16(bad.code), &bad.text
 	}

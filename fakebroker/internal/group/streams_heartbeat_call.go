@@ -27,7 +27,7 @@ type streamsHeartbeatCall struct {
 	records  coordinator.Result
 }
 
-func (b *streamsHeartbeatCall) run(now time.Time, out *coordinator.Result) (*StreamsBeat, *refusal) {
+func (b *streamsHeartbeatCall) run(now time.Time, out *coordinator.Result) (*StreamsHeartbeatResult, *refusal) {
 	b.owned = ownedTasks(b.req)
 	for _, step := range []func(time.Time) *refusal{b.find, b.updateMember, b.checkTopology, b.checkTopics, b.storeOffsets, b.reconcile} {
 		if bad := step(now); bad != nil {

@@ -11,7 +11,7 @@ import (
 
 // leave handles a heartbeat with epoch -1, which removes the member, or -2, with which a static member leaves
 // temporarily. The static member keeps its tasks until its session expires.
-func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) (*StreamsBeat, *refusal) {
+func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) (*StreamsHeartbeatResult, *refusal) {
 	x := s.members[req.MemberId]
 	if req.InstanceId != nil {
 		switch current, known := s.static[*req.InstanceId]; {
@@ -34,7 +34,7 @@ func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coo
 	} else {
 		s.removeMembers([]*streamsMember{x}, leaving(x.id, x.instance, nil), out)
 	}
-	return &StreamsBeat{Response: resp}, nil
+	return &StreamsHeartbeatResult{Response: resp}, nil
 }
 
 // leaveTemporarily records that a static member is away. Its tasks get assignment epoch 0, so that its successor can

@@ -10,7 +10,7 @@ import (
 )
 
 // buildResponse returns the member's tasks, the endpoints for Interactive Queries, and the status list.
-func (b *streamsHeartbeatCall) buildResponse(now time.Time) *StreamsBeat {
+func (b *streamsHeartbeatCall) buildResponse(now time.Time) *StreamsHeartbeatResult {
 	x, soft, settings := b.updated, &b.s.soft, &b.ch.settings
 	resp := message.NewStreamsGroupHeartbeatResponse()
 	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = x.id, x.epoch, settings.heartbeatMs
@@ -33,7 +33,7 @@ func (b *streamsHeartbeatCall) buildResponse(now time.Time) *StreamsBeat {
 	}
 	resp.Status = b.status()
 	resp.TopologyDescriptionRequired = b.wantsDescription(now)
-	return &StreamsBeat{Response: resp, Missing: b.ch.plan.missing}
+	return &StreamsHeartbeatResult{Response: resp, Missing: b.ch.plan.missing}
 }
 
 func responseTasks(s taskSet) []message.StreamsGroupHeartbeatResponseTaskIds {

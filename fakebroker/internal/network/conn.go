@@ -28,7 +28,7 @@ type Conn struct {
 	// Ended, if the Handler has set it, is called once, when the connection has ended. It must not block.
 	Ended func()
 
-	server  *Front
+	server  *SocketServer
 	nc      net.Conn // as accepted
 	rw      net.Conn // nc, or TLS over it
 	tls     *tls.Config
@@ -42,7 +42,7 @@ type Conn struct {
 	readBy  time.Time             // the current read deadline
 }
 
-func newConn(f *Front, l Listener, nc net.Conn, ip string) *Conn {
+func newConn(f *SocketServer, l Listener, nc net.Conn, ip string) *Conn {
 	c := &Conn{
 		Listener: l.Name,
 		Auth:     l.Auth,
@@ -114,7 +114,7 @@ func (c *Conn) exchanges() error {
 		if err != nil {
 			return err
 		}
-		x.Frame, x.Silence, x.Answered = frame, 0, nil
+		x.Frame, x.Throttle, x.Responded = frame, 0, nil
 		x.finished.Store(false)
 		x.Timing = Timing{Received: time.Now(), RequestBytes: len(frame) + 4}
 		if now, err = c.exchange(&x); err != nil {
@@ -123,11 +123,11 @@ func (c *Conn) exchanges() error {
 		if n == 2 {
 			c.served.Store(true)
 		}
-		x.Timing.Throttle = x.Silence
+		x.Timing.Throttle = x.Throttle
 		c.server.handler.Sent(&x)
 		x.Frame, x.response, x.Tag, x.resume = nil, nil, nil, nil // they hold the frame's memory
-		if x.Silence > 0 {
-			if now, err = c.mute(x.Silence); err != nil {
+		if x.Throttle > 0 {
+			if now, err = c.mute(x.Throttle); err != nil {
 				return err
 			}
 		}
@@ -184,8 +184,8 @@ func (c *Conn) exchange(x *Exchange) (time.Time, error) {
 }
 
 func (x *Exchange) count(n int64) {
-	if x.Answered != nil {
-		x.Answered.Add(n)
+	if x.Responded != nil {
+		x.Responded.Add(n)
 	}
 }
 

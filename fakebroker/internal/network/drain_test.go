@@ -9,7 +9,7 @@ import (
 )
 
 func TestDrainServesANewConnectionAndThenEnds(t *testing.T) {
-	f := NewFront(Defaults(), &handlerFunc{handle: echo})
+	f := NewSocketServer(Defaults(), &handlerFunc{handle: echo})
 	defer f.Close()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -22,7 +22,7 @@ type Exchange struct {
 	// Responded is an optional counter that Handle may set. It is incremented before the response is written, so a
 	// client that has the response also sees the count. Handler.Sent cannot guarantee that. The increment is undone if
 	// Sent will not be called.
-	Answered *atomic.Int64
+	Responded *atomic.Int64
 	// Frame is the request without its size prefix. It aliases the connection's read buffer and is valid until the
 	// exchange is completed.
 	Frame []byte
@@ -32,9 +32,9 @@ type Exchange struct {
 	Tag any
 	// Throttle is how long the connection stays muted after the response, because the client exceeded a quota
 	// (KIP-219). The Handler sets it before the response is written.
-	Silence time.Duration
+	Throttle time.Duration
 
-	response  Answer
+	response  Response
 	resume    func()
 	outcome   outcome
 	completed time.Time
@@ -70,7 +70,7 @@ type Timing struct {
 
 // A Response is encoded on the connection's goroutine. The goroutine that completes a delayed request therefore does
 // not pay for the encoding.
-type Answer interface {
+type Response interface {
 	// AppendTo appends header and body to dst. Stored bytes that should not be copied are returned as splices, in
 	// ascending order of At. An error closes the connection.
 	AppendTo(dst []byte) ([]byte, []Splice, error)
@@ -86,10 +86,10 @@ type Splice struct {
 }
 
 // Complete finishes the exchange with a response. It never blocks.
-func (x *Exchange) Complete(a Answer) { x.finish(outcomeRespond, a) }
+func (x *Exchange) Complete(a Response) { x.finish(outcomeRespond, a) }
 
 // CompleteAndClose sends a response and then closes the connection, as after a failed authentication. reason is logged.
-func (x *Exchange) CompleteAndClose(a Answer, reason error) {
+func (x *Exchange) CompleteAndClose(a Response, reason error) {
 	x.Conn.reason.CompareAndSwap(nil, &reason)
 	x.finish(outcomeRespondClose, a)
 }
@@ -118,7 +118,7 @@ func Orphan(c *Conn, frame []byte) *Exchange {
 	return &Exchange{Conn: c, Frame: frame, Timing: Timing{Received: now, RequestBytes: len(frame) + 4}, orphan: true}
 }
 
-func (x *Exchange) finish(f outcome, a Answer) {
+func (x *Exchange) finish(f outcome, a Response) {
 	if x.finished.Swap(true) {
 		panic("network: exchange completed twice")
 	}
@@ -151,7 +151,7 @@ func (x *Exchange) discard() {
 	}
 }
 
-func release(a Answer) {
+func release(a Response) {
 	if held, ok := a.(Releaser); ok {
 		held.Release()
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // A SocketServer owns listeners and connections, and passes their frames to one Handler.
-type Front struct {
+type SocketServer struct {
 	cfg     Config
 	handler Handler
 	slots   *slots
@@ -35,8 +35,8 @@ type Front struct {
 }
 
 // NewSocketServer returns a SocketServer without listeners.
-func NewFront(cfg Config, h Handler) *Front {
-	return &Front{
+func NewSocketServer(cfg Config, h Handler) *SocketServer {
+	return &SocketServer{
 		cfg:     cfg,
 		handler: h,
 		slots:   newSlots(cfg.IOThreads, cfg.QueuedMaxRequests),
@@ -48,30 +48,30 @@ func NewFront(cfg Config, h Handler) *Front {
 }
 
 // Serve accepts connections from l on a new goroutine, which Close ends.
-func (f *Front) Serve(l Listener) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.closing {
+func (s *SocketServer) Serve(l Listener) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing {
 		_ = l.Listener.Close()
 		return
 	}
-	f.listeners = append(f.listeners, l)
-	f.wg.Add(1)
-	f.accepting.Add(1)
-	go f.accept(l)
+	s.listeners = append(s.listeners, l)
+	s.wg.Add(1)
+	s.accepting.Add(1)
+	go s.accept(l)
 }
 
 // accept is the acceptor of one listener.
-func (f *Front) accept(l Listener) {
-	defer f.wg.Done()
-	defer f.accepting.Add(-1)
+func (s *SocketServer) accept(l Listener) {
+	defer s.wg.Done()
+	defer s.accepting.Add(-1)
 	pause := 5 * time.Millisecond
 	for {
 		nc, err := l.Listener.Accept()
 		switch {
 		case err == nil:
 			pause = 5 * time.Millisecond
-			if !f.admitAtRate(l, nc) {
+			if !s.admitAtRate(l, nc) {
 				return
 			}
 		case errors.Is(err, net.ErrClosed):
@@ -80,11 +80,11 @@ func (f *Front) accept(l Listener) {
 			if errors.Is(err, syscall.EMFILE) {
 				err = fmt.Errorf("%w: raise the limit with ulimit -n", err)
 			}
-			f.cfg.Logger.Warn("accept failed", "listener", l.Name, "err", err, "retry", pause)
+			s.cfg.Logger.Warn("accept failed", "listener", l.Name, "err", err, "retry", pause)
 			select {
 			case <-time.After(pause):
 				pause = min(2*pause, time.Second)
-			case <-f.stop:
+			case <-s.stop:
 				return
 			}
 		}
@@ -93,16 +93,16 @@ func (f *Front) accept(l Listener) {
 
 // admitAtRate admits or refuses a connection as Config.Arrive decides, and then pauses if it must. It returns false if
 // the server has closed.
-func (f *Front) admitAtRate(l Listener, nc net.Conn) bool {
-	if f.cfg.Arrive == nil {
-		f.admit(l, nc)
+func (s *SocketServer) admitAtRate(l Listener, nc net.Conn) bool {
+	if s.cfg.Arrive == nil {
+		s.admit(l, nc)
 		return true
 	}
-	pause, refuse := f.cfg.Arrive(l.Name, addressIP(nc.RemoteAddr()), time.Now())
+	pause, refuse := s.cfg.Arrive(l.Name, addressIP(nc.RemoteAddr()), time.Now())
 	if refuse > 0 {
-		f.hold(nc, refuse)
+		s.hold(nc, refuse)
 	} else {
-		f.admit(l, nc)
+		s.admit(l, nc)
 	}
 	if pause == 0 {
 		return true
@@ -110,7 +110,7 @@ func (f *Front) admitAtRate(l Listener, nc net.Conn) bool {
 	select {
 	case <-time.After(pause):
 		return true
-	case <-f.stop:
+	case <-s.stop:
 		return false
 	}
 }
@@ -119,80 +119,80 @@ func (f *Front) admitAtRate(l Listener, nc net.Conn) bool {
 const maxHeld = 1000
 
 // hold closes a refused connection after d, so that its client does not reconnect at once.
-func (f *Front) hold(nc net.Conn, d time.Duration) {
-	if f.held.Add(1) > maxHeld {
+func (s *SocketServer) hold(nc net.Conn, d time.Duration) {
+	if s.held.Add(1) > maxHeld {
 		d = 0
 	}
-	f.wg.Go(func() { // ends after d, or at Close
-		defer f.held.Add(-1)
+	s.wg.Go(func() { // ends after d, or at Close
+		defer s.held.Add(-1)
 		select {
 		case <-time.After(d):
-		case <-f.stop:
+		case <-s.stop:
 		}
 		_ = nc.Close()
 	})
 }
 
 // admit starts a connection's goroutine unless a limit forbids it.
-func (f *Front) admit(l Listener, nc net.Conn) {
+func (s *SocketServer) admit(l Listener, nc net.Conn) {
 	ip := addressIP(nc.RemoteAddr())
-	f.mu.Lock()
+	s.mu.Lock()
 	refused := ""
 	switch {
-	case f.closing:
-		f.mu.Unlock()
+	case s.closing:
+		s.mu.Unlock()
 		_ = nc.Close()
 		return
-	case len(f.conns) >= f.cfg.MaxConnections:
+	case len(s.conns) >= s.cfg.MaxConnections:
 		refused = "max.connections reached"
-	case ip != "" && f.perIP[ip] >= f.connectionLimit(ip):
+	case ip != "" && s.perIP[ip] >= s.connectionLimit(ip):
 		refused = "max.connections.per.ip reached"
 	}
 	if refused != "" {
-		count := len(f.conns)
-		f.mu.Unlock()
+		count := len(s.conns)
+		s.mu.Unlock()
 		_ = nc.Close()
-		f.cfg.Logger.Warn("connection refused", "listener", l.Name, "peer", nc.RemoteAddr(), "reason", refused, "connections", count)
+		s.cfg.Logger.Warn("connection refused", "listener", l.Name, "peer", nc.RemoteAddr(), "reason", refused, "connections", count)
 		return
 	}
-	c := newConn(f, l, nc, ip)
-	f.conns[c] = f.admitted
-	f.admitted++
-	f.perIP[ip]++
-	f.wg.Add(1)
-	f.mu.Unlock()
+	c := newConn(s, l, nc, ip)
+	s.conns[c] = s.admitted
+	s.admitted++
+	s.perIP[ip]++
+	s.wg.Add(1)
+	s.mu.Unlock()
 	go c.serve()
 }
 
 // forget removes c from the server. It is the last call of c's goroutine.
-func (f *Front) forget(c *Conn) {
-	f.mu.Lock()
-	delete(f.conns, c)
-	if f.perIP[c.ip]--; f.perIP[c.ip] == 0 {
-		delete(f.perIP, c.ip)
+func (s *SocketServer) forget(c *Conn) {
+	s.mu.Lock()
+	delete(s.conns, c)
+	if s.perIP[c.ip]--; s.perIP[c.ip] == 0 {
+		delete(s.perIP, c.ip)
 	}
-	f.mu.Unlock()
-	f.wg.Done()
+	s.mu.Unlock()
+	s.wg.Done()
 }
 
 // Connections returns how many connections are open.
-func (f *Front) Connections() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return len(f.conns)
+func (s *SocketServer) Connections() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.conns)
 }
 
 // Disconnect closes every connection and keeps the listeners. To a client's socket this looks like a broker restart.
-func (f *Front) Disconnect() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.abortAll()
+func (s *SocketServer) Disconnect() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.abortAll()
 }
 
 // abortAll closes the connections in order of arrival, so that a seeded test run is repeatable. f.mu must be held.
-func (f *Front) abortAll() {
-	all := slices.Collect(maps.Keys(f.conns))
-	slices.SortFunc(all, func(a, b *Conn) int { return cmp.Compare(f.conns[a], f.conns[b]) })
+func (s *SocketServer) abortAll() {
+	all := slices.Collect(maps.Keys(s.conns))
+	slices.SortFunc(all, func(a, b *Conn) int { return cmp.Compare(s.conns[a], s.conns[b]) })
 	for _, c := range all {
 		c.abort(errClosing)
 	}
@@ -200,25 +200,25 @@ func (f *Front) abortAll() {
 
 // Close stops accepting, closes every connection and waits for their goroutines. Open exchanges may be completed
 // afterwards; their responses are discarded.
-func (f *Front) Close() {
-	f.Cut()
-	f.wg.Wait()
+func (s *SocketServer) Close() {
+	s.Abort()
+	s.wg.Wait()
 }
 
 // Abort is like Close but does not wait for the goroutines. After it returns, no request is read and no response is
 // written.
-func (f *Front) Cut() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.closing {
+func (s *SocketServer) Abort() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing {
 		return
 	}
-	f.closing = true
-	close(f.stop)
-	for _, l := range f.listeners {
+	s.closing = true
+	close(s.stop)
+	for _, l := range s.listeners {
 		_ = l.Listener.Close()
 	}
-	f.abortAll()
+	s.abortAll()
 }
 
 // addressIP returns the key for max.connections.per.ip. It is empty for in-memory peers.
@@ -230,14 +230,14 @@ func addressIP(a net.Addr) string {
 }
 
 // connectionLimit returns the connection limit for an address. Loopback addresses have none unless one is configured.
-func (f *Front) connectionLimit(ip string) int {
-	if n, ok := f.cfg.PerIP[ip]; ok {
+func (s *SocketServer) connectionLimit(ip string) int {
+	if n, ok := s.cfg.PerIP[ip]; ok {
 		return n
 	}
-	if !f.cfg.CountLoopback && net.ParseIP(ip).IsLoopback() {
+	if !s.cfg.CountLoopback && net.ParseIP(ip).IsLoopback() {
 		return math.MaxInt
 	}
-	return f.cfg.MaxConnectionsPerIP
+	return s.cfg.MaxConnectionsPerIP
 }
 
-func (f *Front) logger() *slog.Logger { return f.cfg.Logger }
+func (s *SocketServer) logger() *slog.Logger { return s.cfg.Logger }

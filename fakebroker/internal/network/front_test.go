@@ -70,8 +70,8 @@ func readFrame(t testing.TB, c net.Conn) string {
 }
 
 // memoryServer starts a SocketServer with one in-memory listener.
-func memoryServer(t testing.TB, cfg Config, h Handler) (*Front, *MemoryListener) {
-	f := NewFront(cfg, h)
+func memoryServer(t testing.TB, cfg Config, h Handler) (*SocketServer, *MemoryListener) {
+	f := NewSocketServer(cfg, h)
 	l := NewMemoryListener("ottla-1:9092")
 	f.Serve(Listener{Name: "PLAINTEXT", Listener: l})
 	t.Cleanup(f.Close)
@@ -95,7 +95,7 @@ func TestAnswersComeInOrderOfRequests(t *testing.T) {
 				}
 				x.Complete(body)
 			}}
-			f := NewFront(Defaults(), h)
+			f := NewSocketServer(Defaults(), h)
 			defer f.Close()
 			var c net.Conn
 			if transport == "tcp" {
@@ -358,14 +358,14 @@ func TestFrameMemoryIsBoundedOverAllConnections(t *testing.T) {
 func TestConnectionLimits(t *testing.T) {
 	cfg := Defaults()
 	cfg.MaxConnections, cfg.MaxConnectionsPerIP, cfg.CountLoopback = 3, 2, true
-	f := NewFront(cfg, &handlerFunc{handle: echo})
+	f := NewSocketServer(cfg, &handlerFunc{handle: echo})
 	defer f.Close()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	f.Serve(Listener{Name: "PLAINTEXT", Listener: l})
-	require.Equal(t, math.MaxInt, NewFront(Defaults(), nil).connectionLimit("127.0.0.1"))
+	require.Equal(t, math.MaxInt, NewSocketServer(Defaults(), nil).connectionLimit("127.0.0.1"))
 	cfg.PerIP = map[string]int{"127.0.0.1": 1}
-	require.Equal(t, 1, NewFront(cfg, nil).connectionLimit("127.0.0.1"))
+	require.Equal(t, 1, NewSocketServer(cfg, nil).connectionLimit("127.0.0.1"))
 	for i := range 4 {
 		c, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(t, err)
@@ -388,7 +388,7 @@ func TestConnectionsComeNoFasterThanTheyMay(t *testing.T) {
 			n++
 			return map[int]time.Duration{1: time.Second}[n], map[int]time.Duration{2: 300 * time.Millisecond}[n]
 		}
-		f := NewFront(cfg, &handlerFunc{handle: echo})
+		f := NewSocketServer(cfg, &handlerFunc{handle: echo})
 		defer f.Close()
 		l := NewMemoryListener("broker:9092")
 		f.Serve(Listener{Name: "PLAINTEXT", Listener: l})
@@ -443,7 +443,7 @@ func TestSplicesGoOutInPlace(t *testing.T) {
 
 func TestCloseEndsEverything(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a bubble waits for every goroutine in it
-		f := NewFront(Defaults(), &handlerFunc{handle: func(*Exchange) {}})
+		f := NewSocketServer(Defaults(), &handlerFunc{handle: func(*Exchange) {}})
 		l := NewMemoryListener("ottla-1:9092")
 		f.Serve(Listener{Name: "PLAINTEXT", Listener: l})
 		for range 50 {
@@ -509,7 +509,7 @@ func TestDialObeysAContextThatHasEnded(t *testing.T) {
 func TestPeersThatVanishAreNoWarning(t *testing.T) {
 	for _, gone := range []error{syscall.EPIPE, syscall.ECONNRESET, io.EOF, net.ErrClosed} {
 		var out bytes.Buffer
-		f := &Front{cfg: Config{Logger: slog.New(slog.NewTextHandler(&out, nil))}}
+		f := &SocketServer{cfg: Config{Logger: slog.New(slog.NewTextHandler(&out, nil))}}
 		c := &Conn{server: f, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5}}
 		c.report(fmt.Errorf("sendfile: %w", os.NewSyscallError("sendfile", gone)))
 		require.Empty(t, out.String(), "%v", gone)

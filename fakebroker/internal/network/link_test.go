@@ -34,7 +34,7 @@ func TestACutHoldsBackWhatIsSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := new(Mesh)
 		one, other := two(t, m)
-		m.Judge(func(from, to int32) Condition { return Condition{Cut: from == 1 && to == 2} })
+		m.SetConditions(func(from, to int32) Condition { return Condition{Cut: from == 1 && to == 2} })
 		_, err := one.Write([]byte("held"))
 		require.NoError(t, err)
 		_, err = other.Write([]byte("free"))
@@ -44,7 +44,7 @@ func TestACutHoldsBackWhatIsSent(t *testing.T) {
 		_, err = other.Read(make([]byte, 1))
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 		require.NoError(t, other.SetReadDeadline(time.Time{}))
-		time.AfterFunc(time.Minute, func() { m.Judge(func(int32, int32) Condition { return Condition{} }) })
+		time.AfterFunc(time.Minute, func() { m.SetConditions(func(int32, int32) Condition { return Condition{} }) })
 		began := time.Now()
 		require.Equal(t, "held", receive(t, other, 4))
 		require.Equal(t, time.Minute, time.Since(began))
@@ -56,7 +56,7 @@ func TestNobodyHearsOfAnEndBehindACut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := new(Mesh)
 		one, other := two(t, m)
-		m.Judge(func(int32, int32) Condition { return Condition{Cut: true} })
+		m.SetConditions(func(int32, int32) Condition { return Condition{Cut: true} })
 		large := make(chan error, 1)
 		go func() { _, err := one.Write(make([]byte, 1<<20)); large <- err }()
 		synctest.Wait()
@@ -69,7 +69,7 @@ func TestNobodyHearsOfAnEndBehindACut(t *testing.T) {
 		defer cancel()
 		_, err = Place{m, 1}.Dial(ctx, "", "two:1")
 		require.ErrorContains(t, err, "no answer")
-		m.Judge(func(int32, int32) Condition { return Condition{} })
+		m.SetConditions(func(int32, int32) Condition { return Condition{} })
 		_, err = one.Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF)
 		_, err = one.Write([]byte("x"))
@@ -81,7 +81,7 @@ func TestADelayKeepsTheOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := new(Mesh)
 		one, other := two(t, m)
-		slow := func(d time.Duration) { m.Judge(func(int32, int32) Condition { return Condition{Delay: d} }) }
+		slow := func(d time.Duration) { m.SetConditions(func(int32, int32) Condition { return Condition{Delay: d} }) }
 		began := time.Now()
 		slow(time.Second)
 		_, _ = one.Write([]byte("a"))
@@ -110,7 +110,7 @@ func TestTCPClientsFeelTheNetwork(t *testing.T) {
 	defer client.Close()
 	server, err := Linked(plain, in, out).Accept()
 	require.NoError(t, err)
-	cut := func(yes bool) { m.Judge(func(int32, int32) Condition { return Condition{Cut: yes} }) }
+	cut := func(yes bool) { m.SetConditions(func(int32, int32) Condition { return Condition{Cut: yes} }) }
 	cut(true)
 	_, err = client.Write([]byte("in"))
 	require.NoError(t, err)

@@ -56,7 +56,7 @@ func (m *Mesh) at(addr string) (meshListener, error) {
 
 // SetConditions makes f decide the Condition of every link, including those of open connections. f must not call the
 // Mesh.
-func (m *Mesh) Judge(f func(from, to int32) Condition) {
+func (m *Mesh) SetConditions(f func(from, to int32) Condition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.conditions = f

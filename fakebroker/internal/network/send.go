@@ -55,7 +55,7 @@ func newSender(conn net.Conn, timeout time.Duration) sender {
 }
 
 // send encodes a response, writes it as one frame, and returns the frame's size.
-func (s *sender) send(a Answer, now time.Time) (int, error) {
+func (s *sender) send(a Response, now time.Time) (int, error) {
 	s.now = now
 	if held, ok := a.(Releaser); ok {
 		defer held.Release()

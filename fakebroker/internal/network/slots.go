@@ -98,4 +98,4 @@ func (s *slots) release(mine slot) {
 }
 
 // Queued returns how many requests wait for a handler.
-func (f *Front) Queued() int { return len(f.slots.queue) }
+func (s *SocketServer) Queued() int { return len(s.slots.queue) }

@@ -87,7 +87,7 @@ func TestDialOverACutLinkTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &Mesh{}
 		Place{m, 1}.Listen("broker:9092")
-		m.Judge(func(_, _ int32) Condition { return Condition{Cut: true} })
+		m.SetConditions(func(_, _ int32) Condition { return Condition{Cut: true} })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := Place{m, 2}.Dial(ctx, "tcp", "broker:9092")

@@ -93,7 +93,7 @@ func (n *Node) channelOptions(l channel.Login) channel.Options {
 // controllerChannelOptions returns the options for a channel to controllers.
 func (n *Node) controllerChannelOptions() channel.Options {
 	o := n.channelOptions(n.atControllers)
-	o.Patient = true
+	o.KeepInFlight = true
 	return o
 }
 
@@ -147,7 +147,7 @@ func (n *Node) audit() *server.Audit {
 	if n.o.Audit == nil {
 		return nil
 	}
-	return &server.Audit{Asked: func(wire.Key, authorizer.Question, authorizer.Decision, authorizer.Need) {}, Lenient: n.o.Audit.Lenient}
+	return &server.Audit{Asked: func(wire.Key, authorizer.Action, authorizer.Decision, authorizer.Need) {}, Lenient: n.o.Audit.Lenient}
 }
 
 // register registers this controller in the background. It retries until the quorum has a leader.

@@ -81,7 +81,7 @@ func (n *Node) withRejection(err error) error {
 	if n.replicas == nil {
 		return err
 	}
-	if why := n.replicas.Barred(); why != nil {
+	if why := n.replicas.Rejection(); why != nil {
 		return fmt.Errorf("%w: %w", err, why)
 	}
 	return err

@@ -90,13 +90,13 @@ func (n *Node) reason() wait {
 		}
 		if leader := q.Leader().LeaderID; leader >= 0 {
 			step = wait{text: fmt.Sprintf("it copies the metadata from the active controller %d, opens its logs and registers", leader)}
-			if !slices.ContainsFunc(n.watch.Troubles(), func(t channel.Trouble) bool { return t.Node.ID == leader }) && n.replicas.Barred() == nil {
+			if !slices.ContainsFunc(n.watch.Troubles(), func(t channel.Trouble) bool { return t.Node.ID == leader }) && n.replicas.Rejection() == nil {
 				return step
 			}
 			step.text = fmt.Sprintf("it does not reach node %d, the last active controller that it knows", leader)
 		}
 	}
-	if err := n.replicas.Barred(); err != nil {
+	if err := n.replicas.Rejection(); err != nil {
 		return wait{err.Error(), true}
 	}
 	parts := []string{step.text}

@@ -118,7 +118,7 @@ type Broker struct {
 	transactions *coordinators.Transactions
 	shares       *coordinators.Shares
 	shareFetch   *sharefetch.Manager
-	sockets      *network.Front
+	sockets      *network.SocketServer
 }
 
 // Image returns the metadata image that handlers read. It is immutable.

@@ -39,7 +39,7 @@ type ControllerServer struct {
 	tasks      *async.Tasks
 	authorizer *request.Authorizer // nil without authorizer.class.name
 	requests   *request.Server
-	sockets    *network.Front
+	sockets    *network.SocketServer
 }
 
 // OpenController starts serving. It knows no ACLs until the first ApplyImage, so an authorizer allows only super users
@@ -95,7 +95,7 @@ func (c *ControllerServer) ApplyImage(img *image.Image, delta *image.Delta) {
 }
 
 // Cut closes listeners and connections at once, without waiting. Close must still be called.
-func (c *ControllerServer) Cut() { c.sockets.Cut() }
+func (c *ControllerServer) Cut() { c.sockets.Abort() }
 
 // Close stops serving and waits for the server's goroutines. Responses that the controller produces later are dropped.
 func (c *ControllerServer) Close() {

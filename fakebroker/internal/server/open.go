@@ -57,7 +57,7 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 func (b *Broker) freeSpace() string {
 	var all []string
 	for _, dir := range b.opts.Dirs {
-		if _, usable := vfs.Room(b.opts.FS, dir); usable >= 0 {
+		if _, usable := vfs.DiskSpace(b.opts.FS, dir); usable >= 0 {
 			all = append(all, fmt.Sprintf("%d bytes left for %s", usable, dir))
 		}
 	}
@@ -236,7 +236,7 @@ func (b *Broker) Abandon() { b.lifecycle.Abandon() }
 func (b *Broker) Close() error { return b.shut(time.Now()) }
 
 // Cut closes listeners and connections at once, without waiting. Close must still be called.
-func (b *Broker) Cut() { b.sockets.Cut() }
+func (b *Broker) Cut() { b.sockets.Abort() }
 
 // shut stops the parts in reverse order. It skips those that were never started.
 func (b *Broker) shut(now time.Time) error {

@@ -16,13 +16,13 @@ const (
 )
 
 // An Acknowledgement covers a range of records. Kinds has one type for the whole range, or one for each record.
-type Answer struct {
+type Acknowledgement struct {
 	Span
 	Kinds []int8
 }
 
 // Check validates the ranges and types of acknowledgements. renew is whether the request declared that it has renewals.
-func Check(acks []Answer, renew bool) errcode.Code {
+func Check(acks []Acknowledgement, renew bool) errcode.Code {
 	before := int64(-1)
 	for _, a := range acks {
 		if a.First > a.Last || a.First < before || len(a.Kinds) == 0 || len(a.Kinds) > 1 && int64(len(a.Kinds)) != a.Last-a.First+1 {
@@ -40,7 +40,7 @@ func Check(acks []Answer, renew bool) errcode.Code {
 
 // Acknowledge applies all of a member's acknowledgements, or none. The Write is nil if there is nothing to store,
 // because all records are below the start offset or were only renewed.
-func (p *Partition) Acknowledge(now time.Time, member string, acks []Answer) (*Write, errcode.Code) {
+func (p *Partition) Acknowledge(now time.Time, member string, acks []Acknowledgement) (*Write, errcode.Code) {
 	w := p.propose()
 	for _, a := range acks {
 		if code := p.applyAck(now, w, member, a); code != errcode.None {
@@ -51,7 +51,7 @@ func (p *Partition) Acknowledge(now time.Time, member string, acks []Answer) (*W
 	return w.finish(p), errcode.None
 }
 
-func (p *Partition) applyAck(now time.Time, w *Write, member string, a Answer) errcode.Code {
+func (p *Partition) applyAck(now time.Time, w *Write, member string, a Acknowledgement) errcode.Code {
 	if a.Last < p.start {
 		return errcode.None
 	}

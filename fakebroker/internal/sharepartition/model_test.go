@@ -137,12 +137,12 @@ func (m *model) acquire(member string) {
 }
 
 func (m *model) acknowledge(member string) {
-	var acks []Answer
+	var acks []Acknowledgement
 	at := m.start - 2 + m.r.Int64N(6)
 	for range 1 + m.r.IntN(3) {
 		at = max(0, at)
 		n := 1 + m.r.Int64N(8)
-		a := Answer{Span: Span{at, at + n - 1}}
+		a := Acknowledgement{Span: Span{at, at + n - 1}}
 		kinds := 1
 		if m.r.IntN(2) == 0 {
 			kinds = int(n)

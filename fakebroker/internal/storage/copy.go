@@ -7,10 +7,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// CopyDir copies a log dir on the real disk, as it is at one moment: see vfs.CopyFolder. Unless the source was closed
+// CopyDir copies a log dir on the real disk, as it is at one moment: see vfs.CopyDir. Unless the source was closed
 // cleanly, a broker that starts on the copy recovers it as after a crash.
 func CopyDir(from, to string, pause func(func())) error {
-	return vfs.CopyFolder(from, to, pause, func(name string) vfs.CopyKind {
+	return vfs.CopyDir(from, to, pause, func(name string) vfs.CopyKind {
 		base := filepath.Base(name)
 		switch ext := filepath.Ext(base); {
 		case ext == logSuffix, strings.HasSuffix(base, logSuffix+swapSuffix), strings.HasSuffix(base, logSuffix+cleanedSuffix):

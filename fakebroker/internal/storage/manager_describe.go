@@ -24,7 +24,7 @@ func (m *Manager) Describe() []DirContent {
 	for i, state := range m.Dirs() {
 		c := DirContent{DirState: state, Total: -1, Usable: -1}
 		if state.Err == nil {
-			c.Total, c.Usable = vfs.Room(m.opts.FS, state.Path)
+			c.Total, c.Usable = vfs.DiskSpace(m.opts.FS, state.Path)
 			for _, l := range m.logsIn(m.dirs[i]) {
 				c.Logs = append(c.Logs, LogInfo{Partition: l.partition, Size: l.Size()})
 			}

@@ -64,7 +64,7 @@ func (c *Clients) Configure(name string, configs map[string]string) error {
 
 // Subscriptions handles GetTelemetrySubscriptions. A client may send it once per push interval. It may also send it at
 // once after a push failed for an outdated subscription id or an unsupported compression type.
-func (c *Clients) Ask(now time.Time, id wire.UUID, who Who) *message.GetTelemetrySubscriptionsResponse {
+func (c *Clients) Subscriptions(now time.Time, id wire.UUID, who Who) *message.GetTelemetrySubscriptionsResponse {
 	resp := message.NewGetTelemetrySubscriptionsResponse()
 	if id.IsZero() {
 		id = c.newID()

@@ -25,7 +25,7 @@ func newClients() *Clients {
 func TestClientsAreForgottenWhenThereAreTooMany(t *testing.T) {
 	c := newClients()
 	for i := range maxClients + 10 {
-		c.Ask(epoch, wire.UUID{0: 1, 1: byte(i >> 16), 2: byte(i >> 8), 3: byte(i)}, Who{})
+		c.Subscriptions(epoch, wire.UUID{0: 1, 1: byte(i >> 16), 2: byte(i >> 8), 3: byte(i)}, Who{})
 	}
 	require.Len(t, c.known, maxClients)
 	require.NotContains(t, c.known, wire.UUID{0: 1, 3: 9})
@@ -34,7 +34,7 @@ func TestClientsAreForgottenWhenThereAreTooMany(t *testing.T) {
 
 func TestNumbersHaveALimitOfMemory(t *testing.T) {
 	c := newClients()
-	silent, greedy := c.Ask(epoch, wire.UUID{}, Who{}).ClientInstanceId, c.Ask(epoch, wire.UUID{}, Who{}).ClientInstanceId
+	silent, greedy := c.Subscriptions(epoch, wire.UUID{}, Who{}).ClientInstanceId, c.Subscriptions(epoch, wire.UUID{}, Who{}).ClientInstanceId
 	require.Zero(t, c.Keep(epoch, silent, []Number{{Name: "a"}}))
 	many := make([]Number, maxNumbers/150_000)
 	for i := range many {
@@ -51,7 +51,7 @@ func TestNumbersHaveALimitOfMemory(t *testing.T) {
 
 func TestSumsAreAddedUp(t *testing.T) {
 	c := newClients()
-	id := c.Ask(epoch, wire.UUID{}, Who{ClientID: "app"}).ClientInstanceId
+	id := c.Subscriptions(epoch, wire.UUID{}, Who{ClientID: "app"}).ClientInstanceId
 	topic := map[string]string{"topic": "orders"}
 	c.Keep(epoch, id, []Number{{Name: "sent", Labels: topic, Kind: Delta, Value: 3}, {Name: "depth", Value: 7}, {Name: "all", Kind: Total, Value: 3}})
 	c.Keep(epoch, id, []Number{{Name: "sent", Labels: topic, Kind: Delta, Value: 2}, {Name: "depth", Value: 1}, {Name: "all", Kind: Total, Value: 5}})
@@ -61,8 +61,8 @@ func TestSumsAreAddedUp(t *testing.T) {
 func TestMovedClientsAreMatchedAgain(t *testing.T) {
 	c := newClients()
 	require.NoError(t, c.Configure("near", map[string]string{"match": "client_source_address=10\\..*", "metrics": "*", "interval.ms": "1000"}))
-	id := c.Ask(epoch, wire.UUID{}, Who{Address: "192.0.2.1"}).ClientInstanceId
+	id := c.Subscriptions(epoch, wire.UUID{}, Who{Address: "192.0.2.1"}).ClientInstanceId
 	code := c.Push(epoch, &message.PushTelemetryRequest{ClientInstanceId: id}, Who{Address: "10.0.0.1"})
 	require.Equal(t, errcode.UnknownSubscriptionId, code)
-	require.Equal(t, []string{"*"}, c.Ask(epoch, id, Who{Address: "10.0.0.1"}).RequestedMetrics)
+	require.Equal(t, []string{"*"}, c.Subscriptions(epoch, id, Who{Address: "10.0.0.1"}).RequestedMetrics)
 }

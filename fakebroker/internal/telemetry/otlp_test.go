@@ -85,7 +85,7 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("%d numbers", len(all))
 		}
 		c := newClients()
-		id := c.Ask(epoch, [16]byte{}, Who{}).ClientInstanceId
+		id := c.Subscriptions(epoch, [16]byte{}, Who{}).ClientInstanceId
 		c.Keep(epoch, id, all)
 		c.All()
 	})

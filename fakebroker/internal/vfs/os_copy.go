@@ -23,7 +23,7 @@ const (
 // CopyDir makes a point-in-time copy of a directory on the real disk. pause must run its argument while writes to from
 // are blocked. During the pause only small files are copied and large ones are hard-linked. Files that still grow are
 // copied afterwards. For such a file, length returns how many bytes to keep, at most its size.
-func CopyFolder(from, to string, pause func(func()), kind func(name string) CopyKind, length func(name string, size int64) (int64, error)) error {
+func CopyDir(from, to string, pause func(func()), kind func(name string) CopyKind, length func(name string, size int64) (int64, error)) error {
 	growing := make(map[string]int64) // links to files that still grow, with their sizes at that moment
 	var err error
 	pause(func() {

@@ -42,7 +42,7 @@ func TestACopiedFolderIsOfOneMomentAndItsOwn(t *testing.T) {
 		}
 		require.NoError(t, WriteFileAtomic(fs, filepath.Join(dir, "meta"), []byte("new"), false))
 	}
-	require.NoError(t, CopyFolder(from, to, func(f func()) { f(); change(from) }, kind, written))
+	require.NoError(t, CopyDir(from, to, func(f func()) { f(); change(from) }, kind, written))
 	files["b/1.log"] = "grows, too"
 	delete(files, "a/x.tmp")
 	delete(files, "gone/1.log")
@@ -66,5 +66,5 @@ func TestACopiedFolderIsOfOneMomentAndItsOwn(t *testing.T) {
 	two, err := os.Stat(filepath.Join(to, "a/2.log"))
 	require.NoError(t, err)
 	require.False(t, os.SameFile(one, two))
-	require.ErrorIs(t, CopyFolder(from, to, func(f func()) { f() }, kind, written), os.ErrExist)
+	require.ErrorIs(t, CopyDir(from, to, func(f func()) { f() }, kind, written), os.ErrExist)
 }

@@ -153,7 +153,7 @@ func TestPathsKeepTheirSeparator(t *testing.T) {
 }
 
 func TestTheRealDiskKnowsItsFreeSpace(t *testing.T) {
-	total, usable := Room(OSFS{}, t.TempDir())
+	total, usable := DiskSpace(OSFS{}, t.TempDir())
 	require.Positive(t, usable)
 	require.GreaterOrEqual(t, total, usable)
 }

@@ -2,7 +2,7 @@ package vfs
 
 // DiskSpace returns the total and the usable bytes of the disk that holds dir. Both are -1 if they are unknown, as in
 // memory.
-func Room(fsys FS, dir string) (total, usable int64) {
+func DiskSpace(fsys FS, dir string) (total, usable int64) {
 	if !OnDisk(fsys) {
 		return -1, -1
 	}

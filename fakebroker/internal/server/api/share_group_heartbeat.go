@@ -23,7 +23,7 @@ func handleShareGroupHeartbeat(b *Broker, r *request.Request) {
 			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
 			return
 		}
-		result := response.(group.ShareBeat)
+		result := response.(group.ShareHeartbeatResult)
 		b.applyShareOrder(result.Order, func([]errcode.Code) { r.Respond(result.Response) })
 	})
 }

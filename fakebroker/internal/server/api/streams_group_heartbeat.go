@@ -42,7 +42,7 @@ func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
 			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
 			return
 		}
-		result := response.(group.StreamsBeat)
+		result := response.(group.StreamsHeartbeatResult)
 		if len(result.Missing) > 0 {
 			b.makeStreamsTopics(r, result)
 		}
@@ -52,7 +52,7 @@ func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
 
 // makeStreamsTopics asks the controller to create missing internal topics, without waiting. A failure appears in the
 // status of later heartbeat responses.
-func (b *Broker) makeStreamsTopics(r *request.Request, result group.StreamsBeat) {
+func (b *Broker) makeStreamsTopics(r *request.Request, result group.StreamsHeartbeatResult) {
 	if !r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
 		var refused []string
 		for _, t := range result.Missing {

@@ -69,7 +69,7 @@ func telemetryClient(r *request.Request) telemetry.Who {
 func handleGetTelemetrySubscriptions(b *Broker, r *request.Request) {
 	t, req := b.Telemetry, r.Body.(*message.GetTelemetrySubscriptionsRequest)
 	t.mu.Lock()
-	resp := t.clients.Ask(r.Received, req.ClientInstanceId, telemetryClient(r))
+	resp := t.clients.Subscriptions(r.Received, req.ClientInstanceId, telemetryClient(r))
 	t.mu.Unlock()
 	r.Respond(resp)
 }

@@ -27,7 +27,7 @@ type Authorizer struct {
 // An Audit observes every authorization check. Connections call it concurrently, and it must not block.
 type Audit struct {
 	// Asked is called with each check, its decision, and what depends on it.
-	Asked func(k wire.Key, q authorizer.Question, d authorizer.Decision, need authorizer.Need)
+	Asked func(k wire.Key, q authorizer.Action, d authorizer.Decision, need authorizer.Need)
 	// Lenient reports denials without enforcing them.
 	Lenient bool
 }
@@ -81,7 +81,7 @@ func (r *Request) Authorize(o acl.Operation, t acl.ResourceType, name string, ne
 	if last.rules == rules && last.operation == o && last.kind == t && last.name == name {
 		return true
 	}
-	q := authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t,
+	q := authorizer.Action{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t,
 		Name: name}
 	d := rules.Decide(&q)
 	if d.Allowed {
@@ -106,7 +106,7 @@ func (r *Request) TopicFilter() func(topic string) bool {
 	if r.authorizer == nil || r.Key != wire.KeyConsumerGroupHeartbeat {
 		return nil
 	}
-	g, key, q := r.authorizer, r.Key, authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr),
+	g, key, q := r.authorizer, r.Key, authorizer.Action{Principal: r.Principal, Host: r.session.host(r.RemoteAddr),
 		Operation: acl.Describe, Type: acl.TopicType}
 	return func(topic string) bool {
 		q := q
@@ -117,12 +117,12 @@ func (r *Request) TopicFilter() func(topic string) bool {
 
 // MayOnAny checks whether the client may do an operation on at least one resource of a type.
 func (r *Request) MayOnAny(o acl.Operation, t acl.ResourceType) bool {
-	q := authorizer.Question{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t}
+	q := authorizer.Action{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t}
 	return r.authorizer.audited(r.Key, q, r.authorizer.rules.Load().May(q), authorizer.AnyTopic)
 }
 
 // audited reports a decision to the Audit and the log, and returns whether the operation goes ahead.
-func (g *Authorizer) audited(k wire.Key, q authorizer.Question, d authorizer.Decision, need authorizer.Need) bool {
+func (g *Authorizer) audited(k wire.Key, q authorizer.Action, d authorizer.Decision, need authorizer.Need) bool {
 	if g.audit != nil {
 		g.audit.Asked(k, q, d, need)
 	}

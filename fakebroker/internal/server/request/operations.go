@@ -36,7 +36,7 @@ func (r *Request) AuthorizedOperations(operations int32, t acl.ResourceType, nam
 		return errresp.OperationsOmitted
 	}
 	for _, o := range t.Operations() {
-		if r.Authorize(o, t, name, authorizer.Told) {
+		if r.Authorize(o, t, name, authorizer.Informational) {
 			set |= 1 << o
 		}
 	}

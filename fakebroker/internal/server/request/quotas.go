@@ -102,7 +102,7 @@ func (r *Request) consumeTime() {
 // A meteredResponse adds the throttle time to a response. That is computed when the connection writes it, because only
 // then is the handler's time known.
 type meteredResponse struct {
-	network.Answer
+	network.Response
 	request *Request
 }
 
@@ -111,21 +111,21 @@ func (a *meteredResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error)
 	r := a.request
 	r.consumeTime()
 	if r.throttle > 0 {
-		r.x.Silence = r.throttle
+		r.x.Throttle = r.throttle
 		ms := int32(r.throttle.Milliseconds())
-		switch resp := a.Answer.(type) {
+		switch resp := a.Response.(type) {
 		case throttledResponse:
 			resp.SetThrottle(ms)
 		case *messageResponse:
 			setThrottle(resp.body, ms)
 		}
 	}
-	return a.Answer.AppendTo(dst)
+	return a.Response.AppendTo(dst)
 }
 
 // Release implements network.Releaser.
 func (a *meteredResponse) Release() {
-	if held, ok := a.Answer.(network.Releaser); ok {
+	if held, ok := a.Response.(network.Releaser); ok {
 		held.Release()
 	}
 }

@@ -64,7 +64,7 @@ func (r *Request) Respond(resp message.Response) {
 }
 
 // RespondRaw sends a response that encodes its own header and body. Fetch uses it to avoid copying records.
-func (r *Request) RespondRaw(a network.Answer) { r.finish(a) }
+func (r *Request) RespondRaw(a network.Response) { r.finish(a) }
 
 // NoResponse ends a request that has no response: Produce with acks=0.
 func (r *Request) NoResponse() {
@@ -79,7 +79,7 @@ func (r *Request) NoResponse() {
 	}
 	if r.quotas != nil {
 		r.consumeTime()
-		r.x.Silence = r.throttle
+		r.x.Throttle = r.throttle
 	}
 	r.x.Skip()
 }

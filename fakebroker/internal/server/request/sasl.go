@@ -88,7 +88,7 @@ func (srv *Server) rawToken(x *network.Exchange, s *session) {
 
 // failLogin sends a response and closes the connection after connection.failed.authentication.delay.ms, which slows
 // down password guessing.
-func (srv *Server) failLogin(x *network.Exchange, a network.Answer, reason error) {
+func (srv *Server) failLogin(x *network.Exchange, a network.Response, reason error) {
 	srv.afterAuthDelay(func() { x.CompleteAndClose(a, reason) })
 }
 

@@ -56,7 +56,7 @@ func (srv *Server) Handle(x *network.Exchange) {
 		return
 	}
 	if !s.peer {
-		x.Answered = &srv.metrics.apis[r.Key].responded
+		x.Responded = &srv.metrics.apis[r.Key].responded
 	}
 	early := s.checkAuthState(head.Key, r.Received)
 	if early != nil && s.auth != awaitAuthenticate {
@@ -135,7 +135,7 @@ func (srv *Server) Sent(x *network.Exchange) {
 }
 
 // finish passes the response to the connection, unless a fault rule drops it.
-func (r *Request) finish(a network.Answer) {
+func (r *Request) finish(a network.Response) {
 	if hook := r.outcome.Answered; hook != nil {
 		r.outcome.Answered = nil
 		go func() { hook(); r.finish(a) }() // ends with the hook, which may stop this broker

@@ -77,7 +77,7 @@ func (srv *Server) Close() { srv.authenticators.Close() }
 func (srv *Server) Metrics() *Metrics { return srv.metrics }
 
 // Listen starts accepting connections, and passes requests of the served APIs to h. Call it once.
-func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*network.Front, error) {
+func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*network.SocketServer, error) {
 	srv.apis, srv.handler, srv.profileView = served, h, newProfileView(srv.opts.Profile, served)
 	c := srv.socketConfig()
 	var err error
@@ -85,7 +85,7 @@ func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*networ
 		return nil, err
 	}
 	srv.connectionRates.meters.Windows = windows(srv.meta.Config(), "quota")
-	sockets := network.NewFront(c, srv)
+	sockets := network.NewSocketServer(c, srv)
 	srv.anywhere = make(map[string]string)
 	for _, l := range srv.opts.Listeners { // complete both before the first connection reads them
 		if l.Peers {

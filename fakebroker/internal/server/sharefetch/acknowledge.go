@@ -89,12 +89,12 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 }
 
 // acknowledgementsOf lists the acknowledgements of each partition that has any.
-func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Answer) {
+func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Acknowledgement) {
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			var batches []sharepartition.Answer
+			var batches []sharepartition.Acknowledgement
 			for _, a := range req.Topics[i].Partitions[j].AcknowledgementBatches {
-				batches = append(batches, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset,
+				batches = append(batches, sharepartition.Acknowledgement{Span: sharepartition.Span{First: a.FirstOffset,
 					Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
 			}
 			if len(batches) > 0 {
@@ -107,7 +107,7 @@ func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepart
 
 // acknowledge applies a member's acknowledgements to a share partition. done runs once, when they are stored or
 // rejected.
-func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedPart, acks []sharepartition.Answer,
+func (s *Manager) acknowledge(r *request.Request, who shareMember, part *sharedPart, acks []sharepartition.Acknowledgement,
 	renew bool, done func(errcode.Code)) {
 	l, code := s.find(r, who, part)
 	if code == errcode.None {

@@ -154,9 +154,9 @@ func (f *shareFetch) acknowledge(then func()) {
 		}
 	}
 	async.Gather(len(all), func(i int, done func()) {
-		acks := make([]sharepartition.Answer, 0, len(all[i].p.AcknowledgementBatches))
+		acks := make([]sharepartition.Acknowledgement, 0, len(all[i].p.AcknowledgementBatches))
 		for _, a := range all[i].p.AcknowledgementBatches {
-			acks = append(acks, sharepartition.Answer{Span: sharepartition.Span{First: a.FirstOffset,
+			acks = append(acks, sharepartition.Acknowledgement{Span: sharepartition.Span{First: a.FirstOffset,
 				Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
 		}
 		out := f.result(all[i].sharedKey)

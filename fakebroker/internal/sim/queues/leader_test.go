@@ -93,9 +93,9 @@ func (l *leader) fetch(name string) []sharepartition.Acquisition {
 
 func (l *leader) acknowledge(name string, said []machine.Answer, done func(ok bool)) {
 	w := l.w
-	var acks []sharepartition.Answer
+	var acks []sharepartition.Acknowledgement
 	for _, a := range said {
-		acks = append(acks, sharepartition.Answer{Span: sharepartition.Span{First: a.First, Last: a.Last}, Kinds: []int8{int8(a.Kind)}})
+		acks = append(acks, sharepartition.Acknowledgement{Span: sharepartition.Span{First: a.First, Last: a.Last}, Kinds: []int8{int8(a.Kind)}})
 	}
 	w.check(sharepartition.Check(acks, said[0].Kind == machine.Renew) == errcode.None, "a member sends malformed answers", said[0].First)
 	write, code := l.p.Acknowledge(w.now, name, acks)

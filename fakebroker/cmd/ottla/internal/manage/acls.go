@@ -190,7 +190,7 @@ func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		q := authorizer.Question{Principal: cli.ParsePrincipal(c.Principal), Host: c.Host, Operation: o, Type: r.Type, Name: r.Name}
+		q := authorizer.Action{Principal: cli.ParsePrincipal(c.Principal), Host: c.Host, Operation: o, Type: r.Type, Name: r.Name}
 		d := authorizer.New(authorizer.Config{}, slices.Values(rules)).Decide(&q)
 		why := d.String()
 		if d.Reason == authorizer.NoneAtAll {
