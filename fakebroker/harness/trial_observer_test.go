@@ -23,8 +23,8 @@ import (
 // covers what clients saw.
 type observer struct {
 	tr       *seededRun
-	quorum   *raftinvariants.Ledger
-	replicas *replicainvariants.Ledger
+	quorum   *raftinvariants.Checker
+	replicas *replicainvariants.Checker
 
 	// lossy lists topics that lose records on purpose, so no checker watches them. Set it before the brokers start.
 	lossy []string
@@ -44,8 +44,8 @@ type replicaAt struct {
 func newObserver(tr *seededRun, lossy bool) *observer {
 	var first sync.Once // one broken promise breaks many more
 	o := &observer{tr: tr, lossy: []string{scratch}, image: image.Empty(), logs: map[replicaAt]*replica.Partition{}, reached: map[string]bool{},
-		quorum:   raftinvariants.New(func(p raftinvariants.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) }),
-		replicas: replicainvariants.New(func(p replicainvariants.Promise, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) })}
+		quorum:   raftinvariants.New(func(p raftinvariants.Invariant, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) }),
+		replicas: replicainvariants.New(func(p replicainvariants.Invariant, text string) { first.Do(func() { tr.find("%s: %s", p, text) }) })}
 	o.replicas.Unsafe = lossy
 	return o
 }
@@ -77,8 +77,8 @@ func (w *watched) Started(who raftmachine.Replica, e *raftmachine.Election, log 
 	w.quorum.Started(who, e, log, read)
 }
 
-// Cutting implements raft.Observer.
-func (w *watched) Cutting(who raftmachine.Replica, offset int64) { w.quorum.Cutting(who, offset) }
+// Truncating implements raft.Observer.
+func (w *watched) Truncating(who raftmachine.Replica, offset int64) { w.quorum.Truncating(who, offset) }
 
 // Stepped implements raft.Observer.
 func (w *watched) Stepped(who raftmachine.Replica, m *raftmachine.Machine, ev raftmachine.Event, e *raftmachine.Effects, next raftmachine.Event) {
@@ -169,7 +169,7 @@ func (w *watched) Wrote(p *replica.Partition, copied []byte) {
 		w.replicas.Restarted(p.Key, w.broker, end)
 	case end < known:
 		w.reach("a log is truncated")
-		w.replicas.Cut(p.Key, w.broker, end)
+		w.replicas.Truncated(p.Key, w.broker, end)
 	case end > known && copied != nil:
 		w.replicas.Appended(p.Key, w.broker, copied)
 	case end > known:

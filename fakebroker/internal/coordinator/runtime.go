@@ -105,7 +105,7 @@ func (r *Runtime) SubmitAll(req Request, done func(replies map[int32]Reply)) {
 
 // Broadcast sends a request without a response to every shard, in the order of the calls. A shard that is loading
 // handles it afterwards.
-func (r *Runtime) Tell(body any) { r.post(func() { r.broadcast(body) }) }
+func (r *Runtime) Broadcast(body any) { r.post(func() { r.broadcast(body) }) }
 
 // WriteMarker appends a transaction marker to a partition's log. done is called once, usually on the runtime's
 // goroutine, and must not block. It gets no error once the marker is below the high watermark. Otherwise it gets the

@@ -85,7 +85,7 @@ func (n *Node) applyEffects(now time.Time, ev machine.Event, e machine.Effects) 
 	var full error
 	for {
 		if e.Truncate != nil && n.o.Observer != nil {
-			n.o.Observer.Cutting(n.key(), *e.Truncate)
+			n.o.Observer.Truncating(n.key(), *e.Truncate)
 		}
 		d := disk{n, now, nil}
 		next, err := e.Persist(&d)

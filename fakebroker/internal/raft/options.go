@@ -54,7 +54,7 @@ type Options struct {
 // Observer watches a Node in tests. invariants.Checker implements it.
 type Observer interface {
 	Started(who machine.Replica, e *machine.Election, log *machine.History, read func(from int64) []byte)
-	Cutting(who machine.Replica, offset int64)
+	Truncating(who machine.Replica, offset int64)
 	Stepped(who machine.Replica, m *machine.Machine, ev machine.Event, e *machine.Effects, next machine.Event)
 }
 

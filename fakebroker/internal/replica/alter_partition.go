@@ -107,7 +107,7 @@ func (l *Alterations) handleResponse(resp message.Response, err error) {
 	}
 	var left []proposal
 	pause := false
-	results := make([]machine.AlterAnswer, len(list))
+	results := make([]machine.AlterResult, len(list))
 	for i, x := range list {
 		d := find(response, x.p.Key)
 		if d == nil {
@@ -116,7 +116,7 @@ func (l *Alterations) handleResponse(resp message.Response, err error) {
 			continue
 		}
 		pause = pause || d.ErrorCode != 0 // the partition may propose the same again
-		results[i] = machine.AlterAnswer{Code: errcode.Code(d.ErrorCode), LeaderEpoch: d.LeaderEpoch, PartitionEpoch: d.PartitionEpoch, ISR: d.Isr}
+		results[i] = machine.AlterResult{Code: errcode.Code(d.ErrorCode), LeaderEpoch: d.LeaderEpoch, PartitionEpoch: d.PartitionEpoch, ISR: d.Isr}
 	}
 	if pause {
 		l.retry(left)

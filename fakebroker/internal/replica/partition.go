@@ -151,7 +151,7 @@ func (p *Partition) Become(now time.Time, r machine.Registration) error {
 	close(p.changing)
 	p.changing = nil
 	p.applyAndUnlock(e)
-	p.Stir() // also if only the ISR has changed
+	p.Notify() // also if only the ISR has changed
 	return err
 }
 
@@ -257,14 +257,14 @@ func (p *Partition) SetMinInSync(now time.Time, n int) {
 }
 
 // Fetched records a follower's fetch. Call it before reading the log for that fetch.
-func (p *Partition) Fetched(now time.Time, q *machine.Fetch) machine.FetchAnswer {
+func (p *Partition) Fetched(now time.Time, q *machine.Fetch) machine.FetchResult {
 	p.lock()
 	before := p.m.Position(q.Replica)
 	a, e := p.m.Fetched(now, q)
 	moved := p.m.Position(q.Replica) != before
 	p.applyAndUnlock(e)
 	if moved && e.Watermark == 0 { // the follower may have become a preferred read replica
-		p.Stir()
+		p.Notify()
 	}
 	return a
 }
@@ -276,10 +276,10 @@ func (p *Partition) Tick(now time.Time) {
 }
 
 // Altered applies the controller's result for a proposed ISR.
-func (p *Partition) Altered(now time.Time, id uint64, a machine.AlterAnswer) {
+func (p *Partition) Altered(now time.Time, id uint64, a machine.AlterResult) {
 	p.lock()
 	p.applyAndUnlock(p.m.Altered(now, id, a))
-	p.Stir()
+	p.Notify()
 }
 
 // Registration returns the partition's latest state from the controller that this broker knows.

@@ -160,7 +160,7 @@ func TestReplicasAreByteIdentical(t *testing.T) {
 				isr[i] = m.ID
 			}
 			reg.ISR, reg.PartitionEpoch = isr, a.PartitionEpoch+1
-			response := machine.AlterAnswer{LeaderEpoch: a.LeaderEpoch, PartitionEpoch: reg.PartitionEpoch, ISR: isr}
+			response := machine.AlterResult{LeaderEpoch: a.LeaderEpoch, PartitionEpoch: reg.PartitionEpoch, ISR: isr}
 			go from.p.Altered(time.Now(), a.ID, response) // ends at once
 		}
 		one.isr, two.isr = controller, controller

@@ -9,8 +9,8 @@ import (
 
 // A Watcher is a fetch session that reads a partition only after it has changed. Its methods must not block.
 type Watcher interface {
-	// Stirred is called after each change that a fetch could see, without a lock. last marks the final call.
-	Stirred(last bool)
+	// PartitionChanged is called after each change that a fetch could see, without a lock. last marks the final call.
+	PartitionChanged(last bool)
 	// LastFetch returns the session's follower, or machine.NoBroker for a consumer, and the arrival time of its last
 	// Fetch. It takes no lock.
 	LastFetch() (broker int32, at time.Time)
@@ -40,11 +40,11 @@ func (p *Partition) watching() []Watcher {
 	return nil
 }
 
-// Stir notifies the watchers of a change. Options.Changed must call it. The partition calls it itself for changes that
+// Notify tells the watchers of a change. Options.Changed must call it. The partition calls it itself for changes that
 // concern only watchers.
-func (p *Partition) Stir() {
+func (p *Partition) Notify() {
 	for _, w := range p.watching() {
-		w.Stirred(false)
+		w.PartitionChanged(false)
 	}
 }
 
@@ -55,13 +55,13 @@ func (p *Partition) dismissWatchers() {
 	p.watchers.Store(nil)
 	p.mu.Unlock()
 	for _, w := range all {
-		w.Stirred(true)
+		w.PartitionChanged(true)
 	}
 }
 
 // logMoved is called when the log start offset moves, or the log is truncated or becomes unusable.
 func (p *Partition) logMoved() {
-	p.Stir()
+	p.Notify()
 	if f := p.fetcher.Load(); f != nil {
 		f.noteMoved(p.Key)
 	}

@@ -115,7 +115,7 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 		return err
 	}
 	if o.Copied {
-		b.groups.Runtime.Tell(group.Departed{}) // the coordinators are elected, and no client has connected yet
+		b.groups.Runtime.Broadcast(group.Departed{}) // the coordinators are elected, and no client has connected yet
 	}
 	b.sockets, err = b.requests.Listen(ctx, &api.BrokerAPIs, authorized(b.authorizer, b.meta, false, handlers.Handle))
 	return err

@@ -40,7 +40,7 @@ type LogOptions struct {
 	OnFailure func(dir string, err error)
 
 	probablyNew bool // try to create the directory first, which saves a listing
-	amongOthers bool // the topic may be deleted and recreated while this broker is down
+	multiBroker bool // the topic may be deleted and recreated while this broker is down
 
 	codecs *codecs // shared in a Manager
 	space  *space  // shared in a log dir
@@ -77,7 +77,7 @@ func newLog(opts LogOptions) *Log {
 		epochsFile: epochsFile{lock: make(chan struct{}, 1)},
 		producers:  newProducerState(opts.Partition),
 	}
-	l.checkpoint, l.syncsID = opts.checkpoint, opts.amongOthers && !opts.Clean && opts.RecoveryPoint == 0
+	l.checkpoint, l.syncsID = opts.checkpoint, opts.multiBroker && !opts.Clean && opts.RecoveryPoint == 0
 	l.dir, l.firstUnstable = vfs.Clean(opts.Dir), noOffset
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)

@@ -42,9 +42,9 @@ type ManagerOptions struct {
 	// Copied is true if the log dirs were copied from a running broker after Settle. Logs are then recovered on first
 	// use, not at startup.
 	Copied bool
-	// AmongOthers is true if the cluster has other brokers. Topics may then have been deleted and recreated since the
+	// MultiBroker is true if the cluster has other brokers. Topics may then have been deleted and recreated since the
 	// last run.
-	AmongOthers bool
+	MultiBroker bool
 	// TimeOfDay converts a time to this broker's wall clock, which decides the age of records. nil means no skew.
 	TimeOfDay func(time.Time) time.Time
 
@@ -248,7 +248,7 @@ func (m *Manager) logOptions(d *logDir, dir string, p TopicPartition, id wire.UU
 		FS: m.opts.FS, Dir: dir, Partition: p, TopicID: id, Config: cfg,
 		ProducerIDExpirationMs: m.opts.ProducerIDExpirationMs, Jitter: m.opts.Jitter,
 		Logger: m.opts.Logger, OnFailure: m.fail, codecs: m.codecs, space: &d.space, checkpoint: m.checkpointDir,
-		amongOthers: m.opts.AmongOthers,
+		multiBroker: m.opts.MultiBroker,
 	}
 }
 

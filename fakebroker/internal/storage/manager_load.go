@@ -72,7 +72,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 			continue // this also skips -stray directories
 		}
 		id, ok := m.belongs(p)
-		if !ok || m.opts.AmongOthers && m.foreign(dir, id) {
+		if !ok || m.opts.MultiBroker && m.foreign(dir, id) {
 			strays = true
 			if err := m.setAside(dir, p); err != nil {
 				return err

@@ -184,7 +184,7 @@ func TestNewTopicDoesNotInheritTheLogStartOffset(t *testing.T) {
 // While a broker is without power, the others delete a topic and make it again. Its records never pass for those of the new topic.
 func TestRecordsThatOutlastAPowerCutKeepTheirTopicID(t *testing.T) {
 	open := func(fs vfs.FS, id wire.UUID) *Manager {
-		m, err := NewManager(ManagerOptions{FS: fs, Dirs: []string{"data"}, ClusterID: "c", NodeID: 1, AmongOthers: true,
+		m, err := NewManager(ManagerOptions{FS: fs, Dirs: []string{"data"}, ClusterID: "c", NodeID: 1, MultiBroker: true,
 			NewUUID: func() wire.UUID { return testUUID(3) }, TopicID: func(TopicPartition) (wire.UUID, bool) { return id, true }}, t0)
 		require.NoError(t, err)
 		require.NoError(t, m.LoadLogs(func(string) LogConfig { return DefaultLogConfig() }, t0))

@@ -60,7 +60,7 @@ func (m *Machine) abortNext(now time.Time, out *coordinator.Result) {
 	}
 	if !m.fence(now, t, noProducerID, func(c *counts) { c.timedOut++ }, out) {
 		need := needForTimeOut(TimeOut{ID: id, Producer: Producer{t.producerID, t.epoch}})
-		out.Committed = append(out.Committed, func() { m.o.AskProducerID(id, need) })
+		out.Committed = append(out.Committed, func() { m.o.RequestProducerID(id, need) })
 	}
 }
 

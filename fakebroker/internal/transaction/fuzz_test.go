@@ -93,7 +93,7 @@ func FuzzStories(f *testing.F) {
 	f.Fuzz(func(t *testing.T, steps []byte) {
 		b := newBench(t, int16(len(steps)%3), nil)
 		if len(steps) > 0 && steps[0]&1 == 1 {
-			b.wait, b.m.o.Patience = 20*time.Millisecond, 20*time.Millisecond
+			b.wait, b.m.o.ConcurrentWait = 20*time.Millisecond, 20*time.Millisecond
 		}
 		epochs := make(map[int64]int16)
 		for _, s := range steps[:min(len(steps), 200)] {

@@ -53,13 +53,13 @@ func newBench(t testing.TB, level int16, configs map[string]string) *bench {
 
 func (b *bench) machine(e Environment) *Machine {
 	return New(Options{
-		Environment: e, CoordinatorEpoch: b.epoch, Patience: b.wait, Incarnation: int64(b.epoch),
+		Environment: e, CoordinatorEpoch: b.epoch, ConcurrentWait: b.wait, Incarnation: int64(b.epoch),
 		SendMarkers: func(m Markers) {
 			b.printf("! order %d: %s of %s by %d/%d version %d coordinator %d in %v", len(b.orders), outcome(m.Commit), m.ID,
 				m.Producer.ID, m.Producer.Epoch, m.Version, m.CoordinatorEpoch, m.Partitions)
 			b.orders = append(b.orders, m)
 		},
-		AskProducerID: func(_ string, n NeedsProducerID) { b.submit(n.With(b.producerID())) },
+		RequestProducerID: func(_ string, n NeedsProducerID) { b.submit(n.With(b.producerID())) },
 	})
 }
 

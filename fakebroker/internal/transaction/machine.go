@@ -23,10 +23,10 @@ type Options struct {
 	SendMarkers func(Markers)
 	// RequestProducerID is called when a timeout needs a new producer id. The driver gets one, and submits the request
 	// that n.With returns.
-	AskProducerID func(id string, n NeedsProducerID)
+	RequestProducerID func(id string, n NeedsProducerID)
 	// ConcurrentWait is how long a request may wait for the previous transaction to complete, before it gets
 	// CONCURRENT_TRANSACTIONS. Zero means no wait.
-	Patience time.Duration
+	ConcurrentWait time.Duration
 	// Changed is called for each transactional id that has changed, after its record was replayed. Tests wait for it.
 	// It may be nil.
 	Changed func(id string)

@@ -27,7 +27,7 @@ type MarkersWritten struct {
 	Incarnation int64 // of the machine that sent the Markers
 	Commit      bool
 	// CheckOnly changes nothing. The response says whether the machine is waiting for this report.
-	OnlyAsks bool
+	CheckOnly bool
 }
 
 // Written returns the report that these markers are written.
@@ -51,7 +51,7 @@ func (m *Machine) markersWritten(now time.Time, ticket coordinator.Ticket, r Mar
 		out.Refuse(ticket, errcode.NotCoordinator)
 		return
 	}
-	if r.OnlyAsks {
+	if r.CheckOnly {
 		out.Reply(ticket, nil)
 		return
 	}

@@ -20,11 +20,11 @@ type parked struct {
 
 // busy parks or rejects a request that must wait for a transaction to complete.
 func (m *Machine) busy(now time.Time, id string, ticket coordinator.Ticket, body any, out *coordinator.Result) {
-	if m.o.Patience <= 0 || len(m.parked) >= maxParked {
+	if m.o.ConcurrentWait <= 0 || len(m.parked) >= maxParked {
 		out.Refuse(ticket, errcode.ConcurrentTransactions)
 		return
 	}
-	m.parked = append(m.parked, parked{id: id, until: now.Add(m.o.Patience), ticket: ticket, body: body})
+	m.parked = append(m.parked, parked{id: id, until: now.Add(m.o.ConcurrentWait), ticket: ticket, body: body})
 }
 
 // maxParked limits the parked requests. Each producer that begins its next transaction at once has one.

@@ -66,7 +66,7 @@ func runScript(t *testing.T, text string) string {
 			if wait != "" {
 				d, err := time.ParseDuration(wait)
 				require.NoError(t, err)
-				s.wait, s.m.o.Patience = d, d
+				s.wait, s.m.o.ConcurrentWait = d, d
 			}
 			s.printf = func(format string, args ...any) { fmt.Fprintf(&s.text, "  "+format+"\n", args...) }
 			continue

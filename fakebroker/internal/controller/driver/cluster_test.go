@@ -25,7 +25,7 @@ type drivers struct {
 
 func newDrivers(t *testing.T, properties map[string]string) *drivers {
 	c := &drivers{trio: &trio{t: t}}
-	c.book = invariants.New(func(p invariants.Promise, text string) { t.Errorf("%s: %s", p, text) })
+	c.book = invariants.New(func(p invariants.Invariant, text string) { t.Errorf("%s: %s", p, text) })
 	for i := range c.drivers {
 		c.disks[i] = vfs.NewMem()
 	}

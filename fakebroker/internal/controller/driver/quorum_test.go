@@ -29,7 +29,7 @@ type trio struct {
 	t     *testing.T
 	nodes [3]*raft.Node
 	disks [3]*vfs.MemFS
-	book  *invariants.Ledger
+	book  *invariants.Checker
 
 	mu  sync.Mutex
 	cut [3]bool // nothing reaches the node, and nothing leaves it
@@ -37,7 +37,7 @@ type trio struct {
 
 func newTrio(t *testing.T) *trio {
 	c := &trio{t: t}
-	c.book = invariants.New(func(p invariants.Promise, text string) { t.Errorf("%s: %s", p, text) })
+	c.book = invariants.New(func(p invariants.Invariant, text string) { t.Errorf("%s: %s", p, text) })
 	for i := range c.nodes {
 		c.disks[i] = vfs.NewCrash()
 		require.NoError(t, c.disks[i].MkdirAll("/data/__cluster_metadata-0"))

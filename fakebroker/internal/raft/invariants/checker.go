@@ -11,15 +11,15 @@ import (
 )
 
 // An Invariant is one of R1 to R10, which the package comment lists.
-type Promise int
+type Invariant int
 
 // String returns the invariant's name, such as "R3".
-func (p Promise) String() string { return fmt.Sprintf("R%d", int(p)) }
+func (p Invariant) String() string { return fmt.Sprintf("R%d", int(p)) }
 
 // Checker records what the replicas do, and checks the invariants. It is safe for concurrent use.
-type Ledger struct {
+type Checker struct {
 	// Broken is called on a violation, with a description.
-	Broken func(p Promise, text string)
+	Broken func(p Invariant, text string)
 
 	mu        sync.Mutex
 	seed      maphash.Seed
@@ -69,40 +69,40 @@ type batch struct {
 }
 
 // New returns an empty Checker.
-func New(broken func(Promise, string)) *Ledger {
-	return &Ledger{Broken: broken, seed: maphash.MakeSeed(), copies: map[machine.Replica]*replicaLog{}, leaders: map[int32]leadership{}, votes: map[ballot]machine.Replica{},
+func New(broken func(Invariant, string)) *Checker {
+	return &Checker{Broken: broken, seed: maphash.MakeSeed(), copies: map[machine.Replica]*replicaLog{}, leaders: map[int32]leadership{}, votes: map[ballot]machine.Replica{},
 		sums: map[place]uint64{}, committed: map[int64]uint64{0: 0}, highs: map[int32]int64{}, states: map[int64]uint64{}}
 }
 
-func (l *Ledger) fail(p Promise, format string, args ...any) {
-	l.Broken(p, fmt.Sprintf(format, args...))
+func (ck *Checker) fail(p Invariant, format string, args ...any) {
+	ck.Broken(p, fmt.Sprintf(format, args...))
 }
 
 // Started records the startup of a replica, with the state in its directory. Records that its log has lost must not
 // have been durable. Extra records were written just before it died; read returns the log from an offset on.
-func (l *Ledger) Started(who machine.Replica, e *machine.Election, log *machine.History, read func(from int64) []byte) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := l.copies[who]
+func (ck *Checker) Started(who machine.Replica, e *machine.Election, log *machine.History, read func(from int64) []byte) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	c := ck.copies[who]
 	if c == nil {
 		c = &replicaLog{election: machine.Election{Epoch: -1}}
-		l.copies[who] = c
+		ck.copies[who] = c
 	}
 	c.life++
 	if log.Start > c.start && log.Start == log.End || log.Start > c.end() {
-		if log.Start > l.high {
-			l.fail(8, "replica %d begins behind a checkpoint of offsets below %d, committed are %d", who.ID, log.Start, l.high)
+		if log.Start > ck.high {
+			ck.fail(8, "replica %d begins behind a checkpoint of offsets below %d, committed are %d", who.ID, log.Start, ck.high)
 		}
 		c.start, c.batches, c.counted = log.Start, nil, log.Start // it had fetched a snapshot just before it died
 	}
 	if end := c.end(); log.End < end {
 		if i := c.find(log.End); i < len(c.batches) && c.batches[i].durable {
-			l.fail(4, "replica %d lost offset %d, which was on its disk", who.ID, c.batches[i].base)
+			ck.fail(4, "replica %d lost offset %d, which was on its disk", who.ID, c.batches[i].base)
 		}
 		c.truncate(log.End)
 	}
 	if log.End > c.end() {
-		l.append(who, c, read(c.end()), true)
+		ck.append(who, c, read(c.end()), true)
 	}
 	for i := range c.batches {
 		c.batches[i].durable = true // a start syncs the log before anything else
@@ -111,30 +111,30 @@ func (l *Ledger) Started(who machine.Replica, e *machine.Election, log *machine.
 		if e.Voted.ID == c.election.Voted.ID && e.Voted.DirectoryID.IsZero() { // the file of a static quorum names only the node
 			c.election.Voted.DirectoryID = e.Voted.DirectoryID
 		}
-		l.elected(who, c, nil, *e)
+		ck.elected(who, c, nil, *e)
 	}
 }
 
 // Complete reports whether a replica has all that is committed on its disk.
-func (l *Ledger) Complete(who machine.Replica) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := l.copies[who]
-	return c != nil && l.holds(c, l.high, l.committed[l.high])
+func (ck *Checker) Complete(who machine.Replica) bool {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	c := ck.copies[who]
+	return c != nil && ck.holds(c, ck.high, ck.committed[ck.high])
 }
 
 // Lost forgets a replica whose disk is gone. Epochs that no other disk knows may then be used again.
-func (l *Ledger) Lost(who machine.Replica) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.copies, who)
+func (ck *Checker) Lost(who machine.Replica) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	delete(ck.copies, who)
 	known := int32(0)
-	for _, c := range l.copies {
+	for _, c := range ck.copies {
 		known = max(known, c.election.Epoch)
 	}
-	maps.DeleteFunc(l.leaders, func(epoch int32, _ leadership) bool { return epoch > known })
-	maps.DeleteFunc(l.sums, func(at place, _ uint64) bool { return at.epoch > known })
-	maps.DeleteFunc(l.votes, func(b ballot, _ machine.Replica) bool { return b.epoch > known })
+	maps.DeleteFunc(ck.leaders, func(epoch int32, _ leadership) bool { return epoch > known })
+	maps.DeleteFunc(ck.sums, func(at place, _ uint64) bool { return at.epoch > known })
+	maps.DeleteFunc(ck.votes, func(b ballot, _ machine.Replica) bool { return b.epoch > known })
 }
 
 func (c *replicaLog) end() int64 {
@@ -156,9 +156,9 @@ func (c *replicaLog) find(offset int64) int {
 func (c *replicaLog) truncate(offset int64) { c.batches = c.batches[:c.find(offset)] }
 
 // sumAt returns the hash of a log up to offset, or false if no batch ends there.
-func (l *Ledger) sumAt(c *replicaLog, offset int64) (uint64, bool) {
+func (ck *Checker) sumAt(c *replicaLog, offset int64) (uint64, bool) {
 	if offset <= c.start {
-		sum, ok := l.committed[offset]
+		sum, ok := ck.committed[offset]
 		return sum, ok
 	}
 	if i := c.find(offset - 1); i < len(c.batches) && c.batches[i].end == offset {
@@ -169,10 +169,10 @@ func (l *Ledger) sumAt(c *replicaLog, offset int64) (uint64, bool) {
 
 // Truncating is called before a replica truncates its log. If it dies during the truncation, records that it did not
 // know to be committed may be gone without a step.
-func (l *Ledger) Cutting(who machine.Replica, offset int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := l.copies[who]
+func (ck *Checker) Truncating(who machine.Replica, offset int64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	c := ck.copies[who]
 	for i := c.find(max(offset, c.high)); i < len(c.batches); i++ {
 		c.batches[i].durable = false
 	}
@@ -180,65 +180,65 @@ func (l *Ledger) Cutting(who machine.Replica, offset int64) {
 
 // Stepped records a step of a replica. Call it after the disk effects are durable, and before the messages are sent.
 // next is the result of Persist.
-func (l *Ledger) Stepped(who machine.Replica, m *machine.Machine, ev machine.Event, e *machine.Effects, next machine.Event) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := l.copies[who]
+func (ck *Checker) Stepped(who machine.Replica, m *machine.Machine, ev machine.Event, e *machine.Effects, next machine.Event) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	c := ck.copies[who]
 	if e.Election != nil {
-		l.elected(who, c, ev, *e.Election)
+		ck.elected(who, c, ev, *e.Election)
 	}
-	l.voted(who, m, ev, e)
+	ck.voted(who, m, ev, e)
 	if e.Truncate != nil {
 		if *e.Truncate < c.high {
-			l.fail(4, "replica %d cuts its log at %d, committed are %d", who.ID, *e.Truncate, c.high)
+			ck.fail(4, "replica %d cuts its log at %d, committed are %d", who.ID, *e.Truncate, c.high)
 		}
 		if sets := m.Log().Voters; len(sets) > 0 && sets[len(sets)-1].Offset >= *e.Truncate {
-			l.fail(7, "replica %d cuts its log at %d, and goes on with the voters of offset %d", who.ID, *e.Truncate, sets[len(sets)-1].Offset)
+			ck.fail(7, "replica %d cuts its log at %d, and goes on with the voters of offset %d", who.ID, *e.Truncate, sets[len(sets)-1].Offset)
 		}
 		c.truncate(*e.Truncate)
 	}
 	if f, ok := ev.(machine.Fetched); ok && f.Whole {
-		l.restarted(who, c, m, f.ID)
+		ck.restarted(who, c, m, f.ID)
 	}
 	if len(e.Append) > 0 && next == (machine.Written{}) {
 		from := c.end()
-		l.append(who, c, e.Append, e.Flush)
+		ck.append(who, c, e.Append, e.Flush)
 		if m.Role() == machine.Leader {
-			l.changed(who, m, from)
+			ck.changed(who, m, from)
 		}
 	}
 	if e.Watermark != nil {
-		l.moved(who, c, m, *e.Watermark)
+		ck.moved(who, c, m, *e.Watermark)
 	}
 	if m.Role() == machine.Leader {
-		l.leads(who, c, m)
+		ck.leads(who, c, m)
 	}
 }
 
 // append checks R3.
-func (l *Ledger) append(who machine.Replica, c *replicaLog, batches []byte, durable bool) {
+func (ck *Checker) append(who machine.Replica, c *replicaLog, batches []byte, durable bool) {
 	for rest := batches; len(rest) > 0; {
 		one, after, err := record.Next(rest)
 		if err != nil {
-			l.fail(3, "replica %d appends half a batch: %v", who.ID, err)
+			ck.fail(3, "replica %d appends half a batch: %v", who.ID, err)
 			return
 		}
 		h, _ := record.ParseHeader(one)
-		before, ok := l.sumAt(c, h.BaseOffset)
+		before, ok := ck.sumAt(c, h.BaseOffset)
 		if !ok {
-			l.fail(3, "replica %d appends offset %d to a log that ends at %d", who.ID, h.BaseOffset, c.end())
+			ck.fail(3, "replica %d appends offset %d to a log that ends at %d", who.ID, h.BaseOffset, c.end())
 			return
 		}
 		var sum maphash.Hash
-		sum.SetSeed(l.seed)
+		sum.SetSeed(ck.seed)
 		maphash.WriteComparable(&sum, before)
 		sum.Write(one)
 		b := batch{h.BaseOffset, h.NextOffset(), h.PartitionLeaderEpoch, sum.Sum64(), durable}
 		at := place{b.base, b.epoch}
-		if known, ok := l.sums[at]; ok && known != b.sum {
-			l.fail(3, "replica %d has another offset %d of epoch %d, or another past below it", who.ID, b.base, b.epoch)
+		if known, ok := ck.sums[at]; ok && known != b.sum {
+			ck.fail(3, "replica %d has another offset %d of epoch %d, or another past below it", who.ID, b.base, b.epoch)
 		}
-		l.sums[at] = b.sum
+		ck.sums[at] = b.sum
 		for i := range c.batches {
 			c.batches[i].durable = c.batches[i].durable || durable
 		}
@@ -248,7 +248,7 @@ func (l *Ledger) append(who machine.Replica, c *replicaLog, batches []byte, dura
 }
 
 // changed checks R7 for a voter set that a leader has written at or after from.
-func (l *Ledger) changed(who machine.Replica, m *machine.Machine, from int64) {
+func (ck *Checker) changed(who machine.Replica, m *machine.Machine, from int64) {
 	all := m.Log().Voters
 	if len(all) < 2 || all[len(all)-1].Offset < from {
 		return
@@ -259,13 +259,13 @@ func (l *Ledger) changed(who machine.Replica, m *machine.Machine, from int64) {
 		return // only endpoints changed
 	}
 	if n > 1 {
-		l.fail(7, "leader %d changes the voters from %v to %v at once", who.ID, before.Voters.IDs(), last.Voters.IDs())
+		ck.fail(7, "leader %d changes the voters from %v to %v at once", who.ID, before.Voters.IDs(), last.Voters.IDs())
 	}
-	if _, ok := l.highs[m.Election().Epoch]; !ok {
-		l.fail(7, "leader %d changes the voters in epoch %d, of which nothing is committed yet", who.ID, m.Election().Epoch)
+	if _, ok := ck.highs[m.Election().Epoch]; !ok {
+		ck.fail(7, "leader %d changes the voters in epoch %d, of which nothing is committed yet", who.ID, m.Election().Epoch)
 	}
-	if before.Offset >= l.high && before.Offset >= 0 {
-		l.fail(7, "leader %d changes the voters at offset %d, and the change at %d is not committed (%d)", who.ID, last.Offset, before.Offset, l.high)
+	if before.Offset >= ck.high && before.Offset >= 0 {
+		ck.fail(7, "leader %d changes the voters at offset %d, and the change at %d is not committed (%d)", who.ID, last.Offset, before.Offset, ck.high)
 	}
 }
 
@@ -279,34 +279,34 @@ func difference(a, b machine.Voters) (n int) {
 }
 
 // restarted checks R8 and R4 when a snapshot replaces a log.
-func (l *Ledger) restarted(who machine.Replica, c *replicaLog, m *machine.Machine, id machine.CheckpointID) {
+func (ck *Checker) restarted(who machine.Replica, c *replicaLog, m *machine.Machine, id machine.CheckpointID) {
 	if m.Role() == machine.Leader {
-		l.fail(8, "leader %d replaces its log by checkpoint %s", who.ID, id)
+		ck.fail(8, "leader %d replaces its log by checkpoint %s", who.ID, id)
 	}
-	if id.Offset > l.high {
-		l.fail(8, "replica %d has a checkpoint of offsets below %d, committed are %d", who.ID, id.Offset, l.high)
+	if id.Offset > ck.high {
+		ck.fail(8, "replica %d has a checkpoint of offsets below %d, committed are %d", who.ID, id.Offset, ck.high)
 	}
 	if id.Offset < c.high {
-		l.fail(4, "replica %d goes back from %d to checkpoint %s", who.ID, c.high, id)
+		ck.fail(4, "replica %d goes back from %d to checkpoint %s", who.ID, c.high, id)
 	}
 	c.start, c.batches, c.counted = id.Offset, nil, id.Offset
 }
 
 // Checkpointed records a snapshot that a replica has written.
-func (l *Ledger) Checkpointed(who machine.Replica, id machine.CheckpointID) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if id.Offset > l.high {
-		l.fail(8, "replica %d writes a checkpoint of offsets below %d, committed are %d", who.ID, id.Offset, l.high)
+func (ck *Checker) Checkpointed(who machine.Replica, id machine.CheckpointID) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	if id.Offset > ck.high {
+		ck.fail(8, "replica %d writes a checkpoint of offsets below %d, committed are %d", who.ID, id.Offset, ck.high)
 	}
 }
 
 // Applied records the hash of a state machine that has applied everything below offset.
-func (l *Ledger) Applied(who machine.Replica, offset int64, state uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if known, ok := l.states[offset]; ok && known != state {
-		l.fail(9, "replica %d has another state at offset %d", who.ID, offset)
+func (ck *Checker) Applied(who machine.Replica, offset int64, state uint64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	if known, ok := ck.states[offset]; ok && known != state {
+		ck.fail(9, "replica %d has another state at offset %d", who.ID, offset)
 	}
-	l.states[offset] = state
+	ck.states[offset] = state
 }

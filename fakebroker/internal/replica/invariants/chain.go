@@ -61,9 +61,9 @@ func (c *chain) learn(o *chain, upTo int64) bool {
 	return true
 }
 
-func (l *Ledger) sum(past uint64, bytes []byte) uint64 {
+func (ck *Checker) sum(past uint64, bytes []byte) uint64 {
 	var h maphash.Hash
-	h.SetSeed(l.seed)
+	h.SetSeed(ck.seed)
 	maphash.WriteComparable(&h, past)
 	h.Write(bytes)
 	return h.Sum64()

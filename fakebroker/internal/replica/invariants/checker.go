@@ -12,15 +12,15 @@ import (
 )
 
 // An Invariant is one of P1 to P10, which the package comment lists.
-type Promise int
+type Invariant int
 
 // String returns the invariant's name, such as "P3".
-func (p Promise) String() string { return fmt.Sprintf("P%d", int(p)) }
+func (p Invariant) String() string { return fmt.Sprintf("P%d", int(p)) }
 
 // Checker records what the replicas do, and checks the invariants. It is safe for concurrent use.
-type Ledger struct {
+type Checker struct {
 	// Broken is called for each violation, with a description.
-	Broken func(p Promise, text string)
+	Broken func(p Invariant, text string)
 	// Unsafe turns off P2, P3, P6 and P10. Set it if elections may be unclean, or too many brokers may lose unsynced
 	// data.
 	Unsafe bool
@@ -63,20 +63,20 @@ type leadership struct {
 }
 
 // New returns an empty Checker.
-func New(broken func(Promise, string)) *Ledger {
-	return &Ledger{Broken: broken, seed: maphash.MakeSeed(), parts: map[machine.Key]*partition{}}
+func New(broken func(Invariant, string)) *Checker {
+	return &Checker{Broken: broken, seed: maphash.MakeSeed(), parts: map[machine.Key]*partition{}}
 }
 
-func (l *Ledger) fail(p Promise, k *partition, format string, args ...any) {
-	l.Broken(p, "partition "+k.name+": "+fmt.Sprintf(format, args...))
+func (ck *Checker) fail(p Invariant, k *partition, format string, args ...any) {
+	ck.Broken(p, "partition "+k.name+": "+fmt.Sprintf(format, args...))
 }
 
-func (l *Ledger) partition(k machine.Key) *partition {
-	p := l.parts[k]
+func (ck *Checker) partition(k machine.Key) *partition {
+	p := ck.parts[k]
 	if p == nil {
 		p = &partition{name: fmt.Sprintf("%d-%d", k.Topic[15], k.Index), sums: map[place]uint64{}, leaders: map[int32]leadership{}}
 		p.reg.PartitionEpoch, p.reg.LeaderEpoch, p.reg.Leader = -1, -1, machine.NoBroker
-		l.parts[k] = p
+		ck.parts[k] = p
 	}
 	return p
 }
@@ -91,15 +91,15 @@ func (p *partition) replica(broker int32) *replica {
 }
 
 // Appended records batches that a broker has appended to its log.
-func (l *Ledger) Appended(k machine.Key, broker int32, batches []byte) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(k)
+func (ck *Checker) Appended(k machine.Key, broker int32, batches []byte) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p := ck.partition(k)
 	r := p.replica(broker)
 	for rest := batches; len(rest) > 0; {
 		one, after, err := record.Next(rest)
 		if err != nil {
-			l.fail(8, p, "broker %d appends half a batch: %v", broker, err)
+			ck.fail(8, p, "broker %d appends half a batch: %v", broker, err)
 			return
 		}
 		h, _ := record.ParseHeader(one)
@@ -107,13 +107,13 @@ func (l *Ledger) Appended(k machine.Key, broker int32, batches []byte) {
 		if n := len(r.batches); n > 0 {
 			past, epoch = r.batches[n-1].sum, r.batches[n-1].epoch
 		}
-		b := batch{h.BaseOffset, h.NextOffset(), h.PartitionLeaderEpoch, l.sum(past, one)}
+		b := batch{h.BaseOffset, h.NextOffset(), h.PartitionLeaderEpoch, ck.sum(past, one)}
 		if b.base < r.end() || b.epoch < epoch {
-			l.fail(8, p, "broker %d appends offset %d of epoch %d to a log that ends at %d in epoch %d", broker, b.base, b.epoch, r.end(), epoch)
+			ck.fail(8, p, "broker %d appends offset %d of epoch %d to a log that ends at %d in epoch %d", broker, b.base, b.epoch, r.end(), epoch)
 		}
 		at := place{b.base, b.epoch}
 		if known, ok := p.sums[at]; ok && known != b.sum {
-			l.fail(8, p, "broker %d has another offset %d of epoch %d, or another past below it", broker, b.base, b.epoch)
+			ck.fail(8, p, "broker %d has another offset %d of epoch %d, or another past below it", broker, b.base, b.epoch)
 		}
 		p.sums[at] = b.sum
 		r.batches = append(r.batches, b)
@@ -122,36 +122,36 @@ func (l *Ledger) Appended(k machine.Key, broker int32, batches []byte) {
 }
 
 // End returns a broker's log end offset according to the recorded events.
-func (l *Ledger) End(k machine.Key, broker int32) int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.partition(k).replica(broker).end()
+func (ck *Checker) End(k machine.Key, broker int32) int64 {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	return ck.partition(k).replica(broker).end()
 }
 
 // Name sets a partition's name in reports.
-func (l *Ledger) Name(k machine.Key, name string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.partition(k).name = name
+func (ck *Checker) Name(k machine.Key, name string) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	ck.partition(k).name = name
 }
 
 // Truncated records a truncation.
-func (l *Ledger) Cut(k machine.Key, broker int32, offset int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(k)
+func (ck *Checker) Truncated(k machine.Key, broker int32, offset int64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p := ck.partition(k)
 	r := p.replica(broker)
 	r.truncate(offset)
 	r.synced = min(r.synced, offset)
-	l.inSync(p)
+	ck.inSync(p)
 }
 
 // StartedOver records that a broker has dropped its log and restarts at offset. From then on, its history below offset
 // counts as the leader's.
-func (l *Ledger) StartedOver(k machine.Key, broker, leader int32, offset int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(k)
+func (ck *Checker) StartedOver(k machine.Key, broker, leader int32, offset int64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p := ck.partition(k)
 	r, from := p.replica(broker), p.replica(leader)
 	if r.synced = min(r.synced, offset); from.end() >= offset { // else the leader has lost its log since
 		r.batches = slices.Clone(from.batches)
@@ -160,21 +160,21 @@ func (l *Ledger) StartedOver(k machine.Key, broker, leader int32, offset int64) 
 }
 
 // Synced records that a log is durable up to offset.
-func (l *Ledger) Synced(k machine.Key, broker int32, offset int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	r := l.partition(k).replica(broker)
+func (ck *Checker) Synced(k machine.Key, broker int32, offset int64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	r := ck.partition(k).replica(broker)
 	r.synced = max(r.synced, offset)
 }
 
 // Restarted records a broker's log end offset after a restart.
-func (l *Ledger) Restarted(k machine.Key, broker int32, end int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(k)
+func (ck *Checker) Restarted(k machine.Key, broker int32, end int64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p := ck.partition(k)
 	r := p.replica(broker)
 	if end < r.synced {
-		l.fail(9, p, "the log of broker %d ends at %d after a crash, synced was everything below %d", broker, end, r.synced)
+		ck.fail(9, p, "the log of broker %d ends at %d after a crash, synced was everything below %d", broker, end, r.synced)
 	}
 	if end < r.end() {
 		r.lost = true
@@ -183,30 +183,30 @@ func (l *Ledger) Restarted(k machine.Key, broker int32, end int64) {
 }
 
 // Decided records a partition change by the controller. basis is the partition epoch that it was based on.
-func (l *Ledger) Decided(k machine.Key, basis int32, reg machine.Registration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(k)
+func (ck *Checker) Decided(k machine.Key, basis int32, reg machine.Registration) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p := ck.partition(k)
 	old := p.reg
 	switch {
 	case basis != old.PartitionEpoch || reg.PartitionEpoch != old.PartitionEpoch+1:
-		l.fail(5, p, "a change from partition epoch %d to %d, the newest is %d", basis, reg.PartitionEpoch, old.PartitionEpoch)
+		ck.fail(5, p, "a change from partition epoch %d to %d, the newest is %d", basis, reg.PartitionEpoch, old.PartitionEpoch)
 	case reg.LeaderEpoch < old.LeaderEpoch || reg.LeaderEpoch == old.LeaderEpoch && reg.Leader != old.Leader:
-		l.fail(5, p, "leader %d of epoch %d after leader %d of epoch %d", reg.Leader, reg.LeaderEpoch, old.Leader, old.LeaderEpoch)
+		ck.fail(5, p, "leader %d of epoch %d after leader %d of epoch %d", reg.Leader, reg.LeaderEpoch, old.Leader, old.LeaderEpoch)
 	}
 	if reg.Leader != machine.NoBroker && !slices.Contains(reg.ISR, reg.Leader) {
-		l.fail(4, p, "leader %d is not in sync: %v", reg.Leader, reg.ISR)
+		ck.fail(4, p, "leader %d is not in sync: %v", reg.Leader, reg.ISR)
 	}
 	p.reg = reg
-	l.inSync(p)
+	ck.inSync(p)
 }
 
 // Registered records a broker's new registration. Call it after the controller has removed the broker from the ISRs
 // where it may lack records.
-func (l *Ledger) Registered(broker int32) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, p := range l.parts {
+func (ck *Checker) Registered(broker int32) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	for _, p := range ck.parts {
 		if r := p.replica(broker); !slices.Contains(p.reg.ISR, broker) {
 			r.lost = false
 		}
@@ -214,84 +214,84 @@ func (l *Ledger) Registered(broker int32) {
 }
 
 // Leads records that a broker becomes the leader. life is the number of times it has started.
-func (l *Ledger) Leads(k machine.Key, broker int32, life int, epoch int32, high int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(k)
+func (ck *Checker) Leads(k machine.Key, broker int32, life int, epoch int32, high int64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p := ck.partition(k)
 	if known, ok := p.leaders[epoch]; ok && (known.broker != broker || known.life != life) {
-		l.fail(5, p, "broker %d leads epoch %d, which broker %d has led", broker, epoch, known.broker)
+		ck.fail(5, p, "broker %d leads epoch %d, which broker %d has led", broker, epoch, known.broker)
 	}
 	p.leaders[epoch] = leadership{broker, life, high}
-	if l.Unsafe || epoch != p.reg.LeaderEpoch {
+	if ck.Unsafe || epoch != p.reg.LeaderEpoch {
 		return // a later leader may have been elected already
 	}
 	r := p.replica(broker)
 	if end := p.acknowledged.end(); end > r.end() || !p.acknowledged.agrees(&r.chain, math.MaxInt64) {
-		l.fail(2, p, "leader %d of epoch %d has a log up to %d without all that was acknowledged up to %d", broker, epoch, r.end(), end)
+		ck.fail(2, p, "leader %d of epoch %d has a log up to %d without all that was acknowledged up to %d", broker, epoch, r.end(), end)
 	}
 	if end := p.read.end(); end > r.end() || !p.read.agrees(&r.chain, math.MaxInt64) {
-		l.fail(10, p, "leader %d of epoch %d has a log up to %d without all that was read up to %d", broker, epoch, r.end(), end)
+		ck.fail(10, p, "leader %d of epoch %d has a log up to %d without all that was read up to %d", broker, epoch, r.end(), end)
 	}
 }
 
 // Moved records a replica's new high watermark, with the ISR and min.insync.replicas that the replica knows.
-func (l *Ledger) Moved(k machine.Key, broker int32, as *machine.Partition, high int64, minISR int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p, reg := l.partition(k), as.Registration()
+func (ck *Checker) Moved(k machine.Key, broker int32, as *machine.Partition, high int64, minISR int) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p, reg := ck.partition(k), as.Registration()
 	r := p.replica(broker)
 	if as.Role() == machine.Leader {
 		epoch := p.leaders[reg.LeaderEpoch]
 		if high < epoch.high {
-			l.fail(1, p, "leader %d of epoch %d lowers the high watermark from %d to %d", broker, reg.LeaderEpoch, epoch.high, high)
+			ck.fail(1, p, "leader %d of epoch %d lowers the high watermark from %d to %d", broker, reg.LeaderEpoch, epoch.high, high)
 		}
 		if len(reg.ISR) < min(minISR, len(reg.Replicas)) && high > epoch.high {
-			l.fail(7, p, "leader %d moves the high watermark to %d with in-sync replicas %v, the minimum is %d", broker, high, reg.ISR, minISR)
+			ck.fail(7, p, "leader %d moves the high watermark to %d with in-sync replicas %v, the minimum is %d", broker, high, reg.ISR, minISR)
 		}
 		epoch.high = high
 		p.leaders[reg.LeaderEpoch] = epoch
 	}
-	if l.Unsafe {
+	if ck.Unsafe {
 		return
 	}
 	if !p.committed.agrees(&r.chain, high) {
-		l.fail(6, p, "broker %d (%s) has other records below its high watermark %d than are committed", broker, as.Role(), high)
+		ck.fail(6, p, "broker %d (%s) has other records below its high watermark %d than are committed", broker, as.Role(), high)
 	}
 	if as.Role() == machine.Leader {
 		p.committed.learn(&r.chain, high)
-		l.inSync(p)
+		ck.inSync(p)
 	}
 }
 
 // inSync checks P3.
-func (l *Ledger) inSync(p *partition) {
-	if l.Unsafe {
+func (ck *Checker) inSync(p *partition) {
+	if ck.Unsafe {
 		return
 	}
 	end := p.committed.end()
 	for _, id := range p.reg.ISR {
 		if r := p.replica(id); !r.lost && (r.end() < end || !p.committed.agrees(&r.chain, end)) {
-			l.fail(3, p, "broker %d is in sync (%v) and lacks committed records: its log ends at %d, committed is everything below %d", id, p.reg.ISR, r.end(), end)
+			ck.fail(3, p, "broker %d is in sync (%v) and lacks committed records: its log ends at %d, committed is everything below %d", id, p.reg.ISR, r.end(), end)
 		}
 	}
 }
 
 // Acknowledged records a successful produce with acks=all, whose records end at the offset end.
-func (l *Ledger) Acknowledged(k machine.Key, broker int32, end int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(k)
-	if r := p.replica(broker); !p.acknowledged.learn(&r.chain, end) && !l.Unsafe {
-		l.fail(2, p, "broker %d acknowledges offsets below %d, and others were acknowledged there", broker, end)
+func (ck *Checker) Acknowledged(k machine.Key, broker int32, end int64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p := ck.partition(k)
+	if r := p.replica(broker); !p.acknowledged.learn(&r.chain, end) && !ck.Unsafe {
+		ck.fail(2, p, "broker %d acknowledges offsets below %d, and others were acknowledged there", broker, end)
 	}
 }
 
 // Read records that a consumer has read a broker's log up to the offset end.
-func (l *Ledger) Read(k machine.Key, broker int32, end int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(k)
-	if r := p.replica(broker); !p.read.learn(&r.chain, end) && !l.Unsafe {
-		l.fail(10, p, "a consumer reads offsets below %d from broker %d, and others were read there before", end, broker)
+func (ck *Checker) Read(k machine.Key, broker int32, end int64) {
+	ck.mu.Lock()
+	defer ck.mu.Unlock()
+	p := ck.partition(k)
+	if r := p.replica(broker); !p.read.learn(&r.chain, end) && !ck.Unsafe {
+		ck.fail(10, p, "a consumer reads offsets below %d from broker %d, and others were read there before", end, broker)
 	}
 }

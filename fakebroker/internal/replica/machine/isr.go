@@ -35,7 +35,7 @@ func (a *Alteration) has(id int32) bool {
 }
 
 // AlterResult is the controller's result for one partition, or for a whole AlterPartition request.
-type AlterAnswer struct {
+type AlterResult struct {
 	Code           errcode.Code
 	LeaderEpoch    int32
 	PartitionEpoch int32
@@ -102,7 +102,7 @@ func (p *Partition) propose(isr []int32, joins int32, e *Effects) {
 }
 
 // Altered applies the controller's result for a proposal. It ignores results for any but the latest proposal.
-func (p *Partition) Altered(now time.Time, id uint64, a AlterAnswer) (e Effects) {
+func (p *Partition) Altered(now time.Time, id uint64, a AlterResult) (e Effects) {
 	if p.role != Leader || p.sent == nil || p.sent.ID != id {
 		return e
 	}

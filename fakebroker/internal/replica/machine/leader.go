@@ -168,7 +168,7 @@ type Fetch struct {
 
 // FetchResult is the leader's decision on a follower's fetch. Without an error code or a diverging epoch, the driver
 // reads the log with storage.BoundLogEnd.
-type FetchAnswer struct {
+type FetchResult struct {
 	Code errcode.Code
 	// Diverging has an Epoch other than -1 if the follower has to truncate first: its last record is not in this log.
 	Diverging storage.EpochEnd
@@ -179,7 +179,7 @@ type FetchAnswer struct {
 
 // Fetched records a follower's fetch. Call it before reading the log, so that later appends do not count as lag. Call
 // it only once per fetch: when a delayed fetch reads again, use MayRead.
-func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchAnswer, e Effects) {
+func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchResult, e Effects) {
 	a.Diverging = storage.EpochEnd{Epoch: -1, EndOffset: -1}
 	if a.Code = p.MayRead(q.LeaderEpoch, true); a.Code != errcode.None {
 		return a, e

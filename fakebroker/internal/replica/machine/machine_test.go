@@ -114,11 +114,11 @@ func TestAFollowerThatLagsLeavesTheISRWhenTheControllerAgrees(t *testing.T) {
 	require.Equal(t, []Member{{1, 100}, {2, 200}}, e.Alter.ISR)
 	require.Nil(t, p.Tick(now).Alter, "one proposal at a time")
 	require.Zero(t, p.Appended(now, 10).Watermark, "the controller may not agree")
-	require.Nil(t, p.Altered(now, e.Alter.ID, AlterAnswer{Code: errcode.InvalidUpdateVersion}).Alter)
+	require.Nil(t, p.Altered(now, e.Alter.ID, AlterResult{Code: errcode.InvalidUpdateVersion}).Alter)
 	require.Zero(t, p.Appended(now, 10).Watermark, "nobody knows whether it was applied")
-	again := p.Altered(now, e.Alter.ID, AlterAnswer{Code: errcode.NotController})
+	again := p.Altered(now, e.Alter.ID, AlterResult{Code: errcode.NotController})
 	require.Same(t, e.Alter, again.Alter)
-	require.EqualValues(t, 10, p.Altered(now, e.Alter.ID, AlterAnswer{LeaderEpoch: 5, PartitionEpoch: 10, ISR: []int32{1, 2}}).Watermark)
+	require.EqualValues(t, 10, p.Altered(now, e.Alter.ID, AlterResult{LeaderEpoch: 5, PartitionEpoch: 10, ISR: []int32{1, 2}}).Watermark)
 
 	// It comes back, and counts before the controller has agreed.
 	log.high = 10

@@ -37,7 +37,7 @@ func (g *Groups) Apply(img *image.Image, delta *image.Delta, changes []image.Top
 	if len(changes) > 0 || configs {
 		e := group.Environment{Image: img, Config: g.opts.Metadata.Config(), Changed: changes}
 		g.environment.Store(&group.Environment{Image: img, Config: e.Config})
-		g.Runtime.Tell(e)
+		g.Runtime.Broadcast(e)
 	}
 	g.applyLeadership(changes, func(int32) {})
 }

@@ -43,7 +43,7 @@ func (s *Shares) Apply(img *image.Image, delta *image.Delta, changes []image.Top
 	}
 	if len(changes) > 0 || configs {
 		s.environment.Store(&share.Environment{Image: img, Config: e.Config})
-		s.Runtime.Tell(e)
+		s.Runtime.Broadcast(e)
 	}
 	s.applyLeadership(changes, func(int32) {})
 }

@@ -44,14 +44,14 @@ func NewTransactions(o *Options, w *txnmarker.Writer, ids *ProducerIDs) *Transac
 		Config: o.Metadata.Config()})
 	t.start(o, logrecord.TransactionLog, "transaction.state.log.load.buffer.size", "request.timeout.ms", func(partition, epoch int32) coordinator.Shard {
 		return transaction.New(transaction.Options{
-			Environment:      *t.environment.Load(),
-			CoordinatorEpoch: epoch,
-			Incarnation:      t.incarnations.Add(1),
-			Patience:         concurrentTxnWait,
-			SendMarkers:      func(m transaction.Markers) { t.Markers.Send(partition, m) },
-			AskProducerID:    func(_ string, need transaction.NeedsProducerID) { t.giveProducerID(partition, need) },
-			Changed:          t.changed,
-			TimeOfDay:        o.Replicas.TimeOfDay,
+			Environment:       *t.environment.Load(),
+			CoordinatorEpoch:  epoch,
+			Incarnation:       t.incarnations.Add(1),
+			ConcurrentWait:    concurrentTxnWait,
+			SendMarkers:       func(m transaction.Markers) { t.Markers.Send(partition, m) },
+			RequestProducerID: func(_ string, need transaction.NeedsProducerID) { t.giveProducerID(partition, need) },
+			Changed:           t.changed,
+			TimeOfDay:         o.Replicas.TimeOfDay,
 		})
 	})
 	return t
@@ -63,7 +63,7 @@ func (t *Transactions) Apply(img *image.Image, changes []image.TopicChange) {
 	e := transaction.Environment{Level: img.Feature(cluster.TransactionFeature), Config: t.opts.Metadata.Config()}
 	if old := t.environment.Load(); e != *old {
 		t.environment.Store(&e)
-		t.Runtime.Tell(e)
+		t.Runtime.Broadcast(e)
 	}
 	t.applyLeadership(changes, t.Markers.Drop)
 }

@@ -38,8 +38,8 @@ type lastFetch struct {
 	at     time.Time
 }
 
-// Stirred implements replica.Watcher.
-func (c *cachedPartition) Stirred(last bool) {
+// PartitionChanged implements replica.Watcher.
+func (c *cachedPartition) PartitionChanged(last bool) {
 	if !last && c.suppressed.Load() {
 		return
 	}

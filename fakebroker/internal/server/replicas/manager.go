@@ -170,7 +170,7 @@ func (m *Manager) Leader(t *Topic, index, epoch int32) (*Partition, errcode.Code
 // Changed wakes everything that waits for a partition: delayed fetches, produces with acks=all, coordinators and
 // AwaitOffset.
 func (m *Manager) Changed(p *replica.Partition) {
-	p.Stir()
+	p.Notify()
 	m.waiting.Check(p)
 	if !p.Shared() { // with one replica an append commits at once, and the coordinators know
 		return

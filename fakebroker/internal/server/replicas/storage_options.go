@@ -17,7 +17,7 @@ func (m *Manager) storageOptions() storage.ManagerOptions {
 		Jitter:                 m.opts.Random,
 		Logger:                 loggers.Named(m.log, loggers.Logs),
 		TimeOfDay:              m.TimeOfDay,
-		AmongOthers:            m.opts.Leaders != nil,
+		MultiBroker:            m.opts.Leaders != nil,
 		Copied:                 m.opts.Copied,
 		ProducerIDExpirationMs: c.Int("producer.id.expiration.ms"),
 		RetentionCheckMs:       c.Int("log.retention.check.interval.ms"),

@@ -288,7 +288,7 @@ func (s *Sender) report(o *pendingTxn) bool {
 // stillAwaited reports whether the coordinator still waits for the report about a transaction.
 func (s *Sender) stillAwaited(o *pendingTxn) bool {
 	question := o.Written()
-	question.OnlyAsks = true
+	question.CheckOnly = true
 	done := make(chan errcode.Code, 1)
 	s.submit(o.partition, coordinator.Request{Body: question}, func(_ any, code errcode.Code) { done <- code })
 	return <-done != errcode.NotCoordinator // the runtime replies even while it closes

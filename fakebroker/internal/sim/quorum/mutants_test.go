@@ -18,17 +18,17 @@ var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first
 type plantedBug struct {
 	name    string
 	make    func(w *world)
-	promise invariants.Promise
+	promise invariants.Invariant
 	seed    uint64
 }
 
 // planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
-func planted(name string, p invariants.Promise, seed uint64) plantedBug {
+func planted(name string, p invariants.Invariant, seed uint64) plantedBug {
 	return plantedBug{name, nil, p, seed}
 }
 
 // run runs one seed with the bug. blind is an invariant that is not checked, or 0.
-func (m plantedBug) run(t *testing.T, seed uint64, blind invariants.Promise) outcome {
+func (m plantedBug) run(t *testing.T, seed uint64, blind invariants.Invariant) outcome {
 	if m.make == nil {
 		defer mutants.Enable(t, m.name)()
 	}
@@ -93,7 +93,7 @@ func TestMutantsAreFound(t *testing.T) {
 // TestMutantsAreFound would fail.
 func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	for p := invariants.Promise(1); p <= 10; p++ {
+	for p := invariants.Invariant(1); p <= 10; p++ {
 		noticed := false
 		for _, m := range plantedBugs {
 			if m.promise == p {

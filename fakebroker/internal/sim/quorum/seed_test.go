@@ -145,7 +145,7 @@ func runSeeds(t *testing.T, sample uint64, prepare func(*world), wanted []string
 	}
 }
 
-func name(p invariants.Promise) string {
+func name(p invariants.Invariant) string {
 	if p == live {
 		return "not live"
 	}

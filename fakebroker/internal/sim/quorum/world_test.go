@@ -28,8 +28,8 @@ type world struct {
 	calm   bool // in scripts: every packet takes a millisecond, and timeouts are not random
 	nodes  []*node
 	cuts   map[[2]int32]bool // from, to: nothing arrives
-	book   *invariants.Ledger
-	blind  invariants.Promise // is not checked
+	book   *invariants.Checker
+	blind  invariants.Invariant // is not checked
 	// Planted bugs of the driver:
 	late     bool // messages leave before the disk has what they promise
 	eager    bool // the state machine reads what is not committed
@@ -45,7 +45,7 @@ func newWorld(seed uint64, log func(string, ...any)) *world {
 	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
 	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"),
 		roles: stream("roles"), cuts: map[[2]int32]bool{}, requests: map[uint64]func(response){}}
-	w.book = invariants.New(func(p invariants.Promise, text string) {
+	w.book = invariants.New(func(p invariants.Invariant, text string) {
 		if p != w.blind {
 			panic(broken{p, fmt.Sprintf("at %.3f s: %s", w.Now.Sub(clockwork.Epoch).Seconds(), text)})
 		}
@@ -55,12 +55,12 @@ func newWorld(seed uint64, log func(string, ...any)) *world {
 
 // broken ends a run: a promise was.
 type broken struct {
-	promise invariants.Promise
+	promise invariants.Invariant
 	text    string
 }
 
 // live is the one invariant that the checker does not have: when the faults end, the quorum works.
-const live invariants.Promise = 0
+const live invariants.Invariant = 0
 
 func (w *world) fail(format string, args ...any) {
 	panic(broken{live, fmt.Sprintf("at %.3f s: ", w.Now.Sub(clockwork.Epoch).Seconds()) + fmt.Sprintf(format, args...)})

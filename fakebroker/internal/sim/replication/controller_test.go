@@ -223,11 +223,11 @@ func (c *controller) elect(p *assigned, replicas, isr []int32, unclean int32) in
 }
 
 // alter handles AlterPartition.
-func (c *controller) alter(broker int32, epoch int64, part int, a *machine.Alteration) machine.AlterAnswer {
+func (c *controller) alter(broker int32, epoch int64, part int, a *machine.Alteration) machine.AlterResult {
 	p := c.parts[part]
-	refuse := func(code errcode.Code) machine.AlterAnswer {
+	refuse := func(code errcode.Code) machine.AlterResult {
 		c.w.Sometimes("ISR change: " + code.Name())
-		return machine.AlterAnswer{Code: code}
+		return machine.AlterResult{Code: code}
 	}
 	var isr []int32
 	for _, m := range a.ISR {
@@ -268,7 +268,7 @@ func (c *controller) alter(broker int32, epoch int64, part int, a *machine.Alter
 	if p.LeaderEpoch != leaderEpoch {
 		c.w.Sometimes("ISR change: applied in a new leader epoch")
 	}
-	return machine.AlterAnswer{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: p.ISR}
+	return machine.AlterResult{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: p.ISR}
 }
 
 // reassign moves a partition to other brokers.

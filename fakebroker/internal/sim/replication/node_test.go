@@ -198,7 +198,7 @@ func (r *replica) publish(reg machine.Registration) {
 		}
 		n.copyFrom(machine.NoBroker, r, 0)
 		r.m, r.log = nil, &memlog{}
-		n.w.book.Cut(r.key, n.id, 0)
+		n.w.book.Truncated(r.key, n.id, 0)
 		return
 	}
 	if r.m == nil {
@@ -409,7 +409,7 @@ func (n *node) write(q *machine.Write, leader int32) {
 			w.Sometimes("truncated below the own high watermark")
 		}
 		if r.log.truncate(q.Offset); r.log.end > r.log.start {
-			w.book.Cut(r.key, n.id, q.Offset)
+			w.book.Truncated(r.key, n.id, q.Offset)
 		} else {
 			w.book.StartedOver(r.key, n.id, leader, q.Offset)
 		}

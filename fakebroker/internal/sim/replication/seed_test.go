@@ -135,7 +135,7 @@ func TestReplication(t *testing.T) {
 	}
 }
 
-func name(p invariants.Promise) string {
+func name(p invariants.Invariant) string {
 	if p == live {
 		return "not live"
 	}

@@ -80,7 +80,7 @@ func (c *coord) do(op coordOp) (got coordOutcome) {
 		c.epoch++
 		c.m = transaction.New(transaction.Options{Environment: transaction.Environment{Level: c.level, Config: scopeConfig}, CoordinatorEpoch: c.epoch, Incarnation: int64(c.epoch),
 			SendMarkers: func(m transaction.Markers) { c.got.markers = append(c.got.markers, m) },
-			AskProducerID: func(_ string, n transaction.NeedsProducerID) {
+			RequestProducerID: func(_ string, n transaction.NeedsProducerID) {
 				c.nPID++
 				c.handle(c.done[len(c.done)-1].now, n.With(c.nPID), c.got)
 			}})

@@ -84,9 +84,9 @@ func (c *coordinating) load(d time.Duration) {
 		}
 		c.w.Note("broker %d coordinates in epoch %d, %d records", c.leader, c.epoch, len(c.log))
 		c.shard = transaction.New(transaction.Options{Environment: transaction.Environment{Level: c.w.level, Config: c.config}, CoordinatorEpoch: c.epoch,
-			Incarnation: int64(c.life), Patience: time.Duration(c.w.seed%2) * 20 * time.Millisecond,
+			Incarnation: int64(c.life), ConcurrentWait: time.Duration(c.w.seed%2) * 20 * time.Millisecond,
 			SendMarkers: func(m transaction.Markers) { c.order(m) },
-			AskProducerID: func(_ string, n transaction.NeedsProducerID) {
+			RequestProducerID: func(_ string, n transaction.NeedsProducerID) {
 				c.withID(n, func(any, errcode.Code) {})
 			}})
 		for i, e := range c.log {
