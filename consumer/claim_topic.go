@@ -1,7 +1,7 @@
 package consumer
 
 import (
-	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -14,7 +14,7 @@ type life struct {
 }
 
 func init() {
-	door.TopicID = func(r any) (id wire.UUID) {
+	hooks.TopicID = func(r any) (id wire.UUID) {
 		if l := r.(*Record).claim; l != nil {
 			id = l.topic
 		}

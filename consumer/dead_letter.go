@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -57,7 +57,7 @@ func letter(r *Record, topic, group string, attempts int, cause error) producer.
 }
 
 func init() {
-	door.Letter = func(r any, topic, group string, attempts int, cause error) producer.Record {
+	hooks.Letter = func(r any, topic, group string, attempts int, cause error) producer.Record {
 		return letter(r.(*Record), topic, group, attempts, cause)
 	}
 }

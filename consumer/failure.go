@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
@@ -96,4 +96,4 @@ func withAttempt(ctx context.Context, n int) context.Context {
 	return context.WithValue(ctx, attemptKey{}, n)
 }
 
-func init() { door.WithAttempt = withAttempt }
+func init() { hooks.WithAttempt = withAttempt }

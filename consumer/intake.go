@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -26,8 +26,8 @@ type intake struct {
 type watch struct{ reading, handling context.CancelCauseFunc }
 
 func init() {
-	door.Intake = func(c any) (any, error) { return c.(*Consumer).handOver() }
-	door.AwaitCommits = func(ctx context.Context, in any) error {
+	hooks.Intake = func(c any) (any, error) { return c.(*Consumer).handOver() }
+	hooks.AwaitCommits = func(ctx context.Context, in any) error {
 		select {
 		case <-in.(*intake).clear:
 			return nil
@@ -98,12 +98,12 @@ func (c *Consumer) generation() groupmember.Generation {
 //
 // It is asked again before every attempt to send the offsets: the member epoch of KIP-848's protocol may move while the
 // partitions stay.
-func (in *intake) Portion() (door.Portion, error) {
+func (in *intake) Portion() (hooks.Portion, error) {
 	g := in.g
 	// The generation comes first: partitions that are still held a moment later were held in it, since a claim that has ended
 	// never comes back. The other way round, a member that was dropped and joined anew in between would commit offsets of
 	// its former life under its new one.
-	p := door.Portion{Group: g.cfg.ID, Generation: g.c.generation(), Offsets: map[TopicPartition]Offset{}}
+	p := hooks.Portion{Group: g.cfg.ID, Generation: g.c.generation(), Offsets: map[TopicPartition]Offset{}}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if in.broken != nil {
@@ -205,7 +205,7 @@ func (in *intake) Pending() bool {
 }
 
 // Settle notes that a transaction has committed a portion: it is done.
-func (in *intake) Settle(p door.Portion) {
+func (in *intake) Settle(p hooks.Portion) {
 	g := in.g
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -63,7 +63,7 @@ type stallWatch struct {
 }
 
 func init() {
-	door.Rest = func(of any) error {
+	hooks.Rest = func(of any) error {
 		c := of.(*Consumer)
 		if c.closing.Load() {
 			return ErrClosed

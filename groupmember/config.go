@@ -3,7 +3,7 @@ package groupmember
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/groupmember/internal/door"
+	"github.com/ottla-kafka/ottla/groupmember/internal/hooks"
 )
 
 // Config is the configuration of a member. DefaultConfig has the defaults of Apache Kafka 4.x. Options change it. The comment
@@ -67,4 +67,4 @@ func DefaultConfig() Config {
 	}
 }
 
-func init() { door.Owned = func(c any) { c.(*Config).owned = true } }
+func init() { hooks.Owned = func(c any) { c.(*Config).owned = true } }

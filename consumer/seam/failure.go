@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -23,12 +23,12 @@ func Classify(failure error, n int) (whole Failure, each []Failure, err error) {
 }
 
 // WithAttempt returns a ctx for which consumer.Attempt is n.
-func WithAttempt(ctx context.Context, n int) context.Context { return door.WithAttempt(ctx, n) }
+func WithAttempt(ctx context.Context, n int) context.Context { return hooks.WithAttempt(ctx, n) }
 
 // DeadLetter is the record that consumer.Run would write to a dead-letter topic.
 func DeadLetter(r consumer.Record, topic, group string, attempts int, cause error) producer.Record {
-	return door.Letter(&r, topic, group, attempts, cause)
+	return hooks.Letter(&r, topic, group, attempts, cause)
 }
 
 // Rest tells the consumer that its reader waits on purpose, which is no stall. The error is ErrClosed when the consumer is closed.
-func Rest(c *consumer.Consumer) error { return door.Rest(c) }
+func Rest(c *consumer.Consumer) error { return hooks.Rest(c) }

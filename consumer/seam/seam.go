@@ -6,12 +6,12 @@ import (
 	"context"
 
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/consumer/internal/door"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Portion is what one transaction commits; see package door.
-type Portion = door.Portion
+// Portion is what one transaction commits; see package hooks.
+type Portion = hooks.Portion
 
 // Intake is the consuming side of transactions: while there is one, the offsets of its consumer are committed by transactions
 // and by nothing else. Everything that the consumer hands out (Records, Batches, Poll) stays in hand until a transaction has
@@ -63,7 +63,7 @@ type Intake interface {
 // ErrBusy when there is an Intake already, or Run or Serve works. It joins the group if the consumer subscribes. Offsets of a
 // consumer whose partitions are assigned are committed without a member, and no zombie is refused (KIP-447).
 func IntakeOf(c *consumer.Consumer) (Intake, error) {
-	in, err := door.Intake(c)
+	in, err := hooks.Intake(c)
 	if err != nil {
 		return nil, err
 	}
@@ -72,8 +72,8 @@ func IntakeOf(c *consumer.Consumer) (Intake, error) {
 
 // AwaitCommits waits for the plain commits that the consumer had begun before IntakeOf. Call it before a transaction sends offsets: of
 // two commits the coordinator keeps the one that it got last, also if the other is of a transaction that ends later.
-func AwaitCommits(ctx context.Context, in Intake) error { return door.AwaitCommits(ctx, in) }
+func AwaitCommits(ctx context.Context, in Intake) error { return hooks.AwaitCommits(ctx, in) }
 
 // TopicIDOf is the id of the topic that a record was read from, which may be deleted by now. It is zero if the consumer has no group,
 // or the broker no ids.
-func TopicIDOf(r consumer.Record) wire.UUID { return door.TopicID(&r) }
+func TopicIDOf(r consumer.Record) wire.UUID { return hooks.TopicID(&r) }

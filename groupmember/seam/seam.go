@@ -5,12 +5,12 @@ package seam
 import (
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/groupmember/internal/assignor"
-	"github.com/ottla-kafka/ottla/groupmember/internal/door"
+	"github.com/ottla-kafka/ottla/groupmember/internal/hooks"
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
 // Owned says that a consumer closes the member. The client closes the consumer then, and not the member as well.
-func Owned(c *groupmember.Config) { door.Owned(c) }
+func Owned(c *groupmember.Config) { hooks.Owned(c) }
 
 // Kafka's assignors, as package machine takes them.
 var (

@@ -1,6 +1,6 @@
-// Package door leads from consumer/seam into package consumer. It lies below both: consumer fills the variables when it starts,
+// Package hooks leads from consumer/seam into package consumer. It lies below both: consumer fills the variables when it starts,
 // and seam uses them. So what only package txn needs is not part of what users read.
-package door
+package hooks
 
 import (
 	"context"

@@ -1,6 +1,6 @@
-// Package door leads from groupmember/seam into package groupmember. It lies below both: groupmember fills the variable when it
+// Package hooks leads from groupmember/seam into package groupmember. It lies below both: groupmember fills the variable when it
 // starts, and seam uses it. So what only package consumer needs is not part of what users read.
-package door
+package hooks
 
 // Owned is seam.Owned. cfg is a *groupmember.Config.
 var Owned func(cfg any)
