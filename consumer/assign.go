@@ -13,7 +13,7 @@ import (
 
 var errGroupAssigns = errors.New("consumer: the group assigns the partitions of this consumer: change its topics with Subscribe")
 
-// byHand is an error when the application does not choose the partitions itself.
+// byHand returns an error unless the application assigns the partitions itself.
 func (c *Consumer) byHand() error {
 	switch {
 	case c.queue != nil:
@@ -26,8 +26,8 @@ func (c *Consumer) byHand() error {
 	return nil
 }
 
-// Add begins to read more partitions. Each begins at its Start, else at the offset that Group has committed, else at From. A
-// partition that is read already stays as it is. Add does not block.
+// Add starts reading more partitions. Each starts at its Start, else at the offset that Group has committed, else at
+// From. A partition that is already being read is not changed. Add does not block.
 func (c *Consumer) Add(list ...Assignment) error {
 	if err := c.byHand(); err != nil {
 		return err
@@ -64,8 +64,7 @@ func (c *Consumer) Remove(list ...TopicPartition) error {
 	return nil
 }
 
-// Assign makes these the partitions that the consumer reads. It removes the others, adds new ones, and leaves the rest where
-// they are.
+// Assign replaces the set of partitions that the consumer reads. Partitions that stay in the set keep their positions.
 func (c *Consumer) Assign(list ...Assignment) error {
 	if err := c.byHand(); err != nil {
 		return err
@@ -90,23 +89,24 @@ func (c *Consumer) Unassign() error { return c.Assign() }
 // PartitionState is what the consumer knows about a partition that it reads.
 type PartitionState struct {
 	TopicPartition
-	Position      int64 // offset of the next record to hand out, -1 not known yet
-	LogStart      int64 // first offset of the log when last fetched, -1 not known yet
-	End           int64 // high watermark (read_committed: last stable offset) when last fetched, -1 not known yet
-	Leader        int32 // broker that leads it, -1 unknown
+	Position      int64 // offset of the next record to deliver; -1 if unknown
+	LogStart      int64 // log start offset at the last fetch; -1 if unknown
+	End           int64 // high watermark (read_committed: last stable offset); -1 if unknown
+	Leader        int32 // id of the leader; -1 if unknown
 	Paused        bool
-	Halted        error // why nothing more is read until Seek, nil if it is read
-	BufferedBytes int   // fetched and not handed out yet
+	Halted        error // the error that stopped the partition until Seek, or nil
+	BufferedBytes int   // fetched and not yet delivered to the application
 
-	// HighWatermark is the offset behind the last replicated record, -1 not known yet. With ReadCommitted it is above End while an
-	// open transaction hides records, also committed ones of other producers.
+	// HighWatermark is the offset after the last replicated record, or -1 if unknown. With ReadCommitted it is above
+	// End while an open transaction hides records, also committed ones of other producers.
 	HighWatermark int64
-	// HighWatermarkAt is when the leader was last asked for it: all records that were acknowledged with acks=all before this time are
-	// below HighWatermark. It does not advance while the partition is paused, or read from a follower.
+	// HighWatermarkAt is when HighWatermark was last requested from the leader. All records that were acknowledged with
+	// acks=all before this time are below HighWatermark. It does not advance while the partition is paused, or read
+	// from a follower.
 	HighWatermarkAt time.Time
 }
 
-// String is one line: partition, position, end, and what keeps it from being read.
+// String returns one line with the partition, its position and end, and whether it is paused or halted.
 func (p PartitionState) String() string {
 	s := fmt.Sprintf("%s position %d end %d", p.TopicPartition, p.Position, p.End)
 	if p.Paused {
@@ -118,7 +118,7 @@ func (p PartitionState) String() string {
 	return s
 }
 
-// Lag returns how many offsets the position is behind the end, or -1 if one of them is unknown.
+// Lag returns End minus Position, or -1 if one of them is unknown.
 func (p PartitionState) Lag() int64 {
 	if p.Position < 0 || p.End < 0 {
 		return -1
@@ -126,7 +126,7 @@ func (p PartitionState) Lag() int64 {
 	return max(p.End-p.Position, 0)
 }
 
-// lag is how far the consumer is behind, for the client's metrics.
+// lag returns the lag of each partition, for the client's metrics.
 func (c *Consumer) lag() (out []seam.Lag) {
 	now := time.Now()
 	for _, p := range c.Partitions() {

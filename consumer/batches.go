@@ -10,16 +10,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Batch is one batch of records, as a producer wrote it. It stays valid for as long as you keep it, unless ReuseMemory is set.
+// Batch is one record batch, as a producer wrote it. It stays valid for as long as you keep it, unless ReuseMemory is
+// set. To process many records at once, see RunBatches.
 type Batch struct {
 	Topic         string
 	Partition     int32
 	LeaderEpoch   int32 // of the leader that wrote it, -1 unknown (magic 0 and 1)
-	FirstOffset   int64 // of the batch; records below where the reader was sent are left out of Records
+	FirstOffset   int64 // base offset; Records skips records below the consumer's position
 	LastOffset    int64 // of the batch, also when compaction removed its last record
 	Count         int   // records in the batch
-	ProducerID    int64 // -1 none
-	ProducerEpoch int16 // -1 none
+	ProducerID    int64 // -1 if the producer is not idempotent
+	ProducerEpoch int16 // -1 if the producer is not idempotent
 	Transactional bool  // written in a transaction
 	Codec         compress.Codec
 	HighWatermark int64 // of the partition when the batch was fetched
@@ -29,13 +30,13 @@ type Batch struct {
 	state *batchState
 }
 
-// batchState is what a batch's loops share.
+// batchState is shared by all loops over the records of one Batch.
 type batchState struct {
-	it          record.Iterator // not advanced: each loop takes a copy
+	it          record.Iterator // never advanced: each loop takes a copy
 	from        int64
 	interceptor []Interceptor
 	err         error
-	next        int64 // behind the last record that could be read
+	next        int64 // offset after the last record that could be decoded
 	claim       *life
 }
 

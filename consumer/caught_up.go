@@ -10,22 +10,23 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// askEndsAgain is how often CaughtUp checks that its ends still exist: a log may be cut, or its topic replaced.
+// askEndsAgain is how often CaughtUp looks up the end offsets again: a log may be truncated, or its topic replaced.
 const askEndsAgain = 10 * time.Second
 
-// CaughtUp waits until all records that were written before the call are done, while another goroutine reads with a loop, Poll, Run or
-// Serve. Reading goes on afterwards. Use it to report that a service is ready, or to read your own writes.
+// CaughtUp waits until all records that were written before the call are done, while another goroutine reads with a
+// loop, Poll, Run or Serve. Reading goes on afterwards. Use it to report that a service is ready, or to read your own
+// writes.
 //
-// With ReadCommitted it also waits for transactions that are open at the call, because committed records may be behind them. A member
-// of a group waits for its own partitions. A paused partition holds CaughtUp back until it is resumed, and a halted one is an error.
-// If ctx ends first, the error names a partition that is behind.
+// With ReadCommitted it also waits for transactions that are open at the call, because committed records may follow
+// them. A member of a group waits for its own partitions. A paused partition blocks CaughtUp until it is resumed, and a
+// halted one is an error. If ctx ends first, the error names a partition that still lags.
 func (c *Consumer) CaughtUp(ctx context.Context) error {
 	if c.queue != nil {
 		return ErrSharing
 	}
 	found, err := c.findEnds(ctx, ReadUncommitted)
 	w := &catchingUp{c: c, ends: found, askedAt: time.Now(), asks: -1}
-	// Looking from time to time costs the loops nothing.
+	// Polling here keeps all cost out of the reading loops.
 	for wait := time.Millisecond; err == nil; wait = min(2*wait, 100*time.Millisecond) {
 		if err = w.halted(); err != nil || w.done() {
 			break
@@ -38,13 +39,13 @@ func (c *Consumer) CaughtUp(ctx context.Context) error {
 	return err
 }
 
-// catchingUp is one call of CaughtUp.
+// catchingUp is the state of one call of CaughtUp.
 type catchingUp struct {
 	c       *Consumer
 	ends    ends
 	askedAt time.Time
-	empty   time.Time // see group.doneUpTo
-	asks    int64     // Consumer.asks when all records were seen to be handed out, -1 before
+	empty   time.Time // since when the member has had no partitions; see group.doneUpTo
+	asks    int64     // Consumer.polls when all records had been delivered; -1 until then
 }
 
 func (w *catchingUp) end(cell *fetch.Cell) int64 { return w.ends[cell.TopicPartition].In(cell) }
@@ -74,11 +75,11 @@ func (w *catchingUp) done() bool {
 		}
 		w.asks = c.asks.Load()
 	}
-	// A position moves before its record is handed out. The record is done when the application asks for more.
+	// A position moves before its record is delivered. The record is done only when the application requests more.
 	return w.asks == 0 || c.reader.Waiting() || c.asks.Load() > w.asks
 }
 
-// checkEnds follows logs that have become shorter, and topics that were replaced or are not read any more.
+// checkEnds updates the end offsets for truncated logs, and for topics that were replaced or are no longer read.
 func (w *catchingUp) checkEnds(ctx context.Context) error {
 	if time.Since(w.askedAt) < askEndsAgain {
 		return nil
@@ -96,7 +97,7 @@ func (w *catchingUp) checkEnds(ctx context.Context) error {
 	return nil
 }
 
-// behind says what is waited for.
+// behind describes what CaughtUp is still waiting for, for its error.
 func (w *catchingUp) behind() string {
 	parts := w.c.Partitions()
 	for _, p := range parts {

@@ -10,56 +10,56 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// claim is the driver's side of machine.Claim: one partition for as long as this member has it. What is below the
-// line belongs to group.mu.
+// claim is one partition, from its assignment to this member until it is revoked or lost. It carries out the decisions
+// of machine.Claim. The fields from state on are protected by group.mu.
 type claim struct {
 	TopicPartition
 	g    *group
-	over context.Context // ends when the claim ends, or its revocation has waited long enough, with the cause
+	over context.Context // ends, with the cause, when the claim ends or its drain times out
 	end  context.CancelCauseFunc
 
-	held      context.Context // the member's: ends when it is being revoked or lost
+	held      context.Context // from the member: ends when the partition is revoked or lost
 	state     machine.Claim
-	cell      *fetch.Cell // nil before it is read
-	start     where       // where the application sent it before it was read
-	startErr  error       // of the last attempt to find where it starts
-	committed position    // what the group has, as far as this consumer knows; Offset -1: nothing
-	repeatAt  time.Time   // when to commit that once more; zero: never
-	tried     position    // what a transaction under way has sent to be committed; Offset -1: nothing
-	seen      int64       // position at its last Portion, -1 none
-	sought    *span       // what a transaction had in hand when the application last sought
-	final     *position   // what was done when work on it ended while it was being given up
-	first     int64       // offset that was handed out first, -1 none
-	top       int64       // behind the last record that may have been handed out, -1 none
-	overdue   bool        // given up with records in hand
-	missed    bool        // see miss
+	cell      *fetch.Cell // nil until fetching starts
+	start     where       // target of a Seek that came before fetching started
+	startErr  error       // error of the last attempt to find the start offset
+	committed position    // the group's offset, as far as known; Offset is -1 if none
+	repeatAt  time.Time   // when to send that commit again (see repeatAfter); zero: never
+	tried     position    // offset that the open transaction has sent; Offset is -1 if none
+	seen      int64       // position at the last call of intake.Portion; -1 if none
+	sought    *span       // the open transaction's records at the time of the last Seek
+	final     *position   // last offset to commit, once processing has ended in a revocation
+	first     int64       // first offset that was delivered; -1 if none
+	top       int64       // offset after the last record that may have been delivered, or -1
+	overdue   bool        // the drain timed out with records in progress
+	missed    bool        // noteMissed has run
 
 	paused  bool  // by the application
 	life    *life // never nil
 	ending  context.Context
-	endSoon context.CancelCauseFunc // ends ending: the claim is being given up
-	more    chan struct{}           // one slot: Serve's handler has something to look at
+	endSoon context.CancelCauseFunc // cancels ending when the revocation begins
+	more    chan struct{}           // capacity 1: wakes the handler of Serve
 	engaged
 }
 
-// engaged is what one call of Run or Serve keeps about a claim. It is zero outside such a call.
+// engaged is the state that one call of Run or Serve keeps for a claim. It is zero outside such a call.
 type engaged struct {
 	work        *machine.Work[Record]
-	handling    context.Context // what handlers get; ends with over and with their call
+	handling    context.Context // passed to handlers; ends with the claim, or with Run or Serve
 	unhandle    context.CancelCauseFunc
-	buffer      int // see engine.room
+	buffer      int // see engine.bufferLimits
 	bufferBytes int
-	charged     int                  // bytes of work that the driver counts
-	calls       int                  // records that handlers of Run have at this moment
-	head        head                 // see heldBack
-	queued      bool                 // in engine.turns
-	throttled   bool                 // its handlers do not keep up; see weigh
-	serving     bool                 // Serve's handler runs
-	served      bool                 // Serve's handler has returned
-	inHand      *machine.Job[Record] // what Serve's handler has
+	charged     int                  // bytes of work that are charged to the memory budget
+	calls       int                  // records that are inside a handler of Run right now
+	head        head                 // see warnHeldBack
+	queued      bool                 // the claim is in engine.runQueue
+	throttled   bool                 // paused because its buffer is full; see updateThrottle
+	serving     bool                 // the handler of Serve is running
+	served      bool                 // the handler of Serve has returned
+	inHand      *machine.Job[Record] // the record that the handler of Serve is processing
 	inHandAt    time.Time
-	goroutine   string  // of Serve's handler
-	errs        []error // for Serve's handler
+	goroutine   string  // id of the goroutine that runs the handler of Serve
+	errs        []error // partition errors that the handler of Serve has yet to get
 }
 
 func newClaim(g *group, tp TopicPartition, held context.Context) *claim {
@@ -70,17 +70,17 @@ func newClaim(g *group, tp TopicPartition, held context.Context) *claim {
 	return c
 }
 
-// reading tells whether records of it may be handed out. g.mu is held.
+// reading reports whether records of the partition may be delivered. g.mu is held.
 func (c *claim) reading() bool { return c.state.State() == machine.ClaimReading }
 
-// givenUp tells whether it is being given up, or has ended. g.mu is held.
+// givenUp reports whether the partition is being revoked, or the claim has ended. g.mu is held.
 func (c *claim) givenUp() bool { return c.state.State() > machine.ClaimReading }
 
-// alive tells whether offsets of it may be committed. The member may know of a loss before the listener is told. g.mu is
-// held.
+// alive reports whether offsets of the partition may still be committed. It also checks the member's context, which
+// ends before the rebalance listener hears of a loss. g.mu is held.
 func (c *claim) alive() bool { return c.state.State() != machine.ClaimEnded && !c.lost() }
 
-// lost tells whether the member does not hold the partition any more, without having given it up.
+// lost reports whether the member has lost the partition without an orderly revocation.
 func (c *claim) lost() bool {
 	if c.held.Err() == nil {
 		return false
@@ -89,8 +89,8 @@ func (c *claim) lost() bool {
 	return !errors.Is(cause, ErrRevoked) && !errors.Is(cause, groupmember.ErrClosed)
 }
 
-// done is the position up to which everything is processed without a gap; its offset is -1 when there is none to
-// commit. g.mu is held.
+// done returns the position below which all records are processed. Its offset is -1 if there is nothing to commit. g.mu
+// is held.
 func (c *claim) done() position {
 	switch {
 	case c.final != nil:
@@ -107,16 +107,16 @@ func (c *claim) done() position {
 	return c.work.Frontier()
 }
 
-// pass moves the frontier to where the reader is when nothing is outstanding: it moves over markers and compacted records
-// too. What is taken from the cell is offered under g.mu, so everything in front of it is done then. It must not be called
-// after a drain has dropped what was offered. g.mu is held.
+// pass moves the committable position up to the reader's position when no record is outstanding. That skips transaction
+// markers and compacted records. It is safe because fetched records are offered to the handlers under g.mu. Do not call
+// it after a drain has dropped offered records. g.mu is held.
 func (c *claim) pass() {
 	if c.work.Len() == 0 {
 		c.work.Pass(c.cell.Position())
 	}
 }
 
-// inUse tells whether the application has something of it in hand. g.mu is held.
+// inUse reports whether the application is still processing records of the partition. g.mu is held.
 func (c *claim) inUse() bool {
 	switch {
 	case c.cell == nil || c.final != nil:
@@ -133,7 +133,7 @@ func (c *claim) inUse() bool {
 	return c.work.Len() > 0 && !c.g.engine.blocked(c)
 }
 
-// stop ends fetching and handing out. g.mu is held.
+// stop stops fetching the partition and delivering its records. g.mu is held.
 func (c *claim) stop(cause error) {
 	c.endSoon(cause)
 	c.rememberTopic()
@@ -147,7 +147,7 @@ func (c *claim) stop(cause error) {
 	c.signal()
 }
 
-// forget drops the records that wait for handlers, because the reader went elsewhere. g.mu is held.
+// forget drops the records that wait for handlers, after the position has moved. g.mu is held.
 func (c *claim) forget() {
 	if c.work != nil {
 		c.work.Restart()
@@ -157,7 +157,8 @@ func (c *claim) forget() {
 	}
 }
 
-// weigh follows each change of work. A claim is throttled when its buffer is full, until half of it is free. g.mu is held.
+// weigh applies backpressure after each change of c.work. It pauses the partition when its buffer is full, and resumes
+// it when half of the buffer is free. g.mu is held.
 func (c *claim) weigh() {
 	c.charge(c.work.Bytes())
 	records, bytes := c.buffer, c.bufferBytes
@@ -168,13 +169,14 @@ func (c *claim) weigh() {
 	}
 }
 
-// charge counts what handlers have or wait for, in place of the answers that it came in. g.mu is held.
+// charge sets how many bytes of the memory budget the claim's unfinished records take. They count in place of the fetch
+// responses that they came in. g.mu is held.
 func (c *claim) charge(bytes int) {
 	c.g.c.driver.Charge(int64(bytes - c.charged))
 	c.charged = bytes
 }
 
-// steer pauses the partition while there is any reason to, and resumes it otherwise. g.mu is held.
+// steer pauses the partition if the application or backpressure requires it, and resumes it otherwise. g.mu is held.
 func (c *claim) steer() {
 	switch {
 	case !c.reading():
@@ -185,7 +187,7 @@ func (c *claim) steer() {
 	}
 }
 
-// signal lets Serve's handler look again.
+// signal wakes the partition's handler of Serve.
 func (c *claim) signal() {
 	select {
 	case c.more <- struct{}{}:

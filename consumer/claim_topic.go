@@ -6,11 +6,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// life is a claim for as long as one topic has its name. All offsets that the claim keeps are of this topic, and so are the records
-// that point here. topic is set at most once, under group.mu, before any record does.
+// life is the part of a claim's lifetime that belongs to one topic id. A topic that is deleted and created again starts
+// a new one. All offsets of the claim, and the records that point here, belong to that id. topic is set at most once,
+// under group.mu, before any record points here.
 type life struct {
 	*claim
-	topic wire.UUID // zero: not known yet, or the broker has no ids
+	topic wire.UUID // zero if not known yet, or if the broker has no topic ids
 }
 
 func init() {
@@ -22,8 +23,8 @@ func init() {
 	}
 }
 
-// followTopic starts the claim anew if the reader has come to another topic. Records of the deleted one that wait for a handler are
-// dropped. g.mu is held, and the claim has a cell.
+// followTopic resets the claim if the reader has moved to a new topic of the same name. Records of the deleted topic
+// that wait for a handler are dropped. g.mu is held, and c.cell is not nil.
 func (c *claim) followTopic() {
 	switch id := c.cell.TopicID(); {
 	case id == c.life.topic || c.final != nil:
@@ -37,22 +38,24 @@ func (c *claim) followTopic() {
 	}
 }
 
-// offset is a position of this claim as it is committed: for the topic that it was reached in, not for another that took its name.
+// offset converts a position to an Offset with this topic's id, so that it is never committed for a newer topic of the
+// same name.
 func (l *life) offset(p position) Offset { return offsetOf(p).WithTopicID(l.topic) }
 
-// rewind lets the records from a position of this claim on be handed out again. g.mu is held.
+// rewind seeks back, so that the records from the given position on are delivered again. g.mu is held.
 func (c *claim) rewind(to position) {
 	c.g.c.driver.Step(machine.Sought{TopicPartition: c.TopicPartition, To: machine.AtPosition(to), TopicID: c.life.topic})
 }
 
-// outdated tells that the client knows of a newer topic than the one that the claim's offsets are of. g.mu is held.
+// outdated reports whether the claim's topic was deleted and created again, according to the client's metadata. g.mu is
+// held.
 func (c *claim) outdated() bool {
 	now := c.g.c.cl.Topology().Topic(c.Topic)
 	return now != nil && !now.ID.IsZero() && !c.life.topic.IsZero() && now.ID != c.life.topic
 }
 
-// rememberTopic notes which topic a member read, before it stops. A group takes the partitions of a deleted topic away, so the next
-// claim has to notice the replacement. g.mu is held.
+// rememberTopic saves the id of the topic that the claim has read, before it stops. A group revokes the partitions of a
+// deleted topic, so it is the next claim that has to notice the replacement. g.mu is held.
 func (c *claim) rememberTopic() {
 	if id := c.g.c.driver.Of(c.TopicPartition).TopicID; c.g.alone == nil && !id.IsZero() {
 		c.g.lastRead[c.TopicPartition] = id

@@ -9,19 +9,19 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 )
 
-// errAbandoned is the cause after Abandon.
+// errAbandoned is the cause of the contexts that Abandon ends.
 var errAbandoned = errors.New("the consumer was abandoned")
 
-// Close ends the consumer. Loops and calls under way end with ErrClosed. In a group it stops reading, waits for the records that
-// are being processed, commits what is done, and leaves the group, so that other members get the partitions at once. Close works
-// also when all contexts of the program have ended, and takes at most client.CloseTimeout (30 s). Closing the client closes the
-// consumer first.
+// Close ends the consumer. Loops and calls in progress end with ErrClosed. In a group it stops reading, waits for the
+// records that are being processed, commits what is done, and leaves the group, so that other members get the
+// partitions at once. Close works also when all contexts of the program have ended, and takes at most
+// client.CloseTimeout (30 s). Closing the client closes the consumer first.
 //
-// The record at which you broke off a loop, and what Poll returned last, are not done unless you call Commit first. A member with
-// an InstanceID stays in the group, which keeps its partitions for it; see Leave.
+// Close does not commit the record at which you left a loop, nor the result of the last Poll. Call Commit first if they
+// are done. A member with an InstanceID stays in the group, which keeps its partitions for it; see Leave.
 //
-// The error says which offsets could not be committed. Calling Close again, or from several goroutines, is fine. Handlers of Run
-// and Serve must not call it, nor callbacks such as OnRevoked: it would wait for them.
+// The error says which offsets could not be committed. Calling Close again, or from several goroutines, is fine.
+// Handlers of Run and Serve must not call it, nor callbacks such as OnRevoked: it would wait for them.
 func (c *Consumer) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.cl.Config().CloseTimeout)
 	defer cancel()
@@ -42,7 +42,7 @@ func (c *Consumer) Abandon() {
 	_ = c.close(c.killed, false)
 }
 
-// abandon ends the membership without a word to the group.
+// abandon ends the membership without sending any request.
 func (c *Consumer) abandon() {
 	c.kill(errAbandoned)
 	if r := c.retries.Load(); r != nil {
@@ -59,7 +59,8 @@ func (c *Consumer) abandon() {
 	}
 }
 
-// close closes, one call at a time. A later call waits for what an earlier one had no time for, and returns its error.
+// close implements Shutdown and Leave. Calls run one at a time. A later call finishes what an earlier one had no time
+// for, and returns the first error.
 func (c *Consumer) close(ctx context.Context, leave bool) error {
 	select {
 	case c.turn <- struct{}{}:
@@ -81,9 +82,9 @@ func (c *Consumer) close(ctx context.Context, leave bool) error {
 	return c.closeErr
 }
 
-// shutDown makes one attempt to end everything in good order.
+// shutDown makes one attempt at an orderly shutdown.
 func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
-	waits := ctx.Err() == nil // else nobody expects that goroutines are gone
+	waits := ctx.Err() == nil // with an ended ctx, the caller does not expect goroutines to be gone
 	var lost, left error
 	retriesClosed := c.closeRetries(ctx, leave)
 	if c.group != nil {
@@ -103,7 +104,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	lost = errors.Join(lost, retriesClosed())
 	c.unlag()
 	c.end()
-	c.looks.Wait() // at once: they end with c.life
+	c.looks.Wait() // returns at once: c.end has stopped them
 	c.detach()
 	if lost == nil && left != nil && waits {
 		return fmt.Errorf("consumer: a handler or callback has not returned: %w", left)
@@ -111,7 +112,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	return lost
 }
 
-// attach makes the client report on the consumer, and close it first.
+// attach registers the consumer with the client, which then reports its lag and health, and closes it first.
 func (c *Consumer) attach() {
 	c.looks.Go(c.watch) // ends with c.life
 	meter := seam.MeterOf(c.cl)
@@ -119,21 +120,21 @@ func (c *Consumer) attach() {
 	c.unlag = func() { unlag(); unreport() }
 	c.turn = make(chan struct{}, 1)
 	c.killed, c.kill = context.WithCancelCause(context.Background())
-	c.turn <- struct{}{} // a client that closes at this moment waits for detach
+	c.turn <- struct{}{} // a concurrent Close of the client must wait until detach is set
 	c.detach = seam.Attach(c.cl, seam.Consumer, c.Shutdown)
 	<-c.turn
 }
 
-// close gives everything up in good order and ends the membership: stop, drain, commit, leave. lost is what could not be
-// committed, or that the group was not left; left is why goroutines are left behind.
+// close ends the membership in order: stop fetching, drain, commit, leave. lost reports a failed commit or a failure to
+// leave the group. left says why goroutines are still running.
 func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	g.mu.Lock()
 	m := g.member
-	if g.c.reader.Enter() { // no loop is under way, so nobody will ask for more
+	if g.c.reader.Enter() { // no loop is running, so no more records will be requested
 		g.idle = true
 		defer g.c.reader.Leave()
 	} else if g.reading == goroutineID() {
-		g.idle = true // called from inside the loop, which cannot ask for more before this returns
+		g.idle = true // called from inside the loop, which cannot request more before this returns
 	}
 	g.poke()
 	g.mu.Unlock()
@@ -155,7 +156,7 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	g.failure, g.over = nil, true
 	g.mu.Unlock()
 	done := make(chan struct{})
-	go func() { g.work.Wait(); close(done) }() // ends with the goroutines that g.ctx ended
+	go func() { g.work.Wait(); close(done) }() // g.cancel has told those goroutines to end
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -167,7 +168,8 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 // closeDrain bounds how long Close waits for records that are being processed; Kafka's consumer has the same.
 const closeDrain = 30 * time.Second
 
-// hurryAfter leaves a tenth of the time that ctx has for the last commit and for leaving: drains end before that.
+// hurryAfter ends all drains after nine tenths of the time that ctx has. The rest is for the last commit and for
+// leaving the group.
 func (g *group) hurryAfter(ctx context.Context) (stop func() bool) {
 	limit := closeDrain
 	if end, ok := ctx.Deadline(); ok {

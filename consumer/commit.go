@@ -10,13 +10,13 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// Offset is a committed position: the offset of the next record to process. It may have a text.
+// Offset is a committed position: the offset of the next record to process. It may have metadata.
 type Offset = groupmember.Offset
 
-// OffsetAt returns an Offset without a text.
+// OffsetAt returns an Offset without metadata.
 func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 
-// offsetOf is a position as it is committed.
+// offsetOf converts a position to the Offset to commit.
 func offsetOf(p position) Offset { return groupmember.Offset{At: p.Offset}.WithEpoch(p.Epoch) }
 
 // Commit marks everything that Records, Batches or Poll returned so far as done, also the record that you are looking at, and
@@ -73,8 +73,8 @@ func (c *Consumer) CommitAsync(done func(error)) {
 	})
 }
 
-// CommitOffsets commits the offsets that you give, with a text if you like (Offset.Metadata). It waits like Commit. A member
-// can commit only for its own partitions. Otherwise the error matches ErrNotOwned, and nothing is committed.
+// CommitOffsets commits the offsets that you give, with optional metadata (Offset.Metadata). It waits like Commit. A
+// member can commit only for its own partitions. Otherwise the error matches ErrNotOwned, and nothing is committed.
 func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) error {
 	if err := c.before(ctx, "commit"); err != nil {
 		return err
@@ -103,8 +103,9 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 	return nil
 }
 
-// CommitRecords commits the positions behind these records. If a partition was lost since the consumer returned the record, the
-// error matches ErrLost or ErrRevoked, and nothing is committed. For a record of a deleted topic it matches ErrTopicReplaced.
+// CommitRecords commits the offsets after these records. If a partition was lost since the consumer returned the
+// record, the error matches ErrLost or ErrRevoked, and nothing is committed. For a record of a deleted topic it matches
+// ErrTopicReplaced.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	if err := c.before(ctx, "commit"); err != nil {
 		return err
@@ -130,7 +131,7 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	return c.CommitOffsets(ctx, offsets)
 }
 
-// gone is why a claim cannot commit any more, nil if it can.
+// gone returns why the claim can no longer commit, or nil if it can.
 func (c *claim) gone() error {
 	c.g.mu.Lock()
 	defer c.g.mu.Unlock()
@@ -143,7 +144,7 @@ func (c *claim) gone() error {
 	return context.Cause(c.over)
 }
 
-// replaced is ErrTopicReplaced if the claim has gone on to another topic.
+// replaced returns ErrTopicReplaced if the claim has moved on to a newer topic of the same name.
 func (l *life) replaced() error {
 	l.g.mu.Lock()
 	defer l.g.mu.Unlock()
@@ -184,7 +185,8 @@ func (c *Consumer) Committed(ctx context.Context, list ...TopicPartition) (map[T
 	return out, nil
 }
 
-// doneOffsets are what is done and not committed yet. With all, what loops and Poll handed out counts as done.
+// doneOffsets returns the offsets that are processed and not yet committed. If all is set, everything that loops and
+// Poll have delivered is first marked as done.
 func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 	offsets := map[TopicPartition]Offset{}
 	g.mu.Lock()
@@ -206,25 +208,26 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 	return offsets
 }
 
-// news is what is done and not committed. A commit does not go back behind what was committed by hand for a record that
-// is still in hand; where the reader itself went back (a seek, a reset) it does. g.mu is held.
+// news returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
+// commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is held.
 func (c *claim) news() (p position, news bool) {
 	p = c.done()
 	if p.Offset < 0 || p.Offset == c.committed.Offset {
-		mine := c.g.alone == nil || c.g.c.reader.Entered() // without membership, another consumer may have gone on since
+		mine := c.g.alone == nil || c.g.c.reader.Entered() // without membership, another consumer may have committed since
 		return p, mine && p.Offset >= 0 && c.repeats()
 	}
 	return p, p.Offset > c.committed.Offset || c.cell.Position().Offset < c.committed.Offset
 }
 
-// repeatAfter is when the last offset of a quiet partition is committed once more. A broker may apply a request that the client has
-// given up after newer ones, and nothing else would put that right. An offset with a text is not repeated, which would drop the text.
+// repeatAfter is when the last offset of an idle partition is committed a second time. A broker may apply a timed-out
+// commit after newer ones, and nothing else would correct that. An offset with metadata is not repeated, because that
+// would drop the metadata.
 const repeatAfter = 90 * time.Second
 
-// repeats tells that it is time for that. g.mu is held.
+// repeats reports whether the last commit is due to be repeated; see repeatAfter. g.mu is held.
 func (c *claim) repeats() bool { return !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt) }
 
-// stored notes what the group has.
+// stored records that the offsets were committed.
 func (g *group) stored(offsets map[TopicPartition]Offset) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -236,12 +239,12 @@ func (g *group) stored(offsets map[TopicPartition]Offset) {
 			c.committed = position{Offset: o.At, Epoch: o.Epoch()}
 		}
 		if m, ok := g.missed[tp]; ok && o.At >= m.to {
-			delete(g.missed, tp) // the commit was under way when the claim ended
+			delete(g.missed, tp) // the commit was in flight when the claim ended
 		}
 	}
 }
 
-// commitAsync commits what is done, unless the commit before is still under way.
+// commitAsync makes one automatic commit, unless the previous one is still in flight.
 func (g *group) commitAsync() {
 	g.timed.Lock()
 	defer g.timed.Unlock()
@@ -265,7 +268,7 @@ func (g *group) commitAsync() {
 	})
 }
 
-// send commits without waiting and notes the outcome.
+// send commits offsets without waiting, records the result, and calls done with it.
 func (g *group) send(m membership, offsets map[TopicPartition]Offset, done func(error)) {
 	if len(offsets) == 0 {
 		if done != nil {

@@ -35,23 +35,24 @@ type Config struct {
 	// OnTopicReplaced says what to do when a topic was deleted and created again (ReplacedStop).
 	OnTopicReplaced ReplacedPolicy
 
-	// MinBytes is how much data a broker gathers before it answers (fetch.min.bytes, 1).
+	// MinBytes is how much data a broker gathers before it responds (fetch.min.bytes, 1).
 	MinBytes int
 	// MaxWait is how long a broker waits for MinBytes (fetch.max.wait.ms, 500 ms).
 	MaxWait time.Duration
-	// MaxBytes limits the size of an answer (fetch.max.bytes, 50 MiB). A larger batch still comes whole. The consumer fetches
-	// ahead about four times as much at most, over all partitions. It takes more only for a loop or handler that would be idle.
+	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A larger batch still comes whole. The
+	// consumer fetches ahead about four times as much at most, over all partitions. It exceeds that only if a loop or
+	// handler would otherwise be idle.
 	MaxBytes int
-	// MaxPartitionBytes limits the data of one partition in an answer (max.partition.fetch.bytes, 1 MiB). The consumer fetches
-	// more of a partition when less than this waits to be read.
+	// MaxPartitionBytes limits the data of one partition in a fetch response (max.partition.fetch.bytes, 1 MiB). The
+	// consumer fetches more of a partition when less than this waits to be read.
 	MaxPartitionBytes int
 	// MaxPollRecords is how many records Poll returns at most if n is not positive (max.poll.records, 500).
 	MaxPollRecords int
 	// Isolation says whether the consumer reads records of transactions that are not committed (isolation.level,
 	// read_uncommitted).
 	Isolation IsolationLevel
-	// Standstill is after how long an open transaction that blocks a reader with ReadCommitted is a warning (60 s). Zero
-	// switches it off.
+	// Standstill is how long an open transaction may block a reader with ReadCommitted before the log warns (60 s).
+	// Zero turns the warning off.
 	Standstill time.Duration
 	// CheckCRC verifies the checksum of each batch (check.crcs, true).
 	CheckCRC bool
@@ -70,7 +71,7 @@ type Config struct {
 	FailFast bool
 	// Interceptors see each record before the program does, in this order.
 	Interceptors []Interceptor
-	// Middleware surrounds handlers; see Use.
+	// Middleware wraps handlers; see Use.
 	Middleware []Middleware
 	// OnCommit are functions that get each commit. They must not block.
 	OnCommit []func(CommitEvent)
@@ -79,8 +80,8 @@ type Config struct {
 
 	keyFormat, valueFormat format // how Any decodes (key.deserializer, value.deserializer)
 
-	unassigned []string // topics that Assign named without a partition
-	problems   []error  // what options could not do
+	unassigned []string // topics that Assign named without a partition, for Validate
+	problems   []error  // errors of options, for Validate
 
 	// Group is for consumers that are members of a group, or keep offsets in one.
 	Group GroupConfig
@@ -111,18 +112,18 @@ type GroupConfig struct {
 	// protocol, the broker's setting counts.
 	HeartbeatInterval time.Duration
 
-	// MaxPollInterval is how long one record of Run or Serve may take, or what a loop or Poll returned (max.poll.interval.ms, 5
-	// minutes). The group waits as long for this member to give partitions up.
+	// MaxPollInterval is how long the application may take for one record of Run or Serve, or for what a loop or Poll
+	// returned (max.poll.interval.ms, 5 minutes). It is also the member's rebalance timeout.
 	MaxPollInterval time.Duration
-	// StallPolicy says what happens after that (StallLeave).
+	// StallPolicy says what happens when MaxPollInterval is exceeded (StallLeave).
 	StallPolicy StallAction
-	// OnStall is called first, with the record and the stack of its goroutine. It must not block.
+	// OnStall is called before StallPolicy applies, with the record and the stack of its goroutine. It must not block.
 	OnStall func(Stall)
 	// DrainTimeout is how long records in progress may take when partitions must be given up. After that, another member
 	// processes them again. Zero is nine tenths of MaxPollInterval.
 	DrainTimeout time.Duration
 
-	// AutoCommit commits what is done every AutoCommitInterval, before partitions are given up, and at the end
+	// AutoCommit commits processed records every AutoCommitInterval, before partitions are revoked, and at the end
 	// (enable.auto.commit, true; auto.commit.interval.ms, 5 s).
 	AutoCommit         bool
 	AutoCommitInterval time.Duration
@@ -134,19 +135,21 @@ type GroupConfig struct {
 	// OnLost is called after partitions were lost. Their offsets cannot be committed any more.
 	OnLost func(ctx context.Context, parts []TopicPartition, cause error)
 
-	// AcquireMode says how many records a member of a share group gets (share.acquire.mode, auto). With record_limit it gets no more
-	// than it asks for. With batch_optimized it gets whole batches, which costs less. auto takes whole batches only while the
-	// application finishes thousands of records a second. Then it also asks for more than 500 at a time, unless you change MaxPollRecords.
+	// AcquireMode says how many records a member of a share group gets (share.acquire.mode, auto). With record_limit it
+	// gets no more than it requests. With batch_optimized it gets whole batches, which costs less. auto takes whole
+	// batches only while the application finishes thousands of records a second. Then it also requests more than 500 at
+	// a time, unless you change MaxPollRecords.
 	AcquireMode string
-	// AcknowledgementMode says who answers in the loops of a share group (share.acknowledgement.mode, auto). With auto, Records accepts
-	// by itself and Deliveries does not. With implicit, both do. With explicit, Records is an error.
+	// AcknowledgementMode says whether the loops of a share group acknowledge records (share.acknowledgement.mode,
+	// auto). With auto, Records accepts each record and Deliveries does not. With implicit, both do. With explicit,
+	// Records is an error.
 	AcknowledgementMode string
 }
 
-// subscribes tells whether the consumer reads whole topics.
+// subscribes reports whether the consumer reads whole topics.
 func (c *Config) subscribes() bool { return len(c.Topics) > 0 || c.Pattern != "" }
 
-// names are the topics that are read, as far as the configuration names them.
+// names returns the topics in Topics and Assigned, sorted.
 func (c *Config) names() []string {
 	names := slices.Clone(c.Topics)
 	for _, a := range c.Assigned {
@@ -156,7 +159,7 @@ func (c *Config) names() []string {
 	return slices.Compact(names)
 }
 
-// subscription is Topics or Pattern, which is valid.
+// subscription returns Topics or Pattern as a subscription. Pattern must be valid.
 func (c *Config) subscription() *subscription {
 	if c.Pattern == "" {
 		return &subscription{topics: c.Topics}
@@ -164,10 +167,10 @@ func (c *Config) subscription() *subscription {
 	return &subscription{pattern: regexp.MustCompile("^(?:" + c.Pattern + ")$"), re2: c.Pattern}
 }
 
-// joins tells whether the consumer is to be a member of a group.
+// joins reports whether the consumer is to be a member of a group.
 func (c *Config) joins() bool { return c.subscribes() && c.Group.ID != "" }
 
-// drain is DrainTimeout as it is used.
+// drain returns DrainTimeout, or its default.
 func (g *GroupConfig) drain() time.Duration {
 	if g.DrainTimeout > 0 {
 		return g.DrainTimeout
@@ -181,7 +184,7 @@ type Assignment struct {
 	Start Where // unset: the offset committed for Config.Group, else Config.From
 }
 
-// String has the partition, and Start if it is set.
+// String returns the partition, and Start if it is set.
 func (a Assignment) String() string {
 	if a.Start.IsZero() {
 		return a.TopicPartition.String()
@@ -223,7 +226,7 @@ const (
 	ReadCommitted IsolationLevel = 1
 )
 
-// String is the value as the property has it.
+// String returns the value of isolation.level.
 func (i IsolationLevel) String() string {
 	if i == ReadCommitted {
 		return "read_committed"

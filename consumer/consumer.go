@@ -25,24 +25,24 @@ type Consumer struct {
 	reader *fetch.Reader
 
 	group    *group // nil without a group.id
-	queue    *queue // of a member of a share group, which reads with nothing else of this
+	queue    *queue // set in a share group, which does not fetch through driver and reader
 	progress progress
-	unlag    func()        // ends the reports to the client: lag and problems
-	topics   *follower     // of whole topics without a group, nil otherwise
-	goal     goal          // of the loop under way, with UntilEnd
-	held     []*fetch.Cell // with a group: of what the loop or Poll handed out last; the reader writes it, under group.mu
-	asks     atomic.Int64  // without a group: counts how often the application has asked for more
+	unlag    func()        // stops reporting lag and health to the client
+	topics   *follower     // set when whole topics are read without a group
+	goal     goal          // state of UntilEnd
+	held     []*fetch.Cell // with a group: partitions of the last delivered records; under group.mu
+	asks     atomic.Int64  // without a group: how often the application has requested records
 	closing  atomic.Bool
 
-	turn     chan struct{} // one slot: held by the call that closes
-	closeErr error         // of whoever closed first; belongs to the holder of turn
+	turn     chan struct{} // capacity 1: held by the call that is closing
+	closeErr error         // first error of Close; protected by closeLock
 	killed   context.Context
-	kill     context.CancelCauseFunc // Abandon
-	detach   func()                  // from the client
+	kill     context.CancelCauseFunc // called by Abandon
+	detach   func()                  // unregisters the consumer from the client
 
 	subscribed atomic.Pointer[subscription] // nil when partitions are assigned
 	dead       deadLetters
-	retries    atomic.Pointer[Consumer] // reads the retry topics while Run is under way
+	retries    atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
 
 	life  context.Context // ends with Close
 	end   context.CancelFunc
@@ -112,7 +112,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	return c, nil
 }
 
-// machine is the part of the configuration that decisions depend on.
+// machine returns the configuration of the fetch state machine.
 func (c *Config) machine(of client.Config) machine.Config {
 	m := machine.Config{
 		MaxBytes: int32(c.MaxBytes), MaxPartitionBytes: int32(c.MaxPartitionBytes), MaxWait: c.MaxWait, Reset: c.reset(),
@@ -126,14 +126,14 @@ func (c *Config) machine(of client.Config) machine.Config {
 		m.Seed = rand.Uint64()
 	}
 	if limit := of.MemoryBudget; limit > 0 {
-		// Fetching has three quarters of the budget. An answer may take a third of that, so that one can be read while the next
-		// one comes, and what is around the records or larger than asked for has room too.
+		// Fetching may use three quarters of the budget, and one response a third of that. So one response can be read
+		// while the next arrives, with space left for overhead and oversized batches.
 		m.MaxBytes = int32(min(int64(m.MaxBytes), max(limit/4, 1)))
 	}
 	return m
 }
 
-// add begins to read partitions.
+// add starts reading partitions.
 func (c *Consumer) add(list []Assignment) {
 	if c.group != nil && len(list) > 0 {
 		c.group.alone.add(list)
@@ -144,7 +144,7 @@ func (c *Consumer) add(list []Assignment) {
 	}
 }
 
-// start is where an assignment starts.
+// start returns where an assignment starts: at its own Start, or else at From.
 func (c *Consumer) start(a Assignment) where {
 	if a.Start.IsZero() {
 		return c.cfg.start()
@@ -152,7 +152,7 @@ func (c *Consumer) start(a Assignment) where {
 	return a.Start.where
 }
 
-// start is From as a place to start from; unset where the reset policy finds it.
+// start returns From as a start position. It is unset for Fail and Nearest, which only the reset policy can apply.
 func (c *Config) start() where {
 	if c.From == Fail || c.From == Nearest {
 		return where{}
@@ -160,7 +160,7 @@ func (c *Config) start() where {
 	return c.From.where
 }
 
-// reset is From as a reset policy. An offset is none: it is in the log or it is not.
+// reset returns From as an offset reset policy. A fixed offset cannot be a policy, so it becomes Nearest.
 func (c *Config) reset() where {
 	if c.From.IsOffset() {
 		return machine.Nearest

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// The headers of a dead letter, behind the record's own. They have the names that Apache Kafka's brokers use for dead
+// The headers of a dead letter, after the record's own. They have the names that Apache Kafka's brokers use for dead
 // letters of share groups (KIP-1191); values are text.
 const (
 	HeaderDeadTopic     = "__dlq.errors.topic"
@@ -34,10 +34,11 @@ const HeaderDeadTimestamp = "__dlq.errors.timestamp"
 // maxDeadMessage bounds the error's text in a dead letter.
 const maxDeadMessage = 1000
 
-// letterPrefix is what all headers about a failure begin with.
+// letterPrefix is the prefix of all headers that describe a failure.
 const letterPrefix = "__dlq.errors."
 
-// letter makes a dead letter of a record: key, value and headers as they were, and then the headers about the failure.
+// letter builds the dead letter of a record. It keeps key, value and headers, and appends headers that describe the
+// failure.
 func letter(r *Record, topic, group string, attempts int, cause error) producer.Record {
 	text := cause.Error()
 	if len(text) > maxDeadMessage {
@@ -66,7 +67,7 @@ func numberHeader(key string, n int64) producer.Header {
 	return producer.Header{Key: key, Value: strconv.AppendInt(nil, n, 10)}
 }
 
-// headerNumber is the number in a header; -1 if there is none.
+// headerNumber parses a header as a decimal number. It returns -1 if the header is missing or invalid.
 func headerNumber(h Headers, key string) int64 {
 	n, err := strconv.ParseInt(string(h.Get(key)), 10, 64)
 	if err != nil {
@@ -75,8 +76,8 @@ func headerNumber(h Headers, key string) int64 {
 	return max(n, -1)
 }
 
-// failureHeaders are the headers from the last failure on; nil if there was none. Those before are the record's own, even if they
-// have the same names: a consumer of dead letters can fail, too.
+// failureHeaders returns the headers that describe the record's latest failure, or nil. Earlier headers of the same
+// names belong to the record itself: a consumer of dead letters can fail, too.
 func failureHeaders(h Headers) Headers {
 	for i := range slices.Backward(h) {
 		if h[i].Key == HeaderDeadTopic {
@@ -86,7 +87,8 @@ func failureHeaders(h Headers) Headers {
 	return nil
 }
 
-// original undoes letter. Partition and Offset are -1 where the headers lack them. ok is false if r names no topic.
+// original restores the failed record from a dead letter. Partition and Offset are -1 if the headers lack them. ok is
+// false if the headers name no topic.
 func original(r Record) (was Record, ok bool) {
 	about := failureHeaders(r.Headers)
 	if was = r; !wire.ValidTopicName(string(about.Get(HeaderDeadTopic))) {
@@ -109,11 +111,11 @@ func original(r Record) (was Record, ok bool) {
 	return was, true
 }
 
-// letterWriter writes records that must not get lost.
+// letterWriter produces dead letters and retry records, and waits for their acknowledgements.
 type letterWriter struct {
 	cl  *client.Client
 	p   *producer.Producer
-	own bool // p is not the application's, so its limits are nobody's wish
+	own bool // p was not passed in by the application, so its size limits may be bypassed
 }
 
 // write sends records and waits for all of them. It returns one error for each.
@@ -150,8 +152,8 @@ func sendAll(ctx context.Context, p *producer.Producer, list []producer.Record) 
 	return errs
 }
 
-// large writes a record that the defaults of a producer do not allow. The record may have come in a compressed batch, and
-// gzip is the codec that every service takes. Only the topic limits its size then.
+// large writes a record that exceeds the producer's default size limit, so that only the topic's limit applies. It
+// compresses, because the record may have come in a compressed batch. Every service supports gzip.
 func (w letterWriter) large(ctx context.Context, r producer.Record) error {
 	p, err := producer.New(w.cl, producer.MaxRequestSize(math.MaxInt32), producer.BufferMemory(math.MaxInt32), producer.Compression(producer.Gzip))
 	if err != nil {

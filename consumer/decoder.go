@@ -7,10 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// Decoder makes a T of a key or value. data is nil for null. A Decoder must not write to data. The result may point into it.
+// Decoder converts a key or value to a T (a deserializer). data is nil for null. A Decoder must not write to data. The
+// result may point into it.
 //
-// An error means that the record is damaged. If a system that the Decoder needs is down, such as a schema registry, mark the error
-// with Unavailable. The record is then decoded again later.
+// An error means that the record is invalid. If a system that the Decoder needs is down, such as a schema registry,
+// mark the error with Unavailable. The record is then decoded again later.
 type Decoder[T any] func(topic string, headers Headers, data []byte) (T, error)
 
 // Bytes returns the bytes as they are, without copying them (ByteArrayDeserializer).

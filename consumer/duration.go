@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// parseISODuration reads what java.time.Duration.parse reads, PnDTnHnMn.nS, as auto.offset.reset has it, as far as a
-// time.Duration reaches (292 years). Negative durations are refused, as Kafka refuses them there.
+// parseISODuration parses PnDTnHnMn.nS like java.time.Duration.parse, for auto.offset.reset=by_duration. It rejects
+// negative durations, as Kafka does, and those that overflow a time.Duration (292 years).
 func parseISODuration(text string) (time.Duration, error) {
 	bad := fmt.Errorf("%q is not an ISO 8601 duration such as P3D or PT1H30M", text)
 	rest, ok := strings.CutPrefix(strings.ToUpper(text), "P")

@@ -13,36 +13,37 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// engine is Run or Serve while it runs. One goroutine, the pump, takes records from the consumer's reader and offers them
-// to the machine.Work of their claim; handlers take from there. A claim whose handlers do not keep up is paused, and
-// only that one is. All fields belong to group.mu, which is never held while a handler runs.
+// engine is the state of one call of Run, RunBatches or Serve. One goroutine, the pump, takes records from the fetch
+// reader and adds them to the machine.Work of their partition. Handlers take them from there. A partition whose
+// handlers fall behind is paused; the others go on. All fields are protected by group.mu, which is never held while a
+// handler runs.
 type engine struct {
 	g      *group
 	ctx    context.Context // the caller's
 	cancel context.CancelCauseFunc
-	live   context.Context // ends with ctx, and when no more handlers may begin
+	live   context.Context // ends with ctx, or when no more handlers may start
 
 	plan
 	serve   func(context.Context, *Claim) error
-	delayed bool   // it reads retry topics: records wait for their time
-	begun   func() // is called when the engine has the consumer; may be nil
+	delayed bool   // the engine reads retry topics: records wait until they are due
+	begun   func() // called once the engine owns the reader; may be nil
 
 	stopping bool
 	failure  error
 	handlers sync.WaitGroup
-	workers  map[*worker]struct{} // handlers of Run under way
-	running  int                  // goroutines of Run
-	fresh    int                  // of them, have not taken anything yet
-	turns    []*claim             // have records to start, in turns
+	workers  map[*worker]struct{} // running workers of Run
+	running  int                  // number of worker goroutines
+	fresh    int                  // workers that have not taken a record yet
+	turns    []*claim             // claims with runnable records, served round robin
 
-	again       []*unit               // may be tried again now
-	waiting     map[*unit]*time.Timer // for their next attempt
-	parked      []*unit               // for the end of the outage
+	again       []*unit               // ready for their next attempt
+	waiting     map[*unit]*time.Timer // in backoff before their next attempt
+	parked      []*unit               // waiting for the end of the outage
 	outage      retry.Outage
-	probing     bool        // a handler finds out whether the outage is over
-	warnForeign sync.Once   // see passOn
-	alarm       *time.Timer // see reached
-	alarmAt     time.Time   // zero: it is not set
+	probing     bool        // a handler call is testing whether the outage is over
+	warnForeign sync.Once   // see divertRetries
+	alarm       *time.Timer // see dueOrSetAlarm
+	alarmAt     time.Time   // zero if the alarm is not set
 }
 
 // errStopped ends the pump after a handler's failure.
@@ -51,8 +52,9 @@ var errStopped = errors.New("stopped by a handler's failure")
 // pumped is how many records the pump decodes before it offers them.
 const pumped = 128
 
-// drive runs an engine until ctx ends, the consumer is closed, or a handler fails for good. Then handlers end, what they
-// have finished is committed, and the positions are put back to that, so that whoever reads next misses nothing.
+// drive runs an engine until ctx ends, the consumer is closed, or a handler fails permanently. It then waits for the
+// handlers and commits what they have finished. It rewinds each partition to that offset, so that the next reader
+// misses nothing.
 func (c *Consumer) drive(ctx context.Context, e *engine) error {
 	g, _, err := c.joined()
 	if err != nil {
@@ -86,7 +88,7 @@ func (c *Consumer) drive(ctx context.Context, e *engine) error {
 		e.begun()
 	}
 	if err = e.pump(pumpCtx); err == fetch.ErrEnd {
-		err = nil // everything is done
+		err = nil // UntilEnd: all records are processed
 	}
 	g.mu.Lock()
 	e.stopping = true
@@ -114,8 +116,8 @@ func (c *Consumer) drive(ctx context.Context, e *engine) error {
 	return err
 }
 
-// stallWait is how long Run waits after a stall for the handler that does not get on. It is told by its ctx; if it does
-// not listen, Run says what happened all the same and leaves it behind.
+// stallWait is how long Run waits for a stalled handler after its context has ended. If the handler still does not
+// return, Run returns the StallError and leaves it running.
 const stallWait = 5 * time.Second
 
 // wait waits until the handlers have returned.
@@ -132,7 +134,7 @@ func (e *engine) wait(stalled bool) {
 	}
 }
 
-// commit commits what is done when the call ends; ctx may have ended already, so it has a time of its own.
+// commit makes the final commit of Run or Serve. It has its own timeout, because ctx may have ended already.
 func (e *engine) commit(ctx context.Context) error {
 	offsets := e.g.doneOffsets(false)
 	if len(offsets) == 0 || e.g.closing() {
@@ -148,7 +150,7 @@ func (e *engine) commit(ctx context.Context) error {
 	return nil
 }
 
-// attach makes a claim's records go to handlers. g.mu is held, the claim is being read.
+// attach routes a claim's records to the engine's handlers. g.mu is held, and the claim is being read.
 func (e *engine) attach(cl *claim) {
 	if cl.work != nil || e.stopping {
 		return
@@ -158,11 +160,12 @@ func (e *engine) attach(cl *claim) {
 	cl.handling, cl.unhandle = context.WithCancelCause(e.ctx)
 	if e.serve != nil {
 		cl.serving = true
-		e.handlers.Go(func() { e.serveClaim(cl) }) // ends with the handler, which cl.handling and cl.ending tell to
+		e.handlers.Go(func() { e.serveClaim(cl) }) // ends with the handler, which cl.handling and cl.ending signal
 	}
 }
 
-// room is how many records and bytes of one claim may be offered and not finished. Batches need room for those under way and the next.
+// room returns how many unfinished records and bytes one claim may buffer. RunBatches needs space for all running
+// batches and one more.
 func (e *engine) room() (records, bytes int) {
 	bytes = e.g.c.cfg.MaxPartitionBytes
 	switch o := e.run; {
@@ -176,7 +179,8 @@ func (e *engine) room() (records, bytes int) {
 	}
 }
 
-// detach takes the claims back from the handlers, all of which have returned.
+// detach disconnects the claims from the engine after its handlers have returned, and rewinds them to their processed
+// positions.
 func (e *engine) detach() {
 	g := e.g
 	g.mu.Lock()
@@ -190,7 +194,7 @@ func (e *engine) detach() {
 			cl.unhandle(context.Canceled)
 		}
 		if !cl.reading() {
-			cl.final = &done // it is being given up
+			cl.final = &done // the partition is being revoked
 		} else if done.Offset >= 0 && done.Offset != cl.cell.Position().Offset {
 			cl.rewind(done)
 		}
@@ -212,7 +216,7 @@ func (e *engine) fail(err error) {
 	e.cancel(errStopped)
 }
 
-// pump takes records from the reader until that ends.
+// pump moves records from the reader to their claims until the reader returns an error.
 func (e *engine) pump(ctx context.Context) error {
 	c := e.g.c
 	for {
@@ -231,7 +235,8 @@ func (e *engine) pump(ctx context.Context) error {
 	}
 }
 
-// failed deals with an error of one partition: Serve's handler is told; Run ends when nothing more would be read from it.
+// failed handles a fetch error of one partition. Serve passes it to that partition's handler. Run logs it, and ends if
+// the partition is halted, the member has stalled, or FailFast is set.
 func (e *engine) failed(f *fetch.Failed) error {
 	err := e.g.c.partitionError(f)
 	if e.run != nil || f.Topic == "" {
@@ -250,12 +255,12 @@ func (e *engine) failed(f *fetch.Failed) error {
 	return nil
 }
 
-// offer decodes some records of the open batch and gives them to their claim.
+// offer decodes the next records of the open batch and adds them to the work of their claim.
 func (e *engine) offer(g *fetch.Reading) {
 	c := e.g.c
 	var list [pumped]Record
 	n := 0
-	g.Keep() // handlers have the records for as long as they like
+	g.Keep() // handlers may keep the records, so their memory must not be reused
 	shared := blank(g, nil)
 	most, _ := e.room()
 	for n < min(pumped, most) && g.It.Advance() {
@@ -276,14 +281,14 @@ func (e *engine) offer(g *fetch.Reading) {
 	defer e.g.mu.Unlock()
 	cl := e.g.claims[g.Cell.TopicPartition]
 	if cl == nil || cl.cell != g.Cell || !cl.reading() || g.Void() {
-		return // given up or sought in this moment: these records are not wanted any more
+		return // a revocation or seek has just made these records obsolete
 	}
-	if cl.followTopic(); cl.work == nil { // it came while the engine was ending: whoever reads next gets them
+	if cl.followTopic(); cl.work == nil { // assigned while the engine was stopping: the next reader gets them
 		cl.rewind(position{Offset: list[0].Offset, Epoch: -1})
 		return
 	}
 	if cl.work.Frontier().Offset < 0 {
-		cl.work.Pass(position{Offset: list[0].Offset, Epoch: -1}) // where it starts was not known before
+		cl.work.Pass(position{Offset: list[0].Offset, Epoch: -1}) // the start offset was unknown until now
 	}
 	var now time.Time
 	if e.batch != nil || e.delayed {

@@ -57,7 +57,7 @@ var (
 // lacked them became leader (an unclean leader election). It matches ErrTruncated.
 type TruncatedError struct {
 	TopicPartition
-	From Position // where the consumer was
+	From Position // the consumer's position
 	To   Position // the first offset at which the logs differ; Offset is -1 if the broker does not know
 	text string
 }
@@ -71,9 +71,9 @@ func (e *TruncatedError) Is(target error) bool { return target == ErrTruncated }
 // RangeError says that the log does not have an offset, and From is Fail. It matches ErrOutOfRange.
 type RangeError struct {
 	TopicPartition
-	Offset   int64 // the offset that was asked for
+	Offset   int64 // the requested offset
 	LogStart int64 // first offset of the log, -1 if unknown
-	End      int64 // offset behind the last record, -1 if unknown
+	End      int64 // offset after the last record, -1 if unknown
 	text     string
 }
 
@@ -97,7 +97,7 @@ func (e *ReplacedError) Error() string { return e.text }
 // Is makes errors.Is(err, ErrTopicReplaced) true.
 func (e *ReplacedError) Is(target error) bool { return target == ErrTopicReplaced }
 
-// public makes the errors above of those that package machine has.
+// public converts an error of package machine to the corresponding type of this package.
 func public(err error) error {
 	switch e := err.(type) {
 	case *machine.TruncatedError:
@@ -110,11 +110,11 @@ func public(err error) error {
 	return err
 }
 
-// CorruptError says which records cannot be read because their batch is damaged. It matches ErrCorrupt. To go on behind them, Seek to
-// AtOffset(Next).
+// CorruptError says which records cannot be read because their batch is damaged. It matches ErrCorrupt. To skip them,
+// Seek to AtOffset(Next).
 type CorruptError struct {
 	TopicPartition
-	Offset int64 // the first that cannot be read
+	Offset int64 // the first offset that cannot be read
 	Next   int64 // where the next batch begins; -1 when that is not known
 	Err    error // what is wrong
 }
@@ -127,13 +127,13 @@ func (e *CorruptError) Error() string {
 	return fmt.Sprintf("offsets %d to %d cannot be read: %v", e.Offset, e.Next-1, e.Err)
 }
 
-// Unwrap is what is wrong.
+// Unwrap returns Err.
 func (e *CorruptError) Unwrap() error { return e.Err }
 
-// partitionError dresses an error of one partition.
+// partitionError wraps the fetch error of one partition in a *client.OpError with a hint.
 func (c *Consumer) partitionError(f *fetch.Failed) error {
 	if f.Topic == "" {
-		return f.Err // about the consumer as a whole, and dressed already
+		return f.Err // about the whole consumer, and already wrapped
 	}
 	e := &client.OpError{Op: "Fetch", Topic: f.Topic, Partition: f.Partition, Attempts: f.Attempts, Elapsed: f.Elapsed, Err: public(f.Err)}
 	if f.Broker >= 0 {

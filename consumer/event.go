@@ -20,7 +20,7 @@ type Event struct {
 	Broker   int32            // -1 if none is concerned
 	Old, New Position         // Offset is -1 if there is none
 	Where    Where            // how the new position was found
-	Reason   string           // in words
+	Reason   string           // a description for people
 	Err      error            // what went wrong
 	Open     *OpenTransaction // only with EventStandstill
 }
@@ -32,12 +32,12 @@ type EventKind uint8
 const (
 	EventStarted   EventKind = iota + 1 // reading a partition begins at New
 	EventReset                          // the position was not in the log, and is New now (see From)
-	EventTruncated                      // the log was cut below position Old; New is where the logs differ
+	EventTruncated                      // the log was truncated below Old; New is where the logs diverge
 	EventReplaced                       // the topic was deleted and created again
 	EventHalted                         // the partition is not read any more until Seek
 	EventRetrying                       // a request failed and is sent again
 	EventReplica                        // records come from Broker, a nearer replica; -1: from the leader again
-	EventSession                        // the fetch session with Broker was lost, and is made again
+	EventSession                        // the fetch session with Broker was lost and is created again
 
 	EventAssigned     // the group gave this member the partition
 	EventRevoked      // the member gives the partition up, and has finished its records
@@ -50,12 +50,12 @@ const (
 	EventFailed     // the handler of Run returned an error, and gets the record again, perhaps from a retry topic
 	EventDeadLetter // a record was written to the dead-letter topic
 
-	EventOutage      // another system is down (see Unavailable); it comes again once a minute
-	EventOutageEnded // that system is back
+	EventOutage      // another system is down (see Unavailable); repeated once a minute
+	EventOutageEnded // the system that was down is back
 	EventHeldBack    // one record has kept its partition from being committed for 30 s
 )
 
-// The kinds are those of package machine. This compiles only while the last ones agree.
+// EventKind mirrors machine.NoticeKind. This line compiles only while their last values agree.
 var _ = [1]struct{}{}[uint8(EventHeldBack)-uint8(machine.NoticeHeldBack)]
 
 // String is the kind in one or two words.
@@ -78,7 +78,8 @@ var noteKinds = map[EventKind]string{
 	EventOutage: "outage", EventOutageEnded: "outage-ended", EventHeldBack: "partition-held-back",
 }
 
-// warnings are the events that the log has from Warn up, in words. Partitions gained, given up and lost have one line for all.
+// warnings has the log message of each event that is logged as a warning. Assignments, revocations and losses are
+// logged elsewhere, with one line for all partitions.
 var warnings = map[EventKind]string{
 	EventTruncated: "the log was truncated", EventReplaced: "the topic was deleted and created again", EventHalted: "a partition is not read any more",
 	EventCommitFailed: "progress is not committed", EventStalled: "processing takes longer than max.poll.interval.ms",
@@ -89,7 +90,7 @@ var warnings = map[EventKind]string{
 // notice passes an event on to observers, the logger, and OnEvent.
 func (c *Consumer) notice(n machine.Notice) {
 	if n.Kind == machine.NoticeStandstill && n.Open == nil {
-		c.findHolder(n) // and comes back with it
+		c.findHolder(n) // calls notice again when it knows the producer
 		return
 	}
 	e := Event{Kind: EventKind(n.Kind), TopicPartition: n.TopicPartition, Broker: n.Broker, Old: Position(n.Old), New: Position(n.New), Where: Where{n.Where},
@@ -105,7 +106,7 @@ func (c *Consumer) notice(n machine.Notice) {
 	switch {
 	case warnings[e.Kind] != "":
 		c.cl.Logger().Warn("kafka consumer: "+warnings[e.Kind], "topic", e.Topic, "partition", e.Partition, "text", text)
-	case e.Kind == EventReset && e.Old.Offset >= 0: // without one the topic was replaced, which has its own line
+	case e.Kind == EventReset && e.Old.Offset >= 0: // no old offset means a replaced topic, which is logged separately
 		c.cl.Logger().Warn("kafka consumer: position reset; records are skipped or read again", "topic", e.Topic, "partition", e.Partition, "text", text)
 	case e.Kind == EventDeadLetter:
 		c.warnDeadLetter(&e)
@@ -117,7 +118,7 @@ func (c *Consumer) notice(n machine.Notice) {
 	}
 }
 
-// warnIfHalted names the partitions that an earlier call has reported as halted, and that still are.
+// warnIfHalted logs the partitions that are still halted from an earlier call.
 func (c *Consumer) warnIfHalted() {
 	for _, p := range c.driver.Partitions() {
 		if p.Halted != nil {
@@ -126,7 +127,7 @@ func (c *Consumer) warnIfHalted() {
 	}
 }
 
-// text is an event in one line, without its names.
+// text describes an event in one line, without topic and partition.
 func (e *Event) text() string {
 	s := e.Reason
 	if e.Old.Offset >= 0 || e.New.Offset >= 0 {
@@ -141,13 +142,14 @@ func (e *Event) text() string {
 	return strings.TrimPrefix(s, ": ")
 }
 
-// deadLetterLines is how often the log has a line about dead letters: the first at once, then one a minute with their number.
+// deadLetterLines is the interval between warnings about dead letters. The first is logged at once; later ones have a
+// count.
 const deadLetterLines = time.Minute
 
-// deadLetters belongs to the goroutine that calls notice.
+// deadLetters limits the rate of warnings about dead letters. Only the goroutine that calls notice uses it.
 type deadLetters struct {
 	told time.Time
-	more int // since then
+	more int // dead letters since the last warning
 }
 
 func (c *Consumer) warnDeadLetter(e *Event) {
@@ -160,7 +162,7 @@ func (c *Consumer) warnDeadLetter(e *Event) {
 	d.told, d.more = time.Now(), 0
 }
 
-// named lists some partitions for the log.
+// named formats up to ten partitions for the log.
 func named(parts []TopicPartition) string {
 	const most = 10
 	var names []string

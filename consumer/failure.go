@@ -25,10 +25,11 @@ func (e *RecordError) Error() string {
 		e.Record.TopicPartition(), e.Record.Offset, e.Attempts, e.Err)
 }
 
-// Unwrap is what went wrong.
+// Unwrap returns Err.
 func (e *RecordError) Unwrap() error { return e.Err }
 
-// Permanent marks an error of a handler that no retry can help. The record goes to the dead-letter topic at once.
+// Permanent marks a handler's error as one that no retry can fix, as for a poison pill. The record goes to the
+// dead-letter topic (DLQ) at once.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -36,11 +37,11 @@ func Permanent(err error) error {
 	return retry.Permanent{Err: err}
 }
 
-// Unavailable marks an error of a handler or decoder that means "the other system is down". The record is not at fault, so the call
-// counts as no attempt and leads to no dead letter.
+// Unavailable marks an error of a handler or decoder that means "the other system is down". The record is not at fault,
+// so the call counts as no attempt and leads to no dead letter.
 //
-// Run then starts no more handlers. It probes with a record that has failed, after 100 ms at first and every 10 s at last. When a
-// probe has another result, Run goes on. The log has a warning at the start and once a minute.
+// Run then starts no more handlers. It probes with a record that has failed, with a backoff from 100 ms to 10 s. When a
+// probe no longer reports the outage, Run goes on. The log has a warning at the start and once a minute.
 //
 // Do not use it for an error that one record can cause: that record would stop all others for ever.
 func Unavailable(err error) error {
@@ -69,7 +70,7 @@ func RetryAfter(err error, delay time.Duration) error {
 // other records are done. So an empty BatchErrors is a success. Each error may be marked with Permanent, RetryAfter or Unavailable.
 type BatchErrors map[int]error
 
-// Error has the number of errors, and the first one.
+// Error returns the number of errors, and the first one.
 func (b BatchErrors) Error() string {
 	if len(b) == 0 {
 		return "no record of the batch failed"
@@ -80,15 +81,15 @@ func (b BatchErrors) Error() string {
 
 type attemptKey struct{}
 
-// Attempt returns which attempt a call of a handler is, from 1 on. ctx is that of the handler. For a batch it is the highest of its
-// records. The count goes on through retry topics, and begins again when a partition changes its owner. In a share group it is the
-// delivery count.
+// Attempt returns the number of the current attempt, starting at 1. Pass the handler's ctx. For a batch it is the
+// highest of its records. The count goes on through retry topics, and begins again when a partition changes its owner.
+// In a share group it is the delivery count.
 func Attempt(ctx context.Context) int {
 	n, _ := ctx.Value(attemptKey{}).(int)
 	return max(n, 1)
 }
 
-// withAttempt costs nothing for the first attempt.
+// withAttempt stores the attempt number in ctx. It does not allocate for the first attempt.
 func withAttempt(ctx context.Context, n int) context.Context {
 	if n <= 1 {
 		return ctx

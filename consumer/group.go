@@ -19,45 +19,46 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// group is what a consumer with a group.id has beside the others: its membership, or what stands for one, and its claims. It
-// is the driver of machine.Claim and machine.Work; what is fetched comes from the consumer's one reader as always.
+// group holds the group membership and the claims (assigned partitions) of a consumer with a group.id. It drives
+// machine.Claim and machine.Work. Records still come from the consumer's one fetch reader.
 //
-// Goroutines: the member's (which calls Assigned, Revoked and Lost), one that looks after commits and stalls, one for each
-// set of partitions that is being started or given up, and without a member one for its commits. All end with Close.
+// Its goroutines are: the member's, which calls the rebalance listener; one for automatic commits and stall detection;
+// one for each set of partitions that is being started or revoked; and, with manual assignment, one for commits. Close
+// ends them all.
 type group struct {
 	c      *Consumer
 	cfg    *GroupConfig
-	ctx    context.Context // ends when Close is over; what may still be committed is by then
+	ctx    context.Context // ends after the last commit of Close
 	cancel context.CancelCauseFunc
-	soon   context.Context // ends when Close has no more time for what is in hand
+	soon   context.Context // ends when Close can no longer wait for records in progress
 	hurry  context.CancelFunc
 	work   sync.WaitGroup
 
-	draining  atomic.Int32 // partitions whose drain is waited for: readers poke then
-	left      atomic.Bool  // stalled and left; the next ask comes back
-	asked     atomic.Int64 // counts what was asked for and handed out, to see progress
-	anyMissed atomic.Bool  // missed has something
-	keep      atomic.Bool  // there is an intake: what is handed out stays in hand until a transaction settles it
+	draining  atomic.Int32 // partitions being drained; while positive, readers call broadcast
+	left      atomic.Bool  // the member left after a stall; the next read rejoins
+	asked     atomic.Int64 // counts reads and finished records, for stall detection
+	anyMissed atomic.Bool  // missed is not empty
+	keep      atomic.Bool  // intake is set: delivered records stay unfinished until their transaction ends
 
-	timed      sync.Mutex  // an automatic commit holds it from reading the offsets until the commit is in the queue
-	mu         sync.Mutex  // never held across anything that waits, nor while the member is called
-	member     membership  // nil before a member has begun
-	alone      *standalone // the same, without a subscription; set once
+	timed      sync.Mutex  // held from reading the offsets of an automatic commit until it is queued
+	mu         sync.Mutex  // never held while waiting, nor while calling the member
+	member     membership  // nil until the consumer joins
+	alone      *standalone // set once, for manually assigned partitions; member is then the same
 	claims     map[TopicPartition]*claim
-	engine     *engine                      // Run or Serve, nil when none
+	engine     *engine                      // the running call of Run or Serve, or nil
 	lastRead   map[TopicPartition]wire.UUID // see rememberTopic
-	gaveUp     error                        // with which Run or Serve has failed, until the next call that reads
-	refusal    error                        // why the member has ended by itself; see rejoin
+	gaveUp     error                        // the error of the last Run or Serve, until the next call that reads
+	refusal    error                        // the error that ended the member; see rejoin
 	origins    origins                      // which partitions are younger than the group
-	intake     *intake                      // offsets are committed by transactions, nil when not
-	transacted bool                         // nobody has read without an intake since the last one, so automatic commits rest
-	changed    chan struct{}                // closed and replaced when something ended that a drain may wait for
-	reading    string                       // goroutine of the loop, as goroutineID has it
-	idle       bool                         // Close was called and no loop will ask for more
-	committing bool                         // a commit by time is under way
-	failure    error                        // of the last commits, for Close
+	intake     *intake                      // set while transactions commit the offsets
+	transacted bool                         // the last read was for a transaction, so automatic commits are off
+	changed    chan struct{}                // closed and replaced by broadcast
+	reading    string                       // goroutineID of the reading loop
+	idle       bool                         // Close was called, and no loop will request more records
+	committing bool                         // an automatic commit is in flight
+	failure    error                        // errors of the final commits, for Close to return
 	missed     map[TopicPartition]missed
-	over       bool // Close waits for the goroutines: no more are started
+	over       bool // Close is waiting for the goroutines, so no more may start
 }
 
 func newGroup(c *Consumer) *group {
@@ -74,7 +75,7 @@ func newGroup(c *Consumer) *group {
 	return g
 }
 
-// join starts the membership with the first call that needs it.
+// join starts the membership, unless it has started already.
 func (g *group) join() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -94,8 +95,9 @@ func (g *group) join() error {
 	return nil
 }
 
-// rejoin starts another member if the last one was refused and a call has returned that error. An operator or the time may have
-// healed it since. Only fencing is final: two processes would take the instance id from each other in turns.
+// rejoin starts a new member if the last one ended with an error that the application has seen. The cause, such as a
+// missing ACL, may have been fixed since. Only fencing is final: two processes would keep taking the instance id from
+// each other.
 func (g *group) rejoin() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -124,14 +126,14 @@ func (g *group) start() error {
 	return nil
 }
 
-// current is the member, or what is in its place; nil before the first one. g.mu is not held.
+// current returns the membership, or nil before the consumer has joined. g.mu is not held.
 func (g *group) current() membership {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.member
 }
 
-// joined is the member, which it starts if need be, or what is in its place.
+// joined returns the group and its membership, and joins first if necessary.
 func (c *Consumer) joined() (*group, membership, error) {
 	if c.queue != nil {
 		return nil, nil, ErrSharing
@@ -150,13 +152,13 @@ func (c *Consumer) joined() (*group, membership, error) {
 	return c.group, c.group.member, nil
 }
 
-// ended is told why the membership is over: the loop under way or the next one ends with that.
+// ended is called when the member ends. A non-nil error ends the current or next reading loop.
 func (g *group) ended(err error) {
 	if err == nil {
 		return
 	}
 	err = g.groupError("Join", err)
-	if !errors.Is(err, errcode.SaslAuthenticationFailed) { // the client has a line about a login that fails
+	if !errors.Is(err, errcode.SaslAuthenticationFailed) { // the client has already logged the failed authentication
 		g.c.cl.Logger().Warn("kafka consumer: the membership has ended", "group", g.cfg.ID, "error", err)
 	}
 	g.mu.Lock()
@@ -165,7 +167,7 @@ func (g *group) ended(err error) {
 	g.c.driver.Report(err, true)
 }
 
-// groupError dresses an error of the group.
+// groupError adds the group id and the operation to err, unless it is a *client.OpError already.
 func (g *group) groupError(op string, err error) error {
 	var e *client.OpError
 	if errors.As(err, &e) {
@@ -174,8 +176,8 @@ func (g *group) groupError(op string, err error) error {
 	return fmt.Errorf("consumer: group %q: %s: %w", g.cfg.ID, op, err)
 }
 
-// spawn starts a goroutine that Close waits for; false when Close is past that, since its ctx ended before the member had
-// ended.
+// spawn starts a goroutine that Close waits for. It returns false if Close is already waiting, which happens when its
+// ctx ends before the member does.
 func (g *group) spawn(f func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -186,13 +188,14 @@ func (g *group) spawn(f func()) bool {
 	return true
 }
 
-// poke lets whoever waits for a drain look again. g.mu is held.
+// poke wakes all goroutines in waitUntil. g.mu is held.
 func (g *group) poke() {
 	close(g.changed)
 	g.changed = make(chan struct{})
 }
 
-// until waits until a condition holds, which is looked at under g.mu whenever something changed.
+// until waits until holds returns true, and returns false if ctx ends first. It calls holds under g.mu after each
+// broadcast.
 func (g *group) until(ctx context.Context, holds func() bool) bool {
 	for {
 		g.mu.Lock()
@@ -221,12 +224,12 @@ func compare(a, b TopicPartition) int {
 	return int(a.Partition) - int(b.Partition)
 }
 
-// note tells observers, logger and OnEvent of something that happened to the membership.
+// note reports an event of the membership to observers, the logger and OnEvent.
 func (g *group) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
 	g.c.note(kind, tp, reason, err)
 }
 
-// lookAfter commits what is done and looks for stalls, until the consumer is closed.
+// lookAfter runs automatic commits and stall detection until the consumer is closed.
 func (g *group) lookAfter() {
 	every := max(g.cfg.AutoCommitInterval, 10*time.Millisecond)
 	if !g.cfg.AutoCommit {

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// begin finds where claims start and reads them from there: where the application sought to, else the committed
-// offset, else what Config.Start or the reset policy says. It tries until it works or they are gone.
+// begin finds the start offsets of new claims and starts fetching. The target of a Seek wins, then the committed
+// offset, then Config.From. It retries until it succeeds or the claims are gone.
 func (g *group) begin(claims []*claim) {
 	pause := client.DefaultConfig().RetryBackoff
 	for attempt := 0; ; attempt++ {
@@ -39,7 +39,7 @@ func (g *group) begin(claims []*claim) {
 	}
 }
 
-// attempt is resolve, until nobody waits for its outcome any more.
+// attempt calls resolve, and cancels it once none of the claims is starting any more.
 func (g *group) attempt(claims []*claim) (err error, stopped bool) {
 	ctx, cancel := context.WithCancel(g.ctx)
 	defer cancel()
@@ -54,7 +54,7 @@ func (g *group) attempt(claims []*claim) (err error, stopped bool) {
 	return err, ctx.Err() != nil
 }
 
-// starting are the claims that still wait for their start.
+// starting returns the claims whose start offset is not known yet.
 func (g *group) starting(claims []*claim) (out []*claim) {
 	if g.ctx.Err() != nil {
 		return nil
@@ -69,7 +69,7 @@ func (g *group) starting(claims []*claim) (out []*claim) {
 	return out
 }
 
-// resolve makes one attempt. What it has found is read even if it fails over the rest.
+// resolve makes one attempt to find the start offsets. Claims whose offset it finds start even if the others fail.
 func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	var ask []TopicPartition
 	g.mu.Lock()
@@ -93,7 +93,7 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	g.mu.Lock()
 	for _, c := range claims {
 		if o, ok := committed[c.TopicPartition]; ok {
-			delete(g.lastRead, c.TopicPartition) // brokers delete offsets with their topic, so the group has gone on in this one
+			delete(g.lastRead, c.TopicPartition) // offsets are deleted with their topic, so this one is of the current topic
 			p := position{Offset: o.At, Epoch: o.Epoch()}
 			g.read(c, machine.AtPosition(p), p)
 		} else if c.state.State() == machine.ClaimStarting {
@@ -104,9 +104,9 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	return g.first(ctx, fresh)
 }
 
-// first starts claims that the group has no offset of. A start that moves with the log (the end, a time ago) is looked
-// up and committed before anything is read: else a crash before the first commit would start again at a later end, and
-// what came in between would never be read.
+// first starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or a time), the
+// offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a later
+// offset, and skip the records in between.
 func (g *group) first(ctx context.Context, claims []*claim) error {
 	where := g.c.cfg.From
 	asked, moves := where.Moves(time.Now())
@@ -139,7 +139,7 @@ func (g *group) first(ctx context.Context, claims []*claim) error {
 	for tp, at := range found {
 		offsets[tp] = Offset{At: at}
 	}
-	// Who commits by hand, for a group of which it is no member, may not want to write at all.
+	// With manual assignment and manual commits, the application may not want to write to the group at all.
 	commits := g.alone == nil || g.cfg.AutoCommit
 	if commits {
 		if err := g.current().Commit(ctx, offsets); err != nil {
@@ -163,7 +163,7 @@ func (g *group) first(ctx context.Context, claims []*claim) error {
 	return nil
 }
 
-// firstOffsets looks up a moving start; a time behind the last record means the end.
+// firstOffsets looks up start offsets by timestamp. A time after the last record gives the end offset.
 func (g *group) firstOffsets(ctx context.Context, asks map[TopicPartition]int64) (map[TopicPartition]int64, error) {
 	out := map[TopicPartition]int64{}
 	for len(asks) > 0 {
@@ -183,7 +183,7 @@ func (g *group) firstOffsets(ctx context.Context, asks map[TopicPartition]int64)
 	return out, nil
 }
 
-// read begins to fetch a claim. g.mu is held.
+// read starts fetching a claim's partition. g.mu is held.
 func (g *group) read(c *claim, from where, committed position) {
 	if !c.state.Step(machine.ClaimResolved).Read {
 		return

@@ -11,10 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// listener is told by the member what the group gives and takes, one call at a time.
+// listener is the consumer's rebalance listener. The member calls one method at a time.
 type listener struct{ g *group }
 
-// Assigned begins claims. The application is told first, so that a Seek of its decides where they start.
+// Assigned creates claims for new partitions. It calls OnAssigned first, so that a Seek there decides where they start.
 func (l listener) Assigned(a groupmember.Assignment) {
 	g := l.g
 	switch {
@@ -45,21 +45,22 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	if f := g.cfg.OnAssigned; f != nil {
 		aside(func() { f(g.ctx, a.Added) })
 	}
-	g.spawn(func() { g.begin(claims) }) // ends when they are read, lost or given up, or with g.ctx
+	g.spawn(func() { g.begin(claims) }) // ends when they are started, lost or revoked, or with g.ctx
 }
 
-// Revoked gives claims up.
+// Revoked starts the revocation of partitions, and calls done when they are released.
 func (l listener) Revoked(parts []TopicPartition, done func()) {
 	cause := error(ErrRevoked)
 	if l.g.closing() {
 		cause = ErrClosed
 	} else {
-		l.g.c.cl.RefreshMetadata() // the topic may be deleted, and no fetch will tell any more
+		l.g.c.cl.RefreshMetadata() // the topic may have been deleted, and no fetch will report that now
 	}
 	l.g.revoke(parts, cause, done)
 }
 
-// revoke gives claims up. It returns at once, so that a loss can still be told.
+// revoke drains, commits and releases partitions in the background. It returns at once, so that the member can still
+// report a loss.
 func (g *group) revoke(parts []TopicPartition, cause error, done func()) {
 	var claims []*claim
 	g.mu.Lock()
@@ -79,7 +80,7 @@ func (g *group) revoke(parts []TopicPartition, cause error, done func()) {
 		g.draining.Add(-int32(len(claims)))
 		done()
 	}) {
-		done() // nobody waits for the outcome any more, and nothing can be committed
+		done() // Close has timed out, so nothing can be committed any more
 	}
 }
 
@@ -106,11 +107,11 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 	}
 }
 
-// closing tells whether Close was called.
+// closing reports whether Close was called.
 func (g *group) closing() bool { return g.c.closing.Load() }
 
-// step takes an event to a claim and does what concerns the claim alone; the rest is the caller's, in the order of
-// machine.ClaimEffects. g.mu is held.
+// step passes an event to the claim's state machine, and applies the effects that concern only this claim. The caller
+// applies the others, in the order of machine.ClaimEffects. g.mu is held.
 func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 	eff := c.state.Step(ev)
 	if eff.Stop {
@@ -136,7 +137,8 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 	return eff
 }
 
-// giveUp drains, tells the application, and commits what is done; then the partitions are free.
+// giveUp waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their next
+// owner.
 func (g *group) giveUp(claims []*claim, cause error) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(g.soon, g.cfg.drain())
@@ -157,7 +159,7 @@ func (g *group) giveUp(claims []*claim, cause error) {
 		if c.alive() && c.inUse() {
 			ev, late = machine.ClaimOverdue, late+1
 			c.overdue = true
-			done := c.done() // what ends later does not count any more
+			done := c.done() // records that finish later are not committed
 			c.final = &done
 		}
 		c.step(ev, cause)
@@ -179,7 +181,7 @@ func (g *group) giveUp(claims []*claim, cause error) {
 	g.last(claims, cause)
 }
 
-// released tells the application what it gives up.
+// released reports revoked partitions: as events, in the log, and to OnRevoked.
 func (g *group) released(parts []TopicPartition) {
 	for _, tp := range parts {
 		g.note(machine.NoticeRevoked, tp, "", nil)
@@ -192,8 +194,8 @@ func (g *group) released(parts []TopicPartition) {
 	}
 }
 
-// aside calls a function of the application's in a goroutine of its own and waits for it: one that ends its goroutine, as
-// FailNow of a test does, must not take one of ours with it, for which others wait.
+// aside calls an application's function in its own goroutine and waits for it. If the function calls runtime.Goexit, as
+// t.FailNow does, it does not end a goroutine of the consumer.
 func aside(f func()) {
 	done := make(chan struct{})
 	go func() { // ends with f
@@ -203,10 +205,10 @@ func aside(f func()) {
 	<-done
 }
 
-// last commits what is done of claims that are being given up, and ends them.
+// last makes the final commit for revoked claims, and ends them.
 func (g *group) last(claims []*claim, cause error) {
 	offsets := map[TopicPartition]Offset{}
-	g.timed.Lock() // an automatic commit that has read older offsets is queued first
+	g.timed.Lock() // lets an automatic commit with older offsets be queued first
 	g.mu.Lock()
 	for _, c := range claims {
 		if !c.step(machine.ClaimReleased, cause).Commit || !g.cfg.AutoCommit || g.intake != nil {
@@ -241,14 +243,14 @@ func (g *group) last(claims []*claim, cause error) {
 	g.mu.Unlock()
 }
 
-// fail notes what Close returns. g.mu is held.
+// fail adds an error for Close to return. g.mu is held.
 func (g *group) fail(err error) {
-	if !g.over { // else Close was cut short and has said so
+	if !g.over { // otherwise Close has timed out and has returned its own error
 		g.failure = errors.Join(g.failure, err)
 	}
 }
 
-// commitFailed tells of a commit that did not work.
+// commitFailed reports a failed commit as one event for each partition.
 func (g *group) commitFailed(offsets map[TopicPartition]Offset, err error) {
 	for tp, o := range offsets {
 		g.note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)

@@ -46,7 +46,8 @@ func OnStall(f func(Stall)) Option { return func(c *Config) { c.Group.OnStall = 
 // processes them again. The default is nine tenths of MaxPollInterval.
 func DrainTimeout(d time.Duration) Option { return func(c *Config) { c.Group.DrainTimeout = d } }
 
-// AutoCommit sets how often the consumer commits what is done (auto.commit.interval.ms, 5 s).
+// AutoCommit sets how often the consumer commits processed records (auto.commit.interval.ms, 5 s). Automatic commits
+// are on by default; ManualCommit turns them off.
 func AutoCommit(every time.Duration) Option {
 	return func(c *Config) { c.Group.AutoCommit, c.Group.AutoCommitInterval = true, every }
 }
@@ -71,7 +72,7 @@ func OnLost(f func(ctx context.Context, parts []TopicPartition, cause error)) Op
 	return func(c *Config) { c.Group.OnLost = f }
 }
 
-// assignorNamed is one of Kafka's assignors, nil if there is none of that name.
+// assignorNamed returns Kafka's assignor of that name, or nil.
 func assignorNamed(name string) groupmember.Assignor {
 	switch name {
 	case "range":
@@ -86,7 +87,7 @@ func assignorNamed(name string) groupmember.Assignor {
 	return nil
 }
 
-// member is the configuration of the membership.
+// member returns the configuration for package groupmember.
 func (c *Config) member() groupmember.Config {
 	g, m := &c.Group, groupmember.DefaultConfig()
 	m.GroupID, m.Topics, m.Pattern, m.InstanceID, m.RemoteAssignor = g.ID, c.Topics, c.Pattern, g.InstanceID, g.RemoteAssignor

@@ -15,23 +15,27 @@ import (
 type Health struct {
 	// OK means that there are no Problems. A consumer that is slow, or waits for a rebalance, is OK.
 	OK bool
-	// Joined means that the consumer is in its group. For a queue it means that it has got partitions. It is true for a consumer
-	// that joins no group.
+	// Joined means that the consumer is in its group. In a share group it means that it has partitions. It is true for
+	// a consumer that joins no group.
 	Joined bool
-	// Reading means that a loop, Poll, Run or Serve is under way.
+	// Reading means that a loop, Poll, Run or Serve is running.
 	Reading bool
-	// Stuck is how long no record was done although some are waiting, to within 5 s. Partitions that you have paused do not count.
-	// A queue does not know what is waiting, so it is zero there.
+	// Stuck is how long records have been waiting without any of them being finished, to within 5 s. Partitions that
+	// you have paused do not count. It is zero in a share group, whose members do not know what is waiting.
 	Stuck time.Duration
 	// Halted are the partitions that are not read until Seek.
 	Halted []TopicPartition
-	// Problems say what keeps records from being processed, one sentence each. They are: a refusal by the group, Run or Serve that has
-	// failed, a topic that does not exist or may not be read, a partition that is halted or cannot start, fetches that have failed for
-	// default.api.timeout.ms, and being Stuck for MaxPollInterval. The Health of the client has them too.
+	// Problems say why records are not being processed, one sentence each. The Health of the client has them too. They
+	// are:
+	//   - The group has rejected the member, or Run or Serve has failed.
+	//   - A topic does not exist, or may not be read.
+	//   - A partition is halted, or cannot find its start offset.
+	//   - Fetches have failed for default.api.timeout.ms.
+	//   - Stuck has reached MaxPollInterval.
 	Problems []string
 }
 
-// Health returns the state of the consumer. It asks no broker and does not block.
+// Health returns the state of the consumer. It sends no request and does not block.
 func (c *Consumer) Health() Health {
 	now := time.Now()
 	h := Health{Joined: !c.cfg.joins(), Reading: c.reader.Entered(), Stuck: c.progress.stuck(now)}
@@ -76,7 +80,7 @@ func (g *group) health() (joined bool, ended error) {
 	return g.alone != nil || m != nil && refusal == nil && m.Generation().ID >= 0, cmp.Or(refusal, gaveUp)
 }
 
-// cannotStart names the partitions for which the committed offset, or the start, could not be found.
+// cannotStart describes the partitions whose committed offset or start offset could not be found.
 func (g *group) cannotStart() (problems []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

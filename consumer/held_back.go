@@ -8,24 +8,24 @@ import (
 )
 
 const (
-	heldBackAfter = 30 * time.Second // so long one record may stand at the frontier before the log says so
-	heldBackAgain = 5 * time.Minute  // between two warnings about a partition
+	heldBackAfter = 30 * time.Second // how long one record may block commits before a warning
+	heldBackAgain = 5 * time.Minute  // interval between two such warnings about a partition
 )
 
-// head is the record at the frontier of a claim, as the last look found it.
+// head is the oldest unfinished record of a claim, as of the last check.
 type head struct {
 	seq   uint64
-	since time.Time // zero: there was none
+	since time.Time // when it was first seen; zero if there was none
 	told  time.Time
 }
 
-// heldBack warns of records that keep their partition from being committed: those that wait for a retry, and those that are slow
-// while all the others in a full buffer are done. It also drops what waits for partitions that are gone. g.mu is held.
+// heldBack warns about records that keep their partition from being committed. Such a record waits for a retry, or is
+// slow while the rest of a full buffer is done. It also cancels retries for partitions that are gone. g.mu is held.
 func (e *engine) heldBack(now time.Time) {
 	if e.run == nil || e.stopping {
 		return
 	}
-	failed := map[*claim]*job{} // the first of each claim
+	failed := map[*claim]*job{} // the oldest record in backoff, for each claim
 	for u, timer := range e.waiting {
 		if !u.prune() {
 			timer.Stop()
@@ -58,7 +58,8 @@ func (e *engine) heldBack(now time.Time) {
 	}
 }
 
-// whyHeldBack says what the first record does, and what helps. It is empty if the partition is only slow.
+// whyHeldBack describes why the claim's oldest record is unfinished, and what helps. It returns "" if the partition is
+// merely slow.
 func (c *claim) whyHeldBack(first uint64, failed *job) (string, error) {
 	full := ""
 	if c.throttled {

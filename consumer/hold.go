@@ -8,11 +8,11 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// What Records, Batches and Poll have in common. With a group they keep track of what is in the application's hand: it is
-// done when the application asks for more, and a partition is given up only when nothing of it is in hand.
+// This file has what Records, Batches and Poll share. In a group they track the records in progress. A delivered record
+// is done when the application requests more. A partition is released only when none of its records is in progress.
 
-// ended is the cause when a ctx has ended already: a call that is given one starts nothing. Whoever asks for more with it
-// has done what was handed out all the same.
+// ended returns the cause if ctx has ended, for calls that request records. Such a call still marks the records of the
+// previous one as done.
 func (c *Consumer) ended(ctx context.Context) error {
 	if ctx.Err() == nil {
 		return nil
@@ -24,7 +24,7 @@ func (c *Consumer) ended(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// before is ended for calls that ask for no records.
+// before returns an error that names op if ctx has ended. It marks no records as done.
 func (c *Consumer) before(ctx context.Context, op string) error {
 	switch {
 	case ctx.Err() == nil:
@@ -35,7 +35,7 @@ func (c *Consumer) before(ctx context.Context, op string) error {
 	return fmt.Errorf("consumer: %s: %w", op, context.Cause(ctx))
 }
 
-// enter is takeReader, and with UntilEnd finds where the loop ends. poll says that it is for a Poll.
+// enter acquires the reader and, with UntilEnd, looks up the end offsets. poll is true for a call of Poll.
 func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err error) {
 	if leave, err = c.takeReader(ctx); err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err erro
 	return leave, nil
 }
 
-// takeReader claims the reader, and joins the group if that is the first call.
+// takeReader acquires the reader for one loop or Poll, and joins the group if necessary.
 func (c *Consumer) takeReader(ctx context.Context) (leave func(), err error) {
 	if err := c.ended(ctx); err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (c *Consumer) takeReader(ctx context.Context) (leave func(), err error) {
 	}, nil
 }
 
-// next asks for more on behalf of a loop: what was handed out is done.
+// next marks the delivered records as done, and returns the next batch for a loop.
 func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	if c.group != nil {
 		c.release()
@@ -97,13 +97,13 @@ func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.
 	return c.reader.Next(ctx, wait)
 }
 
-// more asks for more of the same Poll.
+// more returns the next batch within one Poll. It marks nothing as done.
 func (c *Consumer) more(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	return c.reader.Next(ctx, wait)
 }
 
-// hold notes whose records are handed out from now on, and how long they stay in hand. While transactions commit the offsets, they all
-// stay, until one of them has settled them.
+// hold records that a batch is about to be delivered; how says which of its records then count as in progress. While
+// transactions commit the offsets, all of them do, until their transaction ends.
 func (c *Consumer) hold(g *fetch.Reading, how fetch.Holds) *life {
 	if c.group == nil {
 		return nil
@@ -130,7 +130,7 @@ func (c *Consumer) hold(g *fetch.Reading, how fetch.Holds) *life {
 	return cl.life
 }
 
-// release notes that everything that was handed out is done, and that more is asked for. The caller has the reader.
+// release marks all delivered records as done, and rejoins the group after a stall. The caller has the reader.
 func (c *Consumer) release() {
 	if c.group.left.Load() {
 		c.group.back()
@@ -138,19 +138,19 @@ func (c *Consumer) release() {
 	c.unhold()
 }
 
-// unhold notes that everything that was handed out is done. The caller has the reader.
+// unhold marks all delivered records as done. The caller has the reader.
 func (c *Consumer) unhold() {
 	g := c.group
 	g.asked.Add(1)
 	if g.cfg.AutoCommit && g.anyMissed.Load() {
 		g.mu.Lock()
-		g.forgetMissed() // the events have told of it
+		g.forgetMissed() // events have reported them already
 		g.mu.Unlock()
 	}
 	if g.keep.Load() {
 		if g.draining.Load() > 0 {
 			g.mu.Lock()
-			g.poke() // a record may have been given up in the moment it was to be handed out
+			g.poke() // a revocation may have withdrawn a record just before its delivery
 			g.mu.Unlock()
 		}
 		return
@@ -158,7 +158,7 @@ func (c *Consumer) unhold() {
 	if len(c.held) == 0 {
 		return
 	}
-	g.mu.Lock() // Generation reads held
+	g.mu.Lock() // Generation reads c.delivered
 	defer g.mu.Unlock()
 	for i, cell := range c.held {
 		cell.Unhold()
@@ -170,7 +170,7 @@ func (c *Consumer) unhold() {
 	}
 }
 
-// entered notes who reads.
+// entered records that the calling goroutine has started to read.
 func (g *group) entered() {
 	id := goroutineID()
 	g.mu.Lock()
@@ -178,7 +178,7 @@ func (g *group) entered() {
 	g.mu.Unlock()
 }
 
-// back comes back to a group that was left because of a stall.
+// back rejoins the group if the member left it because of a stall.
 func (g *group) back() {
 	if g.left.CompareAndSwap(true, false) {
 		m := g.current()
@@ -186,8 +186,8 @@ func (g *group) back() {
 	}
 }
 
-// abandoned notes that the last loop has ended while the consumer is being closed: what it broke off at stays undone,
-// and nobody has to be waited for.
+// abandoned records that the last loop has ended during Close. Its last record stays unfinished, and Close need not
+// wait for it.
 func (g *group) abandoned() {
 	g.mu.Lock()
 	g.idle = true

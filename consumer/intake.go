@@ -12,17 +12,18 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// intake is seam.Intake.
+// intake implements seam.Intake, whose comments describe the methods. It lets transactions commit the consumer's
+// offsets.
 type intake struct {
 	g     *group
-	clear chan struct{} // closed when the plain commits from before have their outcome
+	clear chan struct{} // closed when all earlier non-transactional commits have finished
 
-	// These belong to group.mu.
+	// These are protected by group.mu.
 	watches []*watch
-	broken  error // why what is in hand cannot be committed any more
+	broken  error // why the delivered records can no longer be committed
 }
 
-// watch is one call of Watch.
+// watch cancels the contexts of one call of Watch.
 type watch struct{ reading, handling context.CancelCauseFunc }
 
 func init() {
@@ -37,7 +38,7 @@ func init() {
 	}
 }
 
-// handOver is seam.IntakeOf.
+// handOver implements seam.IntakeOf.
 func (c *Consumer) handOver() (any, error) {
 	if c.cfg.UntilEnd {
 		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, and end ctx when there is enough")
@@ -47,7 +48,7 @@ func (c *Consumer) handOver() (any, error) {
 		return nil, err
 	}
 	in := &intake{g: g, clear: make(chan struct{})}
-	g.timed.Lock() // an automatic commit that has begun is queued first
+	g.timed.Lock() // lets an automatic commit that has begun be queued first
 	defer g.timed.Unlock()
 	g.mu.Lock()
 	busy := g.intake != nil || g.engine != nil
@@ -59,14 +60,15 @@ func (c *Consumer) handOver() (any, error) {
 	if busy {
 		return nil, ErrBusy
 	}
-	unobserved(m).CommitAsync(nil, func(error) { close(in.clear) }) // commits end in order, and an empty one sends nothing
+	unobserved(m).CommitAsync(nil, func(error) { close(in.clear) }) // commits finish in order, and an empty one sends nothing
 	return in, nil
 }
 
-// Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. It is also -1 from the loss of
-// a partition whose records you have until you ask for more, so that txn.Tx.SendOffsets refuses their offsets.
+// Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. If a partition is
+// lost while you process its records, the ID is -1 until you request more. Then txn.Tx.SendOffsets rejects their
+// offsets.
 func (c *Consumer) Generation() groupmember.Generation {
-	current := c.generation() // first, as in Portion
+	current := c.generation() // read before the claims, for the reason given in Portion
 	if current.ID < 0 {
 		return current
 	}
@@ -93,16 +95,12 @@ func (c *Consumer) generation() groupmember.Generation {
 	return m.Generation()
 }
 
-// Portion tells what a transaction has to commit. The error says that a partition with records in hand is gone: the transaction
-// has to be aborted. It matches ErrRevoked, ErrLost, ErrFenced or ErrClosed.
-//
-// It is asked again before every attempt to send the offsets: the member epoch of KIP-848's protocol may move while the
-// partitions stay.
+// Portion returns the offsets that the transaction has to commit.
 func (in *intake) Portion() (hooks.Portion, error) {
 	g := in.g
-	// The generation comes first: partitions that are still held a moment later were held in it, since a claim that has ended
-	// never comes back. The other way round, a member that was dropped and joined anew in between would commit offsets of
-	// its former life under its new one.
+	// Read the generation first. A claim never comes back, so partitions that are still owned afterwards were owned in
+	// that generation. In the other order, a member that was expelled and rejoined in between would commit its old
+	// offsets under its new generation.
 	p := hooks.Portion{Group: g.cfg.ID, Generation: g.c.generation(), Offsets: map[TopicPartition]Offset{}}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -126,8 +124,8 @@ func (in *intake) Portion() (hooks.Portion, error) {
 		}
 		at := c.taken().to
 		c.seen = at.Offset
-		// Records in hand always bring their offset, even if the group has it already: only with offsets does the coordinator check that
-		// the partition is still this member's.
+		// A partition with delivered records always gets an offset, even one that is committed already. The coordinator
+		// checks the member's generation only if the transaction has offsets.
 		if at.Offset < 0 || c.outdated() || !held && (at.Offset == c.committed.Offset && !c.repeats() || at.Offset == 0) {
 			continue
 		}
@@ -137,9 +135,7 @@ func (in *intake) Portion() (hooks.Portion, error) {
 	return p, nil
 }
 
-// Err is why what is in hand cannot be committed any more, nil if it can. It is asked once more when the offsets have been sent,
-// before the transaction is committed: a request that was under way while the member was dropped and came back may have been
-// taken for one of its new life (KIP-848 may give it the same epoch again), after that had fetched the older offsets.
+// Err returns why the delivered records can no longer be committed, or nil.
 func (in *intake) Err() error {
 	g := in.g
 	g.mu.Lock()
@@ -155,10 +151,11 @@ func (in *intake) Err() error {
 	return nil
 }
 
-// span is the records from one position up to another.
+// span is a range of positions in a partition.
 type span struct{ from, to position }
 
-// taken is what is in hand. While the place of a Seek is looked up there is no position, and it is what was in hand before. g.mu is held.
+// taken returns the range of records that the open transaction has consumed. While the target of a Seek is being looked
+// up there is no position, so it returns the range from before the Seek. g.mu is held.
 func (c *claim) taken() span {
 	c.followTopic()
 	s := span{c.cell.Done(), c.cell.Position()}
@@ -168,14 +165,14 @@ func (c *claim) taken() span {
 	return s
 }
 
-// inTime tells whether a transaction may still commit what is in hand: the claim is read, or its drain waits for just that.
-// g.mu is held.
+// inTime reports whether a transaction may still commit the claim's delivered records: the partition is being read, or
+// its revocation waits for that transaction. g.mu is held.
 func (c *claim) inTime() bool {
 	s := c.state.State()
 	return c.alive() && c.final == nil && (s == machine.ClaimReading || s == machine.ClaimDraining)
 }
 
-// whyGone is the error about a claim with records in hand that is no more. g.mu is held.
+// whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.mu is held.
 func (c *claim) whyGone() error {
 	cause := context.Cause(c.over)
 	if cause == nil {
@@ -187,7 +184,7 @@ func (c *claim) whyGone() error {
 	return fmt.Errorf("consumer: %s from offset %d is in hand and cannot be committed for group %q: %w", c.TopicPartition, c.cell.Done().Offset, c.g.cfg.ID, cause)
 }
 
-// Pending tells whether a Portion would have offsets.
+// Pending reports whether a Portion would have offsets.
 func (in *intake) Pending() bool {
 	g := in.g
 	g.mu.Lock()
@@ -204,7 +201,7 @@ func (in *intake) Pending() bool {
 	return in.broken != nil
 }
 
-// Settle notes that a transaction has committed a portion: it is done.
+// Settle marks the records of a committed Portion as done.
 func (in *intake) Settle(p hooks.Portion) {
 	g := in.g
 	g.mu.Lock()
@@ -222,7 +219,7 @@ func (in *intake) Settle(p hooks.Portion) {
 	g.poke()
 }
 
-// settle ends what was in hand at the last Portion; what was handed out since stays. g.mu is held.
+// settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.mu is held.
 func (c *claim) settle() {
 	switch {
 	case c.cell == nil || !c.cell.Held() || c.seen < 0:
@@ -236,13 +233,10 @@ func (c *claim) settle() {
 	c.tried, c.seen = nowhere, -1
 }
 
-// nowhere is the position of what has none.
+// nowhere is the unknown position.
 var nowhere = position{Offset: -1, Epoch: -1}
 
-// Rewind puts the positions back to the committed offsets after a transaction was aborted, so that the records in hand are
-// handed out again; what is buffered of partitions with nothing in hand stays. When offsets had been sent (see Portion) it asks
-// the coordinator for them, and waits for the transaction to be over: if it was committed after all, nothing is repeated.
-// Without that it knows them. On an error everything stays in hand and Rewind may be called again.
+// Rewind seeks back to the committed offsets after an aborted transaction.
 func (in *intake) Rewind(ctx context.Context) error {
 	g := in.g
 	if err := g.c.before(ctx, "going back to the committed offsets"); err != nil {
@@ -277,11 +271,12 @@ func (in *intake) Rewind(ctx context.Context) error {
 	return nil
 }
 
-// takeBack notes that the records from a position on are not done, although they were handed out. g.mu is held.
+// takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.mu is
+// held.
 func (c *claim) takeBack(to position) {
 	switch {
 	case !c.reading() && c.final == nil:
-		c.final = &to // its reader cannot go back any more, and the last commit must not take the reader's position
+		c.final = &to // a revoked partition cannot seek, and the final commit must not use the reader's position
 	case c.reading() && to.Offset >= 0 && to.Offset != c.cell.Position().Offset:
 		c.rewind(to)
 	}
@@ -289,8 +284,8 @@ func (c *claim) takeBack(to position) {
 	c.tried, c.seen, c.sought = nowhere, -1, nil
 }
 
-// rewound is where a claim goes on: at the first record in hand, unless the coordinator has another offset than it had before.
-// That is so when the commit came through, although nobody heard of it. g.mu is held.
+// rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
+// offset has changed. It changes when the commit succeeded but its response was lost. g.mu is held.
 func (c *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 	to := c.taken().from
 	if _, ok := have[c.TopicPartition]; !ok {
@@ -300,15 +295,12 @@ func (c *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 	before := c.committed.Offset
 	c.committed = at
 	if o.At == before || before < 0 && o.At != c.tried.Offset {
-		return to // what it had before: the application may have sought elsewhere since
+		return to // the committed offset is unchanged, and the application may have called Seek since
 	}
 	return at
 }
 
-// Watch tells a transaction what happens to the partitions that it has records of. The context reading ends with ctx, and as
-// soon as one of them is to be given up, with ErrRevoked (ErrClosed when the consumer is closed) as its cause: the transaction
-// should end soon. Both end when one is lost, with ErrLost or ErrFenced: it cannot be committed any more. While a watch is open
-// Close waits for the transaction. stop ends it; it is called after Settle or Rewind.
+// Watch returns contexts that end when a partition of the transaction is revoked or lost.
 func (in *intake) Watch(ctx context.Context) (reading, handling context.Context, stop func()) {
 	w := &watch{}
 	handling, w.handling = context.WithCancelCause(ctx)
@@ -334,7 +326,7 @@ func (in *intake) Watch(ctx context.Context) (reading, handling context.Context,
 	}
 }
 
-// endingCause is why a claim is being given up.
+// endingCause returns why the claim is being revoked.
 func (c *claim) endingCause() error {
 	if cause := context.Cause(c.ending); cause != nil {
 		return cause
@@ -342,14 +334,15 @@ func (c *claim) endingCause() error {
 	return ErrRevoked
 }
 
-// revoking tells the watches that a claim with records in hand is wanted back. g.mu is held.
+// revoking ends the reading context of each Watch, because a partition with delivered records is being revoked. g.mu is
+// held.
 func (in *intake) revoking(cause error) {
 	for _, w := range in.watches {
 		w.reading(cause)
 	}
 }
 
-// lose notes that a claim with records in hand is gone. g.mu is held.
+// lose fails the open transaction, because a partition with delivered records is gone. g.mu is held.
 func (in *intake) lose(c *claim) {
 	if in.broken == nil {
 		in.broken = c.whyGone()
@@ -359,8 +352,7 @@ func (in *intake) lose(c *claim) {
 	}
 }
 
-// Release gives the offsets back to the consumer's own ways of committing. What is still in hand will be handed out again. Watches
-// should have been stopped.
+// Release returns the offsets to the consumer's own commits. Uncommitted records are delivered again.
 func (in *intake) Release() {
 	g := in.g
 	g.mu.Lock()
@@ -377,7 +369,7 @@ func (in *intake) Release() {
 			c.tried, c.seen, c.sought = nowhere, -1, nil
 		}
 	}
-	g.intake, g.transacted = nil, !g.c.reader.Entered() // a loop may have begun while the last transaction had no outcome
+	g.intake, g.transacted = nil, !g.c.reader.Entered() // a loop may have started while the last transaction's result was unknown
 	g.keep.Store(false)
 	g.poke()
 }

@@ -9,11 +9,12 @@ import (
 // Handler processes one record, as the function of Run does.
 type Handler = func(ctx context.Context, r Record) error
 
-// Middleware surrounds a handler, for example with a span or a time limit. The module client/otelkafka has one for OpenTelemetry.
+// Middleware wraps a handler, for example with a span or a time limit. The module client/otelkafka has one for
+// OpenTelemetry.
 type Middleware func(next Handler) Handler
 
-// Use adds middleware. It surrounds each call of the handlers of Run and txn.Session.Pipe, so each retry, too. The first one is the
-// outermost. For loops and Serve, see Consumer.Wrap. Handlers of batches have none.
+// Use adds middleware. It wraps each call of the handlers of Run and txn.Session.Pipe, so each retry, too. The first
+// one is the outermost. For loops and Serve, see Consumer.Wrap. It does not apply to handlers of batches.
 func Use(list ...Middleware) Option {
 	return func(c *Config) { c.Middleware = append(c.Middleware, list...) }
 }
@@ -27,11 +28,11 @@ func (c *Consumer) Wrap(handle Handler) Handler {
 	return handle
 }
 
-// CommitEvent is the end of a commit, with all its retries.
+// CommitEvent is the result of a commit, after all its retries.
 type CommitEvent struct {
 	Offsets map[TopicPartition]Offset // do not change or keep it
 	Began   time.Time
-	Err     error // nil if the group has all offsets
+	Err     error // nil if all offsets were committed
 }
 
 // OnCommit adds a function that gets each commit of the consumer, also the automatic ones. It must not block or call the consumer.
@@ -40,7 +41,7 @@ func OnCommit(f func(CommitEvent)) Option {
 	return func(c *Config) { c.OnCommit = append(c.OnCommit, f) }
 }
 
-// observed is a membership whose commits go to Config.OnCommit.
+// observed wraps a membership and reports its commits to Config.OnCommit.
 type observed struct {
 	membership
 	onCommit []func(CommitEvent)

@@ -7,29 +7,29 @@ import (
 	"slices"
 )
 
-// missed is what was handed out of a claim, not committed, and cannot be committed any more because the claim has ended. The
-// next Commit or CommitAsync returns it as an error, once.
+// missed is a range of delivered records that can no longer be committed, because their partition is gone. The next
+// Commit or CommitAsync returns it as an error, once.
 //
-// It covers partitions that were lost, and those that were given up with records in hand. It does not cover records that were
-// done before a rebalance in good order and that ManualCommit left uncommitted: OnRevoked was the time to commit those, and a
-// program must not fail with each rebalance.
+// It covers partitions that were lost, or whose drain timed out. It does not cover records that ManualCommit left
+// uncommitted in an orderly rebalance. The program could commit those in OnRevoked, and must not fail with each
+// rebalance.
 type missed struct {
-	from, to int64 // offsets that are not committed: from is the first, to is behind the last one
+	from, to int64 // the uncommitted offsets; to is exclusive
 	cause    error
 }
 
-// miss notes what a claim leaves uncommitted. It has an effect once for each claim. g.mu is held.
+// miss records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
 func (c *claim) miss(cause error) {
 	g := c.g
 	if c.cell == nil || c.missed || g.intake != nil || c.work != nil && g.cfg.AutoCommit {
-		return // nothing was handed out, or nobody commits by hand
+		return // nothing was delivered, or the application does not commit manually
 	}
 	c.missed = true
 	behind := c.cell.Position().Offset
 	if c.work != nil {
 		behind = c.done().Offset
 	}
-	behind = min(behind, c.top) // markers behind the last record need no commit
+	behind = min(behind, c.top) // transaction markers after the last record need no commit
 	if behind <= c.committed.Offset {
 		return
 	}
@@ -37,7 +37,7 @@ func (c *claim) miss(cause error) {
 	g.anyMissed.Store(true)
 }
 
-// handedOut notes which offsets are about to be handed out. g.mu is held.
+// handedOut records the range of offsets that is about to be delivered. g.mu is held.
 func (c *claim) handedOut(from, last int64) {
 	if c.first < 0 {
 		c.first = from
@@ -45,12 +45,13 @@ func (c *claim) handedOut(from, last int64) {
 	c.top = last + 1
 }
 
-// takeMissed is the error about everything that was missed since the last call. g.mu is not held.
+// takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is
+// not held.
 func (g *group) takeMissed() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, c := range g.claims {
-		if c.lost() { // the listener has not been told yet
+		if c.lost() { // the rebalance listener has not been called yet
 			c.miss(context.Cause(c.held))
 		}
 	}
@@ -68,7 +69,7 @@ func (g *group) takeMissed() error {
 		g.cfg.ID, m.from, m.to-1, tp, others, m.cause)
 }
 
-// forgetMissed drops what was missed. g.mu is held.
+// forgetMissed clears g.missed. g.mu is held.
 func (g *group) forgetMissed() {
 	g.missed = map[TopicPartition]missed{}
 	g.anyMissed.Store(false)

@@ -36,7 +36,7 @@ func (c *Consumer) warnIfMissing(topics []string) {
 	})
 }
 
-// missing returns the topics that do not exist. answered is false if no broker could be asked.
+// missing returns the topics that do not exist. checked is false if the metadata request failed.
 func (c *Consumer) missing(topics []string) (missing []string, answered bool) {
 	var ask []string
 	for _, name := range topics {
@@ -58,7 +58,7 @@ func (c *Consumer) missing(topics []string) (missing []string, answered bool) {
 	return missing, err == nil
 }
 
-// topicCodes has what the client knows of the subscribed topics: None, or why they cannot be read.
+// topicCodes returns the metadata error code of each subscribed topic: None, or why it cannot be read.
 func (c *Consumer) topicCodes() map[string]errcode.Code {
 	codes := map[string]errcode.Code{}
 	if s := c.subscribed.Load(); s != nil {
@@ -78,11 +78,12 @@ func topicProblem(name string, code errcode.Code) string {
 	return fmt.Sprintf("topic %s cannot be read: %v", name, code)
 }
 
-// warnIfGone warns of topics that were deleted or denied since an earlier look. A group only takes their partitions away.
+// warnIfGone warns about topics that were deleted or became unauthorized since the last check. A group would just
+// revoke their partitions without an error.
 func (c *Consumer) warnIfGone(before, now map[string]errcode.Code) {
 	for _, name := range slices.Sorted(maps.Keys(now)) {
 		was, known := before[name]
-		if code := now[name]; code != errcode.None && code != was && (known || code != errcode.UnknownTopicOrPartition) { // else see warnIfMissing
+		if code := now[name]; code != errcode.None && code != was && (known || code != errcode.UnknownTopicOrPartition) { // warnIfMissing covers topics that never existed
 			c.cl.Logger().Warn("kafka consumer: "+topicProblem(name, code), "topic", name, "group", c.cfg.Group.ID)
 		}
 	}

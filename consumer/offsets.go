@@ -23,14 +23,15 @@ type OffsetAndTime struct {
 	LeaderEpoch int32     // -1 unknown
 }
 
-// BeginningOffsets returns the first offset of each partition, also of partitions that the consumer does not read. It retries
-// until ctx ends, or for default.api.timeout.ms if ctx has no deadline. Beside an error it returns what it found.
+// BeginningOffsets returns the first offset of each partition, also of partitions that the consumer does not read. It
+// retries until ctx ends, or for default.api.timeout.ms if ctx has no deadline. With an error, it still returns the
+// offsets that it found.
 func (c *Consumer) BeginningOffsets(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
 	return c.offsetsOf(ctx, "BeginningOffsets", c.cfg.Isolation, offsets.Earliest, list)
 }
 
-// EndOffsets returns the offset behind the last record that the consumer may read. With ReadCommitted that is the last stable
-// offset. It retries like BeginningOffsets.
+// EndOffsets returns the offset after the last record that the consumer may read. With ReadCommitted that is the last
+// stable offset. It retries like BeginningOffsets.
 func (c *Consumer) EndOffsets(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
 	return c.offsetsOf(ctx, "EndOffsets", c.cfg.Isolation, offsets.Latest, list)
 }
@@ -59,7 +60,7 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 	asks := make(map[TopicPartition]int64, len(times))
 	for tp, t := range times {
 		if asks[tp] = t.UnixMilli(); asks[tp] < 0 {
-			// ListOffsets has names below zero, so nothing before 1970 can be asked for; -1 would mean the end.
+			// Negative timestamps have special meanings in ListOffsets: -1 would return the end offset.
 			return nil, fmt.Errorf("consumer: OffsetsForTimes: %s is before 1970, which Kafka cannot look up", t.UTC().Format(time.RFC3339))
 		}
 	}
@@ -72,8 +73,9 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 	return found, err
 }
 
-// Lag returns how many offsets each partition is behind its end. There may be fewer records, because markers and compacted
-// records count. The result lacks partitions without a position. Lag asks the brokers; Partitions has the last known figures.
+// Lag returns how many offsets each partition is behind its end. There may be fewer records, because markers and
+// compacted records count. The result lacks partitions without a position. Lag sends requests; Partitions has the last
+// known figures.
 func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 	if c.queue != nil {
 		return nil, fmt.Errorf("%w; admin.Lag has the lag of the group", ErrSharing)
@@ -88,8 +90,8 @@ func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 	return out, err
 }
 
-// listOffsets asks the leaders, each once for all its partitions, and again for those that failed in a way that
-// passes. What was found is returned beside an error about the rest.
+// listOffsets sends one ListOffsets request to each leader, and retries partitions with retriable errors. With an
+// error, it still returns the offsets that it found.
 func (c *Consumer) listOffsets(ctx context.Context, op string, asks map[TopicPartition]int64) (map[TopicPartition]OffsetAndTime, error) {
 	return c.listOffsetsAt(ctx, op, c.cfg.Isolation, asks)
 }
@@ -104,11 +106,11 @@ func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level Isolation
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	names := topicsOf(asks)
-	seam.AddTopics(c.cl, names...) // so that the client keeps track of them meanwhile
+	seam.AddTopics(c.cl, names...) // keeps their metadata fresh during the call
 	defer seam.RemoveTopics(c.cl, names...)
 	found := make(map[TopicPartition]OffsetAndTime, len(asks))
 	begin := time.Now()
-	var last error // what the last round that was not cut short ended with
+	var last error // error of the last round that ctx did not interrupt
 	for attempt := 1; len(found) < len(asks); attempt++ {
 		again, err := c.askLeaders(ctx, level, names, asks, found)
 		if err == nil && len(again) > 0 {
@@ -131,7 +133,7 @@ func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level Isolation
 	return found, nil
 }
 
-// bounded is ctx with a limit of default.api.timeout.ms, unless it has a deadline. It also ends with Close.
+// bounded adds default.api.timeout.ms to ctx, unless it has a deadline. The result also ends with Close.
 func (c *Consumer) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(c.driver.Context(), func() { end(ErrClosed) })
@@ -143,7 +145,7 @@ func (c *Consumer) bounded(ctx context.Context) (context.Context, context.Cancel
 	return ctx, func() { cancel(); stop(); end(nil) }
 }
 
-// firstOf is the error of the first of some partitions.
+// firstOf returns the error of the first failed partition, by name.
 func firstOf(again map[TopicPartition]errcode.Code) error {
 	var names []TopicPartition
 	for tp := range again {
@@ -157,7 +159,7 @@ func firstOf(again map[TopicPartition]errcode.Code) error {
 	return e
 }
 
-// lookupFailed says which operation an error ended, for which partition, after how long.
+// lookupFailed builds the error of a failed offset lookup, with operation, partition, attempts and duration.
 func lookupFailed(ctx context.Context, op string, err error, attempts int, elapsed time.Duration) error {
 	e := &client.OpError{Op: op, Partition: -1, Attempts: attempts, Elapsed: elapsed, Err: err}
 	var inner *client.OpError
@@ -181,8 +183,8 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// askLeaders makes one round over the leaders of what is missing in found. again has the partitions that may succeed
-// later; err is one that will not.
+// askLeaders sends one round of ListOffsets requests for the partitions that are not in found yet. again has the
+// partitions with retriable errors.
 func (c *Consumer) askLeaders(ctx context.Context, level IsolationLevel, names []string, asks map[TopicPartition]int64, found map[TopicPartition]OffsetAndTime) (again map[TopicPartition]errcode.Code, err error) {
 	topology, err := c.cl.AwaitTopics(ctx, names...)
 	if err != nil {
@@ -227,7 +229,8 @@ func (c *Consumer) askLeaders(ctx context.Context, level IsolationLevel, names [
 	return again, err
 }
 
-// askLeader asks one broker, for as long as it leads the partitions. Request alone would retry a broker that is gone for good.
+// askLeader sends ListOffsets to one broker, and gives up when the leader changes. Request alone would keep retrying a
+// broker that is gone.
 func (c *Consumer) askLeader(ctx context.Context, level IsolationLevel, broker int32, list []offsets.Place) (message.Response, error) {
 	leading, end := context.WithCancel(ctx)
 	defer end()
@@ -237,7 +240,7 @@ func (c *Consumer) askLeader(ctx context.Context, level IsolationLevel, broker i
 			end()
 		}
 	})()
-	// Not on the consumer's own connection: there it would wait behind a fetch that the broker holds back.
+	// This avoids the consumer's fetch connection, where the request would wait behind a long-polling fetch.
 	resp, err := c.cl.Request(leading, client.Broker(broker), offsets.ListRequest(level == ReadCommitted, list...))
 	if err != nil && leading.Err() != nil && ctx.Err() == nil {
 		err = &client.OpError{Op: "ListOffsets", Topic: first.Topic, Partition: first.Partition, Err: errcode.NotLeaderOrFollower}
@@ -255,7 +258,8 @@ func topicsOf(asks map[TopicPartition]int64) []string {
 	return names
 }
 
-// collect sorts one answer into what was found, what is to be asked again, and an error that stays.
+// collect sorts the partitions of a response into found and again (retriable). It returns the first non-retriable
+// error.
 func collect(resp *message.ListOffsetsResponse, found map[TopicPartition]OffsetAndTime, again map[TopicPartition]errcode.Code) error {
 	for tp, p := range offsets.Listed(resp) {
 		switch code := errcode.Code(p.ErrorCode); {

@@ -14,8 +14,8 @@ func Topics(names ...string) Option {
 // Pattern reads all topics, present and future, whose whole name matches an RE2 expression. It is used in place of Topics.
 func Pattern(re2 string) Option { return func(c *Config) { c.Pattern = re2 } }
 
-// Assign names the partitions of a topic to read. Use it in place of Topics to choose partitions by hand. With Group it keeps
-// offsets in the group, and nobody takes the partitions away.
+// Assign names the partitions of a topic to read. Use it in place of Topics to choose partitions manually. With Group
+// it keeps offsets in the group, but does not join it, so there are no rebalances.
 func Assign(topic string, partitions ...int32) Option {
 	return func(c *Config) {
 		if len(partitions) == 0 {
@@ -39,38 +39,38 @@ func AssignAt(topic string, partition int32, start Where) Option {
 // read from their first record.
 func From(w Where) Option { return func(c *Config) { c.From = w } }
 
-// UntilEnd makes loops end. Records, Batches, Run and Serve stop where the log ended when they began, and Poll returns io.EOF
-// there. The next call reads what has been written since. Calls in a row that find nothing take up to half a second each, so a
-// loop around them does not flood the brokers.
+// UntilEnd makes loops end. Records, Batches, Run and Serve stop where the log ended when they began, and Poll returns
+// io.EOF there. The next call reads what has been written since. Calls in a row that find nothing take up to half a
+// second each, so a loop around them does not flood the brokers.
 //
-// A loop passes over records of aborted transactions and what compaction removed. With ReadCommitted it ends in front of the
-// first transaction that is open when the loop begins. Just after its commit, a transaction can still be open for a few
+// A loop skips records of aborted transactions and what compaction removed. With ReadCommitted it ends before the first
+// transaction that is open when the loop begins. Just after its commit, a transaction can still be open for a few
 // milliseconds. A topic without records ends the loop at once; a topic that does not exist is an error.
 //
-// In a group a loop ends when this member has read its own partitions. If the group gives it none, the loop ends after a few
-// seconds.
+// In a group a loop ends when this member has read its own partitions. If the group gives it none, the loop ends after
+// a few seconds.
 func UntilEnd() Option { return func(c *Config) { c.UntilEnd = true } }
 
 // OnTopicReplaced sets what to do when a topic was deleted and created again. The default is ReplacedStop.
 func OnTopicReplaced(p ReplacedPolicy) Option { return func(c *Config) { c.OnTopicReplaced = p } }
 
-// MinBytes sets how much data a broker gathers before it answers (fetch.min.bytes).
+// MinBytes sets how much data a broker gathers before it responds (fetch.min.bytes).
 func MinBytes(n int) Option { return func(c *Config) { c.MinBytes = n } }
 
 // MaxWait sets how long a broker waits for MinBytes (fetch.max.wait.ms).
 func MaxWait(d time.Duration) Option { return func(c *Config) { c.MaxWait = d } }
 
-// MaxBytes limits the size of one answer (fetch.max.bytes).
+// MaxBytes limits the size of one fetch response (fetch.max.bytes).
 func MaxBytes(n int) Option { return func(c *Config) { c.MaxBytes = n } }
 
-// MaxPartitionBytes limits the data of one partition in one answer (max.partition.fetch.bytes).
+// MaxPartitionBytes limits the data of one partition in one fetch response (max.partition.fetch.bytes).
 func MaxPartitionBytes(n int) Option { return func(c *Config) { c.MaxPartitionBytes = n } }
 
 // Isolation sets whether the consumer reads records of transactions that are not committed (isolation.level, ReadUncommitted).
 func Isolation(i IsolationLevel) Option { return func(c *Config) { c.Isolation = i } }
 
-// Standstill sets after how long an open transaction that blocks a reader with ReadCommitted is a warning (60 s). Zero switches
-// it off.
+// Standstill sets how long an open transaction may block a reader with ReadCommitted before the log warns (60 s). Zero
+// turns the warning off.
 func Standstill(d time.Duration) Option { return func(c *Config) { c.Standstill = d } }
 
 // ReuseMemory halves the cost of reading. A record of Records or Batches is then valid only until the loop asks for the next
@@ -92,14 +92,14 @@ func Intercept(list ...Interceptor) Option {
 // OnEvent sets a function that gets all events. It must not block or close the consumer.
 func OnEvent(f func(Event)) Option { return func(c *Config) { c.OnEvent = f } }
 
-// LowLatency prefers quick answers to large ones: brokers answer as soon as they have a record, and send up to 256 KiB of a
-// partition.
+// LowLatency prefers quick fetch responses to large ones. Brokers respond as soon as they have a record, with up to 256
+// KiB for each partition.
 func LowLatency() Option {
 	return func(c *Config) { c.MinBytes, c.MaxWait, c.MaxPartitionBytes = 1, 500*time.Millisecond, 256<<10 }
 }
 
-// HighThroughput prefers few large answers to quick ones: brokers gather 64 KiB or wait half a second, and send up to 4 MiB of
-// a partition.
+// HighThroughput prefers large fetch responses to quick ones. Brokers gather 64 KiB or wait half a second, and send up
+// to 4 MiB for each partition.
 func HighThroughput() Option {
 	return func(c *Config) { c.MinBytes, c.MaxWait, c.MaxPartitionBytes = 64<<10, 500*time.Millisecond, 4<<20 }
 }

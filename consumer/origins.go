@@ -13,38 +13,38 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// origins knows which partitions are younger than the group's interest in their topic.
+// origins finds the partitions that were created after the group subscribed to their topic.
 //
-// Config.From says where a group begins with a topic. A partition that was created later holds nothing from before that
-// moment, so the group reads it from its first record. Kafka's consumer skips what was written before it noticed the
-// partition (KAFKA-20539).
+// Config.From says where a group starts in a topic. A partition that was created later has only new records, so the
+// group reads it from its first record. Kafka's consumer instead skips what was written before it noticed the partition
+// (KAFKA-20539).
 //
-// No broker tells how old a group or a partition is. What the consumer knows:
+// Brokers do not report the age of a group or a partition. The consumer uses two clues:
 //
-//   - The partitions and ids of its topics when it subscribed. Whatever is new since then is younger than the group.
-//   - The offsets that the group had when this consumer joined. A group commits where it starts, for all partitions of a
-//     topic. So a partition without an offset, beside others with one, was created while no member was there to see it.
+//   - The partitions and ids of its topics when it subscribed. Anything new since then is younger than the group.
+//   - The group's offsets when this consumer joined. A group commits its start offsets for all partitions of a topic.
+//     So a partition without an offset, next to others with one, was created while the group had no members.
 //
-// It cannot know that a topic was deleted and created again while the group had no members: the brokers have deleted the
-// offsets, and the group looks like a new one. Then From decides.
+// It cannot detect a topic that was deleted and created again while the group had no members. The brokers have deleted
+// the offsets then, so the group looks new, and From decides.
 type origins struct {
 	g *group
 
-	// These belong to group.mu.
-	asked   chan struct{} // closed when what follows is known; nil: nobody has asked
+	// These are protected by group.mu.
+	asked   chan struct{} // closed when the fields below are filled; nil before the first lookup
 	topics  map[string]topicThen
 	listed  bool                      // topics has every topic that the cluster had
 	offsets map[string]map[int32]bool // partitions for which the group had an offset, by topic
 }
 
-// topicThen is what a topic was when the consumer subscribed to it. One that did not exist has no partitions.
+// topicThen is a topic's id and partition count at one time. A topic that did not exist has no partitions.
 type topicThen struct {
 	id         wire.UUID
 	partitions int32
 }
 
-// look notes what the cluster has at present of some topics; nil means of all. A member also asks for the group's offsets, once.
-// group.mu is held.
+// look records the current metadata of the named topics in the background; nil means all topics. On its first call, a
+// member also fetches the group's offsets. group.mu is held.
 func (o *origins) look(names []string) {
 	if !o.g.c.cfg.From.Relative() || o.g.over {
 		return // the start does not depend on when it is looked up
@@ -65,25 +65,25 @@ func (o *origins) look(names []string) {
 			return
 		}
 		if before != nil {
-			<-before // it ends with g.ctx too
+			<-before // the previous lookup also ends with g.ctx
 		}
 		o.g.mu.Lock()
 		defer o.g.mu.Unlock()
-		maps.Copy(topics, o.topics) // what was noted first stays
+		maps.Copy(topics, o.topics) // the oldest snapshot of a topic wins
 		o.topics = topics
 		o.listed = o.listed || names == nil
 	})
 }
 
-// subscribing notes what the cluster has of topics, nil for all, that are about to be subscribed to. Those that the consumer read
-// already keep what was noted then.
+// subscribing records the metadata of topics before the consumer subscribes to them; nil means all topics. Topics that
+// it has read before keep their older snapshot.
 func (g *group) subscribing(names []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.origins.look(names)
 }
 
-// persist repeats a question until it is answered, or ctx ends.
+// persist retries a request with backoff until it succeeds or ctx ends.
 func persist[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 	for wait := client.DefaultConfig().RetryBackoff; ; wait = min(2*wait, time.Second) {
 		answer, err := ask()
@@ -96,7 +96,7 @@ func persist[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 	}
 }
 
-// younger are those of some partitions that are younger than the group. None has a committed offset.
+// younger reports which of the partitions were created after the group subscribed. None of them has a committed offset.
 func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[TopicPartition]bool, error) {
 	o.g.mu.Lock()
 	asked := o.asked
@@ -135,7 +135,8 @@ func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[Topi
 	return out, nil
 }
 
-// topicsNow asks the cluster for topics; nil means for all. Topics of which it may not tell are left out.
+// topicsNow requests the metadata of topics; nil means all. It leaves out topics with errors such as a failed
+// authorization.
 func (c *Consumer) topicsNow(ctx context.Context, names []string) (map[string]topicThen, error) {
 	req := message.NewMetadataRequest()
 	req.AllowAutoTopicCreation = false
@@ -160,7 +161,7 @@ func (c *Consumer) topicsNow(ctx context.Context, names []string) (map[string]to
 	return out, nil
 }
 
-// offsets are the partitions for which the group has an offset.
+// offsets returns the partitions for which the group has a committed offset.
 func (g *group) offsets(ctx context.Context) (map[string]map[int32]bool, error) {
 	found, err := offsets.Fetch(ctx, g.c.cl, offsets.Query{Group: g.cfg.ID})
 	if err != nil {

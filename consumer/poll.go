@@ -7,9 +7,10 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. The slice is yours. No
-// record is lost when ctx ends. An error about one partition comes alone, after the records before it; the next call goes on
-// with the other partitions. With UntilEnd the error at the end is io.EOF.
+// Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. The slice is
+// yours. No record is lost when ctx ends. An error about one partition comes alone, after the records before it; the
+// next call goes on with the other partitions. With UntilEnd the error at the end is io.EOF. In a group, each call
+// marks the records of the previous call as done. To collect larger batches, use RunBatches.
 func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords
@@ -23,7 +24,7 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	for len(out) < n {
 		g, failed, err := c.more(ctx, len(out) == 0)
 		switch {
-		case err == fetch.ErrEnd: // it waits only while out is empty
+		case err == fetch.ErrEnd: // only a waiting call returns ErrEnd, so out is empty
 			c.goal.polling = false
 			return nil, io.EOF
 		case err != nil && len(out) == 0:

@@ -9,31 +9,32 @@ import (
 )
 
 const (
-	progressEvery = 5 * time.Second // between two looks at all partitions
-	idleLooks     = 3               // between two requests for metadata of a consumer without partitions
-	maxSightings  = 64              // of one partition
+	progressEvery = 5 * time.Second // interval of the check of all partitions
+	idleLooks     = 3               // checks between metadata refreshes of a consumer without partitions
+	maxSightings  = 64              // limit of trail.ends
 )
 
-// progress compares positions with the ends of the logs from time to time. Reading records pays nothing for it.
+// progress samples positions and end offsets, for Health.Stuck and the lag in seconds. Sampling keeps all cost out of
+// the reading loops.
 type progress struct {
 	mu    sync.Mutex
 	parts map[TopicPartition]trail
-	still time.Time // since when records wait and no position has moved; zero if that is not so
+	still time.Time // since when there is lag and no position has moved; otherwise zero
 }
 
-// trail is what earlier looks saw of a partition.
+// trail is the history of one partition's samples.
 type trail struct {
 	position int64
-	ends     []sighting // that are beyond position, the oldest first
+	ends     []sighting // end offsets above position, oldest first
 }
 
-// sighting is when the end of a log was first seen at an offset.
+// sighting is an end offset, and when it was first seen.
 type sighting struct {
 	end int64
 	at  time.Time
 }
 
-// watch looks at topics and partitions until the consumer is closed.
+// watch samples topics and partitions every progressEvery, until the consumer is closed.
 func (c *Consumer) watch() {
 	var topics map[string]errcode.Code
 	for looks := 1; pause(c.life, progressEvery) == nil; looks++ {
@@ -42,12 +43,12 @@ func (c *Consumer) watch() {
 		c.warnIfGone(before, topics)
 		c.progress.look(parts, c.pausedByProgram, time.Now())
 		if looks%idleLooks == 0 && len(topics) > 0 && len(parts) == 0 && !c.fetchesQueue() {
-			c.cl.RefreshMetadata() // no fetch would tell that a topic is deleted
+			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}
 	}
 }
 
-// fetchesQueue tells that a member of a share group has partitions.
+// fetchesQueue reports whether this member of a share group has partitions and is being read.
 func (c *Consumer) fetchesQueue() bool {
 	if c.queue == nil {
 		return false
@@ -65,7 +66,8 @@ func (c *Consumer) fetchesQueue() bool {
 	return false
 }
 
-// pausedByProgram tells the partitions that Pause has paused, or whose retries are not due, from those whose handlers do not keep up.
+// pausedByProgram reports whether a partition is paused on purpose: by Pause, by a finished handler of Serve, or until
+// its next retry is due. A pause for backpressure does not count.
 func (c *Consumer) pausedByProgram(p PartitionState) bool {
 	if c.group == nil {
 		return p.Paused
@@ -96,7 +98,7 @@ func (w *progress) look(parts []PartitionState, paused func(PartitionState) bool
 
 func (t trail) with(p PartitionState, now time.Time) trail {
 	ends := slices.DeleteFunc(t.ends, func(s sighting) bool { return s.end <= p.Position || s.end > p.End })
-	if len(ends) == maxSightings { // every second one goes, so ages become coarser and never too high
+	if len(ends) == maxSightings { // drop every second sample: ages become coarser, but never too high
 		for i := range maxSightings / 2 {
 			ends[i] = ends[2*i]
 		}
@@ -108,7 +110,7 @@ func (t trail) with(p PartitionState, now time.Time) trail {
 	return trail{p.Position, ends}
 }
 
-// age is how long the record at the position of a partition has been known.
+// age returns how long the consumer has known of the partition's next record: its lag in time.
 func (w *progress) age(p PartitionState, now time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

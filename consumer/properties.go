@@ -40,7 +40,7 @@ func fetchKeys() seam.Table[Config] {
 	}
 }
 
-// groupKeys are of use to consumers that subscribe.
+// groupKeys returns the properties of consumer groups and share groups.
 func groupKeys() seam.Table[Config] {
 	text := func(key, def, doc string, field func(*GroupConfig) any) seam.Property[Config] {
 		return seam.Property[Config]{Key: key, Default: def, Doc: doc, Field: func(c *Config) any { return field(&c.Group) }}
@@ -69,7 +69,7 @@ func groupKeys() seam.Table[Config] {
 	}
 }
 
-// applyWord makes an Apply of a key with a few possible values, in any case as Kafka takes them.
+// applyWord returns a parser for a property with a fixed set of values. Like Kafka, it ignores case.
 func applyWord(key string, field func(*Config) *string, words ...string) func(*Config, string) error {
 	return func(c *Config, value string) error {
 		for _, w := range words {
@@ -116,7 +116,7 @@ func applyReset(c *Config, value string) error {
 	return nil
 }
 
-// deserializers are Kafka's own classes.
+// deserializers maps Kafka's deserializer classes to formats.
 var deserializers = map[string]format{
 	"ByteArrayDeserializer": "bytes", "ByteBufferDeserializer": "bytes", "BytesDeserializer": "bytes",
 	"StringDeserializer": "string", "ShortDeserializer": "int16", "IntegerDeserializer": "int32", "LongDeserializer": "int64",
@@ -126,7 +126,7 @@ var deserializers = map[string]format{
 
 const serializationPackage = "org.apache.kafka.common.serialization."
 
-// applyFormat takes Kafka's class names and our formats.
+// applyFormat returns a parser that takes one of Kafka's deserializer classes or the name of a format.
 func applyFormat(field func(*Config) *format) func(*Config, string) error {
 	return func(c *Config, value string) error {
 		name := strings.TrimPrefix(strings.TrimPrefix(value, "class "), serializationPackage)
@@ -145,7 +145,7 @@ func applyFormat(field func(*Config) *format) func(*Config, string) error {
 	}
 }
 
-// assignors are Kafka's own classes.
+// assignors maps Kafka's assignor classes to their protocol names.
 var assignors = map[string]string{
 	"RangeAssignor": "range", "RoundRobinAssignor": "roundrobin", "StickyAssignor": "sticky", "CooperativeStickyAssignor": "cooperative-sticky",
 }

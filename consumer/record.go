@@ -19,16 +19,16 @@ type Position struct {
 	Epoch int32
 }
 
-type position = machine.Position // the same, inside
+type position = machine.Position // Position, as the internal packages have it
 
 // Headers are the headers of a record, in order. Producers use the same type, so headers that were read can be sent again.
 type Headers = producer.Headers
 
-// Record is one record that was read. Do not write to the bytes of Key, Value and Headers. They stay valid for as long as
-// you keep them, unless ReuseMemory is set. A null key or value is nil; an empty one is not.
+// Record is one record that was read. Do not write to the bytes of Key, Value and Headers. They stay valid for as long
+// as you keep them, unless ReuseMemory is set. A null key or value (a tombstone) is nil; an empty one is not.
 //
-// Key and Value are parts of a larger answer, which stays in memory while you keep one of them. To keep a small value for
-// long, copy it.
+// Key and Value are parts of a larger fetch response, which stays in memory while you keep one of them. To keep a small
+// value for long, copy it.
 type Record struct {
 	Topic         string
 	Partition     int32
@@ -39,7 +39,7 @@ type Record struct {
 	Key, Value    []byte
 	Headers       Headers
 
-	claim *life // of a member of a group: a record can be committed only while the partition is still its own
+	claim *life // set in a group: the record can be committed only while this claim lasts
 }
 
 // TopicPartition names the partition that the record was read from.
@@ -47,11 +47,11 @@ func (r Record) TopicPartition() TopicPartition {
 	return TopicPartition{Topic: r.Topic, Partition: r.Partition}
 }
 
-// Forward is a record to send to another topic, with the key, value, headers and timestamp of r. To change the headers,
-// append to them or replace them.
+// Forward returns a record to send to another topic, with the key, value, headers and timestamp of r. To change the
+// headers, append to them or replace them.
 //
-// It has the same bytes as r, which a producer copies when it takes the record. With ReuseMemory, send it before you ask for
-// the next record.
+// It has the same bytes as r, which a producer copies when it takes the record. With ReuseMemory, send it before you
+// ask for the next record.
 func (r Record) Forward(topic string) producer.Record {
 	return producer.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
 }
@@ -89,7 +89,7 @@ func timestampType(h *record.BatchHeader) TimestampType {
 	return CreateTime
 }
 
-// timestamp is the time of a record, or the zero Time. Kafka writes -1 for none.
+// timestamp converts a record's timestamp. It returns the zero Time for -1, which means none.
 func timestamp(ms int64, t TimestampType) time.Time {
 	if ms == record.NoTimestamp || t == NoTimestamp {
 		return time.Time{}
@@ -97,25 +97,25 @@ func timestamp(ms int64, t TimestampType) time.Time {
 	return time.UnixMilli(ms)
 }
 
-// template makes the records of one batch, one after the other. What they share is set at the start. For each record the loop
-// writes
+// template builds the Records of one batch, one after the other. Their common fields are set once. For each record the
+// loop writes
 //
 //	t.Key, t.Value = it.KeyValue()
 //	t.Timestamp, t.Headers = t.rest(it)
 //
-// and has it in t.Record. A method that did both would not be inlined. Then the compiler would not know that t is on the stack,
-// where pointers need no write barrier. That is a tenth of what reading costs.
+// and has it in t.Record. A method that did both would not be inlined. Then the compiler would not know that t is on
+// the stack, where pointers need no write barrier. That is a tenth of what reading costs.
 type template struct {
 	Record
-	names []record.Header // of the last record with headers: the next one probably has the same
-	room  Headers         // for the headers of the next records
+	names []record.Header // headers of the previous record, whose keys the next one probably shares
+	room  Headers         // preallocated space for the headers of the next records
 }
 
 func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, c *life) template {
 	return template{Record: Record{Topic: topic, Partition: partition, LeaderEpoch: leaderEpoch, TimestampType: t, claim: c}}
 }
 
-// rest sets the offset, and returns what has another form than in the log.
+// rest sets the offset, and returns the decoded timestamp and headers.
 func (t *template) rest(it *record.Iterator) (time.Time, Headers) {
 	t.Offset = it.Offset()
 	h := it.Headers()
@@ -132,7 +132,7 @@ func (t *template) headers(h record.Headers) Headers {
 		return nil
 	}
 	if cap(t.room)-len(t.room) < n {
-		t.room = make(Headers, 0, max(n, min(2*cap(t.room), 64))) // some records share one piece of memory
+		t.room = make(Headers, 0, max(n, min(2*cap(t.room), 64))) // one allocation serves several records
 	}
 	at := len(t.room)
 	for _, h := range t.names {

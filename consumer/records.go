@@ -7,15 +7,16 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// Records yields records until ctx ends or the consumer is closed. Then it yields the cause once. Records of one partition come
-// in order, and partitions take turns.
+// Records yields records until ctx ends or the consumer is closed. Then it yields the cause once. Records of one
+// partition come in order, and partitions take turns.
 //
 // An error about one partition comes with a Record that names it. If the loop goes on, it gets the records of the other
 // partitions; see FailFast.
 //
-// With ShareGroup, a record is accepted when the loop asks for the next one. The record at which the loop ends is released.
+// With ShareGroup, a record is accepted when the loop asks for the next one. The record at which the loop ends is
+// released.
 //
-// You may break out of the loop. The next loop, Batches or Poll goes on behind the last record.
+// You may break out of the loop. The next loop, Batches or Poll continues after the last record.
 func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		if c.queue != nil {
@@ -32,15 +33,17 @@ func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 	}
 }
 
-// RecordsUntil is Records for the records below the given offsets. The loop ends when each of these partitions has been read up to its
-// offset, also if markers, aborted or compacted records are in front of it. It waits for records that are yet to be written, and with
-// ReadCommitted for open transactions. Other partitions rest meanwhile. A later loop goes on where this one has ended.
+// RecordsUntil is Records for the records below the given offsets. The loop ends when each of these partitions has been
+// read up to its offset, also if markers, aborted or compacted records come before it. It waits for records that are
+// yet to be written, and with ReadCommitted for open transactions. Other partitions deliver nothing meanwhile. A later
+// loop goes on where this one has ended.
 //
 //	ends, err := c.HighWatermarks(ctx, partitions...)
 //	...
 //	for r, err := range c.RecordsUntil(ctx, ends) {
 //
-// The error matches ErrNotAssigned for a partition that the consumer cannot read. A member of a group reads those that it has.
+// The error matches ErrNotAssigned for a partition that the consumer cannot read. A member of a group reads those that
+// it has.
 func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		leave, err := c.takeReader(ctx)
@@ -58,7 +61,7 @@ func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]
 	}
 }
 
-// yieldRecords is the loop. The caller has the reader.
+// yieldRecords is the loop of Records and RecordsUntil. The caller has the reader.
 func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) bool) {
 	for {
 		g, failed, err := c.next(ctx, true)
@@ -79,8 +82,8 @@ func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) b
 	}
 }
 
-// yieldBatch hands out what is left of a batch. It returns true at its end, and when Next has to be asked before
-// the next record.
+// yieldBatch delivers the rest of a batch. It returns false if the application has left the loop. It stops early, with
+// true, after a seek, pause or cancellation.
 func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) bool {
 	out := blank(g, c.hold(g, fetch.HoldLast))
 	for crosses := g.CrossesEnd(); !(crosses && c.reader.AtEnd(g)) && g.Take(); {
@@ -100,17 +103,17 @@ func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) 
 	return true
 }
 
-// blank makes the records of an open batch.
+// blank returns the template for the records of an open batch.
 func blank(g *fetch.Reading, c *life) template {
 	return newTemplate(g.Cell.Topic, g.Cell.Partition, g.Header.PartitionLeaderEpoch, timestampType(&g.Header), c)
 }
 
-// noRecord names the partition that an error is about.
+// noRecord returns the placeholder Record that names the partition of an error.
 func noRecord(tp TopicPartition) Record {
 	return Record{Topic: tp.Topic, Partition: tp.Partition, LeaderEpoch: -1, Offset: -1, TimestampType: NoTimestamp}
 }
 
-// intercept shows a record to the interceptors. They get a pointer to a copy, so that records of loops without
+// intercept passes a record through the interceptors. They get a pointer to a copy, so that records of loops without
 // interceptors need not be on the heap.
 func (c *Consumer) intercept(r Record) Record {
 	p := &r

@@ -14,14 +14,14 @@ import (
 // Redriven is the result of Redrive.
 type Redriven struct {
 	Sent    map[string]int // records, by the topic that they went to
-	Skipped int            // records that RedriveIf has refused, or that cannot be sent back
+	Skipped int            // records that RedriveIf has rejected, or that cannot be sent back
 }
 
 // RedriveOption changes one call of Redrive.
 type RedriveOption func(*redrive)
 
-// RedriveTo sends the records to a RetryTopic of the group in which they have failed. Then other readers of their topic do not get
-// them again. They wait only for the retries in front of them, so choose the topic with the shortest delay.
+// RedriveTo sends the records to a RetryTopic of the group in which they have failed. Then other readers of their topic
+// do not get them again. They wait only for the retries before them, so choose the topic with the shortest delay.
 func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to = retryTopic } }
 
 // RedriveGroup names the group that remembers how far the dead letters were sent back. The default is the name of the topic with
@@ -38,7 +38,7 @@ func RedriveIf(f func(deadLetter Record) bool) RedriveOption {
 // RedriveDryRun only counts. It sends and commits nothing.
 func RedriveDryRun() RedriveOption { return func(r *redrive) { r.dryRun = true } }
 
-// redrive is one call of Redrive.
+// redrive holds the options and the state of one call of Redrive.
 type redrive struct {
 	to, group string
 	wanted    func(Record) bool
@@ -88,7 +88,7 @@ func (r *redrive) run(ctx context.Context, cl *client.Client, topic string) (err
 	if err != nil {
 		return err
 	}
-	defer func() { _ = p.Shutdown(ctx) }() // each record was waited for, and has its own error
+	defer func() { _ = p.Shutdown(ctx) }() // each record's own error was checked already
 	r.letters = letterWriter{cl: cl, p: p, own: true}
 	for {
 		list, err := r.c.Poll(ctx, 0)
@@ -104,7 +104,8 @@ func (r *redrive) run(ctx context.Context, cl *client.Client, topic string) (err
 	}
 }
 
-// open makes the consumer. It is no member, so it begins at once, also after a crash of the last call.
+// open creates the consumer. It assigns the partitions manually, so it never waits for a rebalance, not even after a
+// crash.
 func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (err error) {
 	if err := (Assignment{TopicPartition: TopicPartition{Topic: topic}}).valid(); err != nil {
 		return fmt.Errorf("the dead-letter topic %w", err)
@@ -117,7 +118,7 @@ func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (er
 	defer cancel()
 	topics := []string{topic}
 	if r.to != "" {
-		topics = append(topics, r.to) // a broker could create a mistyped one, which nobody reads
+		topics = append(topics, r.to) // check that it exists: a broker could auto-create a mistyped name
 	}
 	found, err := r.c.describe(ctx, &subscription{topics: topics})
 	for p := int32(0); p < found[topic].partitions && err == nil; p++ {
@@ -158,7 +159,7 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 	return r.c.Commit(ctx)
 }
 
-// back is the record to send for a dead letter; false if there is none.
+// back returns the record to send for a dead letter, or false to skip it.
 func (r *redrive) back(dead Record) (producer.Record, bool) {
 	if r.wanted != nil && !r.wanted(dead) {
 		return producer.Record{}, false

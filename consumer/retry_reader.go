@@ -15,17 +15,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Retry topics are read by a second consumer in a group of its own. So they stay out of everything that the application sees of its
-// consumer: the subscription, callbacks, seeks, From, and the lag of its group.
+// A second consumer, in its own group, reads the retry topics. So they do not affect the application's subscription,
+// callbacks, seeks, From, or the lag of its group.
 
 const (
 	retryGroupSuffix = "-retry"
-	// retryFetchBytes is max.partition.fetch.bytes for retry topics. What is fetched may wait in memory for days.
+	// retryFetchBytes is max.partition.fetch.bytes for retry topics. It is small, because their records may wait in
+	// memory for days.
 	retryFetchBytes = 64 << 10
 )
 
-// driveWithRetries runs two engines with one handler: for the topics of the consumer, and for the retry topics. When one fails, the
-// other lets its handlers finish and ends too.
+// driveWithRetries runs the handler on two consumers: this one, and a second one for the retry topics. When one fails,
+// the other lets its handlers finish and ends too.
 func (c *Consumer) driveWithRetries(ctx context.Context, p plan) error {
 	for _, t := range p.run.retries() {
 		s := c.subscribed.Load()
@@ -46,24 +47,25 @@ func (c *Consumer) driveWithRetries(ctx context.Context, p plan) error {
 		})
 	}})
 	if errors.Is(err, ErrClosed) && c.retries.Load() == nil {
-		p.giveUp(err) // Close has come before the second consumer was there
+		p.giveUp(err) // Close ran before the second consumer existed
 	}
 	p.stopOther(err)
 	reader.Wait()
 	if cause := cmp.Or(context.Cause(p.quit), ErrClosed); errors.Is(err, cause) && errors.Is(retryErr, cause) {
-		retryErr = nil // one has ended the other, or both had the same reason
+		retryErr = nil // the same error twice: one engine stopped the other, or both had one cause
 	}
 	return errors.Join(err, retryErr, lost)
 }
 
-// stopOther ends the other engine after a failure. Close is none: it lets each consumer finish its records.
+// stopOther stops the other engine (main topics or retry topics) after a failure. ErrClosed is no failure: Close lets
+// each consumer finish its records.
 func (p *plan) stopOther(err error) {
 	if p.giveUp != nil && err != nil && !errors.Is(err, ErrClosed) {
 		p.giveUp(err)
 	}
 }
 
-// readRetries is the life of the second consumer. lost is the error of its Close.
+// readRetries creates, runs and closes the consumer of the retry topics. lost is the error of its Close.
 func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 	if err := c.checkRetention(ctx, &p); err != nil {
 		return err, nil
@@ -74,14 +76,14 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 	}
 	c.retries.Store(r)
 	defer c.retries.CompareAndSwap(r, nil)
-	if c.closing.Load() || c.killed.Err() != nil { // Close may have missed it
+	if c.closing.Load() || c.killed.Err() != nil { // Close may have run before r was stored
 		return ErrClosed, r.Close()
 	}
 	err = r.drive(ctx, &engine{plan: p, delayed: true})
 	return err, r.Close()
 }
 
-// configureRetries changes the defaults to the configuration of the second consumer.
+// configureRetries turns the default Config into that of the retry topics' consumer.
 func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	for i, t := range o.retries() {
 		if o.stageOf(t.name) == i {
@@ -91,7 +93,7 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	of := &c.cfg
 	cfg.From, cfg.OnTopicReplaced, cfg.UntilEnd, cfg.FailFast = Earliest, ReplacedAdopt, of.UntilEnd, of.FailFast
 	cfg.MaxBytes, cfg.MaxPartitionBytes = of.MaxBytes, min(of.MaxPartitionBytes, retryFetchBytes)
-	if budget := c.cl.Config().MemoryBudget; budget > 0 { // the other consumer must not wait for memory that these records hold
+	if budget := c.cl.Config().MemoryBudget; budget > 0 { // waiting retries must not take the main consumer's memory
 		cfg.MaxPartitionBytes = int(min(int64(cfg.MaxPartitionBytes), max(budget/256, 1)))
 	}
 	cfg.MaxDecompressed, cfg.APITimeout, cfg.Rack = of.MaxDecompressed, of.APITimeout, of.Rack
@@ -104,7 +106,7 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	}
 }
 
-// closeRetries begins to close the second consumer, if there is one. The result waits for that.
+// closeRetries starts closing the consumer of the retry topics, if there is one. The returned function waits for it.
 func (c *Consumer) closeRetries(ctx context.Context, leave bool) (wait func() error) {
 	r := c.retries.Load()
 	if r == nil {
@@ -118,7 +120,8 @@ func (c *Consumer) closeRetries(ctx context.Context, leave bool) (wait func() er
 // retentionCheck is how long Run waits for the configs of its retry topics.
 const retentionCheck = 5 * time.Second
 
-// checkRetention refuses retry topics that would delete records before they are due. A cluster that does not tell is no error.
+// checkRetention rejects retry topics that would delete records before they are due. If the configs cannot be read, it
+// returns nil.
 func (c *Consumer) checkRetention(ctx context.Context, p *plan) error {
 	ctx, cancel := context.WithTimeout(ctx, retentionCheck)
 	defer cancel()

@@ -41,7 +41,7 @@ func RetryTopic(topic string, delay time.Duration) RunOption {
 // A record in a retry topic has the headers of a dead letter, and then these. They are a stored format.
 const (
 	headerRetryAt    = letterPrefix + "retry.at"    // not before this time, in milliseconds since 1970
-	headerRetryCount = letterPrefix + "retry.count" // which RetryTopic it is at, from 1 on
+	headerRetryCount = letterPrefix + "retry.count" // number of its RetryTopic option, starting at 1
 )
 
 type retryTopic struct {
@@ -56,7 +56,7 @@ func (o *RunOptions) retries() []retryTopic {
 	return *o.retryTopics
 }
 
-// stageOf is the index of the first RetryTopic with that name.
+// stageOf returns the index of the first RetryTopic with that name, or -1.
 func (o *RunOptions) stageOf(topic string) int {
 	return slices.IndexFunc(o.retries(), func(t retryTopic) bool { return t.name == topic })
 }
@@ -77,15 +77,16 @@ func (o *RunOptions) validateRetryTopics() error {
 	return nil
 }
 
-// retryLetter is the record that waits in a retry topic until due.
+// retryLetter builds the record for a retry topic, with its due time and stage in headers.
 func (e *engine) retryLetter(j *job, topic string, stage int, due time.Time) producer.Record {
 	l := letter(&j.rec, topic, e.owner.cfg.Group.ID, j.attempts, j.err)
-	at := due.Add(time.Millisecond - 1).UnixMilli() // rounded up, to be never early
+	at := due.Add(time.Millisecond - 1).UnixMilli() // rounded up, so that the retry is never early
 	l.Headers = append(l.Headers, numberHeader(headerRetryAt, at), numberHeader(headerRetryCount, int64(stage)))
 	return l
 }
 
-// dueOf is when the handler may get a record of a retry topic. One without the header waits for the delay of the topic.
+// dueOf returns when a record of a retry topic may be handled, and the delay of that topic. A record without the header
+// is due that delay after its timestamp.
 func (e *engine) dueOf(r *Record) (due time.Time, delay time.Duration) {
 	delay = e.run.retries()[e.run.stageOf(r.Topic)].delay
 	if ms := headerNumber(failureHeaders(r.Headers), headerRetryAt); ms >= 0 {
@@ -94,11 +95,12 @@ func (e *engine) dueOf(r *Record) (due time.Time, delay time.Duration) {
 	return r.Timestamp.Add(delay), delay
 }
 
-// clockSlack is by how much a record may be due later than the delay of its topic says, without counting as a longer wait.
+// clockSlack is how much later than its topic's delay a record may be due without being written again. It absorbs clock
+// skew.
 const clockSlack = time.Second
 
-// wakeTime is when a record of a retry topic is looked at. It never waits longer than the delay of its topic, because those behind it
-// wait too. If RetryAfter has asked for more, passOn writes it once more then.
+// wakeTime returns when a record of a retry topic is scheduled. It never waits longer than the topic's delay, because
+// it blocks the records after it. If RetryAfter set a longer wait, divertRetries writes the record again then.
 func (e *engine) wakeTime(r *Record, now time.Time) time.Time {
 	if e.isForeign(r) {
 		return now
@@ -119,7 +121,7 @@ func (e *engine) isForeign(r *Record) bool {
 	return group != nil && string(group) != e.owner.cfg.Group.ID
 }
 
-// unwrap makes the record that has failed of one that was read from a retry topic.
+// unwrap replaces a job's record from a retry topic by the original record, and restores its attempts and stage.
 func (e *engine) unwrap(j *job) {
 	about := failureHeaders(j.rec.Headers)
 	count := func(key string) int { return int(min(max(headerNumber(about, key), 0), math.MaxInt32-1)) }
@@ -130,8 +132,9 @@ func (e *engine) unwrap(j *job) {
 	j.rec, _ = original(j.rec)
 }
 
-// passOn deals with the records of a call that are not for the handler, and tells whether there were any. The others come again at
-// once. No lock is held.
+// passOn handles records of a retry topic that the handler must not get. It skips those of another group, and writes
+// those that are not due yet to a retry topic again. If it finds any, it returns true, and the call's other records are
+// rescheduled at once. No lock is held.
 func (e *engine) passOn(ctx context.Context, call []job, o *outcome) (some bool) {
 	var early []*job
 	var letters []producer.Record
@@ -151,7 +154,7 @@ func (e *engine) passOn(ctx context.Context, call []job, o *outcome) (some bool)
 	return some
 }
 
-// topicFor is the retry topic with the longest delay that ends within a wait, or else the one with the shortest.
+// topicFor returns the retry topic with the longest delay that fits into wait, or else the one with the shortest delay.
 func (o *RunOptions) topicFor(wait time.Duration) string {
 	topics := slices.SortedFunc(slices.Values(o.retries()), func(a, b retryTopic) int { return cmp.Compare(a.delay, b.delay) })
 	best := topics[0]
@@ -163,7 +166,7 @@ func (o *RunOptions) topicFor(wait time.Duration) string {
 	return best.name
 }
 
-// asleep tells whether the claim is of a retry topic, and only waits for its next record to be due. g.mu is held.
+// asleep reports whether the claim is of a retry topic, and only waits for its next record to be due. g.mu is held.
 func (c *claim) asleep() bool {
 	e := c.g.engine
 	return e != nil && e.delayed && c.work != nil && c.work.Running() == 0 && c.work.Backlog().At.After(time.Now())

@@ -8,30 +8,31 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Run calls handle for each record. Several calls run at the same time, but records with the same key are processed in order.
-// Run needs a group.
+// Run calls handle for each record. Several calls run at the same time, but records with the same key are processed in
+// order. Run needs a group.
 //
-// A record is done when handle returns nil. Run commits what is done every auto.commit.interval.ms, before it gives a partition
-// up, and at the end. When handle returns an error, Run retries the record, up to Attempts. Then the record goes through the
-// retry topics, if there are any (RetryTopic), and at last to the dead-letter topic. Without one, Run ends with a *RecordError.
-// Mark errors to get something else:
+// A record is done when handle returns nil. Run commits finished records every auto.commit.interval.ms, before it gives
+// a partition up, and at the end. When handle returns an error, Run retries the record, up to Attempts. Then the record
+// goes through the retry topics, if there are any (RetryTopic), and at last to the dead-letter topic. Without one, Run
+// ends with a *RecordError. Wrap the error to change that:
 //
 //	Permanent(err)        no retry can help
 //	RetryAfter(err, d)    the next attempt is after d
 //	Unavailable(err)      the other system is down: Run pauses until it is back, and counts no attempt
 //
-// The ctx of handle ends with Run's, and when the partition is lost or must be given up. context.Cause says why: ErrRevoked,
-// ErrLost, ErrFenced or ErrClosed. Results for partitions that this member no longer owns are ignored. After Run's ctx has
-// ended, nil still marks a record as done.
+// The ctx of handle ends with Run's, and when the partition is lost or must be given up. context.Cause says why:
+// ErrRevoked, ErrLost, ErrFenced or ErrClosed. Results for partitions that this member no longer owns are ignored.
+// After Run's ctx has ended, nil still marks a record as done.
 //
-// With ShareGroup, nil accepts the record and Permanent rejects it. Another error releases it after RetryBackoff, so that some member
-// gets it again. The lock of the record is renewed while handle works, up to MaxPollInterval. If the lock is lost, the ctx of handle
-// ends with ErrLost. The configs of the group replace Attempts and DeadLetter.
+// With ShareGroup, nil accepts the record and Permanent rejects it. Another error releases it after RetryBackoff, so
+// that some member gets it again. The lock of the record is renewed while handle works, up to MaxPollInterval. If the
+// lock is lost, the ctx of handle ends with ErrLost. The configs of the group replace Attempts and DeadLetter.
 //
-// Run returns when ctx ends, when the consumer is closed (ErrClosed), when a record or a partition fails for good, when the
-// member is fenced (ErrFenced), or when a record takes longer than MaxPollInterval (*StallError). It waits for handlers and
-// commits what is done. You may call Run again. If the group or the login has refused the member, that asks the cluster again. Only
-// ErrFenced and ErrClosed are final, and a halted partition needs a Seek.
+// Run returns when ctx ends, when the consumer is closed (ErrClosed), when a record or a partition fails permanently,
+// when the member is fenced (ErrFenced), or when a record takes longer than MaxPollInterval (*StallError). It waits for
+// handlers and commits what is done. You may call Run again. After a failed authentication or a rejection by the group,
+// it joins again. Only ErrFenced and ErrClosed are final, and a halted partition needs a Seek. Run does not recover a
+// panic of handle.
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record) error, opts ...RunOption) (err error) {
 	if err := c.ended(ctx); err != nil {
 		return err
@@ -50,19 +51,19 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 	return c.run(ctx, plan{run: &o, each: handle})
 }
 
-// plan is what Run or RunBatches was asked to do. The engine that reads the retry topics has the same.
+// plan holds the handler and options of one call of Run or RunBatches. The engine of the retry topics has a copy.
 type plan struct {
 	run     *RunOptions                           // nil with Serve
-	each    Handler                               // of Run
-	batch   func(context.Context, []Record) error // of RunBatches
-	owner   *Consumer                             // whose Run it is: it gets the events about records
+	each    Handler                               // the handler of Run
+	batch   func(context.Context, []Record) error // the handler of RunBatches
+	owner   *Consumer                             // the application's consumer, which gets the events
 	letters letterWriter
-	slots   chan struct{}           // with retry topics: one for each handler under way, in both engines
+	slots   chan struct{}           // with retry topics: limits running handlers across both engines
 	quit    context.Context         // with retry topics: ends when one of the engines has failed
-	giveUp  context.CancelCauseFunc // ends quit
+	giveUp  context.CancelCauseFunc // cancels quit
 }
 
-// run carries a plan out.
+// run executes Run or RunBatches. It creates the producer for dead letters and retries if the options have none.
 func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 	o := p.run
 	p.owner, p.letters = c, letterWriter{cl: c.cl, p: o.Producer}
@@ -72,7 +73,7 @@ func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 		}
 		p.letters.own = true
 		defer func() {
-			// A letter that is still under way was given up: its record is not done, and comes again.
+			// A dead letter that is still in flight was abandoned. Its record is not committed, and will be read again.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 			defer cancel()
 			_ = p.letters.p.Shutdown(ctx)

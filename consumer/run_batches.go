@@ -15,22 +15,25 @@ import (
 //		return insert(ctx, batch)
 //	}, consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
 //
-// handle is called when BatchRecords or BatchBytes are reached, or when a record has waited for BatchWait. It is also called before a
-// partition is given up, and at Close. When ctx ends, records that still wait are not committed, so they come again.
+// handle is called when BatchRecords or BatchBytes are reached, or when a record has waited for BatchWait. It is also
+// called before a partition is given up, and at Close. When ctx ends, records that still wait are not committed, so
+// they come again.
 //
-// A batch has records of any partitions. Those of one partition are in order. handle may keep the slice. One batch is processed at a
-// time, unless you set Concurrency. A key is never in two batches at once.
+// A batch has records of any partitions. Those of one partition are in order. handle may keep the slice. One batch is
+// processed at a time, unless you set Concurrency. A key is never in two batches at once.
 //
 // The records are done when handle returns nil. Otherwise the error decides:
 //
-//   - With BatchErrors, only the records that it names have failed. When one of them is retried, later records with its key come
-//     again, too. That keeps their order.
-//   - With another error, the same batch is retried, up to Attempts. Then, or at once if the error is Permanent, RunBatches tries the
-//     halves of the batch, and so on. Only a record that fails alone goes to a retry topic or the dead-letter topic.
-//   - Unavailable and RetryAfter are about all records of the batch.
+//   - With BatchErrors, only the records that it names have failed. When one of them is retried, later records with its
+//     key come again, too. That keeps their order.
+//   - With another error, the same batch is retried, up to Attempts. Then, or at once if the error is Permanent,
+//     RunBatches tries the halves of the batch, and so on. Only a record that fails alone goes to a retry topic or the
+//     dead-letter topic.
+//   - Unavailable and RetryAfter apply to all records of the batch.
 //
-// So handle should write all records or none, or cope with getting some twice. Its ctx ends when one of the partitions is lost.
-// Middleware is for single records, and does not surround it. RunBatches needs Group; it does not work with ShareGroup.
+// So handle should write all records or none, or cope with getting some twice. Its ctx ends when one of the partitions
+// is lost. Middleware is for single records, and does not wrap it. RunBatches needs Group; it does not work with
+// ShareGroup.
 func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
 	if err := c.ended(ctx); err != nil {
 		return err
@@ -52,7 +55,8 @@ func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, 
 	return c.run(ctx, plan{run: &o, batch: handle})
 }
 
-// ripe tells whether a batch is to begin now. If not, it sets the alarm. g.mu is held.
+// ripe reports whether a batch should start now: it is full, has waited for BatchWait, or a partition is being revoked.
+// Otherwise it sets the alarm. g.mu is held.
 func (e *engine) ripe() bool {
 	records, bytes := 0, 0
 	var oldest time.Time
@@ -61,7 +65,7 @@ func (e *engine) ripe() bool {
 			continue
 		}
 		b := cl.work.Backlog()
-		if !e.delayed { // else most of them may not be due
+		if !e.delayed { // in retry topics, most of the backlog may not be due
 			records, bytes = records+b.Free, bytes+b.FreeBytes
 		}
 		if !cl.reading() || records >= e.run.BatchRecords || bytes >= e.run.BatchBytes {
@@ -74,7 +78,7 @@ func (e *engine) ripe() bool {
 	return !oldest.IsZero() && e.reached(oldest.Add(e.run.BatchWait))
 }
 
-// gather fills a batch, partitions taking turns. g.mu is held.
+// gather fills a batch from the queued partitions, round robin. g.mu is held.
 func (e *engine) gather(u *unit) {
 	now, bytes, full := time.Now(), 0, false
 	for n := len(e.turns); n > 0 && !full; n-- {
@@ -93,8 +97,8 @@ func (e *engine) gather(u *unit) {
 	}
 }
 
-// flushes tells whether the records that wait are no more than one batch. Those are processed before their partition is given up.
-// A backlog is left to the next owner, so that it delays no rebalance. g.mu is held.
+// flushes reports whether the waiting records fit into one batch. If so, they are processed before their partition is
+// released. A larger backlog is left to the next owner, so that it does not delay the rebalance. g.mu is held.
 func (e *engine) flushes() bool {
 	if e.batch == nil || e.delayed {
 		return false
@@ -108,7 +112,8 @@ func (e *engine) flushes() bool {
 	return records <= e.run.BatchRecords
 }
 
-// batchContext is the ctx for the handler of a batch. It ends when that of any of its claims does. g.mu is held.
+// batchContext returns the ctx for a batch's handler. It ends when the handler context of any of its partitions ends.
+// g.mu is held.
 func (e *engine) batchContext(jobs []job) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(jobs[0].cl.handling)
 	var stops []func() bool

@@ -14,21 +14,22 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// What becomes of records whose handler has failed. No lock is held in this file: the records belong to their worker.
+// This file decides what happens to records whose handler has failed. No lock is held here: the worker owns its
+// records.
 
-// outcome is what follows from one call of a handler, for the records that are not done.
+// outcome says what to do with the unfinished records of one handler call.
 type outcome struct {
-	answered bool          // the call tells whether the other system is up
-	wait     time.Duration // before the next call
-	down     error         // the other system is down
-	delay    time.Duration // that the handler has asked for
-	end      error         // Run ends
+	answered bool          // the result shows whether the other system is up
+	wait     time.Duration // backoff before the next call
+	down     error         // set if the handler reported Unavailable
+	delay    time.Duration // the delay of RetryAfter
+	end      error         // if set, Run ends with this error
 }
 
-// errUntried is in a BatchErrors for records that the application has not seen. They come again at once.
+// errUntried marks records in a BatchErrors that the application's handler did not get. They are rescheduled at once.
 var errUntried = errors.New("not tried")
 
-// judge decides about the records of a call that has returned an error.
+// judge decides what happens to the records of a handler call that returned err.
 func (e *engine) judge(ctx context.Context, call []job, err error, o *outcome) {
 	o.answered = true
 	var each []retry.Failure
@@ -45,31 +46,31 @@ func (e *engine) judge(ctx context.Context, call []job, err error, o *outcome) {
 	}
 	f := retry.Classify(err)
 	if len(call) > 1 && !f.Down && f.Delay == 0 && slices.ContainsFunc(call, func(j job) bool { return !e.stays(&j, f) }) {
-		call[(len(call)-1)/2].cut = true // one record may be at fault, and the others must not be given up with it
+		call[(len(call)-1)/2].cut = true // split the batch: one bad record must not send the others to the DLQ
 		return
 	}
 	e.sortOut(ctx, call, slices.Repeat([]retry.Failure{f}, len(call)), false, o)
 }
 
-// stays tells whether a record that has just failed is tried again without leaving its partition.
+// stays reports whether a failed record is retried in memory, instead of going to a retry or dead-letter topic.
 func (e *engine) stays(j *job, f retry.Failure) bool {
 	distant := f.Delay > e.run.RetryBackoffMax && e.run.retryTopics != nil
 	return !f.Permanent && !e.delayed && !distant && j.attempts+1 < e.run.Attempts
 }
 
-// claimKey is a key of one partition.
+// claimKey is a record key within one partition.
 type claimKey struct {
 	cl  *claim
 	key string
 }
 
-// sortOut gives each record its fate: done, another call, a retry topic, the dead-letter topic, or the end of Run. With named,
-// the handler has said of each record how it went.
+// sortOut routes each record of a call: done, another attempt, a retry topic, the dead-letter topic, or the end of Run.
+// named is true if the handler returned BatchErrors, with a result for each record.
 func (e *engine) sortOut(ctx context.Context, call []job, each []retry.Failure, named bool, o *outcome) {
 	var leaving []*job
 	var letters []producer.Record
 	var retried []*job
-	open := map[claimKey]bool{} // keys with a record that gets another call
+	open := map[claimKey]bool{} // keys with a record that will be retried in memory
 	for i, f := range each {
 		j := &call[i]
 		key := claimKey{j.cl, string(j.rec.Key)}
@@ -77,7 +78,7 @@ func (e *engine) sortOut(ctx context.Context, call []job, each []retry.Failure, 
 		case f.Err == errUntried:
 			o.answered = false
 			continue
-		case open[key] && (named || !e.stays(j, f)): // it comes again behind that record, however it went
+		case open[key] && (named || !e.stays(j, f)): // to keep the key's order, it runs again after the failed record
 		case f.Err == nil:
 			j.done = true
 			continue
@@ -125,7 +126,8 @@ func (e *engine) noteFailed(j *job, n int, more string) {
 	e.owner.note(machine.NoticeFailed, j.rec.TopicPartition(), text, j.err)
 }
 
-// letterFor is the record for the next retry topic, or else for the dead-letter topic. ok is false if there is neither.
+// letterFor builds the record for the next retry topic, or else for the dead-letter topic. ok is false if there is
+// neither.
 func (e *engine) letterFor(j *job, f retry.Failure) (l producer.Record, ok bool) {
 	if topics := e.run.retries(); !f.Permanent && j.stage < len(topics) {
 		t := topics[j.stage]
@@ -134,7 +136,8 @@ func (e *engine) letterFor(j *job, f retry.Failure) (l producer.Record, ok bool)
 	return letter(&j.rec, e.run.DeadLetter, e.owner.cfg.Group.ID, j.attempts, j.err), e.run.DeadLetter != ""
 }
 
-// move writes the letters of some records, which are done then.
+// move produces the retry records or dead letters of jobs, and marks the acknowledged ones as done. A failed write ends
+// Run.
 func (e *engine) move(ctx context.Context, jobs []*job, letters []producer.Record, o *outcome) {
 	for i, lost := range e.letters.write(ctx, letters) {
 		j := jobs[i]

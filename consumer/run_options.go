@@ -19,10 +19,11 @@ type RunOptions struct {
 	// Attempts is how often a record is tried before it goes to a retry topic or the dead-letter topic, the first time included
 	// (10; with RetryTopic 1).
 	Attempts int
-	// RetryBackoff is the wait before the first retry (100 ms). It doubles with each attempt, up to RetryBackoffMax (10 s).
-	// Each wait is up to a fifth shorter, by chance. Meanwhile records with other keys go on, up to Buffer records.
+	// RetryBackoff is the wait before the first retry (100 ms). It doubles with each attempt, up to RetryBackoffMax (10
+	// s). Jitter shortens each wait by up to a fifth. Meanwhile records with other keys go on, up to Buffer records.
 	RetryBackoff, RetryBackoffMax time.Duration
-	// DeadLetter is the topic for records that could not be processed. Without one, Run ends at such a record.
+	// DeadLetter is the dead-letter topic (DLQ) for records that could not be processed. Without one, Run ends at such
+	// a record.
 	DeadLetter string
 	// Producer writes to the dead-letter topic and to retry topics. If it is nil, Run makes one on the consumer's client, which takes
 	// records of any size.
@@ -34,7 +35,7 @@ type RunOptions struct {
 	BatchWait time.Duration
 
 	retryTopics *[]retryTopic // a pointer keeps RunOptions comparable
-	attemptsSet bool          // by Attempts
+	attemptsSet bool          // the option Attempts was used
 }
 
 // RunOption changes RunOptions.
@@ -49,15 +50,16 @@ func DefaultRunOptions() RunOptions {
 // Concurrency sets how many records Run processes at the same time (16), or how many batches RunBatches does (1).
 func Concurrency(n int) RunOption { return func(o *RunOptions) { o.Concurrency = n } }
 
-// Buffer sets how many records of one partition may wait or be processed (1000).
+// Buffer sets how many records of one partition may wait or be processed (1000). When it is full, Run stops fetching
+// that partition (backpressure).
 func Buffer(records int) RunOption { return func(o *RunOptions) { o.Buffer = records } }
 
 // Attempts sets how often Run tries a record, the first time included (10; with RetryTopic 1). Each RetryTopic adds one attempt.
 func Attempts(n int) RunOption { return func(o *RunOptions) { o.Attempts, o.attemptsSet = n, true } }
 
 // RetryBackoff sets how long Run waits before it tries a record again. The wait doubles with each attempt, up to
-// RetryBackoffMax, and is up to a fifth shorter by chance. The partition is not committed meanwhile, and stands still after Buffer
-// records. For waits of minutes or more, use RetryTopic.
+// RetryBackoffMax, and jitter shortens it by up to a fifth. The partition is not committed meanwhile, and stands still
+// after Buffer records. For waits of minutes or more, use RetryTopic.
 func RetryBackoff(d time.Duration) RunOption {
 	return func(o *RunOptions) { o.RetryBackoff, o.RetryBackoffMax = d, max(d, o.RetryBackoffMax) }
 }
@@ -67,8 +69,8 @@ func RetryBackoffMax(d time.Duration) RunOption {
 	return func(o *RunOptions) { o.RetryBackoffMax = d }
 }
 
-// DeadLetter sets the topic for records that could not be processed. Headers say where each came from and why it failed.
-// Without a dead-letter topic, Run ends at such a record.
+// DeadLetter sets the dead-letter topic (DLQ) for records that could not be processed. Headers say where each came from
+// and why it failed. Without a dead-letter topic, Run ends at such a record.
 func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLetter = topic } }
 
 // BatchRecords sets how many records a batch of RunBatches has at most (500).
@@ -80,7 +82,7 @@ func BatchBytes(n int) RunOption { return func(o *RunOptions) { o.BatchBytes = n
 // BatchWait sets how long a record waits for its batch to fill (1 s). With zero, a batch has the records that have arrived.
 func BatchWait(d time.Duration) RunOption { return func(o *RunOptions) { o.BatchWait = d } }
 
-// apply changes o by the options, and checks the result.
+// apply applies the options to o, and validates the result.
 func (o *RunOptions) apply(opts []RunOption) error {
 	for _, f := range opts {
 		if f != nil {
@@ -104,7 +106,8 @@ func (o *RunOptions) validate() error {
 	return nil
 }
 
-// backoff is how long is waited after so many attempts, with a fifth of chance so that failures do not march in step.
+// backoff returns the wait after that many failed attempts. Jitter of up to a fifth keeps retries from running in
+// lockstep.
 func (o *RunOptions) backoff(attempts int) time.Duration {
 	d := o.RetryBackoff
 	for i := 1; i < attempts && d < o.RetryBackoffMax; i++ {

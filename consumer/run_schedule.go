@@ -9,21 +9,21 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// Which records Run and RunBatches start, and when. g.mu is held in all functions of this file, except where a timer calls.
+// This file decides which records Run and RunBatches start, and when. The caller holds g.mu, except in timer callbacks.
 //
 //	claim's Work ──take──▶ handler ──▶ finished
 //	                        ▲   ├──failed──▶ waiting ──backoff──┐
 //	                        │   ├──outage──▶ parked ──its end───┤
-//	                        │   └──halved───────────────────────┤
-//	                        └───────────── again ◀──────────────┘
+//	                        │   └──batch split──────────────────┤
+//	                        └────────── retryQueue ◀────────────┘
 //
-// Records count as running in their Work all the way, so later records with their keys wait.
+// A record counts as running in its machine.Work all this time, so later records with its key wait.
 
-// unit is records that were taken together and are not finished: one with Run, a batch with RunBatches.
+// unit is a set of unfinished records that were taken together: one record with Run, a batch with RunBatches.
 type unit struct {
 	jobs  []job
-	probe bool // its call finds out whether the outage is over
-	long  bool // it waits for longer than a rebalance should
+	probe bool // its handler call tests whether the outage is over
+	long  bool // its backoff is too long for a rebalance to wait for
 }
 
 // job is one record of a unit.
@@ -32,16 +32,16 @@ type job struct {
 	seq      uint64
 	offset   int64  // in the claim's partition
 	rec      Record // as the handler gets it
-	attempts int    // that have failed
-	err      error  // of the last one
+	attempts int    // failed attempts so far
+	err      error  // error of the last attempt
 	stage    int    // how many retry topics it has been written to
 	due      time.Time
-	foreign  bool // another group has written it to the retry topic
-	cut      bool // the batch was halved behind it
-	done     bool // in the call that has just ended
+	foreign  bool // another group wrote it to the retry topic
+	cut      bool // the batch is split after this record
+	done     bool // finished in the last handler call
 }
 
-// add puts a record that was just taken into a unit.
+// add appends a record that was taken from a claim's work to u.
 func (e *engine) add(u *unit, cl *claim, taken *machine.Job[Record]) {
 	u.jobs = append(u.jobs, job{})
 	j := &u.jobs[len(u.jobs)-1]
@@ -51,7 +51,7 @@ func (e *engine) add(u *unit, cl *claim, taken *machine.Job[Record]) {
 	}
 }
 
-// next are the records for the next call.
+// next returns the records for the next handler call: those up to the first split.
 func (u *unit) next() []job {
 	for i := range u.jobs {
 		if u.jobs[i].cut {
@@ -61,13 +61,13 @@ func (u *unit) next() []job {
 	return u.jobs
 }
 
-// prune drops records that are not wanted any more, after a Seek or a rebalance. It tells whether some are left.
+// prune drops records that a Seek or a rebalance has made obsolete. It reports whether any are left.
 func (u *unit) prune() bool {
 	u.jobs = slices.DeleteFunc(u.jobs, func(j job) bool { return !j.cl.startable() || !j.cl.work.Has(j.seq) })
 	return len(u.jobs) > 0
 }
 
-// resume makes u the first unit of a queue.
+// resume pops the first unit of queue into u, and prunes it.
 func (u *unit) resume(queue *[]*unit) {
 	*u = *(*queue)[0]
 	(*queue)[0] = nil
@@ -75,12 +75,12 @@ func (u *unit) resume(queue *[]*unit) {
 	u.prune()
 }
 
-// startable tells whether a handler may get records of the claim.
+// startable reports whether a handler may get records of the claim.
 func (c *claim) startable() bool {
 	return c.work != nil && c.alive() && c.state.State() <= machine.ClaimDraining && c.handling.Err() == nil
 }
 
-// turn lets a claim that has records to start be served.
+// turn queues a claim that has runnable records, and starts workers for it. With Serve it wakes the claim's handler.
 func (e *engine) turn(cl *claim) {
 	if e.serve != nil {
 		cl.signal()
@@ -90,7 +90,7 @@ func (e *engine) turn(cl *claim) {
 	e.spawn()
 }
 
-// enqueue puts a claim at the end of turns if it has a record to start.
+// enqueue appends a claim to runQueue if it has a runnable record.
 func (e *engine) enqueue(cl *claim) {
 	if cl.work.Ready() && !cl.queued && (!e.delayed || e.reached(cl.work.Backlog().At)) {
 		cl.queued = true
@@ -100,7 +100,7 @@ func (e *engine) enqueue(cl *claim) {
 
 func (e *engine) nextTurn() *claim {
 	cl := e.turns[0]
-	if len(e.turns) <= 16 { // moving a few costs less than the new array that the next append would need
+	if len(e.turns) <= 16 { // copying a few is cheaper than the allocation that the next append would need
 		e.turns = e.turns[:copy(e.turns, e.turns[1:])]
 	} else {
 		e.turns = e.turns[1:]
@@ -109,7 +109,7 @@ func (e *engine) nextTurn() *claim {
 	return cl
 }
 
-// reached tells whether a time has come. If not, the engine looks again then.
+// reached reports whether at has passed. If not, it sets the alarm for that time.
 func (e *engine) reached(at time.Time) bool {
 	wait := time.Until(at)
 	if wait <= 0 {
@@ -125,7 +125,7 @@ func (e *engine) reached(at time.Time) bool {
 	return false
 }
 
-// ring is called by the alarm.
+// ring is the alarm's callback. It schedules the records that have become due.
 func (e *engine) ring() {
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
@@ -151,7 +151,7 @@ func (e *engine) stopTimers() {
 	}
 }
 
-// pending is how many calls could begin now, at least.
+// pending returns a lower bound of the handler calls that could start now.
 func (e *engine) pending() int {
 	if e.stopping || e.live.Err() != nil || e.outage.On() && (e.probing || !e.reached(e.outage.Next())) {
 		return 0
@@ -168,7 +168,7 @@ func (e *engine) pending() int {
 	return n
 }
 
-// spawn starts goroutines while there is work for them and there are not too many. It follows each change of what may be started.
+// spawn starts workers for the runnable records, up to Concurrency. Call it whenever records may have become runnable.
 func (e *engine) spawn() {
 	n := e.pending()
 	for e.running < e.run.Concurrency && n > e.fresh {
@@ -179,11 +179,11 @@ func (e *engine) spawn() {
 	e.g.c.driver.SetBusy(n > e.fresh || e.outage.On() && !e.stopping)
 }
 
-// take fills u with the records for a worker; false if there are none.
+// take fills u with a worker's next records. It returns false if there are none.
 func (e *engine) take(u *unit) bool {
 	for len(u.jobs) == 0 && e.pending() > 0 {
 		switch {
-		case len(e.parked) > 0: // only a record that has met the outage can tell that it is over
+		case len(e.parked) > 0: // only a record that failed in the outage can show that it is over
 			u.resume(&e.parked)
 		case len(e.again) > 0:
 			u.resume(&e.again)
@@ -200,7 +200,7 @@ func (e *engine) take(u *unit) bool {
 	return len(u.jobs) > 0
 }
 
-// takeOne starts the next record, partitions taking turns.
+// takeOne takes one record from the next partition in runQueue.
 func (e *engine) takeOne(u *unit) {
 	cl := e.nextTurn()
 	if !cl.startable() || e.delayed && !e.reached(cl.work.Backlog().At) {
@@ -212,7 +212,7 @@ func (e *engine) takeOne(u *unit) {
 	}
 }
 
-// keep puts records that are not done where they wait for their next call.
+// keep schedules the next attempt of unfinished records: at once, after a backoff, or after the outage.
 func (e *engine) keep(u *unit, o *outcome) {
 	switch {
 	case o.down != nil:
@@ -232,7 +232,7 @@ func (e *engine) keep(u *unit, o *outcome) {
 	}
 }
 
-// followOutage begins, prolongs or ends an outage after a call.
+// followOutage starts, extends or ends an outage, according to the outcome of a handler call.
 func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 	if probe {
 		e.probing = false
@@ -256,7 +256,7 @@ func (c *Consumer) noteOutageEnded(tp TopicPartition, age time.Duration) {
 	c.note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
 }
 
-// drain follows the end of a claim's reading: it drops the records that the next owner is to process.
+// drain is called when a partition is revoked. It drops the buffered records that the next owner will process.
 func (e *engine) drain(cl *claim) {
 	if !e.flushes() {
 		cl.work.Drain()
@@ -266,7 +266,8 @@ func (e *engine) drain(cl *claim) {
 	}
 }
 
-// blocked tells whether waiting for a claim would only delay a rebalance: its records wait for an outage, or for a distant retry.
+// blocked reports whether a rebalance should not wait for a claim, because its records wait for an outage or a long
+// backoff.
 func (e *engine) blocked(cl *claim) bool {
 	switch {
 	case cl.calls > 0:

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// worker is one goroutine of Run, as the stall watch sees it.
+// worker is what stall detection knows of one goroutine of Run.
 type worker struct {
 	id     string // of the goroutine
 	claim  *claim
@@ -16,7 +16,7 @@ type worker struct {
 	told   bool
 }
 
-// before reports whether w has been at its record for longer than another worker at its own.
+// before reports whether w started its record before other did. Partition and offset break ties.
 func (w *worker) before(other *worker) bool {
 	if c := w.since.Compare(other.since); c != 0 {
 		return c < 0
@@ -27,7 +27,7 @@ func (w *worker) before(other *worker) bool {
 	return w.offset < other.offset
 }
 
-// process handles records until there is none that may be started.
+// process is a worker's goroutine. It calls the handler until no record is runnable.
 func (e *engine) process() {
 	w, u := &worker{id: goroutineID()}, &unit{}
 	g := e.g
@@ -55,10 +55,11 @@ func (e *engine) process() {
 		e.finished(u, call, &o)
 	}
 	e.leave(w)
-	g.mu.Unlock() // not deferred: a handler that panics does so without the lock
+	g.mu.Unlock() // not deferred: the lock is not held when a handler panics
 }
 
-// awaitSlot keeps two engines together within Concurrency. g.mu is held, except while it waits.
+// awaitSlot waits until fewer than Concurrency handlers run, counting those of the retry topics. g.mu is held, except
+// while it waits.
 func (e *engine) awaitSlot(ctx context.Context) bool {
 	e.g.mu.Unlock()
 	defer e.g.mu.Lock()
@@ -71,7 +72,7 @@ func (e *engine) awaitSlot(ctx context.Context) bool {
 	return false
 }
 
-// leave ends a worker. g.mu is held.
+// leave unregisters a worker. g.mu is held.
 func (e *engine) leave(w *worker) {
 	delete(e.workers, w)
 	e.running--
@@ -80,8 +81,8 @@ func (e *engine) leave(w *worker) {
 // errNoReturn is the failure of a handler that has ended its goroutine.
 var errNoReturn = errors.New("the handler ended its goroutine without returning (runtime.Goexit, as FailNow of a test does)")
 
-// handle makes one call of the handler. If that does not return, its goroutine ends here, and the records have failed for good;
-// a panic goes on to end the process. No lock is held.
+// handle calls the handler once. If the handler calls runtime.Goexit, Run ends with a RecordError. A panic is not
+// recovered. No lock is held.
 func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o outcome) {
 	returned := false
 	defer func() {
@@ -97,7 +98,7 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 			o.end = &RecordError{call[0].rec, call[0].attempts + 1, errNoReturn}
 		}
 		e.leave(w)
-		e.finished(u, call, &o) // starts a worker for what this one would have done next
+		e.finished(u, call, &o) // starts another worker in place of this one
 	}()
 	if e.delayed && e.passOn(ctx, call, &o) {
 		returned = true
@@ -117,7 +118,7 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 	return o
 }
 
-// invoke calls the application.
+// invoke calls the application's handler, with the attempt number in ctx.
 func (e *engine) invoke(ctx context.Context, call []job) error {
 	if e.batch == nil {
 		return e.each(withAttempt(ctx, call[0].attempts+1), call[0].rec)
@@ -133,21 +134,21 @@ func (e *engine) invoke(ctx context.Context, call []job) error {
 	return err
 }
 
-// finished takes the outcome of a call, and leaves u empty. g.mu is held.
+// finished applies the outcome of a handler call, and leaves u empty. g.mu is held.
 func (e *engine) finished(u *unit, call []job, o *outcome) {
 	e.g.asked.Add(1)
-	if e.g.engine != e { // Run has left this handler behind
+	if e.g.engine != e { // Run has returned without waiting for this stalled handler
 		u.jobs = nil
 		return
 	}
-	last := -1 // of the records that stay
+	last := -1 // index of the last unfinished record
 	for i := range call {
 		j := &call[i]
 		j.cl.calls--
 		switch cl := j.cl; {
 		case !j.done:
 			last = i
-		case cl.work != nil && cl.alive() && cl.final == nil: // else lost, or given up without waiting any longer
+		case cl.work != nil && cl.alive() && cl.final == nil: // otherwise the partition is lost, or its drain has timed out
 			cl.work.Finish(j.seq)
 			cl.weigh()
 			e.enqueue(cl)

@@ -6,12 +6,12 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// Seek goes on at another place in a partition. Inside a loop, the next record comes from there; from another goroutine, one
-// record from before may still come. Seek also restarts a halted partition. With Run and Serve, records from before that are
-// not finished are forgotten.
+// Seek moves the position of a partition. Inside a loop, the next record comes from there; from another goroutine, one
+// record from before may still come. Seek also restarts a halted partition. With Run and Serve, unfinished records from
+// before the Seek are dropped.
 //
-// Seek does not block. The consumer looks up a place such as Earliest or a time later. If the consumer does not read the
-// partition, the error matches ErrNotAssigned.
+// Seek does not block. The consumer looks up a place such as Earliest or a time later. If the consumer does not read
+// the partition, the error matches ErrNotAssigned.
 func (c *Consumer) Seek(tp TopicPartition, to Where) error {
 	if to.IsZero() {
 		return fmt.Errorf("consumer: seek %s: no place given", tp)
@@ -36,10 +36,10 @@ func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
 	return c.each(c.orAll(list), seekTo(Latest))
 }
 
-// Pause stops reading partitions. Positions stay. Inside a loop Pause works at once; from another goroutine, one more record
-// may come. Handlers of Run and Serve still get what waits for them. If the consumer does not read one of the partitions, the
-// error matches ErrNotAssigned, and nothing changes. A partition that the group takes away and gives back is not paused any
-// more.
+// Pause stops reading partitions. Positions stay. Inside a loop Pause works at once; from another goroutine, one more
+// record may come. Handlers of Run and Serve still get the records that are buffered for them. If the consumer does not
+// read one of the partitions, the error matches ErrNotAssigned, and nothing changes. A partition that the group takes
+// away and gives back is not paused any more.
 func (c *Consumer) Pause(list ...TopicPartition) error {
 	return c.each(list, func(tp TopicPartition) machine.Event { return machine.Paused{TopicPartition: tp} })
 }
@@ -49,9 +49,9 @@ func (c *Consumer) Resume(list ...TopicPartition) error {
 	return c.each(list, func(tp TopicPartition) machine.Event { return machine.Resumed{TopicPartition: tp} })
 }
 
-// Position returns the offset of the next record of a partition. Inside a loop over Records, that is the one behind the record
-// you are looking at. With Run and Serve it is behind the records that are done. ok is false if the position is not known yet,
-// or the consumer does not read the partition.
+// Position returns the offset of the next record of a partition. Inside a loop over Records, that is the one after the
+// record you are looking at. With Run and Serve it is the offset below which all records are done. ok is false if the
+// position is not known yet, or the consumer does not read the partition.
 func (c *Consumer) Position(tp TopicPartition) (p Position, ok bool) {
 	if c.group != nil {
 		if p, engaged := c.group.position(tp); engaged {
@@ -62,7 +62,7 @@ func (c *Consumer) Position(tp TopicPartition) (p Position, ok bool) {
 	return Position(at), ok && at.Offset >= 0
 }
 
-// position is what is done of a partition whose records go to handlers.
+// position returns the processed position of a partition. engaged is false unless Run or Serve reads it.
 func (g *group) position(tp TopicPartition) (p position, engaged bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -72,7 +72,8 @@ func (g *group) position(tp TopicPartition) (p position, engaged bool) {
 	return p, false
 }
 
-// assigned lists what the group has given, by topic and partition; without a member what was added and not removed.
+// assigned returns the partitions of this consumer, sorted. With manual assignment it leaves out those that are being
+// removed.
 func (g *group) assigned() (list []TopicPartition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -84,7 +85,7 @@ func (g *group) assigned() (list []TopicPartition) {
 	return list
 }
 
-// steered is the claim that a Seek or Pause is about, nil if there is none. g.mu is held.
+// steered returns the claim that a Seek, Pause or Resume of tp applies to, or nil. g.mu is held.
 func (g *group) steered(tp TopicPartition) *claim {
 	c := g.claims[tp]
 	if g.alone != nil && c != nil && c.givenUp() {
@@ -93,7 +94,7 @@ func (g *group) steered(tp TopicPartition) *claim {
 	return c
 }
 
-// each is Consumer.each for members of a group. What is not read yet keeps the wish until it is.
+// each applies a seek, pause or resume to the listed claims. A claim that has not started yet keeps it until it does.
 func (g *group) each(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -123,7 +124,7 @@ func (g *group) each(list []TopicPartition, event func(TopicPartition) machine.E
 	return nil
 }
 
-// each steps one event for each partition, if all of them are assigned.
+// each applies a seek, pause or resume to the listed partitions. If one of them is not assigned, it changes nothing.
 func (c *Consumer) each(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	if c.driver.Closed() {
 		return ErrClosed

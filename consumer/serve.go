@@ -36,7 +36,7 @@ func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 	}
 }
 
-// next waits for the next record; false when there will be none.
+// next waits for the partition's next record or error. It returns false when the loop must end.
 func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 	c, g := cl.c, cl.e.g
 	for {
@@ -47,7 +47,7 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 			handling, over := c.handling, cl.e.ctx.Err() != nil
 			g.mu.Unlock()
 			if over && handling != nil {
-				<-handling.Done() // ended by the same cause, which the handler finds there when its loop is over
+				<-handling.Done() // so that the handler finds the cause in its ctx after the loop
 			}
 			return Record{}, nil, false
 		case len(c.errs) > 0:
@@ -69,7 +69,7 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 	}
 }
 
-// done notes that the record in hand is done. g.mu is held.
+// done marks the handler's current record as done. g.mu is held.
 func (cl *Claim) done() {
 	c := cl.c
 	if c.inHand == nil || c.work == nil {
@@ -129,19 +129,19 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	return c.drive(ctx, &engine{serve: handle})
 }
 
-// serveClaim is the goroutine of one claim.
+// serveClaim is the goroutine that runs the handler of Serve for one partition.
 func (e *engine) serveClaim(c *claim) {
 	cl := &Claim{c, e}
 	e.g.mu.Lock()
 	ctx := c.handling
 	c.goroutine = goroutineID()
 	e.g.mu.Unlock()
-	err := fmt.Errorf("consumer: %s: %w", c.TopicPartition, errNoReturn) // unless it returns
+	err := fmt.Errorf("consumer: %s: %w", c.TopicPartition, errNoReturn) // kept if the handler calls runtime.Goexit
 	defer func() { e.ended(cl, ctx, err) }()
 	err = e.serve(ctx, cl)
 }
 
-// ended takes the outcome of Serve's handler.
+// ended applies the result of a partition's handler of Serve.
 func (e *engine) ended(cl *Claim, ctx context.Context, err error) {
 	c := cl.c
 	e.g.mu.Lock()

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// ErrSharing is returned by methods that a member of a share group has no use for.
+// ErrSharing is returned by methods that do not apply to a share group, such as Seek and Commit.
 var ErrSharing = errors.New("a member of a share group has no partitions of its own, no positions and no commits: use Run, Records or Deliveries")
 
 var (
@@ -17,43 +17,45 @@ var (
 	errExplicit     = errors.New("consumer: share.acknowledgement.mode is explicit, and Records has no way to answer: use Deliveries or Run")
 )
 
-// ShareGroup makes the consumer a member of a share group (KIP-932), which turns its topics into a queue: members get single records,
-// whatever their partition, and answer for each of them. A record that is not answered for in time, or released, goes to another
-// member. Nothing keeps the order. Share groups need Apache Kafka 4.2.
+// ShareGroup makes the consumer a member of a share group (KIP-932), which turns its topics into a queue: members get
+// single records, whatever their partition, and acknowledge each of them. A record that is released, or not
+// acknowledged in time, goes to another member. Nothing keeps the order. Share groups need Apache Kafka 4.2.
 //
-// A new share group starts at the end of the log, and does so again until it has answered for a first record.
-// The config share.auto.offset.reset of the group changes that.
+// A new share group starts at the end of the log, and does so again until it has acknowledged a record. The config
+// share.auto.offset.reset of the group changes that.
 func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup = id } }
 
-// Delivery is a record of a share group, which this member has until its lock ends (30 s, share.record.lock.duration.ms). Answer
-// with Accept, Release or Reject, from any goroutine and in any order. These calls do not wait for the broker; Consumer.Confirm does.
+// Delivery is a record of a share group. This member has acquired it until its lock expires (30 s,
+// share.record.lock.duration.ms). Acknowledge it with Accept, Release or Reject, from any goroutine and in any order.
+// These calls do not wait for the broker; Consumer.Confirm does.
 //
-// An answer that does not count is an *AnswerError in the log, in an EventCommitFailed, and in the result of Confirm.
+// A failed acknowledgement is an *AnswerError in the log, in an EventCommitFailed, and in the result of Confirm.
 type Delivery struct {
 	Record
-	// Count is how often the record was delivered to some member, with this time. The group gives a record up after 5 deliveries
-	// (share.delivery.count.limit).
+	// Count is the delivery count of the record, including this delivery. The group stops delivering a record after 5
+	// deliveries (share.delivery.count.limit).
 	Count int
 
 	loan *loan
 }
 
-// Accept says that the record is done.
+// Accept acknowledges the record as processed.
 func (d Delivery) Accept() { d.answer(machine.Accept) }
 
 // Release gives the record back: some member gets it again.
 func (d Delivery) Release() { d.answer(machine.Release) }
 
-// Reject gives the record up for good. It goes to the group's dead letter topic, if it has one
-// (errors.deadletterqueue.topic.name).
+// Reject marks the record as unprocessable, so that it is never delivered again. It goes to the group's dead-letter
+// topic, if there is one (errors.deadletterqueue.topic.name).
 func (d Delivery) Reject() { d.answer(machine.Reject) }
 
-// Renew starts the lock again. Call it before half of the time has passed. Run and Records do so by themselves.
+// Renew restarts the record's acquisition lock. Call it before half of the lock's time has passed. Run and Records do
+// so by themselves.
 func (d Delivery) Renew() { d.answer(machine.Renew) }
 
 func (d Delivery) answer(kind machine.AnswerKind) {
 	if d.loan == nil {
-		return // it came with an error, or a test has made it
+		return // a zero Delivery: it came with an error, or from a test
 	}
 	q := d.loan.Item.part.s.q
 	q.mu.Lock()
@@ -61,10 +63,12 @@ func (d Delivery) answer(kind machine.AnswerKind) {
 	q.answer(time.Now(), d.loan, kind)
 }
 
-// Deliveries yields the records of a share group until ctx ends or the consumer is closed. Then it yields the cause once. Each
-// delivery needs an answer. Close releases those that have none. Several loops may run at the same time.
+// Deliveries yields the records of a share group until ctx ends or the consumer is closed. Then it yields the cause
+// once. Each delivery needs an acknowledgement. Close releases those that have none. Several loops may run at the same
+// time.
 //
-// With share.acknowledgement.mode=implicit, a delivery without an answer is accepted when the loop asks for the next one.
+// With share.acknowledgement.mode=implicit, a delivery without an acknowledgement is accepted when the loop asks for
+// the next one.
 func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 	return func(yield func(Delivery, error) bool) {
 		err := errNoShareGroup
@@ -79,7 +83,7 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 	}
 }
 
-// sharedRecords is Records for a share group.
+// sharedRecords implements Records for a share group.
 func (c *Consumer) sharedRecords(ctx context.Context, yield func(Record, error) bool) {
 	err := errExplicit
 	if c.cfg.Group.AcknowledgementMode != "explicit" {
@@ -98,8 +102,8 @@ func acceptIf(more bool) (machine.AnswerKind, bool) {
 	return machine.Release, false
 }
 
-// Confirm waits until the brokers have replied to all answers that were given before the call. The error has an *AnswerError for each
-// answer since the last Confirm that did not count, up to 1,000.
+// Confirm waits until the brokers have responded to all acknowledgements that were made before the call. The error has
+// an *AnswerError for each acknowledgement that has failed since the last Confirm, up to 1,000.
 func (c *Consumer) Confirm(ctx context.Context) error {
 	if err := c.ended(ctx); err != nil {
 		return err

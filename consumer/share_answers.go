@@ -11,16 +11,16 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// ErrAnswered is the cause of an *AnswerError about a Delivery that had an answer already.
+// ErrAnswered is the cause of an *AnswerError about a Delivery that was already acknowledged.
 var ErrAnswered = errors.New("the delivery has an answer already, and only the first one counts")
 
-// AnswerError says that an answer about records of a share group did not count, or that the broker's reply was lost. The group may
-// deliver these records again.
+// AnswerError says that an acknowledgement in a share group has failed, or that the broker's response was lost. The
+// group may deliver these records again.
 type AnswerError struct {
 	TopicPartition
-	First, Last int64         // offsets
+	First, Last int64         // the range of offsets, inclusive
 	Answer      string        // "accept", "release", "reject" or "renew"
-	Late        time.Duration // how long after the end of the lock it was given; zero if it was in time
+	Late        time.Duration // how long after the lock expired it was made; zero if it was in time
 	Err         error         // ErrLost, ErrAnswered, the broker's code with its text, or the error of the connection
 }
 
@@ -39,12 +39,13 @@ func (e *AnswerError) Error() string {
 // Unwrap returns the cause.
 func (e *AnswerError) Unwrap() error { return e.Err }
 
-// lockLost matches ErrLost. Its text speaks of a record and not of a partition.
+// lockLost says that a record's acquisition lock is gone. It matches ErrLost, without that error's text about
+// partitions.
 type lockLost struct{ error }
 
 func (e lockLost) Unwrap() []error { return []error{ErrLost, e.error} }
 
-// timedOut is why a lock has ended by itself. q.mu is held.
+// timedOut returns the error for an expired acquisition lock. q.mu is held.
 func (q *queue) timedOut() error {
 	return lockLost{fmt.Errorf("the lock has ended, and another member may have the record: locks last %s (share.record.lock.duration.ms of the group)", q.lock)}
 }
@@ -52,7 +53,7 @@ func (q *queue) timedOut() error {
 // maxRefused bounds the errors that wait for Confirm or Close.
 const maxRefused = 1000
 
-// answer notes what becomes of a record. Its session sends that. q.mu is held.
+// answer queues the acknowledgement of a record for its share session to send. q.mu is held.
 func (q *queue) answer(now time.Time, l *loan, kind machine.AnswerKind) {
 	p := l.Item.part
 	if p.Answer(now, l, kind) {
@@ -66,7 +67,7 @@ func (q *queue) answer(now time.Time, l *loan, kind machine.AnswerKind) {
 	q.refuse(e)
 }
 
-// unconfirmed reports answers that a broker did not take. q.mu is held.
+// unconfirmed reports acknowledgements that the broker has rejected or may not have received. q.mu is held.
 func (q *queue) unconfirmed(p *sharedPart, answers []machine.Answer, err error) {
 	for _, a := range answers {
 		if a.Kind != machine.Gap {
@@ -83,7 +84,7 @@ func (q *queue) refuse(e *AnswerError) {
 	q.c.note(machine.NoticeCommitFailed, e.TopicPartition, "share group "+q.group, e)
 }
 
-// confirm is Consumer.Confirm.
+// confirm implements Consumer.Confirm.
 func (q *queue) confirm(ctx context.Context) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -107,7 +108,7 @@ func (q *queue) confirm(ctx context.Context) error {
 	return err
 }
 
-// note passes an event on, in order with all others. It does not block.
+// note reports an event, in order with all others. It does not block.
 func (c *Consumer) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
 	c.driver.Tell(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere, Reason: reason, Err: err})
 }

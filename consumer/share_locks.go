@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// watchLocks makes keepLocks run at that time, or earlier. q.mu is held.
+// watchLocks schedules keepLocks for at, unless it is scheduled earlier already. q.mu is held.
 func (q *queue) watchLocks(at time.Time) {
 	if !q.watchAt.IsZero() && !at.Before(q.watchAt) {
 		return
@@ -24,7 +24,7 @@ func (q *queue) watchLocks(at time.Time) {
 	q.watch.Reset(time.Until(at))
 }
 
-// keepLocks renews locks after half of their time, and ends the loans whose lock has ended.
+// keepLocks renews acquisition locks after half of their time, and drops the records whose lock has expired.
 func (q *queue) keepLocks() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -52,7 +52,7 @@ func (q *queue) keepLock(now time.Time, l *loan) {
 	case left > q.lock/2:
 		q.watchLocks(l.Until.Add(-q.lock / 2))
 	default:
-		// Records that wait are renewed, too. Otherwise they would use up their deliveries without being processed.
+		// Buffered records are renewed too. Otherwise they would reach the delivery limit without ever being processed.
 		if l.State == machine.Held && (r != nil && r.answers && !stalled || !l.Item.taken && len(q.readers) > 0 && now.Sub(q.taken) < limit) {
 			q.answer(now, l, machine.Renew)
 		}
@@ -60,7 +60,7 @@ func (q *queue) keepLock(now time.Time, l *loan) {
 	}
 }
 
-// readerOf returns who works on a record, or nil. q.mu is held.
+// readerOf returns the reader that is processing a record, or nil. q.mu is held.
 func (q *queue) readerOf(l *loan) *shareReader {
 	if l.Item.taken {
 		for _, r := range q.readers {
@@ -72,7 +72,7 @@ func (q *queue) readerOf(l *loan) *shareReader {
 	return nil
 }
 
-// lose ends a loan, and the context of its handler. q.mu is held.
+// lose drops an acquired record whose lock is gone, and cancels the context of its handler. q.mu is held.
 func (q *queue) lose(l *loan, cause error) {
 	l.Item.part.End(time.Now(), l)
 	if r := q.readerOf(l); r != nil && r.cancel != nil {
@@ -80,7 +80,8 @@ func (q *queue) lose(l *loan, cause error) {
 	}
 }
 
-// notRenewed finds out why a broker has refused to renew locks. Its code is the same whether the group forbids it or the locks are gone.
+// notRenewed finds out why a broker has rejected a renewal. The error code is the same whether the group forbids
+// renewals or the locks are gone.
 func (q *queue) notRenewed(loans []*loan, refusal error) {
 	allowed := q.groupConfig("share.renew.acknowledge.enable")
 	q.mu.Lock()
@@ -101,7 +102,7 @@ func (q *queue) notRenewed(loans []*loan, refusal error) {
 	q.unconfirmed(first.Item.part, []machine.Answer{{First: first.Offset, Last: first.Offset, Kind: machine.Renew}}, refusal)
 }
 
-// groupConfig returns a config of the group. It is empty if the cluster does not tell.
+// groupConfig returns a config of the share group, or "" if it cannot be read.
 func (q *queue) groupConfig(key string) string {
 	const groupResource = 32
 	ctx, cancel := context.WithTimeout(q.ctx, 5*time.Second)
@@ -121,10 +122,10 @@ func (q *queue) groupConfig(key string) string {
 	return ""
 }
 
-// silentFor is how long a new member may get nothing before the log says why that may be.
+// silentFor is how long a new member may go without records before warnIfAtEnd logs a hint.
 const silentFor = 10 * time.Second
 
-// warnIfAtEnd warns once if nothing comes and the group starts at the end.
+// warnIfAtEnd warns once if no record arrives and share.auto.offset.reset is latest.
 func (q *queue) warnIfAtEnd() {
 	for reading := false; !reading; {
 		if pause(q.ctx, silentFor) != nil {

@@ -18,12 +18,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// A queue reads for a member of a share group. Each broker that leads some of its partitions has a shareSession with a goroutine of
-// its own. All end with close.
+// A queue is the consumer of a share group (KIP-932). It has one shareSession, with its own goroutine, for each broker
+// that leads one of its partitions. close ends them all.
 //
-//	ShareMember ──partitions──► spread ──► shareSession (one for each leader) ──loans──► ready ──take──► shareReader
-//	                                          ▲                                                              │
-//	                                          └───────────────────────────answers────────────────────────────┘
+//	ShareMember ──partitions──► shareSession (one for each leader) ──records──► ready ──take──► shareReader
+//	                                 ▲                                                              │
+//	                                 └──────────────────────acknowledgements────────────────────────┘
 type queue struct {
 	c      *Consumer
 	group  string
@@ -31,34 +31,34 @@ type queue struct {
 	ctx    context.Context // ends with close
 	cancel context.CancelCauseFunc
 	work   sync.WaitGroup
-	runs   atomic.Int32 // calls of Run under way
+	runs   atomic.Int32 // running calls of Run
 
 	// Set by join.
 	member *groupmember.ShareMember
-	lane   seam.Purpose // connections of its own: a broker frees records when the connection ends
+	lane   seam.Purpose // dedicated connections: a broker releases records when their connection closes
 	free   func()
-	untold func() // ends the news about leaders
+	untold func() // stops the callbacks for metadata changes
 
-	mu       sync.Mutex    // guards sessions, loans and readers, too
-	changed  chan struct{} // closed when something changes that wait waits for
-	closing  bool          // nothing is handed out any more
-	ending   bool          // sessions send their last answers
+	mu       sync.Mutex    // also protects the sessions, acquired records and readers
+	changed  chan struct{} // closed and replaced by broadcast
+	closing  bool          // no more records are delivered
+	ending   bool          // the sessions send their last acknowledgements
 	err      error         // why nothing can be read any more; see recover
-	told     bool          // a reader has got err
+	told     bool          // a reader has returned err to the application
 	sessions []*shareSession
-	ready    []lot // wait for a reader
+	ready    []lot // acquired records that wait for a reader
 	spares   [][]Record
-	resting  int // sessions without a request under way
-	waiting  int // loans in ready
+	resting  int // sessions without a request in flight
+	waiting  int // number of records in ready
 	readers  []*shareReader
 	idle     int       // readers that wait for records
 	taken    time.Time // when a reader last took a record
 	pace     machine.Pace
-	lock     time.Duration // how long records are ours
+	lock     time.Duration // duration of the acquisition lock
 	watch    *time.Timer   // calls keepLocks
-	watchAt  time.Time     // zero while it does not run
-	refused  []error       // for Confirm or Close
-	warned   time.Time     // of handlers that fail
+	watchAt  time.Time     // when watch fires; zero if it is not set
+	refused  []error       // failed acknowledgements, for Confirm or Close
+	warned   time.Time     // time of the last warning about a failed handler
 }
 
 func newQueue(c *Consumer) *queue {
@@ -68,13 +68,13 @@ func newQueue(c *Consumer) *queue {
 	return q
 }
 
-// broadcast wakes all who wait for a change. q.mu is held.
+// broadcast wakes all goroutines in wait. q.mu is held.
 func (q *queue) broadcast() {
 	close(q.changed)
 	q.changed = make(chan struct{})
 }
 
-// wait lets go of q.mu until something has changed, or ctx ends.
+// wait releases q.mu until the next broadcast, or until ctx ends.
 func (q *queue) wait(ctx context.Context) error {
 	changed := q.changed
 	q.mu.Unlock()
@@ -87,7 +87,7 @@ func (q *queue) wait(ctx context.Context) error {
 	}
 }
 
-// join joins the group, unless that has happened. q.mu is held.
+// join joins the share group, unless it has joined already. q.mu is held.
 func (q *queue) join() error {
 	if q.closing {
 		return ErrClosed
@@ -116,7 +116,7 @@ func (q *queue) start() error {
 		var had int
 		for parts, err := range m.Assignments(q.ctx) {
 			if err == nil && len(parts) < had {
-				q.c.cl.RefreshMetadata() // the topic may be deleted, and no fetch will tell any more
+				q.c.cl.RefreshMetadata() // the topic may have been deleted, and no fetch will report that now
 			}
 			had = len(parts)
 			q.spread()
@@ -130,15 +130,15 @@ func (q *queue) start() error {
 	return nil
 }
 
-// recover asks the cluster again after a refusal has ended all readers. A damaged batch stays final: each fetch would use up one of
-// its deliveries. q.mu is held.
+// recover clears the error that ended all readers, so that a new call can try again. A corrupt batch stays final,
+// because each fetch would raise its delivery count. q.mu is held.
 func (q *queue) recover() error {
 	if !q.told || len(q.readers) > 0 || errors.As(q.err, new(*CorruptError)) {
 		return nil
 	}
 	q.err, q.told = nil, false
 	if q.member.Context().Err() != nil {
-		return q.start() // brokers do not know its id, so the sessions begin again
+		return q.start() // the new member has a new id, so the share sessions restart
 	}
 	return nil
 }
@@ -167,13 +167,13 @@ func (q *queue) membership() Membership {
 	return m
 }
 
-// fail ends all loops. q.mu is held.
+// fail ends all readers with err. q.mu is held.
 func (q *queue) fail(err error) {
 	q.err = cmp.Or(q.err, fmt.Errorf("consumer: %w", err))
 	q.broadcast()
 }
 
-// spread gives each partition to the session with its leader.
+// spread moves each assigned partition to the share session of its leader.
 func (q *queue) spread() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -212,7 +212,7 @@ func (q *queue) pokeAll() {
 	}
 }
 
-// close waits for readers, answers for what is done, releases the rest, and leaves the group.
+// close waits for the readers, acknowledges the finished records, releases the rest, and leaves the group.
 func (q *queue) close(ctx context.Context) error {
 	defer q.cancel(ErrClosed)
 	q.mu.Lock()
@@ -241,11 +241,11 @@ func (q *queue) close(ctx context.Context) error {
 	return errors.Join(busy, errors.Join(q.refused...), unleft)
 }
 
-// lastAnswers is how long brokers have for the last answers, when closing has a time limit.
+// lastAnswers limits the wait for the last acknowledgements when Close has a deadline.
 const lastAnswers = 10 * time.Second
 
-// awaitSessions waits until the brokers have the last answers. It keeps half of the time for leaving the group, which a frozen
-// broker must not prevent. q.mu is held.
+// awaitSessions waits until the sessions have sent their last acknowledgements. It uses at most half of the remaining
+// time, so that a frozen broker cannot keep the member from leaving. q.mu is held.
 func (q *queue) awaitSessions(ctx context.Context) {
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
@@ -256,7 +256,8 @@ func (q *queue) awaitSessions(ctx context.Context) {
 	}
 }
 
-// drain waits for the readers. It leaves a tenth of the time for the last answers. q.mu is held.
+// drain waits until the readers have finished their records. It leaves a tenth of the time for the last
+// acknowledgements. q.mu is held.
 func (q *queue) drain(ctx context.Context) error {
 	limit := closeDrain
 	if end, ok := ctx.Deadline(); ok {

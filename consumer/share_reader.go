@@ -9,41 +9,43 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// A loan is a record that this member has acquired. The queue's lock guards all but its offset and count.
+// An acquisition is a record that this member has acquired from a share group. queue.mu protects all but its offset and
+// delivery count.
 type loan = machine.Loan[borrowed]
 
 type borrowed struct {
 	part  *sharedPart
 	count int16
-	taken bool // by a reader
+	taken bool // a reader has taken the record
 }
 
-// A lot is what one fetch has brought of one partition. Readers get copies of the records, so the list serves another fetch later.
+// A fetchedSet has the records that one ShareFetch acquired from one partition. Readers get copies, so a later fetch
+// can reuse the slice of records.
 type lot struct {
 	loans   []loan
-	records []Record // one for each loan
+	records []Record // parallel to acquisitions
 	popped  int
 }
 
-// maxSpares bounds the lists of records that are kept for that.
+// maxSpares limits the slices of records that are kept for reuse.
 const maxSpares = 8
 
-// A shareReader is a loop, or one worker of Run. The queue's lock guards it.
+// A shareReader is one loop, or one worker of Run, in a share group. queue.mu protects it.
 type shareReader struct {
-	answers bool // it answers for the application, and keeps the lock meanwhile
+	answers bool // it acknowledges records and renews their locks for the application
 	most    int  // records to fetch at a time; zero for max.poll.records
 
-	// Only for Run. The records of a worker share one context, until a lock is lost.
+	// These are only set for Run. A worker uses one context for all its records, until a lock is lost.
 	parent, ctx context.Context
 	cancel      context.CancelCauseFunc
 
 	id     string // of the goroutine
-	loan   *loan  // that the application works on
-	record Record // of that loan
+	loan   *loan  // the record that the application is processing
+	record Record // its content
 	since  time.Time
 }
 
-// read calls use for one record after the other, until use says no more. Otherwise the error says why it ended.
+// read calls use for each record, and returns nil when use asks to stop. Otherwise the error says why it ended.
 func (q *queue) read(ctx context.Context, r *shareReader, use func(*loan, *Record) (kind machine.AnswerKind, more bool)) error {
 	if err := q.c.ended(ctx); err != nil {
 		return err
@@ -65,7 +67,7 @@ func (q *queue) read(ctx context.Context, r *shareReader, use func(*loan, *Recor
 	return err
 }
 
-// leave ends a reader. After a break or a panic it still has a record.
+// leave unregisters a reader, and releases the record that it still has after a break or a panic.
 func (q *queue) leave(r *shareReader) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -77,7 +79,7 @@ func (q *queue) leave(r *shareReader) {
 	q.broadcast()
 }
 
-// finish answers for the record that a reader has. q.mu is held.
+// finish acknowledges the reader's current record, unless the application does that itself. q.mu is held.
 func (q *queue) finish(now time.Time, r *shareReader, kind machine.AnswerKind) {
 	l := r.loan
 	if l == nil {
@@ -90,7 +92,7 @@ func (q *queue) finish(now time.Time, r *shareReader, kind machine.AnswerKind) {
 	q.pace.Finished(now)
 }
 
-// take answers for the reader's last record, and gives it the next one.
+// take finishes the reader's previous record, and waits for its next one.
 func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKind) error {
 	now := time.Now()
 	q.mu.Lock()
@@ -111,7 +113,7 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 		}
 		q.idle++
 		q.pokeAll()
-		_ = q.wait(ctx) // the switch looks at ctx
+		_ = q.wait(ctx) // the switch above checks ctx
 		q.idle--
 		now = time.Now()
 	}
@@ -125,7 +127,7 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 	return nil
 }
 
-// pop returns the next record whose lock has not ended, or nil. q.mu is held.
+// pop returns the next buffered record whose lock has not expired, or nil. q.mu is held.
 func (q *queue) pop(now time.Time, r *Record) *loan {
 	for len(q.ready) > 0 {
 		first := &q.ready[0]
@@ -144,10 +146,10 @@ func (q *queue) pop(now time.Time, r *Record) *loan {
 	return nil
 }
 
-// suspect is the delivery from which on brokers hand a batch out in pieces, to find the record that ends its members.
+// suspect is the delivery count from which brokers deliver a batch in smaller pieces, to isolate a poison pill.
 const suspect = 3
 
-// room is how many records to fetch now. q.mu is held.
+// room returns how many records to fetch now. q.mu is held.
 func (q *queue) room() int {
 	if q.closing || q.err != nil || len(q.readers) == 0 {
 		return 0
@@ -158,7 +160,7 @@ func (q *queue) room() int {
 	}
 	room := q.pace.Room(q.idle, q.waiting, min(most, cmp.Or(q.readers[0].most, most)))
 	if room > 0 && q.idle <= q.waiting && q.suspects() {
-		return 0 // records that are fetched ahead would fail with it
+		return 0 // if a poison pill crashes this member, prefetched records would lose a delivery too
 	}
 	return room
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// unpack makes loans of the records that were acquired. Offsets without a record, such as markers of transactions, are answered for
-// at once, or they would hold the group up. Batches that cannot be read are released: another member may be able to. No lock is held.
+// unpack decodes the acquired records of one partition. It acknowledges offsets without a record, such as transaction
+// markers, as gaps; otherwise they would block the group. It releases unreadable batches, which another member may be
+// able to read. No lock is held.
 func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartitionData, until time.Time) walk {
 	w := walk{acquired: p.AcquiredRecords, until: until}
 	s.q.mu.Lock()
@@ -27,7 +28,7 @@ func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartiti
 	if w.part == nil || w.over() {
 		return w
 	}
-	const plausible = 1 << 14 // a broker may name any number
+	const plausible = 1 << 14 // do not size an allocation by the broker's numbers alone
 	n := int64(0)
 	for _, a := range w.acquired {
 		n += a.LastOffset - a.FirstOffset + 1
@@ -47,19 +48,20 @@ func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartiti
 	return w
 }
 
-// A walk goes through the offsets that were acquired, upwards. Each becomes a loan or gets an answer.
+// A walk visits the acquired offsets of a response in ascending order. Each offset yields a record for the application,
+// or an immediate acknowledgement.
 type walk struct {
 	part     *sharedPart
 	until    time.Time
-	acquired []message.AcquiredRecords // that are not behind it
-	next     int64                     // offsets below are done
+	acquired []message.AcquiredRecords // the ranges that are left
+	next     int64                     // all lower offsets are visited
 
 	lot
 	said   []machine.Answer
-	unread error // why some are released
+	unread error // why some offsets are released
 }
 
-// read walks through one batch.
+// read visits the records of one batch.
 func (w *walk) read(batch []byte) error {
 	c := w.part.s.q.c
 	h, err := record.ParseHeader(batch)
@@ -91,7 +93,7 @@ func (w *walk) read(batch []byte) error {
 
 func (w *walk) over() bool { return len(w.acquired) == 0 }
 
-// pass answers for all acquired offsets below to.
+// pass acknowledges all remaining acquired offsets below to, with the given type.
 func (w *walk) pass(to int64, kind machine.AnswerKind) {
 	for ; !w.over(); w.acquired = w.acquired[1:] {
 		r := &w.acquired[0]
@@ -106,7 +108,8 @@ func (w *walk) pass(to int64, kind machine.AnswerKind) {
 	w.next = max(w.next, to)
 }
 
-// reach comes to the offset of a record, and tells whether it was acquired, and how often it was delivered.
+// reach advances to the offset of a record. It returns the record's delivery count, and whether this member acquired
+// it.
 func (w *walk) reach(offset int64) (count int16, ours bool) {
 	if offset < w.next {
 		return 0, false

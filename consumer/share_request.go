@@ -62,8 +62,9 @@ func (s *shareSession) fetch(room int, fast, answers bool) message.Request {
 	return req
 }
 
-// patience is how long the broker may wait for records. Answers and renewals wait behind the fetch, and the broker may be waiting for
-// just those: a partition has a limited number of locks. So the wait begins at 1 ms while the member has records, and doubles.
+// patience returns the MaxWaitMs of the next ShareFetch. Acknowledgements and renewals cannot be sent while a fetch
+// waits. Yet the broker may need them before it can deliver more, because a partition has a limited number of locks. So
+// while the member has records, the wait starts at 1 ms and doubles.
 func (s *shareSession) patience(answers bool) time.Duration {
 	most := min(s.q.c.cfg.MaxWait, s.q.lock/10)
 	if answers || slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.Len() > 0 }) {
@@ -72,7 +73,7 @@ func (s *shareSession) patience(answers bool) time.Duration {
 	return most
 }
 
-// send sends a request once: another attempt would have to have another epoch.
+// send sends a request without retries, because a retry would need another session epoch.
 func (s *shareSession) send(req message.Request) (message.Response, error) {
 	c := s.q.c
 	got := make(chan seam.Reply, 1)

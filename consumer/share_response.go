@@ -13,16 +13,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A shareResult is what a broker says about one partition.
+// A shareResult is one partition of a ShareFetch or ShareAcknowledge response.
 type shareResult struct {
 	id      wire.UUID
 	index   int32
-	refused error // about the answers
-	failed  error // about the fetch
+	refused error // error of the acknowledgements
+	failed  error // error of the fetch
 	walk
 }
 
-// exchange sends a request and takes its outcome over. No lock is held.
+// exchange sends a request and applies its response to the session. No lock is held.
 func (s *shareSession) exchange(req message.Request) {
 	q, sent := s.q, time.Now()
 	resp, err := s.send(req)
@@ -58,12 +58,12 @@ func (s *shareSession) exchange(req message.Request) {
 			s.settle(p, sent, fmt.Errorf("%w: the reply leaves the partition out", client.ErrProtocol))
 		}
 	}
-	if s.failures == failures || s.empty == 0 { // one partition that fails does not slow the others down
+	if s.failures == failures || s.empty == 0 { // one failing partition must not slow the others down
 		s.failures, s.rest = 0, time.Time{}
 	}
 }
 
-// results reads a reply. An error is about the whole session. No lock is held.
+// results decodes a response. An error applies to the whole share session. No lock is held.
 func (s *shareSession) results(resp message.Response) (all []shareResult, lock time.Duration, err error) {
 	switch r := resp.(type) {
 	case *message.ShareAcknowledgeResponse:
@@ -86,7 +86,7 @@ func (s *shareSession) results(resp message.Response) (all []shareResult, lock t
 	return all, lock, err
 }
 
-// brokerError is a code with what the broker says beside it, or nil.
+// brokerError combines an error code with the broker's message. It returns nil for no error.
 func brokerError(number int16, text *string) error {
 	code := errcode.Code(number)
 	if code == errcode.None || text == nil || *text == "" || *text == code.Text() {
@@ -95,7 +95,7 @@ func brokerError(number int16, text *string) error {
 	return fmt.Errorf("%w: %s", code, *text)
 }
 
-// settle takes the outcome of the answers about a partition.
+// settle applies the result of the acknowledgements or renewals that were sent for a partition.
 func (s *shareSession) settle(p *sharedPart, sent time.Time, refused error) {
 	q, answers := s.q, p.sent
 	p.sent = nil
@@ -118,10 +118,10 @@ func (s *shareSession) settle(p *sharedPart, sent time.Time, refused error) {
 	}
 }
 
-// borrow takes the records of a partition.
+// borrow queues the records that a response has acquired from a partition, and handles its fetch error.
 func (s *shareSession) borrow(p *sharedPart, r shareResult) {
 	q := s.q
-	if errors.Is(r.failed, errcode.NotLeaderOrFollower) { // the next leader knows of no locks
+	if errors.Is(r.failed, errcode.NotLeaderOrFollower) { // acquisition locks do not survive a leader change
 		for l := range p.All {
 			q.lose(l, lockLost{r.failed})
 		}
@@ -132,7 +132,7 @@ func (s *shareSession) borrow(p *sharedPart, r shareResult) {
 	for _, a := range r.said {
 		p.Say(a)
 		s.owe(time.Now(), a.Kind)
-		if a.Kind == machine.Release { // another fetch would get the batch again, until the group gives it up
+		if a.Kind == machine.Release { // each further fetch would raise the batch's delivery count, up to the limit
 			q.fail(fmt.Errorf("share group %s: %w; they are released for other members", q.group, &CorruptError{p.TopicPartition, a.First, a.Last + 1, r.unread}))
 		}
 	}

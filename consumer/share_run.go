@@ -13,14 +13,14 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// What Run says to options that the configs of a share group replace.
+// The errors of Run for options that do not apply to a share group.
 var (
 	errNoDeadLetter = errors.New("consumer: Run: the broker writes the dead letters of a share group: set errors.deadletterqueue.topic.name of the group in place of DeadLetter")
 	errNoAttempts   = errors.New("consumer: Run: the broker counts the attempts in a share group: set share.delivery.count.limit of the group in place of Attempts")
 	errNoRetries    = errors.New("consumer: Run: a share group needs no RetryTopic: a record that waits holds no other back; use RetryBackoff or RetryAfter")
 )
 
-// runShared is Run for a share group.
+// runShared implements Run for a share group.
 func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(context.Context, Record) error) error {
 	switch {
 	case o.DeadLetter != "":
@@ -59,8 +59,8 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 	return context.Cause(inner)
 }
 
-// failed decides about a record whose handler has returned an error. It waits before a release: without that, a short outage of a
-// database would use up all deliveries of all records.
+// failed chooses the acknowledgement for a record whose handler returned an error. It backs off before a release.
+// Otherwise a short outage of a database would drive all records to the delivery limit.
 func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, f retry.Failure) machine.AnswerKind {
 	err := f.Err
 	kind, fate := machine.Release, "released; the group gives it up at share.delivery.count.limit"
@@ -89,7 +89,7 @@ func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, f retry.Fail
 	return kind
 }
 
-// sleep waits, but not when the consumer closes. q.mu is held.
+// sleep waits for d, or until ctx ends or the consumer closes. q.mu is held.
 func (q *queue) sleep(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
@@ -97,14 +97,15 @@ func (q *queue) sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// sharedOutage is what the workers of one Run know of an outage. It belongs to queue.mu.
+// sharedOutage is the outage state that the workers of one Run share. queue.mu protects it.
 type sharedOutage struct {
 	retry.Outage
 	probing bool // one worker probes; the others wait
 }
 
-// outlast keeps a record through an outage, because a release would count as a delivery. It returns the first result of call that is
-// no outage. If the record is lost or the consumer closes first, it returns the last one.
+// outlast keeps a record and retries call until the outage ends, because a release would raise the delivery count. It
+// returns the first result that is not an outage. If the lock is lost or the consumer closes first, it returns the last
+// result.
 func (q *queue) outlast(ctx context.Context, o *sharedOutage, tp TopicPartition, f retry.Failure, call func() error) retry.Failure {
 	for probe := false; f.Down; {
 		q.mu.Lock()

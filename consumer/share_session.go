@@ -12,21 +12,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A shareSession fetches from one broker and brings it the answers. There is one request at a time, for each has the next epoch.
-// The queue's lock guards its fields.
+// A shareSession fetches records from one broker and sends it the acknowledgements. It has one request in flight at
+// most, because each needs the next session epoch. queue.mu protects its fields.
 type shareSession struct {
 	q      *queue
 	broker int32
-	wake   chan struct{}          // one slot
-	codecs *compress.Decompressor // of its goroutine
+	wake   chan struct{}          // capacity 1
+	codecs *compress.Decompressor // used only by the session's goroutine
 
-	parts []*sharedPart // by topic id and number
+	parts []*sharedPart // sorted by topic id and partition
 	epoch int32         // of the next request; 0 begins a session
 	over  bool
 
-	due            time.Time // when answers go without a fetch; zero if there are none
-	given, settled int64     // answers so far, and those that have an outcome
-	rest           time.Time // no fetch before it
+	due            time.Time // when to send acknowledgements without a fetch; zero if none wait
+	given, settled int64     // acknowledgements queued so far, and those with a result
+	rest           time.Time // backoff: no fetch before this time
 	empty          int       // fetches in a row without records
 	failures       int       // requests in a row that failed
 	warned         time.Time
@@ -40,17 +40,17 @@ type sharedPart struct {
 	s      *shareSession
 	wanted bool             // it is assigned, and this broker leads it
 	known  bool             // the broker's session has it
-	sent   []machine.Answer // in the request under way
+	sent   []machine.Answer // acknowledgements in the request in flight
 }
 
-// answerLinger is how long answers wait for more of them, or for a fetch to take them along.
+// answerLinger is how long acknowledgements wait for more of them, or for a fetch that can carry them.
 const answerLinger = 5 * time.Millisecond
 
 func (s *shareSession) find(id wire.UUID, index int32) (int, bool) {
 	return slices.BinarySearchFunc(s.parts, index, func(p *sharedPart, index int32) int { return cmp.Or(p.id.Compare(id), cmp.Compare(p.Partition, index)) })
 }
 
-// part returns a partition, which it adds if need be.
+// part returns the session's state of a partition, and creates it if necessary.
 func (s *shareSession) part(id wire.UUID, tp TopicPartition) *sharedPart {
 	i, found := s.find(id, tp.Partition)
 	if !found {
@@ -66,7 +66,7 @@ func (s *shareSession) poke() {
 	}
 }
 
-// owe notes that there is an answer to send.
+// owe counts a new acknowledgement, and makes sure that it is sent within ackLinger.
 func (s *shareSession) owe(now time.Time, kind machine.AnswerKind) {
 	if s.given++; s.due.IsZero() || kind == machine.Renew {
 		s.due = now.Add(answerLinger)
@@ -104,7 +104,7 @@ func (s *shareSession) run() {
 	s.reset(ErrClosed)
 }
 
-// sleep lets go of q.mu until there may be something to send.
+// sleep releases q.mu until there may be something to send.
 func (s *shareSession) sleep(timer *time.Timer) {
 	s.q.resting++
 	s.q.mu.Unlock()
@@ -117,7 +117,7 @@ func (s *shareSession) sleep(timer *time.Timer) {
 	s.q.resting--
 }
 
-// next returns the request to send now, or how long to wait at most.
+// next returns the request to send now, or nil and the longest time to wait.
 func (s *shareSession) next(now time.Time) (message.Request, time.Duration) {
 	q := s.q
 	if q.ending {
@@ -148,7 +148,7 @@ func (s *shareSession) next(now time.Time) (message.Request, time.Duration) {
 	return nil, wait
 }
 
-// gather chooses what the next request says, and reports whether there is anything.
+// gather moves each partition's acknowledgements or renewals into its sent list, and reports whether there are any.
 func (s *shareSession) gather(of func(*sharedPart) []machine.Answer) (some bool) {
 	for _, p := range s.parts {
 		p.sent = of(p)
@@ -157,7 +157,8 @@ func (s *shareSession) gather(of func(*sharedPart) []machine.Answer) (some bool)
 	return some
 }
 
-// reset ends the session, and with it all loans and answers. The next fetch begins another one.
+// reset ends the share session. Its acquired records are lost, and its pending acknowledgements fail. The next fetch
+// opens a new session.
 func (s *shareSession) reset(err error) {
 	cause := err
 	if err != ErrClosed {

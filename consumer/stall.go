@@ -49,16 +49,16 @@ func (e *StallError) Error() string {
 	return fmt.Sprintf("consumer: left the group: %s, longer than max.poll.interval.ms allows; take fewer records at a time, raise MaxPollInterval, or use StallPolicy(StallWarn)", e.Stall)
 }
 
-// Unwrap makes errors.Is(err, ErrStalled) true, and ErrLost, since the partitions are gone.
+// Unwrap makes the error match ErrStalled, and also ErrLost, since the partitions are gone.
 func (e *StallError) Unwrap() error { return ErrStalled }
 
-// stallWatch looks now and then whether the application gets on.
+// stallWatch checks periodically whether the application exceeds max.poll.interval.ms.
 type stallWatch struct {
 	g     *group
 	limit time.Duration
 	every time.Duration
-	seen  activity  // of the loop, when last looked at
-	since time.Time // it is like that; zero while it waits for data
+	seen  activity  // the loop's activity at the last check
+	since time.Time // when seen last changed; zero while the loop waits for data
 	told  bool
 }
 
@@ -73,7 +73,7 @@ func init() {
 	}
 }
 
-// activity changes when the loop does anything.
+// activity is a fingerprint that changes whenever the reading loop makes progress.
 type activity struct{ asked, held int64 }
 
 func newStallWatch(g *group) *stallWatch {
@@ -81,7 +81,7 @@ func newStallWatch(g *group) *stallWatch {
 	return &stallWatch{g: g, limit: limit, every: min(max(limit/20, time.Millisecond), 5*time.Second)}
 }
 
-// look finds what has been in hand for too long.
+// look checks for a record that has been in progress for too long, and applies the StallPolicy.
 func (w *stallWatch) look(now time.Time) {
 	g := w.g
 	g.mu.Lock()
@@ -108,7 +108,7 @@ func (w *stallWatch) look(now time.Time) {
 	}
 }
 
-// loop looks at Records, Batches and Poll. g.mu is held.
+// loop checks Records, Batches and Poll for a stall. It also returns the id of the stalled goroutine. g.mu is held.
 func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 	g := w.g
 	at := activity{asked: g.asked.Load()}
@@ -139,7 +139,8 @@ func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 	return s, g.reading
 }
 
-// stalled looks at the handlers of Run and Serve. g.mu is held.
+// stalled checks the handlers of Run and Serve for a stall. It also returns the id of the stalled goroutine. g.mu is
+// held.
 func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 	var slowest *worker
 	for w := range e.workers {
@@ -154,14 +155,14 @@ func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 	for _, c := range e.g.sorted() {
 		if c.inHand != nil && now.Sub(c.inHandAt) >= limit {
 			s := &Stall{TopicPartition: c.TopicPartition, Offset: c.inHand.Item.Offset, For: now.Sub(c.inHandAt)}
-			c.inHandAt = now // told once in a while
+			c.inHandAt = now // report it again only after another limit
 			return s, c.goroutine
 		}
 	}
 	return nil, ""
 }
 
-// tell does what the policy says.
+// tell reports a stall and applies the StallPolicy.
 func (w *stallWatch) tell(s Stall) {
 	g := w.g
 	g.note(machine.NoticeStalled, s.TopicPartition, s.String(), nil)
@@ -173,7 +174,7 @@ func (w *stallWatch) tell(s Stall) {
 		panic("consumer: stalled: " + s.String() + "\n\n" + s.Stack)
 	case StallLeave:
 		if g.alone != nil {
-			return // nobody waits for its partitions
+			return // with manual assignment there is no group to leave
 		}
 		m := g.current()
 		m.Stall()
@@ -182,7 +183,8 @@ func (w *stallWatch) tell(s Stall) {
 	}
 }
 
-// goroutineID is what the runtime calls the calling goroutine, to find it among all stacks when it does not get on.
+// goroutineID returns the start of the calling goroutine's stack trace, such as "goroutine 7 ". It identifies the
+// goroutine in a dump of all stacks.
 func goroutineID() string {
 	var buf [64]byte
 	line := buf[:runtime.Stack(buf[:], false)]
@@ -192,10 +194,10 @@ func goroutineID() string {
 	return ""
 }
 
-// maxStacks bounds the dump that a stack is looked for in.
+// maxStacks limits the size of the stack dump that stackOf searches.
 const maxStacks = 4 << 20
 
-// stackOf is the stack of a goroutine, empty if it is gone or not in the dump.
+// stackOf returns the stack of a goroutine, or "" if it is not in the dump.
 func stackOf(id string) string {
 	if id == "" {
 		return ""

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// membership is where the partitions of a group's consumer come from and its offsets go: a *groupmember.Member, or
-// *standalone. Any goroutine may call its methods; what they do to each is said there.
+// membership assigns partitions to the consumer and commits its offsets. It is a *groupmember.Member, whose comments
+// describe the methods, or a *standalone. All methods are safe for concurrent use.
 type membership interface {
 	Claim(tp TopicPartition) context.Context
 	Commit(ctx context.Context, offsets map[TopicPartition]Offset) error
@@ -27,37 +27,37 @@ type membership interface {
 	Abandon()
 }
 
-// standalone is what a consumer has in place of a member when its partitions are assigned to it and only its offsets belong
-// to a group. Claims begin with Add and end with Remove in the order in which those of a member do.
+// standalone is the membership of a consumer with manually assigned partitions and a group.id. It commits offsets
+// without joining the group. Add and Remove start and end claims in the same steps as a rebalance.
 type standalone struct {
 	g *group
 
-	// These belong to group.mu.
-	next   map[TopicPartition]*claim // added again while the claim before is being given up
-	closed bool                      // no claim begins any more
+	// These are protected by group.mu.
+	next   map[TopicPartition]*claim // partitions that were added again while being removed
+	closed bool                      // no more claims may start
 
 	mu    sync.Mutex
-	queue []handed // commits that wait
-	busy  bool     // a goroutine carries them out
+	queue []handed // commits that are not sent yet
+	busy  bool     // a goroutine is sending them
 }
 
-// handed is one call of CommitAsync.
+// handed is one queued call of CommitAsync.
 type handed struct {
 	offsets map[TopicPartition]Offset
 	done    func(error)
 }
 
-// errRemoved is the cause when the application took a partition away from its own consumer.
+// errRemoved is the cause of a handler's context after Remove took its partition away.
 var errRemoved error = removedError{}
 
 type removedError struct{}
 
 func (removedError) Error() string { return "the partition was removed from this consumer" }
 
-// Is makes it match ErrRevoked: whoever has a record in hand has to do the same.
+// Is matches ErrRevoked, because handlers must react as they do to a revocation.
 func (removedError) Is(target error) bool { return target == ErrRevoked }
 
-// add begins claims; partitions that are read already stay as they are.
+// add starts claims for the partitions that are not being read yet.
 func (s *standalone) add(list []Assignment) {
 	g := s.g
 	var begun []*claim
@@ -89,7 +89,7 @@ func (s *standalone) add(list []Assignment) {
 	}
 }
 
-// remove gives claims up in the background, with a commit of what is done.
+// remove drains, commits and ends claims in the background.
 func (s *standalone) remove(list []TopicPartition) {
 	g := s.g
 	var parts []TopicPartition
@@ -106,7 +106,7 @@ func (s *standalone) remove(list []TopicPartition) {
 	}
 }
 
-// follow begins the claims that had to wait for those that were given up.
+// follow starts the claims that were added again while their partition was being removed.
 func (s *standalone) follow(parts []TopicPartition) {
 	g := s.g
 	var begun []*claim
@@ -120,11 +120,11 @@ func (s *standalone) follow(parts []TopicPartition) {
 	}
 	g.mu.Unlock()
 	if len(begun) > 0 {
-		g.spawn(func() { g.begin(begun) }) // as in add
+		g.spawn(func() { g.begin(begun) }) // ends when they are started or removed, or with g.ctx
 	}
 }
 
-// Close gives all claims up in good order, or as far as that is possible until ctx ends.
+// Shutdown drains, commits and ends all claims. It gives up when ctx ends.
 func (s *standalone) Shutdown(ctx context.Context) error {
 	g := s.g
 	var parts []TopicPartition
@@ -149,22 +149,22 @@ func (s *standalone) Shutdown(ctx context.Context) error {
 	return fmt.Errorf("consumer: group %q: closed with %d partitions not given up: %w", g.cfg.ID, left, context.Cause(ctx))
 }
 
-// Leave is Close: there is nothing to leave.
+// Leave is Shutdown, since there is no group to leave.
 func (s *standalone) Leave(ctx context.Context) error { return s.Shutdown(ctx) }
 
 // Abandon does nothing: there is no membership that could end.
 func (s *standalone) Abandon() {}
 
-// Claim is a context that does not end: nobody takes the partition away.
+// Claim returns a context that never ends, since no rebalance revokes the partition.
 func (s *standalone) Claim(TopicPartition) context.Context { return context.Background() }
 
-// State says that there is no membership, and Generation says the same.
+// State returns "Unknown", since there is no membership.
 func (s *standalone) State() groupmember.State { return "Unknown" }
 
-// Generation is that of commits without a member.
+// Generation returns generation -1, which Kafka uses for commits without a member.
 func (s *standalone) Generation() groupmember.Generation { return groupmember.Generation{ID: -1} }
 
-// Stall does nothing: nobody waits for the partitions.
+// Stall does nothing, since no other member waits for the partitions.
 func (s *standalone) Stall() {}
 
 // Resume does nothing.
@@ -183,22 +183,21 @@ func (s *standalone) Commit(ctx context.Context, offsets map[TopicPartition]Offs
 	case <-ctx.Done():
 	}
 	select {
-	case err := <-outcome: // it was there
+	case err := <-outcome: // prefer a result that arrived at the same time
 		return err
 	default:
 		return fmt.Errorf("the commit of %d partitions has no outcome yet: %w", len(offsets), context.Cause(ctx))
 	}
 }
 
-// CommitAsync commits, after the commits before. done is called from a goroutine of the consumer's, or
-// when that is closed by the caller.
+// CommitAsync queues a commit. done runs in a goroutine of the consumer, or in the caller's if the consumer is closed.
 func (s *standalone) CommitAsync(offsets map[TopicPartition]Offset, done func(error)) {
 	s.mu.Lock()
 	s.queue = append(s.queue, handed{maps.Clone(offsets), done})
 	start := !s.busy
 	s.busy = true
 	s.mu.Unlock()
-	if start && !s.g.spawn(s.commits) { // ends when the queue is empty; g.ctx ends what it waits for
+	if start && !s.g.spawn(s.commits) { // ends when the queue is empty; g.ctx cancels its requests
 		for c, ok := s.take(); ok; c, ok = s.take() {
 			c.done(ErrClosed)
 		}
@@ -216,7 +215,7 @@ func (s *standalone) take() (c handed, ok bool) {
 	return c, true
 }
 
-// commits carries out what waits, in the order of the calls.
+// commits sends the queued commits in order.
 func (s *standalone) commits() {
 	meter := seam.MeterOf(s.g.c.cl)
 	for c, ok := s.take(); ok; c, ok = s.take() {

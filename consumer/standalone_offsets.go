@@ -21,7 +21,7 @@ func (s *standalone) limited(ctx context.Context) (context.Context, context.Canc
 	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within default.api.timeout.ms (%s)", client.ErrTimeout, limit))
 }
 
-// commit stores offsets, trying again what passes.
+// commit commits offsets, and retries retriable errors until default.api.timeout.ms.
 func (s *standalone) commit(done map[TopicPartition]Offset) error {
 	ctx, cancel := s.limited(s.g.ctx)
 	defer cancel()
@@ -42,14 +42,14 @@ func (s *standalone) commit(done map[TopicPartition]Offset) error {
 	for _, tp := range slices.SortedFunc(maps.Keys(failed), compare) {
 		errs = append(errs, failed[tp])
 		if errors.Is(failed[tp], ErrGroupInUse) {
-			break // the others say the same
+			break // the other partitions have the same error
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// commitOnce asks the coordinator once. What was stored or can never be is taken out of rest; again is why the others are
-// still in it.
+// commitOnce sends one OffsetCommit. It removes from rest the partitions that succeeded or failed permanently. again is
+// the retriable error of the others.
 func (s *standalone) commitOnce(ctx context.Context, rest map[TopicPartition]Offset, failed map[TopicPartition]error) (again, err error) {
 	ids, send := s.topicIDs(rest, failed), make(map[TopicPartition]offsets.Offset, len(rest))
 	if len(rest) == 0 {
@@ -75,8 +75,8 @@ func (s *standalone) commitOnce(ctx context.Context, rest map[TopicPartition]Off
 	return again, nil
 }
 
-// topicIDs are the ids of the topics that were read, else of those that have the names at present. Offsets of a topic that was
-// created anew since they were reached are taken out of rest.
+// topicIDs returns the topic ids for a commit. If a topic was deleted and created again since its offset was read, that
+// offset moves from rest to failed.
 func (s *standalone) topicIDs(rest map[TopicPartition]Offset, failed map[TopicPartition]error) map[string]wire.UUID {
 	topology, ids := s.g.c.cl.Topology(), map[string]wire.UUID{}
 	s.g.mu.Lock()
@@ -102,7 +102,7 @@ func (s *standalone) topicIDs(rest map[TopicPartition]Offset, failed map[TopicPa
 	return ids
 }
 
-// refused dresses the error of a commit for one partition.
+// refused wraps the commit error of one partition in a *client.OpError.
 func (s *standalone) refused(tp TopicPartition, err error) error {
 	e := &client.OpError{Op: "OffsetCommit", Topic: tp.Topic, Partition: tp.Partition, Attempts: 1, Err: err}
 	if errors.Is(err, errcode.UnknownMemberId) {
@@ -112,8 +112,8 @@ func (s *standalone) refused(tp TopicPartition, err error) error {
 	return e
 }
 
-// Committed asks for committed offsets; those without one are not in the answer. It waits for open transactions that may
-// change one (KIP-447).
+// Committed fetches committed offsets, and leaves out partitions without one. It waits for open transactions that may
+// change an offset (KIP-447).
 func (s *standalone) Committed(ctx context.Context, parts ...TopicPartition) (map[TopicPartition]Offset, error) {
 	ctx, cancel := s.limited(ctx)
 	defer cancel()

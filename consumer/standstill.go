@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// findHolder asks the leader whose transaction a partition waits for (DescribeProducers, Apache Kafka 2.8), once, without
-// waiting; the event is told with the answer, or without one.
+// findHolder finds the producer whose open transaction blocks a partition, with one DescribeProducers request (Apache
+// Kafka 2.8). It does not wait. The event is reported when the request ends, even if it fails.
 func (c *Consumer) findHolder(e machine.Notice) {
 	req := message.NewDescribeProducersRequest()
 	req.Topics = []message.DescribeProducersRequestTopicRequest{{Name: e.Topic, PartitionIndexes: []int32{e.Partition}}}
@@ -32,7 +32,7 @@ func (c *Consumer) findHolder(e machine.Notice) {
 	}})
 }
 
-// holder finds the producer with the oldest open transaction in an answer.
+// holder returns the producer with the oldest open transaction in a DescribeProducers response.
 func holder(r seam.Reply) (open machine.OpenTransaction, err error) {
 	open.ProducerID, open.FirstOffset = -1, -1
 	if r.Err != nil {

@@ -38,7 +38,7 @@ func (c *Consumer) Subscribe(topics ...string) error {
 	return nil
 }
 
-// subscriber is the member, if there is one.
+// subscriber returns the group member. It fails if the partitions are assigned manually.
 func (c *Consumer) subscriber() (*groupmember.Member, error) {
 	_, m, err := c.joined()
 	if err != nil {
@@ -74,7 +74,7 @@ func (c *Consumer) SubscribePattern(re2 string) error {
 	return nil
 }
 
-// Membership is where a consumer stands in its group.
+// Membership is the state of a consumer in its group.
 type Membership struct {
 	Group      string
 	State      groupmember.State
@@ -90,8 +90,8 @@ type ClaimInfo struct {
 	Committed int64     // offset that the group has, as far as this consumer knows; -1 none
 	Waiting   int       // records that wait for a handler of Run or Serve, or are being processed
 	Paused    bool      // by the application
-	Throttled bool      // its handlers do not keep up, so it is not fetched for the moment
-	InHand    time.Time // since when Serve's handler has its present record; zero: none
+	Throttled bool      // not fetched for now, because its handlers do not keep up
+	InHand    time.Time // when the handler of Serve got its current record; zero if it has none
 }
 
 // String is one line: the partition, its state, and how far it is processed and committed.
@@ -99,8 +99,8 @@ func (c ClaimInfo) String() string {
 	return fmt.Sprintf("%s %s done %d committed %d waiting %d", c.TopicPartition, c.State, c.Done, c.Committed, c.Waiting)
 }
 
-// Membership returns where the consumer stands in its group, for health checks. It asks no broker. A consumer joins with its
-// first call that reads. In a share group it has only the group and the member id.
+// Membership returns the consumer's state in its group, for health checks. It sends no request. A consumer joins with
+// its first call that reads. In a share group it has only the group and the member id.
 func (c *Consumer) Membership() Membership {
 	if c.queue != nil {
 		return c.queue.membership()

@@ -29,21 +29,21 @@ type Table[K comparable, V any] struct {
 	current  atomic.Pointer[tableReader[K, V]]
 	life     context.Context // ends with Close
 	end      context.CancelCauseFunc
-	closed   chan struct{} // when follow has ended
+	closed   chan struct{} // closed when follow has ended
 	unreport func()
 }
 
-// NewTable reads a topic into a Table. It returns when the table is ready: it has all that was committed before the call. ctx bounds
-// only that wait.
+// NewTable reads a topic into a Table. It returns when the table is ready: it has all that was committed before the
+// call. ctx bounds only that wait.
 //
 //	prices, err := consumer.NewTable(ctx, cl, "prices", consumer.String, consumer.JSON[Price])
 //	...
 //	defer prices.Close()
 //	price, ok := prices.Get("book")
 //
-// Records without a key are skipped, with a warning. If the newest record of a key cannot be decoded, NewTable fails with a *DecodeError.
-// Later, such a record removes its row, and Err reports it until the key gets another record. While a decoder's own source is down, such as
-// a schema registry, the table waits.
+// Records without a key are skipped, with a warning. If the newest record of a key cannot be decoded, NewTable fails
+// with a *DecodeError. Later, such a record removes its row, and Err reports it until the key gets another record.
+// While a system that a decoder needs is down, such as a schema registry, the table waits.
 //
 // opts tune the reading, as with New. They cannot choose a group, topics, a start or an isolation level.
 func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic string, key Decoder[K], value Decoder[V], opts ...Option) (*Table[K, V], error) {
@@ -71,7 +71,7 @@ func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic
 	return t, nil
 }
 
-// tableConfig is the configuration of a table's consumers.
+// tableConfig builds and validates the configuration of a table's consumers.
 func tableConfig(topic string, opts []Option) (Config, error) {
 	cfg := DefaultConfig()
 	cfg.From, cfg.Isolation = Earliest, ReadCommitted
@@ -92,7 +92,7 @@ func tableConfig(topic string, opts []Option) (Config, error) {
 	return cfg, errors.Join(v.errs...)
 }
 
-// load reads the topic from its start, once more whenever what was read turns out to be outdated.
+// load reads the topic from its start. It starts over if the topic is replaced or truncated meanwhile.
 func (t *Table[K, V]) load(ctx context.Context) (*tableReader[K, V], error) {
 	for {
 		r, err := newTableReader(t)
@@ -158,8 +158,8 @@ func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	}
 }
 
-// CaughtUp waits until the table has all that was committed before the call. Use it to read your own writes. It asks the brokers, and
-// waits for transactions that are open in the topic.
+// CaughtUp waits until the table has all that was committed before the call. Use it to read your own writes. It
+// requests the end offsets, and waits for transactions that are open in the topic.
 func (t *Table[K, V]) CaughtUp(ctx context.Context) error {
 	for {
 		r := t.current.Load()
@@ -169,14 +169,14 @@ func (t *Table[K, V]) CaughtUp(ctx context.Context) error {
 			return ErrClosed
 		case r.life.Err() == nil:
 			return err
-		case pause(ctx, 100*time.Millisecond) != nil: // for the next reader
+		case pause(ctx, 100*time.Millisecond) != nil: // wait for the reload
 			return fmt.Errorf("%w: %w", context.Cause(ctx), t.Err())
 		}
 	}
 }
 
-// Err says why the table may lack or have outdated rows, and is nil while it follows its topic. The Health of the client reports the
-// same. Err asks no broker. After Close it is ErrClosed.
+// Err says why the table may lack or have outdated rows, and is nil while it follows its topic. The Health of the
+// client reports the same. Err sends no request. After Close it is ErrClosed.
 func (t *Table[K, V]) Err() error {
 	if t.life.Err() != nil {
 		return ErrClosed
@@ -194,7 +194,7 @@ func (t *Table[K, V]) Err() error {
 	return nil
 }
 
-// problems are those that the table's consumer does not report by itself.
+// problems returns the table's entries for the client's Health. The table's consumer reports its own.
 func (t *Table[K, V]) problems() []string {
 	if err := t.current.Load().err(); err != nil {
 		return []string{fmt.Sprintf("table %s: %v", t.cfg.Topics[0], err)}
@@ -202,8 +202,8 @@ func (t *Table[K, V]) problems() []string {
 	return nil
 }
 
-// Close stops following the topic. The table keeps its rows. Close waits for a decoder that is at work, at most client.CloseTimeout
-// (30 s). Closing the client closes its tables.
+// Close stops following the topic. The table keeps its rows. Close waits for a running decoder, at most
+// client.CloseTimeout (30 s). Closing the client closes its tables.
 func (t *Table[K, V]) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), t.cl.Config().CloseTimeout)
 	defer cancel()

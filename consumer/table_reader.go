@@ -10,20 +10,21 @@ import (
 	"time"
 )
 
-// errOutdated is why a table's reader ends when its rows may have records that the topic has no more, or lack tombstones.
+// errOutdated ends a table's reader when the table must be reloaded: its rows may include records that are gone, or
+// miss tombstones.
 var errOutdated = errors.New("the rows are outdated")
 
 // tableReader is one pass over the topic of a Table, with its consumer and its rows.
 type tableReader[K comparable, V any] struct {
 	c     *Typed[K, V]
 	rows  tableRows[K, V]
-	waits atomic.Pointer[error] // for the source of a decoder
+	waits atomic.Pointer[error] // set while a decoder reports Unavailable
 
 	life context.Context // its cause says why the rows do not follow the topic any more
 	end  context.CancelCauseFunc
 	loop sync.WaitGroup
 
-	keyless bool // there was a record without a key; belongs to the loop
+	keyless bool // a record without a key was logged; used only by the loop
 }
 
 func newTableReader[K comparable, V any](t *Table[K, V]) (*tableReader[K, V], error) {
@@ -46,7 +47,7 @@ func newTableReader[K comparable, V any](t *Table[K, V]) (*tableReader[K, V], er
 	return r, nil
 }
 
-// note ends the reader when the log does not continue what was read.
+// note ends the reader after an offset reset, a truncation or a replaced topic.
 func (r *tableReader[K, V]) note(e Event) {
 	switch e.Kind {
 	case EventReset, EventTruncated, EventReplaced:
@@ -63,7 +64,7 @@ func (r *tableReader[K, V]) read() {
 			r.end(err)
 		case errors.Is(err, ErrTopicReplaced): // its event may come later
 			r.end(fmt.Errorf("%w: %w", errOutdated, err))
-		case r.life.Err() == nil: // the partition is retried or halted, and Health knows
+		case r.life.Err() == nil: // the partition is retried or halted, which Health reports
 			r.c.cl.Logger().Warn("kafka consumer: a table is not up to date", "topic", r.c.cfg.Topics[0], "error", err)
 		}
 	}
@@ -108,7 +109,7 @@ func (r *tableReader[K, V]) decode(record Record) rowChange[K, V] {
 	return c
 }
 
-// loadingLines is how often the log says that a table is still being loaded.
+// loadingLines is the interval of the log lines about a table that is still loading.
 const loadingLines = 10 * time.Second
 
 // load waits until the rows have all records that are committed at the call.
@@ -134,7 +135,7 @@ func (r *tableReader[K, V]) load(ctx context.Context) error {
 	return err
 }
 
-// caughtUp is CaughtUp for as long as the rows follow the topic.
+// caughtUp calls Consumer.CaughtUp, and fails if the reader ends meanwhile.
 func (r *tableReader[K, V]) caughtUp(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -149,7 +150,7 @@ func (r *tableReader[K, V]) caughtUp(ctx context.Context) error {
 	return err
 }
 
-// err is what is wrong with the rows, beside the problems of the consumer.
+// err returns what is wrong with the rows. It leaves out the problems in the consumer's Health.
 func (r *tableReader[K, V]) err() error {
 	errs := []error{context.Cause(r.life), r.rows.undecodable()}
 	if waits := r.waits.Load(); waits != nil {
@@ -161,5 +162,5 @@ func (r *tableReader[K, V]) err() error {
 // close does not wait for the loop, which may be in a decoder.
 func (r *tableReader[K, V]) close() {
 	r.end(ErrClosed)
-	_ = r.c.Close() // without a group it has nothing to lose
+	_ = r.c.Close() // without a group there is no commit that could fail
 }

@@ -9,8 +9,8 @@ import (
 type tableRows[K comparable, V any] struct {
 	mu   sync.RWMutex
 	rows map[K]tableRow[V]
-	// deleted has tombstones, because an older value in another partition may come after them. Once the table is loaded, it takes only
-	// those of keys that are seen to have moved.
+	// deleted remembers tombstones, because an older value of the key may arrive later from another partition. Once the
+	// table is loaded, only tombstones of keys that have changed partitions are added.
 	deleted map[K]rowOrigin
 	ready   bool
 	bad     map[string]error // by the bytes of the key: why its newest record cannot be decoded
@@ -27,7 +27,8 @@ type rowOrigin struct {
 	partition int32
 }
 
-// olderThan tells that a record must not replace what an earlier one has left. Within a partition the order of the log decides.
+// olderThan reports whether a record from o is too old to replace the row from have. Within one partition the log's
+// order decides, so it returns false.
 func (o rowOrigin) olderThan(have rowOrigin) bool {
 	return o.partition != have.partition && o.timestamp < have.timestamp
 }
@@ -47,7 +48,7 @@ func newTableRows[K comparable, V any]() tableRows[K, V] {
 	return tableRows[K, V]{rows: map[K]tableRow[V]{}, deleted: map[K]rowOrigin{}, bad: map[string]error{}}
 }
 
-// apply takes a record. It tells whether that is the only one that cannot be decoded, in a table that is loaded.
+// apply stores a decoded record. It returns true if the table is loaded and this is its only undecodable record.
 func (t *tableRows[K, V]) apply(c rowChange[K, V]) (firstBad bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -83,7 +84,7 @@ func (t *tableRows[K, V]) set(c rowChange[K, V]) bool {
 	return true
 }
 
-// loaded forgets the tombstones.
+// loaded marks the table as loaded, and drops the remembered tombstones.
 func (t *tableRows[K, V]) loaded() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -18,36 +18,36 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// follower keeps a consumer without a group on all partitions of its topics: it adds those that appear, and looks for topics
-// that match a pattern.
+// follower assigns all partitions of the subscribed topics to a consumer without a group. It adds new partitions, and
+// discovers topics that match a pattern.
 type follower struct {
 	c      *Consumer
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
-	stop   func()         // of the topology subscription
+	stop   func()         // stops the callbacks for metadata changes
 	work   sync.WaitGroup // the goroutine that looks for topics
-	look   chan struct{}  // one slot: look for topics now
+	look   chan struct{}  // capacity 1: triggers topic discovery
 
 	mu      sync.Mutex
-	pattern *regexp.Regexp // nil: topics are named
-	listed  bool           // topics have been looked for at least once
+	pattern *regexp.Regexp // nil if the subscription lists its topics
+	listed  bool           // discovery has succeeded at least once
 	topics  map[string]*followed
-	deleted map[string]wire.UUID // topics that a pattern has lost. One that comes back has replaced them
+	deleted map[string]wire.UUID // ids of matching topics that were deleted, to notice their replacement
 }
 
-// maxDeleted bounds follower.deleted; beyond it the memory starts anew.
+// maxDeleted limits follower.deleted, which is cleared when it is full.
 const maxDeleted = 10_000
 
-// followed is one topic that is read whole.
+// followed is the state of one subscribed topic.
 type followed struct {
 	id         wire.UUID
-	before     wire.UUID // of the topic that was read under this name earlier, zero none
+	before     wire.UUID // id of the deleted topic of the same name; zero if none
 	partitions int32     // how many of them are read
-	answered   bool      // the cluster has said whether it exists
-	late       bool      // it did not exist when it was asked for first: all of its records are new
+	answered   bool      // metadata has said whether it exists
+	late       bool      // it was created after the subscription, so it is read from its start
 }
 
-// follow begins to read whole topics.
+// follow starts a follower for the consumer's subscription.
 func follow(c *Consumer) *follower {
 	f := &follower{c: c, topics: map[string]*followed{}, deleted: map[string]wire.UUID{}, look: make(chan struct{}, 1)}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
@@ -61,7 +61,8 @@ func follow(c *Consumer) *follower {
 	return f
 }
 
-// set makes names the topics that are read. Topics that appeared after the consumer began are read from their first record.
+// set replaces the subscribed topics. late means that the added ones are newly created, and are read from their first
+// record.
 func (f *follower) set(names []string, late bool) {
 	var add, remove []string
 	var gone []TopicPartition
@@ -99,14 +100,14 @@ func (f *follower) set(names []string, late bool) {
 	}
 }
 
-// see adds the partitions that a new picture of the cluster has.
+// see starts reading the partitions that are new in a metadata snapshot.
 func (f *follower) see(top *client.Topology) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name, t := range f.topics {
 		now := top.Topic(name)
 		if now == nil {
-			continue // nobody has answered yet
+			continue // no metadata for it yet
 		}
 		if len(now.Partitions) == 0 {
 			t.late = t.late || now.Err == errcode.UnknownTopicOrPartition || now.Err == errcode.LeaderNotAvailable
@@ -121,7 +122,7 @@ func (f *follower) see(top *client.Topology) {
 		}
 		from := f.c.cfg.start()
 		if t.late || t.partitions > 0 {
-			from = machine.Earliest // what was written before we heard of the partition is new to this consumer too
+			from = machine.Earliest // the partition is newer than the consumer, so none of its records may be skipped
 		}
 		for ; t.partitions < int32(len(now.Partitions)); t.partitions++ {
 			f.c.driver.Step(machine.Added{TopicPartition: TopicPartition{Topic: name, Partition: t.partitions}, Start: from, TopicID: t.before})
@@ -171,7 +172,7 @@ func (f *follower) subscribe(names []string, pattern *regexp.Regexp) {
 	f.lookNow()
 }
 
-// lookNow makes it look for topics that match the pattern.
+// lookNow triggers topic discovery without waiting for DiscoverEvery.
 func (f *follower) lookNow() {
 	select {
 	case f.look <- struct{}{}:
@@ -179,7 +180,7 @@ func (f *follower) lookNow() {
 	}
 }
 
-// subscription is the topics that a consumer reads whole, or shares with its group.
+// subscription is a list of topics or a pattern.
 type subscription struct {
 	topics  []string
 	pattern *regexp.Regexp // in place of topics
@@ -189,7 +190,8 @@ type subscription struct {
 // newTopic is how long a topic may be unknown to brokers when it has just been created.
 const newTopic = 3 * time.Second
 
-// describe asks for the ids of topics, and how many partitions they have. It waits a moment for topics that do not exist.
+// describe returns the id and partition count of each subscribed topic. It waits up to newTopic for topics that do not
+// exist.
 func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]topicThen, error) {
 	if len(s.topics) == 0 && s.pattern == nil {
 		return nil, nil
@@ -223,7 +225,7 @@ func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]to
 	}
 }
 
-// listTopics asks for topics; nil are all.
+// listTopics requests the metadata of topics; nil means all.
 func (c *Consumer) listTopics(ctx context.Context, names []string) ([]message.MetadataResponseTopic, error) {
 	req := message.NewMetadataRequest()
 	req.AllowAutoTopicCreation, req.Topics = false, nil
@@ -237,7 +239,7 @@ func (c *Consumer) listTopics(ctx context.Context, names []string) ([]message.Me
 	return resp.(*message.MetadataResponse).Topics, nil
 }
 
-// close ends it; the driver forgets the partitions by itself.
+// close stops the follower. The fetch driver drops the partitions when it closes.
 func (f *follower) close() {
 	f.cancel()
 	f.stop()

@@ -32,9 +32,9 @@ func NewTyped[K, V any](c *Consumer, key Decoder[K], value Decoder[V]) *Typed[K,
 	return &Typed[K, V]{c, key, value, &decodeOutage{}}
 }
 
-// Run is Consumer.Run with decoded records. A record that cannot be decoded is not retried: it goes to the dead letters, or
-// without a dead-letter topic Run ends with a *RecordError. If the decoder reports an outage (see Unavailable), Run waits until it
-// is over.
+// Run is Consumer.Run with decoded records. A record that cannot be decoded is not retried: it goes to the dead-letter
+// topic. Without one, Run ends with a *RecordError. If the decoder reports an outage (see Unavailable), Run waits until
+// it is over.
 func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, TypedRecord[K, V]) error, opts ...RunOption) error {
 	if handle == nil {
 		return t.Consumer.Run(ctx, nil, opts...)
@@ -42,7 +42,7 @@ func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, Type
 	return t.Consumer.Run(ctx, func(ctx context.Context, r Record) error {
 		typed, err := t.decode(r)
 		if err != nil {
-			return Permanent(err) // an outage wins over that
+			return Permanent(err) // Unavailable takes precedence over Permanent
 		}
 		return handle(ctx, typed)
 	}, opts...)
@@ -75,7 +75,7 @@ func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Contex
 	}, opts...)
 }
 
-// DecodeError says which record could not be decoded. A loop may go on behind it.
+// DecodeError says which record could not be decoded. A loop may continue after it.
 type DecodeError struct {
 	Record Record
 	Part   string // "key" or "value"
@@ -102,14 +102,14 @@ func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], 
 				continue
 			}
 			typed, err := t.decodeWaiting(ctx, r, false)
-			for IsUnavailable(err) && t.queue != nil && ctx.Err() == nil && !t.closing.Load() { // asking for more would accept the record
+			for IsUnavailable(err) && t.queue != nil && ctx.Err() == nil && !t.closing.Load() { // requesting the next record would accept this one
 				typed, err = t.decodeWaiting(ctx, r, false)
 			}
 			switch down := IsUnavailable(err); {
 			case down && t.queue != nil:
 				yield(TypedRecord[K, V]{}, cmp.Or(context.Cause(ctx), ErrClosed))
 				return
-			case down: // it comes again
+			case down: // the partition was rewound, so the record comes again
 			case !yield(typed, err):
 				return
 			}
@@ -119,14 +119,16 @@ func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], 
 
 // Decode decodes one record, for instance of a Batch or of Poll. The error is a *DecodeError.
 //
-// If a decoder reports an outage (see Unavailable), Decode tries again for about 10 s. Then it returns the error, and moves the
-// partition back to the record. So the loop may go on: the record and those behind it come again, and are not committed meanwhile.
-// In a share group, release the record. In a handler of Run or txn.Session.Pipe, Decode does not wait: return its error.
+// If a decoder reports an outage (see Unavailable), Decode tries again for about 10 s. Then it returns the error, and
+// moves the partition back to the record. So the loop may go on: the record and those after it come again, and are not
+// committed meanwhile. In a share group, release the record. In a handler of Run or txn.Session.Pipe, Decode does not
+// wait: return its error.
 func (t *Typed[K, V]) Decode(r Record) (TypedRecord[K, V], error) {
 	return t.decodeWaiting(context.Background(), r, true)
 }
 
-// decodeWaiting is Decode, which stops waiting when ctx ends. anyCaller says that a handler may be calling.
+// decodeWaiting implements Decode, and stops waiting when ctx ends. anyCaller means that the caller may be a handler of
+// Run or Pipe, which must not wait.
 func (t *Typed[K, V]) decodeWaiting(ctx context.Context, r Record, anyCaller bool) (out TypedRecord[K, V], err error) {
 	if !t.down.on.Load() {
 		if out, err = t.decode(r); err == nil || !IsUnavailable(err) {

@@ -13,23 +13,25 @@ import (
 )
 
 const (
-	// decodePatience is how long a loop keeps a record that cannot be decoded in an outage. Then it gives the record back, so that
-	// the group does not wait for it.
+	// decodePatience is how long a loop retries a record while its decoder reports an outage. Then it rewinds the
+	// partition, so that the record blocks no rebalance.
 	decodePatience = 10 * time.Second
-	// decodePause limits one wait. Decode has no ctx, and a Poll may have records of many partitions.
+	// decodePause limits one backoff. It is short because Decode has no ctx, and a Poll may have records of many
+	// partitions.
 	decodePause = 2 * time.Second
 )
 
-// decodeOutage is what the loops of a Typed know of an outage that a decoder has reported.
+// decodeOutage is the state of a decoder's outage, shared by the loops of one Typed.
 type decodeOutage struct {
-	on atomic.Bool // there is an outage, or back has something
+	on atomic.Bool // there is an outage, or rewound is not empty
 
 	mu     sync.Mutex
 	outage retry.Outage
-	back   map[TopicPartition]*DecodeError // of the record that a partition was moved back to
+	back   map[TopicPartition]*DecodeError // for each rewound partition, the error of its first record
 }
 
-// outlast calls decode until it reports no outage, or else gives the record back. err is the result of a first call, if there was one.
+// outlast retries decode until the outage ends, or rewinds the partition to the record after decodeTimeout. err is the
+// result of a first call, or nil if there was none.
 func (d *decodeOutage) outlast(ctx context.Context, c *Consumer, r Record, err error, decode func() error) error {
 	if err == nil {
 		if behind := d.behind(c, r); behind != nil {
@@ -49,7 +51,8 @@ func (d *decodeOutage) outlast(ctx context.Context, c *Consumer, r Record, err e
 	return err
 }
 
-// behind is the error for a record that follows one that was given back. It comes again too, so it must not be processed now.
+// behind returns an error if the partition was rewound to an earlier record. r will then be delivered again, and must
+// not be processed now.
 func (d *decodeOutage) behind(c *Consumer, r Record) error {
 	d.mu.Lock()
 	first := d.back[r.TopicPartition()]
@@ -60,7 +63,7 @@ func (d *decodeOutage) behind(c *Consumer, r Record) error {
 	return &DecodeError{r, first.Part, first.Err}
 }
 
-// failed notes a call that found the system down. It returns how long to wait, and whether the record is given back then.
+// failed records a decode that reported the outage. It returns the backoff, and whether to rewind after it.
 func (d *decodeOutage) failed(c *Consumer, r Record, err error) (wait time.Duration, last bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -84,8 +87,8 @@ func (d *decodeOutage) giveBack(c *Consumer, r Record, err error) {
 	}
 }
 
-// decoded notes a call that met no outage. While records are given back, only one of those shows that the outage is over: others
-// may not need the system that is down.
+// decoded records a decode that reported no outage. While partitions are rewound, only their records can end the
+// outage: other records may not need the system that is down.
 func (d *decodeOutage) decoded(c *Consumer, r Record) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -101,7 +104,7 @@ func (d *decodeOutage) decoded(c *Consumer, r Record) {
 	d.on.Store(d.outage.On() || len(d.back) > 0)
 }
 
-// handlerRetries tells whether records go to a handler whose errors are retried: that of Run or of txn.Session.Pipe.
+// handlerRetries reports whether records go to a handler whose errors are retried: that of Run or of txn.Session.Pipe.
 func (c *Consumer) handlerRetries() bool {
 	if c.queue != nil {
 		return c.queue.runs.Load() > 0
@@ -115,7 +118,8 @@ func (c *Consumer) handlerRetries() bool {
 	return g.engine != nil && g.engine.run != nil || g.intake != nil && len(g.intake.watches) > 0
 }
 
-// waitWith waits with a record in hand. It returns false if ctx ends, the consumer is closed, or the group wants the partition.
+// waitWith waits for d while r is in progress. It returns false if ctx ends, the consumer is closed, or the partition
+// is revoked.
 func (c *Consumer) waitWith(ctx context.Context, r Record, d time.Duration) bool {
 	wanted := c.life
 	if r.claim != nil {
@@ -132,13 +136,13 @@ func (c *Consumer) waitWith(ctx context.Context, r Record, d time.Duration) bool
 	return false
 }
 
-// isOut tells whether the consumer has handed a record out, and will not do so again.
+// isOut reports whether the partition's position is past r, so that r will not be delivered again.
 func (c *Consumer) isOut(r Record) bool {
 	at, ok := c.driver.Position(r.TopicPartition())
 	return ok && at.Offset > r.Offset
 }
 
-// giveBack makes a record that was handed out come again, here or at the next owner of its partition. It tells whether it will.
+// giveBack rewinds the partition, so that this member or the next owner reads r again. It reports whether it could.
 func (c *Consumer) giveBack(r Record) bool {
 	to := position{Offset: r.Offset, Epoch: -1}
 	if c.group == nil {
@@ -156,7 +160,7 @@ func (c *Consumer) giveBack(r Record) bool {
 	}
 	switch cl := r.claim.claim; {
 	case !cl.reading():
-		if done := cl.done(); cl.final == nil { // else the next ask would make the record done
+		if done := cl.done(); cl.final == nil { // otherwise the next read would mark the record as done
 			if done.Offset > to.Offset {
 				done = to
 			}

@@ -11,19 +11,19 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// goal is where loops end with UntilEnd. It belongs to whoever has the reader.
+// goal is the state of UntilEnd between calls. Only the goroutine that has the reader uses it.
 type goal struct {
-	polling bool      // the last Poll has not come to the end: the next one has the same goal
+	polling bool      // the last Poll did not reach the end, so the next one keeps the end offsets
 	rested  time.Time // when the last loop began, if it had nothing to read
 }
 
-// ends are the offsets in front of which something stops, each with the id of its topic.
+// ends maps partitions to the offsets at which a loop stops, each with its topic id.
 type ends = map[TopicPartition]fetch.End
 
 // idleLoop is the least time between loops that have nothing to read, so that a loop around them does not flood the brokers.
 const idleLoop = 500 * time.Millisecond
 
-// aim makes the loop that begins end where the log ends now.
+// aim looks up the current end offsets, and makes the starting loop stop there.
 func (c *Consumer) aim(ctx context.Context) error {
 	last, began := c.goal.rested, time.Now()
 	c.goal = goal{}
@@ -34,7 +34,7 @@ func (c *Consumer) aim(ctx context.Context) error {
 	if reached := c.readUntil(found); reached() {
 		wait := idleLoop - time.Since(last)
 		if deadline, ok := ctx.Deadline(); ok {
-			wait = min(wait, time.Until(deadline)/2) // the loop is to end without an error
+			wait = min(wait, time.Until(deadline)/2) // leave time for the loop to end without an error
 		}
 		c.reader.Rest(ctx, wait)
 		c.goal.rested = began.Add(max(wait, 0))
@@ -42,7 +42,7 @@ func (c *Consumer) aim(ctx context.Context) error {
 	return nil
 }
 
-// aimAt makes the loop that begins end at the given offsets.
+// aimAt makes the starting loop stop at the given offsets.
 func (c *Consumer) aimAt(ctx context.Context, offsets map[TopicPartition]int64) error {
 	all, err := c.wanted(ctx)
 	if err != nil {
@@ -62,7 +62,7 @@ func (c *Consumer) aimAt(ctx context.Context, offsets map[TopicPartition]int64) 
 	return nil
 }
 
-// readUntil gives the reader its ends, and returns what tells that they are reached.
+// readUntil passes the end offsets to the reader, and returns a function that reports whether they are reached.
 func (c *Consumer) readUntil(found ends) (reached func() bool) {
 	reached = c.driver.Read
 	if c.group != nil {
@@ -73,7 +73,7 @@ func (c *Consumer) readUntil(found ends) (reached func() bool) {
 	return reached
 }
 
-// findEnds asks where the partitions end that the consumer reads, or may be given by its group.
+// findEnds looks up the end offsets of all partitions that the consumer reads, or that its group may assign to it.
 func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, error) {
 	found, err := c.wanted(ctx)
 	if err != nil {
@@ -90,8 +90,8 @@ func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, er
 	return found, err
 }
 
-// wanted has the partitions that the consumer reads, or may be given by its group, with the ids of their topics and no offsets. The
-// client knows these topics by the same ids then.
+// wanted returns the partitions that the consumer reads, or that its group may assign to it, with topic ids and no
+// offsets. It waits until the client's metadata has the same topic ids.
 func (c *Consumer) wanted(ctx context.Context) (ends, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
@@ -118,7 +118,7 @@ func (c *Consumer) wanted(ctx context.Context) (ends, error) {
 	}
 }
 
-// wantedNow asks one broker.
+// wantedNow lists the readable partitions and their topics once, without comparing topic ids.
 func (c *Consumer) wantedNow(ctx context.Context) (list []TopicPartition, topics map[string]topicThen, err error) {
 	s := c.subscribed.Load()
 	if s != nil {
@@ -142,8 +142,8 @@ func (c *Consumer) wantedNow(ctx context.Context) (list []TopicPartition, topics
 			topics[name] = topicThen{id: t.ID}
 		}
 	}
-	// A new consumer is about to fetch, which tells it of a replaced topic. It need not depend on a broker that leads none of its
-	// partitions.
+	// A new consumer can use the cached ids, because its first fetch reveals a replaced topic. So it does not depend on
+	// a broker that leads none of its partitions.
 	if len(names) == 0 || len(topics) == len(names) && time.Since(c.made) < c.cl.Config().RetryBackoff {
 		return list, topics, nil
 	}
@@ -153,7 +153,7 @@ func (c *Consumer) wantedNow(ctx context.Context) (list []TopicPartition, topics
 	return list, topics, err
 }
 
-// knowsOthers tells that the client has another id for one of the topics.
+// knowsOthers reports whether the client's metadata has a different id for one of the topics.
 func (c *Consumer) knowsOthers(topics map[string]topicThen) bool {
 	for name, now := range topics {
 		if t := c.cl.Topology().Topic(name); t != nil && !t.ID.IsZero() && !now.id.IsZero() && t.ID != now.id {
@@ -163,8 +163,8 @@ func (c *Consumer) knowsOthers(topics map[string]topicThen) bool {
 	return false
 }
 
-// doneUpTo tells whether this member has processed all of its partitions up to their ends. It keeps in empty since when the member has
-// been in its group without a partition.
+// doneUpTo reports whether this member has processed all its partitions up to their ends. It uses *empty to remember
+// since when the member has been stable without partitions.
 func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.mu.Lock()
 	m, n := g.member, len(g.claims)
@@ -187,8 +187,8 @@ func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	return time.Since(*empty) >= g.emptyHanded()
 }
 
-// emptyHanded is how long a member waits for partitions before it takes it that others have them all. With the consumer
-// protocol a member may be in its group without any, and gets its part with its next heartbeat (brokers say every 5 s).
+// emptyHanded returns how long a member waits for partitions before it assumes that others have them all. With KIP-848,
+// a new member may get its partitions only with its next heartbeat, by default after 5 s.
 func (g *group) emptyHanded() time.Duration {
 	if g.cfg.Protocol != "classic" {
 		return 7 * time.Second

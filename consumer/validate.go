@@ -48,7 +48,7 @@ func (c *Config) Validate() error {
 	return errors.Join(v.errs...)
 }
 
-// validFrom explains why From cannot be used, nil if it can.
+// validFrom returns an error if From is neither a reset policy nor a start position.
 func (c *Config) validFrom() error {
 	if c.From.ValidReset() == nil {
 		return nil
@@ -72,7 +72,7 @@ func (c *Config) validateTopics(v *validator) {
 	v.err("Pattern", c.Pattern, err)
 }
 
-// validateShare refuses what a share group has no use for.
+// validateShare rejects settings that do not apply to a share group.
 func (c *Config) validateShare(v *validator) {
 	if c.ShareGroup == "" {
 		return
@@ -112,7 +112,7 @@ func (g *GroupConfig) validate(v *validator) {
 	}
 }
 
-// validator gathers what is wrong.
+// validator collects the errors of Validate.
 type validator struct{ errs []error }
 
 func (v *validator) check(ok bool, key, value, reason string) {

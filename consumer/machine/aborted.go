@@ -2,21 +2,22 @@ package machine
 
 import "slices"
 
-// Aborted is one entry of a fetch answer's list: records of that producer from FirstOffset on belong to a
-// transaction that was aborted, up to the producer's next abort marker.
+// Aborted is one aborted transaction in a fetch response. It covers the producer's records from FirstOffset up to its
+// next abort marker.
 type Aborted struct {
 	ProducerID  int64
 	FirstOffset int64
 }
 
-// AbortedFilter tells which batches of one answer a read_committed reader leaves out. Batches must be shown to
-// it in order of offset, control batches too. The zero value leaves out nothing.
+// AbortedFilter finds the batches of one fetch response that a read_committed consumer must skip. Pass it all batches
+// in order of offset, control batches too. The zero value skips nothing.
 type AbortedFilter struct {
-	pending []Aborted // by FirstOffset; entries whose first batch has not come yet
-	active  []int64   // producers whose batches are left out now; few, so a slice
+	pending []Aborted // transactions that the reader has not reached yet, by FirstOffset
+	active  []int64   // producers whose batches are being skipped; few, so a slice
 }
 
-// NewAbortedFilter takes the list as it came; it is sorted here, brokers have been seen to send it unsorted.
+// NewAbortedFilter returns a filter for the aborted transactions of a response. It sorts them, because some brokers do
+// not.
 func NewAbortedFilter(list []Aborted) AbortedFilter {
 	if !slices.IsSortedFunc(list, byFirstOffset) {
 		list = slices.Clone(list)
@@ -35,15 +36,15 @@ func byFirstOffset(a, b Aborted) int {
 	return 0
 }
 
-// Batch tells whether to leave out a data batch of that producer ending at lastOffset. transactional is the
-// batch's own attribute: a producer's batches outside a transaction are never left out.
+// Batch reports whether to skip a producer's data batch that ends at lastOffset. transactional is the batch's
+// attribute: batches outside a transaction are never skipped.
 func (f *AbortedFilter) Batch(producerID, lastOffset int64, transactional bool) (skip bool) {
 	f.advance(lastOffset)
 	return transactional && slices.Contains(f.active, producerID)
 }
 
-// Marker takes note of a transaction marker. Only an abort marker ends what is left out of its producer; a
-// commit marker of the same producer cannot come while one is open and is ignored.
+// Marker records a transaction marker. An abort marker ends the skipping of that producer's batches. A commit marker is
+// ignored, since it cannot occur inside an aborted transaction.
 func (f *AbortedFilter) Marker(producerID, offset int64, abort bool) {
 	f.advance(offset)
 	if !abort {
@@ -54,7 +55,7 @@ func (f *AbortedFilter) Marker(producerID, offset int64, abort bool) {
 	}
 }
 
-// advance opens the transactions that begin at or below lastOffset.
+// advance activates the aborted transactions that begin at or below lastOffset.
 func (f *AbortedFilter) advance(lastOffset int64) {
 	for len(f.pending) > 0 && f.pending[0].FirstOffset <= lastOffset {
 		if id := f.pending[0].ProducerID; !slices.Contains(f.active, id) {

@@ -1,31 +1,31 @@
 package machine
 
-// ClaimState is where a claim is: the time during which a member of a group owns a partition.
+// ClaimState is the state of a claim, which is one partition for as long as a group member owns it.
 //
 //	             assigned
 //	(none) ────────────────▶ Starting ──Resolved──▶ Reading
-//	                            │ Revoking             │ Revoking: stop reading, let what is in hand end
+//	                            │ Revoking             │ Revoking: stop reading, finish the records in progress
 //	                            ▼                      ▼
 //	                        Releasing ◀──Drained── Draining
 //	                            │                      │ Overdue: end the handlers' contexts
 //	                            │ ◀────────────────────┘
 //	                            │ Released: the application's callback has returned
 //	                            ▼
-//	                        Committing ──Committed──▶ Ended    tell the group; another may own it
+//	                        Committing ──Committed──▶ Ended    the group may assign it to another member
 //	any but Ended ──────────── Lost ────────────────▶ Ended    nothing can be committed any more
 //
-// The order is what keeps a rebalance from losing or repeating anything: nothing is handed out after Revoking; what
-// was handed out ends before the commit; the commit is over before the group hears that the partition is free.
+// This order keeps a rebalance from losing or repeating records. No record is delivered after Revoking. Delivered
+// records finish before the commit. The commit finishes before the group learns that the partition is free.
 type ClaimState uint8
 
-// The states.
+// The states of a claim.
 const (
-	ClaimStarting   ClaimState = iota // its start is being looked up; nothing is fetched
-	ClaimReading                      // records are fetched and handed out
-	ClaimDraining                     // no more are handed out; those in hand end
-	ClaimReleasing                    // the application is told
-	ClaimCommitting                   // what is done without a gap is being committed
-	ClaimEnded                        // given up or lost
+	ClaimStarting   ClaimState = iota // the start offset is being looked up; nothing is fetched
+	ClaimReading                      // records are fetched and delivered
+	ClaimDraining                     // no more are delivered; those in progress may finish
+	ClaimReleasing                    // the application's OnRevoked is running
+	ClaimCommitting                   // the processed position is being committed
+	ClaimEnded                        // revoked or lost
 	claimStates
 )
 
@@ -37,15 +37,15 @@ func (s ClaimState) String() string {
 // ClaimEvent is what happens to a claim.
 type ClaimEvent uint8
 
-// The events.
+// The events of a claim.
 const (
-	ClaimResolved  ClaimEvent = iota // the start is known
-	ClaimRevoking                    // the group wants the partition back, or the consumer closes
-	ClaimDrained                     // nothing is in hand any more
-	ClaimOverdue                     // that took too long
+	ClaimResolved  ClaimEvent = iota // the start offset is known
+	ClaimRevoking                    // the group revokes the partition, or the consumer closes
+	ClaimDrained                     // no record is in progress any more
+	ClaimOverdue                     // the drain has timed out
 	ClaimReleased                    // the application's callback has returned
-	ClaimCommitted                   // the last commit is over, well or badly
-	ClaimLost                        // the partition is gone
+	ClaimCommitted                   // the final commit has succeeded or failed
+	ClaimLost                        // the member no longer owns the partition
 	claimEvents
 )
 
@@ -54,14 +54,14 @@ func (e ClaimEvent) String() string {
 	return [...]string{"resolved", "revoking", "drained", "overdue", "released", "committed", "lost"}[e]
 }
 
-// ClaimEffects says what is to be done, in this order. Waiting, calling the application back and telling the group follow from
-// the state alone.
+// ClaimEffects lists what the driver must do after a step, in this order. The new state alone says when to wait, to
+// call OnRevoked, and to release the partition.
 type ClaimEffects struct {
-	Read    bool // fetch and hand out from the start that was found
-	Stop    bool // hand out nothing more and fetch nothing more
-	Abandon bool // end the contexts of what is in hand: its outcome does not count any more
-	Commit  bool // commit what is done, then tell Committed
-	Report  bool // tell the application that the partition is lost
+	Read    bool // start fetching at the offset that was found
+	Stop    bool // stop fetching and delivering
+	Abandon bool // end the contexts of records in progress, and ignore their results
+	Commit  bool // commit the processed position, then step ClaimCommitted
+	Report  bool // call the application's OnLost
 }
 
 type claimStep struct {
@@ -69,7 +69,7 @@ type claimStep struct {
 	eff  ClaimEffects
 }
 
-// claimTable has an entry for each event that means something in a state; others are late and change nothing.
+// claimTable has the transitions of a claim. An event without an entry has come too late, and changes nothing.
 var claimTable = map[ClaimState]map[ClaimEvent]claimStep{
 	ClaimStarting: {
 		ClaimResolved: {ClaimReading, ClaimEffects{Read: true}},
@@ -95,13 +95,13 @@ var claimTable = map[ClaimState]map[ClaimEvent]claimStep{
 	},
 }
 
-// Claim decides in which order a partition is given up. The zero value is one that was just assigned.
+// Claim is the state machine that orders the steps of a revocation. The zero value is a newly assigned partition.
 type Claim struct{ state ClaimState }
 
-// State is where the claim is.
+// State returns the current state.
 func (c *Claim) State() ClaimState { return c.state }
 
-// Step takes an event; one that comes too late has no effects.
+// Step applies an event. One that does not apply to the current state has no effects.
 func (c *Claim) Step(ev ClaimEvent) ClaimEffects {
 	s, ok := claimTable[c.state][ev]
 	if !ok {

@@ -6,13 +6,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// add starts a partition.
+// add starts reading a partition, unless it is being read already.
 func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	if f.byName[ev.TopicPartition] != nil {
 		return
 	}
 	p := newPartition(ev.TopicPartition)
-	p.endAt = now // the first fetch will tell it
+	p.endAt = now // the first fetch will report the end offset
 	p.paused, p.topicID = ev.Paused, ev.TopicID
 	f.parts = append(f.parts, p)
 	f.byName[ev.TopicPartition] = p
@@ -28,7 +28,7 @@ func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	eff.Wake = true
 }
 
-// start sends a partition to a place.
+// start sets a partition's position, or begins to look it up. If to is unset, the reset policy decides.
 func (f *Fetcher) start(p *partition, to Where, why string, eff *Effects) {
 	switch {
 	case to.kind == whereOffset:
@@ -45,7 +45,7 @@ func (f *Fetcher) start(p *partition, to Where, why string, eff *Effects) {
 	}
 }
 
-// remove forgets a partition; its session entry goes with the next request to its broker.
+// remove forgets a partition. The next request to its broker removes it from the fetch session.
 func (f *Fetcher) remove(tp TopicPartition, eff *Effects) {
 	p := f.byName[tp]
 	if p == nil {
@@ -65,7 +65,8 @@ func (f *Fetcher) remove(tp TopicPartition, eff *Effects) {
 	}
 }
 
-// seek goes on elsewhere. A halted partition is taken up again. It halts once more if the position is of a topic that was replaced.
+// seek moves a partition's position, and restarts it if it is halted. It halts again if the position belongs to a
+// replaced topic.
 func (f *Fetcher) seek(ev Sought, eff *Effects) {
 	p := f.byName[ev.TopicPartition]
 	if p == nil {
@@ -78,13 +79,13 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 	wasHalted := p.state == halted && f.view != nil
 	switch {
 	case !ev.TopicID.IsZero() && ev.TopicID != p.topicID:
-		ev.To = Earliest // the new topic is adopted already, and nothing of it is done
+		ev.To = Earliest // the new topic is being read already, and none of it is processed
 	case ev.TopicID.IsZero() && wasHalted:
 		if id, _, known := f.view.Topic(p.Topic); known && !id.IsZero() && id != p.topicID {
 			p.renew(id)
 		}
 	}
-	p.started = false // what follows is what the application wants, not a reset
+	p.started = false // report the new position as a start, not as an offset reset
 	f.start(p, ev.To, "seek", eff)
 	if wasHalted {
 		f.place(p, eff)
@@ -92,7 +93,7 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 	eff.Wake = true
 }
 
-// pause keeps a partition out of fetches, or lets it in again.
+// pause excludes a partition from fetches, or includes it again.
 func (f *Fetcher) pause(tp TopicPartition, on bool, eff *Effects) {
 	if p := f.byName[tp]; p != nil && p.paused != on {
 		p.paused = on
@@ -100,7 +101,7 @@ func (f *Fetcher) pause(tp TopicPartition, on bool, eff *Effects) {
 	}
 }
 
-// drained makes room in a partition's buffer. Waking is left out while it could change nothing.
+// drained frees buffer space of a partition. It requests a wakeup only if a fetch could be sent now.
 func (f *Fetcher) drained(ev Drained, eff *Effects) {
 	p := f.byName[ev.TopicPartition]
 	if p == nil || p.generation != ev.Generation {
@@ -111,8 +112,7 @@ func (f *Fetcher) drained(ev Drained, eff *Effects) {
 	eff.Wake = p.lastFetch < 0 || !f.broker(p.lastFetch).inFlight
 }
 
-// broken fetches a damaged batch once more, since damage may have happened on the way, and gives up the second
-// time.
+// broken fetches a corrupt batch once more, in case it was damaged in transit. The second time, it halts the partition.
 func (f *Fetcher) broken(now time.Time, ev Broken, eff *Effects) {
 	p := f.byName[ev.TopicPartition]
 	if p == nil || p.generation != ev.Generation {
@@ -130,7 +130,7 @@ func (f *Fetcher) broken(now time.Time, ev Broken, eff *Effects) {
 	eff.Wake = true
 }
 
-// close ends everything. Sessions that brokers hold are given back; nobody waits for the answers.
+// close stops the fetcher. It closes the fetch sessions without waiting for the responses.
 func (f *Fetcher) close(eff *Effects) {
 	f.closed = true
 	for _, b := range f.brokers {
@@ -149,9 +149,9 @@ func (f *Fetcher) close(eff *Effects) {
 	}
 }
 
-// Rewind takes back delivered chunks that nobody has begun to read, from the position to on: they will be fetched
-// again. The driver does it with what a paused partition has buffered when others need the memory. False means that
-// the partition has moved elsewhere meanwhile and nothing was changed.
+// Rewind takes back buffered chunks, from position to on, so that they are fetched again. The driver uses it to free
+// the buffer of a paused partition when others need the memory. It returns false, and changes nothing, if the partition
+// has moved meanwhile.
 func (f *Fetcher) Rewind(tp TopicPartition, generation uint32, to Position, bytes, chunks int) bool {
 	p := f.byName[tp]
 	if p == nil || p.generation != generation || p.state != fetching || chunks > p.bufferedChunks {
@@ -163,20 +163,20 @@ func (f *Fetcher) Rewind(tp TopicPartition, generation uint32, to Position, byte
 	return true
 }
 
-// Known is what the cluster has said of a partition.
+// Known is what the brokers have reported about a partition.
 type Known struct {
 	Leader     int32     // -1 unknown
-	Start, End int64     // of what may be read, -1 unknown
+	Start, End int64     // log start offset and readable end; -1 if unknown
 	Buffered   int       // bytes that are delivered and not drained
-	TopicID    wire.UUID // of the topic that is read, zero unknown
+	TopicID    wire.UUID // id of the topic that is being read; zero if unknown
 	Failing    time.Time // since when all attempts have failed; zero if the last one worked
-	Err        error     // of the last attempt, with Failing
+	Err        error     // error of the last attempt, if Failing is set
 
 	HighWatermark   int64     // -1 unknown
-	HighWatermarkAt time.Time // all that the leader had committed at this time is below HighWatermark; zero unknown
+	HighWatermarkAt time.Time // all records committed before this time are below HighWatermark
 }
 
-// Of is what is known of a partition that is read.
+// Of returns what is known of a partition. For one that is not being read, the numbers are -1.
 func (f *Fetcher) Of(tp TopicPartition) Known {
 	if p := f.byName[tp]; p != nil {
 		return Known{Leader: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes, TopicID: p.topicID, Failing: p.failing, Err: p.lastErr,

@@ -9,14 +9,13 @@ import (
 )
 
 var (
-	// ErrTruncated: the log of a partition was cut below what had been read (an unclean leader election), so
-	// records that were handed out no longer exist. The *TruncatedError beside it has the offsets.
+	// ErrTruncated means that the log was truncated below the position, as after an unclean leader election. Records
+	// that were delivered no longer exist. A *TruncatedError has the offsets.
 	ErrTruncated = errors.New("the log was truncated below the position")
-	// ErrOutOfRange: the log does not have the offset that was asked for and the reset policy is Fail. The
-	// *RangeError beside it has the offsets.
+	// ErrOutOfRange means that the log does not have the requested offset, and the reset policy is Fail. A *RangeError
+	// has the offsets.
 	ErrOutOfRange = errors.New("the offset is out of range")
-	// ErrTopicReplaced: the topic was deleted and another of the same name was created. The *ReplacedError
-	// beside it has both topic ids.
+	// ErrTopicReplaced means that the topic was deleted and created again. A *ReplacedError has both topic ids.
 	ErrTopicReplaced = errors.New("the topic was deleted and created again")
 	// ErrNoPosition: there is no start position for a partition and the reset policy is Fail.
 	ErrNoPosition = errors.New("the partition has no start position and auto.offset.reset is none")
@@ -28,10 +27,10 @@ var (
 
 var errNoMetadata = fmt.Errorf("%w: no broker has answered yet; the log says why", ErrNoLeader)
 
-// TruncatedError says from where to where a log was cut, as far as this reader can tell.
+// TruncatedError says where a log was truncated, as far as this consumer can tell.
 type TruncatedError struct {
 	TopicPartition
-	From Position // the position before: everything below From.Offset had been handed out
+	From Position // the consumer's position: all records below it were delivered
 	To   Position // the first offset at which the logs differ; Offset is -1 when the broker could not tell
 }
 
@@ -49,14 +48,14 @@ func (e *TruncatedError) Error() string {
 // Is makes errors.Is(err, ErrTruncated) true.
 func (e *TruncatedError) Is(target error) bool { return target == ErrTruncated }
 
-// Damage is what cannot be read of a log.
+// Damage is a range of a log that cannot be decoded.
 type Damage struct {
 	Offset int64 // the first offset that cannot be read
 	Next   int64 // where the next batch begins, -1 unknown
 	Err    error // matches ErrCorrupt
 }
 
-// Error says from where and why.
+// Error returns the offset and the cause.
 func (d *Damage) Error() string { return fmt.Sprintf("offset %d: %v", d.Offset, d.Err) }
 
 // Unwrap is the cause.
@@ -65,9 +64,9 @@ func (d *Damage) Unwrap() error { return d.Err }
 // RangeError says which offset the log did not have.
 type RangeError struct {
 	TopicPartition
-	Offset   int64 // asked for
-	LogStart int64 // first offset of the log as last told, -1 unknown
-	End      int64 // high watermark as last told, -1 unknown
+	Offset   int64 // the requested offset
+	LogStart int64 // last known log start offset; -1 if unknown
+	End      int64 // last known high watermark; -1 if unknown
 }
 
 // Error names the offset, the log's bounds as last seen, and what to do.
@@ -79,7 +78,7 @@ func (e *RangeError) Error() string {
 // Is makes errors.Is(err, ErrOutOfRange) true.
 func (e *RangeError) Is(target error) bool { return target == ErrOutOfRange }
 
-// ReplacedError says which topic took the place of which.
+// ReplacedError says that a topic was deleted and created again with another id.
 type ReplacedError struct {
 	Topic    string
 	Old, New wire.UUID
@@ -98,7 +97,7 @@ func (e *ReplacedError) Error() string {
 // Is makes errors.Is(err, ErrTopicReplaced) true.
 func (e *ReplacedError) Is(target error) bool { return target == ErrTopicReplaced }
 
-// Failure is an error of one partition, on its way to the application.
+// Failure is an error of one partition that is to be reported to the application.
 type Failure struct {
 	Broker   int32 // -1 if none is concerned
 	Attempts int
@@ -113,9 +112,9 @@ type NoticeKind uint8
 const (
 	// NoticeStarted: the first position of a partition is known.
 	NoticeStarted NoticeKind = iota + 1
-	// NoticeReset: a position was replaced by the reset policy; Old, New and Reason say how.
+	// NoticeReset: auto.offset.reset has moved the position from Old to New; Reason says why.
 	NoticeReset
-	// NoticeTruncated: the log was cut below the position.
+	// NoticeTruncated: the log was truncated below the position.
 	NoticeTruncated
 	// NoticeReplaced: the topic was deleted and created again.
 	NoticeReplaced
@@ -129,16 +128,16 @@ const (
 	NoticeSession
 	// NoticeAssigned: the group gave this member a partition.
 	NoticeAssigned
-	// NoticeRevoked: a partition is being given up; nothing of it is in hand any more.
+	// NoticeRevoked: a partition is being revoked, and none of its records is in progress any more.
 	NoticeRevoked
-	// NoticeLost: a partition is gone without having been given up; Err says why.
+	// NoticeLost: a partition was lost without a revocation; Err says why.
 	NoticeLost
 	// NoticeCommitFailed: an offset could not be committed; Err says why.
 	NoticeCommitFailed
-	// NoticeStalled: what the application has in hand takes longer than max.poll.interval.ms.
+	// NoticeStalled: the application takes longer than max.poll.interval.ms for its records.
 	NoticeStalled
-	// NoticeStandstill: the last stable offset (Old) has stood still below the high watermark (New) for long: an open
-	// transaction keeps read_committed readers waiting. Open says whose.
+	// NoticeStandstill: an open transaction has kept the last stable offset (Old) below the high watermark (New) for
+	// Config.Standstill. Open names its producer.
 	NoticeStandstill
 	// NoticeFailed: a handler failed with a record, and gets it again.
 	NoticeFailed
@@ -146,7 +145,7 @@ const (
 	NoticeDeadLetter
 	// NoticeOutage: a handler or decoder says that another system is down.
 	NoticeOutage
-	// NoticeOutageEnded: that system is back.
+	// NoticeOutageEnded: the system that was down is back.
 	NoticeOutageEnded
 	// NoticeHeldBack: one record keeps its partition from being committed.
 	NoticeHeldBack
@@ -164,19 +163,20 @@ func (k NoticeKind) String() string {
 	return fmt.Sprintf("notice %d", uint8(k))
 }
 
-// Notice is something worth telling that is not an error of the application's: every reset is one.
+// Notice is an event for the log and for observers, such as an offset reset. It is not an error that the application
+// must handle.
 type Notice struct {
 	Kind NoticeKind
 	TopicPartition
 	Broker   int32
 	Old, New Position // Offset -1: none
 	Where    Where    // what the new position was looked up by
-	Reason   string   // in words, without the names
+	Reason   string   // a description for people, without topic and partition
 	Err      error
-	Open     *OpenTransaction // NoticeStandstill alone
+	Open     *OpenTransaction // only with NoticeStandstill
 }
 
-// OpenTransaction is whose transaction a partition waits for.
+// OpenTransaction identifies the transaction that holds back a partition's last stable offset.
 type OpenTransaction struct {
 	ProducerID    int64 // -1: the leader could not tell
 	ProducerEpoch int16

@@ -8,30 +8,30 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// FetchedPart is one partition of a fetch answer. Topic or TopicID names the topic, as the version has it.
+// FetchedPart is one partition of a fetch response. Topic or TopicID names the topic, depending on the version.
 type FetchedPart struct {
 	TopicPartition
 	TopicID       wire.UUID
 	Code          errcode.Code
 	HighWatermark int64
-	LastStable    int64 // -1: the broker is too old to say, or read_uncommitted was asked
+	LastStable    int64 // -1 with read_uncommitted, or if the broker is too old
 	LogStart      int64
 	Preferred     int32  // replica to fetch from (KIP-392), -1 none
-	Leader        Leader // who leads now (KIP-951); Broker is -1 if not said
+	Leader        Leader // the current leader (KIP-951); Broker is -1 if the response has none
 	Diverging     *EpochEnd
 	Aborted       []Aborted
 
-	// Records are whole batches; the driver has cut off what is incomplete. Next is the position behind them, and
-	// Broken is set if what follows cannot be cut into batches.
+	// Records are whole batches: the driver has removed a partial one at the end. Next is the position after them.
+	// Broken is set if the bytes that follow cannot be split into batches.
 	Records []byte
 	Next    Position
 	Broken  error
 	After   int64 // with Broken: where the next batch begins, -1 unknown
-	// Owner is the driver's: what the bytes are charged to.
+	// Owner is opaque here. The driver uses it to account for the response's memory.
 	Owner any
 }
 
-// Chunk is the data of one partition out of one answer, in whole batches. The first may begin below From.
+// Chunk is the whole batches of one partition in one fetch response. The first batch may begin below From.
 type Chunk struct {
 	From, Next    Position
 	Records       []byte
@@ -43,7 +43,7 @@ type Chunk struct {
 	Owner         any
 }
 
-// fetched takes the answer to the one fetch in flight at a broker.
+// fetched handles the response to the fetch that was in flight to a broker.
 func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 	eff.Wake = true
 	b := f.broker(ev.Broker)
@@ -60,28 +60,28 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 		part := &ev.Parts[i]
 		asked, ok := b.session.part(part.Topic, part.TopicID, part.Partition)
 		if !ok {
-			continue // never asked for, or with an id that is no part of the session
+			continue // not requested, or its topic id is not in the session
 		}
 		p := f.byName[asked.TopicPartition]
 		if p == nil || p.topicID != asked.TopicID {
 			continue // removed or replaced meanwhile
 		}
 		if delete(quiet, p); part.Code == errcode.None {
-			p.bounds(now, b, part) // within a session the broker tells them only when they change
+			p.bounds(now, b, part) // in a fetch session, the broker sends these offsets only when they change
 		} else {
 			p.askedAt = zeroTime
 		}
-		if p.generation == asked.generation && p.state == fetching && p.next.Offset == asked.Offset { // else sought or reset
+		if p.generation == asked.generation && p.state == fetching && p.next.Offset == asked.Offset { // no seek or reset since
 			f.fetchedPart(p, now, b, part, eff)
 		}
 	}
-	for p := range quiet { // a session leaves out partitions without news
+	for p := range quiet { // an incremental response leaves out unchanged partitions, so these have recovered
 		p.fine()
 	}
 	b.session.received(ev.SessionID)
 }
 
-// failingAt are the partitions that have failed, and that the fetch in flight at a broker tries again. It is nil if there is none.
+// failingAt returns the failing partitions that the fetch in flight to b retries, or nil.
 func (f *Fetcher) failingAt(b *broker) (set map[*partition]bool) {
 	for _, p := range f.parts {
 		if p.failing.IsZero() || p.state != fetching || p.lastFetch != b.id {
@@ -97,7 +97,7 @@ func (f *Fetcher) failingAt(b *broker) (set map[*partition]bool) {
 	return set
 }
 
-// fetchRefused deals with an error of the whole answer.
+// fetchRefused handles the top-level error code of a fetch response.
 func (f *Fetcher) fetchRefused(now time.Time, b *broker, code errcode.Code, eff *Effects) {
 	about := b.session.refused(code)
 	b.failures++
@@ -115,7 +115,7 @@ func (f *Fetcher) fetchRefused(now time.Time, b *broker, code errcode.Code, eff 
 	f.failing(now, b, code)
 }
 
-// fetchFailed deals with a fetch that has no answer.
+// fetchFailed handles a fetch that got no response.
 func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 	eff.Wake, eff.Refresh = true, true
 	b := f.broker(ev.Broker)
@@ -132,7 +132,7 @@ func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 	}
 }
 
-// failing makes the partitions that a broker should have served count the time without progress.
+// failing records a failed attempt for each partition that was last fetched from b.
 func (f *Fetcher) failing(now time.Time, b *broker, err error) {
 	for _, p := range f.parts {
 		if p.lastFetch == b.id && p.state == fetching {
@@ -145,7 +145,7 @@ func (f *Fetcher) failing(now time.Time, b *broker, err error) {
 	}
 }
 
-// fetchedPart takes one partition of an answer.
+// fetchedPart handles one partition of a fetch response.
 func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *FetchedPart, eff *Effects) {
 	if part.Leader.Broker >= 0 && part.Leader.Epoch > p.leaderEpoch {
 		eff.Leaders = append(eff.Leaders, LeaderHint{p.TopicPartition, p.topicID, part.Leader})
@@ -175,7 +175,8 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 	}
 }
 
-// bounds takes note of where a log begins and ends. A follower may know less of the end than the leader has told.
+// bounds records the log start and end offsets of a response. A follower may lag, so its end offsets count only if they
+// are higher.
 func (p *partition) bounds(now time.Time, from *broker, part *FetchedPart) {
 	p.stands(now, part.HighWatermark, part.LastStable)
 	p.highWatermark, p.lastStable = part.HighWatermark, part.LastStable
@@ -190,7 +191,7 @@ func (p *partition) bounds(now time.Time, from *broker, part *FetchedPart) {
 	}
 }
 
-// readable is the end of what the broker that answered last would hand out.
+// readable returns the end of the readable records at the broker that responded last.
 func (p *partition) readable() int64 {
 	if p.lastStable >= 0 {
 		return p.lastStable
@@ -198,7 +199,7 @@ func (p *partition) readable() int64 {
 	return p.highWatermark
 }
 
-// stands takes note of how long the last stable offset has been where it is although there are records behind it.
+// stands tracks since when the last stable offset has been stuck below the high watermark.
 func (p *partition) stands(now time.Time, highWatermark, lastStable int64) {
 	switch {
 	case lastStable < 0 || lastStable >= highWatermark:
@@ -208,7 +209,7 @@ func (p *partition) stands(now time.Time, highWatermark, lastStable int64) {
 	}
 }
 
-// standstillAt is when it is to be told that nothing more can be read because of an open transaction; zero if never.
+// standstillAt returns when to report that an open transaction blocks the partition, or zero for never.
 func (f *Fetcher) standstillAt(p *partition) time.Time {
 	if f.cfg.Standstill <= 0 || p.standing.IsZero() || p.standingTold || p.state != fetching || p.paused || p.next.Offset < p.lastStable {
 		return time.Time{}
@@ -216,7 +217,7 @@ func (f *Fetcher) standstillAt(p *partition) time.Time {
 	return p.standing.Add(f.cfg.Standstill)
 }
 
-// standstill tells so, once until the last stable offset moves.
+// standstill reports a blocking transaction, once until the last stable offset moves.
 func (p *partition) standstill(now time.Time, eff *Effects) {
 	p.standingTold = true
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeStandstill, TopicPartition: p.TopicPartition, Broker: p.leader,
@@ -225,7 +226,7 @@ func (p *partition) standstill(now time.Time, eff *Effects) {
 			now.Sub(p.standing).Round(time.Millisecond), p.highWatermark-p.lastStable)})
 }
 
-// deliver hands a chunk to the application and moves on behind it.
+// deliver queues a chunk for the application, and advances the fetch position past it.
 func (f *Fetcher) deliver(p *partition, part *FetchedPart, eff *Effects) {
 	p.servedAt = f.served
 	p.bufferedBytes += len(part.Records)
@@ -236,7 +237,7 @@ func (f *Fetcher) deliver(p *partition, part *FetchedPart, eff *Effects) {
 	p.next, p.foundIn = part.Next, -1
 }
 
-// damaged deals with bytes that cannot be cut into batches, as broken does for those that cannot be read.
+// damaged handles bytes that cannot be split into batches. It fetches them once more, and then halts the partition.
 func (f *Fetcher) damaged(p *partition, now time.Time, err error, after int64, eff *Effects) {
 	err = &Damage{Offset: p.next.Offset, Next: after, Err: fmt.Errorf("%w: %w", ErrCorrupt, err)}
 	if p.brokenAt == p.next.Offset {
@@ -247,7 +248,7 @@ func (f *Fetcher) damaged(p *partition, now time.Time, err error, after int64, e
 	f.retry(p, now, p.lastFetch, err, false, eff)
 }
 
-// fetchError deals with an error code about one partition.
+// fetchError handles the error code of one partition in a fetch response.
 func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcode.Code, eff *Effects) {
 	fromReplica := p.preferred == b.id
 	if fromReplica && code != errcode.OffsetNotAvailable {
@@ -258,9 +259,9 @@ func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcod
 	switch code {
 	case errcode.OffsetOutOfRange:
 		if fromReplica {
-			return // the replica lags behind, or is ahead with its log start; the leader decides
+			return // the follower lags, or has a higher log start offset: try the leader
 		}
-		if p.next.Offset > p.highWatermark && f.doubts(p, now, doubtRange, code, eff) { // no leader has had it yet
+		if p.next.Offset > p.highWatermark && f.doubts(p, now, doubtRange, code, eff) { // the offset is above every high watermark seen so far
 			return
 		}
 		f.reset(p, "the offset is out of range", &RangeError{p.TopicPartition, p.next.Offset, p.logStart, p.highWatermark}, eff)
@@ -282,13 +283,13 @@ func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcod
 	}
 }
 
-// denied tells whether metadata says that the application may not read the topic.
+// denied reports whether metadata says that the topic is unauthorized or invalid.
 func (f *Fetcher) denied(p *partition) bool {
 	_, code, _ := f.view.Topic(p.Topic)
 	return code == errcode.TopicAuthorizationFailed || code == errcode.InvalidTopicException
 }
 
-// whyNoLeader says what metadata has instead of a leader.
+// whyNoLeader returns the error for a partition whose metadata has no usable leader.
 func (f *Fetcher) whyNoLeader(p *partition) error {
 	if _, code, known := f.view.Topic(p.Topic); known && code != errcode.None {
 		return code

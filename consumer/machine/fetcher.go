@@ -10,32 +10,32 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Config is what a Fetcher needs to know; package consumer fills it from its own Config.
+// Config holds the settings of a Fetcher. Package consumer fills it from its own Config.
 type Config struct {
-	MaxBytes          int32         // fetch.max.bytes: of one answer
-	MaxPartitionBytes int32         // max.partition.fetch.bytes: of one partition in one answer
+	MaxBytes          int32         // fetch.max.bytes
+	MaxPartitionBytes int32         // max.partition.fetch.bytes
 	MaxWait           time.Duration // fetch.max.wait.ms
 	Reset             Where         // auto.offset.reset
-	Adopt             bool          // go on with a topic that took the place of the old one
-	ReplicaExpiry     time.Duration // how long a preferred replica is used before the leader is asked again
+	Adopt             bool          // keep reading a topic that was deleted and created again
+	ReplicaExpiry     time.Duration // how long a preferred read replica is used before going back to the leader
 	APITimeout        time.Duration // a partition without progress for so long is reported (default.api.timeout.ms)
-	Standstill        time.Duration // a last stable offset that stands still for so long is told of; zero: never
+	Standstill        time.Duration // report a last stable offset that is stuck for so long; zero: never
 	RetryBackoff      time.Duration
 	RetryBackoffMax   time.Duration
-	Seed              uint64 // of the jitter of back-offs
+	Seed              uint64 // seeds the jitter of backoffs
 }
 
-// View is a picture of the cluster. It does not change; a new one arrives with TopologyChanged.
+// View is an immutable snapshot of the cluster's metadata. A new one arrives with TopologyChanged.
 type View interface {
-	// Topic is what is known of a topic; known is false before any answer named it.
+	// Topic returns a topic's id and error code. known is false until a metadata response has named it.
 	Topic(name string) (id wire.UUID, code errcode.Code, known bool)
 	// Leader is the leader of a partition; Broker is -1 when there is none.
 	Leader(tp TopicPartition) Leader
-	// Broker tells whether the cluster has a broker of that id at present.
+	// Broker reports whether the cluster has a broker of that id at present.
 	Broker(id int32) bool
 }
 
-// Leader is who leads a partition, since when.
+// Leader is the leader of a partition, with its leader epoch.
 type Leader struct {
 	Broker int32
 	Epoch  int32 // -1 unknown
@@ -47,24 +47,24 @@ type Leader struct {
 // Event is something that happened; see the types that implement it.
 type Event interface{ event() }
 
-// What the application asks for. A generation is returned in Effects.Voided for each partition whose buffered
-// data is void from now on.
+// Events from the application and the driver. Effects.Voided lists each partition whose buffered data an event has made
+// obsolete.
 type (
 	// Added starts reading a partition. It is ignored if the partition is read already.
 	Added struct {
 		TopicPartition
 		Start  Where
-		Paused bool // from its beginning: nothing is fetched before Resumed
+		Paused bool // start paused: nothing is fetched before Resumed
 		// TopicID is the topic that was read under this name before, zero if none. Another id means that it was replaced.
 		TopicID wire.UUID
 	}
 	// Removed stops reading a partition.
 	Removed struct{ TopicPartition }
-	// Sought goes on elsewhere; it also takes a halted partition up again.
+	// Sought moves a partition's position. It also restarts a halted partition.
 	Sought struct {
 		TopicPartition
 		To Where
-		// TopicID is the topic that To is a position of. Zero means the topic that has the name now.
+		// TopicID is the id of the topic that To belongs to. Zero means the current topic of that name.
 		TopicID wire.UUID
 	}
 	// Paused and Resumed: a paused partition keeps its position and is not fetched.
@@ -83,36 +83,36 @@ type (
 		Position   Position
 		Err        error
 	}
-	// Closed ends everything; only requests that close sessions come out.
+	// Closed stops the fetcher. Its only requests are those that close fetch sessions.
 	Closed struct{}
-	// Woke: time to look what can be sent. The driver steps it at Deadline and after any Effects with Wake set.
+	// Woke makes the fetcher plan requests. The driver steps it at Deadline, and after any Effects with Wake set.
 	Woke struct{}
 )
 
-// What the cluster says.
+// Events from the cluster.
 type (
-	// TopologyChanged brings a new picture of the cluster.
+	// TopologyChanged brings new metadata.
 	TopologyChanged struct{ View View }
-	// FetchReceived is the answer to the one fetch in flight at that broker. Parts are in the order of the answer.
+	// FetchReceived is the response to the fetch in flight to a broker. Parts are in the order of the response.
 	FetchReceived struct {
 		Broker    int32
-		Code      errcode.Code // of the whole answer
+		Code      errcode.Code // the top-level error code
 		SessionID int32
 		Parts     []FetchedPart
 	}
-	// FetchFailed: the fetch in flight at that broker has no answer.
+	// FetchFailed says that the fetch in flight to a broker got no response.
 	FetchFailed struct {
 		Broker int32
 		Err    error
 	}
-	// OffsetsReceived answers a Lookup of kind ListOffsets; Found has one entry for each of Lookup.Parts. Err is
-	// set, and Found empty, when there was no answer.
+	// OffsetsReceived is the result of a ListOffsets Lookup. Found has one entry for each of Lookup.Parts. If there was
+	// no response, Err is set and Found is empty.
 	OffsetsReceived struct {
 		Lookup *Lookup
 		Found  []FoundOffset
 		Err    error
 	}
-	// EpochEndsReceived answers a Lookup of kind OffsetForLeaderEpoch in the same way.
+	// EpochEndsReceived is the result of an OffsetForLeaderEpoch Lookup, in the same form as OffsetsReceived.
 	EpochEndsReceived struct {
 		Lookup *Lookup
 		Ends   []EpochEnd
@@ -135,22 +135,22 @@ func (FetchFailed) event()       {}
 func (OffsetsReceived) event()   {}
 func (EpochEndsReceived) event() {}
 
-// Effects is what a step wants done, in this order: Voided first, so that nothing old is handed out after what
-// is delivered; Deliver; then the requests. Nothing is sent unless a Woke was stepped.
+// Effects lists what the driver must do after a step. It applies Voided first, so that no obsolete data follows new
+// data; then Deliver; then the requests. Only Woke and Closed produce requests.
 type Effects struct {
-	Voided  []Voided   // partitions whose buffered data must not be handed out any more
-	Deliver []Delivery // for the application, after what was delivered before
+	Voided  []Voided   // partitions whose buffered data must be dropped
+	Deliver []Delivery // to append to the application's queue
 	Notices []Notice
 	Track   []string // topics to keep metadata of
 	Untrack []string
-	Leaders []LeaderHint // leaders that answers named (KIP-951)
-	Refresh bool         // ask for new metadata
+	Leaders []LeaderHint // leaders that responses have named (KIP-951)
+	Refresh bool         // request new metadata
 	Lookups []*Lookup
 	Fetches []*Fetch
 	Wake    bool // step Woke soon
 }
 
-// Voided says that data of older generations than Generation is void.
+// Voided says that a partition's data from before Generation is obsolete.
 type Voided struct {
 	TopicPartition
 	Generation uint32
@@ -163,10 +163,10 @@ type Delivery struct {
 	Chunk      *Chunk
 	Failure    *Failure
 	Moved      *Position
-	TopicID    wire.UUID // that Moved is a position of; zero unknown
+	TopicID    wire.UUID // id of the topic that Moved belongs to; zero if unknown
 }
 
-// LeaderHint is what an answer said about a new leader.
+// LeaderHint is a new leader that a fetch response has named (KIP-951).
 type LeaderHint struct {
 	TopicPartition
 	TopicID wire.UUID
@@ -178,11 +178,11 @@ type Fetch struct {
 	Broker    int32
 	SessionID int32
 	Epoch     int32
-	MaxBytes  int32 // the answer is not to be larger, except by the rest of one batch
+	MaxBytes  int32 // limit of the response; the broker may exceed it by one batch
 	MaxWait   time.Duration
 	ByID      bool // all parts have topic ids; if not, a version before 13 must be used
-	NoRack    bool // it names no rack, so that the leader sends records and no redirect
-	Final     bool // only closes the session; its answer is of no interest
+	NoRack    bool // omit the rack, so that the leader sends records and no redirect
+	Final     bool // only closes the session; the response is ignored
 	Parts     []FetchPart
 	Forget    []Forgotten
 }
@@ -198,7 +198,7 @@ type Fetcher struct {
 	topics  map[string]int // number of partitions read of each topic
 	brokers []*broker      // by id
 	view    View           // nil before the first TopologyChanged
-	served  uint64         // counts answers with data, for fairness
+	served  uint64         // counts fetch responses, to serve partitions fairly
 	closed  bool
 }
 
@@ -208,9 +208,9 @@ type broker struct {
 	session  *session
 	inFlight bool
 	sentAt   time.Time // when the last fetch was sent
-	answered time.Time // when the last fetch was sent that has a response
-	retryAt  time.Time // not before, after a failure or a throttle
-	failures int       // in a row
+	answered time.Time // send time of the last fetch that got a response
+	retryAt  time.Time // no request before this time, after a failure
+	failures int       // consecutive failures
 }
 
 // New makes a fetcher that reads nothing yet.
@@ -224,7 +224,7 @@ func New(cfg Config) *Fetcher {
 	}
 }
 
-// Step takes one event and says what is to be done about it.
+// Step applies one event and returns its effects.
 func (f *Fetcher) Step(now time.Time, ev Event) Effects {
 	var eff Effects
 	if f.closed {
@@ -263,7 +263,7 @@ func (f *Fetcher) Step(now time.Time, ev Event) Effects {
 	return eff
 }
 
-// broker finds or makes the state of a broker.
+// broker returns the state of a broker, and creates it if necessary.
 func (f *Fetcher) broker(id int32) *broker {
 	i, ok := slices.BinarySearchFunc(f.brokers, id, func(b *broker, id int32) int { return cmp.Compare(b.id, id) })
 	if !ok {

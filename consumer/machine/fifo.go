@@ -3,17 +3,17 @@ package machine
 // fifo is a queue that keeps its array: in steady state it allocates nothing.
 type fifo[T any] struct {
 	items []T
-	head  int // of items; what is in front is free
+	head  int // index of the first item; the slots before it are free
 }
 
 func (q *fifo[T]) len() int { return len(q.items) - q.head }
 
-// at is the i-th from the front.
+// at returns the i-th item.
 func (q *fifo[T]) at(i int) *T { return &q.items[q.head+i] }
 
 func (q *fifo[T]) push(v T) { q.items = append(q.items, v) }
 
-// drop removes the first n. What is behind moves to the front when at least half of the array is free there.
+// drop removes the first n items. It moves the rest to the start once half of the array is free.
 func (q *fifo[T]) drop(n int) {
 	clear(q.items[q.head : q.head+n])
 	q.head += n
@@ -24,7 +24,7 @@ func (q *fifo[T]) drop(n int) {
 	}
 }
 
-// cut keeps the first n.
+// cut keeps only the first n items.
 func (q *fifo[T]) cut(n int) {
 	clear(q.items[q.head+n:])
 	q.items = q.items[:q.head+n]

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// AnswerKind is what a member of a share group says about a record. The numbers are those of the protocol.
+// AnswerKind is the acknowledgement type of a share group (KIP-932). The values are those of the protocol.
 type AnswerKind int8
 
-// The kinds of answers.
+// The acknowledgement types.
 const (
 	Gap AnswerKind = iota // there is no record at this offset
 	Accept
@@ -22,13 +22,13 @@ func (k AnswerKind) String() string {
 	return [...]string{"gap", "accept", "release", "reject", "renew"}[k]
 }
 
-// An Answer is about a range of offsets.
+// An Answer is the acknowledgement of a range of offsets, from First to Last inclusive.
 type Answer struct {
 	First, Last int64
 	Kind        AnswerKind
 }
 
-// LoanState is the state of a Loan.
+// LoanState is the state of an acquired record.
 //
 //	Held ──Renew──► RenewalDue ──Renewals──► Renewing ──Renewed──► Held, or Fixed if the broker refuses
 //	each of these ──Answer──► Answered
@@ -40,12 +40,12 @@ const (
 	Held LoanState = iota
 	RenewalDue
 	Renewing
-	Fixed // held, and cannot be renewed
+	Fixed // still locked, but the broker has rejected its renewal
 	Answered
 	Lapsed
 )
 
-// A Loan is a record that a member of a share group has until its lock ends.
+// A Loan is a record that a member of a share group has acquired. Its acquisition lock expires at Until.
 type Loan[T any] struct {
 	Item   T
 	Offset int64
@@ -53,21 +53,22 @@ type Loan[T any] struct {
 	State  LoanState
 }
 
-// Open reports whether the member may still answer.
+// Open reports whether the record may still be acknowledged.
 func (l *Loan[T]) Open() bool { return l.State < Answered }
 
-// Loans are the records that a member has of one partition, and its answers that are not sent yet.
+// Loans holds the acquired records of one partition, and their acknowledgements that are not sent yet.
 //
-// A broker takes all answers of a request about a partition, or none. So Loans keeps out what would spoil the rest: late answers,
-// ranges that overlap, and renewals, which a group may forbid.
+// A broker applies all acknowledgements of a partition in a request, or none. So Loans keeps out those that could make
+// the rest fail: late ones, overlapping ranges, and renewals, which a group may forbid.
 type Loans[T any] struct {
-	lots    [][]Loan[T] // one for each fetch, by offset
+	lots    [][]Loan[T] // one slice for each fetch, sorted by offset
 	open    int
 	answers []Answer
 	renew   bool
 }
 
-// Add takes the records of a fetch, and returns older loans of the same records. The broker has forgotten those.
+// Add stores the records of a fetch. It returns earlier acquisitions of the same offsets, which the broker has
+// forgotten.
 func (p *Loans[T]) Add(lot []Loan[T]) (stale []*Loan[T]) {
 	for i, old := range p.lots {
 		for len(old) > 0 && !old[0].Open() {
@@ -88,10 +89,10 @@ func (p *Loans[T]) Add(lot []Loan[T]) (stale []*Loan[T]) {
 	return stale
 }
 
-// Len is the number of open loans.
+// Len returns the number of records that may still be acknowledged.
 func (p *Loans[T]) Len() int { return p.open }
 
-// All yields the open loans.
+// All yields the records that may still be acknowledged.
 func (p *Loans[T]) All(yield func(*Loan[T]) bool) {
 	for _, lot := range p.lots {
 		for i := range lot {
@@ -102,7 +103,7 @@ func (p *Loans[T]) All(yield func(*Loan[T]) bool) {
 	}
 }
 
-// Answer notes an answer. It reports false if the record has one already, or its lock has ended.
+// Answer queues an acknowledgement. It returns false if the record is already acknowledged, or its lock has expired.
 func (p *Loans[T]) Answer(now time.Time, l *Loan[T], kind AnswerKind) bool {
 	switch {
 	case !l.Open() || !now.Before(l.Until):
@@ -116,7 +117,7 @@ func (p *Loans[T]) Answer(now time.Time, l *Loan[T], kind AnswerKind) bool {
 	return true
 }
 
-// End ends an open loan without an answer.
+// End drops an acquired record without acknowledging it.
 func (p *Loans[T]) End(now time.Time, l *Loan[T]) {
 	if p.close(l, Lapsed); now.Before(l.Until) {
 		l.Until = now
@@ -130,7 +131,7 @@ func (p *Loans[T]) close(l *Loan[T], s LoanState) {
 	}
 }
 
-// Say notes an answer about offsets that are no loans.
+// Say queues an acknowledgement for offsets that are not tracked as a Loan, such as gaps.
 func (p *Loans[T]) Say(a Answer) { p.answers = appendAnswer(p.answers, a) }
 
 func appendAnswer(list []Answer, a Answer) []Answer {
@@ -141,14 +142,14 @@ func appendAnswer(list []Answer, a Answer) []Answer {
 	return append(list, a)
 }
 
-// Answers takes the answers for a request.
+// Answers removes and returns the queued acknowledgements, ready for a request.
 func (p *Loans[T]) Answers() []Answer {
 	list := p.answers
 	p.answers = nil
 	return inOrder(list)
 }
 
-// inOrder sorts answers, joins neighbours, and keeps one answer for each offset.
+// inOrder sorts acknowledgements, merges adjacent ranges, and keeps one for each offset.
 func inOrder(list []Answer) []Answer {
 	slices.SortStableFunc(list, func(a, b Answer) int { return cmp.Compare(a.First, b.First) })
 	out := list[:0]
@@ -163,7 +164,7 @@ func inOrder(list []Answer) []Answer {
 	return out
 }
 
-// Renewals takes the renewals for a request. Renewed follows.
+// Renewals removes and returns the queued renewals. Call Renewed with their result.
 func (p *Loans[T]) Renewals() (list []Answer) {
 	if !p.renew {
 		return nil
@@ -177,7 +178,8 @@ func (p *Loans[T]) Renewals() (list []Answer) {
 	return inOrder(list)
 }
 
-// Renewed takes the outcome of Renewals: the new end of the locks, or zero if the broker refused. It returns the loans concerned.
+// Renewed applies the result of Renewals: the new expiry of the locks, or zero if the broker rejected them. It returns
+// the affected records.
 func (p *Loans[T]) Renewed(until time.Time) (list []*Loan[T]) {
 	for l := range p.All {
 		if l.State != Renewing {

@@ -14,8 +14,8 @@ import (
 type Lookup struct {
 	Broker int32
 	Epochs bool
-	Ends   bool      // it asks where logs end, for the lag, and moves no position
-	at     time.Time // with Ends
+	Ends   bool      // it requests end offsets for the lag, and moves no position
+	at     time.Time // when it was planned; only with Ends
 	Parts  []LookupPart
 }
 
@@ -24,22 +24,22 @@ type LookupPart struct {
 	TopicPartition
 	LeaderEpoch int32 // current leader epoch as we know it, -1 unknown
 	Timestamp   int64 // ListOffsets: a time, -1 latest, -2 earliest
-	Epoch       int32 // OffsetForLeaderEpoch: the epoch whose end is asked for
+	Epoch       int32 // OffsetForLeaderEpoch: the epoch whose end offset is requested
 
 	generation uint32
 	topicID    wire.UUID
 }
 
-// FoundOffset is the answer about one partition of a ListOffsets request; Offset is -1 if no record is so late.
+// FoundOffset is one partition of a ListOffsets response. Offset is -1 if no record has such a late timestamp.
 type FoundOffset struct {
 	Code   errcode.Code
 	Offset int64
 	Epoch  int32
 }
 
-// EpochEnd is the answer about one partition of an OffsetForLeaderEpoch request: the largest epoch up to the one
-// asked for that the log has, and where it ends. Both are -1 if the log knows nothing of it. Consumed is filled
-// in by the driver: what the application has been given by now.
+// EpochEnd is one partition of an OffsetForLeaderEpoch response. Epoch is the log's largest epoch up to the requested
+// one, and End its end offset. Both are -1 if the log has no such epoch. The driver sets Consumed to the application's
+// current position.
 type EpochEnd struct {
 	Code     errcode.Code
 	Epoch    int32
@@ -47,7 +47,7 @@ type EpochEnd struct {
 	Consumed Position
 }
 
-// with adds a partition to a lookup, which is made if there is none.
+// with adds a partition to a lookup. A nil receiver starts a new one.
 func (l *Lookup) with(f *Fetcher, p *partition, now time.Time) *Lookup {
 	if l == nil {
 		l = &Lookup{}
@@ -57,7 +57,7 @@ func (l *Lookup) with(f *Fetcher, p *partition, now time.Time) *Lookup {
 	return l
 }
 
-// asked finds the partition that an answer is about, nil if the answer is void by now.
+// asked returns the partition that waits for this part of a lookup, or nil if the lookup is obsolete.
 func (f *Fetcher) asked(part LookupPart, s state) *partition {
 	p := f.byName[part.TopicPartition]
 	if p == nil || p.generation != part.generation || p.replacedSince(part) || p.state != s || !p.busy {
@@ -67,12 +67,13 @@ func (f *Fetcher) asked(part LookupPart, s state) *partition {
 	return p
 }
 
-// replacedSince tells that a lookup was about an earlier topic of the name. Its request had only the name.
+// replacedSince reports whether a lookup was for an earlier topic of the same name. Lookups name topics, so the broker
+// cannot check that.
 func (p *partition) replacedSince(part LookupPart) bool {
 	return !part.topicID.IsZero() && part.topicID != p.topicID
 }
 
-// offsets takes the answer of a ListOffsets request.
+// offsets handles a ListOffsets response.
 func (f *Fetcher) offsets(now time.Time, ev OffsetsReceived, eff *Effects) {
 	if ev.Lookup.Ends {
 		f.ends(now, ev, eff)
@@ -95,21 +96,21 @@ func (f *Fetcher) offsets(now time.Time, ev OffsetsReceived, eff *Effects) {
 	}
 }
 
-// resolved ends a search, or continues it at the other end of the log.
+// resolved moves a partition to the offset that was found, or goes on to look up the end of the log.
 func (f *Fetcher) resolved(p *partition, found FoundOffset, eff *Effects) {
 	p.fine()
 	switch {
 	case p.nearest && p.where != Latest && p.nearFrom >= found.Offset:
-		p.where = Latest // above the start of the log, so perhaps above its end
+		p.where = Latest // the position is not below the log start, so it may be above the end
 		return
 	case p.nearest && p.where == Latest && p.nearFrom >= 0 && p.nearFrom < found.Offset:
-		found = FoundOffset{Offset: p.nearFrom, Epoch: -1} // the log has grown up to it meanwhile
+		found = FoundOffset{Offset: p.nearFrom, Epoch: -1} // the log has grown past it
 	case found.Offset < 0:
-		p.where = Latest // no record is so late: what comes next is
+		p.where = Latest // no record has such a late timestamp, so start at the end
 		return
 	}
 	old, first, why, where := p.next, !p.started, p.why, p.where
-	p.moveTo(Position{found.Offset, -1}, eff) // ListOffsets does not tell the epoch of the record before
+	p.moveTo(Position{found.Offset, -1}, eff) // ListOffsets does not return the previous record's epoch
 	p.foundIn = found.Epoch
 	kind := NoticeReset
 	if first {
@@ -121,7 +122,7 @@ func (f *Fetcher) resolved(p *partition, found FoundOffset, eff *Effects) {
 
 var errOlderLeader = errors.New("the leader has an older epoch than the position")
 
-// epochEnds takes the answer of an OffsetForLeaderEpoch request.
+// epochEnds handles an OffsetForLeaderEpoch response.
 func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 	eff.Wake = true
 	unsupported := errors.Is(ev.Err, client.ErrUnsupportedVersion)
@@ -132,7 +133,7 @@ func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 		p := f.asked(part, validating)
 		switch {
 		case p == nil:
-		case unsupported: // as in Java, the position is believed then
+		case unsupported: // like the Java client, trust the position then
 			p.fine()
 			p.state = fetching
 		case ev.Err != nil:
@@ -149,7 +150,7 @@ func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 	}
 }
 
-// validate compares a position with the log of its leader (KIP-320), and deals with a log that was cut.
+// validate compares a position with the leader's log (KIP-320), and handles a truncation.
 func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
 	if end.End >= p.next.Offset && end.Epoch >= p.next.Epoch || end.End < 0 && p.foundIn >= 0 {
 		return
@@ -160,7 +161,7 @@ func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
 	}
 	seen := end.Consumed
 	if to.Offset >= 0 && seen.Offset >= 0 && seen.Offset <= to.Offset && seen.Epoch <= to.Epoch {
-		// Nothing that is gone has been handed out: forget what is buffered and read it again.
+		// No truncated record was delivered. Drop the buffer and fetch again.
 		p.void(eff)
 		p.next = seen
 		return
@@ -182,7 +183,7 @@ func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
 	}
 }
 
-// lookupError deals with an error code about one partition of a look-up.
+// lookupError handles the error code of one partition in a lookup.
 func (f *Fetcher) lookupError(p *partition, now time.Time, broker int32, code errcode.Code, eff *Effects) {
 	switch code {
 	case errcode.TopicAuthorizationFailed:
@@ -200,7 +201,7 @@ func (f *Fetcher) lookupError(p *partition, now time.Time, broker int32, code er
 	}
 }
 
-// reached notes whether a broker could be talked to.
+// reached resets a broker's backoff if err is nil, and extends it otherwise.
 func (f *Fetcher) reached(now time.Time, id int32, err error) {
 	b := f.broker(id)
 	if err == nil {

@@ -6,23 +6,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// state of one partition. The transitions:
+// state is the fetch state of one partition. The transitions:
 //
-//	         add, seek to a place        ListOffsets answered
-//	(none) ────────────────────▶ resolving ────────────▶ fetching
-//	         add, seek to an offset                        │  ▲
-//	(none) ────────────────────────────────────────────────┼─▶│
-//	         seek to an offset with its epoch              │  │
-//	(none) ────────────────────▶ validating ───────────────┼──┘  OffsetForLeaderEpoch agrees, or the cut was
-//	                              ▲     │                  │     below nothing that was handed out
-//	         newer leader epoch   └─────┼──────────────────┤
-//	         out of range, cut log      └────▶ resolving ◀─┤     by the reset policy
-//	         cut log, out of range, replaced topic, data    │
-//	         corrupt twice, an error that stays ──▶ halted ◀┘     the policy is Fail or Stop
-//	halted ──── seek ───▶ as from (none)
+//	from                 event                                                   to
+//	new, or after a seek the target is an offset                                 fetching
+//	                     the target is an offset with a leader epoch             validating
+//	                     the target is Earliest, Latest or a time                resolving
+//	resolving            ListOffsets has responded                               fetching
+//	fetching             the leader epoch has changed                            validating
+//	validating           the log agrees, or diverges at a known offset           fetching
+//	validating, fetching the position is not in the log: apply the reset policy  resolving
+//	any                  that policy is Fail, the topic was replaced, a batch    halted
+//	                     is corrupt twice, or an error is not retriable
 //
-// A partition is "busy" while a lookup about it is in flight, and waits until retryAt after a failure. paused
-// and the buffered bytes only keep it out of fetches; they are no states.
+// Only a seek leaves halted. A partition is busy while a lookup for it is in flight, and waits until retryAt after a
+// failure. A pause or a full buffer only keeps it out of fetches; they are not states.
 type state uint8
 
 const (
@@ -37,62 +35,64 @@ func (s state) String() string {
 	return [...]string{"resolving", "validating", "fetching", "halted"}[s]
 }
 
-// partition is what is known of one partition that is read.
+// partition is the fetcher's state of one partition.
 type partition struct {
 	TopicPartition
-	topicID wire.UUID // zero until metadata named it; then it never changes silently
+	topicID wire.UUID // zero until metadata has it; a later change is reported
 	state   state
 	paused  bool
 	busy    bool
 
-	// generation grows when what is buffered or in flight becomes void: seek, cut log, corrupt data.
+	// generation is incremented when buffered and in-flight data becomes obsolete: after a seek, a truncation or
+	// corruption.
 	generation uint32
-	// next is what is fetched next. What the application has been given ends at or before it.
+	// next is the fetch position. The application's position is at or before it.
 	next Position
-	// foundIn is the epoch of the leader that named next, while no record has told next.Epoch; -1 otherwise. A later leader is asked
-	// where that epoch ends, but need not have a record of it.
+	// foundIn is the epoch of the leader whose ListOffsets returned next, until a record provides next.Epoch; otherwise
+	// -1. A later leader validates next against that epoch, but need not have a record from it.
 	foundIn int32
-	// where and why are what a resolving partition looks for. tried is the other end for Nearest.
+	// where is what a resolving partition looks up, and why is the reason for its notice. For Nearest, nearest is set
+	// and nearFrom is the offset that was out of range.
 	where    Where
 	why      string
 	nearest  bool
 	nearFrom int64
-	started  bool // it had a position before: a new one is a reset and not a start
+	started  bool // it has had a position, so a new one is reported as a reset
 
 	leader        int32 // -1 unknown
 	leaderEpoch   int32
-	preferred     int32 // a replica to fetch from, -1 the leader
+	preferred     int32 // the preferred read replica; -1 for the leader
 	preferredTill time.Time
-	shunned       int       // how often in a row the preferred replica was of no use
-	shunnedTill   time.Time // the leader is to serve the partition itself
-	noRack        bool      // the last fetch asked it to
+	shunned       int       // consecutive failures of the preferred replica
+	shunnedTill   time.Time // until then, fetch from the leader and omit the rack
+	noRack        bool      // the last fetch omitted the rack
 
-	// buffered is what was delivered and is not drained yet.
+	// These count what was delivered to the driver and is not drained yet.
 	bufferedBytes  int
 	bufferedChunks int
-	servedAt       uint64 // when it last returned data, counted in answers
+	servedAt       uint64 // Fetcher.served when it last returned data
 
-	end         int64     // behind the last record that may be read, -1 unknown
-	endAt       time.Time // when the leader was last asked for it, in a fetch or by itself
-	endInFlight bool      // it is being asked for by itself
-	fetchedBy   *broker   // of the last fetch that named it, nil none
+	end         int64     // offset after the last readable record; -1 if unknown
+	endAt       time.Time // when end was last requested from the leader
+	endInFlight bool      // a ListOffsets request for end is in flight
+	fetchedBy   *broker   // the leader that got its last fetch; nil if none
 
-	watermark   int64     // the high watermark as the leader has told it, or a higher one of a follower; -1 unknown
+	watermark   int64     // the leader's high watermark, or a follower's if that is higher; -1 if unknown
 	watermarkAt time.Time // see confirmedAt
-	askedAt     time.Time // when fetchedBy was last asked for the partition; zero after an error
+	askedAt     time.Time // when it was last fetched from fetchedBy; zero after an error
 
 	highWatermark, lastStable, logStart int64     // -1 unknown
-	standing                            time.Time // since when an open transaction has kept lastStable where it is; zero: it does not
+	standing                            time.Time // since when an open transaction has blocked lastStable, or zero
 	standingTold                        bool
 
 	retryAt   time.Time
-	attempts  int       // failures in a row
-	failing   time.Time // since when; zero when fine
-	reported  time.Time // when the application was last told of it
-	doubted   time.Time // since when the leader lacks the position; see doubts
+	attempts  int       // consecutive failures
+	failing   time.Time // time of the first of them; zero if none
+	reported  time.Time // when they were last reported to the application
+	doubted   time.Time // since when the leader lacks the position; see awaitNewerLeader
 	lastErr   error
-	brokenAt  int64 // an offset whose batch came damaged once, -1 none
-	lastFetch int32 // broker of the last fetch that named it, -1 none
+	brokenAt  int64 // offset of a batch that was corrupt once; -1 if none
+	lastFetch int32 // the broker that got its last fetch; -1 if none
 }
 
 func newPartition(tp TopicPartition) *partition {
@@ -100,7 +100,8 @@ func newPartition(tp TopicPartition) *partition {
 		end: -1, watermark: -1, highWatermark: -1, lastStable: -1, logStart: -1, brokenAt: -1, lastFetch: -1}
 }
 
-// renew starts the partition anew for another topic of the same name. Only what belongs to the reader stays.
+// renew resets the partition for a new topic of the same name. It keeps only the pause, the generation and the buffer
+// counts.
 func (p *partition) renew(id wire.UUID) {
 	old := *p
 	*p = *newPartition(p.TopicPartition)
@@ -108,10 +109,10 @@ func (p *partition) renew(id wire.UUID) {
 	p.bufferedBytes, p.bufferedChunks, p.endAt = old.bufferedBytes, old.bufferedChunks, old.endAt
 }
 
-// checkedEpoch is the epoch whose end a new leader is asked for; -1 if the position cannot be validated.
+// checkedEpoch returns the leader epoch against which the position is validated, or -1 if it cannot be validated.
 func (p *partition) checkedEpoch() int32 { return max(p.next.Epoch, p.foundIn) }
 
-// void makes everything older worthless: what is buffered, in flight, or being looked up.
+// void starts a new generation. Buffered data, fetches in flight and lookups become obsolete.
 func (p *partition) void(eff *Effects) {
 	p.generation++
 	p.busy = false
@@ -119,7 +120,7 @@ func (p *partition) void(eff *Effects) {
 	eff.Voided = append(eff.Voided, Voided{p.TopicPartition, p.generation})
 }
 
-// fine ends a row of failures.
+// fine clears the partition's failure state after a success.
 func (p *partition) fine() {
 	p.attempts, p.lastErr, p.doubted = 0, nil, time.Time{}
 	p.retryAt, p.failing, p.reported = time.Time{}, time.Time{}, time.Time{}
@@ -132,7 +133,7 @@ func (p *partition) resolve(w Where, why string) {
 	p.busy = false
 }
 
-// moveTo makes a position current and tells the application, in order with the data.
+// moveTo sets the fetch position, and reports it to the application in order with the data.
 func (p *partition) moveTo(pos Position, eff *Effects) {
 	p.next, p.foundIn = pos, -1
 	p.state = fetching
@@ -141,14 +142,15 @@ func (p *partition) moveTo(pos Position, eff *Effects) {
 	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation, Moved: &pos, TopicID: p.topicID})
 }
 
-// How long the cluster is asked for a newer leader before a position is given up.
+// How long to look for a newer leader before a position counts as invalid.
 const (
-	doubtOlderLeader = 30 * time.Second // the position has a newer epoch; it may also come from another cluster
-	doubtRange       = 2 * time.Second  // nothing speaks against the leader; most likely retention has taken the position
+	doubtOlderLeader = 30 * time.Second // the position has a newer epoch than the leader, or is from another cluster
+	doubtRange       = 2 * time.Second  // the leader seems current, so retention has probably removed the position
 )
 
-// doubts puts off the verdict of a leader that lacks the position, and asks for metadata meanwhile. A leader behind a split does not know
-// that it was replaced, nor what others have read since. To believe it would repeat or skip the whole log.
+// doubts delays an offset reset while it refreshes metadata, and returns false once limit has passed. A leader behind a
+// network partition may not know that it was replaced, and then lacks the newest offsets. A reset on its word would
+// repeat or skip the whole log.
 func (f *Fetcher) doubts(p *partition, now time.Time, limit time.Duration, err error, eff *Effects) bool {
 	if p.doubted.IsZero() {
 		p.doubted = now
@@ -161,8 +163,8 @@ func (f *Fetcher) doubts(p *partition, now time.Time, limit time.Duration, err e
 	return true
 }
 
-// reset applies the reset policy to a position that cannot be used. err is what is reported when the policy is
-// to fail. What was delivered before stays good: it is handed out first.
+// reset applies auto.offset.reset to an invalid position. If the policy is Fail, it halts the partition with err.
+// Buffered data stays valid and is delivered first.
 func (f *Fetcher) reset(p *partition, why string, err error, eff *Effects) {
 	if f.cfg.Reset == Fail {
 		f.halt(p, err, eff)
@@ -172,7 +174,7 @@ func (f *Fetcher) reset(p *partition, why string, err error, eff *Effects) {
 	eff.Wake = true
 }
 
-// halt stops a partition until the application seeks, and tells why.
+// halt stops a partition until the application seeks, and reports err.
 func (f *Fetcher) halt(p *partition, err error, eff *Effects) {
 	p.state = halted
 	p.busy = false
@@ -185,8 +187,8 @@ func (f *Fetcher) halt(p *partition, err error, eff *Effects) {
 	p.failing = time.Time{}
 }
 
-// retry notes a failure that another attempt may cure. tell makes the application hear of it at once; it hears
-// of any that lasts for default.api.timeout.ms.
+// retry records a retriable failure and starts a backoff. With reportNow, the application gets the error at once.
+// Otherwise it does when the failures have lasted for default.api.timeout.ms.
 func (f *Fetcher) retry(p *partition, now time.Time, broker int32, err error, tell bool, eff *Effects) {
 	p.busy = false
 	if p.failing.IsZero() {
@@ -202,14 +204,14 @@ func (f *Fetcher) retry(p *partition, now time.Time, broker int32, err error, te
 	}
 }
 
-// report tells the application of a failure that goes on; the partition is tried further.
+// report passes a lasting failure to the application. The partition is still retried.
 func (f *Fetcher) report(p *partition, now time.Time, broker int32, eff *Effects) {
 	p.reported = now
 	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation,
 		Failure: &Failure{Broker: broker, Attempts: p.attempts, Elapsed: now.Sub(p.failing), Err: p.lastErr}})
 }
 
-// reportAt is when the application is to hear that p makes no progress; zero if it makes some.
+// reportAt returns when to report p's failures to the application, or zero if it is not failing.
 func (f *Fetcher) reportAt(p *partition) time.Time {
 	switch {
 	case p.failing.IsZero() || p.state == halted || p.paused:

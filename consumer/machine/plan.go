@@ -9,24 +9,23 @@ import (
 var zeroTime time.Time
 
 const (
-	// heldWait bounds how long a broker may wait for data while a partition of it is kept out of the request
-	// (its buffer is full, its position is being looked up): the partition joins the next request, and must not
-	// have to wait fetch.max.wait.ms for it. It also bounds how often such requests are made.
+	// heldWait limits MaxWait of a fetch that leaves out a partition of its broker, because of a full buffer or a
+	// lookup. That partition can only join the next fetch, and must not wait fetch.max.wait.ms for it.
 	heldWait = 50 * time.Millisecond
-	// maxChunks bounds the deliveries of one partition that are not drained yet, however small they are.
+	// maxChunks limits the buffered chunks of one partition, however small they are.
 	maxChunks = 64
-	// placeWait is how long a partition that has no leader yet keeps waits short for all brokers, since it may turn
-	// out to be led by any of them. It covers the metadata answers at the start.
+	// placeWait is how long a partition without a known leader shortens the fetches of all brokers, since any of them
+	// may lead it. It covers the first metadata requests.
 	placeWait = 5 * time.Second
 )
 
-// round is what one plan gathers about one broker.
+// round collects the work for one broker during one call of plan.
 type round struct {
 	broker   *broker
-	want     []*partition // to be fetched from it
-	held     int          // would be, but their buffers are full
-	pending  int          // will be, when their positions are known
-	starving bool         // one of want has nothing buffered
+	want     []*partition // partitions to fetch
+	held     int          // partitions left out because their buffers are full
+	pending  int          // partitions left out because of a lookup or a backoff
+	starving bool         // a partition in want has nothing buffered
 	offsets  *Lookup
 	epochs   *Lookup
 }
@@ -41,7 +40,7 @@ func (f *Fetcher) plan(now time.Time, eff *Effects) {
 	if f.view == nil {
 		return
 	}
-	// A wait that is over is forgotten, so that Deadline never names a time that has passed.
+	// Clear expired backoffs, so that Deadline never returns a time in the past.
 	for _, b := range f.brokers {
 		b.retryAt = pending(b.retryAt, now)
 	}
@@ -85,7 +84,7 @@ func (f *Fetcher) plan(now time.Time, eff *Effects) {
 	f.planEnds(now, eff)
 }
 
-// pending is a time if it is still to come.
+// pending returns t if it is in the future, and otherwise zero.
 func pending(t, now time.Time) time.Time {
 	if now.Before(t) {
 		return t
@@ -93,8 +92,8 @@ func pending(t, now time.Time) time.Time {
 	return zeroTime
 }
 
-// planPartition puts one partition where it belongs: into a look-up, a fetch, or a wait. It is false if nobody is
-// known who could be asked about it.
+// planPartition adds one partition to a lookup or a fetch, or leaves it waiting. It returns false if the partition is
+// not paused and has no known broker.
 func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *round, eff *Effects) (placed bool) {
 	if due := f.standstillAt(p); !due.IsZero() && !now.Before(due) {
 		p.standstill(now, eff)
@@ -137,8 +136,8 @@ func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *rou
 	return true
 }
 
-// source is the broker to ask about p: its leader, or for data the replica that the leader prefers, for as long
-// as that lasts (KIP-392).
+// source returns the broker for p's next request, or -1. That is the leader, except that fetches go to the preferred
+// read replica until it expires (KIP-392).
 func (f *Fetcher) source(p *partition, now time.Time, eff *Effects) int32 {
 	if p.state == fetching && p.preferred >= 0 {
 		if now.Before(p.preferredTill) {
@@ -152,25 +151,24 @@ func (f *Fetcher) source(p *partition, now time.Time, eff *Effects) int32 {
 	return p.leader
 }
 
-// planFetch makes the next request to one broker. What the application still has to read counts: a request that
-// fetches a few partitions of many would cut the answers into small pieces, so it waits until at least half of
-// them have room, unless one has nothing left.
+// planFetch builds the next fetch for one broker, or returns nil. Fetching a few partitions of many would produce many
+// small responses. So it waits until half of them have buffer space, unless one has run empty.
 func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 	b := r.broker
 	if b.inFlight || len(r.want) == 0 || !(r.starving || len(r.want) >= r.held) {
 		return nil
 	}
-	// Whoever returned data longest ago goes first, so that a limit on the answer starves nobody. Within a
-	// session the broker does the same.
+	// The partition that got data longest ago goes first, so that the size limit starves none. Within a fetch session
+	// the broker does the same.
 	slices.SortStableFunc(r.want, func(a, b *partition) int { return cmp.Compare(a.servedAt, b.servedAt) })
 	parts, noRack := make([]FetchPart, len(r.want)), false
 	for i, p := range r.want {
 		parts[i] = FetchPart{TopicPartition: p.TopicPartition, TopicID: p.topicID, Offset: p.next.Offset, LeaderEpoch: p.leaderEpoch,
 			FetchedEpoch: p.next.Epoch, MaxBytes: f.cfg.MaxPartitionBytes, generation: p.generation}
 		if p.lastFetch < 0 && b.session.has(parts[i]) {
-			b.session.lost() // it was removed and added again. Only a full answer tells where a quiet log ends
+			b.session.lost() // removed and added again: only a full fetch reports the end of an idle log
 		}
-		if p.lastFetch = b.id; b.id == p.leader { // the end that a follower tells may be old
+		if p.lastFetch = b.id; b.id == p.leader { // a follower's end offset may be stale
 			p.watermarkAt = p.confirmedAt()
 			p.fetchedBy, p.endAt, p.askedAt = b, now, now
 		}
@@ -178,7 +176,7 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 		noRack = noRack || p.noRack
 	}
 	fetch := &Fetch{Broker: b.id, MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts), NoRack: noRack}
-	// All answers under way are at most twice fetch.max.bytes together, however many brokers there are.
+	// All responses in flight total at most twice fetch.max.bytes, however many brokers there are.
 	share := max(2*int64(f.cfg.MaxBytes)/int64(brokers), int64(f.cfg.MaxPartitionBytes))
 	fetch.MaxBytes = int32(min(int64(f.cfg.MaxBytes), share, int64(len(parts))*int64(f.cfg.MaxPartitionBytes)))
 	if r.held+r.pending > 0 {
@@ -189,7 +187,7 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 	return fetch
 }
 
-// Deadline is when Woke is to be stepped at the latest even if nothing happens; zero if there is no such time.
+// Deadline returns the latest time at which the driver must step Woke, or zero if there is none.
 func (f *Fetcher) Deadline() time.Time {
 	var first time.Time
 	sooner := func(t time.Time) {

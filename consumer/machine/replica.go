@@ -5,20 +5,23 @@ import (
 	"time"
 )
 
-// A leader redirects a fetch to the replica in the consumer's rack, and sends no records then (KIP-392). It does not know whether
-// that replica is of use to the consumer. If it is not, fetches name no rack for a while, and the leader answers them itself.
+// Fetching from followers (KIP-392). A leader redirects a fetch to the replica in the consumer's rack, and sends no
+// records. It does not know whether the consumer can use that replica. If the replica fails, fetches omit the rack for
+// a while, so that the leader serves them.
 
-// firstShun is how long that lasts the first time. It doubles with each failure in a row, up to Config.ReplicaExpiry.
+// firstShun is how long a failed preferred replica is avoided. It doubles with each consecutive failure, up to
+// Config.ReplicaExpiry.
 const firstShun = time.Second
 
 var errRedirected = errors.New("the leader redirects to a replica that does not deliver")
 
-// redirected follows the leader to a replica. That is no progress: failures go on counting until some broker delivers.
+// redirected switches to the preferred read replica that the leader has named. A redirect is no progress: failures keep
+// counting until some broker returns records.
 func (f *Fetcher) redirected(p *partition, now time.Time, to int32, eff *Effects) {
-	if p.noRack { // the broker's replica selector does not go by racks
+	if p.noRack { // redirected without a rack, so the broker's replica selector ignores racks
 		f.retry(p, now, to, errRedirected, false, eff)
 	}
-	if !f.view.Broker(to) { // the leader knows more than the client's metadata
+	if !f.view.Broker(to) { // the client's metadata is older than the leader's
 		eff.Refresh = true
 		f.shun(p, now, eff)
 		return
@@ -35,7 +38,7 @@ func (f *Fetcher) shun(p *partition, now time.Time, eff *Effects) {
 	p.dropPreferred(eff)
 }
 
-// leftBehind tells that the consumer has read all that the preferred replica has, which is less than the leader had.
+// leftBehind reports whether the consumer has reached the end of its preferred replica, while the leader has more.
 func (p *partition) leftBehind() bool {
 	return p.preferred >= 0 && p.preferred == p.lastFetch && p.state == fetching && p.next.Offset >= p.readable() && p.next.Offset < p.end
 }

@@ -16,10 +16,10 @@ type FetchPart struct {
 	FetchedEpoch int32 // epoch of the last batch before Offset, -1 unknown
 	MaxBytes     int32
 
-	generation uint32 // of the partition when the request was made: an older answer is void
+	generation uint32 // the partition's generation at send time, to detect an obsolete response
 }
 
-// same tells whether b asks the broker for nothing that a has not asked already.
+// same reports whether a and b are equal on the wire, so that an incremental fetch can leave b out.
 func (a FetchPart) same(b FetchPart) bool {
 	return a.Offset == b.Offset && a.LeaderEpoch == b.LeaderEpoch && a.FetchedEpoch == b.FetchedEpoch &&
 		a.MaxBytes == b.MaxBytes && a.TopicID == b.TopicID
@@ -44,9 +44,8 @@ const (
 	epochFinal   int32 = -1
 )
 
-// session is what one broker and we agree on: which partitions are fetched, from where. It is also the only
-// place that knows what an answer of partitions is an answer to, so it exists for brokers that give no session
-// id as well; then every request is a full one.
+// session mirrors a broker's fetch session: which partitions are fetched, at which offsets. It also maps response
+// partitions to their requests, so it exists even if the broker grants no session id. Every fetch is a full one then.
 type session struct {
 	id, epoch int32
 	byID      bool // its partitions are named by topic id
@@ -58,12 +57,12 @@ func newSession() *session {
 	return &session{parts: map[TopicPartition]FetchPart{}, names: map[wire.UUID]string{}}
 }
 
-// next is the request that makes the broker fetch exactly want. What the broker knows already is left out of
-// it, unless the session starts with this request.
+// next returns the fields of the request that fetches exactly want. An incremental fetch leaves out unchanged
+// partitions.
 func (s *session) next(want []FetchPart) (id, epoch int32, send []FetchPart, forget []Forgotten) {
 	byID := usesIDs(want)
 	if byID != s.byID && s.epoch != epochInitial {
-		s.epoch = epochInitial // a session speaks names or ids for all its life
+		s.epoch = epochInitial // a session cannot switch between topic names and ids
 	}
 	s.byID = byID
 	full := s.epoch == epochInitial
@@ -89,13 +88,13 @@ func (s *session) next(want []FetchPart) (id, epoch int32, send []FetchPart, for
 	return s.id, s.epoch, send, append(forget, leftovers(old)...)
 }
 
-// has tells whether the broker knows the partition already.
+// has reports whether the partition is in the session.
 func (s *session) has(p FetchPart) bool {
 	was, ok := s.parts[p.TopicPartition]
 	return ok && was.TopicID == p.TopicID
 }
 
-// leftovers lists the partitions of a map in an order that does not depend on the map.
+// leftovers returns the partitions of m as forgotten ones, sorted.
 func leftovers(m map[TopicPartition]FetchPart) []Forgotten {
 	out := make([]Forgotten, 0, len(m))
 	for tp, p := range m {
@@ -114,7 +113,7 @@ func usesIDs(want []FetchPart) bool {
 	return true
 }
 
-// received moves on after an answer without an error at its top. id is the session the broker gave, 0 for none.
+// received advances the epoch after a response without a top-level error. id is its session id, or 0 for none.
 func (s *session) received(id int32) {
 	switch {
 	case id == noSession:
@@ -126,8 +125,8 @@ func (s *session) received(id int32) {
 	}
 }
 
-// refused moves on after an answer with an error at its top. It tells whether the error was about the session
-// itself, which is nobody's fault and needs no back-off the first time.
+// refused restarts the session after a top-level error. It reports whether the error concerned the session itself,
+// which needs no backoff the first time.
 func (s *session) refused(code errcode.Code) (about bool) {
 	s.epoch = epochInitial
 	switch code {
@@ -140,11 +139,11 @@ func (s *session) refused(code errcode.Code) (about bool) {
 	return false
 }
 
-// lost moves on when there was no answer: whether the broker saw the request is unknown, so the session is
-// closed by the request that makes the next one.
+// lost restarts the session after a fetch without a response, which the broker may or may not have seen. The next fetch
+// closes the old session and opens a new one.
 func (s *session) lost() { s.epoch = epochInitial }
 
-// part finds what an answer of a partition is an answer to.
+// part returns the request entry that a response partition belongs to.
 func (s *session) part(topic string, id wire.UUID, partition int32) (FetchPart, bool) {
 	if topic == "" {
 		topic = s.names[id]

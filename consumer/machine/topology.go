@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// topology takes a new picture of the cluster to every partition.
+// topology applies new metadata to all partitions and brokers.
 func (f *Fetcher) topology(v View, eff *Effects) {
 	first := f.view == nil
 	f.view = v
@@ -25,7 +25,7 @@ func (f *Fetcher) topology(v View, eff *Effects) {
 	eff.Wake = true
 }
 
-// place applies the present picture to one partition.
+// place updates one partition's topic id, leader and preferred replica from the current metadata.
 func (f *Fetcher) place(p *partition, eff *Effects) {
 	id, code, known := f.view.Topic(p.Topic)
 	switch {
@@ -33,7 +33,7 @@ func (f *Fetcher) place(p *partition, eff *Effects) {
 	case p.topicID.IsZero():
 		p.topicID = id
 	case p.state == halted:
-		return // the leaders are those of another topic
+		return // the metadata's leaders belong to the new topic
 	default:
 		if f.replaced(p, id, eff); p.state == halted {
 			return
@@ -42,23 +42,23 @@ func (f *Fetcher) place(p *partition, eff *Effects) {
 	if p.preferred >= 0 && !f.view.Broker(p.preferred) {
 		p.dropPreferred(eff)
 	}
-	// Brokers learn of changes one after the other, so a lower epoch is old news. Without ids it may be of a new topic, and the
-	// client decides whether to believe it.
+	// Brokers learn of changes at different times, so ignore a lower leader epoch. Without topic ids it may belong to a
+	// new topic; then trust the client, which has accepted it.
 	l := f.view.Leader(p.TopicPartition)
 	if l.Broker < 0 || l.Epoch >= 0 && l.Epoch < p.leaderEpoch && !p.topicID.IsZero() {
 		return
 	}
 	elected := l.Epoch >= 0 && l.Epoch != p.leaderEpoch
 	if l.Broker != p.leader || elected {
-		p.retryAt = zeroTime // a change is what a waiting partition hopes for
+		p.retryAt = zeroTime // a new leader ends the backoff
 	}
 	if elected && p.leaderEpoch >= 0 && p.state == fetching && p.checkedEpoch() >= 0 {
-		p.state = validating // KIP-320: has the new leader what we read from the old one?
+		p.state = validating // KIP-320: check that the new leader has what was read from the old one
 	}
 	p.leader, p.leaderEpoch = l.Broker, l.Epoch
 }
 
-// replaced decides what to do about a topic of the same name and another id.
+// replaced handles a topic that has a new id: it halts the partition, or with Adopt reads the new topic.
 func (f *Fetcher) replaced(p *partition, id wire.UUID, eff *Effects) {
 	err := &ReplacedError{Topic: p.Topic, Old: p.topicID, New: id, Position: p.next}
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeReplaced, TopicPartition: p.TopicPartition, Broker: -1,
@@ -67,8 +67,8 @@ func (f *Fetcher) replaced(p *partition, id wire.UUID, eff *Effects) {
 		f.halt(p, err, eff)
 		return
 	}
-	// All of the new topic is news, so it is read from its start. What was delivered of the old one stays good,
-	// while requests in flight name the old id: their answers must not count.
+	// Read the new topic from its start. Buffered data of the old one stays valid. Fetches in flight have the old id,
+	// so their responses are ignored.
 	p.renew(id)
 	p.resolve(Earliest, "the topic was replaced")
 }

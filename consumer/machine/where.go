@@ -32,8 +32,8 @@ const (
 	whereAgo
 )
 
-// Where is a place in a partition that a reader can be sent to: by StartAt, by Seek, or by a reset policy. The
-// zero value means "not said": a start that is not said follows the reset policy.
+// Where is a position to start from, to seek to, or to reset to. The zero value is unset, and leaves the start to the
+// reset policy.
 type Where struct {
 	kind  whereKind
 	epoch int32
@@ -46,30 +46,30 @@ var (
 	// Latest is the end: only records written from now on. With isolation.level=read_committed it is the last
 	// stable offset, which an open transaction holds back.
 	Latest = Where{kind: whereLatest}
-	// Nearest is for resets alone: the end of the log that is closer to the offset which is out of range.
+	// Nearest is only a reset policy: the end of the log that is closer to the out-of-range offset.
 	Nearest = Where{kind: whereNearest}
-	// Fail is for resets alone: do not reset, report an error and stop reading the partition.
+	// Fail is only a reset policy: report an error and halt the partition (auto.offset.reset=none).
 	Fail = Where{kind: whereFail}
 )
 
 // AtOffset is one offset. If the log no longer has it, or does not yet, the reset policy decides.
 func AtOffset(offset int64) Where { return Where{kind: whereOffset, value: offset, epoch: -1} }
 
-// AtPosition is an offset together with the leader epoch of what was read before it, as kept with a committed
-// offset: the broker is asked first whether its log still agrees (KIP-320).
+// AtPosition is an offset with the leader epoch of the record before it, as a committed offset has it. The fetcher
+// first checks that the log was not truncated there (KIP-320).
 func AtPosition(p Position) Where { return Where{kind: whereOffset, value: p.Offset, epoch: p.Epoch} }
 
-// At is the first record with that timestamp or a later one, or the end if there is none. The time is cut to
+// At is the first record with that timestamp or a later one, or the end if there is none. The time is truncated to
 // milliseconds.
 func At(t time.Time) Where { return Where{kind: whereTime, value: t.UnixMilli()} }
 
-// ByDuration is At(now minus d), where now is when the broker is asked.
+// ByDuration is At(now minus d), where now is the time of the lookup.
 func ByDuration(d time.Duration) Where { return Where{kind: whereAgo, value: int64(d)} }
 
-// IsZero tells whether nothing was said.
+// IsZero reports whether w is unset.
 func (w Where) IsZero() bool { return w.kind == whereUnset }
 
-// IsOffset tells whether w is one offset.
+// IsOffset reports whether w is one offset.
 func (w Where) IsOffset() bool { return w.kind == whereOffset }
 
 // ValidStart explains why w cannot be a start position, nil if it can. Offsets below zero and durations below
@@ -101,7 +101,7 @@ func (w Where) ValidReset() error {
 	return fmt.Errorf("%s cannot be a reset policy; auto.offset.reset is one of earliest, latest, nearest, by_duration:<ISO 8601>, none", w)
 }
 
-// String reads as in a configuration where it can be one.
+// String returns w as auto.offset.reset would spell it, where that is possible.
 func (w Where) String() string {
 	switch w.kind {
 	case whereEarliest:
@@ -122,14 +122,14 @@ func (w Where) String() string {
 	return "unset"
 }
 
-// The timestamps that ListOffsets understands as names.
+// The special timestamps of ListOffsets.
 const (
 	timestampLatest   int64 = -1
 	timestampEarliest int64 = -2
 )
 
-// Moves tells whether w is another offset tomorrow than today although nothing was deleted, and if so what
-// ListOffsets is asked for to find it.
+// Moves reports whether new records can change the offset that w resolves to. If so, it also returns the timestamp for
+// ListOffsets.
 func (w Where) Moves(now time.Time) (timestamp int64, moves bool) {
 	switch w.kind {
 	case whereLatest, whereTime, whereAgo:
@@ -138,10 +138,10 @@ func (w Where) Moves(now time.Time) (timestamp int64, moves bool) {
 	return 0, false
 }
 
-// Relative tells whether w depends on the moment in which it is looked up.
+// Relative reports whether w depends on the moment in which it is looked up.
 func (w Where) Relative() bool { return w.kind == whereLatest || w.kind == whereAgo }
 
-// timestamp is what ListOffsets is asked for to find w. Nearest begins with the start of the log.
+// timestamp returns the ListOffsets timestamp that finds w. Nearest looks up the start of the log first.
 func (w Where) timestamp(now time.Time) int64 {
 	switch w.kind {
 	case whereEarliest, whereNearest:

@@ -9,11 +9,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
 
-// Work is what one claim has taken from the log and not finished: it decides which record may be processed next
-// and how far the partition is done without a gap, which is what may be committed.
+// Work holds the unfinished records of one partition. It decides which record may be processed next, and which offset
+// may be committed.
 //
-// Records with the same key are processed one after the other, in the order of the log; others side by side. A
-// record without a key waits for nobody. A record goes through these states:
+// Records with the same key are processed in the order of the log, and others concurrently. A record without a key
+// never waits for another. A record goes through these states:
 //
 //	offered ──Take──▶ running ──Finish──▶ finished
 //	            ▲        │ Fail
@@ -21,15 +21,15 @@ import (
 //
 // TakeBatch may take several records of a key at once. Then the key waits until all of them are finished.
 //
-// The frontier is the position behind the last record that is finished together with everything in front of it.
-// T is whatever the driver keeps of a record. Work is not safe for concurrent use.
+// The frontier is the position below which all records are finished. T is the driver's type for a record. Work is not
+// safe for concurrent use.
 type Work[T any] struct {
 	serial   bool
 	tasks    fifo[task[T]] // in the order of the log; the first one is not finished
-	first    uint64        // its sequence
+	first    uint64        // sequence number of the first task
 	lanes    map[uint32]*lane
-	spare    []*lane  // to be used again
-	ready    laneHeap // have a record that may be taken; the oldest goes first, so that the frontier is close behind
+	spare    []*lane  // empty lanes, for reuse
+	ready    laneHeap // lanes with a runnable record, oldest first, so that the frontier keeps up
 	frontier Position
 	running  int
 	failed   int
@@ -56,18 +56,18 @@ type task[T any] struct {
 	state taskState
 }
 
-// lane is the records of one key that wait, in order; the first ones may be running.
+// lane is the queue of unfinished records with one key hash. The first ones may be running.
 type lane struct {
 	key   uint32
-	named bool // is in Work.lanes under key
+	named bool // it is in Work.lanes; false for a record without a key
 	seqs  fifo[uint64]
 	next  uint64 // while it is in the heap: the first record that is still offered
-	taken int    // so many of the first ones are not offered any more
-	open  int    // of those, not finished
+	taken int    // how many of the first records have been taken
+	open  int    // how many taken records are not finished
 	bytes int    // of the records that are not finished
 }
 
-// laneHeap has the lane with the oldest record in front.
+// laneHeap orders lanes by their next record, oldest first.
 type laneHeap []*lane
 
 func (h laneHeap) Len() int           { return len(h) }
@@ -93,12 +93,12 @@ func NewWork[T any](from Position, serial bool) *Work[T] {
 	return &Work[T]{serial: serial, frontier: from, lanes: map[uint32]*lane{}}
 }
 
-// Offer adds the next record of the partition, with its size in bytes. next is the position behind it.
+// Offer adds the next record of the partition, with its size in bytes. next is the position after it.
 func (w *Work[T]) Offer(key []byte, item T, size int, next Position) {
 	w.OfferAt(time.Time{}, key, item, size, next)
 }
 
-// OfferAt is Offer with a time, for Backlog and TakeBatch. A record's time is never before that of the record in front of it.
+// OfferAt is Offer with a time, for Backlog and TakeBatch. A time before that of the previous record is raised to it.
 func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Position) {
 	l, n := w.lane(key), w.tasks.len()
 	if n > 0 && w.tasks.at(n-1).at.After(at) {
@@ -116,7 +116,7 @@ func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Posit
 	}
 }
 
-// admit lets the records of a lane be taken.
+// admit makes a lane's records runnable.
 func (w *Work[T]) admit(l *lane) {
 	l.taken, l.open, l.next = 0, 0, *l.seqs.at(0)
 	w.backlog.Free += l.seqs.len()
@@ -124,7 +124,7 @@ func (w *Work[T]) admit(l *lane) {
 	heap.Push(&w.ready, l)
 }
 
-// lane is where records of that key wait. Different keys with the same hash share one; they only wait needlessly.
+// lane returns the lane for a key. Keys with the same hash share a lane, which costs only concurrency.
 func (w *Work[T]) lane(key []byte) *lane {
 	if key == nil && !w.serial {
 		return w.newLane(lane{})
@@ -141,7 +141,7 @@ func (w *Work[T]) lane(key []byte) *lane {
 	return l
 }
 
-// maxSpare bounds the lanes that are kept to be used again.
+// maxSpare limits the empty lanes that are kept for reuse.
 const maxSpare = 256
 
 func (w *Work[T]) newLane(as lane) *lane {
@@ -157,7 +157,7 @@ func (w *Work[T]) newLane(as lane) *lane {
 	return l
 }
 
-// free gives up a lane in which nothing waits.
+// free recycles an empty lane.
 func (w *Work[T]) free(l *lane) {
 	if l.named {
 		delete(w.lanes, l.key)
@@ -192,8 +192,8 @@ func (w *Work[T]) start(l *lane) Job[T] {
 	return Job[T]{seq, t.item}
 }
 
-// TakeBatch starts records in the order of the log, for as long as accept takes them and their time is not after now. It leaves out
-// keys that have a record under way. Again is not for these records.
+// TakeBatch starts records in the order of the log, while accept returns true and their time is not after now. It skips
+// keys that have a running record. Do not call Again for these records.
 func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) bool) {
 	begun := 0 // lanes that are in the heap although some of their records are taken
 	for len(w.ready) > 0 {
@@ -217,7 +217,7 @@ func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) boo
 	}
 }
 
-// task is the task of that sequence, nil if it is over or was dropped.
+// task returns the task with that sequence number, or nil if the frontier has passed it or it was dropped.
 func (w *Work[T]) task(seq uint64) *task[T] {
 	if seq < w.first || seq-w.first >= uint64(w.tasks.len()) {
 		return nil
@@ -225,11 +225,11 @@ func (w *Work[T]) task(seq uint64) *task[T] {
 	return w.tasks.at(int(seq - w.first))
 }
 
-// Finish ends a running record well; moved tells whether the frontier went on.
+// Finish marks a running record as finished, and reports whether the frontier has advanced.
 func (w *Work[T]) Finish(seq uint64) (moved bool) {
 	t := w.task(seq)
 	if t == nil || t.state != running {
-		return false // of a time before Restart
+		return false // it was taken before Restart
 	}
 	t.state = finished
 	w.running--
@@ -252,7 +252,7 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 	return n > 0
 }
 
-// Fail ends an attempt badly: the record and those behind it with the same key wait for Again.
+// Fail marks a running record as failed. It and later records with its key wait for Again.
 func (w *Work[T]) Fail(seq uint64) {
 	if t := w.task(seq); t != nil && t.state == running {
 		t.state = failed
@@ -271,8 +271,8 @@ func (w *Work[T]) Again(seq uint64) {
 	}
 }
 
-// Drain drops what is behind everything that was ever started. What is left has to be finished for the frontier to
-// cover all finished work, so that none of it is done again elsewhere.
+// Drain drops the records after the last one that was ever started. Once the rest is finished, the frontier covers all
+// finished records, so the partition's next owner repeats none.
 func (w *Work[T]) Drain() {
 	keep := int(max(w.started, w.first) - w.first)
 	for i := w.tasks.len() - 1; i >= keep; i-- {
@@ -291,39 +291,39 @@ func (w *Work[T]) Drain() {
 	heap.Init(&w.ready)
 }
 
-// Restart forgets everything, because the reader was sent elsewhere; what runs still is not counted when it ends. The
-// frontier is unknown (-1) until a record from there is finished.
+// Restart drops all records after a seek. Running records are ignored when they finish. The frontier is unknown (-1)
+// until a new record is finished.
 func (w *Work[T]) Restart() {
 	*w = Work[T]{serial: w.serial, first: w.first + uint64(w.tasks.len()), started: w.started, lanes: map[uint32]*lane{}, frontier: Position{-1, -1}}
 }
 
-// Pass moves the frontier over what is not for the application, such as markers of transactions, if everything in front
-// of it is finished.
+// Pass advances the frontier over offsets without records for the application, such as transaction markers. It does
+// nothing while records are unfinished.
 func (w *Work[T]) Pass(to Position) {
 	if w.tasks.len() == 0 && to.Offset > w.frontier.Offset {
 		w.frontier = to
 	}
 }
 
-// Frontier is what may be committed; its offset is -1 while unknown.
+// Frontier returns the position that may be committed. Its offset is -1 while it is unknown.
 func (w *Work[T]) Frontier() Position { return w.frontier }
 
-// Len is how many records are offered and not yet behind the frontier.
+// Len returns the number of records that the frontier has not passed yet.
 func (w *Work[T]) Len() int { return w.tasks.len() }
 
-// Bytes is how large they are together.
+// Bytes returns the total size of the records that Len counts.
 func (w *Work[T]) Bytes() int { return w.bytes }
 
-// Running is how many are being processed.
+// Running returns the number of records that are being processed.
 func (w *Work[T]) Running() int { return w.running }
 
-// Ready tells whether Take would start one.
+// Ready reports whether Take would return a record.
 func (w *Work[T]) Ready() bool { return len(w.ready) > 0 }
 
-// Has tells whether a record is still here: it is neither behind the frontier nor forgotten.
+// Has reports whether a record is still tracked: the frontier has not passed it, and it was not dropped.
 func (w *Work[T]) Has(seq uint64) bool { return w.task(seq) != nil }
 
-// First is the record at the frontier; ok is false when there is none.
+// First returns the oldest unfinished record. ok is false if there is none.
 func (w *Work[T]) First() (job Job[T], ok bool) {
 	if w.tasks.len() == 0 {
 		return job, false
@@ -334,11 +334,11 @@ func (w *Work[T]) First() (job Job[T], ok bool) {
 // Backlog counts the records that are not started.
 type Backlog struct {
 	Offered         int
-	Free, FreeBytes int       // of those, the ones that TakeBatch can reach
-	At              time.Time // of the record that is taken next; zero if there is none
+	Free, FreeBytes int       // count and size of those that TakeBatch can take now
+	At              time.Time // time of the next runnable record; zero if there is none
 }
 
-// Backlog tells what waits to be started.
+// Backlog returns the counts of the records that are not started.
 func (w *Work[T]) Backlog() Backlog {
 	b := w.backlog
 	if len(w.ready) > 0 {

@@ -9,14 +9,14 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Failure is an error of a handler with its marks: consumer.Permanent, RetryAfter and Unavailable.
+// Failure is a handler's error, classified by consumer.Permanent, RetryAfter and Unavailable.
 type Failure = retry.Failure
 
-// Outage says when a system that is down is asked again.
+// Outage schedules the probes of a system that is down.
 type Outage = retry.Outage
 
-// Classify reads the marks of an error. If it is a consumer.BatchErrors, each has one Failure for each of the n records of the batch.
-// The error says that an index is out of range.
+// Classify classifies a handler's error. If it is a consumer.BatchErrors, each has one Failure for each of the n
+// records of the batch. err says that an index is out of range.
 func Classify(failure error, n int) (whole Failure, each []Failure, err error) {
 	each, err = retry.Split[consumer.BatchErrors](failure, n)
 	return retry.Classify(failure), each, err
@@ -30,5 +30,6 @@ func DeadLetter(r consumer.Record, topic, group string, attempts int, cause erro
 	return hooks.Letter(&r, topic, group, attempts, cause)
 }
 
-// Rest tells the consumer that its reader waits on purpose, which is no stall. The error is ErrClosed when the consumer is closed.
+// Rest resets the consumer's stall detection, while its reader waits on purpose. It returns ErrClosed if the consumer
+// is closed.
 func Rest(c *consumer.Consumer) error { return hooks.Rest(c) }

@@ -7,17 +7,18 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// ahead bounds what a consumer has fetched and not processed, over all partitions. Above the limit, fetches are parked until the
-// application has caught up. Paused partitions and stuck handlers may hold all of it, so an application with nothing to do still
-// gets small fetches.
+// ahead limits the bytes that a consumer has fetched and not processed, over all partitions. Above the limit, fetches
+// are parked until the application catches up. Paused partitions and stuck handlers may hold all of those bytes, so an
+// idle application still gets small fetches.
 type ahead struct {
 	limit  int64
-	bytes  atomic.Int64     // answers, open batches, and records that wait for handlers
+	bytes  atomic.Int64     // responses, decompressed batches, and records that wait for handlers
 	busy   atomic.Bool      // see Driver.SetBusy
-	parked []*machine.Fetch // at most one for each broker; belongs to Driver.mu
+	parked []*machine.Fetch // at most one for each broker; protected by Driver.mu
 }
 
-// Charge counts memory that fetched records take, or gives it back if bytes is negative. It may overdraw the client's budget.
+// Charge accounts for the memory of fetched records; a negative value releases it. It never waits, so it may exceed the
+// client's budget.
 func (d *Driver) Charge(bytes int64) {
 	if bytes > 0 {
 		d.budget.Charge(bytes)
@@ -36,12 +37,12 @@ func (d *Driver) SetBusy(busy bool) {
 	}
 }
 
-// hungry tells that the application has nothing to do next. d.mu is held.
+// hungry reports whether the application has run out of records. d.mu is held.
 func (d *Driver) hungry() bool {
 	return !d.ahead.busy.Load() && !slices.ContainsFunc(d.queue, item.due) && !d.allAtEnd()
 }
 
-// mayUnpark tells whether admit would let a parked fetch go. d.mu is held.
+// mayUnpark reports whether a parked fetch may be sent now. d.mu is held.
 func (d *Driver) mayUnpark() bool {
 	return len(d.ahead.parked) > 0 && (d.ahead.bytes.Load() < d.ahead.limit || d.hungry())
 }
@@ -55,7 +56,7 @@ func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
 	out := a.parked
 	a.parked = nil
 	if a.bytes.Load() >= a.limit && d.ends != nil {
-		d.evictCells((*Cell).atEnd, true) // else all partitions would fill up while the loop waits for one
+		d.evictCells((*Cell).atEnd, true) // or they would all fill up while the loop waits for one
 	}
 	if a.bytes.Load() >= a.limit {
 		for _, f := range out {

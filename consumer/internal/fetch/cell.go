@@ -7,20 +7,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Cell is what the reader and everybody else share about one partition. The reader looks at state after each
-// record, so that a seek or a pause takes effect at the next one.
+// Cell is the state of one partition that the reading goroutine shares with all others. The reader checks state after
+// each record, so that a seek or a pause takes effect at the next one.
 type Cell struct {
 	machine.TopicPartition
 
 	state  atomic.Uint64             // generation << 1, plus one when paused
-	offset atomic.Int64              // of the next record to hand out, -1 unknown
-	epoch  atomic.Int32              // leader epoch of the last record handed out, -1 unknown
-	topic  atomic.Pointer[wire.UUID] // that the position is of, nil unknown
-	held   atomic.Int64              // first offset that is handed out and not done, -1 none; see Hold
-	end    atomic.Pointer[End]       // of the loop under way, nil none; see Reader.Until
+	offset atomic.Int64              // offset of the next record to deliver; -1 if unknown
+	epoch  atomic.Int32              // leader epoch of the last delivered record; -1 if unknown
+	topic  atomic.Pointer[wire.UUID] // id of the topic that the position belongs to; nil if unknown
+	held   atomic.Int64              // first offset that is delivered and not done, or -1; see Hold
+	end    atomic.Pointer[End]       // where the current loop stops, or nil; see Reader.Until
 
-	// These belong to Driver.mu.
-	pending int   // deliveries of this generation, queued or in the reader's hands
+	// These are protected by Driver.mu.
+	pending int   // deliveries of this generation that are queued or being read
 	err     error // why it is halted
 }
 
@@ -32,7 +32,7 @@ func newCell(tp machine.TopicPartition) *Cell {
 	return c
 }
 
-// Position is the offset of the next record to hand out, with the epoch of the last one; -1 unknown.
+// Position returns the offset of the next record to deliver, and the epoch of the previous one. Each is -1 if unknown.
 func (c *Cell) Position() machine.Position {
 	return machine.Position{Offset: c.offset.Load(), Epoch: c.epoch.Load()}
 }
@@ -42,30 +42,30 @@ func (c *Cell) setPosition(p machine.Position) {
 	c.epoch.Store(p.Epoch)
 }
 
-// Hold notes that the records from that offset on are about to be handed out and not done. It comes before Took:
-// whoever reads the position first and held second (Done) never takes a record for done that is in somebody's hand.
+// Hold marks the records from offset on as in progress. Call it before Took. Done reads the two values in the opposite
+// order, so it never counts a record in progress as done.
 func (c *Cell) Hold(offset int64) { c.held.Store(offset) }
 
-// Unhold notes that everything handed out is done.
+// Unhold marks all delivered records as done.
 func (c *Cell) Unhold() { c.held.Store(-1) }
 
-// UnholdAt undoes Hold for a record that was not handed out after all, if it is the first one.
+// UnholdAt undoes Hold(offset) for a record that was not delivered after all. Earlier records in progress stay so.
 func (c *Cell) UnholdAt(offset int64) { c.held.CompareAndSwap(offset, -1) }
 
-// Held tells whether something is handed out and not done.
+// Held reports whether a record is delivered and not done.
 func (c *Cell) Held() bool { return c.held.Load() >= 0 }
 
-// Done is the position up to which everything is done; its offset is -1 when unknown.
+// Done returns the position below which all records are done. Its offset is -1 if unknown.
 func (c *Cell) Done() machine.Position {
 	p := c.Position()
 	if h := c.held.Load(); h >= 0 && h < p.Offset {
-		return machine.Position{Offset: h, Epoch: -1} // the epoch of the record in front of it is not kept
+		return machine.Position{Offset: h, Epoch: -1} // the previous record's epoch is not kept
 	}
 	return p
 }
 
-// TopicID is the id of the topic that the position is of; zero while unknown, or if the broker has none. Read it before the
-// position: then an old topic's offset never gets the id of the new one.
+// TopicID returns the id of the topic that the position belongs to, or zero if it is unknown. Read it before the
+// position, so that an old topic's offset is never paired with the new topic's id.
 func (c *Cell) TopicID() wire.UUID {
 	if id := c.topic.Load(); id != nil {
 		return *id
@@ -73,7 +73,7 @@ func (c *Cell) TopicID() wire.UUID {
 	return wire.UUID{}
 }
 
-// move sets the position, which may be of another topic. Driver.mu is held.
+// move sets the position, possibly in a new topic of the same name. Driver.mu is held.
 func (c *Cell) move(to machine.Position, topic wire.UUID) {
 	if old := c.TopicID(); !old.IsZero() && !topic.IsZero() && topic != old {
 		c.offset.Store(-1)
@@ -93,16 +93,16 @@ func (c *Cell) setTopic(id wire.UUID) {
 
 const pausedBit = 1
 
-// live is the state in which data of a generation may be handed out.
+// live returns the value of Cell.state in which data of that generation may be delivered.
 func live(generation uint32) uint64 { return uint64(generation) << 1 }
 
-// void starts a new generation; Driver.mu is held, as for setPaused.
+// void starts a new generation, which makes all buffered data obsolete. Driver.mu is held.
 func (c *Cell) void(generation uint32) {
 	c.state.Store(live(generation) | c.state.Load()&pausedBit)
 	c.pending = 0
 }
 
-// leave ends a delivery; Driver.mu is held.
+// leave counts a delivery as consumed or dropped. Driver.mu is held.
 func (c *Cell) leave(generation uint32) {
 	if !c.stale(generation) {
 		c.pending--
@@ -119,5 +119,5 @@ func (c *Cell) setPaused(on bool) {
 
 func (c *Cell) paused() bool { return c.state.Load()&pausedBit != 0 }
 
-// stale tells whether a delivery of that generation is void.
+// stale reports whether a delivery of that generation is obsolete.
 func (c *Cell) stale(generation uint32) bool { return c.state.Load()>>1 != uint64(generation) }

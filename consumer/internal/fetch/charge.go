@@ -2,21 +2,20 @@ package fetch
 
 import "sync/atomic"
 
-// charge is what one answer holds of the client's memory budget. Its chunks share it; the last one that is left
-// behind gives it back. What the application keeps of the records afterwards is its own affair.
+// charge is the share of the client's memory budget that one fetch response holds. Its chunks count references to it,
+// and the last one releases it. Records that the application keeps after that are not accounted for.
 type charge struct {
 	d     *Driver
 	bytes int64
 	users atomic.Int32
 
-	pool  *pool       // takes block when nobody uses it any more; nil: the garbage collector does
-	block []byte      // the memory of the answer
-	kept  atomic.Bool // the application may look at block for ever
+	pool  *pool       // gets block back after the last reference; may be nil
+	block []byte      // the buffer of the response
+	kept  atomic.Bool // the application may keep records, so block is never reused
 }
 
-// settle turns what was reserved for an answer into what it took. Nothing can make an answer wait that is here
-// already, so what goes beyond the reservation overdraws the budget. That is at most the rest of one batch, which
-// brokers send whole.
+// settle adjusts a fetch's reservation to the actual size of its response. The response has arrived already, so any
+// excess overdraws the budget. That is at most the rest of one batch, which brokers send whole.
 func (d *Driver) settle(reserved, size int64) *charge {
 	switch {
 	case size < reserved:
@@ -32,7 +31,7 @@ func (d *Driver) settle(reserved, size int64) *charge {
 
 func (c *charge) use() { c.users.Add(1) }
 
-// leave gives up one use.
+// leave drops one reference.
 func (c *charge) leave() {
 	if c.users.Add(-1) == 0 {
 		c.d.Charge(-c.bytes)

@@ -7,14 +7,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// cursor goes through the batches of one chunk.
+// cursor iterates over the batches of one chunk.
 type cursor struct {
 	rest      []byte
 	filter    machine.AbortedFilter
-	committed bool // leave out aborted transactions
+	committed bool // read_committed: skip aborted transactions
 	options   record.ReadOptions
-	behind    int64 // offset after the last batch that was passed, -1 none
-	opened    int64 // the same for the batch that is open
+	behind    int64 // offset after the last finished batch; -1 if none
+	opened    int64 // offset after the open batch; -1 if unknown
 }
 
 func newCursor(chunk *machine.Chunk, o *Options) cursor {
@@ -26,8 +26,8 @@ func newCursor(chunk *machine.Chunk, o *Options) cursor {
 	return c
 }
 
-// next opens the next batch that holds records for the application into it. ok is false at the end of the
-// chunk. After an error, behind says where the damaged batch starts, and after where the next one does.
+// next resets it to the next batch that has records for the application. ok is false at the end of the chunk. After an
+// error, finished is where the corrupt batch starts, and nextBatchOffset where the following one does.
 func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
 	c.behind = max(c.behind, c.opened)
 	for len(c.rest) > 0 {
@@ -56,8 +56,8 @@ func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
 	return false, nil
 }
 
-// after is where the batch behind the one that was opened last begins; -1 unknown. The next one knows better than a header that may
-// be damaged.
+// after returns the offset at which the batch after the current one begins, or -1. It prefers that batch's own base
+// offset, since the current header may be corrupt.
 func (c *cursor) after() int64 {
 	if next := begins(c.rest); next >= 0 {
 		return next
@@ -65,7 +65,7 @@ func (c *cursor) after() int64 {
 	return c.opened
 }
 
-// skip tells whether a batch holds nothing for the application.
+// skip reports whether a batch holds nothing for the application.
 func (c *cursor) skip(batch []byte, h record.BatchHeader, from int64) (bool, error) {
 	switch {
 	case h.Control():
@@ -73,16 +73,16 @@ func (c *cursor) skip(batch []byte, h record.BatchHeader, from int64) (bool, err
 	case c.committed && c.filter.Batch(h.ProducerID, h.LastOffset(), h.Transactional()), h.Count == 0:
 		return true, c.check(batch)
 	}
-	return h.NextOffset() <= from, nil // an answer may begin below what was asked for
+	return h.NextOffset() <= from, nil // a response may begin below the requested offset
 }
 
-// header is the header of a batch, if it is of magic 2.
+// header parses the header of a batch. It returns false for the old formats, magic 0 and 1.
 func header(batch []byte) (record.BatchHeader, bool) {
 	h, err := record.ParseHeader(batch)
 	return h, err == nil
 }
 
-// check applies check.crcs to a batch that is not read: what it says of itself decides about others.
+// check verifies the CRC of a batch that is skipped, because its header decides which other batches are skipped.
 func (c *cursor) check(batch []byte) error {
 	if c.options.SkipCRC {
 		return nil
@@ -90,7 +90,7 @@ func (c *cursor) check(batch []byte) error {
 	return wrap(record.Validate(batch))
 }
 
-// marker takes note of a control batch. Those of KRaft's own log say nothing to a reader.
+// marker passes a control batch to the filter of aborted transactions. KRaft's control records have no effect there.
 func (c *cursor) marker(batch []byte, h record.BatchHeader) error {
 	if err := c.check(batch); err != nil {
 		return err

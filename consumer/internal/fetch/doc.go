@@ -1,22 +1,10 @@
-// Package fetch drives a machine.Fetcher over a client: it carries out what the machine decides and hands data
-// to one reader.
+// Package fetch runs a machine.Fetcher over a client. It sends the requests that the machine plans, accounts for their
+// memory, and passes the data to one Reader.
 //
-//	driver.go    Driver: the machine under its lock, one goroutine that plans and sends, Close
-//	cell.go      what reader and driver share about a partition: generation, pause, position
-//	orders.go    carrying out effects: requests, metadata, notices
-//	request.go   machine.Fetch and machine.Lookup as bodies of Kafka's requests
-//	response.go  bodies of answers as machine events
-//	scan.go      cutting a partition's bytes into whole batches
-//	end.go       loops that end at given offsets
-//	ahead.go     one bound for all that is fetched and not processed
-//	evict.go     giving back what paused partitions hold when memory is short
-//	pool.go      the memory of answers for the next ones, if records are short-lived
-//	charge.go    what an answer costs of the memory budget, until its last batch is left behind
-//	reader.go    Reader: waits for data and goes through it, batch by batch
-//	cursor.go    the batches of one chunk: checksum, decompression, aborted transactions, markers
+// Three goroutines take part. The Driver's own plans and sends requests. A connection's goroutine decodes a response
+// without copying its records, and steps the machine, which queues one chunk for each partition. The application's
+// goroutine takes chunks through the Reader and decodes their records one by one.
 //
-// A record takes this way: the connection's reader goroutine gets an answer in one buffer, decodes it (records
-// stay where they are) and steps the machine, which accepts partitions and queues chunks. The reader takes a
-// chunk and decodes its records one by one, in the application's goroutine. Between the two goroutines pass
-// whole chunks, never records.
+// Only whole chunks pass between goroutines, never single records. Driver.mu is never held while waiting. A seek or a
+// removal starts a new generation of the partition, and data of an older generation is dropped.
 package fetch

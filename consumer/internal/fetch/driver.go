@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// Options are what a Driver needs to know beside what the machine does.
+// Options are the settings of a Driver.
 type Options struct {
 	Client          *client.Client
 	Machine         machine.Config
@@ -22,59 +22,59 @@ type Options struct {
 	CheckCRC        bool
 	MaxDecompressed int // of one batch, in bytes
 	Decompressor    *compress.Decompressor
-	// Reuse gives the memory of answers to later ones, unless Reading.Keep says that the application keeps them.
+	// Reuse recycles the buffers of fetch responses, except those for which Reading.Keep was called.
 	Reuse bool
-	// Notice is told what happens, in order, from the driver's goroutine; it must not block. May be nil.
+	// Notice is called for each event, in order, from the driver's goroutine. It must not block, and may be nil.
 	Notice func(machine.Notice)
 }
 
-// Driver owns a machine and everything that is done about its decisions. Its methods may be called from any
-// goroutine and do not block, except Close.
+// Driver owns a machine.Fetcher and carries out its effects. Its methods are safe for concurrent use, and only Close
+// blocks.
 type Driver struct {
 	opts   Options
 	cl     *client.Client
-	budget *seam.Budget // the part of the client's for fetching ahead
+	budget *seam.Budget // the part of the client's memory budget that fetching may use
 	ahead  ahead
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
-	stop   func()         // of the topology subscription
-	lane   seam.Purpose   // for requests that a broker holds back until there is data: nobody else waits behind them
-	free   func()         // the lane
-	pool   *pool          // of answers' memory; nil without Options.Reuse
+	stop   func()         // stops the callbacks for metadata changes
+	lane   seam.Purpose   // dedicated connections, so that long-polling fetches delay no other requests
+	free   func()         // releases lane
+	pool   *pool          // recycled response buffers; nil without Options.Reuse
 	group  sync.WaitGroup // the planning goroutine, and one for each fetch that waits for memory
 
-	wake  chan struct{} // one slot: the planning goroutine has something to do
-	ready chan struct{} // one slot: the reader has something to look at
+	wake  chan struct{} // capacity 1: wakes the planning goroutine
+	ready chan struct{} // capacity 1: wakes the reader
 
-	mu      sync.Mutex // held for steps of the machine and short list work, never across anything that waits
+	mu      sync.Mutex // held for steps of the machine and short updates, never while waiting
 	machine *machine.Fetcher
 	cells   map[machine.TopicPartition]*Cell
 	ends    map[machine.TopicPartition]End  // see Reader.Until; nil: read for ever
-	gone    map[machine.TopicPartition]bool // of ends, were removed since
+	gone    map[machine.TopicPartition]bool // partitions in ends that were removed since
 	queue   []item                          // for the reader, in order
 	todo    machine.Effects
 	closed  bool
 
 	starving int     // fetches that wait for memory
-	resting  []*Cell // see rouse
+	resting  []*Cell // partitions evicted at their end offset; see resumeEvicted
 
-	reports  []error     // for the reader, about the consumer as a whole; bounded by maxReports
+	reports  []error     // errors of the whole consumer, for the reader; at most maxReports
 	reported atomic.Bool // reports or final is not empty
-	final    error       // why nothing will come any more, until Recover
-	told     bool        // the reader has got final
+	final    error       // the error that ends all reading, until Recover
+	told     bool        // the reader has returned final
 }
 
-// maxReports bounds the errors that wait for a reader who does not come.
+// maxReports limits Driver.reports, in case the application does not read.
 const maxReports = 64
 
-// item is one delivery on its way to the reader, or one that the reader gave back half read.
+// item is an entry of the reader's queue: a new delivery, or a partly read chunk that was put back.
 type item struct {
 	cell *Cell
 	machine.Delivery
 	reading *Reading
 }
 
-// due tells whether the reader may take it now.
+// due reports whether the reader may take the item now.
 func (it item) due() bool {
 	return it.Moved != nil || !it.cell.paused() && (it.Chunk == nil || !it.cell.atEnd())
 }
@@ -97,8 +97,8 @@ func New(o Options) *Driver {
 	return d
 }
 
-// Step takes an event to the machine. What it decides takes effect before Step returns as far as the reader is
-// concerned (a sought partition hands out nothing old any more); requests follow from the driver's goroutine.
+// Step passes an event to the machine. The reader sees the result before Step returns: after a seek it delivers no old
+// record. The driver's goroutine sends the requests later.
 func (d *Driver) Step(ev machine.Event) {
 	d.mu.Lock()
 	if d.closed {
@@ -127,7 +127,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		}
 	case machine.Sought:
 		if c := d.cells[ev.TopicPartition]; c != nil {
-			c.setPosition(machine.Position{Offset: -1, Epoch: -1}) // until the machine knows better
+			c.setPosition(machine.Position{Offset: -1, Epoch: -1}) // unknown until the machine reports the new one
 			c.err = nil
 		}
 	case machine.Paused:
@@ -137,7 +137,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 	case machine.Resumed:
 		if c := d.cells[ev.TopicPartition]; c != nil {
 			c.setPaused(false)
-			ready = true // what it has buffered may be handed out again
+			ready = true // its buffered records may be delivered again
 		}
 	case machine.TopologyChanged:
 		ready = d.markReplacedEnds()
@@ -148,7 +148,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 	}
 	for _, n := range eff.Notices {
 		if replaced, ok := n.Err.(*machine.ReplacedError); ok && n.Kind == machine.NoticeReplaced {
-			if c := d.cells[n.TopicPartition]; c != nil && c.TopicID().IsZero() { // it began at an offset, and has had no record
+			if c := d.cells[n.TopicPartition]; c != nil && c.TopicID().IsZero() { // it started at an offset and has read nothing
 				c.setTopic(replaced.Old)
 			}
 		}
@@ -174,7 +174,7 @@ func pausedEvent(ev machine.Event) bool {
 	return ok
 }
 
-// keep puts what is to be sent or told onto the list of the driver's goroutine.
+// keep queues requests and notices for the driver's goroutine, and reports whether that has work.
 func (d *Driver) keep(eff *machine.Effects) bool {
 	t := &d.todo
 	t.Notices = append(t.Notices, eff.Notices...)
@@ -188,7 +188,7 @@ func (d *Driver) keep(eff *machine.Effects) bool {
 	return t.Wake || t.Refresh || len(t.Notices)+len(t.Track)+len(t.Untrack)+len(t.Leaders)+len(t.Lookups)+len(t.Fetches) > 0
 }
 
-// void makes the reader drop what is void, and drops it from the queue now, so that its memory is free.
+// void starts new generations of partitions, and drops their queued data at once to free its memory.
 func (d *Driver) void(list []machine.Voided) {
 	for _, v := range list {
 		if c := d.cells[v.TopicPartition]; c != nil {
@@ -198,10 +198,10 @@ func (d *Driver) void(list []machine.Voided) {
 	d.keepItems(func(it item) bool { return !it.cell.stale(it.Generation) })
 }
 
-// drop forgets a delivery that nobody will read.
+// drop releases the memory of a delivery that will not be read.
 func (d *Driver) drop(it item) {
 	if it.reading != nil {
-		d.Charge(-it.reading.plain) // of the batch that is open in it
+		d.Charge(-it.reading.plain) // its decompressed open batch
 		it.reading.plain = 0
 	}
 	it.cell.leave(it.Generation)
@@ -210,8 +210,8 @@ func (d *Driver) drop(it item) {
 	}
 }
 
-// deliver queues a delivery. A move without anything in front of it takes effect at once, so that Position knows
-// of it without anybody reading.
+// deliver queues a delivery for the reader. A new position with nothing queued before it is applied at once, so that
+// Position reports it even if the application does not read.
 func (d *Driver) deliver(del machine.Delivery) (ready bool) {
 	c := d.cells[del.TopicPartition]
 	if c == nil {
@@ -219,7 +219,7 @@ func (d *Driver) deliver(del machine.Delivery) (ready bool) {
 	}
 	if del.Moved != nil && c.pending == 0 {
 		c.move(*del.Moved, del.TopicID)
-		return d.ends != nil // perhaps it is its end
+		return d.ends != nil // the new position may be the loop's end offset
 	}
 	if del.Failure != nil {
 		seam.MeterOf(d.cl).FetchErrors.Add(1)
@@ -237,8 +237,8 @@ func (d *Driver) deliver(del machine.Delivery) (ready bool) {
 	return true
 }
 
-// run plans whenever something changed, and does what is to be done. It is the only goroutine that calls the
-// client and the application's Notice.
+// run is the driver's goroutine. It plans after each change and at each deadline, and carries out the effects,
+// including the calls of Options.Notice.
 func (d *Driver) run() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -275,8 +275,8 @@ func (d *Driver) run() {
 	}
 }
 
-// Close stops everything. Answers still on their way are dropped when they come; sessions are given back without
-// waiting. It returns when the driver's goroutines are gone or ctx ends.
+// Close stops the driver. It closes the fetch sessions without waiting, and drops responses that arrive later. It
+// returns when the driver's goroutines have ended, or ctx does.
 func (d *Driver) Close(ctx context.Context) error {
 	d.mu.Lock()
 	if !d.closed {
@@ -299,7 +299,7 @@ func (d *Driver) Close(ctx context.Context) error {
 		d.mu.Unlock()
 	}
 	done := make(chan struct{})
-	go func() { d.group.Wait(); d.free(); close(done) }() // ends with the group, which d.cancel ended
+	go func() { d.group.Wait(); d.free(); close(done) }() // d.cancel has told the group's goroutines to end
 	select {
 	case <-done:
 		return nil
@@ -308,8 +308,8 @@ func (d *Driver) Close(ctx context.Context) error {
 	}
 }
 
-// Report gives the reader an error about the consumer as a whole; it goes on afterwards. With final the error is the
-// answer to every further call, until Recover.
+// Report passes an error of the whole consumer to the reader, which can continue after it. If final is set, every later
+// read returns the error, until Recover.
 func (d *Driver) Report(err error, final bool) {
 	d.mu.Lock()
 	switch {
@@ -323,7 +323,7 @@ func (d *Driver) Report(err error, final bool) {
 	signal(d.ready)
 }
 
-// Tell has Options.Notice told, in order with what the machine has to tell.
+// Tell queues a notice for Options.Notice, in order with those of the machine.
 func (d *Driver) Tell(n machine.Notice) {
 	d.mu.Lock()
 	if d.closed {
@@ -335,7 +335,7 @@ func (d *Driver) Tell(n machine.Notice) {
 	signal(d.wake)
 }
 
-// report takes the next of those errors; what is not final comes first.
+// report pops the next error that Report has queued. The final error comes last.
 func (d *Driver) report() (err error, final bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -348,7 +348,7 @@ func (d *Driver) report() (err error, final bool) {
 	return d.final, d.told
 }
 
-// Recover forgets the final error if the reader has got it, and tells whether it did.
+// Recover clears the final error if the reader has returned it, and reports whether it did.
 func (d *Driver) Recover() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -360,7 +360,8 @@ func (d *Driver) Recover() bool {
 	return true
 }
 
-// Cell is what is shared about a partition, nil if it is not read. It stays of use after the partition was removed.
+// Cell returns the shared state of a partition, or nil if it is not being read. A Cell stays usable after its partition
+// is removed.
 func (d *Driver) Cell(tp machine.TopicPartition) *Cell {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -370,10 +371,10 @@ func (d *Driver) Cell(tp machine.TopicPartition) *Cell {
 // Context ends with Close.
 func (d *Driver) Context() context.Context { return d.ctx }
 
-// Closed tells whether Close was called.
+// Closed reports whether Close was called.
 func (d *Driver) Closed() bool { return d.ctx.Err() != nil }
 
-// signal fills a one-slot channel.
+// signal sends on a channel of capacity 1 without blocking.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -17,19 +17,21 @@ var ErrEnd = errors.New("the end of the log")
 // endless is the end of a partition that is read for ever.
 const endless = math.MaxInt64
 
-// look is how often Next looks whether the ends are reached when nothing wakes it: a group may give this member nothing at all.
+// look is how often a waiting Next checks whether the end offsets are reached. Nothing else wakes a member that gets no
+// partitions.
 const look = time.Second
 
-// End is the offset in front of which a loop ends in one partition.
+// End is the offset at which a loop stops in one partition. It is exclusive.
 type End struct {
 	Offset  int64
-	TopicID wire.UUID // that Offset is of; zero unknown
+	TopicID wire.UUID // id of the topic that Offset belongs to; zero if unknown
 
-	replaced bool // another topic has taken the name since
+	replaced bool // the topic was deleted and created again since
 }
 
-// In is the end for the position of a cell, which may be of another topic. All of a newer topic is behind the end. An older one has no
-// end: the partition has yet to halt, or to move on.
+// In returns the end offset that applies to a cell, whose position may belong to another topic of the same name. For a
+// newer topic it is 0, so that none of it is read. For an older one there is no end: that partition has yet to halt, or
+// to move on.
 func (e End) In(c *Cell) int64 {
 	switch id := c.TopicID(); {
 	case e.replaced && id != e.TopicID:
@@ -40,9 +42,9 @@ func (e End) In(c *Cell) int64 {
 	return endless
 }
 
-// Until bounds what is handed out from now on: of each partition the records below its end, and nothing of partitions that have
-// none. Next asks reached whenever there is nothing to hand out, and returns ErrEnd when that is true. Partitions keep what comes after
-// their end for later. With nil the bounds are gone. ends belongs to the driver from now on. The caller has the reader.
+// Until limits the reader to the records below ends, and to the partitions in it. When nothing is left to deliver, Next
+// calls reached, and returns ErrEnd if that is true. Records past an end stay buffered for later. A nil map removes the
+// limits. The driver takes ownership of ends. The caller has the reader.
 func (r *Reader) Until(ends map[machine.TopicPartition]End, reached func() bool) {
 	d := r.d
 	d.mu.Lock()
@@ -52,10 +54,10 @@ func (r *Reader) Until(ends map[machine.TopicPartition]End, reached func() bool)
 		d.setEnd(c)
 	}
 	d.markReplacedEnds()
-	signal(d.wake) // see rouse
+	signal(d.wake) // see resumeEvicted
 }
 
-// setEnd tells a cell where it ends. d.mu is held.
+// setEnd copies a partition's end offset into its cell. d.mu is held.
 func (d *Driver) setEnd(c *Cell) {
 	if d.ends == nil {
 		c.end.Store(nil)
@@ -78,7 +80,7 @@ func (d *Driver) markReplacedEnds() (marked bool) {
 	return marked
 }
 
-// Until is the offset in front of which the loop under way ends.
+// Until returns the offset at which the current loop stops in this partition.
 func (c *Cell) Until() int64 {
 	if e := c.end.Load(); e != nil {
 		return e.In(c)
@@ -86,10 +88,10 @@ func (c *Cell) Until() int64 {
 	return endless
 }
 
-// atEnd tells whether nothing more of a partition is to be handed out.
+// atEnd reports whether the partition has reached the current loop's end offset.
 func (c *Cell) atEnd() bool { return c.offset.Load() >= c.Until() }
 
-// allAtEnd tells that the loop needs no more records. d.mu is held.
+// allAtEnd reports whether all partitions have reached the current loop's end offsets. d.mu is held.
 func (d *Driver) allAtEnd() bool {
 	if d.ends == nil {
 		return false
@@ -102,13 +104,14 @@ func (d *Driver) allAtEnd() bool {
 	return true
 }
 
-// behindEnd sets a batch aside that begins at the end or behind it.
+// behindEnd puts the open batch back, and returns true, if it begins at or after the loop's end offset.
 func (r *Reader) behindEnd() bool { return r.stopAt(r.cur.Header.BaseOffset) }
 
-// CrossesEnd tells that the open batch may have records at the end or behind it. Then AtEnd has to be asked before each Take.
+// CrossesEnd reports whether the open batch may have records at or after the loop's end offset. If so, call AtEnd
+// before each Take.
 func (g *Reading) CrossesEnd() bool { return g.Header.LastOffset() >= g.Cell.Until() }
 
-// AtEnd sets the open batch aside if its next record is at the end or behind it.
+// AtEnd puts the open batch back, and returns true, if its next record is at or after the loop's end offset.
 func (r *Reader) AtEnd(g *Reading) bool {
 	for ahead := g.It; ahead.Advance(); {
 		if ahead.Offset() >= g.From {
@@ -118,8 +121,8 @@ func (r *Reader) AtEnd(g *Reading) bool {
 	return false
 }
 
-// stopAt sets the chunk in hand aside if next is not below the end. The position moves to the end: compaction may have removed what was
-// before it.
+// stopAt puts the current chunk back if next is at or after the loop's end offset. It moves the position to that end,
+// because compaction may have removed the records just before it.
 func (r *Reader) stopAt(next int64) bool {
 	g := r.cur
 	until := g.Cell.Until()
@@ -136,8 +139,8 @@ func (r *Reader) stopAt(next int64) bool {
 	return true
 }
 
-// ended asks whether the ends are reached, when there is nothing to hand out. What partitions at their end have buffered gives
-// way to those that wait for memory.
+// ended reports whether the loop has reached its end offsets; Next calls it when nothing is left to deliver. If a fetch
+// waits for memory, it also evicts the buffers of finished partitions.
 func (r *Reader) ended() bool {
 	d := r.d
 	reached := r.reached()
@@ -146,10 +149,10 @@ func (r *Reader) ended() bool {
 	if d.starving > 0 {
 		d.evict(false)
 	}
-	return reached && !slices.ContainsFunc(d.queue, item.due) // the error of a partition that has halted just now
+	return reached && !slices.ContainsFunc(d.queue, item.due) // a partition may have just queued its halt error
 }
 
-// Rest waits until something has been fetched, at most for a while. The caller has the reader.
+// Rest waits until something has been fetched, for at most limit. The caller has the reader.
 func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 	d := r.d
 	timer := time.NewTimer(limit)
@@ -172,8 +175,8 @@ func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// Read tells whether the reader has come to the ends of all partitions given to Until. A partition that was halted counts: the
-// reader has got its error.
+// Read reports whether the reader has reached all end offsets that were passed to Until. A halted partition counts as
+// finished, since its error was reported.
 func (d *Driver) Read() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -185,7 +188,7 @@ func (d *Driver) Read() bool {
 	return true
 }
 
-// Halted is why nothing more is read of a partition until it is sought; nil if it is read.
+// Halted returns the error that has halted a partition, or nil.
 func (d *Driver) Halted(tp machine.TopicPartition) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -195,5 +198,5 @@ func (d *Driver) Halted(tp machine.TopicPartition) error {
 	return nil
 }
 
-// Look makes a Next that waits look again whether the ends are reached.
+// Look wakes a waiting Next, so that it checks again whether the end offsets are reached.
 func (d *Driver) Look() { signal(d.ready) }

@@ -8,11 +8,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// starvedAfter is how long a fetch waits for memory before chunks that are half read give way too.
+// starvedAfter is how long a fetch waits for memory before partly read chunks are evicted too.
 const starvedAfter = 2 * time.Second
 
-// awaitMemory waits for the client's budget on behalf of a fetch. If the application has nothing to do meanwhile, it frees what it
-// can. When that does not help within default.api.timeout.ms, it warns.
+// awaitMemory reserves memory for a fetch from the client's budget, and waits if necessary. While the application is
+// idle, it evicts what it can. It warns if that does not help within default.api.timeout.ms.
 func (d *Driver) awaitMemory(f *machine.Fetch, bytes int64) error {
 	granted := make(chan error, 1)
 	go func() { granted <- d.budget.Acquire(d.ctx, bytes) }() // ends before this function
@@ -51,15 +51,15 @@ func (d *Driver) fetchedFrom(broker int32) (names []string) {
 	return names
 }
 
-// evict drops what partitions have buffered that are paused or at their end, and lets it be fetched again later. It is done when
-// memory is short: otherwise such partitions could hold the whole budget, and the others would wait for ever. Chunks that are half
-// read go only with begun, because Run pauses its partitions often and briefly. d.mu is held.
+// evict drops the buffered data of partitions that are paused or at their end offset; it is fetched again later.
+// Otherwise those partitions could hold the whole memory budget, and starve the others. Partly read chunks are dropped
+// only if begun is set, because Run pauses partitions often and briefly. d.mu is held.
 func (d *Driver) evict(begun bool) {
 	d.evictCells(func(c *Cell) bool { return c.paused() || c.atEnd() }, begun)
 }
 
 func (d *Driver) evictCells(which func(*Cell) bool, begun bool) {
-	var cells []*Cell // all of them first: evicting one moves the queue
+	var cells []*Cell // collect them first, because evicting changes the queue
 	for _, it := range d.queue {
 		if which(it.cell) && !slices.Contains(cells, it.cell) {
 			cells = append(cells, it.cell)
@@ -80,7 +80,7 @@ func (d *Driver) evictCell(c *Cell, begun bool) {
 		case !goes(*it):
 			continue
 		case it.Chunk == nil:
-			return // an error or a move among them: their order must stay
+			return // an error or a new position is queued, and must keep its place
 		case first == nil:
 			first = it
 		}
@@ -96,14 +96,14 @@ func (d *Driver) evictCell(c *Cell, begun bool) {
 	}
 	if first.Chunk.TopicID == d.machine.Of(c.TopicPartition).TopicID && d.machine.Rewind(c.TopicPartition, first.Generation, from, bytes, chunks) {
 		d.keepItems(func(it item) bool { return !goes(it) })
-		if !c.paused() && !slices.Contains(d.resting, c) { // it is at its end, and would be fetched and evicted over and over
+		if !c.paused() && !slices.Contains(d.resting, c) { // at its end offset: pause it, or it is fetched and evicted in a loop
 			d.resting = append(d.resting, c)
 			d.machine.Step(time.Now(), machine.Paused{TopicPartition: c.TopicPartition})
 		}
 	}
 }
 
-// rouse lets partitions be fetched again that were evicted at their end and are not there any more. d.mu is held.
+// rouse resumes partitions that were evicted at their end offset, once that end no longer applies. d.mu is held.
 func (d *Driver) rouse() {
 	d.resting = slices.DeleteFunc(d.resting, func(c *Cell) bool {
 		current := d.cells[c.TopicPartition] == c
@@ -118,7 +118,7 @@ func (d *Driver) rouse() {
 	})
 }
 
-// keepItems drops the items of the queue that keep does not want.
+// keepItems drops the queued items for which keep returns false.
 func (d *Driver) keepItems(keep func(item) bool) {
 	kept := d.queue[:0]
 	for _, it := range d.queue {
@@ -132,8 +132,9 @@ func (d *Driver) keepItems(keep func(item) bool) {
 	d.queue = kept
 }
 
-// dropOlderTopics drops the chunks of a deleted topic that a move to the new one has overtaken, because the partition is paused or at
-// its end. They are among the first n items. Their offsets would count as those of the new topic. d.mu is held.
+// dropOlderTopics drops a deleted topic's chunks from the first n queued items. A move to the new topic can overtake
+// them while the partition is paused or at its end offset. Their offsets would then count as the new topic's. d.mu is
+// held.
 func (d *Driver) dropOlderTopics(c *Cell, id wire.UUID, n int) {
 	d.keepItems(func(it item) bool {
 		if n--; n < 0 || it.cell != c || it.Chunk == nil || it.Chunk.TopicID == id {

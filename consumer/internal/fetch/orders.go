@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// view shows a client's topology to the machine.
+// view adapts the client's metadata to machine.View.
 type view struct{ t *client.Topology }
 
 func (v view) Topic(name string) (wire.UUID, errcode.Code, bool) {
@@ -34,7 +34,7 @@ func (v view) Broker(id int32) bool {
 	return ok
 }
 
-// carryOut does what is on the list, in the order that machine.Effects gives. No lock is held.
+// carryOut executes the machine's effects in the order that machine.Effects defines. No lock is held.
 func (d *Driver) carryOut(e *machine.Effects) {
 	if d.opts.Notice != nil {
 		for _, n := range e.Notices {
@@ -63,9 +63,8 @@ func (d *Driver) carryOut(e *machine.Effects) {
 	}
 }
 
-// fetch sends a fetch once the memory for its answer is reserved. While there is none, a goroutine waits for it,
-// at most one for each broker, since the machine has one fetch in flight there; the driver's own goroutine must
-// not wait.
+// fetch reserves memory for the response and sends the fetch. The driver's goroutine must not block, so another
+// goroutine waits if the budget is exhausted. There is at most one for each broker, since each has one fetch in flight.
 func (d *Driver) fetch(f *machine.Fetch) {
 	if f.Final {
 		seam.Issue(d.cl, f.Broker, d.lane, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.appendFetch(f), Done: func(seam.Reply) {}})
@@ -93,15 +92,15 @@ func (d *Driver) fetch(f *machine.Fetch) {
 
 // issue sends a fetch whose memory is reserved.
 func (d *Driver) issue(f *machine.Fetch, reserve int64) {
-	var block []byte // the memory of the answer, if it comes from the pool
+	var block []byte // the response buffer, if it comes from the pool
 	call := &seam.Call{
 		Key: wire.KeyFetch, Append: d.appendFetch(f), Timeout: d.cl.Config().RequestTimeout + f.MaxWait,
 		Done: func(r seam.Reply) { d.answered(f, reserve, r, block) },
-		// The limit counts records; what is around them takes some dozens of bytes for each partition.
+		// MaxBytes counts only records. Each partition adds some dozen bytes of other fields.
 		MaxResponse: int(f.MaxBytes) + 4096 + 256*len(f.Parts),
 	}
 	if !f.ByID {
-		call.MaxVersion = 12 // the last that names topics
+		call.MaxVersion = 12 // the last version with topic names
 	}
 	if d.pool != nil {
 		d.pool.trim(time.Now())
@@ -113,7 +112,7 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 	seam.Issue(d.cl, f.Broker, d.lane, call)
 }
 
-// answered takes the outcome of a fetch, in the connection's goroutine.
+// answered handles the response or error of a fetch. It runs in the connection's goroutine.
 func (d *Driver) answered(f *machine.Fetch, reserve int64, r seam.Reply, block []byte) {
 	charged := d.settle(reserve, int64(len(r.Body)))
 	if block != nil && r.Err == nil {
@@ -136,7 +135,7 @@ func (d *Driver) answered(f *machine.Fetch, reserve int64, r seam.Reply, block [
 	d.Step(ev)
 }
 
-// learn hands leaders that an answer names, with their addresses, to the client (KIP-951).
+// learn passes the new leaders in a fetch response, with their addresses, to the client (KIP-951).
 func (d *Driver) learn(parts []machine.FetchedPart, nodes []client.Node) {
 	if len(nodes) == 0 {
 		return
@@ -156,11 +155,11 @@ func (d *Driver) lookUp(l *machine.Lookup) {
 	call.Done = func(r seam.Reply) { d.Step(decodeOffsets(l, r)) }
 	if l.Epochs {
 		call.Key, call.Append = wire.KeyOffsetForLeaderEpoch, appendEpochs(l)
-		call.MinVersion = 3 // older ones need rights on the cluster
+		call.MinVersion = 3 // older versions need permissions on the cluster
 		call.Done = func(r seam.Reply) { d.Step(d.decodeEpochs(l, r)) }
 	}
 	if wait := d.opts.Machine.MaxWait; wait > 0 {
-		// A fetch that waits for data may be in front of it on the connection.
+		// It may have to wait for a long-polling fetch on the same connection.
 		call.Timeout = d.cl.Config().RequestTimeout + wait + time.Second
 	}
 	seam.Issue(d.cl, l.Broker, d.lane, call)

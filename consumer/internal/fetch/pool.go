@@ -7,25 +7,25 @@ import (
 )
 
 const (
-	// maxIdle bounds how many blocks wait: one is read by the application, one or two lie in front of it, one is filled.
+	// maxIdle limits the idle buffers. A busy consumer needs about four: one being read, one or two queued, one being
+	// filled.
 	maxIdle = 4
-	// idleFor is after how long without need idle blocks are left to the garbage collector.
+	// idleFor is how long unused buffers are kept.
 	idleFor = 10 * time.Second
 	// maxSpare is the largest buffer for decompressed records that is kept.
 	maxSpare = 4 << 20
 )
 
-// pool keeps the memory of answers that nobody reads any more and gives it to the next ones. It is only there when the
-// application agreed that records are short-lived (Options.Reuse). What is saved is not so much the allocation as its
-// consequences: clearing, page faults, and garbage collections, most of which a fast reader causes by these buffers
-// alone. Its methods may be called from any goroutine.
+// pool recycles the buffers of fetch responses. It exists only with Options.Reuse, where the application keeps no
+// records. It mainly saves zeroing, page faults and garbage collections, most of which a fast consumer causes with
+// these buffers. It is safe for concurrent use.
 type pool struct {
 	mu    sync.Mutex
 	idle  [][]byte
-	asked time.Time // last time that a block was wanted
+	asked time.Time // time of the last call of get
 }
 
-// get gives memory for an answer of n bytes. What was in it before is still there.
+// get returns a buffer of n bytes, which is not zeroed.
 func (p *pool) get(n int) []byte {
 	p.mu.Lock()
 	p.asked = time.Now()
@@ -45,13 +45,13 @@ func (p *pool) get(n int) []byte {
 	return b[:n]
 }
 
-// roomFor rounds up by an eighth at most, so that answers that differ a little fit each other's blocks.
+// roomFor rounds n up by at most an eighth, so that responses of similar size can share buffers.
 func roomFor(n int) int {
 	step := 1 << max(bits.Len(uint(n))-4, 0)
 	return (n + step - 1) / step * step
 }
 
-// put takes a block back that nobody will look at any more.
+// put takes back a buffer that is no longer referenced.
 func (p *pool) put(b []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -68,7 +68,7 @@ func (p *pool) put(b []byte) {
 	p.remove(smallest)
 }
 
-// trim forgets idle blocks when none was wanted for long: answers have become small, or nothing is read.
+// trim drops the idle buffers if get was not called for idleFor: responses have become small, or reading has stopped.
 func (p *pool) trim(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,7 +77,7 @@ func (p *pool) trim(now time.Time) {
 	}
 }
 
-// remove takes one out of idle. p.mu is held.
+// remove deletes p.idle[i]. p.mu is held.
 func (p *pool) remove(i int) {
 	last := len(p.idle) - 1
 	p.idle[i] = p.idle[last]

@@ -14,31 +14,31 @@ import (
 // ErrClosed is what a reader gets after Close.
 var ErrClosed = errors.New("the consumer is closed")
 
-// Failed is an error of one partition that the reader came to.
+// Failed is an error of one partition, as Next returns it.
 type Failed struct {
 	machine.TopicPartition
 	machine.Failure
 }
 
-// Reader goes through what the driver delivers. One goroutine at a time uses it; Enter and Leave see to that.
+// Reader iterates over the batches that the driver delivers. One goroutine at a time uses it, between Enter and Leave.
 type Reader struct {
 	d       *Driver
 	busy    atomic.Bool
-	halt    atomic.Bool // the caller's ctx ended, or the consumer closed: look at it before the next record
+	halt    atomic.Bool // the caller's ctx has ended or the consumer is closed; checked before each record
 	wait    atomic.Bool // Next waits for data
-	cur     *Reading    // what is half read
+	cur     *Reading    // the chunk that is being read
 	failed  *Failed     // taken from the queue and not returned yet
 	reached func() bool // see Until; nil: read for ever
-	spare   []byte      // for the next batch that is decompressed, with Options.Reuse
+	spare   []byte      // buffer for the next decompressed batch, with Options.Reuse
 }
 
 // NewReader makes the one reader of a driver.
 func NewReader(d *Driver) *Reader { return &Reader{d: d} }
 
-// Enter claims the reader; false means that somebody else has it.
+// Enter acquires the reader. It returns false if another goroutine has it.
 func (r *Reader) Enter() bool { return r.busy.CompareAndSwap(false, true) }
 
-// Leave gives it back. After Close nobody comes back for what is half read.
+// Leave releases the reader. After Close it also frees the partly read chunk.
 func (r *Reader) Leave() {
 	if r.d.Closed() {
 		r.release()
@@ -46,13 +46,13 @@ func (r *Reader) Leave() {
 	r.busy.Store(false)
 }
 
-// Entered tells whether somebody has the reader.
+// Entered reports whether a goroutine has the reader.
 func (r *Reader) Entered() bool { return r.busy.Load() }
 
-// Waiting tells whether somebody waits for data in Next.
+// Waiting reports whether Next is waiting for data.
 func (r *Reader) Waiting() bool { return r.wait.Load() }
 
-// Abandon follows the driver's Close: whoever reads stops before the next record, and what is half read is given up.
+// Abandon stops a running loop before its next record, and frees the partly read chunk. Call it after Driver.Close.
 func (r *Reader) Abandon() {
 	r.halt.Store(true)
 	if r.Enter() {
@@ -60,39 +60,39 @@ func (r *Reader) Abandon() {
 	}
 }
 
-// Watch makes Stopped true when ctx ends; the caller calls the result when he is done.
+// Watch makes Stopped true when ctx ends. Call stop when the loop is over.
 func (r *Reader) Watch(ctx context.Context) (stop func() bool) {
 	r.halt.Store(ctx.Err() != nil || r.d.Closed())
 	return context.AfterFunc(ctx, func() { r.halt.Store(true) })
 }
 
-// Reading is a batch with records to hand out, and the chunk around it.
+// Reading is a chunk that is being read, with its open batch.
 type Reading struct {
 	It     record.Iterator // the batch that is open
 	Header record.BatchHeader
 	Cell   *Cell
 	Chunk  *machine.Chunk
-	From   int64 // records below are not to be handed out: an answer may begin with older ones
-	Holds  Holds // whether what Take hands out stays in hand
+	From   int64 // records below this offset are skipped: a batch may begin with older ones
+	Holds  Holds // which records of Take count as in progress
 
-	expect uint64 // of Cell.state, for as long as this may be handed out
+	expect uint64 // the value of Cell.state in which this chunk is valid
 	cursor cursor
 	open   bool
-	plain  int64 // charged for the decompressed batch
+	plain  int64 // bytes charged for the decompressed batch
 }
 
-// Holds says what of the records that were handed out is not done yet.
+// Holds says which delivered records count as in progress, so that they are not committed yet.
 type Holds uint8
 
-// The values.
+// The values of Holds.
 const (
-	HoldNothing Holds = iota // nobody asks
-	HoldLast                 // the last one: whoever takes the next is done with those before
+	HoldNothing Holds = iota // none: the consumer has no group
+	HoldLast                 // the last one: taking a record marks the earlier ones as done
 	HoldAll                  // all since Cell.Unhold
 )
 
-// Take hands out the next record of the open batch: It is there. It is false when there is none, and when the partition was given up in this
-// moment; then Next has to be asked.
+// Take advances It to the next record to deliver. It returns false at the end of the batch, or if the partition was
+// just revoked. Call Next then.
 func (g *Reading) Take() bool {
 	for g.It.Advance() {
 		offset := g.It.Offset()
@@ -108,7 +108,7 @@ func (g *Reading) Take() bool {
 	return false
 }
 
-// TakeAll hands out the rest of the open batch as one, in the same way.
+// TakeAll is like Take, but delivers the whole rest of the open batch.
 func (g *Reading) TakeAll() bool {
 	g.It = record.Iterator{}
 	if g.Holds != HoldNothing {
@@ -118,8 +118,8 @@ func (g *Reading) TakeAll() bool {
 	return true
 }
 
-// hold is Took for members of a group. When the partition was given up in this moment, whoever waits for its drain sees that
-// nothing is in hand.
+// hold marks the offsets in [from, end) as delivered and in progress. If the partition was just revoked, it undoes that
+// and returns false, so that the drain sees no record in progress.
 func (g *Reading) hold(from, behind int64) bool {
 	if g.Holds == HoldLast || !g.Cell.Held() {
 		g.Cell.Hold(from)
@@ -133,41 +133,41 @@ func (g *Reading) hold(from, behind int64) bool {
 	return true
 }
 
-// Took notes that the records up to that offset are handed out. It is called before, so that a seek from inside the application's
-// code is not undone.
+// Took advances the position past offset. Call it before the application gets the record, so that it cannot undo the
+// application's Seek.
 func (g *Reading) Took(offset int64) {
 	g.From = offset + 1
 	g.Cell.offset.Store(offset + 1)
 }
 
-// Keep notes that the application may keep what it is handed out of this answer: its memory is not used again.
+// Keep says that the application may keep records of this response, so that its buffer is not reused.
 func (g *Reading) Keep() { g.Chunk.Owner.(*charge).kept.Store(true) }
 
 func (g *Reading) kept() bool { return g.Chunk.Owner.(*charge).kept.Load() }
 
-// Void tells whether the partition was sought or removed since Next returned this.
+// Void reports whether a seek or a removal has made this chunk obsolete.
 func (g *Reading) Void() bool { return g.Cell.state.Load()>>1 != g.expect>>1 }
 
-// at is where to go on if nothing more can be read of the chunk in hand.
+// at returns the position from which to fetch again if the rest of the chunk is unreadable.
 func (g *Reading) at() machine.Position {
 	return machine.Position{Offset: max(g.From, g.cursor.behind), Epoch: g.Cell.epoch.Load()}
 }
 
-// Expect guesses how many records are left in the chunk, from what the open batch is like.
+// Expect estimates how many records are left in the chunk, from the size and count of the open batch.
 func (g *Reading) Expect() int {
 	rest := int64(len(g.cursor.rest)) * int64(g.Header.Count) / int64(max(g.Header.Size(), 1))
 	return g.It.Left() + int(min(rest, int64(len(g.cursor.rest)/record.MinRecordSize)))
 }
 
-// Stopped tells that the next record must not be handed out before Next was called again: its partition was
-// sought, paused or removed, or the caller's ctx ended.
+// Stopped reports whether the caller must call Next before it delivers another record: the partition was sought, paused
+// or removed, or ctx has ended.
 func (r *Reader) Stopped(g *Reading) bool { return g.Cell.state.Load() != g.expect || r.halt.Load() }
 
-// Next gives the batch to go on with, or an error of a partition. It waits for one if wait is set, and returns
-// three nils if there is none and wait is not set. The error is ErrClosed, the cause of ctx's end, or ErrEnd (see Until).
+// Next returns the next batch, or the error of a partition. If there is none, it waits if wait is set, and otherwise
+// returns three nils. The error is ErrClosed, the cause of ctx, a final error of Report, or ErrEnd (see Until).
 func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error) {
 	for {
-		r.halt.Store(false) // before looking at what sets it: an earlier caller's ctx may have, and must not slow this one
+		r.halt.Store(false) // clear it before checking its causes: an earlier caller's ctx may have set it
 		if r.d.Closed() {
 			r.release()
 			return nil, nil, ErrClosed
@@ -218,7 +218,8 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 // Later puts a failure back, to be returned by the next call of Next.
 func (r *Reader) Later(f *Failed) { r.failed = f }
 
-// advance comes to the next record of what is half read; false if that is over.
+// advance opens batches of the current chunk until one has records. It returns false if the chunk is finished or put
+// back.
 func (r *Reader) advance() bool {
 	g := r.cur
 	if s := g.Cell.state.Load(); s != g.expect {
@@ -264,8 +265,8 @@ func (r *Reader) openBatch() {
 	g.Cell.epoch.Store(g.Header.PartitionLeaderEpoch)
 	g.Cell.setTopic(g.Chunk.TopicID)
 	seam.MeterOf(r.d.cl).FetchedRecords.Add(int64(g.Header.Count))
-	// The application's own goroutine must not wait for memory that only it can free, so a decompressed batch may
-	// overdraw the budget; fetches then wait the longer. max.decompressed.batch.bytes bounds it.
+	// The application's goroutine must not wait for memory that only it can free. So a decompressed batch may overdraw
+	// the budget, by up to max.decompressed.batch.bytes, and fetches wait longer instead.
 	if n := int64(cap(g.It.Decompressed())); n > 0 {
 		r.spare = nil
 		r.d.Charge(n)
@@ -285,7 +286,7 @@ func (r *Reader) closeBatch() {
 	}
 }
 
-// end leaves a chunk behind that was read to its end: the position moves over what was not for the application.
+// end finishes a fully read chunk. The position moves past trailing markers and aborted records.
 func (r *Reader) end() {
 	g := r.cur
 	d := r.d
@@ -297,13 +298,13 @@ func (r *Reader) end() {
 	r.finish()
 }
 
-// finish gives up the chunk in hand.
+// finish frees the current chunk, and reports the free buffer space to the machine.
 func (r *Reader) finish() {
 	g := r.release()
 	r.d.Step(machine.Drained{TopicPartition: g.Cell.TopicPartition, Generation: uint32(g.expect >> 1), Bytes: len(g.Chunk.Records)})
 }
 
-// release gives up the chunk in hand without telling the machine.
+// release frees the current chunk without stepping the machine.
 func (r *Reader) release() *Reading {
 	g := r.cur
 	if g == nil {
@@ -320,18 +321,18 @@ func (r *Reader) release() *Reading {
 	return g
 }
 
-// broken reports that the chunk in hand cannot be read further.
+// broken frees the current chunk, and reports to the machine that it is corrupt.
 func (r *Reader) broken(err error) {
 	at, after := r.cur.at(), r.cur.cursor.after()
 	g := r.release()
 	if after <= at.Offset || after > max(g.Chunk.HighWatermark, at.Offset+1) {
-		after = -1 // the header that says so is damaged too
+		after = -1 // implausible, so the header that it came from is corrupt too
 	}
 	err = &machine.Damage{Offset: at.Offset, Next: after, Err: err}
 	r.d.Step(machine.Broken{TopicPartition: g.Cell.TopicPartition, Generation: uint32(g.expect >> 1), Position: at, Err: err})
 }
 
-// giveBack puts a half-read chunk of a paused partition back to the front of the queue.
+// giveBack puts the partly read chunk back at the head of the queue.
 func (r *Reader) giveBack() {
 	g := r.cur
 	r.cur = nil
@@ -346,7 +347,7 @@ func (r *Reader) giveBack() {
 	d.queue = append([]item{back}, d.queue...)
 }
 
-// take takes the next delivery that may be handed out; false if there is none.
+// take pops the first item of the queue that is due. It returns false if there is none.
 func (r *Reader) take() bool {
 	d := r.d
 	d.mu.Lock()
@@ -376,7 +377,7 @@ func (r *Reader) take() bool {
 	return false
 }
 
-// Broken reports that a batch handed out with TakeAll turned out to be damaged inside, from that offset on.
+// Broken reports that a batch from TakeAll has turned out to be corrupt, from the given offset on.
 func (r *Reader) Broken(g *Reading, from int64, err error) {
 	if r.cur != g {
 		return

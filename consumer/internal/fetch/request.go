@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// consumerReplica is the replica id of whoever is no broker.
+// consumerReplica is the replica id that marks a request as a consumer's.
 const consumerReplica int32 = -1
 
 // appendFetch writes a fetch request. Versions before 12 know no LastFetchedEpoch and versions before 7 no
@@ -35,8 +35,8 @@ func (d *Driver) appendFetch(f *machine.Fetch) func([]byte, int16) ([]byte, erro
 	}
 }
 
-// appendPart adds a partition, next to the others of its topic if it comes right behind them. A topic may
-// appear more than once: the order of partitions is the order in which the broker fills the answer.
+// appendPart adds a partition to the request, and starts a new topic entry unless the last one matches. A topic may
+// appear more than once, because the broker fills the response in the order of the request.
 func appendPart(req *message.FetchRequest, p *machine.FetchPart, version int16) {
 	n := len(req.Topics)
 	if n == 0 || req.Topics[n-1].Topic != p.Topic || req.Topics[n-1].TopicId != p.TopicID {

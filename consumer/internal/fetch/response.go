@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// decodeFetch turns an answer into an event. Records stay where they are in the body.
+// decodeFetch converts a fetch response to an event. It does not copy the records.
 func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge) (machine.FetchReceived, []client.Node, error) {
 	var resp message.FetchResponse
 	if err := resp.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
@@ -41,7 +41,7 @@ func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge) (mac
 	return ev, nodes, nil
 }
 
-// part is one partition of an answer.
+// part converts one partition of a fetch response.
 func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchResponsePartitionData, owner *charge) machine.FetchedPart {
 	out := machine.FetchedPart{
 		TopicPartition: machine.TopicPartition{Topic: t.Topic, Partition: p.PartitionIndex}, TopicID: t.TopicId,
@@ -50,7 +50,7 @@ func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchRespons
 		Leader: machine.Leader{Broker: p.CurrentLeader.LeaderId, Epoch: p.CurrentLeader.LeaderEpoch},
 	}
 	if !d.opts.ReadCommitted {
-		out.LastStable = -1 // some brokers say it all the same
+		out.LastStable = -1 // some brokers send it even for read_uncommitted
 	}
 	if p.DivergingEpoch.Epoch >= 0 || p.DivergingEpoch.EndOffset >= 0 {
 		out.Diverging = &machine.EpochEnd{Epoch: p.DivergingEpoch.Epoch, End: p.DivergingEpoch.EndOffset, Consumed: d.consumed(out.Topic, p.PartitionIndex, t.TopicId)}
@@ -69,7 +69,7 @@ func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchRespons
 	return out
 }
 
-// consumed is how far the application has come in a partition; unknown is -1.
+// consumed returns the application's position in a partition. Its fields are -1 if unknown.
 func (d *Driver) consumed(topic string, partition int32, id wire.UUID) machine.Position {
 	if topic == "" {
 		if t := d.cl.Topology().TopicByID(id); t != nil {
@@ -84,7 +84,7 @@ func (d *Driver) consumed(topic string, partition int32, id wire.UUID) machine.P
 	return machine.Position{Offset: -1, Epoch: -1}
 }
 
-// decodeOffsets turns the answer of a ListOffsets request into an event.
+// decodeOffsets converts a ListOffsets response to an event.
 func decodeOffsets(l *machine.Lookup, r seam.Reply) machine.OffsetsReceived {
 	ev := machine.OffsetsReceived{Lookup: l, Err: r.Err}
 	if r.Err != nil {
@@ -99,14 +99,14 @@ func decodeOffsets(l *machine.Lookup, r seam.Reply) machine.OffsetsReceived {
 	for _, p := range l.Parts {
 		f, ok := found[p.TopicPartition]
 		if !ok {
-			f.ErrorCode = int16(errcode.UnknownServerError) // it was asked for: an answer without it is no answer
+			f.ErrorCode = int16(errcode.UnknownServerError) // the response lacks a requested partition
 		}
 		ev.Found = append(ev.Found, machine.FoundOffset{Code: errcode.Code(f.ErrorCode), Offset: f.Offset, Epoch: f.LeaderEpoch})
 	}
 	return ev
 }
 
-// decodeEpochs turns the answer of an OffsetForLeaderEpoch request into an event.
+// decodeEpochs converts an OffsetForLeaderEpoch response to an event.
 func (d *Driver) decodeEpochs(l *machine.Lookup, r seam.Reply) machine.EpochEndsReceived {
 	ev := machine.EpochEndsReceived{Lookup: l, Err: r.Err}
 	if r.Err != nil {

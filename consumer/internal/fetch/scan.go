@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// scan finds how much of b is whole batches and the position behind them, without looking at records. An
-// incomplete batch at the end is no error. err says why b cannot be cut further.
+// scan returns the prefix of b that consists of whole batches, and the position after it. It reads only batch headers.
+// A partial batch at the end is no error. err says why the rest cannot be split into batches.
 func scan(b []byte) (whole []byte, next machine.Position, err error) {
 	rest := b
 	next = machine.Position{Offset: -1, Epoch: -1}
@@ -35,8 +35,8 @@ func scan(b []byte) (whole []byte, next machine.Position, err error) {
 	return b[:len(b)-len(rest)], next, nil
 }
 
-// behind is the offset behind a batch and its leader epoch. What counts is the last offset that the batch ever
-// had, not how many records are left in it.
+// behind returns the offset after a batch, and its leader epoch. It uses the batch's last offset, which compaction does
+// not change.
 func behind(batch []byte, magic int8) (int64, int32, error) {
 	if magic < 2 {
 		// The outer message of a compressed set has the offset of the last one inside.
@@ -59,7 +59,7 @@ func behind(batch []byte, magic int8) (int64, int32, error) {
 	return h.NextOffset(), h.PartitionLeaderEpoch, nil
 }
 
-// behindFirst is where the batch behind the first one begins, -1 if b does not tell.
+// behindFirst returns the base offset of the second batch in b, or -1 if there is none.
 func behindFirst(b []byte) int64 {
 	size, _, err := record.Peek(b)
 	if err != nil || size > len(b) {
@@ -68,7 +68,7 @@ func behindFirst(b []byte) int64 {
 	return begins(b[size:])
 }
 
-// begins is the offset with which the first batch begins, -1 if there is none.
+// begins returns the base offset of the first batch in b, or -1 if there is no whole batch.
 func begins(b []byte) int64 {
 	if size, _, err := record.Peek(b); err != nil || size > len(b) {
 		return -1

@@ -34,7 +34,7 @@ func (d *Driver) Of(tp machine.TopicPartition) machine.Known {
 	return d.machine.Of(tp)
 }
 
-// Partitions lists what is read, by topic and partition.
+// Partitions returns the state of all partitions, sorted.
 func (d *Driver) Partitions() []Info {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package hooks leads from consumer/seam into package consumer. It lies below both: consumer fills the variables when it starts,
-// and seam uses them. So what only package txn needs is not part of what users read.
+// Package hooks lets consumer/seam call unexported code of package consumer, which sets these variables in init. That
+// keeps what only package txn needs out of the consumer's API. Only those two packages import it.
 package hooks
 
 import (
@@ -11,30 +11,30 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Intake makes a seam.Intake for a *consumer.Consumer.
+// Intake implements seam.IntakeOf. c is a *consumer.Consumer, and the result a seam.Intake.
 var Intake func(c any) (any, error)
 
-// AwaitCommits is seam.AwaitCommits.
+// AwaitCommits implements seam.AwaitCommits.
 var AwaitCommits func(ctx context.Context, intake any) error
 
-// TopicID is seam.TopicIDOf for a *consumer.Record.
+// TopicID implements seam.TopicIDOf. r is a *consumer.Record.
 var TopicID func(r any) wire.UUID
 
-// WithAttempt is seam.WithAttempt.
+// WithAttempt implements seam.WithAttempt.
 var WithAttempt func(ctx context.Context, n int) context.Context
 
-// Letter is seam.DeadLetter for a *consumer.Record.
+// Letter implements seam.DeadLetter. r is a *consumer.Record.
 var Letter func(r any, topic, group string, attempts int, cause error) producer.Record
 
-// Rest is seam.Rest for a *consumer.Consumer.
+// Rest implements seam.Rest. c is a *consumer.Consumer.
 var Rest func(c any) error
 
-// Portion is what a consumer has handed out, or passed over, since the last Settle or Rewind.
+// Portion is what a consumer has delivered or skipped since the last Settle or Rewind.
 type Portion struct {
-	// Group is the group.id, Generation the membership under which it was handed out.
+	// Group is the group.id, and Generation the membership under which the records were delivered.
 	Group      string
 	Generation groupmember.Generation
-	// Offsets are the positions to commit: behind the last record handed out, and behind markers of transactions and aborted
-	// records after it, so that the lag of the group can reach zero. Partitions without news are not in it.
+	// Offsets are the positions to commit. Each is after the last delivered record, and after any markers and aborted
+	// records that follow it, so that the group's lag can reach zero. Unchanged partitions are left out.
 	Offsets map[client.TopicPartition]groupmember.Offset
 }

@@ -17,19 +17,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// Cluster is a peer with logs.
+// Cluster is a wiretest.Peer with partition logs in memory.
 type Cluster struct {
 	*wiretest.Peer
 
 	mu       sync.Mutex
 	brokers  int
 	topics   map[string]*topic
-	told     map[string]message.MetadataResponseTopic // what metadata tells
+	told     map[string]message.MetadataResponseTopic // what Metadata responses say; see Announce
 	sessions map[int32]*session
 	lastID   int32
 	grown    chan struct{} // closed and replaced when data came or leaders moved
 	closed   bool
-	// hook, if set, may answer a request instead of the cluster, or do something first and return nil.
+	// hook, if set, sees each request first. It returns the response, or nil to let the cluster respond.
 	hook func(*wiretest.Request) message.Response
 }
 
@@ -75,7 +75,7 @@ func New(t testing.TB, n int) *Cluster {
 	return c
 }
 
-// Close ends the cluster; requests that wait for data are let go.
+// Close stops the cluster, and releases the fetches that wait for data.
 func (c *Cluster) Close() {
 	c.mu.Lock()
 	c.closed = true
@@ -84,7 +84,7 @@ func (c *Cluster) Close() {
 	c.Peer.Close()
 }
 
-// Hook sets a function that sees each request first; a response from it is the answer.
+// Hook sets a function that sees each request first. If it returns a response, the cluster sends that.
 func (c *Cluster) Hook(f func(*wiretest.Request) message.Response) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -103,7 +103,7 @@ func (c *Cluster) answer(r *wiretest.Request) message.Response {
 	return c.Answer(r)
 }
 
-// Answer is the cluster's own answer.
+// Answer returns the cluster's own response to a request, without calling the hook.
 func (c *Cluster) Answer(r *wiretest.Request) message.Response {
 	switch req := r.Body.(type) {
 	case *message.FetchRequest:
@@ -152,7 +152,7 @@ func (c *Cluster) MoveLeader(name string, partition, to int32) {
 	})
 }
 
-// Announce makes metadata tell the leaders and epochs as they are.
+// Announce publishes a topic's current leaders and epochs in Metadata responses.
 func (c *Cluster) Announce(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -166,7 +166,7 @@ func (c *Cluster) Announce(name string) {
 	c.told[name] = m
 }
 
-// metadata answers from what was announced, with all brokers, stopped ones too.
+// metadata responds with the announced topics and all brokers, stopped ones too.
 func (c *Cluster) metadata(req *message.MetadataRequest) message.Response {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -204,7 +204,7 @@ func (c *Cluster) tell(name string) message.MetadataResponseTopic {
 	return message.MetadataResponseTopic{Name: &name, ErrorCode: int16(errcode.UnknownTopicOrPartition), TopicAuthorizedOperations: math.MinInt32}
 }
 
-// Truncate cuts a log to end at that offset, as an unclean election may.
+// Truncate makes a log end at that offset, as an unclean leader election may.
 func (c *Cluster) Truncate(name string, partition int32, end int64) {
 	c.Change(name, partition, func(p *Partition) {
 		for len(p.batches) > 0 && p.batches[len(p.batches)-1].next > end {

@@ -25,7 +25,7 @@ type key struct {
 
 type cached struct {
 	req  message.FetchRequestFetchPartition
-	told bool // hw and log start below were sent
+	told bool // hw and log were sent to the client
 	hw   int64
 	log  int64
 	err  int16
@@ -45,7 +45,7 @@ func (c *Cluster) Sessions() int {
 	return len(c.sessions)
 }
 
-// fetch answers as Kafka does: sessions first, then it waits until there is enough, then it reads.
+// fetch serves a Fetch as Kafka does: it updates the session, waits for MinBytes, and then reads.
 func (c *Cluster) fetch(r *wiretest.Request, req *message.FetchRequest) message.Response {
 	deadline := time.NewTimer(time.Duration(req.MaxWaitMs) * time.Millisecond)
 	defer deadline.Stop()
@@ -100,7 +100,7 @@ func (c *Cluster) session(broker int32, req *message.FetchRequest) (*session, er
 		for _, p := range t.Partitions {
 			k := key{t.Topic, t.TopicId, p}
 			if s.parts[k] == nil {
-				return nil, errcode.InvalidRequest // nobody forgets what was never asked for
+				return nil, errcode.InvalidRequest // the client forgets a partition that is not in the session
 			}
 			delete(s.parts, k)
 		}
@@ -130,7 +130,8 @@ func (c *Cluster) idOf(s *session) int32 {
 	return 0
 }
 
-// read makes the answer. Without last nothing is noted as sent unless there is something urgent or enough.
+// read builds a fetch response. It updates the session only if the response will be sent: it is urgent, large enough,
+// or last is set.
 func (c *Cluster) read(r *wiretest.Request, req *message.FetchRequest, s *session, last bool) (*message.FetchResponse, int, bool) {
 	resp := &message.FetchResponse{SessionId: c.idOf(s)}
 	full := req.SessionEpoch <= 0
@@ -216,7 +217,7 @@ func (c *Cluster) readPart(r *wiretest.Request, req *message.FetchRequest, k key
 	return d
 }
 
-// fill copies whole batches within the limits; the first one of an answer always goes.
+// fill copies whole batches within the size limits. The first batch of a response is exempt from them.
 func (p *Partition) fill(d *message.FetchResponsePartitionData, req *message.FetchRequest, q *cached, size *int) {
 	limit := p.end
 	if req.IsolationLevel == 1 {
@@ -239,7 +240,7 @@ func (p *Partition) fill(d *message.FetchResponsePartitionData, req *message.Fet
 	if req.IsolationLevel == 1 && out.Len() > 0 {
 		d.AbortedTransactions = []message.AbortedTransaction{}
 		for _, a := range p.aborted {
-			if a.first < last && a.last >= q.req.FetchOffset { // exactly what overlaps with the answer
+			if a.first < last && a.last >= q.req.FetchOffset { // only those that overlap the response
 				d.AbortedTransactions = append(d.AbortedTransactions, message.AbortedTransaction{ProducerId: a.producer, FirstOffset: a.first})
 			}
 		}

@@ -1,3 +1,3 @@
-// Package retry says what the error of a handler means, and when a system that is down is asked again. Run, typed consumers and
-// txn.Session.Pipe share it. Time is an argument.
+// Package retry classifies the errors of handlers, and schedules the probes during an outage of another system. Run,
+// typed consumers and txn.Session.Pipe share it. It never reads the clock.
 package retry

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Permanent marks an error that another attempt does not cure.
+// Permanent marks an error that no retry can fix.
 type Permanent struct{ Err error }
 
 func (p Permanent) Error() string { return p.Err.Error() }
@@ -25,7 +25,7 @@ func (d Down) Unwrap() error { return d.Err }
 // Unavailable is the method that IsDown looks for.
 func (Down) Unavailable() bool { return true }
 
-// Later marks an error that asks for a delay.
+// Later marks an error with the delay before the next attempt.
 type Later struct {
 	Err   error
 	Delay time.Duration
@@ -54,15 +54,15 @@ func IsDown(err error) bool {
 	return false
 }
 
-// Failure is an error of a handler with its marks. The zero value is a success.
+// Failure is a handler's error, classified by Permanent, Down and Later. The zero value is a success.
 type Failure struct {
 	Err       error
 	Down      bool          // wins over Permanent: a handler may mark all errors of a decoder as permanent
 	Permanent bool          // wins over Delay
-	Delay     time.Duration // zero if none was asked for
+	Delay     time.Duration // zero if the error has none
 }
 
-// Classify reads the marks of an error.
+// Classify looks for Permanent, Down and Later in the chain of err.
 func Classify(err error) Failure {
 	f := Failure{Err: err, Down: IsDown(err)}
 	if p, ok := errors.AsType[Permanent](err); ok && !f.Down {

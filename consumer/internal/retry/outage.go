@@ -11,7 +11,8 @@ const (
 // warnEvery is how often an outage is reported again.
 const warnEvery = time.Minute
 
-// Outage is the time in which another system is down. The zero value is none, and assigning it ends one.
+// Outage tracks how long another system has been down, and when to probe it. The zero value means no outage; assign it
+// to end one.
 type Outage struct {
 	since  time.Time
 	next   time.Time
@@ -28,8 +29,8 @@ func (o *Outage) Next() time.Time { return o.next }
 // Age is how long the system has been down.
 func (o *Outage) Age(now time.Time) time.Duration { return now.Sub(o.since) }
 
-// Failed notes a call that found the system down, and the delay that it asked for. Only a probe makes the wait longer: other calls
-// were under way when the outage began. warn is true at the start, and then once a minute.
+// Failed records a call that found the system down, with the delay of its RetryAfter. Only a probe extends the backoff,
+// because other calls had started before the outage. warn is true at the start, and then once a minute.
 func (o *Outage) Failed(now time.Time, probe bool, delay time.Duration) (warn bool) {
 	if !o.On() {
 		o.since, probe = now, true
